@@ -49,7 +49,7 @@ fn measure(program: ServerBinary, policy: &str, scans: bool) {
     let folder = TestDir::new("hit-rates");
     let node =
         TestNode::start_in(program, folder.path(), &["--appendonly", "no", "--maxmemory-policy", policy]);
-    let mut wire = node.wire();
+    let mut wire = node.connect();
     calibrate_maxmemory(&mut wire);
     let mut sum = 0.0;
     let up_to = (1..=KEYS).map(|rank| {
@@ -72,7 +72,7 @@ fn measure(program: ServerBinary, policy: &str, scans: bool) {
         let found = read(&mut wire, (0..BATCH).map(draw));
         hits += if done >= READS / 2 { found } else { 0 };
     }
-    let (percent, keys) = (hits as f64 * 200.0 / READS as f64, size(&mut wire));
+    let (percent, keys) = (hits as f64 * 200.0 / READS as f64, key_count(&mut wire));
     println!("| {program:?} | {policy} | {scans} | {percent:.1} % | {keys} |");
 }
 
@@ -86,7 +86,7 @@ fn calibrate_maxmemory(wire: &mut BlockingConnection) {
             next += BATCH;
         }
         // A key takes about 160 bytes.
-        bytes += (CACHED as i64 - size(wire)) * 160;
+        bytes += (CACHED as i64 - key_count(wire)) * 160;
         wire.call(&["FLUSHALL"]);
     }
 }
@@ -114,6 +114,6 @@ fn key(number: usize) -> String {
     format!("key:{number:08}")
 }
 
-fn size(wire: &mut BlockingConnection) -> i64 {
+fn key_count(wire: &mut BlockingConnection) -> i64 {
     wire.call(&["DBSIZE"]).as_int().unwrap_or_default()
 }

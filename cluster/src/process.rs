@@ -102,7 +102,7 @@ fn help_or_version(args: &[String]) -> Option<String> {
 }
 
 fn run(mut args: Vec<String>) -> Result<(), String> {
-    let seed = take_seed(&mut args)?;
+    let seed = extract_join_address(&mut args)?;
     let settings = directives::load(args.into_iter()).map_err(|error| error.to_string())?;
     let config = config(&settings)?;
     let in_background = std::env::var_os(daemon::MARK).is_some();
@@ -111,7 +111,7 @@ fn run(mut args: Vec<String>) -> Result<(), String> {
     } else if in_background {
         daemon::detach_terminal()?;
     }
-    let signals = prepare(std::slice::from_ref(&settings))?;
+    let signals = init_process(std::slice::from_ref(&settings))?;
     let node = RunningNode::start(settings).map_err(|error| error.to_string())?;
     if in_background {
         daemon::notify_ready();
@@ -135,7 +135,7 @@ fn run(mut args: Vec<String>) -> Result<(), String> {
 }
 
 /// Replaces `--join HOST:PORT` with the settings it implies, and returns the address.
-fn take_seed(args: &mut Vec<String>) -> Result<Option<(String, u16)>, String> {
+fn extract_join_address(args: &mut Vec<String>) -> Result<Option<(String, u16)>, String> {
     let Some(at) = args.iter().position(|arg| arg == "--join") else { return Ok(None) };
     let seed = rebalance::arguments::parse_address(args.get(at + 1).ok_or("--join requires HOST:PORT")?)?;
     args.splice(at..at + 2, ["--cluster-enabled".to_owned(), "yes".to_owned()]);
@@ -148,16 +148,16 @@ fn config(settings: &RawSettings) -> Result<Config, String> {
 
 fn run_local(args: impl Iterator<Item = String>) -> Result<(), String> {
     let arguments = local::LocalArgs::parse(args)?;
-    let signals = prepare(&arguments.settings)?;
+    let signals = init_process(&arguments.settings)?;
     let nodes = local::start(&arguments.settings).map_err(|error| error.to_string())?;
     // The replicas exit with this process, so there is no node to hand over to.
-    signals.wait(&nodes, local::form::form(&nodes, arguments.primaries), async {});
+    signals.wait(&nodes, local::form::form_cluster(&nodes, arguments.primaries), async {});
     stop(nodes)
 }
 
 fn run_machine(args: impl Iterator<Item = String>) -> Result<(), String> {
     let arguments = machine::MachineArgs::parse(args)?;
-    let signals = prepare(&arguments.settings)?;
+    let signals = init_process(&arguments.settings)?;
     let nodes = local::start(&arguments.settings).map_err(|error| error.to_string())?;
     signals.wait(&nodes, machine::reconciler::run(&nodes, &arguments), handover::hand_over(&nodes));
     stop(nodes)
@@ -179,7 +179,7 @@ fn run_rebalance(args: impl Iterator<Item = String>) -> ExitCode {
 }
 
 /// One-time process setup, shared by all nodes.
-fn prepare(nodes: &[RawSettings]) -> Result<Signals, String> {
+fn init_process(nodes: &[RawSettings]) -> Result<Signals, String> {
     let settings = nodes.first().ok_or("a cluster must have at least one node")?;
     let config = config(settings)?;
     logging::start(&config).map_err(|error| format!("Can't open the log file: {error}"))?;

@@ -120,7 +120,7 @@ impl Tls {
     ///
     /// # Errors
     /// Fails if encryption is required but the node has no certificate.
-    pub fn for_nodes(&self, encrypted: bool) -> io::Result<Option<ClientTls>> {
+    pub fn internode_context(&self, encrypted: bool) -> io::Result<Option<ClientTls>> {
         if !encrypted {
             return Ok(None);
         }

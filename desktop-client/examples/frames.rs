@@ -145,7 +145,7 @@ fn filled_sheet() -> Bytes {
             })
             .collect();
         let typed: Vec<(Position, &str)> = typed.iter().map(|(at, text)| (*at, text.as_str())).collect();
-        document.type_all(&id, &typed).expect("cells");
+        document.enter_inputs(&id, &typed).expect("cells");
     }
     document.document().snapshot().expect("a snapshot").into()
 }

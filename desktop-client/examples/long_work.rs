@@ -75,7 +75,7 @@ async fn measure(app: &adw::Application, rows: usize) {
     glib::timeout_future(AFTERWARDS).await;
     gaps.report("start", None);
 
-    let text = table(rows);
+    let text = generate_table(rows);
     window.clipboard().set_text(&text);
     let grid = find(page.widget().upcast_ref(), "RustiDocsGrid").expect("the grid");
     press(&grid, gdk::Key::v);
@@ -155,7 +155,7 @@ async fn scroll(grid: &gtk::Widget) -> f64 {
 }
 
 /// Generates a table of numbers and words. The first cell contains "first".
-fn table(rows: usize) -> String {
+fn generate_table(rows: usize) -> String {
     let mut text = String::from("first\tItem\t0.5\t0\n");
     for row in 1..rows {
         // Writing to a string cannot fail.

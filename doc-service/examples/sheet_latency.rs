@@ -32,7 +32,7 @@ struct Timings {
 
 #[tokio::main]
 async fn main() {
-    let cluster = Cluster::ours(3, 0);
+    let cluster = Cluster::start_rustidocs(3, 0);
     let service = Service::start_on(&cluster.url(), cluster.dir().path(), &[]);
     let made = service.request("POST", "/documents", r#"{"kind":"sheet","id":"budget"}"#).unwrap();
     assert!(made.starts_with("HTTP/1.1 201"), "{made}");

@@ -5,11 +5,11 @@
 //! The service converts a document's Yjs state into formats for API clients.
 //!
 //! ```
-//! use doc_service::store::export::readable_state;
+//! use doc_service::store::export::readable_snapshot_from_state;
 //! use rustidocs_document::{DocumentKind, TextDocument};
 //!
 //! let state = TextDocument::new(1)?.splice(0, 0, "Hello", 0)?.ok_or("nothing has changed")?;
-//! assert_eq!(readable_state(DocumentKind::Text, &state)?, "Hello");
+//! assert_eq!(readable_snapshot_from_state(DocumentKind::Text, &state)?, "Hello");
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!

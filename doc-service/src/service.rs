@@ -131,7 +131,7 @@ impl Service {
             stranger_log: UnauthenticatedLog::default(),
             files: PermitPool::new(FILES_HELD_MAX, PERSON_FILES_HELD_MAX),
             reverts: PermitPool::new(FILES_HELD_MAX, 1),
-            exports: ExportLimiter::for_long_work(),
+            exports: ExportLimiter::for_slow_jobs(),
             live_workbooks,
             text_exports: ExportLimiter::for_text(),
         }
@@ -143,7 +143,7 @@ impl Service {
     ///
     /// [`CatalogError::Busy`] if the queue is full or the wait times out.
     pub async fn acquire_work_permit(&self, claims: &Claims) -> Result<PoolPermit, CatalogError> {
-        self.exports.acquire(claims.holder()).await
+        self.exports.acquire(claims.user_key()).await
     }
 
     /// Processes the current document on another thread.
@@ -196,7 +196,7 @@ impl Service {
     /// Fails if the document does not exist or a cluster request fails.
     pub async fn info(&self, id: &DocumentId) -> Result<Meta, CatalogError> {
         if self.catalog.find(id).await? == MetaLookup::Nothing && self.has_content(id).await? {
-            self.catalog.adopt(id).await?;
+            self.catalog.ensure_metadata(id).await?;
         }
         self.catalog.info(id).await
     }
@@ -220,7 +220,7 @@ impl Service {
         let links = self.auth.links.list(id, now_ms() / 1_000).await.unwrap_or_default();
         self.catalog.delete(&meta).await?;
         self.directory.close_deleted(id).await;
-        announce::deletion(&self.client, id).await;
+        announce::document_deleted(&self.client, id).await;
         self.auth.audit.record(by, AuditAction::Deleted, Some(id), meta.title).await;
         for link in links {
             self.record_revocation(&link.id).await;

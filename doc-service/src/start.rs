@@ -140,7 +140,7 @@ pub async fn run_until(
     tokio::select! {
         biased;
         signal = &mut stop => tracing::info!(signal, "stopping"),
-        () = wait_until_left(machine, &service.client) => tracing::info!(
+        () = wait_until_removed(machine, &service.client) => tracing::info!(
             "this machine has left its cluster; shutting down"
         ),
         never = service.health.run() => match never {},
@@ -201,7 +201,7 @@ pub fn run_task(mut settings: ServerSettings, task: backup::BackupTask) -> Resul
 /// Waits until the remaining edits are saved. While the cluster is unable to save, previously abandoned edits
 /// also count as unsaved, because their authors could not have resent them.
 async fn check_all_saved(service: &Service) -> Result<(), StartError> {
-    let settled = timeout(SETTLE_DEADLINE, service.client.wait_until_settled()).await;
+    let settled = timeout(SETTLE_DEADLINE, service.client.wait_until_all_saved()).await;
     if settled == Ok(0) {
         return Ok(());
     }
@@ -220,9 +220,9 @@ async fn maintain_history(service: &Service) -> Infallible {
     history.run().await
 }
 
-async fn wait_until_left(machine: Option<&LocalMachine>, client: &Client) {
+async fn wait_until_removed(machine: Option<&LocalMachine>, client: &Client) {
     match machine {
-        Some(machine) => admin::wait_until_left(machine, client).await,
+        Some(machine) => admin::wait_until_removed(machine, client).await,
         None => std::future::pending().await,
     }
 }
@@ -235,7 +235,7 @@ async fn restart_failed_node(node: Option<&LocalNode>, health: &Health) -> Infal
     {
         let has_failed = matches!(
             &*looks.borrow(),
-            Err(HealthProblem::Cluster(ClientError::Disk(address))) if node.is_at(address)
+            Err(HealthProblem::Cluster(ClientError::Disk(address))) if node.has_address(address)
         );
         if has_failed {
             node.restart_if_writable().await;

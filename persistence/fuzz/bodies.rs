@@ -97,7 +97,7 @@ fn recover(path: &Path) -> Result<(State, bool), Error> {
     let config = Config { fsync: Fsync::No, ..Config::new(path) };
     let (store, report) = Store::open(&config, &recorder)?;
     drop(store);
-    Ok((recorder.0.into_inner().unwrap(), report.torn_tails().count() > 0))
+    Ok((recorder.0.into_inner().unwrap(), report.truncated_tails().count() > 0))
 }
 
 /// An empty store whose directory is removed on drop.

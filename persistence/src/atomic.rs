@@ -50,7 +50,7 @@ impl Store {
     pub fn mark_incomplete(&self) -> Result<(), Error> {
         let core = self.core();
         if !self.is_incomplete() {
-            write_durably(&core.layout.incomplete(), b"")?;
+            write_durably(&core.layout.incomplete_marker(), b"")?;
             disk::sync_dir(core.layout.dir())?;
             core.incomplete.store(true, Ordering::Release);
         }
@@ -67,8 +67,8 @@ impl Store {
         let core = self.core();
         if self.is_incomplete() {
             self.wait_durable_blocking(self.generation())?;
-            self.record_durable_ends()?;
-            disk::remove(&core.layout.incomplete())?;
+            self.record_durable_offsets()?;
+            disk::remove(&core.layout.incomplete_marker())?;
             core.incomplete.store(false, Ordering::Release);
             disk::sync_dir(core.layout.dir()).inspect_err(|error| core.poison(error))?;
         }

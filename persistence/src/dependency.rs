@@ -36,7 +36,7 @@ impl Dependency {
     }
 
     /// Returns the dependencies in a sequence of records, without verifying CRCs.
-    pub(crate) fn all_in(mut records: &[u8]) -> impl Iterator<Item = Dependency> {
+    pub(crate) fn from_records(mut records: &[u8]) -> impl Iterator<Item = Dependency> {
         let payloads = std::iter::from_fn(move || {
             let (header, rest) = records.split_first_chunk::<RECORD_HEADER_BYTES>()?;
             let (payload, next) = rest.split_at_checked(RecordHeader::decode(header).length as usize)?;
@@ -51,7 +51,7 @@ impl Dependency {
 /// Fills in the dependencies of one generation. `places` holds their positions in `records`, and `ends` holds
 /// each log's end offset after the generation. The dependencies form a ring, so each log transitively depends
 /// on all the others.
-pub(crate) fn fill_in(records: &mut [Vec<u8>], places: &[Option<usize>; RANGES], ends: &Offsets) {
+pub(crate) fn fill_dependencies(records: &mut [Vec<u8>], places: &[Option<usize>; RANGES], ends: &Offsets) {
     let order = ends.iter().sum();
     let ring = places.iter().enumerate().filter_map(|(range, place)| Some((range, (*place)?)));
     for ((range, place), (next, _)) in ring.clone().zip(ring.cycle().skip(1)) {
@@ -68,7 +68,7 @@ impl RequiredOffsets {
     /// Adds the dependencies of these records. Returns true if there was at least one dependency.
     pub fn add(&mut self, records: &[u8]) -> bool {
         let mut any = false;
-        for Dependency { range, end, .. } in Dependency::all_in(records) {
+        for Dependency { range, end, .. } in Dependency::from_records(records) {
             self.0[range] = self.0[range].max(end);
             any = true;
         }
@@ -83,7 +83,7 @@ impl RequiredOffsets {
 
 /// Returns the highest offsets, not exceeding `ends`, up to which the logs contain only complete writes. The
 /// input lists each range's dependencies in order, along with their record offsets.
-pub(crate) fn consistent_ends(mut ends: Offsets, dependencies: &[&[(u64, Dependency)]]) -> Offsets {
+pub(crate) fn consistent_end_offsets(mut ends: Offsets, dependencies: &[&[(u64, Dependency)]]) -> Offsets {
     loop {
         let broken = dependencies.iter().enumerate().find_map(|(range, list)| {
             let kept = list.iter().take_while(|(record, _)| *record < ends[range]);

@@ -13,7 +13,7 @@ use shared::slot::Slot;
 use crate::error::Error;
 use crate::generation::Generation;
 use crate::history::Offsets;
-use crate::record::parse_effects;
+use crate::record::parse_mutations;
 use crate::state::Core;
 
 /// A sequence of complete records that have already been written to one range's log file.
@@ -35,8 +35,8 @@ impl RecordRun {
     /// # Errors
     ///
     /// Returns [`Error::Unfit`] if the bytes do not consist of complete records.
-    pub fn for_each_effect(&self, mut each: impl FnMut(Slot, u64, &[u8])) -> Result<(), Error> {
-        let items = parse_effects(self.range, self.start, &self.bytes);
+    pub fn for_each_mutation(&self, mut each: impl FnMut(Slot, u64, &[u8])) -> Result<(), Error> {
+        let items = parse_mutations(self.range, self.start, &self.bytes);
         let items = items.map_err(|what| Error::Unfit { range: self.range, what })?;
         items.into_iter().for_each(|(slot, position, bytes)| each(slot, position, bytes));
         Ok(())
@@ -99,7 +99,7 @@ impl Followers {
     }
 
     /// Returns the offset up to which each range's log stream has been written.
-    pub(crate) fn ends(&self) -> Offsets {
+    pub(crate) fn end_offsets(&self) -> Offsets {
         self.list.lock().ends
     }
 }
@@ -155,7 +155,7 @@ impl LogFollower {
     }
 
     /// The follower's start offset in each range. Earlier data is in the files.
-    pub fn starts(&self) -> &Offsets {
+    pub fn start_offsets(&self) -> &Offsets {
         &self.starts
     }
 

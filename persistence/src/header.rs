@@ -53,7 +53,7 @@ impl Header {
         bytes[10..12].copy_from_slice(&self.range.to_le_bytes());
         bytes[16..24].copy_from_slice(&self.number.to_le_bytes());
         bytes[24..].copy_from_slice(&self.start.to_le_bytes());
-        let crc = crc_of(&bytes);
+        let crc = header_crc(&bytes);
         bytes[12..16].copy_from_slice(&crc.to_le_bytes());
         bytes
     }
@@ -63,7 +63,7 @@ impl Header {
         let u16_at = |at: usize| u16::from_le_bytes([bytes[at], bytes[at + 1]]);
         let u64_at = |at: usize| u64::from_le_bytes(std::array::from_fn(|i| bytes[at + i]));
         let crc = u32::from_le_bytes(std::array::from_fn(|i| bytes[12 + i]));
-        if &bytes[..8] != kind.magic() || crc != crc_of(bytes) {
+        if &bytes[..8] != kind.magic() || crc != header_crc(bytes) {
             return Err(HeaderError::Unreadable);
         }
         if u16_at(8) != VERSION {
@@ -74,7 +74,7 @@ impl Header {
 }
 
 /// A header's CRC, which covers everything but the CRC field.
-fn crc_of(bytes: &[u8; HEADER_BYTES]) -> u32 {
+fn header_crc(bytes: &[u8; HEADER_BYTES]) -> u32 {
     let mut hasher = crc32fast::Hasher::new();
     hasher.update(&bytes[..12]);
     hasher.update(&bytes[16..]);
@@ -104,7 +104,7 @@ mod tests {
     fn distinguishes_unsupported_version_from_corruption() {
         let mut bytes = HEADER.encode();
         bytes[8] = 2;
-        let crc = crc_of(&bytes);
+        let crc = header_crc(&bytes);
         bytes[12..16].copy_from_slice(&crc.to_le_bytes());
         assert_eq!(Header::decode(HeaderKind::Log, &bytes), Err(HeaderError::Version(2)));
     }

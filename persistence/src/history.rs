@@ -38,7 +38,7 @@ pub struct LogHistory {
 
 impl LogHistory {
     /// Returns the log segments, oldest first.
-    pub fn stretches(&self) -> &[HistorySegment] {
+    pub fn segments(&self) -> &[HistorySegment] {
         &self.stretches
     }
 
@@ -49,7 +49,7 @@ impl LogHistory {
 
     /// Returns this history extended with a new [`HistorySegment`] that starts at the given log end offsets.
     #[must_use]
-    pub fn with_new_stretch(&self, ends: Offsets) -> LogHistory {
+    pub fn with_new_segment(&self, ends: Offsets) -> LogHistory {
         let id = (0..STRETCH_ID_CHARS / 8).map(|_| format!("{:08x}", rng::random_u64() as u32)).collect();
         let mut stretches = self.stretches.clone();
         stretches.push(HistorySegment { id, starts: ends });
@@ -98,7 +98,7 @@ impl LogHistory {
             text.strip_prefix(TITLE).and_then(|rest| rest.strip_prefix('\n')).ok_or("invalid header line")?;
         let mut stretches = Vec::new();
         for line in lines.lines().take_while(|line| !line.starts_with("crc ")) {
-            stretches.push(parse_stretch(line).ok_or("invalid log segment")?);
+            stretches.push(parse_segment(line).ok_or("invalid log segment")?);
         }
         if stretches.len() > HISTORY_STRETCHES_MAX {
             return Err("too many log segments");
@@ -111,7 +111,7 @@ impl LogHistory {
     }
 }
 
-fn parse_stretch(line: &str) -> Option<HistorySegment> {
+fn parse_segment(line: &str) -> Option<HistorySegment> {
     let mut words = line.split(' ');
     let id = words.next()?;
     let hex = |digit: u8| digit.is_ascii_digit() || (b'a'..=b'f').contains(&digit);
@@ -137,7 +137,7 @@ mod tests {
     }
 
     impl Node {
-        fn ends(&self) -> Offsets {
+        fn end_offsets(&self) -> Offsets {
             std::array::from_fn(|range| if range == 0 { self.log.len() as u64 } else { 0 })
         }
     }
@@ -152,7 +152,7 @@ mod tests {
             let mut nodes = [Node::default(), Node::default(), Node::default()];
             let mut written = 0;
             for (primary, other, count) in steps {
-                let begun = nodes[primary].history.with_new_stretch(nodes[primary].ends());
+                let begun = nodes[primary].history.with_new_segment(nodes[primary].end_offsets());
                 nodes[primary].history = begun;
                 for _ in 0..count {
                     written += 1;
@@ -162,7 +162,7 @@ mod tests {
                     continue;
                 }
                 let [a, b] = [nodes[primary].clone(), nodes[other].clone()];
-                let agreed = a.history.common_prefix(&a.ends(), &b.history, &b.ends());
+                let agreed = a.history.common_prefix(&a.end_offsets(), &b.history, &b.end_offsets());
                 let same = a.log.iter().zip(&b.log).take_while(|(a, b)| a == b).count() as u64;
                 prop_assert!(agreed.is_none_or(|agreed| agreed[0] <= same), "{agreed:?}, but {same} are the same");
                 // Only some of the primary's latest writes arrive.
@@ -183,8 +183,8 @@ mod tests {
     #[test]
     fn common_prefix_ends_where_replica_lagged_or_diverged() {
         let at = |offset| [offset; RANGES];
-        let first = LogHistory::default().with_new_stretch(at(0));
-        let promoted = first.with_new_stretch(at(70));
+        let first = LogHistory::default().with_new_segment(at(0));
+        let promoted = first.with_new_segment(at(70));
         assert_eq!(first.common_prefix(&at(100), &first, &at(60)), Some(at(60)));
         assert_eq!(promoted.common_prefix(&at(90), &first, &at(60)), Some(at(60)));
         assert_eq!(
@@ -192,7 +192,7 @@ mod tests {
             Some(at(70)),
             "the old primary wrote 30 more"
         );
-        let other = LogHistory::default().with_new_stretch(at(0));
+        let other = LogHistory::default().with_new_segment(at(0));
         assert_eq!(promoted.common_prefix(&at(90), &other, &at(60)), None);
     }
 
@@ -200,9 +200,9 @@ mod tests {
     fn history_round_trips_and_drops_oldest_entries() {
         let mut history = LogHistory::default();
         for count in 0..HISTORY_STRETCHES_MAX + 3 {
-            assert_eq!(history.stretches().len(), count.min(HISTORY_STRETCHES_MAX));
+            assert_eq!(history.segments().len(), count.min(HISTORY_STRETCHES_MAX));
             assert_eq!(LogHistory::decode(history.encode().as_bytes()), Ok(history.clone()));
-            history = history.with_new_stretch([count as u64; RANGES]);
+            history = history.with_new_segment([count as u64; RANGES]);
         }
         assert_eq!(history.id().len(), STRETCH_ID_CHARS);
         let text = history.encode();

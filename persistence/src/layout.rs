@@ -46,7 +46,7 @@ impl StoreLayout {
     }
 
     /// Empty file that marks a store whose ranges are being copied from another node.
-    pub(crate) fn incomplete(&self) -> PathBuf {
+    pub(crate) fn incomplete_marker(&self) -> PathBuf {
         self.dir.join("incomplete")
     }
 

@@ -32,7 +32,7 @@ impl RangeReceiver {
         let switched = new.state().pending.lock().switch(next);
         core.request_write(switched);
         core.wait_written_blocking(switched)?;
-        new.remove_older();
+        new.remove_old_files();
         Ok(RangeReceiver { new })
     }
 
@@ -58,7 +58,7 @@ impl RangeReceiver {
 
     /// Returns true once the appended log has caught up with the entries, so the transfer can be finished.
     pub fn is_caught_up(&self) -> bool {
-        self.new.state().pending.lock().end() >= self.new.base.highest_cut()
+        self.new.state().pending.lock().end() >= self.new.base.highest_cutoff()
     }
 
     /// Makes the entries and log durable, and activates the range. Blocks on disk I/O.

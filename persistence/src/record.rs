@@ -73,7 +73,7 @@ pub(crate) fn offset_at(byte: u64, start: u64) -> u64 {
 }
 
 /// Computes a record's CRC from its header and payload, ignoring the header's CRC field.
-pub(crate) fn crc_of(header: &[u8; RECORD_HEADER_BYTES], payload: &[u8]) -> u32 {
+pub(crate) fn record_crc(header: &[u8; RECORD_HEADER_BYTES], payload: &[u8]) -> u32 {
     crc_with_length(RecordHeader::decode(header).length, header, payload)
 }
 
@@ -91,7 +91,7 @@ pub(crate) fn seal(mut records: &mut [u8]) {
     while let Some((header, rest)) = records.split_first_chunk_mut::<RECORD_HEADER_BYTES>() {
         let length = (RecordHeader::decode(header).length as usize).min(rest.len());
         let (payload, next) = rest.split_at_mut(length);
-        let crc = crc_of(header, payload);
+        let crc = record_crc(header, payload);
         header[..4].copy_from_slice(&crc.to_le_bytes());
         records = next;
     }
@@ -102,7 +102,7 @@ pub(crate) type LocatedEffect<'a> = (Slot, u64, &'a [u8]);
 
 /// Parses the mutations from complete records that continue a range's log stream at `offset`, or returns an
 /// error message.
-pub(crate) fn parse_effects(
+pub(crate) fn parse_mutations(
     range: usize,
     offset: u64,
     mut records: &[u8],
@@ -112,7 +112,7 @@ pub(crate) fn parse_effects(
         let header = RecordHeader::decode(raw);
         header.invalid_reason(offset, rest.len() as u64).map_or(Ok(()), Err)?;
         let (payload, next) = rest.split_at(header.length as usize);
-        if crc_of(raw, payload) != header.crc {
+        if record_crc(raw, payload) != header.crc {
             return Err("record CRC mismatch");
         }
         let first = offset + RECORD_HEADER_BYTES as u64;

@@ -118,7 +118,7 @@ impl Drop for RollbackGuard<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::record::{Items, RecordHeader, crc_of, seal};
+    use crate::record::{Items, RecordHeader, record_crc, seal};
 
     fn records(mut bytes: Vec<u8>) -> Vec<(u64, usize)> {
         seal(&mut bytes);
@@ -127,7 +127,7 @@ mod tests {
             let raw: &[u8; 16] = bytes[at..at + 16].try_into().unwrap();
             let header = RecordHeader::decode(raw);
             let payload = &bytes[at + 16..at + 16 + header.length as usize];
-            assert_eq!(header.crc, crc_of(raw, payload));
+            assert_eq!(header.crc, record_crc(raw, payload));
             found.push((header.offset, Items::new(payload).map(Result::unwrap).count()));
             at += 16 + header.length as usize;
         }

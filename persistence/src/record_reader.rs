@@ -7,7 +7,7 @@ use rustidocs_runtime::fs::File;
 
 use crate::error::{Error, IoContext};
 use crate::header::HEADER_BYTES;
-use crate::record::{RECORD_HEADER_BYTES, RecordHeader, crc_of, offset_at};
+use crate::record::{RECORD_HEADER_BYTES, RecordHeader, offset_at, record_crc};
 
 /// Read buffer size in bytes.
 const READ_BYTES: usize = 256 * 1024;
@@ -79,7 +79,7 @@ impl RecordReader {
         self.payload.clear();
         let mut payload = (&mut self.input).take(u64::from(header.length));
         let read = payload.read_to_end(&mut self.payload).io_context("cannot read", &self.path)?;
-        if read != header.length as usize || crc_of(&raw, &self.payload) != header.crc {
+        if read != header.length as usize || record_crc(&raw, &self.payload) != header.crc {
             return Ok(NextRecord::Bad { at, what: "record CRC mismatch" });
         }
         self.at += (RECORD_HEADER_BYTES + read) as u64;

@@ -347,7 +347,7 @@ impl Store {
     }
 
     /// End offset of each range's log stream, including unwritten data.
-    pub fn ends(&self) -> Offsets {
+    pub fn end_offsets(&self) -> Offsets {
         std::array::from_fn(|range| self.owner.core.ranges[range].pending.lock().end())
     }
 
@@ -372,8 +372,8 @@ impl Store {
     }
 
     /// Returns the offset up to which each range's log stream has been written.
-    pub fn written_ends(&self) -> Offsets {
-        self.owner.core.followers.ends()
+    pub fn written_end_offsets(&self) -> Offsets {
+        self.owner.core.followers.end_offsets()
     }
 
     /// Creates a follower that receives all records written from now on.
@@ -398,7 +398,7 @@ impl Store {
 
     /// Returns the end offset of the log for a slot's range. If read while holding the slot's write lock,
     /// this offset corresponds exactly to the slot's current contents.
-    pub fn cut(&self, slot: Slot) -> u64 {
+    pub fn cutoff_offset(&self, slot: Slot) -> u64 {
         let pending: &Mutex<PendingRecords> = &self.owner.core.ranges[slot.range()].pending;
         pending.lock().end()
     }
@@ -475,11 +475,11 @@ impl Store {
         core.poison.close();
         core.written.wake();
         core.durable.wake();
-        self.record_durable_ends()
+        self.record_durable_offsets()
     }
 
     /// Records each log's durable end offset in its manifest.
-    pub(crate) fn record_durable_ends(&self) -> Result<(), Error> {
+    pub(crate) fn record_durable_offsets(&self) -> Result<(), Error> {
         let core = &*self.owner.core;
         for range in core.ranges.iter() {
             let mut manifest = range.manifest.lock();

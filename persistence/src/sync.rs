@@ -123,7 +123,7 @@ impl Syncer {
 
     fn remove_journal(&mut self) -> Result<(), Error> {
         let Some(journal) = self.journal.take() else { return Ok(()) };
-        self.sync_all(&journal.unsynced_increments()).inspect_err(|error| self.core.poison(error))?;
+        self.sync_all(&journal.unsynced_incremental_files()).inspect_err(|error| self.core.poison(error))?;
         journal.remove()
     }
 
@@ -192,7 +192,7 @@ impl Syncer {
             return Ok(());
         }
         let others = |log: &Arc<LogFile>| logs.iter().all(|(_, other)| !Arc::ptr_eq(log, other));
-        let behind: Vec<_> = journal.unsynced_increments().into_iter().filter(others).collect();
+        let behind: Vec<_> = journal.unsynced_incremental_files().into_iter().filter(others).collect();
         self.sync_logs(logs, tell)?;
         self.sync_all(&behind)?;
         // Nothing depends on the journal now, regardless of its state.

@@ -4,7 +4,7 @@ use shared::slot::Slot;
 
 use crate::error::Error;
 use crate::generation::AppendOutcome;
-use crate::record::{LocatedEffect, parse_effects};
+use crate::record::{LocatedEffect, parse_mutations};
 use crate::store::Store;
 
 /// Records appended from another node's log but not yet applied to the keyspace.
@@ -33,11 +33,11 @@ impl Store {
     /// if the store is poisoned.
     pub fn append_records<'r>(&self, runs: &[(usize, &'r [u8])]) -> Result<UnappliedRecords<'r>, Error> {
         let core = self.core();
-        let (mut ends, mut effects) = (self.ends(), Vec::new());
+        let (mut ends, mut effects) = (self.end_offsets(), Vec::new());
         for &(range, records) in runs {
             let end = ends.get_mut(range).ok_or(Error::NoSuchRange { range })?;
             effects.append(
-                &mut parse_effects(range, *end, records).map_err(|what| Error::Unfit { range, what })?,
+                &mut parse_mutations(range, *end, records).map_err(|what| Error::Unfit { range, what })?,
             );
             *end += records.len() as u64;
         }

@@ -111,7 +111,7 @@ impl DocumentId {
 
     /// Key that stores the text most recently read by API clients, along with the changes that led up to it.
     /// The value is a string with a TTL.
-    pub fn seen_key(&self) -> String {
+    pub fn last_read_key(&self) -> String {
         format!("doc:{{{self}}}:seen")
     }
 
@@ -127,7 +127,7 @@ impl DocumentId {
 
     /// The document's URL path in the web app. Slashes stay unescaped unless a browser would normalize the
     /// path by resolving `.` and `..`. The web app does the same (`doc-service/web/src/address.ts`).
-    pub fn page_path(&self) -> String {
+    pub fn web_app_path(&self) -> String {
         let is_resolved = self.0.split('/').any(|segment| matches!(segment, "" | "." | ".."));
         let segments: Vec<String> = self.0.split('/').map(path_segment).collect();
         format!("/d/{}", if is_resolved { path_segment(&self.0) } else { segments.join("/") })
@@ -135,7 +135,7 @@ impl DocumentId {
 
     /// Returns two keys: a hash that stores the responses to `Idempotency-Key` requests, and a list that
     /// records their order.
-    pub fn receipt_keys(&self) -> [String; 2] {
+    pub fn idempotency_keys(&self) -> [String; 2] {
         ["receipts", "receipts:order"].map(|name| format!("{}:{name}", self.snapshot_key()))
     }
 

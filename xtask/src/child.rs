@@ -82,7 +82,7 @@ impl Service {
     ///
     /// # Errors
     /// Fails if the process exited soon after starting, since a restart would not help.
-    pub(crate) fn keep_alive(&mut self) -> TaskResult {
+    pub(crate) fn restart_if_exited(&mut self) -> TaskResult {
         let Some(how) = self.exit_reason() else { return Ok(()) };
         if self.started.elapsed() < LIVES_AT_LEAST {
             return Err(how);

@@ -20,7 +20,7 @@ pub(crate) fn test() -> TaskResult {
 
 /// Installs all the required software except for the npm packages.
 pub(crate) fn install() -> TaskResult {
-    if !setup::on_path("prometheus-redis-exporter") {
+    if !setup::is_on_path("prometheus-redis-exporter") {
         setup::install(&["prometheus-redis-exporter"])?;
     }
     for name in PYTHONS {

@@ -96,7 +96,8 @@ fn main() -> ExitCode {
         "po" => translations::update(),
         "web" => web::build(),
         "pictures" => screenshots::take(rest),
-        "setup" => setup::packages(setup::Purpose::Test).and_then(|()| setup::node_packages()),
+        "setup" => setup::install_system_packages(setup::Purpose::Test)
+            .and_then(|()| setup::install_all_node_packages()),
         "help" | "--help" | "-h" => {
             print!("{USAGE}");
             Ok(())

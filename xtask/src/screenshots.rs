@@ -24,7 +24,7 @@ const PACKAGES: &[&str] = &[
 
 /// Installs packages, builds everything, and retakes the named screenshots, or all of them by default.
 pub(crate) fn take(names: &[String]) -> TaskResult {
-    setup::packages(setup::Purpose::Run)?;
+    setup::install_system_packages(setup::Purpose::Run)?;
     setup::install(PACKAGES)?;
     setup::install_node_packages(&root().join(SCRIPTS))?;
     web::build()?;

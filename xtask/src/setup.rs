@@ -93,8 +93,8 @@ const TEST_PROGRAMS: &[&str] = &[
 const NEXTEST: (&str, &str) = ("cargo-nextest", "0.9.143");
 
 /// Installs missing system packages.
-pub(crate) fn packages(purpose: Purpose) -> TaskResult {
-    if !on_path("apt-get") {
+pub(crate) fn install_system_packages(purpose: Purpose) -> TaskResult {
+    if !is_on_path("apt-get") {
         return check_without_apt(purpose);
     }
     let mut wanted: Vec<&str> = [BUILD_PACKAGES, RUN_PACKAGES].concat();
@@ -104,7 +104,7 @@ pub(crate) fn packages(purpose: Purpose) -> TaskResult {
     // Node.js and npm are needed to build the web app. An installed Node.js that is newer than Debian's is
     // left in place.
     for (program, package) in [("node", "nodejs"), ("npm", "npm")] {
-        if !on_path(program) {
+        if !is_on_path(program) {
             wanted.push(package);
         }
     }
@@ -117,17 +117,17 @@ pub(crate) fn install(wanted: &[&str]) -> TaskResult {
     if missing.is_empty() {
         return Ok(());
     }
-    if !is_root() && !on_path("sudo") {
+    if !is_root() && !is_on_path("sudo") {
         return Err(format!(
             "required packages are missing; run as root: apt-get install {}",
             missing.join(" ")
         ));
     }
     println!("xtask: installing {}", missing.join(" "));
-    run_to_completion(as_root("apt-get", &["update", "--quiet"]))?;
+    run_to_completion(run_as_root("apt-get", &["update", "--quiet"]))?;
     let mut arguments = vec!["install", "--yes", "--quiet", "--no-install-recommends"];
     arguments.extend(&missing);
-    run_to_completion(as_root("apt-get", &arguments))
+    run_to_completion(run_as_root("apt-get", &arguments))
 }
 
 /// Checks for libraries and executables on a system without apt. Installs nothing.
@@ -141,7 +141,7 @@ fn check_without_apt(purpose: Purpose) -> TaskResult {
         return Err(format!("pkg-config could not find {}. To install:\n{ELSEWHERE}", missing.join(", ")));
     }
     let needed = if purpose == Purpose::Test { TEST_PROGRAMS } else { &[] };
-    let missing: Vec<&str> = needed.iter().filter(|program| !on_path(program)).copied().collect();
+    let missing: Vec<&str> = needed.iter().filter(|program| !is_on_path(program)).copied().collect();
     if missing.is_empty() {
         return Ok(());
     }
@@ -149,8 +149,8 @@ fn check_without_apt(purpose: Purpose) -> TaskResult {
 }
 
 /// Installs the test runner if it is missing.
-pub(crate) fn nextest() -> TaskResult {
-    if on_path(NEXTEST.0) || cargo_home().join("bin").join(NEXTEST.0).exists() {
+pub(crate) fn install_nextest() -> TaskResult {
+    if is_on_path(NEXTEST.0) || cargo_home().join("bin").join(NEXTEST.0).exists() {
         return Ok(());
     }
     println!("xtask: installing {} {}", NEXTEST.0, NEXTEST.1);
@@ -160,7 +160,7 @@ pub(crate) fn nextest() -> TaskResult {
 }
 
 /// Installs a crates.io tool into `target/`, unless this version is present. Returns its path.
-pub(crate) fn cargo_tool(name: &str, version: &str) -> Result<PathBuf, String> {
+pub(crate) fn install_cargo_tool(name: &str, version: &str) -> Result<PathBuf, String> {
     let tools = root().join("target/tools");
     let mut install = cargo_command();
     install.args(["install", name, "--version", version, "--locked", "--debug", "--quiet", "--root"]);
@@ -170,7 +170,7 @@ pub(crate) fn cargo_tool(name: &str, version: &str) -> Result<PathBuf, String> {
 }
 
 /// Installs Node.js packages for every test directory with a lockfile.
-pub(crate) fn node_packages() -> TaskResult {
+pub(crate) fn install_all_node_packages() -> TaskResult {
     for folder in [
         "cluster/tests/ioredis",
         "cluster/tests/programs",
@@ -214,7 +214,7 @@ fn is_installed(package: &str) -> bool {
 }
 
 /// Returns true if an executable is installed.
-pub(crate) fn on_path(program: &str) -> bool {
+pub(crate) fn is_on_path(program: &str) -> bool {
     let path = std::env::var_os("PATH").unwrap_or_default();
     std::env::split_paths(&path).any(|folder| folder.join(program).is_file())
 }
@@ -230,7 +230,7 @@ fn is_root() -> bool {
 }
 
 /// Runs the command as root, using sudo if needed. Never prompts.
-pub(crate) fn as_root(program: &str, arguments: &[&str]) -> Command {
+pub(crate) fn run_as_root(program: &str, arguments: &[&str]) -> Command {
     let mut command = if is_root() {
         Command::new(program)
     } else {

@@ -41,7 +41,7 @@ pub(crate) fn test(deep: bool) -> TaskResult {
 /// arguments.
 pub(crate) fn sim(words: &[String]) -> TaskResult {
     if let Some(("processes", words)) = words.split_first().map(|(first, others)| (first.as_str(), others)) {
-        return processes(words);
+        return run_process_test(words);
     }
     if words.first().is_some_and(|word| word == "plants") {
         return run_injected_bugs(&words[1..]);
@@ -75,7 +75,7 @@ pub(crate) fn sim(words: &[String]) -> TaskResult {
 
 /// Runs the real-process test for longer than `cargo xtask test` does. Accepts `[--minutes M | --seconds S]
 /// [--seed N]`.
-fn processes(words: &[String]) -> TaskResult {
+fn run_process_test(words: &[String]) -> TaskResult {
     let mut cargo = cargo_command();
     cargo.args(["test", "--locked", "--test", "service", "processes::"]);
     cargo.args(["--", "--nocapture", "--test-threads=1"]).current_dir(root());

@@ -63,7 +63,7 @@ const DATA: [(&str, &str, &str); 2] = [
 
 /// Syncs every catalog with the code. New messages are added untranslated, and obsolete ones are removed.
 pub(crate) fn update() -> TaskResult {
-    let template = template()?;
+    let template = write_template()?;
     for (_, catalog) in catalogs()? {
         if !catalog.exists() {
             fs::copy(&template, &catalog).map_err(|error| format!("{}: {error}", catalog.display()))?;
@@ -80,7 +80,7 @@ pub(crate) fn update() -> TaskResult {
 
 /// Checks that every catalog translates every message, with the right placeholders.
 pub(crate) fn check() -> TaskResult {
-    let template = template()?;
+    let template = write_template()?;
     catalogs()?.into_iter().try_for_each(|(_, catalog)| {
         let mut compare = tool("msgcmp", &["--no-fuzzy-matching"]);
         compare.arg(catalog).arg(&template);
@@ -120,7 +120,7 @@ fn catalogs() -> Result<Vec<(String, PathBuf)>, String> {
 }
 
 /// Writes all messages to a template and returns its path.
-fn template() -> Result<PathBuf, String> {
+fn write_template() -> Result<PathBuf, String> {
     let web = fs::read_dir(root().join(WEB_MESSAGES)).map_err(|error| format!("{WEB_MESSAGES}: {error}"))?;
     let mut files: Vec<PathBuf> = web.flatten().map(|entry| entry.path()).collect();
     for folder in CODE {
@@ -162,10 +162,11 @@ fn extract_messages(code: &str) -> Vec<(String, Option<String>)> {
         for (at, _) in code.match_indices(mark) {
             let is_whole_name =
                 !code[..at].ends_with(|letter: char| letter.is_alphanumeric() || letter == '_');
-            if let Some((one, rest)) = literal(&code[at + mark.len()..]).filter(|_| is_whole_name)
+            if let Some((one, rest)) =
+                parse_string_literal(&code[at + mark.len()..]).filter(|_| is_whole_name)
                 && !(mark == ERROR && one.contains('{'))
             {
-                let many = rest.strip_prefix(',').and_then(literal).filter(|_| has_plural);
+                let many = rest.strip_prefix(',').and_then(parse_string_literal).filter(|_| has_plural);
                 found.push((one, many.map(|(many, _)| many)));
             }
         }
@@ -174,7 +175,7 @@ fn extract_messages(code: &str) -> Vec<(String, Option<String>)> {
 }
 
 /// Parses a leading string literal. Returns its text and the remaining code.
-fn literal(code: &str) -> Option<(String, &str)> {
+fn parse_string_literal(code: &str) -> Option<(String, &str)> {
     let (quote, mut rest) = code.trim_start().split_at_checked(1)?;
     let quote = quote.parse().ok().filter(|quote| matches!(quote, '"' | '\''))?;
     let mut text = String::new();

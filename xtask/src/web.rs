@@ -30,7 +30,7 @@ const STAMP: &str = "node_modules/.built";
 /// Builds the web app if anything has changed. If npm is not installed, the service is built without the web
 /// app.
 pub(crate) fn build() -> TaskResult {
-    if !setup::on_path("npm") || !setup::on_path("node") {
+    if !setup::is_on_path("npm") || !setup::is_on_path("node") {
         println!("xtask: npm not found, skipping the web app; install Node.js and npm to build it");
         return Ok(());
     }

@@ -28,11 +28,11 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
 });
 
 fn read(bytes: &[u8]) {
-    if let Ok(Some(packet)) = packet::next(&mut BytesMut::from(bytes)) {
+    if let Ok(Some(packet)) = packet::next_gossip_packet(&mut BytesMut::from(bytes)) {
         let written = packet::encode(packet.sender, &packet.message);
         assert_eq!(&written[..], &bytes[..written.len()]);
     }
-    if let Ok(Some(frame)) = packet::frame(bytes) {
+    if let Ok(Some(frame)) = packet::decode_frame(bytes) {
         let _packet = link_packet::read(frame);
     }
 }

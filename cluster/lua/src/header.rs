@@ -30,7 +30,7 @@ impl ScriptFlags {
     }
 
     /// Adds a flag by name. Returns `None` if the name is unknown.
-    pub(crate) fn with(self, name: &[u8]) -> Option<ScriptFlags> {
+    pub(crate) fn with_flag(self, name: &[u8]) -> Option<ScriptFlags> {
         let bit = ScriptFlags::NAMES.iter().position(|known| known.as_bytes().eq_ignore_ascii_case(name))?;
         Some(ScriptFlags(self.0 | 1 << bit))
     }
@@ -56,7 +56,7 @@ pub fn script_flags(source: &[u8]) -> Result<Option<ScriptFlags>, String> {
             word.strip_prefix("flags=").ok_or_else(|| format!("Unknown lua shebang option: {word}"))?;
         for name in names.split(',').filter(|name| !name.is_empty()) {
             let unknown = || format!("Unexpected flag in script shebang: {name}");
-            flags = flags.with(name.as_bytes()).ok_or_else(unknown)?;
+            flags = flags.with_flag(name.as_bytes()).ok_or_else(unknown)?;
         }
     }
     Ok(Some(flags))
@@ -98,7 +98,7 @@ pub(crate) fn validate_name(name: &[u8]) -> Result<String, &'static str> {
 }
 
 /// Returns the source without its header. Keeps the newline to preserve line numbers.
-pub(crate) fn body(source: &[u8]) -> &[u8] {
+pub(crate) fn strip_header(source: &[u8]) -> &[u8] {
     let end = source.iter().position(|byte| *byte == b'\n').filter(|_| source.starts_with(b"#!"));
     &source[end.unwrap_or(0)..]
 }

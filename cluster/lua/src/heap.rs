@@ -26,7 +26,7 @@ pub(crate) const TICK_INSTRUCTIONS_MAX: i32 = 250;
 
 /// Runs between instructions to abort the script if needed and collect garbage.
 pub(crate) fn tick(state: &mut State) -> Result<u32> {
-    scope::check(state)?;
+    scope::check_can_continue(state)?;
     if state.top > STACK_VALUES_MAX {
         return fail("stack overflow");
     }
@@ -36,7 +36,7 @@ pub(crate) fn tick(state: &mut State) -> Result<u32> {
 /// Ensures that the heap has room for an allocation of size `bytes`. All live values must be on the stack.
 #[inline]
 pub(crate) fn reserve(state: &mut State, bytes: usize) -> Result<()> {
-    if state.gc.total_alloc().saturating_add(bytes) >= scope::with(|scope| scope.run.collect_at) {
+    if state.gc.total_alloc().saturating_add(bytes) >= scope::with_current(|scope| scope.run.collect_at) {
         collect(state)?;
     }
     check_capacity(state, bytes)
@@ -66,7 +66,7 @@ pub(crate) fn collect(state: &mut State) -> Result<()> {
     let instructions = (HEAP_BYTES_MAX / 4 / longest).clamp(1, TICK_INSTRUCTIONS_MAX as usize) as i32;
     state.hook.base_hook_count = instructions;
     state.hook.hook_count = state.hook.hook_count.min(instructions);
-    scope::with(|scope| {
+    scope::with_current(|scope| {
         let room = HEAP_BYTES_MAX.saturating_sub(live);
         scope.run.collect_at = live + live.min(room / 2).max(GARBAGE_BYTES_MIN);
         scope.run.was_large |= before > LARGE_BYTES;

@@ -97,7 +97,7 @@ impl Interpreter {
     /// Fails if the script has a syntax error, is too long, or is too deeply nested.
     pub fn compile(&mut self, source: &[u8], host: &mut dyn ScriptHost) -> Result<Function, String> {
         let compiled = self.run_protected(host, |state, globals| {
-            let value = compile(state, header::body(source), "@user_script", globals.proxy)?;
+            let value = compile(state, header::strip_header(source), "@user_script", globals.proxy)?;
             Function::anchor(state, value, true)
         });
         compiled
@@ -117,11 +117,11 @@ impl Interpreter {
         let mut is_compiled = false;
         self.run.registered = Some(Vec::new());
         let loaded = self.run_protected(host, |state, globals| {
-            let library = compile(state, header::body(source), "@user_function", globals.proxy)?;
+            let library = compile(state, header::strip_header(source), "@user_function", globals.proxy)?;
             is_compiled = true;
-            sandbox::redirect(state, globals.proxy, globals.loading)?;
+            sandbox::set_proxy_target(state, globals.proxy, globals.loading)?;
             let loaded = state.call(library, &[]);
-            sandbox::redirect(state, globals.proxy, globals.running).and(loaded)
+            sandbox::set_proxy_target(state, globals.proxy, globals.running).and(loaded)
         });
         match (loaded, self.run.registered.take().unwrap_or_default()) {
             (Err((error, _)), _) if is_compiled => {
@@ -157,7 +157,7 @@ impl Interpreter {
             if let Some(failure) = error_reply(state, result) {
                 return Ok(Err(failure));
             }
-            let has_booleans = scope::with(|scope| scope.run.protocol) == Protocol::Resp3;
+            let has_booleans = scope::with_current(|scope| scope.run.protocol) == Protocol::Resp3;
             ReplyWriter { state, out, start, protocol, has_booleans }.write_value(result, 0).map(Ok)
         });
         result.unwrap_or_else(|(mut failure, place)| {
@@ -189,14 +189,15 @@ impl Interpreter {
             Ok(Err(error)) => error,
             Err(_) => {
                 *is_broken = true;
-                return Err((failure("the Lua interpreter has failed"), None));
+                return Err((script_error("the Lua interpreter has failed"), None));
             }
         };
         *is_broken |= matches!(error, LuaError::Memory);
         let failure = match state.error_object.take() {
-            Some(value) => error_reply(state, value)
-                .unwrap_or_else(|| failure(&state.text(value).unwrap_or_else(|| "unknown error".into()))),
-            None => failure(&error.to_string()),
+            Some(value) => error_reply(state, value).unwrap_or_else(|| {
+                script_error(&state.text(value).unwrap_or_else(|| "unknown error".into()))
+            }),
+            None => script_error(&error.to_string()),
         };
         let place = source_location(state);
         state.close_upvalues(bottom);
@@ -226,7 +227,7 @@ fn error_reply(state: &mut State, value: Val) -> Option<ScriptError> {
     Some(ScriptError { text: state.text(text)?, is_of_command: state.field(table, COUNTED).is_truthy() })
 }
 
-fn failure(message: &str) -> ScriptError {
+fn script_error(message: &str) -> ScriptError {
     ScriptError { text: format!("ERR {message}"), is_of_command: false }
 }
 

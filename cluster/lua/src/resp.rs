@@ -89,7 +89,7 @@ pub(crate) struct ReplyWriter<'w> {
 impl ReplyWriter<'_> {
     /// Appends a value nested `depth` tables deep.
     pub(crate) fn write_value(&mut self, value: Val, depth: usize) -> Result<()> {
-        scope::visit(self.state)?;
+        scope::check_traversal_limits(self.state)?;
         if self.out.len() - self.start > heap::HEAP_BYTES_MAX {
             return fail("the script's reply is too long");
         }

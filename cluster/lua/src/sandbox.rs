@@ -8,7 +8,7 @@ use crate::values::{LuaTable, Result, State, Val, Values, fail};
 const REAL: Val = Val::LightUserdata(1);
 
 /// Returns a proxy for a table.
-pub(crate) fn read_only(state: &mut State, real: LuaTable) -> Result<LuaTable> {
+pub(crate) fn read_only_proxy(state: &mut State, real: LuaTable) -> Result<LuaTable> {
     // `getmetatable` returns `shown`, an empty read-only proxy that also appears as its own metatable.
     let (shown, nothing) = (state.table(0), state.table(0));
     let proxy = state.table(0);
@@ -17,13 +17,13 @@ pub(crate) fn read_only(state: &mut State, real: LuaTable) -> Result<LuaTable> {
         state.set_field(metatable, "__newindex", refuse)?;
         state.set_field(metatable, "__metatable", Val::Table(shown))?;
         state.set_metatable(proxy, metatable);
-        redirect(state, proxy, real)?;
+        set_proxy_target(state, proxy, real)?;
     }
     Ok(proxy)
 }
 
 /// Points a proxy at a different table.
-pub(crate) fn redirect(state: &mut State, proxy: LuaTable, real: LuaTable) -> Result<()> {
+pub(crate) fn set_proxy_target(state: &mut State, proxy: LuaTable, real: LuaTable) -> Result<()> {
     let Some(metatable) = state.metatable(proxy) else { return Ok(()) };
     state.set(metatable, REAL, Val::Table(real))?;
     state.set_field(metatable, "__index", Val::Table(real))

@@ -97,7 +97,7 @@ pub(crate) struct ScriptState {
     pub(crate) compiled: usize,
     /// Native stack address at the start of the script.
     pub(crate) stack_start: usize,
-    /// Number of calls to [`visit`].
+    /// Number of calls to [`check_traversal_limits`].
     pub(crate) visits: u32,
     /// True if the heap has grown large at any point. This matters because its arenas never shrink.
     pub(crate) was_large: bool,
@@ -125,7 +125,7 @@ pub(crate) fn enter<T>(scope: ScriptScope<'_>, work: impl FnOnce() -> T) -> T {
 }
 
 /// Borrows the current scope. `work` must not run Lua code.
-pub(crate) fn with<T>(work: impl FnOnce(ScriptScope<'_>) -> T) -> T {
+pub(crate) fn with_current<T>(work: impl FnOnce(ScriptScope<'_>) -> T) -> T {
     SCOPE.with(work)
 }
 
@@ -139,12 +139,12 @@ pub(crate) fn stack_position() -> usize {
 /// Limits the depth and duration of a value traversal in Rust. Call it once per value. Shared tables can make
 /// a traversal far longer than the value's size suggests, and stack frame sizes vary by build.
 #[inline]
-pub(crate) fn visit(state: &mut State) -> Result<()> {
-    let (visits, start) = with(|scope| {
+pub(crate) fn check_traversal_limits(state: &mut State) -> Result<()> {
+    let (visits, start) = with_current(|scope| {
         scope.run.visits = scope.run.visits.wrapping_add(1);
         (scope.run.visits, scope.run.stack_start)
     });
-    if visits % VISITS_PER_CHECK == 0 { check(state) } else { check_stack(start) }
+    if visits % VISITS_PER_CHECK == 0 { check_can_continue(state) } else { check_stack(start) }
 }
 
 #[inline]
@@ -156,8 +156,8 @@ fn check_stack(start: usize) -> Result<()> {
 }
 
 /// Checks that the script has stack space left and has not been aborted by the host.
-pub(crate) fn check(state: &mut State) -> Result<()> {
-    let (agrees, start) = with(|scope| (scope.host.check(), scope.run.stack_start));
+pub(crate) fn check_can_continue(state: &mut State) -> Result<()> {
+    let (agrees, start) = with_current(|scope| (scope.host.check(), scope.run.stack_start));
     let Err(reason) = agrees else { return check_stack(start) };
     // If the script catches the error, its next instruction fails too.
     (state.hook.base_hook_count, state.hook.hook_count) = (1, 1);

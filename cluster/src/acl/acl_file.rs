@@ -13,12 +13,12 @@ use super::user::{AclUser, RuleContext};
 pub type UserTable = BTreeMap<Vec<u8>, Arc<AclUser>>;
 
 /// Splits text into lines.
-pub fn lines(text: &[u8]) -> impl Iterator<Item = &[u8]> {
+pub fn split_lines(text: &[u8]) -> impl Iterator<Item = &[u8]> {
     text.split(|byte| *byte == b'\n')
 }
 
 /// Splits a line into words. Quoting is not supported.
-pub fn words(line: &[u8]) -> impl Iterator<Item = &[u8]> {
+pub fn split_words(line: &[u8]) -> impl Iterator<Item = &[u8]> {
     line.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty())
 }
 
@@ -28,7 +28,7 @@ pub fn words(line: &[u8]) -> impl Iterator<Item = &[u8]> {
 ///
 /// Fails if the name is missing, a rule is invalid, or the user already exists. The error message explains
 /// the cause and never contains a password.
-pub fn add(table: &mut UserTable, words: &[&[u8]], grammar: RuleContext<'_>) -> Result<(), String> {
+pub fn add_user(table: &mut UserTable, words: &[&[u8]], grammar: RuleContext<'_>) -> Result<(), String> {
     let [name, rules @ ..] = words else { return Err("the user has no name".into()) };
     let shown = String::from_utf8_lossy(name);
     let user = AclUser::new(name, grammar).with_rules(rules, grammar).map_err(|error| match error {
@@ -54,10 +54,10 @@ pub fn read(path: &Path, grammar: RuleContext<'_>) -> Result<UserTable, String> 
     let text =
         fs::read(path).map_err(|error| format!("Error loading ACLs, opening file '{file}': {error}"))?;
     let mut table = UserTable::new();
-    for (number, line) in (1..).zip(lines(&text)) {
-        let added = match &words(line).collect::<Vec<_>>()[..] {
+    for (number, line) in (1..).zip(split_lines(&text)) {
+        let added = match &split_words(line).collect::<Vec<_>>()[..] {
             [] | [[b'#', ..], ..] => Ok(()),
-            [b"user", words @ ..] => add(&mut table, words, grammar),
+            [b"user", words @ ..] => add_user(&mut table, words, grammar),
             _ => Err("line should start with user keyword".into()),
         };
         added.map_err(|why| format!("{file}:{number}: {why}"))?;
@@ -71,7 +71,8 @@ pub fn read(path: &Path, grammar: RuleContext<'_>) -> Result<UserTable, String> 
 ///
 /// Fails if an I/O error occurs.
 pub fn write(path: &Path, table: &UserTable) -> std::io::Result<()> {
-    let text: Vec<u8> = table.values().flat_map(|user| user.line().into_iter().chain([b'\n'])).collect();
+    let text: Vec<u8> =
+        table.values().flat_map(|user| user.to_acl_line().into_iter().chain([b'\n'])).collect();
     let new = path.with_extension(format!("new-{:016x}", rustidocs_runtime::rng::random_u64()));
     let written = fs::create_private(&new, &text).and_then(|()| fs::rename(&new, path));
     if written.is_err() {

@@ -88,7 +88,7 @@ impl Selector {
                 let access = Access { read: letters.contains(&b'r'), write: letters.contains(&b'w') };
                 self.add_keys(rule.get(letters.len() + 2..).unwrap_or_default(), access)?;
             }
-            [b'&', ..] if self.has_all_channels() => return Err(RuleErrorKind::AfterAllChannels),
+            [b'&', ..] if self.allows_all_channels() => return Err(RuleErrorKind::AfterAllChannels),
             [b'&', ..] if self.channels.iter().any(|known| *known == rule[1..]) => {}
             [b'&', ..] => self.channels.push(rule[1..].to_vec()),
             [sign @ (b'+' | b'-'), name @ ..] => self.set_commands(*sign == b'+', name, catalog)?,
@@ -98,14 +98,14 @@ impl Selector {
     }
 
     fn add_keys(&mut self, pattern: &[u8], access: Access) -> Result<(), RuleErrorKind> {
-        if self.has_all_keys(Access::BOTH) {
+        if self.allows_all_keys(Access::BOTH) {
             return Err(RuleErrorKind::AfterAllKeys);
         }
         match self.keys.iter_mut().find(|(known, _)| known == pattern) {
             Some((_, old)) => *old = Access { read: old.read | access.read, write: old.write | access.write },
             None => self.keys.push((pattern.to_vec(), access)),
         }
-        if self.has_all_keys(Access::BOTH) {
+        if self.allows_all_keys(Access::BOTH) {
             self.keys.retain(|(pattern, _)| pattern == b"*");
         }
         Ok(())
@@ -175,7 +175,7 @@ impl Selector {
     }
 
     /// Returns true if this access is allowed for all keys.
-    pub fn has_all_keys(&self, access: Access) -> bool {
+    pub fn allows_all_keys(&self, access: Access) -> bool {
         self.keys.iter().any(|(pattern, allowed)| pattern == b"*" && allowed.includes(access))
     }
 
@@ -183,10 +183,10 @@ impl Selector {
     /// selector's channel patterns.
     pub fn allows_channel(&self, name: &[u8], is_pattern: bool) -> bool {
         let allows = |own: &Vec<u8>| if is_pattern { own == name } else { glob::matches(own, name) };
-        self.has_all_channels() || self.channels.iter().any(allows)
+        self.allows_all_channels() || self.channels.iter().any(allows)
     }
 
-    fn has_all_channels(&self) -> bool {
+    fn allows_all_channels(&self) -> bool {
         self.channels.first().is_some_and(|first| first == b"*")
     }
 
@@ -196,14 +196,17 @@ impl Selector {
     }
 
     /// Returns true if all databases are allowed.
-    pub fn has_all_databases(&self) -> bool {
+    pub fn allows_all_databases(&self) -> bool {
         self.databases.is_none()
     }
 
     /// Returns true if every request is allowed.
     pub(super) fn allows_all(&self) -> bool {
         let commands = self.from_all && self.command_rules.is_empty();
-        commands && self.has_all_keys(Access::BOTH) && self.has_all_channels() && self.has_all_databases()
+        commands
+            && self.allows_all_keys(Access::BOTH)
+            && self.allows_all_channels()
+            && self.allows_all_databases()
     }
 
     /// Returns the command rules.
@@ -241,7 +244,7 @@ impl Selector {
     /// Returns rules that recreate this selector, regardless of `acl-pubsub-default`.
     pub(super) fn rules(&self) -> Vec<Vec<u8>> {
         let mut rules = self.key_rules();
-        rules.extend((!self.has_all_channels()).then(|| b"resetchannels".to_vec()));
+        rules.extend((!self.allows_all_channels()).then(|| b"resetchannels".to_vec()));
         rules.extend(self.channel_rules());
         rules.extend(self.database_rule());
         rules.extend(self.command_rules());

@@ -78,7 +78,7 @@ impl AclUser {
             self.apply(&rule, grammar).map_err(|reason| RuleError::Rule(text(&rule), reason))?;
             rest = behind;
         }
-        if self.line().len() > USER_BYTES_MAX {
+        if self.to_acl_line().len() > USER_BYTES_MAX {
             return Err(RuleError::TooLong(USER_BYTES_MAX));
         }
         Ok(self)
@@ -174,7 +174,7 @@ impl AclUser {
     }
 
     /// Returns the user's line for `ACL LIST` and ACL files.
-    pub fn line(&self) -> Vec<u8> {
+    pub fn to_acl_line(&self) -> Vec<u8> {
         let state = if self.is_on { &b"on"[..] } else { b"off" };
         let mut words = vec![b"user".to_vec(), self.name.clone(), state.to_vec()];
         match &self.passwords {

@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 
-use super::acl_file::{self, UserTable, lines, words};
+use super::acl_file::{self, UserTable, split_lines, split_words};
 use super::catalog::Catalog;
 use super::log::AclLog;
 use super::user::{AclUser, DEFAULT, RuleContext, hash};
@@ -69,7 +69,7 @@ impl Users {
         }
         for directive in &settings.users {
             let words: Vec<_> = directive.words.iter().map(String::as_bytes).collect();
-            let added = acl_file::add(&mut table, &words, users.rule_context(config));
+            let added = acl_file::add_user(&mut table, &words, users.rule_context(config));
             added.map_err(|why| format!("{}: {why}", directive.location))?;
         }
         users.configure(table);
@@ -134,7 +134,7 @@ impl Users {
         let (table, stored) = (self.all(globals), globals.get(Global::Users));
         let state = self.state.lock();
         let names =
-            lines(&stored).filter(|line| !line.starts_with(b"requirepass")).filter_map(parse_username);
+            split_lines(&stored).filter(|line| !line.starts_with(b"requirepass")).filter_map(parse_username);
         names.filter(|name| table.get(*name) != state.configured.get(*name)).map(<[u8]>::to_vec).collect()
     }
 
@@ -145,8 +145,8 @@ impl Users {
 
     fn merge(&self, state: &mut State, stored: &[u8]) {
         let (mut table, mut before) = (state.configured.clone(), std::mem::take(&mut state.parsed));
-        for line in lines(stored) {
-            match words(line).take(3).collect::<Vec<_>>()[..] {
+        for line in split_lines(stored) {
+            match split_words(line).take(3).collect::<Vec<_>>()[..] {
                 [b"user", name, _] => {
                     let user = before.remove(line).unwrap_or_else(|| self.parse(line));
                     state.parsed.insert(line.to_vec(), Arc::clone(&user));
@@ -170,7 +170,7 @@ impl Users {
     /// does not support.
     fn parse(&self, line: &[u8]) -> Arc<AclUser> {
         let (name, rules) =
-            (parse_username(line).unwrap_or_default(), words(line).skip(2).collect::<Vec<_>>());
+            (parse_username(line).unwrap_or_default(), split_words(line).skip(2).collect::<Vec<_>>());
         let grammar = RuleContext { catalog: self.catalog, all_channels: false };
         AclUser::new(name, grammar).with_rules(&rules, grammar).map(Arc::new).unwrap_or_else(|error| {
             tracing::error!(user = %name.escape_ascii(), %error, "cannot read a stored user; disabling it");
@@ -179,9 +179,9 @@ impl Users {
     }
 
     /// Returns the stored changes, updated with this user.
-    pub fn stored_with(&self, stored: &[u8], user: &AclUser) -> Vec<u8> {
+    pub fn stored_changes_with_user(&self, stored: &[u8], user: &AclUser) -> Vec<u8> {
         let mut new = without_user(stored, user.name());
-        new.extend(user.line());
+        new.extend(user.to_acl_line());
         if user.name() == DEFAULT {
             new.extend(b"\nrequirepass default ");
             new.extend(hash(self.state.lock().requirepass.as_bytes()));
@@ -192,7 +192,7 @@ impl Users {
 
     /// Returns the stored changes with a user removed. Leaves a tombstone only if the user could otherwise be
     /// recreated from a configuration.
-    pub fn stored_without(&self, stored: &[u8], name: &[u8], config: &Config) -> Vec<u8> {
+    pub fn stored_changes_without_user(&self, stored: &[u8], name: &[u8], config: &Config) -> Vec<u8> {
         let mut new = without_user(stored, name);
         if config.aclfile.is_some() || self.is_configured(name) {
             new.extend([b"removed ", name, b"\n"].concat());
@@ -202,12 +202,12 @@ impl Users {
 }
 
 /// Returns true if the stored changes include an entry for this user.
-pub fn is_stored(stored: &[u8], name: &[u8]) -> bool {
-    lines(stored).any(|line| parse_username(line) == Some(name))
+pub fn has_stored_changes(stored: &[u8], name: &[u8]) -> bool {
+    split_lines(stored).any(|line| parse_username(line) == Some(name))
 }
 
 fn parse_username(line: &[u8]) -> Option<&[u8]> {
-    words(line).nth(1)
+    split_words(line).nth(1)
 }
 
 fn without_user(stored: &[u8], name: &[u8]) -> Vec<u8> {

@@ -251,7 +251,7 @@ impl Bus {
 
     /// Syncs the journal without holding the engine lock.
     pub(super) fn sync_journal(&self) {
-        let Some(unsynced) = self.state.lock().nodes_conf.unsynced() else { return };
+        let Some(unsynced) = self.state.lock().nodes_conf.unsynced_record() else { return };
         let synced = unsynced.sync();
         let state = &mut *self.state.lock();
         match synced {
@@ -372,8 +372,8 @@ impl Bus {
 
     /// The version of this node's subscription interest set, if any publishing peer has yet to acknowledge
     /// it.
-    pub fn unconfirmed_interest(&self) -> Option<u64> {
-        let version = self.pubsub.interest.last_added();
+    pub fn unacked_interest_version(&self) -> Option<u64> {
+        let version = self.pubsub.interest.required_version();
         (!self.messages.incoming.all_acked(version)).then_some(version)
     }
 
@@ -421,7 +421,7 @@ impl Bus {
     /// Handles a packet received on a link.
     pub(super) fn handle_packet(&self, link: &GossipLink, local: IpAddr, remote: IpAddr, packet: Packet) {
         let Packet { sender, message } = packet;
-        self.counters.record_received(PacketKind::of(&message));
+        self.counters.record_received(PacketKind::for_message(&message));
         self.handle(EngineEvent::Received { link: link.id, local, remote, sender, message });
         if self.view.has_node(sender) {
             link.set_peer(sender);
@@ -434,7 +434,7 @@ impl Bus {
     }
 
     /// Takes the pending requests to open links.
-    pub(super) fn take_dials(&self) -> Vec<(Arc<GossipLink>, SocketAddr)> {
+    pub(super) fn take_dial_requests(&self) -> Vec<(Arc<GossipLink>, SocketAddr)> {
         std::mem::take(&mut *self.dials.lock())
     }
 
@@ -474,13 +474,13 @@ impl Bus {
                 Effect::Close(link) => self.links.close(link),
                 Effect::Send { link, message } => {
                     if state.unsaved.is_none() {
-                        self.counters.record_sent(PacketKind::of(&message), 1);
+                        self.counters.record_sent(PacketKind::for_message(&message), 1);
                         self.links.send(link, packet::encode(state.engine.topology().my_id(), &message));
                     }
                 }
             }
         }
-        self.view.set_lease(state.engine.leased_until());
+        self.view.set_lease(state.engine.lease_expiry());
     }
 
     fn update_view(&self, state: &EngineState) {
@@ -495,7 +495,7 @@ impl Bus {
         let peers: Vec<_> = topology.peers().filter_map(messages::dial_target).collect();
         self.messages.set_timeout(engine.settings().node_timeout_ms);
         self.messages.incoming.retain(|peer| topology.member(peer).is_some_and(|member| member.has_joined()));
-        for link in self.messages.dial(&peers, time::now_ms()) {
+        for link in self.messages.set_peers(&peers, time::now_ms()) {
             host.spawn(Box::pin(outgoing::run(Arc::clone(&bus), link)));
         }
     }

@@ -44,13 +44,13 @@ pub(super) enum LinkCloseReason {
 }
 
 /// Serves an incoming link until it closes. The first packet determines the link type.
-pub(super) async fn receive(bus: &Arc<Bus>, link: &Arc<GossipLink>, mut stream: TcpStream) {
+pub(super) async fn serve_incoming(bus: &Arc<Bus>, link: &Arc<GossipLink>, mut stream: TcpStream) {
     let mut buffer = BytesMut::with_capacity(READ_BYTES);
     loop {
-        match packet::frame(&buffer).map(|frame| frame.map(|frame| frame.kind)) {
+        match packet::decode_frame(&buffer).map(|frame| frame.map(|frame| frame.kind)) {
             Ok(None) => {}
             Ok(Some(PacketKind::Publisher)) => {
-                if let Err(ended) = incoming::take_over(bus, stream, buffer) {
+                if let Err(ended) = incoming::adopt_connection(bus, stream, buffer) {
                     tracing::debug!(link = ?link.id, %ended, "message link refused");
                 }
                 return;
@@ -111,7 +111,7 @@ async fn read(
             if link.queue.is_closed() {
                 return LinkCloseReason::Here;
             }
-            match packet::next(&mut buffer) {
+            match packet::next_gossip_packet(&mut buffer) {
                 Ok(Some(packet)) => {
                     *was_heard = true;
                     bus.handle_packet(link, local, remote, packet);
@@ -145,7 +145,9 @@ pub(super) fn reserve_read_space(buffer: &mut BytesMut) {
 async fn write(bus: &Arc<Bus>, link: &GossipLink, mut writer: WriteHalf<'_>) -> LinkCloseReason {
     let (mut packets, mut buffer) = (Vec::new(), WriteBuffer::default());
     while link.queue.take(&mut packets).await {
-        if let Err(ended) = write_timeout(&mut writer, &mut packets, &mut buffer, bus.peer_timeout()).await {
+        if let Err(ended) =
+            write_with_timeout(&mut writer, &mut packets, &mut buffer, bus.peer_timeout()).await
+        {
             return ended;
         }
     }
@@ -157,7 +159,7 @@ async fn write(bus: &Arc<Bus>, link: &GossipLink, mut writer: WriteHalf<'_>) -> 
 pub(super) struct WriteBuffer(Vec<u8>);
 
 /// Writes packets. Fails if the write makes no progress within the timeout.
-pub(super) async fn write_timeout(
+pub(super) async fn write_with_timeout(
     writer: &mut WriteHalf<'_>,
     packets: &mut Vec<Bytes>,
     buffer: &mut WriteBuffer,

@@ -42,7 +42,7 @@ pub async fn run(bus: Arc<Bus>, listeners: Vec<TcpListener>) {
             }
         }
         tick_at = Instant::now() + bus.time_until_tick();
-        for (link, to) in bus.take_dials() {
+        for (link, to) in bus.take_dial_requests() {
             tasks.spawn(connect(Arc::clone(&bus), link, to));
         }
     }
@@ -83,7 +83,7 @@ async fn accept(bus: Arc<Bus>, listener: TcpListener) {
                 links.spawn(async move {
                     let link = bus.links.add_incoming(time::now_ms());
                     match bus.negotiate_encryption(stream).await {
-                        Ok(stream) => connection::receive(&bus, &link, stream).await,
+                        Ok(stream) => connection::serve_incoming(&bus, &link, stream).await,
                         Err(error) => {
                             tracing::warn!(%peer, %error, "Error accepting cluster node connection")
                         }

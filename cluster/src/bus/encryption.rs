@@ -81,7 +81,7 @@ impl Encryption {
         silent_max: Duration,
         handshake_max: Duration,
     ) -> io::Result<TcpStream> {
-        match time::timeout(silent_max, stream.begins_with_tls()).await?? {
+        match time::timeout(silent_max, stream.peer_starts_tls_handshake()).await?? {
             false if self.is_required => {
                 Err(io::Error::other("unencrypted links are not allowed when tls-cluster is enabled"))
             }
@@ -109,12 +109,12 @@ mod tests {
 
     fn with_certificate(folder: &TestDir) -> Encryption {
         let certificates = Certificates::new(folder.path(), "ours");
-        let ([certificate, key], authority) = (certificates.issue("node"), certificates.authority());
+        let ([certificate, key], authority) = (certificates.issue("node"), certificates.ca_certificate());
         let mut settings = RawSettings::default();
         let files =
             [("tls-cert-file", &certificate), ("tls-key-file", &key), ("tls-ca-cert-file", &authority)];
-        files.iter().for_each(|(name, file)| settings.put(name, &[file]).unwrap());
-        settings.put("tls-cluster", &["yes"]).unwrap();
+        files.iter().for_each(|(name, file)| settings.force_set(name, &[file]).unwrap());
+        settings.force_set("tls-cluster", &["yes"]).unwrap();
         let tls = Arc::new(Tls::default());
         tls.read(&Config::from_settings(&settings).unwrap()).unwrap();
         Encryption::new(tls, true)

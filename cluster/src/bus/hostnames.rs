@@ -31,7 +31,7 @@ pub(super) async fn run(bus: Arc<Bus>) {
             last_known.extend(named().filter_map(|peer| Some((peer.id, peer.address?))));
             // Nodes often share port numbers.
             let ports = |id| last_known.get(&id).copied().or(topology.me().address);
-            let lost = named().filter(|peer| !peer.is_linked());
+            let lost = named().filter(|peer| !peer.is_connected());
             lost.filter_map(|peer| Some((peer.id, peer.hostname.clone(), ports(peer.id)?))).collect()
         });
         let looks = lost.iter().map(|(id, hostname, old)| probe_hostname(&bus, *id, hostname, *old));

@@ -20,7 +20,8 @@ use shared::node_id::NodeId;
 use shared::slot_set::SlotSet;
 
 use super::wire::{
-    PacketReader, put_address, put_epoch, put_hostname, put_in_sync, put_known_shards, put_shard, put_terms,
+    PacketReader, put_address, put_epoch, put_hostname, put_in_sync_set, put_known_shards, put_shard,
+    put_terms,
 };
 use crate::engine::{
     Claim, ClaimRequest, GossipEntry, GossipedHealth, Heartbeat, InSyncAck, Message, TransferQuery, Vote,
@@ -142,7 +143,7 @@ impl PacketKind {
     }
 
     /// Returns the packet kind for an engine message.
-    pub fn of(message: &Message) -> PacketKind {
+    pub fn for_message(message: &Message) -> PacketKind {
         match message {
             Message::Ping(_) => PacketKind::Ping,
             Message::Pong(_) => PacketKind::Pong,
@@ -234,8 +235,8 @@ pub enum PacketError {
 ///
 /// # Errors
 /// Fails if the input is not a valid packet. An invalid header is detected after the first 16 bytes.
-pub fn next(buffer: &mut BytesMut) -> Result<Option<Packet>, PacketError> {
-    let Some(frame) = frame(buffer)? else { return Ok(None) };
+pub fn next_gossip_packet(buffer: &mut BytesMut) -> Result<Option<Packet>, PacketError> {
+    let Some(frame) = decode_frame(buffer)? else { return Ok(None) };
     let (packet, length) = (decode(frame)?, frame.len());
     buffer.advance(length);
     Ok(Some(packet))
@@ -245,16 +246,16 @@ pub fn next(buffer: &mut BytesMut) -> Result<Option<Packet>, PacketError> {
 ///
 /// # Errors
 /// Fails if the input is not a valid packet. An invalid header is detected after the first 16 bytes.
-pub fn frame(bytes: &[u8]) -> Result<Option<PacketFrame<'_>>, PacketError> {
-    frame_with_limit(GOSSIP_PACKET_BYTES_MAX, bytes)
+pub fn decode_frame(bytes: &[u8]) -> Result<Option<PacketFrame<'_>>, PacketError> {
+    decode_frame_with_limit(GOSSIP_PACKET_BYTES_MAX, bytes)
 }
 
 /// Decodes the next packet, which must not exceed `bytes_max` bytes. Returns `None` if the packet is
 /// incomplete.
 ///
 /// # Errors
-/// Same as [`frame`].
-pub(super) fn frame_with_limit(
+/// Same as [`decode_frame`].
+pub(super) fn decode_frame_with_limit(
     bytes_max: usize,
     bytes: &[u8],
 ) -> Result<Option<PacketFrame<'_>>, PacketError> {
@@ -309,7 +310,7 @@ fn decode(frame: PacketFrame<'_>) -> Result<Packet, PacketError> {
             term: reader.epoch()?,
             slots: reader.slots()?,
         }),
-        PacketKind::InSync => Message::InSync(reader.shard()?, reader.in_sync()?),
+        PacketKind::InSync => Message::InSync(reader.shard()?, reader.in_sync_set()?),
         PacketKind::Recorded => {
             let shard = reader.shard()?;
             let recorded =
@@ -322,14 +323,14 @@ fn decode(frame: PacketFrame<'_>) -> Result<Packet, PacketError> {
             store: reader.store()?,
             slots: reader.slots()?,
             config_epoch: reader.epoch()?,
-            in_sync: if reader.flag()? { Some(reader.in_sync()?) } else { None },
+            in_sync: if reader.flag()? { Some(reader.in_sync_set()?) } else { None },
             manual: reader.flag()?,
             resigned: if reader.flag()? { Some(reader.epoch()?) } else { None },
         })),
         PacketKind::Vote => Message::Vote(Vote {
             epoch: reader.epoch()?,
             shard: reader.shard()?,
-            recorded: reader.in_sync()?,
+            recorded: reader.in_sync_set()?,
             others: reader.known_shards()?,
         }),
         PacketKind::Handover => Message::Handover,
@@ -377,7 +378,7 @@ fn decode_heartbeat(reader: &mut PacketReader<'_>) -> Result<Heartbeat, PacketEr
         run: RunId(reader.u64()?),
         up: reader.flag()?,
         slots: reader.slots()?,
-        rumors: decode_rumors(reader)?,
+        rumors: decode_gossip_entries(reader)?,
     })
 }
 
@@ -389,7 +390,7 @@ fn decode_own_address(reader: &mut PacketReader<'_>) -> Result<Address, PacketEr
     Ok(address)
 }
 
-fn decode_rumors(reader: &mut PacketReader<'_>) -> Result<Vec<GossipEntry>, PacketError> {
+fn decode_gossip_entries(reader: &mut PacketReader<'_>) -> Result<Vec<GossipEntry>, PacketError> {
     let count = reader.count()?;
     let mut rumors = Vec::with_capacity(count);
     for _ in 0..count {
@@ -408,7 +409,7 @@ fn decode_rumors(reader: &mut PacketReader<'_>) -> Result<Vec<GossipEntry>, Pack
 
 /// Encodes an engine message.
 pub fn encode(sender: NodeId, message: &Message) -> Bytes {
-    let mut out = begin(sender, PacketKind::of(message), SlotSet::WIRE_BYTES + 256);
+    let mut out = begin(sender, PacketKind::for_message(message), SlotSet::WIRE_BYTES + 256);
     match message {
         Message::Ping(heartbeat) | Message::Pong(heartbeat) | Message::Meet(heartbeat) => {
             put_heartbeat(&mut out, heartbeat);
@@ -423,7 +424,7 @@ pub fn encode(sender: NodeId, message: &Message) -> Bytes {
         }
         Message::InSync(shard, set) => {
             put_shard(&mut out, *shard);
-            put_in_sync(&mut out, set);
+            put_in_sync_set(&mut out, set);
         }
         Message::Recorded(shard, recorded) => {
             put_shard(&mut out, *shard);
@@ -435,7 +436,7 @@ pub fn encode(sender: NodeId, message: &Message) -> Bytes {
         Message::Vote(vote) => {
             put_epoch(&mut out, vote.epoch);
             put_shard(&mut out, vote.shard);
-            put_in_sync(&mut out, &vote.recorded);
+            put_in_sync_set(&mut out, &vote.recorded);
             put_known_shards(&mut out, &vote.others);
         }
         Message::Handover | Message::Stopping => {}
@@ -505,7 +506,7 @@ fn put_vote_request(out: &mut Vec<u8>, request: &VoteRequest) {
     put_epoch(out, request.config_epoch);
     out.push(u8::from(request.in_sync.is_some()));
     if let Some(set) = &request.in_sync {
-        put_in_sync(out, set);
+        put_in_sync_set(out, set);
     }
     out.push(u8::from(request.manual));
     out.push(u8::from(request.resigned.is_some()));

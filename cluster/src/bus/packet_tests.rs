@@ -30,7 +30,7 @@ fn epochs() -> impl Strategy<Value = Epoch> {
     (0..=EPOCH_MAX).prop_map(Epoch)
 }
 
-fn rumors() -> impl Strategy<Value = GossipEntry> {
+fn gossip_entries() -> impl Strategy<Value = GossipEntry> {
     let health = prop_oneof![
         Just(GossipedHealth::Reachable),
         Just(GossipedHealth::Suspected),
@@ -48,7 +48,7 @@ fn heartbeats() -> impl Strategy<Value = Heartbeat> {
     let lease = (any::<u64>(), any::<u64>(), any::<bool>(), any::<u32>());
     let elections = (epochs(), terms());
     let epochs = (epochs(), epochs());
-    let rumors = prop::collection::vec(rumors(), 0..10);
+    let rumors = prop::collection::vec(gossip_entries(), 0..10);
     let hostnames = "[a-zA-Z0-9.-]{0,255}".prop_map(|name| name.parse().unwrap());
     let says = (addresses(), any::<u64>().prop_map(RunId), any::<bool>(), hostnames, any::<bool>());
     (epochs, roles, elections, lease, says, slot_sets(), rumors).prop_map(
@@ -171,7 +171,7 @@ fn vote_requests() -> impl Strategy<Value = VoteRequest> {
 }
 
 fn read(bytes: &[u8]) -> Result<Option<Packet>, PacketError> {
-    next(&mut BytesMut::from(bytes))
+    next_gossip_packet(&mut BytesMut::from(bytes))
 }
 
 proptest! {
@@ -189,7 +189,7 @@ proptest! {
         let (mut buffer, mut got) = (BytesMut::new(), Vec::new());
         for piece in bytes.chunks(pieces) {
             buffer.extend_from_slice(piece);
-            while let Some(packet) = next(&mut buffer).unwrap() {
+            while let Some(packet) = next_gossip_packet(&mut buffer).unwrap() {
                 got.push(packet.message);
             }
         }

@@ -57,7 +57,7 @@ mod tests {
         let mut all = RawSettings::default();
         let files = [("tls-cert-file", "a"), ("tls-key-file", "a"), ("tls-ca-cert-file", "a")];
         for (name, value) in files.iter().chain(settings) {
-            all.put(name, &[value]).unwrap();
+            all.force_set(name, &[value]).unwrap();
         }
         let ports = Ports { clients, tls: 7_443, bus: 17_443 };
         let Address { port, tls_port, bus_port, .. } =

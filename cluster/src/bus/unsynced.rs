@@ -32,7 +32,7 @@ impl UnsyncedChanges {
         self.durable.send_if_modified(|durable| {
             std::mem::replace(durable, nodes_conf.durable_versions()) != nodes_conf.durable_versions()
         });
-        if nodes_conf.unsynced().is_some() {
+        if nodes_conf.unsynced_record().is_some() {
             self.wanted.notify_one();
         }
     }
@@ -43,7 +43,7 @@ impl UnsyncedChanges {
     }
 
     /// The revision this node's current state depends on, if it is not on disk yet.
-    pub fn latest(&self) -> Option<u64> {
+    pub fn pending_revision(&self) -> Option<u64> {
         let written = self.written.load(Ordering::Acquire);
         (*self.durable.borrow() < written).then_some(written)
     }
@@ -94,7 +94,7 @@ mod tests {
             let dir = folder.path().display().to_string();
             let pairs = [("port", "0"), ("dir", &dir), ("io-threads", "1"), ("appendonly", "yes")];
             let more = [("cluster-enabled", "yes"), ("cluster-node-timeout", "1000")];
-            pairs.iter().chain(&more).for_each(|(name, value)| settings.put(name, &[value]).unwrap());
+            pairs.iter().chain(&more).for_each(|(name, value)| settings.force_set(name, &[value]).unwrap());
             NodeFixture { running: RunningNode::start(settings).unwrap(), _folder: folder }
         }
 
@@ -102,7 +102,7 @@ mod tests {
             self.running.node().bus.as_ref().unwrap()
         }
 
-        fn wire(&self) -> BlockingConnection {
+        fn connect(&self) -> BlockingConnection {
             BlockingConnection::connect(self.running.node().port)
         }
 
@@ -119,7 +119,7 @@ mod tests {
     /// Returns the nodes and the slot.
     fn start_migration() -> (NodeFixture, NodeFixture, String) {
         let (source, target) = (NodeFixture::new("source"), NodeFixture::new("target"));
-        let (mut old, mut new) = (source.wire(), target.wire());
+        let (mut old, mut new) = (source.connect(), target.connect());
         assert!(old.call(&["CLUSTER", "ADDSLOTSRANGE", "0", "16383"]).is_ok());
         assert!(new.call(&["CLUSTER", "MEET", "127.0.0.1", &source.port()]).is_ok());
         let knows = |node: &NodeFixture, other: &NodeFixture| node.bus().is_member(other.bus().my_id());
@@ -132,7 +132,8 @@ mod tests {
         assert!(new.call(&["CLUSTER", "SETSLOT", &slot, "IMPORTING", &from]).is_ok());
         assert!(old.call(&["CLUSTER", "SETSLOT", &slot, "MIGRATING", &to]).is_ok());
         wait::until("the changes are on the disk", || {
-            source.bus().unsynced.latest().is_none() && target.bus().unsynced.latest().is_none()
+            source.bus().unsynced.pending_revision().is_none()
+                && target.bus().unsynced.pending_revision().is_none()
         });
         (source, target, slot)
     }
@@ -141,20 +142,20 @@ mod tests {
     fn replies_for_migrating_slot_wait_until_migration_state_is_durable() {
         let (source, target, slot) = start_migration();
         source.bus().unsynced.simulate_durability(false);
-        let mut sent_away = source.wire();
+        let mut sent_away = source.connect();
         assert!(sent_away.try_call(&["GET", "{k}none"]).is_none(), "closed without ASK");
-        let mut others = source.wire();
+        let mut others = source.connect();
         assert!(others.call(&["GET", "elsewhere"]).is_null(), "other slots are served");
         source.bus().unsynced.simulate_durability(true);
-        let asked = source.wire().call(&["GET", "{k}none"]);
+        let asked = source.connect().call(&["GET", "{k}none"]);
         assert_eq!(asked.as_error().unwrap().code(), "ASK");
 
         target.bus().unsynced.simulate_durability(false);
-        let mut asking = target.wire();
+        let mut asking = target.connect();
         assert!(asking.call(&["ASKING"]).is_ok());
         assert!(asking.try_call(&["SET", "{k}none", "2"]).is_none(), "closed without OK");
         target.bus().unsynced.simulate_durability(true);
-        let mut asking = target.wire();
+        let mut asking = target.connect();
         assert!(asking.call(&["ASKING"]).is_ok());
         assert_eq!(asking.call(&["GET", "{k}none"]).as_str(), Some("2"), "slot {slot}");
     }
@@ -162,7 +163,7 @@ mod tests {
     #[test]
     fn key_moves_only_after_both_nodes_persist_the_migration_state() {
         let (source, target, slot) = start_migration();
-        let mut wire = source.wire();
+        let mut wire = source.connect();
         let port = target.port();
         // Use a short timeout only for the migration that is expected to fail. The other migrations need
         // enough time for a slow disk.
@@ -178,12 +179,12 @@ mod tests {
             assert_eq!(answer.is_ok(), takes, "{answer}");
             let failed = answer.as_error().is_some_and(|error| error.code() == "IOERR");
             assert_eq!(failed, !takes, "{answer}");
-            let mut counting = source.wire();
+            let mut counting = source.connect();
             wait::until("it stays here", || {
                 counting.call(&["CLUSTER", "COUNTKEYSINSLOT", &slot]).as_int() == Some(1)
             });
             node.bus().unsynced.simulate_durability(true);
-            assert_eq!(source.wire().call(&["GET", "k"]).as_str(), Some("1"), "it is still here");
+            assert_eq!(source.connect().call(&["GET", "k"]).as_str(), Some("1"), "it is still here");
         }
         assert!(migrate(true).is_ok());
     }

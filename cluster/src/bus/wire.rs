@@ -82,7 +82,7 @@ impl<'p> PacketReader<'p> {
         Ok(StoreId::from_bytes(self.array()?))
     }
 
-    pub(super) fn in_sync(&mut self) -> Result<InSyncSet, PacketError> {
+    pub(super) fn in_sync_set(&mut self) -> Result<InSyncSet, PacketError> {
         let (term, version) = (self.epoch()?, self.u64()?);
         let count = usize::from(self.u8()?);
         if count > IN_SYNC_COPIES_MAX {
@@ -133,7 +133,7 @@ impl<'p> PacketReader<'p> {
             Ok(Shard {
                 term: reader.epoch()?,
                 votes: reader.map(|candidate| candidate, PacketReader::epoch)?,
-                recorded: if reader.flag()? { Some(reader.in_sync()?) } else { None },
+                recorded: if reader.flag()? { Some(reader.in_sync_set()?) } else { None },
             })
         })
     }
@@ -213,7 +213,7 @@ pub(super) fn put_shard(out: &mut Vec<u8>, shard: ShardId) {
     out.extend_from_slice(shard.0.as_bytes());
 }
 
-pub(super) fn put_in_sync(out: &mut Vec<u8>, set: &InSyncSet) {
+pub(super) fn put_in_sync_set(out: &mut Vec<u8>, set: &InSyncSet) {
     put_epoch(out, set.term);
     out.extend_from_slice(&set.version.to_be_bytes());
     // The number of nodes that a primary lists always fits in one byte.
@@ -257,7 +257,7 @@ pub(super) fn put_known_shards(out: &mut Vec<u8>, shards: &BTreeMap<ShardId, Sha
             put_map(out, &shard.votes, |candidate| candidate, |out, epoch| put_epoch(out, *epoch));
             out.push(u8::from(shard.recorded.is_some()));
             if let Some(recorded) = &shard.recorded {
-                put_in_sync(out, recorded);
+                put_in_sync_set(out, recorded);
             }
         },
     );

@@ -45,14 +45,14 @@ impl<'a> Args<'a> {
     }
 
     /// Returns the subrequest starting at argument `first`.
-    pub fn after(&self, first: usize) -> Args<'a> {
+    pub fn subrequest(&self, first: usize) -> Args<'a> {
         Args { buffer: self.buffer, words: &self.words[first.min(self.words.len())..], raw: &[] }
     }
 
     /// Returns true if the argument at `index` equals `word`, ignoring case. Returns false if `index` is out
     /// of range.
     #[inline]
-    pub fn is(&self, index: usize, word: &str) -> bool {
+    pub fn is_keyword(&self, index: usize, word: &str) -> bool {
         self.get(index).is_some_and(|w| w.eq_ignore_ascii_case(word.as_bytes()))
     }
 
@@ -148,7 +148,7 @@ impl OwnedRequest {
     }
 
     /// Returns the request's memory usage in bytes.
-    pub fn memory(&self) -> usize {
+    pub fn memory_bytes(&self) -> usize {
         self.bytes.len() + size_of_val(&*self.words)
     }
 }

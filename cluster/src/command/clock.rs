@@ -64,9 +64,9 @@ impl Clock {
 
     /// Returns the initial access clock for a new key.
     #[inline]
-    pub fn new_key(&self) -> u32 {
+    pub fn initial_access_clock(&self) -> u32 {
         match self.lfu {
-            Some(lfu) => lfu.new_key(self.now_ms),
+            Some(lfu) => lfu.initial_clock(self.now_ms),
             None if self.sieve => UNVISITED,
             None => clock::lru(self.now_ms),
         }

@@ -37,17 +37,17 @@ impl<'a> ScanOptions<'a> {
         let mut options = ScanOptions { pattern: None, count: 10, only_names: false };
         let mut at = first;
         while at < args.len() {
-            if only_names.is_some_and(|option| args.is(at, option)) {
+            if only_names.is_some_and(|option| args.is_keyword(at, option)) {
                 options.only_names = true;
                 at += 1;
                 continue;
             }
             let Some(value) = args.get(at + 1) else { return Err(CommandError::Syntax) };
-            if args.is(at, "count") {
+            if args.is_keyword(at, "count") {
                 let count = args.int(at + 1)?;
                 options.count =
                     usize::try_from(count).ok().filter(|count| *count > 0).ok_or(CommandError::Syntax)?;
-            } else if args.is(at, "match") {
+            } else if args.is_keyword(at, "match") {
                 options.pattern = (value != b"*").then_some(value);
             } else {
                 return Err(CommandError::Syntax);
@@ -68,9 +68,9 @@ impl<'a> ScanOptions<'a> {
 /// # Errors
 ///
 /// Fails if the argument is missing or is not an unsigned 64-bit integer.
-pub fn cursor(args: Args<'_>, at: usize) -> Result<u64, CommandError> {
+pub fn parse_cursor(args: Args<'_>, at: usize) -> Result<u64, CommandError> {
     let text = args.get(at).and_then(|text| std::str::from_utf8(text).ok());
-    text.and_then(|text| text.parse().ok()).ok_or(CommandError::text("ERR invalid cursor"))
+    text.and_then(|text| text.parse().ok()).ok_or(CommandError::from_static("ERR invalid cursor"))
 }
 
 /// Writes a SCAN reply: the next cursor and the entries.
@@ -119,7 +119,7 @@ impl Sample {
     pub fn parse(args: Args<'_>, at: usize) -> Result<Sample, CommandError> {
         let count = args.int(at)?;
         if count == i64::MIN {
-            return Err(CommandError::text(
+            return Err(CommandError::from_static(
                 "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807",
             ));
         }
@@ -137,11 +137,11 @@ impl Sample {
         match self {
             _ if len == 0 => Ok(vec![]),
             Sample::Repeated(count) if count > RANDOM_MEMBERS_MAX => {
-                Err(CommandError::text("ERR value is out of range"))
+                Err(CommandError::from_static("ERR value is out of range"))
             }
             Sample::Repeated(count) => Ok((0..count).map(|_| random_below(len)).collect()),
             Sample::Distinct(count) if count >= len => Ok((0..len).collect()),
-            Sample::Distinct(count) => Ok(distinct_below(len, count)),
+            Sample::Distinct(count) => Ok(distinct_random_indices(len, count)),
         }
     }
 }
@@ -160,7 +160,7 @@ fn random_below(len: usize) -> usize {
 }
 
 /// Returns `count` distinct indices below `len`, ascending (Floyd's method).
-fn distinct_below(len: usize, count: usize) -> Vec<usize> {
+fn distinct_random_indices(len: usize, count: usize) -> Vec<usize> {
     let mut chosen = std::collections::BTreeSet::new();
     for top in len - count..len {
         let index = random_below(top + 1);
@@ -178,7 +178,7 @@ fn distinct_below(len: usize, count: usize) -> Vec<usize> {
 /// Fails if the number of entries would overflow the collection's index.
 pub fn check_capacity(len: usize, more: usize) -> Result<(), CommandError> {
     if len.saturating_add(more) > COLLECTION_ENTRIES_MAX {
-        return Err(CommandError::text("ERR the value would exceed the maximum number of entries"));
+        return Err(CommandError::from_static("ERR the value would exceed the maximum number of entries"));
     }
     Ok(())
 }
@@ -190,8 +190,12 @@ pub fn check_capacity(len: usize, more: usize) -> Result<(), CommandError> {
 ///
 /// Fails if the number of keys is not a positive integer. Returns the `too_many` error if there are fewer
 /// arguments than keys.
-pub fn counted_keys(args: Args<'_>, at: usize, too_many: CommandError) -> Result<Range<usize>, CommandError> {
-    let count = positive(args, at, "ERR numkeys should be greater than 0")?;
+pub fn parse_numkeys(
+    args: Args<'_>,
+    at: usize,
+    too_many: CommandError,
+) -> Result<Range<usize>, CommandError> {
+    let count = parse_positive(args, at, "ERR numkeys should be greater than 0")?;
     let first = at + 1;
     if count > args.len() - first { Err(too_many) } else { Ok(first..first + count) }
 }
@@ -201,10 +205,10 @@ pub fn counted_keys(args: Args<'_>, at: usize, too_many: CommandError) -> Result
 /// # Errors
 ///
 /// Fails with the message `text` if the argument is not a positive integer.
-pub fn positive(args: Args<'_>, at: usize, text: &'static str) -> Result<usize, CommandError> {
+pub fn parse_positive(args: Args<'_>, at: usize, text: &'static str) -> Result<usize, CommandError> {
     let number =
         args.int(at).ok().and_then(|number| usize::try_from(number).ok()).filter(|number| *number > 0);
-    number.ok_or(CommandError::text(text))
+    number.ok_or(CommandError::from_static(text))
 }
 
 /// Parses the argument at `at` as a non-negative integer.
@@ -212,9 +216,9 @@ pub fn positive(args: Args<'_>, at: usize, text: &'static str) -> Result<usize, 
 /// # Errors
 ///
 /// Fails with the message `text` if the argument is not a non-negative integer.
-pub fn non_negative(args: Args<'_>, at: usize, text: &'static str) -> Result<usize, CommandError> {
+pub fn parse_non_negative(args: Args<'_>, at: usize, text: &'static str) -> Result<usize, CommandError> {
     let number = args.int(at).ok().and_then(|number| usize::try_from(number).ok());
-    number.ok_or(CommandError::text(text))
+    number.ok_or(CommandError::from_static(text))
 }
 
 /// Parses a blocking command's timeout, in fractional seconds. `None` means no timeout.
@@ -222,15 +226,15 @@ pub fn non_negative(args: Args<'_>, at: usize, text: &'static str) -> Result<usi
 /// # Errors
 ///
 /// Fails if the timeout is not a float, is negative, or is too large.
-pub fn timeout_ms(args: Args<'_>, at: usize) -> Result<Option<u64>, CommandError> {
-    let range = CommandError::text("ERR timeout is not a float or out of range");
+pub fn parse_timeout_ms(args: Args<'_>, at: usize) -> Result<Option<u64>, CommandError> {
+    let range = CommandError::from_static("ERR timeout is not a float or out of range");
     let seconds = args.float(at).map_err(|_| range.clone())?;
     if seconds < 0.0 {
-        return Err(CommandError::text("ERR timeout is negative"));
+        return Err(CommandError::from_static("ERR timeout is negative"));
     }
     let ms = (seconds * 1_000.0).ceil();
     if ms > i64::MAX as f64 {
-        return Err(CommandError::text("ERR timeout is out of range"));
+        return Err(CommandError::from_static("ERR timeout is out of range"));
     }
     Ok((ms > 0.0).then_some(ms as u64))
 }

@@ -13,9 +13,9 @@ impl Database {
     /// Fails if the argument is not an integer or the database does not exist.
     pub fn parse(args: &Args<'_>, index: usize, count: usize) -> Result<Database, CommandError> {
         const TOO_WIDE: &str = "ERR value is out of range, value must between -2147483648 and 2147483647";
-        let number = i32::try_from(args.int(index)?).map_err(|_| CommandError::text(TOO_WIDE))?;
+        let number = i32::try_from(args.int(index)?).map_err(|_| CommandError::from_static(TOO_WIDE))?;
         let database = usize::try_from(number).ok().filter(|number| *number < count).and_then(Database::new);
-        database.ok_or(CommandError::text("ERR DB index is out of range"))
+        database.ok_or(CommandError::from_static("ERR DB index is out of range"))
     }
 
     /// Rewrites a request's key names to their stored form for this database. Returns `None` if nothing

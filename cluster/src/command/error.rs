@@ -82,7 +82,7 @@ pub enum CommandError {
 
 impl CommandError {
     /// Creates an error from a static message that starts with the code.
-    pub const fn text(text: &'static str) -> CommandError {
+    pub const fn from_static(text: &'static str) -> CommandError {
         CommandError::Text(Cow::Borrowed(text))
     }
 

@@ -24,7 +24,7 @@ impl ExpiryFormat {
             ("exat", ExpiryFormat::UnixSeconds),
             ("pxat", ExpiryFormat::UnixMillis),
         ];
-        forms.into_iter().find_map(|(option, form)| args.is(index, option).then_some(form))
+        forms.into_iter().find_map(|(option, form)| args.is_keyword(index, option).then_some(form))
     }
 
     /// Converts a number to Unix milliseconds. The result may be in the past, or even negative.

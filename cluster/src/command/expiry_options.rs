@@ -41,7 +41,7 @@ impl ExpiryOptions {
         flags: &[&str],
     ) -> Result<(), CommandError> {
         while let Some(at) = indices.next() {
-            let agrees = match flags.iter().copied().find(|flag| args.is(at, flag)) {
+            let agrees = match flags.iter().copied().find(|flag| args.is_keyword(at, flag)) {
                 Some(flag @ ("nx" | "xx")) => set_exclusive(&mut self.key_exists, flag == "xx"),
                 Some(flag @ ("fnx" | "fxx")) => set_exclusive(&mut self.fields_exist, flag == "fxx"),
                 Some("keepttl") => set_exclusive(&mut self.expiry, Expiry::Keep),

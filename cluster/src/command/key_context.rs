@@ -90,7 +90,7 @@ impl<'c> KeyContext<'c> {
 
     /// Returns the initial access clock for a new key.
     pub fn clock(&self) -> u32 {
-        self.clock.new_key()
+        self.clock.initial_access_clock()
     }
 
     /// Returns the LFU settings, if the eviction policy is LFU.
@@ -156,7 +156,7 @@ impl<'c> KeyContext<'c> {
     /// Sets whether subsequent lookups count as hits and misses. Counting is on by default for read-only
     /// commands. Read-write commands enable counting while they read, and commands that look up a key twice
     /// disable it for one of the lookups.
-    pub fn count_lookups(&mut self, reads: bool) {
+    pub fn set_lookup_counting(&mut self, reads: bool) {
         self.reads = reads;
     }
 
@@ -175,7 +175,7 @@ impl<'c> KeyContext<'c> {
         let Some((slot, position)) = self.look_up(key, true) else { return Ok(None) };
         match self.partitions.partition(slot.partition()).at(slot, position) {
             None => Ok(None),
-            Some(KeyEntry::Str(string)) => Ok(Some(string.value_in(&mut self.effects.decompressed))),
+            Some(KeyEntry::Str(string)) => Ok(Some(string.value_with_buffer(&mut self.effects.decompressed))),
             Some(KeyEntry::Object(_)) => Err(CommandError::WrongType),
         }
     }
@@ -234,7 +234,7 @@ impl<'c> KeyContext<'c> {
         value: &[u8],
         deadline: KeyExpiry,
     ) {
-        let clock = self.clock.new_key();
+        let clock = self.clock.initial_access_clock();
         let partition = self.partitions.partition(slot.partition());
         match found {
             Some(position) => partition.put_string(slot, position, key, value, deadline, clock),
@@ -246,14 +246,14 @@ impl<'c> KeyContext<'c> {
         if value.len() >= self.clock.compress_from_bytes
             && let Some(position) = partition.find(slot, key)
         {
-            partition.change(slot, position, |entry| entry.compress(value.len()));
+            partition.modify(slot, position, |entry| entry.compress(value.len()));
         }
         partition.notify_changed_by(slot, key, self.clock.client);
         self.effects.record_change(slot, key);
         if found.is_none() {
-            self.record_touch(key, KeyEffect::Created);
+            self.record_key_effect(key, KeyEffect::Created);
         }
-        self.record_touch(key, KeyEffect::Changed);
+        self.record_key_effect(key, KeyEffect::Changed);
     }
 
     /// Modifies a string in place, first creating a zero-filled string if the key is missing. `change`
@@ -275,9 +275,9 @@ impl<'c> KeyContext<'c> {
             None => {
                 let slot = self.slot_of(key);
                 let partition = self.partitions.partition(slot.partition());
-                partition.insert(slot, KeyEntry::string(key, b"", NEVER, self.clock.new_key()));
+                partition.insert(slot, KeyEntry::string(key, b"", NEVER, self.clock.initial_access_clock()));
                 let position = partition.find(slot, key).ok_or(CommandError::NoSuchKey)?;
-                self.record_touch(key, KeyEffect::Created);
+                self.record_key_effect(key, KeyEffect::Created);
                 (slot, position)
             }
         };
@@ -293,7 +293,7 @@ impl<'c> KeyContext<'c> {
             KeyEntry::Object(_) => Err(CommandError::WrongType),
         };
         let partition = self.partitions.partition(slot.partition());
-        let (result, changed) = partition.change(slot, position, edit).ok_or(CommandError::NoSuchKey)??;
+        let (result, changed) = partition.modify(slot, position, edit).ok_or(CommandError::NoSuchKey)??;
         if changed || grows {
             self.mark_changed(key);
         }
@@ -332,7 +332,7 @@ impl<'c> KeyContext<'c> {
     /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
     pub fn find_mut<C: Collection>(&mut self, key: &[u8]) -> Result<Option<&mut C>, CommandError> {
         match self.locate(key, true) {
-            Some((slot, position)) => self.borrow(slot, position, key).map(Some),
+            Some((slot, position)) => self.collection_at_mut(slot, position, key).map(Some),
             None => Ok(None),
         }
     }
@@ -347,19 +347,20 @@ impl<'c> KeyContext<'c> {
         let position = match self.locate_in(slot, key, true) {
             Some(position) => position,
             None => {
-                let entry = KeyEntry::object(key, C::default().into(), NEVER, self.clock.new_key());
+                let entry =
+                    KeyEntry::object(key, C::default().into(), NEVER, self.clock.initial_access_clock());
                 let partition = self.partitions.partition(slot.partition());
                 partition.insert(slot, entry);
                 let position = partition.find(slot, key).ok_or(CommandError::NoSuchKey)?;
-                self.record_touch(key, KeyEffect::Created);
+                self.record_key_effect(key, KeyEffect::Created);
                 position
             }
         };
-        self.borrow(slot, position, key)
+        self.collection_at_mut(slot, position, key)
     }
 
     /// Mutably borrows the collection at a position.
-    fn borrow<C: Collection>(
+    fn collection_at_mut<C: Collection>(
         &mut self,
         slot: Slot,
         position: EntryPosition,
@@ -383,14 +384,14 @@ impl<'c> KeyContext<'c> {
             partition.find(slot, &key).and_then(|position| partition.remove(slot, position)).is_some();
         partition.insert(slot, entry);
         if !there {
-            self.record_touch(&key, KeyEffect::Created);
+            self.record_key_effect(&key, KeyEffect::Created);
         }
         self.mark_changed(&key);
     }
 
     /// Sets a key to this collection, overwriting any value and clearing the expiry.
     pub fn set_collection<C: Collection>(&mut self, key: &[u8], value: C) {
-        self.put(KeyEntry::object(key, value.into(), NEVER, self.clock.new_key()));
+        self.put(KeyEntry::object(key, value.into(), NEVER, self.clock.initial_access_clock()));
     }
 
     /// Removes a key and returns its entry.
@@ -432,7 +433,7 @@ impl<'c> KeyContext<'c> {
         let slot = self.slot_of(key);
         self.partitions.partition(slot.partition()).notify_changed_by(slot, key, self.clock.client);
         self.effects.record_change(slot, key);
-        self.record_touch(key, KeyEffect::Changed);
+        self.record_key_effect(key, KeyEffect::Changed);
     }
 
     /// Returns true if the command has changed a key.
@@ -441,7 +442,7 @@ impl<'c> KeyContext<'c> {
     }
 
     /// Reports a consumer group change. It is logged, but as in Redis, watchers are not notified.
-    pub fn mark_changed_unwatched(&mut self, key: &[u8]) {
+    pub fn mark_group_changed(&mut self, key: &[u8]) {
         self.effects.record_change(self.slot_of(key), key);
     }
 
@@ -452,7 +453,7 @@ impl<'c> KeyContext<'c> {
 
     /// Records how a key was affected, for generating keyspace events.
     #[inline]
-    fn record_touch(&mut self, key: &[u8], touch: KeyEffect) {
+    fn record_key_effect(&mut self, key: &[u8], touch: KeyEffect) {
         if self.clock.notify.any() {
             let slot = self.slot_of(key);
             self.effects.touched.add(slot, key, touch);
@@ -461,13 +462,13 @@ impl<'c> KeyContext<'c> {
 
     /// Adds a keyspace event that is not implied by the command name.
     pub fn add_event(&mut self, key: &[u8], event: KeyspaceEvent) {
-        self.record_touch(key, KeyEffect::Event(event));
+        self.record_key_effect(key, KeyEffect::Event(event));
     }
 
     /// Signals that a key is ready for blocked clients. They are served after the command finishes.
     pub fn signal_ready(&mut self, key: &[u8]) {
         let slot = self.slot_of(key);
-        if self.partitions.partition(slot.partition()).blocked.has(key) {
+        if self.partitions.partition(slot.partition()).blocked.has_waiters(key) {
             self.effects.mark_ready(slot, key);
         }
     }
@@ -522,7 +523,7 @@ impl<'c> KeyContext<'c> {
             let partition = self.partitions.partition(slot.partition());
             *(if found.is_some() { &mut partition.hits } else { &mut partition.misses }) += 1;
             if found.is_none() {
-                self.record_touch(key, KeyEffect::Missed);
+                self.record_key_effect(key, KeyEffect::Missed);
             }
         }
         found.map(|position| (slot, position))

@@ -195,7 +195,7 @@ impl PendingEffects {
     }
 
     /// Adds a log record that applies to an entire slot.
-    pub(crate) fn slot_effect(&mut self, slot: Slot, words: &[&[u8]]) {
+    pub(crate) fn add_slot_effect(&mut self, slot: Slot, words: &[&[u8]]) {
         self.encode(words);
         self.end_part(slot);
         self.changes += 1;

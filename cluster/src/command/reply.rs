@@ -39,7 +39,7 @@ impl<'o> Reply<'o> {
     }
 
     /// Returns true if the client uses RESP3.
-    pub fn resp3(&self) -> bool {
+    pub fn is_resp3(&self) -> bool {
         self.protocol == Protocol::Resp3
     }
 
@@ -83,7 +83,7 @@ impl<'o> Reply<'o> {
 
     /// Appends a preformatted integer.
     #[inline]
-    pub fn digits(&mut self, digits: &Digits) {
+    pub fn preformatted_int(&mut self, digits: &Digits) {
         self.out.push(b':');
         self.out.extend_from_slice(digits.as_ref());
         self.out.extend_from_slice(b"\r\n");

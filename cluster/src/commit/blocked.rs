@@ -80,7 +80,9 @@ pub fn is_stream_deleted(node: &Node, wait: &KeyWait) -> bool {
         let slot = Slot::for_key(key);
         let partition = node.keyspace.lock(slot.partition());
         let value = partition.find(slot, key).and_then(|position| partition.at(slot, position)?.as_object());
-        !matches!(value, Some(Value::Stream(_))) && node.view.is_mine(slot) && !node.replication.is_replica()
+        !matches!(value, Some(Value::Stream(_)))
+            && node.view.serves_slot(slot)
+            && !node.replication.is_replica()
     })
 }
 

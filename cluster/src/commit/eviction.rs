@@ -43,7 +43,7 @@ const SIEVE_STEPS_MAX: usize = 256;
 /// Dataset size in bytes. Never 0, so `maxmemory 1` rejects even the first write, as in Redis.
 pub fn used_memory(node: &Node) -> u64 {
     let bytes = |stats: &PartitionStats| {
-        stats.memory() + stats.keys() * TABLE_ENTRY_BYTES + stats.sieve_len().0 * TICKET_BYTES
+        stats.memory() + stats.key_count() * TABLE_ENTRY_BYTES + stats.sieve_len().0 * TICKET_BYTES
     };
     (size_of_val(&node.keyspace) + node.keyspace.stats().map(bytes).sum::<usize>()) as u64
 }
@@ -101,11 +101,11 @@ pub fn evict_until_under_limit(
 fn evict_by_sieve(node: &Node, ahead: &mut EvictionCandidates, effects: &mut PendingEffects) -> bool {
     let count = || EvictionCandidates::count_by(node, |stats| stats.sieve_len().1);
     for _ in 0..SIEVE_STEPS_MAX {
-        let drawn = ahead.draw(&mut effects.rng).map(|index| node.keyspace.lock(index));
+        let drawn = ahead.pick_partition(&mut effects.rng).map(|index| node.keyspace.lock(index));
         let Some(mut partition) = drawn.filter(|partition| partition.sieve_len().1 > 0) else {
             *ahead = count();
             if ahead.is_empty() {
-                (0..PARTITIONS).for_each(|index| node.keyspace.lock(index).rewind_hand());
+                (0..PARTITIONS).for_each(|index| node.keyspace.lock(index).reset_sieve_cursor());
                 *ahead = count();
             }
             if ahead.is_empty() {
@@ -113,7 +113,7 @@ fn evict_by_sieve(node: &Node, ahead: &mut EvictionCandidates, effects: &mut Pen
             }
             continue;
         };
-        let Some(key) = partition.move_hand() else { continue };
+        let Some(key) = partition.advance_sieve_cursor() else { continue };
         drop(partition);
         let slot = Slot::for_key(&key);
         if commit::evict(node, effects, slot, &key) {
@@ -130,10 +130,9 @@ struct EvictionCandidates(Vec<usize>);
 
 impl EvictionCandidates {
     fn count(node: &Node, policy: EvictionPolicy) -> EvictionCandidates {
-        EvictionCandidates::count_by(
-            node,
-            |stats| if policy.volatile { stats.volatile() } else { stats.keys() },
-        )
+        EvictionCandidates::count_by(node, |stats| {
+            if policy.volatile { stats.volatile_key_count() } else { stats.key_count() }
+        })
     }
 
     fn count_by(node: &Node, keys: impl Fn(&PartitionStats) -> usize) -> EvictionCandidates {
@@ -150,7 +149,7 @@ impl EvictionCandidates {
     }
 
     /// Picks a random partition, weighted by candidate count. Returns `None` if there are none.
-    fn draw(&self, rng: &mut Rng) -> Option<usize> {
+    fn pick_partition(&self, rng: &mut Rng) -> Option<usize> {
         let all = self.0.last().copied().filter(|all| *all > 0)?;
         let drawn = rng.below(all as u64) as usize;
         Some(self.0.partition_point(|up_to| *up_to <= drawn))
@@ -180,7 +179,7 @@ fn pick_victim(
         if matches!(policy.by, EvictionCriterion::Random | EvictionCriterion::Sieve) { 1 } else { samples };
     let mut best: Option<(u64, Box<[u8]>)> = None;
     for _ in 0..samples {
-        let partition = node.keyspace.lock(candidates.draw(&mut effects.rng)?);
+        let partition = node.keyspace.lock(candidates.pick_partition(&mut effects.rng)?);
         let Some(entry) = sample(&partition, policy.volatile, &mut effects.rng) else { continue };
         let rank = rank(entry);
         if best.as_ref().is_none_or(|(highest, _)| rank > *highest) {
@@ -209,10 +208,12 @@ mod tests {
         let candidates = EvictionCandidates(vec![0, 3, 3, 3, 4, 4]);
         let mut rng = Rng::from_seed(1);
         let mut drawn = [0; 6];
-        (0..4_000).filter_map(|_| candidates.draw(&mut rng)).for_each(|partition| drawn[partition] += 1);
+        (0..4_000)
+            .filter_map(|_| candidates.pick_partition(&mut rng))
+            .for_each(|partition| drawn[partition] += 1);
         assert_eq!(drawn[1] + drawn[4], 4_000, "{drawn:?}");
         assert!((2_800..3_200).contains(&drawn[1]), "{drawn:?}");
-        assert_eq!(EvictionCandidates(vec![0, 0]).draw(&mut rng), None);
-        assert_eq!(EvictionCandidates::default().draw(&mut rng), None);
+        assert_eq!(EvictionCandidates(vec![0, 0]).pick_partition(&mut rng), None);
+        assert_eq!(EvictionCandidates::default().pick_partition(&mut rng), None);
     }
 }

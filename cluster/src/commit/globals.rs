@@ -12,7 +12,7 @@ use crate::node::Node;
 ///
 /// Fails if `change` returns an error, the node is a replica, or the new value is too large or cannot be
 /// logged. The value is left unchanged.
-pub fn change_global(
+pub fn update_global(
     node: &Node,
     effects: &mut PendingEffects,
     global: Global,

@@ -63,7 +63,7 @@ impl<'n> Import<'n> {
         let mut keys = snapshot.entries.iter().map(|entry| Database::split(entry.key()));
         match keys.find(|(database, _)| database.number() >= count) {
             None => Ok(()),
-            Some((database, name)) => Err(key_error(database, name, &too_few_databases(count))),
+            Some((database, name)) => Err(key_error(database, name, &database_count_error(count))),
         }
     }
 
@@ -147,7 +147,7 @@ impl<'n> Import<'n> {
             }
             _ => {
                 let step = self.prepare_command(args)?;
-                self.queued_bytes += step.request.memory();
+                self.queued_bytes += step.request.memory_bytes();
                 self.queue.push(step);
                 if self.queued_bytes > QUERY_BUFFER_BYTES_MAX {
                     return Err(format!("a transaction exceeds {QUERY_BUFFER_BYTES_MAX} bytes"));
@@ -161,7 +161,7 @@ impl<'n> Import<'n> {
         self.queued_bytes = 0;
         self.run_key_commands(&steps)?;
         for step in steps.iter().filter(|step| step.command.is_none()) {
-            self.run_other(step.request.args()).map_err(|error| step.describe_error(&error))?;
+            self.run_non_key_command(step.request.args()).map_err(|error| step.describe_error(&error))?;
         }
         self.wait_for_disk()
     }
@@ -173,7 +173,7 @@ impl<'n> Import<'n> {
             key_error(database, key, &format!("{name}: {why}"))
         };
         let request = match command {
-            None if ["function", "publish", "spublish"].iter().any(|name| args.is(0, name))
+            None if ["function", "publish", "spublish"].iter().any(|name| args.is_keyword(0, name))
                 && args.len() > 1 =>
             {
                 OwnedRequest::copy(&args)
@@ -183,7 +183,7 @@ impl<'n> Import<'n> {
                 return Err(refused("wrong number of arguments"));
             }
             Some(command) if database.number() >= self.databases() && command.spec.name != "flushall" => {
-                return Err(refused(&too_few_databases(self.databases())));
+                return Err(refused(&database_count_error(self.databases())));
             }
             Some(command) => {
                 let request = strip_noop_options(&args);
@@ -199,13 +199,13 @@ impl<'n> Import<'n> {
         let Some(route) = route(steps) else { return Ok(()) };
         let (locks, slot) = (lock(&node.keyspace, &route), slot_of(&route));
         let clock = Clock::at(time::now_ms(), &node.config());
-        let used_now = clock.new_key();
+        let used_now = clock.initial_access_clock();
         effects.start(slot.is_none());
         let mut running = Transaction { node, locks, effects, slot, clock, served: None, moving: None };
         let outcome = steps.iter().try_for_each(|step| {
             let (Some(command), args) = (step.command, step.request.args()) else { return Ok(()) };
-            let now_ms = if needs_time(command, &args) {
-                time_for(command, &args, &mut running.locks)
+            let now_ms = if depends_on_current_time(command, &args) {
+                effective_time_ms(command, &args, &mut running.locks)
             } else {
                 EARLIEST_MS
             };
@@ -230,10 +230,10 @@ impl<'n> Import<'n> {
     }
 
     /// Runs PUBLISH, SPUBLISH or FUNCTION.
-    fn run_other(&mut self, args: Args<'_>) -> Result<(), CommandError> {
-        if !args.is(0, "function") {
+    fn run_non_key_command(&mut self, args: Args<'_>) -> Result<(), CommandError> {
+        if !args.is_keyword(0, "function") {
             let (pubsub, message) = (&self.node.pubsub, args.get(2).ok_or(CommandError::Syntax)?);
-            match args.is(0, "publish") {
+            match args.is_keyword(0, "publish") {
                 true => pubsub.deliver(args.at(1), message),
                 false => pubsub.deliver_sharded(args.at(1), message),
             };
@@ -248,7 +248,7 @@ impl<'n> Import<'n> {
             (b"restore", 3..) => {
                 added =
                     libraries::restore(args.at(2)).map_err(|error| CommandError::owned(error.to_string()))?;
-                kept.retain(|_| !(args.len() > 3 && args.is(3, "flush")));
+                kept.retain(|_| !(args.len() > 3 && args.is_keyword(3, "flush")));
             }
             _ => return Err(CommandError::Syntax),
         }
@@ -288,14 +288,14 @@ fn key_error(database: Database, name: &[u8], why: &str) -> String {
     format!("key '{}' in database {}: {why}", quoted(name), database.number())
 }
 
-fn too_few_databases(count: usize) -> String {
+fn database_count_error(count: usize) -> String {
     format!("this node is configured with only {count} databases")
 }
 
 /// Copies a request, stripping two no-op options from XADD and XTRIM. `KEEPREF` is added by Redis 8 but is
 /// already the default. `LIMIT` is left over when the source converts an approximate trim to an exact trim.
 fn strip_noop_options(args: &Args<'_>) -> OwnedRequest {
-    if !args.is(0, "xadd") && !args.is(0, "xtrim") {
+    if !args.is_keyword(0, "xadd") && !args.is_keyword(0, "xtrim") {
         return OwnedRequest::copy(args);
     }
     let (mut kept, mut at) = (vec![args.at(0), args.at(1)], 2);
@@ -334,8 +334,8 @@ fn route(steps: &[ImportCommand]) -> Option<Route> {
 
 /// Returns true if a command stores the current time or a time relative to it. Since Redis 7, only RESTORE
 /// and consumer group commands are propagated this way.
-fn needs_time(command: &KeysCommand, args: &Args<'_>) -> bool {
-    let has = |from: usize, option: &str| (from..args.len()).any(|at| args.is(at, option));
+fn depends_on_current_time(command: &KeysCommand, args: &Args<'_>) -> bool {
+    let has = |from: usize, option: &str| (from..args.len()).any(|at| args.is_keyword(at, option));
     match command.spec.name {
         "xadd" | "xautoclaim" | "xclaim" | "xgroup" | "xreadgroup" | "expire" | "pexpire" | "setex"
         | "psetex" => true,
@@ -346,7 +346,7 @@ fn needs_time(command: &KeysCommand, args: &Args<'_>) -> bool {
 }
 
 /// Returns the current time or the earliest expiry among the command's keys, whichever is earlier.
-fn time_for(command: &KeysCommand, args: &Args<'_>, locks: &mut dyn Partitions) -> u64 {
+fn effective_time_ms(command: &KeysCommand, args: &Args<'_>, locks: &mut dyn Partitions) -> u64 {
     let mut now_ms = time::now_ms();
     for_each_entry(command, args, locks, |entry| now_ms = now_ms.min(entry.expiry()));
     now_ms

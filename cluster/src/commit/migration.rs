@@ -19,7 +19,7 @@ use crate::rdb;
 use crate::topology::view::Ownership;
 
 const MULTIPLE_KEYS: CommandError =
-    CommandError::text("TRYAGAIN Multiple keys request during rehashing of slot");
+    CommandError::from_static("TRYAGAIN Multiple keys request during rehashing of slot");
 
 /// Client flags with ASKING and READONLY set, since both were already checked during routing.
 const ROUTED: ClientFlags = ClientFlags { asking: true, readonly: true };
@@ -82,7 +82,7 @@ impl Presence {
 /// Decides if a command may run here. Called under the lock, because the slot may have moved since the
 /// request was routed.
 #[cold]
-pub(super) fn may_run(
+pub(super) fn check_can_run(
     node: &Node,
     effects: &mut PendingEffects,
     locks: &mut PartitionLocks<'_>,
@@ -134,13 +134,13 @@ pub fn check_queued(
     clock: Clock,
 ) -> Result<(), CommandError> {
     let Route::Slot(slot) = route else { return Ok(()) };
-    if node.view.is_mine(*slot) {
+    if node.view.serves_slot(*slot) {
         return Ok(());
     }
     let stored = clock.database.stored_request(spec, args);
     let args = stored.as_ref().map_or(*args, OwnedRequest::args);
     let mut locks = PartitionLocks::One(node.keyspace.lock(slot.partition()));
-    match may_run(node, effects, &mut locks, (spec, &args), *slot, clock)? {
+    match check_can_run(node, effects, &mut locks, (spec, &args), *slot, clock)? {
         Decision::Run => Ok(()),
         Decision::WaitForKey(_) => Err(CommandError::InTransfer(*slot)),
     }
@@ -148,7 +148,7 @@ pub fn check_queued(
 
 /// Checks all commands in a transaction.
 #[cold]
-pub(super) fn may_run_all<'q>(
+pub(super) fn check_can_run_all<'q>(
     node: &Node,
     effects: &mut PendingEffects,
     locks: &mut PartitionLocks<'_>,
@@ -183,8 +183,8 @@ fn require_durable_migration(
     let Some(bus) = &node.bus else { return decision };
     // A replica elected to replace this node must redirect clients the same way.
     let is_sent = matches!(decision, Err(CommandError::Ask(..)));
-    let untold = (is_sent && node.replication.feeds.unconfirmed_departures().is_some()).then_some(0);
-    effects.unsynced_move = effects.unsynced_move.max(bus.unsynced.latest()).max(untold);
+    let untold = (is_sent && node.replication.feeds.unconfirmed_migration_changes().is_some()).then_some(0);
+    effects.unsynced_move = effects.unsynced_move.max(bus.unsynced.pending_revision()).max(untold);
     decision
 }
 
@@ -193,8 +193,8 @@ fn require_durable_migration(
 /// they never redirect. Called under the lock, after the change is logged.
 #[inline]
 pub(super) fn record_change(node: &Node, slot: Slot) {
-    if !node.view.is_mine(slot) && !matches!(node.view.owner(slot), Ownership::Importing { .. }) {
-        node.replication.feeds.record_departure();
+    if !node.view.serves_slot(slot) && !matches!(node.view.owner(slot), Ownership::Importing { .. }) {
+        node.replication.feeds.record_migrated_key();
     }
 }
 
@@ -230,7 +230,7 @@ impl<'s> InFlightKeys<'s> {
             let slot = Slot::for_key(key);
             let mut partition = node.keyspace.lock(slot.partition());
             if partition.in_transit.iter().any(|other| **other == *key) {
-                return Err(CommandError::text("TRYAGAIN The key is already being migrated"));
+                return Err(CommandError::from_static("TRYAGAIN The key is already being migrated"));
             }
             let entry = partition.find(slot, key).and_then(|position| partition.at(slot, position));
             let Some(entry) = entry.filter(|entry| entry.is_alive(now_ms)) else { continue };
@@ -255,7 +255,7 @@ impl<'s> InFlightKeys<'s> {
     /// # Errors
     /// Fails and keeps the key if it changed after being sent (only possible in a non-migrating slot), or if
     /// this node has become a replica.
-    pub fn finish_first(&mut self, arrived: bool) -> Result<(), CommandError> {
+    pub fn finish_first_key(&mut self, arrived: bool) -> Result<(), CommandError> {
         if self.keys.is_empty() {
             return Ok(());
         }
@@ -276,13 +276,14 @@ impl<'s> InFlightKeys<'s> {
                     (slot, &key),
                     KeyspaceEvent::DELETED,
                 );
-                self.node.replication.feeds.record_departure();
+                self.node.replication.feeds.record_migrated_key();
             } else {
-                outcome =
-                    Err(CommandError::text("ERR The key changed during migration and remains on this node"));
+                outcome = Err(CommandError::from_static(
+                    "ERR The key changed during migration and remains on this node",
+                ));
             }
         }
-        end_transit(&mut partition, &key);
+        finish_key_transfer(&mut partition, &key);
         outcome
     }
 }
@@ -290,14 +291,14 @@ impl<'s> InFlightKeys<'s> {
 impl Drop for InFlightKeys<'_> {
     fn drop(&mut self) {
         for InFlightKey { key, .. } in &self.keys {
-            end_transit(&mut self.node.keyspace.lock(Slot::for_key(key).partition()), key);
+            finish_key_transfer(&mut self.node.keyspace.lock(Slot::for_key(key).partition()), key);
         }
         self.node.slot_migrations.settled.send_replace(());
     }
 }
 
 /// Ends a key's transfer and wakes waiting clients to retry.
-fn end_transit(partition: &mut Partition, key: &[u8]) {
+fn finish_key_transfer(partition: &mut Partition, key: &[u8]) {
     partition.in_transit.retain(|other| **other != *key);
     for client in partition.blocked.blocked_on(key) {
         client.wake(WakeReason::Retry);
@@ -320,7 +321,7 @@ pub fn redirect_blocked(node: &Node, index: usize) {
         let here = |owner| {
             matches!(owner, Ownership::Migrating(_) | Ownership::Importing { .. } | Ownership::InTransfer)
         };
-        !node.view.is_mine(slot) && !here(node.view.owner(slot))
+        !node.view.serves_slot(slot) && !here(node.view.owner(slot))
     };
     for key in partition.blocked.keys() {
         let gone = gone(&key);

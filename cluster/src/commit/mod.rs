@@ -28,7 +28,7 @@ mod undeclared;
 use shared::slot::Slot;
 
 pub use self::blocked::{KeyWait, dequeue, is_stream_deleted};
-pub use self::globals::change_global;
+pub use self::globals::update_global;
 pub use self::migration::{InFlightKey, InFlightKeys, check_queued, redirect_blocked};
 pub use self::removal::{clear_slot, evict, expire_key, remove_all_keys, remove_expired, remove_slot_keys};
 
@@ -76,12 +76,13 @@ pub fn run(
     }
     // While paused, even reads must not modify data.
     let keeps_expired = replica
-        || spec.has(flag::READ) && (node.clients.current_pause().is_some() || cannot_cache(node, spec));
+        || spec.has(flag::READ)
+            && (node.clients.current_pause().is_some() || is_uncacheable_pfcount(node, spec));
     let clock = Clock { keeps_expired, ..clock };
     effects.start(!matches!(route, Route::Slot(_)));
     let slot = slot_of(route);
-    if let Some(slot) = slot.filter(|slot| !node.view.is_mine(*slot)) {
-        match migration::may_run(node, effects, &mut locks, (spec, &args), slot, clock)? {
+    if let Some(slot) = slot.filter(|slot| !node.view.serves_slot(*slot)) {
+        match migration::check_can_run(node, effects, &mut locks, (spec, &args), slot, clock)? {
             Decision::Run => {}
             Decision::WaitForKey(key) => {
                 let again = Some(OwnedRequest::copy(&args));
@@ -96,7 +97,7 @@ pub fn run(
             }
         }
     }
-    sample(node, effects, (spec, &args), clock);
+    sample_hot_keys(node, effects, (spec, &args), clock);
     let context =
         KeyContext::new(&mut locks, effects, slot, clock, (!spec.has(flag::WRITE), true), &node.pubsub);
     let result = context.run(handler, args, reply);
@@ -138,9 +139,9 @@ pub fn run_all<'q>(
     let clock = Clock { keeps_expired: replica || clock.keeps_expired, ..clock };
     effects.start(!matches!(route, Route::Slot(_)));
     let slot = slot_of(route);
-    let served = slot.filter(|slot| node.view.is_mine(*slot));
+    let served = slot.filter(|slot| node.view.serves_slot(*slot));
     if let (Some(slot), None) = (slot, served) {
-        migration::may_run_all(node, effects, &mut locks, queue, slot, clock)?;
+        migration::check_can_run_all(node, effects, &mut locks, queue, slot, clock)?;
     }
     let mut transaction = Transaction { node, locks, effects, slot, clock, served, moving: None };
     each(&mut transaction);
@@ -204,9 +205,9 @@ impl Transaction<'_> {
         reply: &mut Reply<'_>,
     ) -> Result<(), CommandError> {
         self.effects.next_command();
-        sample(self.node, self.effects, (spec, &args), self.clock);
+        sample_hot_keys(self.node, self.effects, (spec, &args), self.clock);
         let reads = !spec.has(flag::WRITE);
-        let keeps_expired = self.clock.keeps_expired || reads && cannot_cache(self.node, spec);
+        let keeps_expired = self.clock.keeps_expired || reads && is_uncacheable_pfcount(self.node, spec);
         let context = KeyContext::new(
             &mut self.locks,
             self.effects,
@@ -223,21 +224,28 @@ impl Transaction<'_> {
 
 /// Counts a command's keys for HOTKEYS, if it is sampled.
 #[inline]
-fn sample(node: &Node, effects: &mut PendingEffects, (spec, args): (&CommandSpec, &Args<'_>), clock: Clock) {
+fn sample_hot_keys(
+    node: &Node,
+    effects: &mut PendingEffects,
+    (spec, args): (&CommandSpec, &Args<'_>),
+    clock: Clock,
+) {
     let ratio = clock.hot_keys_ratio;
     // Sampling at a fixed interval could consistently miss a command that a client sends in a loop.
     if ratio != 0
         && effects.rng.below(ratio.into()) == 0
         && spec.flags & (flag::CHANNEL_KEYS | flag::WHOLE_SLOT) == 0
     {
-        spec.keys.for_each_key(args, &mut |index| node.hot_keys.count(args.at(index), ratio, clock.now_ms));
+        spec.keys.for_each_key(args, &mut |index| {
+            node.hot_keys.record_sample(args.at(index), ratio, clock.now_ms)
+        });
     }
 }
 
 /// Returns true if the command is PFCOUNT and the log is rejecting writes. PFCOUNT must still reply, but
 /// cannot cache its result.
 #[inline]
-fn cannot_cache(node: &Node, spec: &CommandSpec) -> bool {
+fn is_uncacheable_pfcount(node: &Node, spec: &CommandSpec) -> bool {
     spec.group == CommandGroup::HyperLogLog && node.log.check().is_err()
 }
 
@@ -252,7 +260,7 @@ fn check_on_replica(node: &Node, spec: &CommandSpec) -> Result<(), CommandError>
 fn lock<'k>(keyspace: &'k Keyspace, route: &Route) -> PartitionLocks<'k> {
     match route {
         Route::Slot(slot) => PartitionLocks::One(keyspace.lock(slot.partition())),
-        Route::Several(partitions) => PartitionLocks::several(keyspace, partitions),
+        Route::Several(partitions) => PartitionLocks::for_partitions(keyspace, partitions),
         Route::Growing(partitions) => PartitionLocks::on_demand(keyspace, partitions),
         Route::All => PartitionLocks::all(keyspace),
         Route::OneByOne | Route::NoKeys => PartitionLocks::one_at_a_time(keyspace),

@@ -40,13 +40,13 @@ pub fn remove_expired(
     }
     let mut left = limit;
     while left > 0
-        && let Some((slot, position)) = partition.next_due_hash(now_ms)
+        && let Some((slot, position)) = partition.next_hash_with_expired_fields(now_ms)
     {
         let key = partition.at(slot, position).map(|entry| entry.key());
         // A key modified in transit would end up on both nodes.
         let is_sent = partition.in_transit.iter().any(|other| Some(&**other) == key);
         if is_sent || node.slot_migrations.is_importing(slot) {
-            partition.postpone_hash(slot, position, now_ms + MOVING_HASH_RETRY_MS);
+            partition.postpone_field_expiry(slot, position, now_ms + MOVING_HASH_RETRY_MS);
             left -= 1;
         } else {
             left -= expire_fields(node, effects, &mut partition, (slot, position), now_ms, left).max(1);

@@ -102,7 +102,7 @@ pub fn check_slot(
     flags: u32,
     client: ClientFlags,
 ) -> Result<(), CommandError> {
-    if view.is_mine(slot) {
+    if view.serves_slot(slot) {
         return Ok(());
     }
     check_slot_with_owner(config, view, (slot, view.owner(slot)), flags, client)
@@ -128,10 +128,14 @@ pub fn check_slot_with_owner(
         Ownership::Mine | Ownership::Migrating(_) => Ok(()),
         Ownership::Importing { .. } if client.asking || flags & flag::ASKING != 0 => Ok(()),
         Ownership::Importing { from: Some(address) } => Err(CommandError::Moved(slot, address)),
-        Ownership::Importing { from: None } => Err(CommandError::text("CLUSTERDOWN Hash slot not served")),
-        Ownership::Other(_) if client.readonly && flags & flag::READ != 0 && view.follows(slot) => Ok(()),
+        Ownership::Importing { from: None } => {
+            Err(CommandError::from_static("CLUSTERDOWN Hash slot not served"))
+        }
+        Ownership::Other(_) if client.readonly && flags & flag::READ != 0 && view.replicates_slot(slot) => {
+            Ok(())
+        }
         Ownership::Other(address) => Err(CommandError::Moved(slot, address)),
-        Ownership::Unassigned => Err(CommandError::text("CLUSTERDOWN Hash slot not served")),
+        Ownership::Unassigned => Err(CommandError::from_static("CLUSTERDOWN Hash slot not served")),
         Ownership::InTransfer => Err(CommandError::InTransfer(slot)),
         Ownership::Down { elsewhere } => {
             let channel = flags & flag::CHANNEL_KEYS != 0;
@@ -144,9 +148,11 @@ pub fn check_slot_with_owner(
                 (true, Some(address)) => Err(CommandError::Moved(slot, address)),
                 (true, None) => Ok(()),
                 (false, _) if config.cluster_allow_reads_when_down && !channel => {
-                    Err(CommandError::text("CLUSTERDOWN The cluster is down and only accepts read commands"))
+                    Err(CommandError::from_static(
+                        "CLUSTERDOWN The cluster is down and only accepts read commands",
+                    ))
                 }
-                (false, _) => Err(CommandError::text("CLUSTERDOWN The cluster is down")),
+                (false, _) => Err(CommandError::from_static("CLUSTERDOWN The cluster is down")),
             }
         }
     }
@@ -160,7 +166,7 @@ mod tests {
 
     fn config(pairs: &[(&str, &str)]) -> Config {
         let mut settings = RawSettings::default();
-        pairs.iter().for_each(|(name, value)| settings.put(name, &[value]).unwrap());
+        pairs.iter().for_each(|(name, value)| settings.force_set(name, &[value]).unwrap());
         Config::from_settings(&settings).unwrap()
     }
 

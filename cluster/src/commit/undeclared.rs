@@ -11,7 +11,7 @@ use crate::keyspace::{PartitionLocks, Partitions};
 
 impl Transaction<'_> {
     /// Returns the slot the transaction is confined to, if any.
-    pub fn only_slot(&self) -> Option<Slot> {
+    pub fn single_slot(&self) -> Option<Slot> {
         self.slot
     }
 
@@ -44,12 +44,12 @@ impl Transaction<'_> {
         slot: Slot,
         command: (&CommandSpec, &Args<'_>),
     ) -> Result<(), CommandError> {
-        if self.served == Some(slot) || self.node.view.is_mine(slot) {
+        if self.served == Some(slot) || self.node.view.serves_slot(slot) {
             self.served = Some(slot);
             return Ok(());
         }
         self.moving = Some(slot);
-        match migration::may_run(self.node, self.effects, &mut self.locks, command, slot, self.clock)? {
+        match migration::check_can_run(self.node, self.effects, &mut self.locks, command, slot, self.clock)? {
             Decision::Run => Ok(()),
             Decision::WaitForKey(_) => Err(CommandError::InTransfer(slot)),
         }
@@ -57,7 +57,7 @@ impl Transaction<'_> {
 
     /// Re-enables removal of expired keys in a transaction that started with `keeps_expired` set. Must only
     /// be called on a primary.
-    pub fn remove_expired(&mut self) {
+    pub fn enable_expiration(&mut self) {
         self.clock.keeps_expired = false;
     }
 

@@ -96,7 +96,7 @@ fn enable_log_instead_of_snapshots(
         && settings.get("appendonly") == Some("no")
         && snapshots
     {
-        settings.put("appendonly", &["yes"]).map_err(|reason| off.invalid(reason))?;
+        settings.force_set("appendonly", &["yes"]).map_err(|reason| off.invalid(reason))?;
         settings.notes.push(format!(
             "{}: 'appendonly' is forced to yes: Redis would persist the data in snapshots, but this node \
              only has a log. Set save \"\" to disable persistence",

@@ -39,20 +39,20 @@ impl SettingKind {
     /// # Errors
     ///
     /// Fails if the value is invalid for this kind of setting. The error message matches redis-server's.
-    pub fn canonical(self, words: &[&str], before: &str) -> Result<String, String> {
+    pub fn canonicalize(self, words: &[&str], before: &str) -> Result<String, String> {
         let wrong_number = || Err("Bad directive or wrong number of arguments".to_owned());
         match (self, words) {
             (SettingKind::Words(most), _) if words.len() <= most => Ok(words.join(" ").trim().to_owned()),
-            (SettingKind::Percentages, _) => percentages(words),
-            (SettingKind::Save, _) => save(words),
-            (SettingKind::OutputLimits, _) => output_limits(words, before),
+            (SettingKind::Percentages, _) => parse_percentages(words),
+            (SettingKind::Save, _) => parse_save_points(words),
+            (SettingKind::OutputLimits, _) => merge_output_limits(words, before),
             (SettingKind::Words(_), _) => wrong_number(),
-            (_, [word]) => self.canonical_word(word),
+            (_, [word]) => self.canonicalize_word(word),
             _ => wrong_number(),
         }
     }
 
-    fn canonical_word(self, word: &str) -> Result<String, String> {
+    fn canonicalize_word(self, word: &str) -> Result<String, String> {
         match self {
             SettingKind::Bool => match word.to_ascii_lowercase().as_str() {
                 lower @ ("yes" | "no") => Ok(lower.to_owned()),
@@ -63,7 +63,7 @@ impl SettingKind {
                 Ok(_) => Err(format!("argument must be between {low} and {high} inclusive")),
                 Err(_) => Err("argument couldn't be parsed into an integer".into()),
             },
-            SettingKind::Memory(high) => match memory(word) {
+            SettingKind::Memory(high) => match parse_memory_size(word) {
                 Some(bytes) if bytes <= high => Ok(bytes.to_string()),
                 Some(_) => Err(format!("argument must be between 0 and {high} inclusive")),
                 None => Err("argument must be a memory value".into()),
@@ -88,7 +88,7 @@ impl SettingKind {
 }
 
 /// Parses a memory size with a unit into bytes.
-pub fn memory(text: &str) -> Option<u64> {
+pub fn parse_memory_size(text: &str) -> Option<u64> {
     let digits = text.bytes().take_while(u8::is_ascii_digit).count();
     let (number, unit) = text.split_at(digits);
     let unit = match unit.to_ascii_lowercase().as_str() {
@@ -104,7 +104,7 @@ pub fn memory(text: &str) -> Option<u64> {
     number.parse::<u64>().ok()?.checked_mul(unit)
 }
 
-fn percentages(words: &[&str]) -> Result<String, String> {
+fn parse_percentages(words: &[&str]) -> Result<String, String> {
     let canonical = |word: &str| match word.parse::<f64>() {
         Ok(percent) if (0.0..=100.0).contains(&percent) => Ok(percent.abs().to_string()),
         _ => Err("a percentile must be a number between 0 and 100".to_owned()),
@@ -113,7 +113,7 @@ fn percentages(words: &[&str]) -> Result<String, String> {
     Ok(words.map(canonical).collect::<Result<Vec<_>, _>>()?.join(" "))
 }
 
-fn save(words: &[&str]) -> Result<String, String> {
+fn parse_save_points(words: &[&str]) -> Result<String, String> {
     let words: Vec<_> = words.iter().flat_map(|word| word.split_whitespace()).collect();
     let numbers = words.iter().all(|word| word.parse::<u32>().is_ok());
     if words.len().is_multiple_of(2) && numbers {
@@ -125,7 +125,7 @@ fn save(words: &[&str]) -> Result<String, String> {
 
 /// Updates the output buffer limits for the given client classes. `before` contains the current limits for
 /// all three classes.
-fn output_limits(words: &[&str], before: &str) -> Result<String, String> {
+fn merge_output_limits(words: &[&str], before: &str) -> Result<String, String> {
     let words: Vec<_> = words.iter().flat_map(|word| word.split_whitespace()).collect();
     let mut all: Vec<String> = before.split(' ').map(str::to_owned).collect();
     let (rows, rest) = words.as_chunks::<4>();
@@ -137,7 +137,7 @@ fn output_limits(words: &[&str], before: &str) -> Result<String, String> {
             if class.eq_ignore_ascii_case("replica") { "slave".into() } else { class.to_ascii_lowercase() };
         let index = CLASSES.iter().position(|known| *known == class);
         let index = index.ok_or("Invalid client class specified in buffer limit configuration.")?;
-        let values = memory(hard).zip(memory(soft)).zip(seconds.parse::<u32>().ok());
+        let values = parse_memory_size(hard).zip(parse_memory_size(soft)).zip(seconds.parse::<u32>().ok());
         let ((hard, soft), seconds) =
             values.ok_or("Error in hard, soft or soft_seconds setting in buffer limit configuration.")?;
         let new = [class, hard.to_string(), soft.to_string(), seconds.to_string()];
@@ -166,7 +166,7 @@ mod tests {
             ("-1", None),
             ("99999999999999999999gb", None),
         ] {
-            assert_eq!(memory(text), bytes, "{text}");
+            assert_eq!(parse_memory_size(text), bytes, "{text}");
         }
     }
 
@@ -175,22 +175,25 @@ mod tests {
         let before = "normal 0 0 0 slave 1 2 3 pubsub 4 5 6";
         let kind = SettingKind::OutputLimits;
         assert_eq!(
-            kind.canonical(&["pubsub", "1kb", "0", "9"], before).unwrap(),
+            kind.canonicalize(&["pubsub", "1kb", "0", "9"], before).unwrap(),
             "normal 0 0 0 slave 1 2 3 pubsub 1024 0 9"
         );
         assert_eq!(
-            kind.canonical(&["normal 1 1 1 replica 7 7 7"], before).unwrap(),
+            kind.canonicalize(&["normal 1 1 1 replica 7 7 7"], before).unwrap(),
             "normal 1 1 1 slave 7 7 7 pubsub 4 5 6"
         );
         for bad in [&["x", "1", "1", "1"][..], &["normal", "1"], &["normal", "x", "1", "1"]] {
-            assert!(kind.canonical(bad, before).is_err(), "{bad:?}");
+            assert!(kind.canonicalize(bad, before).is_err(), "{bad:?}");
         }
     }
 
     #[test]
     fn save_setting_requires_pairs_of_numbers() {
-        assert_eq!(SettingKind::Save.canonical(&["3600", "1", "300", "100"], "").unwrap(), "3600 1 300 100");
-        assert_eq!(SettingKind::Save.canonical(&[""], "60 1").unwrap(), "");
-        assert!(SettingKind::Save.canonical(&["60"], "").is_err());
+        assert_eq!(
+            SettingKind::Save.canonicalize(&["3600", "1", "300", "100"], "").unwrap(),
+            "3600 1 300 100"
+        );
+        assert_eq!(SettingKind::Save.canonicalize(&[""], "60 1").unwrap(), "");
+        assert!(SettingKind::Save.canonicalize(&["60"], "").is_err());
     }
 }

@@ -393,7 +393,7 @@ mod tests {
         for SettingSpec(name, kind, default, ..) in ROWS {
             let words =
                 if default.is_empty() && matches!(kind, Words(_) | Save) { vec![] } else { vec![*default] };
-            assert_eq!(kind.canonical(&words, default).as_deref(), Ok(*default), "{name}");
+            assert_eq!(kind.canonicalize(&words, default).as_deref(), Ok(*default), "{name}");
         }
     }
 

@@ -81,12 +81,12 @@ impl Classes {
     }
 
     /// Returns true if events are published on keyspace channels.
-    pub fn by_key(self) -> bool {
+    pub fn has_keyspace_events(self) -> bool {
         self.0 & BY_KEY != 0
     }
 
     /// Returns true if events are published on keyevent channels.
-    pub fn by_event(self) -> bool {
+    pub fn has_keyevent_events(self) -> bool {
         self.0 & BY_EVENT != 0
     }
 }

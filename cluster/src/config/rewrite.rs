@@ -94,7 +94,7 @@ mod tests {
         for (name, value) in
             [("port", "7000"), ("timeout", "9"), ("requirepass", "a \"b\u{7}"), ("slave-priority", "3")]
         {
-            settings.put(name, &[value]).unwrap();
+            settings.force_set(name, &[value]).unwrap();
         }
         let new = rewrite_contents(old, &settings);
         assert_eq!(

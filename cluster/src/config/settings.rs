@@ -93,7 +93,7 @@ impl RawSettings {
     /// # Errors
     ///
     /// Fails if the name is unknown or the value is invalid. The error message explains why.
-    pub fn put(&mut self, name: &str, words: &[&str]) -> Result<(), String> {
+    pub fn force_set(&mut self, name: &str, words: &[&str]) -> Result<(), String> {
         self.set_or_ignore(name, words).map(drop)
     }
 
@@ -106,7 +106,7 @@ impl RawSettings {
             _ => "Bad directive or wrong number of arguments",
         })?;
         let row = &ROWS[index];
-        let text = row.1.canonical(words, &self.texts[index])?;
+        let text = row.1.canonicalize(words, &self.texts[index])?;
         let (text, reason) = match row.4 {
             SupportLevel::Idle(reason) if text != row.2 => (row.2.to_owned(), Some(reason)),
             SupportLevel::Missing(reason) if text != row.2 => return Err(reason.to_owned()),
@@ -134,7 +134,7 @@ impl RawSettings {
             // as a change.
             let is_allowed = |index: usize| {
                 let (row, now) = (&ROWS[index], &self.texts[index]);
-                row.3 == Mutability::Live || row.1.canonical(&[value], now).is_ok_and(|text| text == *now)
+                row.3 == Mutability::Live || row.1.canonicalize(&[value], now).is_ok_and(|text| text == *now)
             };
             if !names::index(name).is_some_and(is_allowed) {
                 return Err(refused(name, "can't set immutable config"));
@@ -206,13 +206,13 @@ mod tests {
         assert_eq!(settings.set_or_ignore("shutdown-timeout", &["10"]), Ok(None));
         assert!(settings.set_or_ignore("shutdown-timeout", &["16"]).unwrap().is_some());
         assert_eq!(settings.get("shutdown-timeout"), Some("10"));
-        assert!(settings.put("syslog-enabled", &["yes"]).is_err());
+        assert!(settings.force_set("syslog-enabled", &["yes"]).is_err());
     }
 
     #[test]
     fn aliases_refer_to_the_same_setting() {
         let mut settings = RawSettings::default();
-        settings.put("slave-priority", &["7"]).unwrap();
+        settings.force_set("slave-priority", &["7"]).unwrap();
         assert_eq!(settings.get("replica-priority"), Some("7"));
         assert_eq!(settings.matching(b"*-PRIORITY").count(), 2);
         assert_eq!(settings.non_default().count(), 1);

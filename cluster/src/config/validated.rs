@@ -484,8 +484,8 @@ mod tests {
     #[test]
     fn parses_strings_into_typed_values() {
         let mut settings = RawSettings::default();
-        settings.put("client-output-buffer-limit", &["pubsub", "2mb", "1mb", "9"]).unwrap();
-        settings.put("maxmemory-policy", &["volatile-lfu"]).unwrap();
+        settings.force_set("client-output-buffer-limit", &["pubsub", "2mb", "1mb", "9"]).unwrap();
+        settings.force_set("maxmemory-policy", &["volatile-lfu"]).unwrap();
         let config = Config::from_settings(&settings).unwrap();
         assert_eq!(
             config.output_limit_pubsub,
@@ -508,8 +508,8 @@ mod tests {
             ("save", &["3600 1"]),
         ] {
             let mut settings = RawSettings::default();
-            settings.put("appendonly", &["no"]).unwrap();
-            settings.put(name, value).unwrap();
+            settings.force_set("appendonly", &["no"]).unwrap();
+            settings.force_set(name, value).unwrap();
             assert_eq!(Config::from_settings(&settings).unwrap_err().0, name);
         }
         let mut settings = RawSettings::default();
@@ -518,17 +518,17 @@ mod tests {
             (&["127.0.0.1", "70000"], Err("replicaof")),
             (&["no", "one"], Ok(None)),
         ] {
-            settings.put("replicaof", value).unwrap();
+            settings.force_set("replicaof", value).unwrap();
             assert_eq!(
                 Config::from_settings(&settings).map(|config| config.replicaof).map_err(|error| error.0),
                 source
             );
         }
         let mut settings = RawSettings::default();
-        settings.put("cluster-enabled", &["yes"]).unwrap();
-        settings.put("port", &["60000"]).unwrap();
+        settings.force_set("cluster-enabled", &["yes"]).unwrap();
+        settings.force_set("port", &["60000"]).unwrap();
         assert_eq!(Config::from_settings(&settings).unwrap_err().0, "port");
-        settings.put("cluster-port", &["17000"]).unwrap();
+        settings.force_set("cluster-port", &["17000"]).unwrap();
         assert!(Config::from_settings(&settings).is_ok());
     }
 }

@@ -257,7 +257,7 @@ impl Engine {
         self.ensure_not_in_transfer(slot)?;
         self.check_migration_peer(to, ClusterAdminError::Stranger)?;
         // The command can be reissued with the same target, or with the primary that replaced it.
-        if !self.migrates_to(slot, to) {
+        if !self.is_migrating_to(slot, to) {
             self.ensure_not_released(slot)?;
         }
         self.topology.moves.migrating.insert(slot, to);
@@ -290,7 +290,7 @@ impl Engine {
     pub fn set_slot_stable(&mut self, slot: Slot) -> Result<(), ClusterAdminError> {
         self.ensure_primary()?;
         self.ensure_not_released(slot)?;
-        if let Some(claim) = self.claim_of(slot) {
+        if let Some(claim) = self.pending_claim(slot) {
             self.cancel_claim(claim);
         }
         self.ensure_not_in_transfer(slot)?;
@@ -317,7 +317,7 @@ impl Engine {
         self.check_migration_peer(to, ClusterAdminError::UnknownNode)?;
         let my_id = self.topology.my_id();
         let was_mine = self.topology.me().slots().contains(slot);
-        if self.migrates_to(slot, to) {
+        if self.is_migrating_to(slot, to) {
             return self.release_slot(slot, to, keys);
         }
         if was_mine && to != my_id && keys != SlotKeys::None {
@@ -385,7 +385,7 @@ impl Engine {
         if mine != Epoch::default() && mine == highest {
             return BumpResult::Still(mine);
         }
-        BumpResult::To(self.take_new_epoch())
+        BumpResult::To(self.assign_new_epoch())
     }
 
     /// `CLUSTER SET-CONFIG-EPOCH`. Only allowed on a node with no peers and no config epoch.

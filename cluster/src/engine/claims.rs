@@ -87,7 +87,7 @@ impl Engine {
     /// meantime, it must not assume that another shard already owns the slots.
     fn handle_dropped_claims(&mut self, id: NodeId, claimed: &SlotSet) {
         if self.topology.me().primary != Some(id) {
-            self.topology.disclaim(id, claimed);
+            self.topology.update_claimed_slots(id, claimed);
         }
     }
 
@@ -110,7 +110,7 @@ impl Engine {
         {
             return;
         }
-        let epoch = self.take_new_epoch();
+        let epoch = self.assign_new_epoch();
         tracing::info!(%sender, %epoch, "config epoch collision: switched to a new epoch");
     }
 }

@@ -49,7 +49,7 @@ impl Engine {
             return false;
         }
         let answered = |at| now.since(at) <= self.settings.node_timeout_ms;
-        contact.pong_received.is_some_and(answered) || self.has_promised(id, now)
+        contact.pong_received.is_some_and(answered) || self.has_granted_lease(id, now)
     }
 
     /// True if a connecting replica appears to be the member it claims to be: either the process known

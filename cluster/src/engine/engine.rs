@@ -70,7 +70,7 @@ pub struct Engine {
     /// True if a change must be saved before it is used.
     unsaved_move: bool,
     /// True if there is an unsaved change that nothing depends on yet. It is saved with the next change, or
-    /// by [`Engine::save_delayed`].
+    /// by [`Engine::save_deferred_changes`].
     unsaved_delayed: bool,
     /// True if a change must be sent to the shard's replicas even though it does not affect request handling.
     untold: bool,
@@ -129,8 +129,8 @@ impl Engine {
                     self.unsaved = true;
                     self.next_heard_save = now.after(TICK_MS);
                 }
-                self.save_delayed();
-                self.expire_leaving_slots();
+                self.save_deferred_changes();
+                self.expire_outgoing_slots();
                 self.tick(now, rng);
                 self.tick_failover(now, rng);
                 self.query_transfers(now);
@@ -215,7 +215,7 @@ impl Engine {
         self.unshown = true;
     }
 
-    /// Records that a slot will be claimed. Nothing depends on this change until [`Engine::save_delayed`] is
+    /// Records that a slot will be claimed. Nothing depends on this change until [`Engine::save_deferred_changes`] is
     /// called.
     pub(crate) fn mark_claim_pending(&mut self) {
         self.unsaved_delayed = true;
@@ -230,7 +230,7 @@ impl Engine {
     }
 
     /// Requests a save of deferred changes.
-    pub fn save_delayed(&mut self) {
+    pub fn save_deferred_changes(&mut self) {
         self.unsaved_move |= self.unsaved_delayed;
     }
 
@@ -302,7 +302,7 @@ impl Engine {
     }
 
     /// Assigns this node a config epoch higher than any known epoch.
-    pub(crate) fn take_new_epoch(&mut self) -> Epoch {
+    pub(crate) fn assign_new_epoch(&mut self) -> Epoch {
         let epoch = Epoch(self.topology.highest_epoch().next().0.min(EPOCH_MAX));
         self.topology.current_epoch = epoch;
         self.topology.me_mut().config_epoch = epoch;

@@ -23,7 +23,7 @@ impl Engine {
 
     /// Marks a node as failed and broadcasts the failure, if both this node and a majority of slot-owning
     /// primaries suspect it.
-    pub(super) fn fail_by_majority(&mut self, id: NodeId, now: MonotonicTime) {
+    pub(super) fn mark_failed_if_majority_agrees(&mut self, id: NodeId, now: MonotonicTime) {
         let valid_ms = self.settings.node_timeout_ms * REPORT_TIMEOUTS;
         let (majority, i_vote) = (self.topology.majority(), self.topology.me().is_voter());
         let Some(member) = self.topology.member_mut(id) else { return };

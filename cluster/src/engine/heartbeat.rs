@@ -6,7 +6,7 @@ use shared::node_id::NodeId;
 
 use super::engine::Engine;
 use super::message::{GossipEntry, GossipedHealth, Heartbeat};
-use super::tick::shuffle_front;
+use super::tick::partial_shuffle;
 use crate::topology::{Address, Health, Member, MonotonicTime, ShardTerms};
 
 /// Minimum number of gossip entries per heartbeat, provided that there are enough other nodes.
@@ -37,30 +37,30 @@ impl Engine {
             // Only send an announced IP. Otherwise the peer should use the IP it observes.
             address: Address { ip: self.settings.announce_ip, ..known },
             hostname: me.hostname.clone(),
-            keeps_log: self.keeps_log(),
+            keeps_log: self.is_log_enabled(),
             run: self.run,
             up: self.is_up(),
             slots: self.topology.claimed_by(me),
-            rumors: self.rumors_for(to, rng),
+            rumors: self.select_gossip_entries(to, rng),
         }
     }
 
     /// Selects the gossip entries for a heartbeat: all suspected nodes first, since these reports may be
     /// needed for a majority, then a random sample of the remaining nodes.
-    fn rumors_for(&self, to: Option<NodeId>, rng: &mut Rng) -> Vec<GossipEntry> {
+    fn select_gossip_entries(&self, to: Option<NodeId>, rng: &mut Rng) -> Vec<GossipEntry> {
         let worth_telling = |p: &&Member| p.has_joined() && Some(p.id) != to && p.address.is_some();
         let (mut told, mut others): (Vec<&Member>, Vec<&Member>) =
             self.topology.peers().filter(worth_telling).partition(|p| p.health == Health::Suspected);
         // Skip nodes with no link and no slots, since they are most likely gone.
         others.retain(|p| p.contact.open_link().is_some() || !p.slots().is_empty());
         let wanted = (self.topology.len() / RUMORS_SHARE).max(RUMORS_MIN).min(others.len());
-        shuffle_front(&mut others, wanted, rng);
+        partial_shuffle(&mut others, wanted, rng);
         told.extend(&others[..wanted]);
-        told.into_iter().map(rumor).collect()
+        told.into_iter().map(gossip_entry).collect()
     }
 }
 
-fn rumor(member: &Member) -> GossipEntry {
+fn gossip_entry(member: &Member) -> GossipEntry {
     let health = match member.health {
         Health::Reachable => GossipedHealth::Reachable,
         Health::Suspected => GossipedHealth::Suspected,

@@ -138,10 +138,10 @@ impl Engine {
         heartbeat.stamp = asked.stamp;
         heartbeat.lease_ms = 0;
         if self.is_member(packet.sender) {
-            heartbeat.lease_ms = self.grant_promise(packet.sender, asked, now);
-            heartbeat.overruled = self.has_overruled(asked);
+            heartbeat.lease_ms = self.grant_lease(packet.sender, asked, now);
+            heartbeat.overruled = self.is_stale_lease_request(asked);
             if heartbeat.lease_ms > 0 {
-                heartbeat.terms = self.terms();
+                heartbeat.terms = self.max_shard_terms();
             }
         }
         self.send(packet.link, Message::Pong(heartbeat));
@@ -161,7 +161,7 @@ impl Engine {
             // be new.
             self.update_address(packet.sender, packet.address(heartbeat.address), now);
         }
-        self.update_copy_state(packet.sender, heartbeat, now);
+        self.update_replication_state(packet.sender, heartbeat, now);
         self.handle_candidacy_report(packet.sender, heartbeat);
         self.update_role(packet.sender, heartbeat.primary);
         if heartbeat.primary.is_none() {
@@ -170,11 +170,11 @@ impl Engine {
         if heartbeat.primary.is_none() {
             self.handle_claims(packet, heartbeat);
         }
-        self.handle_rumors(packet.sender, &heartbeat.rumors, now);
+        self.handle_gossip(packet.sender, &heartbeat.rumors, now);
     }
 
     /// Records a member's shard and replication state.
-    fn update_copy_state(&mut self, sender: NodeId, heartbeat: &Heartbeat, now: MonotonicTime) {
+    fn update_replication_state(&mut self, sender: NodeId, heartbeat: &Heartbeat, now: MonotonicTime) {
         let Some(member) = self.topology.member_mut(sender) else { return };
         (member.offset, member.priority) = (heartbeat.offset, heartbeat.priority);
         member.term = if heartbeat.primary.is_none() { heartbeat.term } else { Epoch::default() };
@@ -226,7 +226,7 @@ impl Engine {
     /// Tries to reach an unreachable member at the address that its hostname resolves to. The address is
     /// confirmed when a pong arrives.
     pub fn try_resolved_address(&mut self, id: NodeId, address: Address, now: MonotonicTime) {
-        if self.topology.member(id).is_some_and(|member| !member.is_linked()) {
+        if self.topology.member(id).is_some_and(|member| !member.is_connected()) {
             self.update_address(id, address, now);
             // The link may have broken because this node has moved too.
             self.ip_is_old = true;

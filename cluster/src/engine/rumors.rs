@@ -10,21 +10,21 @@ use crate::topology::{JoinStage, Member, MonotonicTime};
 impl Engine {
     /// Applies a member's gossip entries: failure reports, new members, and new addresses for nodes we cannot
     /// reach.
-    pub(super) fn handle_rumors(&mut self, sender: NodeId, rumors: &[GossipEntry], now: MonotonicTime) {
+    pub(super) fn handle_gossip(&mut self, sender: NodeId, rumors: &[GossipEntry], now: MonotonicTime) {
         for rumor in rumors {
             if rumor.node == self.topology.my_id() {
                 continue;
             }
             if self.topology.member(rumor.node).is_some() {
-                self.apply_rumored_health(sender, rumor, now);
-                self.apply_rumored_address(rumor, now);
+                self.apply_gossiped_health(sender, rumor, now);
+                self.apply_gossiped_address(rumor, now);
             } else {
-                self.add_rumored_node(rumor);
+                self.add_gossiped_node(rumor);
             }
         }
     }
 
-    fn apply_rumored_health(&mut self, sender: NodeId, rumor: &GossipEntry, now: MonotonicTime) {
+    fn apply_gossiped_health(&mut self, sender: NodeId, rumor: &GossipEntry, now: MonotonicTime) {
         if !self.topology.member(sender).is_some_and(Member::is_voter) {
             return;
         }
@@ -35,12 +35,12 @@ impl Engine {
             }
             GossipedHealth::Suspected | GossipedHealth::Failed => {
                 member.reports.insert(sender, now);
-                self.fail_by_majority(rumor.node, now);
+                self.mark_failed_if_majority_agrees(rumor.node, now);
             }
         }
     }
 
-    fn apply_rumored_address(&mut self, rumor: &GossipEntry, now: MonotonicTime) {
+    fn apply_gossiped_address(&mut self, rumor: &GossipEntry, now: MonotonicTime) {
         let Some(address) = rumor.address.filter(|_| rumor.health == GossipedHealth::Reachable) else {
             return;
         };
@@ -51,7 +51,7 @@ impl Engine {
     }
 
     /// Adds a node reported by a member. No handshake is needed, since its ID is known.
-    fn add_rumored_node(&mut self, rumor: &GossipEntry) {
+    fn add_gossiped_node(&mut self, rumor: &GossipEntry) {
         let Some(address) = rumor.address.filter(|a| a.ip.is_some()) else { return };
         if self.forgotten.contains_key(&rumor.node) || self.topology.len() >= CLUSTER_NODES_MAX {
             return;

@@ -27,7 +27,7 @@ pub(super) struct ClusterState {
 
 impl ClusterState {
     pub(super) fn new(now: MonotonicTime, owns_slots: bool, node_timeout_ms: u64) -> ClusterState {
-        let delay = if owns_slots { delay(START_DELAY_MS, node_timeout_ms) } else { 0 };
+        let delay = if owns_slots { clamp_delay_ms(START_DELAY_MS, node_timeout_ms) } else { 0 };
         ClusterState { up: false, starting_until: now.after(delay), had_majority: false, minority_at: None }
     }
 
@@ -72,12 +72,12 @@ impl Engine {
         let rejoin = if self.topology.me().is_voter() {
             0
         } else {
-            delay(REJOIN_DELAY_MS, self.settings.node_timeout_ms)
+            clamp_delay_ms(REJOIN_DELAY_MS, self.settings.node_timeout_ms)
         };
         now < self.state.starting_until || self.state.minority_at.is_some_and(|at| now.since(at) < rejoin)
     }
 }
 
-fn delay((least, most): (u64, u64), node_timeout_ms: u64) -> u64 {
+fn clamp_delay_ms((least, most): (u64, u64), node_timeout_ms: u64) -> u64 {
     node_timeout_ms.clamp(least, most)
 }

@@ -112,7 +112,7 @@ impl Engine {
     fn ping_least_recently_seen(&mut self, now: MonotonicTime, rng: &mut Rng) {
         let mut candidates = self.peers_where(|p| p.has_joined() && p.contact.open_link().is_some());
         let looked_at = candidates.len().min(RANDOM_PING_CANDIDATES);
-        shuffle_front(&mut candidates, looked_at, rng);
+        partial_shuffle(&mut candidates, looked_at, rng);
         let longest = candidates[..looked_at]
             .iter()
             .filter_map(|&id| self.topology.member(id))
@@ -132,7 +132,7 @@ impl Engine {
         let stale = |p: &Member| {
             let OutboundLink::Open { since, .. } = p.contact.link else { return false };
             let owes = p.contact.ping_sent.is_some_and(|at| now.since(at) > 2 * timeout);
-            let silent = p.contact.silent_ms(now).is_some_and(|ms| ms > timeout / 2);
+            let silent = p.contact.unresponsive_ms(now).is_some_and(|ms| ms > timeout / 2);
             now.since(since) > timeout && (silent || owes)
         };
         for id in self.peers_where(stale) {
@@ -156,7 +156,9 @@ impl Engine {
     fn suspect_unresponsive_peers(&mut self, now: MonotonicTime, rng: &mut Rng) {
         let timeout = self.settings.node_timeout_ms;
         let gone = |p: &Member| {
-            p.has_joined() && p.is_reachable() && p.contact.silent_ms(now).is_some_and(|ms| ms > timeout)
+            p.has_joined()
+                && p.is_reachable()
+                && p.contact.unresponsive_ms(now).is_some_and(|ms| ms > timeout)
         };
         let suspects = self.peers_where(gone);
         for &id in &suspects {
@@ -165,7 +167,7 @@ impl Engine {
             }
             // PFAIL flags are local and safe to lose on restart, so they are not worth an fsync.
             tracing::warn!(%id, "PFAIL: no response within the node timeout");
-            self.fail_by_majority(id, now);
+            self.mark_failed_if_majority_agrees(id, now);
         }
         if !suspects.is_empty() {
             // Other nodes may need this failure report to reach a majority.
@@ -193,7 +195,7 @@ fn needs_link(peer: &Member, now: MonotonicTime) -> bool {
 }
 
 /// Moves `count` random items to the front.
-pub(super) fn shuffle_front<T>(items: &mut [T], count: usize, rng: &mut Rng) {
+pub(super) fn partial_shuffle<T>(items: &mut [T], count: usize, rng: &mut Rng) {
     for place in 0..count.min(items.len()) {
         let other = place + rng.below((items.len() - place) as u64) as usize;
         items.swap(place, other);

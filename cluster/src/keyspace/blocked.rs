@@ -69,7 +69,7 @@ pub struct BlockedClients {
 impl BlockedClients {
     /// Returns true if any client is blocked on this key.
     #[inline]
-    pub fn has(&self, key: &[u8]) -> bool {
+    pub fn has_waiters(&self, key: &[u8]) -> bool {
         !self.keys.is_empty() && self.keys.contains_key(key)
     }
 
@@ -98,7 +98,7 @@ impl BlockedClients {
 
     /// Wakes the clients blocked on a key's consumer groups. Called when the key's value is removed.
     pub fn on_value_removed(&self, key: &[u8]) {
-        if self.has(key) {
+        if self.has_waiters(key) {
             for client in self.blocked_on(key).iter().filter(|client| client.in_group) {
                 client.wake(WakeReason::Removed);
             }

@@ -81,7 +81,7 @@ impl CacheLineTable {
     }
 
     /// Returns the number of positions, including free ones.
-    pub fn positions(&self) -> usize {
+    pub fn position_count(&self) -> usize {
         self.lines.len() * LANES
     }
 
@@ -160,7 +160,7 @@ impl CacheLineTable {
 
     /// Inserts an entry whose key is not yet in the table. `hash_of` computes an entry's hash.
     pub fn insert(&mut self, hash: u64, entry: KeyEntry, hash_of: impl Fn(&KeyEntry) -> u64) {
-        if (self.len + 1) * 6 > self.positions() * FULL_SIXTHS {
+        if (self.len + 1) * 6 > self.position_count() * FULL_SIXTHS {
             self.grow(&hash_of);
         }
         self.put(hash, entry);
@@ -183,7 +183,7 @@ impl CacheLineTable {
 
     /// Returns all entries, in no particular order.
     pub fn iter(&self) -> impl Iterator<Item = &KeyEntry> {
-        (0..self.positions()).filter_map(|position| self.get(position))
+        (0..self.position_count()).filter_map(|position| self.get(position))
     }
 
     /// Removes all entries and returns them.

@@ -16,7 +16,7 @@ pub fn lru(now_ms: u64) -> u32 {
 }
 
 /// Returns the LRU clock of a key idle for `idle_s` seconds, clamped to the clock's range.
-pub fn idle_since(idle_s: u64, now_ms: u64) -> u32 {
+pub fn lru_from_idle_time(idle_s: u64, now_ms: u64) -> u32 {
     lru(now_ms).wrapping_sub(idle_s.min(u64::from(MASK)) as u32) & MASK
 }
 
@@ -51,7 +51,7 @@ impl Lfu {
     }
 
     /// Returns the clock of a new key.
-    pub fn new_key(&self, now_ms: u64) -> u32 {
+    pub fn initial_clock(&self, now_ms: u64) -> u32 {
         self.with_frequency(LFU_START as u8, now_ms)
     }
 
@@ -75,7 +75,7 @@ mod tests {
         let mut rng = Rng::from_seed(1);
         let now = 1_700_000_000_000;
         let used = |times: usize, rng: &mut Rng| {
-            (0..times).fold(lfu.new_key(now), |clock, _| lfu.after_access(clock, now, rng))
+            (0..times).fold(lfu.initial_clock(now), |clock, _| lfu.after_access(clock, now, rng))
         };
         let (few, many) = (used(100, &mut rng), used(100_000, &mut rng));
         let frequency = |clock, now| lfu.frequency(clock, now);

@@ -13,8 +13,8 @@ use super::value::{Stream, Value};
 /// Returns an entry's digest. Digests are combined by wrapping addition, in any order.
 pub fn digest(entry: &KeyEntry) -> u64 {
     let mut mixer = DigestHasher::new();
-    mixer.bytes(entry.key());
-    mixer.word(entry.expiry());
+    mixer.write_bytes(entry.key());
+    mixer.write_word(entry.expiry());
     content_digest(entry, mixer)
 }
 
@@ -22,18 +22,18 @@ pub fn digest(entry: &KeyEntry) -> u64 {
 /// it shifts by a few milliseconds when a key migrates.
 pub fn value_digest(entry: &KeyEntry) -> u64 {
     let mut mixer = DigestHasher::new();
-    mixer.word(u64::from(entry.expiry() == NEVER));
+    mixer.write_word(u64::from(entry.expiry() == NEVER));
     content_digest(entry, mixer)
 }
 
 fn content_digest(entry: &KeyEntry, mut mixer: DigestHasher) -> u64 {
     match entry {
         KeyEntry::Str(string) => {
-            mixer.word(0);
-            mixer.bytes(&string.value());
+            mixer.write_word(0);
+            mixer.write_bytes(&string.value());
         }
         KeyEntry::Object(object) => {
-            mixer.word(u64::from(object.value.tag()));
+            mixer.write_word(u64::from(object.value.tag()));
             mix_value(&object.value, &mut mixer);
         }
     }
@@ -43,30 +43,33 @@ fn content_digest(entry: &KeyEntry, mut mixer: DigestHasher) -> u64 {
 fn mix_value(value: &Value, mixer: &mut DigestHasher) {
     match value {
         Value::Hash(hash) => {
-            mixer.word(hash.len() as u64);
+            mixer.write_word(hash.len() as u64);
             let fields = hash.iter().map(|(name, value)| {
                 let mut mixer = DigestHasher::new();
-                mixer.bytes(name);
-                mixer.bytes(value);
+                mixer.write_bytes(name);
+                mixer.write_bytes(value);
                 // A field with no expiry keeps the digest it had before field expiration was added.
-                Some(hash.expiry(name)).filter(|at| *at != NEVER).into_iter().for_each(|at| mixer.word(at));
+                Some(hash.expiry(name))
+                    .filter(|at| *at != NEVER)
+                    .into_iter()
+                    .for_each(|at| mixer.write_word(at));
                 mixer.finish()
             });
-            mixer.word(fields.fold(0, u64::wrapping_add));
+            mixer.write_word(fields.fold(0, u64::wrapping_add));
         }
         Value::Set(set) => {
-            mixer.word(set.len() as u64);
+            mixer.write_word(set.len() as u64);
             let members = set.iter().map(|member| {
                 let mut mixer = DigestHasher::new();
-                mixer.bytes(&member);
+                mixer.write_bytes(&member);
                 mixer.finish()
             });
-            mixer.word(members.fold(0, u64::wrapping_add));
+            mixer.write_word(members.fold(0, u64::wrapping_add));
         }
-        Value::List(list) => list.iter_from(0).for_each(|element| mixer.bytes(element)),
+        Value::List(list) => list.iter_from(0).for_each(|element| mixer.write_bytes(element)),
         Value::SortedSet(set) => set.iter().for_each(|entry| {
-            mixer.bytes(entry.member);
-            mixer.word(entry.score.to_bits());
+            mixer.write_bytes(entry.member);
+            mixer.write_word(entry.score.to_bits());
         }),
         Value::Stream(stream) => self::mix_stream(stream, mixer),
     }
@@ -74,35 +77,35 @@ fn mix_value(value: &Value, mixer: &mut DigestHasher) {
 
 fn mix_stream(stream: &Stream, mixer: &mut DigestHasher) {
     let id = |mixer: &mut DigestHasher, id: StreamId| {
-        mixer.word(id.ms);
-        mixer.word(id.seq);
+        mixer.write_word(id.ms);
+        mixer.write_word(id.seq);
     };
     id(mixer, stream.last_id());
     id(mixer, stream.max_deleted_id());
-    mixer.word(stream.entries_added());
+    mixer.write_word(stream.entries_added());
     for entry in stream.range(StreamId::MIN, StreamId::MAX) {
         id(mixer, entry.id);
         for (name, value) in entry.fields {
-            mixer.bytes(name);
-            mixer.bytes(value);
+            mixer.write_bytes(name);
+            mixer.write_bytes(value);
         }
     }
     for (name, group) in stream.groups() {
-        mixer.bytes(name);
+        mixer.write_bytes(name);
         id(mixer, group.last_id);
-        mixer.word(group.entries_read.unwrap_or(u64::MAX));
-        mixer.word(group.consumers().len() as u64);
+        mixer.write_word(group.entries_read.unwrap_or(u64::MAX));
+        mixer.write_word(group.consumers().len() as u64);
         // Skip `seen_ms`: like the access clock, it changes without being logged.
         for (name, consumer) in group.consumers() {
-            mixer.bytes(name);
-            mixer.word(consumer.active_ms.unwrap_or(u64::MAX));
+            mixer.write_bytes(name);
+            mixer.write_word(consumer.active_ms.unwrap_or(u64::MAX));
         }
-        mixer.word(group.pending().len() as u64);
+        mixer.write_word(group.pending().len() as u64);
         for (entry, pending) in group.pending() {
             id(mixer, *entry);
-            mixer.bytes(&pending.consumer);
-            mixer.word(pending.delivered_ms);
-            mixer.word(pending.deliveries);
+            mixer.write_bytes(&pending.consumer);
+            mixer.write_word(pending.delivered_ms);
+            mixer.write_word(pending.deliveries);
         }
     }
 }
@@ -117,27 +120,27 @@ impl DigestHasher {
     }
 
     #[inline]
-    fn word(&mut self, word: u64) {
+    fn write_word(&mut self, word: u64) {
         let mixed = (self.0 ^ word).wrapping_mul(0xBF58_476D_1CE4_E5B9);
         self.0 = (mixed ^ mixed >> 29).wrapping_add(0x9E37_79B9_7F4A_7C15);
     }
 
     /// Mixes in the length, then the bytes, zero-padding the last word.
     #[inline]
-    fn bytes(&mut self, bytes: &[u8]) {
-        self.word(bytes.len() as u64);
+    fn write_bytes(&mut self, bytes: &[u8]) {
+        self.write_word(bytes.len() as u64);
         let (words, rest) = bytes.as_chunks::<8>();
-        words.iter().for_each(|word| self.word(u64::from_le_bytes(*word)));
+        words.iter().for_each(|word| self.write_word(u64::from_le_bytes(*word)));
         if !rest.is_empty() {
             let mut last = [0; 8];
             last[..rest.len()].copy_from_slice(rest);
-            self.word(u64::from_le_bytes(last));
+            self.write_word(u64::from_le_bytes(last));
         }
     }
 
     /// Finalizes the digest. The final mix makes a sum of digests as strong as a single one.
     fn finish(mut self) -> u64 {
-        self.word(0);
+        self.write_word(0);
         let mixed = (self.0 ^ self.0 >> 33).wrapping_mul(0xFF51_AFD7_ED55_8CCD);
         let mixed = (mixed ^ mixed >> 33).wrapping_mul(0xC4CE_B9FE_1A85_EC53);
         mixed ^ mixed >> 33

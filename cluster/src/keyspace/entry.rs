@@ -294,7 +294,7 @@ impl StrEntry {
     }
 
     #[inline]
-    fn key_at(&self) -> (usize, usize) {
+    fn key_bounds(&self) -> (usize, usize) {
         let flags = self.0[0];
         let at = HEADER_BYTES + if flags & HAS_DEADLINE != 0 { 8 } else { 0 };
         if flags & LONG_KEY == 0 {
@@ -308,7 +308,7 @@ impl StrEntry {
     /// Returns the key.
     #[inline]
     pub fn key(&self) -> &[u8] {
-        let (start, end) = self.key_at();
+        let (start, end) = self.key_bounds();
         &self.0[start..end]
     }
 
@@ -325,7 +325,7 @@ impl StrEntry {
 
     /// Returns the value, decompressing into `buffer` if needed.
     #[inline]
-    pub fn value_in<'v>(&'v self, buffer: &'v mut Vec<u8>) -> &'v [u8] {
+    pub fn value_with_buffer<'v>(&'v self, buffer: &'v mut Vec<u8>) -> &'v [u8] {
         if !self.is_compressed() {
             return self.raw_value();
         }
@@ -351,7 +351,7 @@ impl StrEntry {
     /// The value as stored in memory.
     #[inline]
     fn raw_value(&self) -> &[u8] {
-        &self.0[self.key_at().1..]
+        &self.0[self.key_bounds().1..]
     }
 
     /// Decompresses the value for in-place editing.
@@ -366,14 +366,14 @@ impl StrEntry {
     #[inline]
     pub fn value_mut(&mut self) -> &mut [u8] {
         self.decompress();
-        let end = self.key_at().1;
+        let end = self.key_bounds().1;
         &mut self.0[end..]
     }
 
     /// Resizes the value by truncating or zero-padding it. The entry may be reallocated.
     pub fn resize(&mut self, len: usize) {
         self.decompress();
-        let end = self.key_at().1 + len;
+        let end = self.key_bounds().1 + len;
         let mut bytes = std::mem::take(&mut self.0).into_vec();
         // An exact size lets the allocator grow in place within a size class. Doubling would reallocate the
         // entry twice.

@@ -29,7 +29,7 @@ pub enum PartitionLocks<'k> {
 
 impl<'k> PartitionLocks<'k> {
     /// Locks these partitions. The indices must be ascending.
-    pub fn several(keyspace: &'k Keyspace, indices: &[usize]) -> PartitionLocks<'k> {
+    pub fn for_partitions(keyspace: &'k Keyspace, indices: &[usize]) -> PartitionLocks<'k> {
         match *indices {
             [one] => PartitionLocks::One(keyspace.lock(one)),
             _ => {

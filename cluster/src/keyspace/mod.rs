@@ -137,9 +137,9 @@ impl Keyspace {
     }
 
     /// Builds or drops a partition's SIEVE queue. Returns true if this call built it.
-    pub fn use_sieve(&self, partition: usize, is_used: bool) -> bool {
+    pub fn set_sieve_enabled(&self, partition: usize, is_used: bool) -> bool {
         let mut locked = self.lock(partition);
-        let built = locked.use_sieve(is_used);
+        let built = locked.set_sieve_enabled(is_used);
         locked.stats.publish_sieve(&locked);
         built
     }
@@ -156,7 +156,7 @@ impl Keyspace {
 
     /// Returns the number of keys. Expired keys count until they are removed.
     pub fn len(&self) -> usize {
-        self.stats().map(PartitionStats::keys).sum()
+        self.stats().map(PartitionStats::key_count).sum()
     }
 
     /// True if there are no entries.
@@ -165,8 +165,8 @@ impl Keyspace {
     }
 
     /// Returns the total size of the tracking tables.
-    pub fn tracked(&self) -> TrackedSize {
-        let sizes = self.stats().map(PartitionStats::tracked);
+    pub fn tracking_table_size(&self) -> TrackedSize {
+        let sizes = self.stats().map(PartitionStats::tracking_table_size);
         sizes.fold(TrackedSize::default(), |sum, size| TrackedSize {
             keys: sum.keys + size.keys,
             reads: sum.reads + size.reads,

@@ -159,7 +159,7 @@ impl Partition {
 
     /// Modifies the entry at a position and recomputes its size.
     #[inline]
-    pub fn change<R>(
+    pub fn modify<R>(
         &mut self,
         slot: Slot,
         position: EntryPosition,
@@ -251,7 +251,7 @@ impl Partition {
     /// Sets the expiry of the key at a position; [`NEVER`] clears it.
     pub fn set_expiry(&mut self, slot: Slot, position: EntryPosition, key: &[u8], deadline: u64) {
         let Some(old) = self.at(slot, position).map(KeyEntry::expiry) else { return };
-        self.change(slot, position, |entry| entry.set_expiry(deadline));
+        self.modify(slot, position, |entry| entry.set_expiry(deadline));
         self.on_expiry_changed(slot, key, old, deadline);
     }
 
@@ -303,7 +303,7 @@ impl Partition {
 
     /// Returns the next hash with expired fields. The caller must then either finish editing the hash,
     /// postpone it or remove it.
-    pub fn next_due_hash(&mut self, now_ms: u64) -> Option<(Slot, EntryPosition)> {
+    pub fn next_hash_with_expired_fields(&mut self, now_ms: u64) -> Option<(Slot, EntryPosition)> {
         loop {
             let (slot, hash) = self.expiring_hashes.pop_due(now_ms)?;
             if let Some(position) = self.table(slot).find_hash(hash, self.hasher).next() {
@@ -312,9 +312,9 @@ impl Partition {
         }
     }
 
-    /// Hides a hash from [`Partition::next_due_hash`] until `until_ms` (Unix milliseconds) or its next
+    /// Hides a hash from [`Partition::next_hash_with_expired_fields`] until `until_ms` (Unix milliseconds) or its next
     /// change.
-    pub fn postpone_hash(&mut self, slot: Slot, position: EntryPosition, until_ms: u64) {
+    pub fn postpone_field_expiry(&mut self, slot: Slot, position: EntryPosition, until_ms: u64) {
         if let Some(entry) = self.tables[slot.index() % SLOTS_PER_PARTITION].at_mut(position) {
             self.expiring_hashes.schedule(slot, entry, self.hasher, until_ms);
         }
@@ -341,7 +341,7 @@ impl Partition {
     }
 
     /// Builds or drops the SIEVE queue. Returns true if this call built it.
-    pub fn use_sieve(&mut self, is_used: bool) -> bool {
+    pub fn set_sieve_enabled(&mut self, is_used: bool) -> bool {
         if is_used == self.sieve.is_some() {
             return false;
         }
@@ -363,7 +363,7 @@ impl Partition {
 
     /// Advances the SIEVE cursor by one queue item, and returns that item's key if it should be evicted. The
     /// caller must remove the key or [`Partition::enqueue`] it again.
-    pub fn move_hand(&mut self) -> Option<Box<[u8]>> {
+    pub fn advance_sieve_cursor(&mut self) -> Option<Box<[u8]>> {
         let ticket = self.sieve.as_mut()?.ahead.pop_front()?;
         let position = self.table(ticket.slot).find_hash(ticket.hash(), self.hasher).next()?;
         let entry = self.at_mut(ticket.slot, position)?;
@@ -376,7 +376,7 @@ impl Partition {
     }
 
     /// Resets the SIEVE cursor to the oldest key.
-    pub fn rewind_hand(&mut self) {
+    pub fn reset_sieve_cursor(&mut self) {
         self.sieve.iter_mut().for_each(|sieve| sieve.rewind());
     }
 
@@ -439,7 +439,7 @@ impl Partition {
     }
 
     /// Returns the number of keys with an expiry.
-    pub fn volatile(&self) -> usize {
+    pub fn volatile_key_count(&self) -> usize {
         self.volatile
     }
 
@@ -550,17 +550,17 @@ impl PartitionStats {
     }
 
     /// Returns the number of keys.
-    pub fn keys(&self) -> usize {
+    pub fn key_count(&self) -> usize {
         self.keys.load(Ordering::Relaxed)
     }
 
     /// Returns the number of keys with an expiry.
-    pub fn volatile(&self) -> usize {
+    pub fn volatile_key_count(&self) -> usize {
         self.volatile.load(Ordering::Relaxed)
     }
 
     /// Returns the size of the tracking table.
-    pub fn tracked(&self) -> TrackedSize {
+    pub fn tracking_table_size(&self) -> TrackedSize {
         TrackedSize {
             keys: self.tracked[0].load(Ordering::Relaxed),
             reads: self.tracked[1].load(Ordering::Relaxed),
@@ -570,7 +570,8 @@ impl PartitionStats {
     /// Returns the sizes of non-empty databases.
     pub fn database_sizes(&self) -> Vec<(Database, Size)> {
         let others = self.others.lock();
-        database_sizes::all(Size { keys: self.keys(), volatile: self.volatile() }, &others).collect()
+        database_sizes::all(Size { keys: self.key_count(), volatile: self.volatile_key_count() }, &others)
+            .collect()
     }
 
     /// Returns the number of lookup hits.

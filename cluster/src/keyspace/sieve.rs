@@ -94,10 +94,10 @@ mod tests {
     }
 
     /// Runs an eviction pass to the end of the queue and returns the evicted keys.
-    fn pass(partition: &mut Partition) -> Vec<u8> {
+    fn run_eviction_pass(partition: &mut Partition) -> Vec<u8> {
         let mut evicted = Vec::new();
         while partition.sieve_len().1 > 0 {
-            if let Some(key) = partition.move_hand() {
+            if let Some(key) = partition.advance_sieve_cursor() {
                 remove(partition, key[3]);
                 evicted.push(key[3]);
             }
@@ -109,27 +109,27 @@ mod tests {
     fn accessed_key_survives_one_eviction_pass() {
         let mut partition = Partition::new(KeyHasher::new(1), 0);
         set(&mut partition, b'a');
-        assert!(partition.use_sieve(true));
+        assert!(partition.set_sieve_enabled(true));
         b"bcd".iter().for_each(|key| set(&mut partition, *key));
         let (slot, used) = name(b'b');
         partition.at_mut(slot, partition.find(slot, &used).unwrap()).unwrap().set_clock(7);
         remove(&mut partition, b'c');
-        assert_eq!(pass(&mut partition), b"ad");
+        assert_eq!(run_eviction_pass(&mut partition), b"ad");
         set(&mut partition, b'e');
-        partition.rewind_hand();
-        assert_eq!(pass(&mut partition), b"be");
+        partition.reset_sieve_cursor();
+        assert_eq!(run_eviction_pass(&mut partition), b"be");
     }
 
     #[test]
     fn key_churn_does_not_grow_queue() {
         let mut partition = Partition::new(KeyHasher::new(1), 0);
-        partition.use_sieve(true);
+        partition.set_sieve_enabled(true);
         set(&mut partition, b'a');
         for _ in 0..1_000 {
             set(&mut partition, b'b');
             remove(&mut partition, b'b');
         }
         assert!(partition.sieve_len().0 <= 4 + SLACK);
-        assert_eq!(pass(&mut partition), b"a");
+        assert_eq!(run_eviction_pass(&mut partition), b"a");
     }
 }

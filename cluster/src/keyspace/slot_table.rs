@@ -25,7 +25,7 @@ const _: () = assert!(SLOTS << ORDER_BITS == 1 << f64::MANTISSA_DIGITS);
 /// Returns a hash's position in SCAN order ([`ORDER_BITS`] bits). Excludes the top seven bits, which are used
 /// in tags and must still vary within a leaf, and the lowest bits, which select the line.
 #[inline]
-pub fn order(hash: u64) -> u64 {
+pub fn scan_order(hash: u64) -> u64 {
     (hash << 7) >> (64 - ORDER_BITS)
 }
 
@@ -152,7 +152,7 @@ impl SlotTable {
 
     /// Returns all entries, in no particular order.
     pub fn iter(&self) -> impl Iterator<Item = &KeyEntry> {
-        (0..self.leaves()).filter_map(|leaf| self.leaf(leaf)).flat_map(CacheLineTable::iter)
+        (0..self.leaf_count()).filter_map(|leaf| self.leaf(leaf)).flat_map(CacheLineTable::iter)
     }
 
     /// Returns the entries of the leaf that contains `from`, in scan order and starting at that position.
@@ -160,11 +160,11 @@ impl SlotTable {
     pub fn scan(&self, from: u64, hasher: KeyHasher) -> (Vec<(u64, &KeyEntry)>, Option<u64>) {
         let (table, next) = match &self.0 {
             TableLayout::One(table) => (table, None),
-            TableLayout::Many(directory) => directory.leaf_in_order(from),
+            TableLayout::Many(directory) => directory.leaf_at_scan_position(from),
         };
         let mut found: Vec<_> = table
             .iter()
-            .map(|entry| (order(hasher.hash(entry.key())), entry))
+            .map(|entry| (scan_order(hasher.hash(entry.key())), entry))
             .filter(|(o, _)| *o >= from)
             .collect();
         found.sort_unstable_by_key(|(order, _)| *order);
@@ -176,12 +176,12 @@ impl SlotTable {
         if self.is_empty() {
             return None;
         }
-        let leaves = self.leaves();
+        let leaves = self.leaf_count();
         let first = (random >> 40) as usize % leaves;
         let table = (0..leaves)
             .filter_map(|step| self.leaf((first + step) % leaves))
             .find(|table| !table.is_empty())?;
-        let positions = table.positions();
+        let positions = table.position_count();
         let start = random as usize % positions;
         (0..positions).find_map(|step| table.get((start + step) % positions))
     }
@@ -201,7 +201,7 @@ impl SlotTable {
     /// Returns the size of the tables in bytes, excluding the entries' allocations.
     pub fn table_memory(&self) -> usize {
         let tables: usize =
-            (0..self.leaves()).filter_map(|leaf| self.leaf(leaf)).map(CacheLineTable::memory).sum();
+            (0..self.leaf_count()).filter_map(|leaf| self.leaf(leaf)).map(CacheLineTable::memory).sum();
         match &self.0 {
             TableLayout::One(_) => tables,
             TableLayout::Many(directory) => {
@@ -210,7 +210,7 @@ impl SlotTable {
         }
     }
 
-    fn leaves(&self) -> usize {
+    fn leaf_count(&self) -> usize {
         match &self.0 {
             TableLayout::One(_) => 1,
             TableLayout::Many(directory) => directory.leaves.len(),
@@ -243,11 +243,11 @@ impl Default for SlotTable {
 impl Directory {
     #[inline]
     fn leaf(&self, hash: u64) -> (usize, &CacheLineTable) {
-        let leaf = self.index[top_bits(order(hash), self.depth)] as usize;
+        let leaf = self.index[top_bits(scan_order(hash), self.depth)] as usize;
         (leaf, &self.leaves[leaf].table)
     }
 
-    fn leaf_in_order(&self, from: u64) -> (&CacheLineTable, Option<u64>) {
+    fn leaf_at_scan_position(&self, from: u64) -> (&CacheLineTable, Option<u64>) {
         let leaf = &self.leaves[self.index[top_bits(from, self.depth)] as usize];
         let next = (top_bits(from, leaf.depth) as u64 + 1) << (ORDER_BITS - leaf.depth);
         (&leaf.table, (next >> ORDER_BITS == 0).then_some(next))
@@ -276,7 +276,7 @@ impl Directory {
             [CacheLineTable::with_capacity(old.len() / 2), CacheLineTable::with_capacity(old.len() / 2)];
         for entry in old.drain() {
             let hash = hasher.hash(entry.key());
-            let half = &mut halves[top_bits(order(hash), depth + 1) & 1];
+            let half = &mut halves[top_bits(scan_order(hash), depth + 1) & 1];
             half.insert(hash, entry, |entry| hasher.hash(entry.key()));
         }
         let [low, high] = halves;
@@ -284,7 +284,7 @@ impl Directory {
         self.leaves[leaf] = Leaf { depth: depth + 1, table: low };
         self.leaves.push(Leaf { depth: depth + 1, table: high });
         let per_half = 1 << (self.depth - depth - 1);
-        let first = (top_bits(order(hash), depth) << (self.depth - depth)) + per_half;
+        let first = (top_bits(scan_order(hash), depth) << (self.depth - depth)) + per_half;
         self.index[first..first + per_half].fill(new);
     }
 }

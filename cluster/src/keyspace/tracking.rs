@@ -100,7 +100,7 @@ impl TrackingTable {
     }
 
     /// Registers a BCAST client, which stays registered until it is dropped.
-    pub fn broadcast_to(&mut self, tracker: Weak<dyn Tracker>) {
+    pub fn add_broadcast_client(&mut self, tracker: Weak<dyn Tracker>) {
         self.broadcasts.push(Broadcast { tracker, names: BTreeSet::new() });
         self.unsettled = true;
     }
@@ -162,7 +162,7 @@ impl TrackingTable {
     }
 
     /// Returns the number of keys.
-    pub fn keys(&self) -> usize {
+    pub fn key_count(&self) -> usize {
         self.size.keys
     }
 

@@ -3,7 +3,7 @@
 
 use std::path::PathBuf;
 
-use persistence::{RepairMode, RepairReport, slots_of};
+use persistence::{RepairMode, RepairReport, format_slot_range};
 use shared::slot::Slot;
 
 use super::Log;
@@ -48,7 +48,7 @@ impl Log {
 
     /// Returns the unavailable slots, such as `0-1023,4096-5119`.
     pub fn damaged_slots(&self) -> String {
-        self.damaged.iter().map(|range| slots_of(*range)).collect::<Vec<_>>().join(",")
+        self.damaged.iter().map(|range| format_slot_range(*range)).collect::<Vec<_>>().join(",")
     }
 
     /// Rejects requests that access a damaged slot range.
@@ -67,7 +67,7 @@ impl Log {
             || !has_keys && spec.flags & (flag::WHOLE | flag::WALKS | flag::SURVEYS) != 0
             || reads_by_pattern(spec, args)
             || COPYING.contains(&spec.name)
-            || spec.name == "cluster" && OF_SLOTS.iter().any(|name| args.is(1, name));
+            || spec.name == "cluster" && OF_SLOTS.iter().any(|name| args.is_keyword(1, name));
         if needs { Err(self.damaged_error()) } else { Ok(()) }
     }
 

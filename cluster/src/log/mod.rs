@@ -37,7 +37,7 @@ pub struct Log {
     rewrites: AtomicU64,
     /// When all data was last known to be on disk, in Unix seconds (LASTSAVE).
     saved_s: AtomicU64,
-    /// Per-range locks for [`Log::lock_intake`].
+    /// Per-range locks for [`Log::lock_ingest`].
     intake: [Mutex<()>; RANGES],
     /// The log's end offset at the start of the current [`Log::with_frozen_offset`] call, or `u64::MAX` if no
     /// call is in progress.
@@ -78,7 +78,7 @@ impl Log {
             skipped: log.damaged.clone(),
         };
         let (store, report) = Store::open(&store_config, replay)?;
-        for torn in report.torn_tails() {
+        for torn in report.truncated_tails() {
             tracing::warn!(file = %torn.file.display(), at = torn.at, bytes = torn.bytes, "truncated a torn write at the end of the log");
         }
         tracing::info!("DB loaded from append only file: {report}");
@@ -183,7 +183,7 @@ impl Log {
     }
 
     /// Returns the number of range rewrites since startup.
-    pub fn rewrites(&self) -> u64 {
+    pub fn rewrite_count(&self) -> u64 {
         self.rewrites.load(Ordering::Relaxed)
     }
 
@@ -241,14 +241,14 @@ impl Log {
     /// Acquires the lock that guards incoming replication for a slot range. While the lock is held, each
     /// write from the primary is either both logged and applied, or neither. Must be acquired before any
     /// partition lock.
-    pub fn lock_intake(&self, range: usize) -> MutexGuard<'_, ()> {
+    pub fn lock_ingest(&self, range: usize) -> MutexGuard<'_, ()> {
         self.intake[range].lock()
     }
 
     /// Returns the replication offset, which is the sum of the log end offsets of all ranges. Records from a
     /// primary are counted only after they have been applied to the keyspace.
     pub fn offset(&self) -> u64 {
-        let ends = self.store().map_or(0, |store| store.ends().iter().sum());
+        let ends = self.store().map_or(0, |store| store.end_offsets().iter().sum());
         ends.min(self.applied_up_to.load(Ordering::SeqCst))
     }
 
@@ -263,7 +263,7 @@ impl Log {
 
     fn rewrite(&self, store: &Store, keyspace: &Keyspace, range: usize) {
         let result = store.rewrite(range, |slot, dump| {
-            let _intake = self.lock_intake(range);
+            let _intake = self.lock_ingest(range);
             let partition = keyspace.lock(slot.partition());
             let _globals = keyspace.globals.lock_for_slot(slot);
             let mut entries = dump.begin();

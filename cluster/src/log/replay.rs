@@ -98,7 +98,7 @@ impl KeyspaceReplay<'_> {
     /// Fails if the entry is truncated or its value is corrupt. The error message gives the cause.
     pub fn restore_entry(&self, entry: &[u8]) -> Result<KeyEntry, String> {
         let (deadline, key, dumped) = parse_base_entry(entry).ok_or("an entry is truncated")?;
-        let mut entry = dump::restore(key, dumped, deadline, self.clock.new_key())?;
+        let mut entry = dump::restore(key, dumped, deadline, self.clock.initial_access_clock())?;
         entry.compress(self.clock.compress_from_bytes);
         Ok(entry)
     }
@@ -139,11 +139,11 @@ impl KeyspaceReplay<'_> {
         (effects, out): (&mut PendingEffects, &mut Vec<u8>),
     ) -> Result<(), String> {
         let name = String::from_utf8_lossy(args.at(0)).into_owned();
-        if args.is(0, "flushall") {
+        if args.is_keyword(0, "flushall") {
             drop(locks.partition(slot.partition()).take_slot(slot));
             return Ok(());
         }
-        if args.is(0, "setglobal") && args.len() == 3 {
+        if args.is_keyword(0, "setglobal") && args.len() == 3 {
             self.keyspace
                 .globals
                 .set(Global::from_name(args.at(1)).ok_or("unknown global record")?, args.at(2));
@@ -152,11 +152,11 @@ impl KeyspaceReplay<'_> {
         // The log may refer to a database that the config no longer allows.
         let database =
             |at| Database::parse(&args, at, Database::COUNT_MAX).map_err(|error| error.to_string());
-        if args.is(0, "flushdb") {
+        if args.is_keyword(0, "flushdb") {
             drop(locks.partition(slot.partition()).take_database(slot, database(1)?));
             return Ok(());
         }
-        if args.is(0, "swapdb") {
+        if args.is_keyword(0, "swapdb") {
             locks.partition(slot.partition()).swap_databases(slot, database(1)?, database(2)?);
             return Ok(());
         }

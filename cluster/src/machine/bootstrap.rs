@@ -41,7 +41,7 @@ pub(super) async fn join(own: &[LocalNode], arguments: &MachineArgs) -> Result<b
 /// The address of a node on another machine.
 fn remote_node_address(topology: &Topology) -> Option<(IpAddr, u16)> {
     let is_elsewhere = |peer: &&Member| {
-        peer.is_linked() && peer.hostname.get().is_some() && peer.hostname != topology.me().hostname
+        peer.is_connected() && peer.hostname.get().is_some() && peer.hostname != topology.me().hostname
     };
     let address = topology.peers().find(is_elsewhere)?.address?;
     Some((address.ip?, address.tls_port))

@@ -67,10 +67,10 @@ pub fn next(peers: &[Peer]) -> Option<LayoutStep> {
     // Try the cheapest option first. Assign replicas before slots so no slot moves to an unreplicated
     // primary.
     layout
-        .take_over()
-        .or_else(|| layout.replicate())
-        .or_else(|| layout.release())
-        .or_else(|| layout.balance())
+        .plan_takeover()
+        .or_else(|| layout.plan_replica_assignment())
+        .or_else(|| layout.plan_replica_detach())
+        .or_else(|| layout.plan_rebalance())
 }
 
 struct Layout<'p> {
@@ -112,7 +112,7 @@ impl<'p> Layout<'p> {
         self.peers.iter().find(|primary| Some(primary.id) == peer.primary)
     }
 
-    fn is_keeper(&self, peer: &Peer) -> bool {
+    fn is_designated_primary(&self, peer: &Peer) -> bool {
         self.keepers.iter().any(|keeper| keeper.id == peer.id)
     }
 
@@ -122,23 +122,23 @@ impl<'p> Layout<'p> {
     }
 
     /// Counts a primary's replicas that are on other machines and will remain replicas.
-    fn copies(&self, primary: &Peer) -> usize {
+    fn remote_replica_count(&self, primary: &Peer) -> usize {
         let is_copy = |it: &&Peer| it.primary == Some(primary.id) && it.machine != primary.machine;
-        self.remaining_peers().filter(is_copy).filter(|it| !self.is_keeper(it)).count()
+        self.remaining_peers().filter(is_copy).filter(|it| !self.is_designated_primary(it)).count()
     }
 
     /// True if the node is not needed in its current role.
     fn is_spare(&self, peer: &Peer) -> bool {
-        !self.is_keeper(peer)
+        !self.is_designated_primary(peer)
             && self.primary_of(peer).map_or(peer.slots.is_empty(), |primary| {
-                let is_idle = primary.slots.is_empty() && !self.is_keeper(primary);
-                is_idle || primary.machine == peer.machine || self.copies(primary) > 1
+                let is_idle = primary.slots.is_empty() && !self.is_designated_primary(primary);
+                is_idle || primary.machine == peer.machine || self.remote_replica_count(primary) > 1
             })
     }
 
     /// Moves a primary role from a machine with too many primaries to a machine with none, via a chain of
     /// takeovers. This reverts a failover once the failed machine recovers.
-    fn take_over(&self) -> Option<LayoutStep> {
+    fn plan_takeover(&self) -> Option<LayoutStep> {
         let owners = || self.peers.iter().filter(|peer| !peer.slots.is_empty());
         if owners().count().min(self.machines.len()) < MACHINES_FOR_FAILOVER {
             return None;
@@ -163,9 +163,9 @@ impl<'p> Layout<'p> {
     }
 
     /// Assigns a replica on another machine to a designated primary.
-    fn replicate(&self) -> Option<LayoutStep> {
+    fn plan_replica_assignment(&self) -> Option<LayoutStep> {
         let spares = || self.remaining_peers().filter(|peer| self.is_spare(peer));
-        let lacking = || self.primaries().filter(|keeper| self.copies(keeper) == 0);
+        let lacking = || self.primaries().filter(|keeper| self.remote_replica_count(keeper) == 0);
         let direct = lacking().find_map(|keeper| {
             // Prefer a node that is already a replica, because reassigning a primary also reassigns its
             // replicas.
@@ -184,20 +184,20 @@ impl<'p> Layout<'p> {
     }
 
     /// Detaches a replica if it is a designated primary, or if its current primary is being retired.
-    fn release(&self) -> Option<LayoutStep> {
+    fn plan_replica_detach(&self) -> Option<LayoutStep> {
         // If all primaries are leaving, the slots have nowhere to go until a replica is released.
         let is_needed = self.primaries().next().is_none();
         let is_free = |replica: &&Peer| {
-            self.primary_of(replica).is_some_and(|primary| match self.is_keeper(replica) {
-                true => primary.slots.is_empty() || self.copies(primary) > 0 || is_needed,
-                false => primary.slots.is_empty() && !self.is_keeper(primary),
+            self.primary_of(replica).is_some_and(|primary| match self.is_designated_primary(replica) {
+                true => primary.slots.is_empty() || self.remote_replica_count(primary) > 0 || is_needed,
+                false => primary.slots.is_empty() && !self.is_designated_primary(primary),
             })
         };
         self.remaining_peers().find(is_free).map(|replica| LayoutStep::Release(replica.id))
     }
 
     /// Distributes slots evenly across the designated primaries.
-    fn balance(&self) -> Option<LayoutStep> {
+    fn plan_rebalance(&self) -> Option<LayoutStep> {
         let all = || self.peers.iter().filter(|peer| peer.primary.is_none());
         let primary = |it: &Peer| Primary {
             id: it.id,
@@ -205,7 +205,8 @@ impl<'p> Layout<'p> {
             slots: it.slots.clone(),
             reachable: true,
         };
-        let drained: Vec<NodeId> = all().filter(|it| !self.is_keeper(it)).map(|it| it.id).collect();
+        let drained: Vec<NodeId> =
+            all().filter(|it| !self.is_designated_primary(it)).map(|it| it.id).collect();
         let steps = plan::plan(&all().map(primary).collect::<Vec<_>>(), &drained).ok()?;
         steps.into_iter().next().map(LayoutStep::Move)
     }

@@ -69,7 +69,7 @@ impl Model {
     fn fail(&mut self) -> Option<String> {
         let machine = self.any_machine();
         let owners = self.peers.iter().filter(|it| it.machine == machine && !it.slots.is_empty());
-        let heirs: Option<Vec<NodeId>> = owners.map(|owner| self.copy_of(owner)).collect();
+        let heirs: Option<Vec<NodeId>> = owners.map(|owner| self.remote_replica_of(owner)).collect();
         heirs?.into_iter().for_each(|heir| self.apply(LayoutStep::TakeOver(heir)));
         Some(machine)
     }
@@ -80,7 +80,7 @@ impl Model {
         self.peers.iter_mut().for_each(|it| it.primary = it.primary.filter(|id| known.contains(id)));
     }
 
-    fn copy_of(&self, owner: &Peer) -> Option<NodeId> {
+    fn remote_replica_of(&self, owner: &Peer) -> Option<NodeId> {
         self.peers
             .iter()
             .find(|it| it.primary == Some(owner.id) && it.machine != owner.machine)
@@ -117,7 +117,7 @@ impl Model {
     }
 
     fn protected_slots(&self) -> usize {
-        self.peers.iter().filter(|it| self.copy_of(it).is_some()).map(|it| it.slots.len()).sum()
+        self.peers.iter().filter(|it| self.remote_replica_of(it).is_some()).map(|it| it.slots.len()).sum()
     }
 
     fn converge(&mut self) -> ConvergenceStats {

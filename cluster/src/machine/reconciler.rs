@@ -105,7 +105,7 @@ fn peers(engine: &Engine) -> Result<Vec<Peer>, String> {
         let is_me = member.id == topology.my_id();
         let machine = member.hostname.get().ok_or("a node has not reported its machine name")?;
         // nodes.conf may be stale for a node that has not responded since startup.
-        let answers = member.is_linked() && member.contact.pong_received.is_some();
+        let answers = member.is_connected() && member.contact.pong_received.is_some();
         if !is_me && !answers {
             return Err(format!("{machine} is not responding"));
         }
@@ -181,7 +181,9 @@ fn check_is_spare(node: &LocalNode, peers: &[Peer]) -> Result<(), String> {
         };
         let is_no_protection = is_last_machine || primary.hostname == me.hostname;
         (is_empty && is_empty_shard(topology, primary))
-            || (primary.is_linked() && primary.serving && (is_no_protection || staying().any(is_other_copy)))
+            || (primary.is_connected()
+                && primary.serving
+                && (is_no_protection || staying().any(is_other_copy)))
     });
     if is_spare { Ok(()) } else { Err("waiting for a replica to sync".into()) }
 }

@@ -63,7 +63,7 @@ impl PollBudget {
 
     /// Returns true if the worker should poll again. `busy` is true if a connection was served since the last
     /// call.
-    fn spend(&mut self, busy: bool) -> bool {
+    fn should_poll_again(&mut self, busy: bool) -> bool {
         if busy {
             if self.checking {
                 *self = PollBudget::new();
@@ -85,7 +85,7 @@ impl PollBudget {
 pub(crate) async fn run() {
     let mut budget = PollBudget::new();
     poll_fn(|cx| {
-        if budget.spend(BUSY.replace(false)) {
+        if budget.should_poll_again(BUSY.replace(false)) {
             // Wake this task once the runtime has polled its sockets.
             let _later = pin!(yield_now()).poll(cx);
         } else {
@@ -104,7 +104,7 @@ mod tests {
     fn count_empty_polls(budget: &mut PollBudget) -> u32 {
         let mut busy = true;
         let mut checks = 0;
-        while budget.spend(std::mem::take(&mut busy)) {
+        while budget.should_poll_again(std::mem::take(&mut busy)) {
             checks += 1;
         }
         checks
@@ -122,8 +122,8 @@ mod tests {
     fn successful_poll_restores_full_budget() {
         let mut budget = PollBudget::new();
         (0..10).for_each(|_| _ = count_empty_polls(&mut budget));
-        assert!(budget.spend(true) && budget.left == 0, "one check");
-        assert!(budget.spend(true), "and it finds something");
+        assert!(budget.should_poll_again(true) && budget.left == 0, "one check");
+        assert!(budget.should_poll_again(true), "and it finds something");
         assert_eq!(budget.left, CHECKS_MAX - 1);
     }
 }

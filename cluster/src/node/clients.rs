@@ -128,7 +128,7 @@ impl ClientInfo {
     }
 
     /// The REDIRECT ID reported to clients: 0 if none, -1 if tracking is off.
-    pub fn redirection(&self) -> i64 {
+    pub fn redirect_id(&self) -> i64 {
         if self.tracks.load(Ordering::Relaxed) { self.redirect.load(Ordering::Relaxed) as i64 } else { -1 }
     }
 

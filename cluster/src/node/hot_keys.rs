@@ -42,7 +42,7 @@ impl SampleWindows {
 
 impl HotKeys {
     /// Records a sample representing `ratio` commands on a key.
-    pub fn count(&self, key: &[u8], ratio: u32, now_ms: u64) {
+    pub fn record_sample(&self, key: &[u8], ratio: u32, now_ms: u64) {
         if key.len() > HOT_KEY_BYTES_MAX {
             return;
         }
@@ -87,7 +87,7 @@ mod tests {
         let hot_keys = HotKeys::default();
         for number in 0..100_000_u32 {
             let (is_hot, cold) = (number >= 50_000 && number % 50 == 0, number.to_be_bytes());
-            hot_keys.count(if is_hot { b"hot" } else { &cold }, 1, 0);
+            hot_keys.record_sample(if is_hot { b"hot" } else { &cold }, 1, 0);
         }
         assert!(hot_keys.0.lock().present.len() <= HOT_KEYS_MAX);
         let [(key, commands)] = &hot_keys.list(1, 0)[..] else { panic!("one key is repeated") };
@@ -99,7 +99,7 @@ mod tests {
     fn samples_expire_after_two_windows() {
         let hot_keys = HotKeys::default();
         for window in [5, 5, 6, 6, 5] {
-            hot_keys.count(b"k", 10, window * HOT_KEYS_WINDOW_MS);
+            hot_keys.record_sample(b"k", 10, window * HOT_KEYS_WINDOW_MS);
         }
         let commands = |window| hot_keys.list(10, window * HOT_KEYS_WINDOW_MS).first().map(|hot| hot.1);
         assert_eq!([6, 7, 8].map(commands), [Some(50), Some(30), None]);

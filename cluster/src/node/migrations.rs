@@ -125,7 +125,7 @@ impl SlotMigrations {
     }
 
     /// True if keys in these slots are still being deleted.
-    pub(crate) fn is_emptying(&self, slots: &SlotSet) -> bool {
+    pub(crate) fn is_purging(&self, slots: &SlotSet) -> bool {
         let emptied = self.emptied.lock();
         !emptied.is_empty() && slots.iter().any(|slot| emptied.contains(slot))
     }

@@ -134,7 +134,7 @@ impl Node {
     ///
     /// Returns [`SetError::Unknown`] if a setting name is unknown, or [`SetError::Refused`] if a change is
     /// not allowed or the TLS files cannot be used.
-    pub fn set(&self, pairs: &[(String, String)]) -> Result<(), SetError> {
+    pub fn update_settings(&self, pairs: &[(String, String)]) -> Result<(), SetError> {
         let mut settings = self.settings.write();
         let (new, config) = settings.0.with_changes(pairs)?;
         if let Some((name, _)) = pairs.iter().find(|(name, _)| name.starts_with("tls-")) {
@@ -192,11 +192,14 @@ impl Node {
     /// Returns the address of this node's primary in the cluster, including the replication port.
     pub fn my_primary(&self) -> Option<PrimaryAddress> {
         let encrypted = self.config().tls.replication;
-        self.bus.as_ref()?.my_primary().map(|address| PrimaryAddress::at(address.for_transport(encrypted)))
+        self.bus
+            .as_ref()?
+            .my_primary()
+            .map(|address| PrimaryAddress::from_address(address.for_transport(encrypted)))
     }
 
     /// The port other nodes use to connect as clients.
-    pub fn port_for_nodes(&self, encrypted: bool) -> u16 {
+    pub fn internode_port(&self, encrypted: bool) -> u16 {
         match self.config().tls.port {
             tls_port if self.port == 0 || (encrypted && tls_port != 0) => tls_port,
             _ => self.port,

@@ -28,7 +28,7 @@ pub struct Monitors {
 impl Monitors {
     /// True if any client is monitoring.
     #[inline]
-    pub fn any(&self) -> bool {
+    pub fn is_active(&self) -> bool {
         self.any.load(Ordering::Relaxed)
     }
 

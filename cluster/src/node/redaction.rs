@@ -28,11 +28,11 @@ pub fn redacted_args<'a>(spec: &CommandSpec, args: &Args<'a>) -> Vec<&'a [u8]> {
 
 /// True if the argument at `index` may be a credential.
 fn is_secret(command: &str, args: &Args<'_>, index: usize) -> bool {
-    let follows = |word: &str, distance: usize| index > distance && args.is(index - distance, word);
+    let follows = |word: &str, distance: usize| index > distance && args.is_keyword(index - distance, word);
     match command {
         "hello" => follows("auth", 1) || follows("auth", 2),
         "migrate" => follows("auth", 1) || follows("auth2", 1) || follows("auth2", 2),
-        "config" => !args.is(1, "get") && SECRET_SETTINGS.iter().any(|name| follows(name, 1)),
+        "config" => !args.is_keyword(1, "get") && SECRET_SETTINGS.iter().any(|name| follows(name, 1)),
         "acl" => index > 1,
         _ => index > 0,
     }

@@ -50,7 +50,7 @@ impl Feed {
     }
 
     /// How long a client has been waiting for the replica to persist a write, in milliseconds.
-    fn behind_ms(&self, wanted: u64) -> u64 {
+    fn durability_lag_ms(&self, wanted: u64) -> u64 {
         let (mut awaited, durable, now) =
             (self.awaited.lock(), self.durable.load(Ordering::Relaxed), Instant::now());
         let held = awaited.is_none_or(|(generation, _)| durable >= generation);
@@ -132,7 +132,7 @@ impl FeedList {
     }
 
     /// Wakes the tasks whose generation is saved.
-    fn wake_saved(&mut self) {
+    fn wake_save_waiters(&mut self) {
         while let Some(first) = self.waiting.first_entry().map(|first| *first.key())
             && self.is_saved(first.0)
         {
@@ -269,25 +269,25 @@ impl Feeds {
     }
 
     /// Records this node's promotion. In-sync replicas must have all writes up to `generation`.
-    pub(crate) fn begin(&self, generation: Generation) {
+    pub(crate) fn record_promotion(&self, generation: Generation) {
         self.list.lock().floor = generation.number();
     }
 
     /// Sets the replicas that must persist a write before it counts as saved. `None` means that no write can
     /// currently be saved.
-    pub fn set_required_copies(&self, copies: Option<BTreeSet<CopyId>>) {
+    pub fn set_required_replicas(&self, copies: Option<BTreeSet<CopyId>>) {
         self.list.lock().waited_for = copies;
         self.notify_waiters();
     }
 
     /// True if no replica could be elected to replace this node.
-    pub fn is_alone(&self) -> bool {
+    pub fn has_no_electable_replicas(&self) -> bool {
         self.list.lock().waited_for.as_ref().is_some_and(BTreeSet::is_empty)
     }
 
     /// Wakes waiting tasks after an ack or a change to the set of required replicas.
     fn notify_waiters(&self) {
-        self.list.lock().wake_saved();
+        self.list.lock().wake_save_waiters();
         self.acks.send_modify(|count| *count += 1);
     }
 
@@ -312,17 +312,17 @@ impl Feeds {
             let key = (generation.number(), list.next);
             list.next += 1;
             list.waiting.insert(key, sender);
-            list.wake_saved();
+            list.wake_save_waiters();
             SaveWaiter { feeds: self, key, told }
         };
         waits.wait().await;
     }
 
     /// Returns the state of the connected replicas for use in failover decisions.
-    pub fn followers(&self, store: &Store) -> Vec<ConnectedReplica> {
+    pub fn replica_states(&self, store: &Store) -> Vec<ConnectedReplica> {
         // Read the log offsets first, so that a replica that has reached them is known to have been fully
         // caught up at that point.
-        let (end, pending) = (store.ends().iter().sum::<u64>(), store.status().pending_bytes);
+        let (end, pending) = (store.end_offsets().iter().sum::<u64>(), store.status().pending_bytes);
         let wanted = *self.wanted.borrow();
         let list = self.list.lock();
         let follower = |feed: &Arc<Feed>| {
@@ -330,7 +330,7 @@ impl Feeds {
                 copy: feed.copy?,
                 follows: feed.is_online(),
                 level: feed.is_durable(list.floor),
-                behind_ms: feed.behind_ms(wanted),
+                behind_ms: feed.durability_lag_ms(wanted),
                 caught_up: feed.is_online() && pending == 0 && feed.offset() == end,
             })
         };
@@ -355,7 +355,7 @@ impl Feeds {
     }
 
     /// Number of online replicas that have sent a message within the last `lag_s_max` seconds.
-    pub fn count_good(&self, lag_s_max: u64) -> usize {
+    pub fn count_healthy(&self, lag_s_max: u64) -> usize {
         self.count(|feed| feed.lag_s() <= lag_s_max)
     }
 
@@ -406,7 +406,7 @@ impl Feeds {
     /// can acknowledge any generation written after it.
     pub fn notify_shard_changed(&self) {
         self.shard_changes.fetch_add(1, Ordering::AcqRel);
-        self.record_departure();
+        self.record_migrated_key();
         // Wake the replication tasks that are waiting for new writes.
         self.wanted.send_modify(|_| {});
     }
@@ -417,21 +417,21 @@ impl Feeds {
 
     /// Records that a key was removed after moving to another node. The caller holds the key's lock and has
     /// logged the removal.
-    pub fn record_departure(&self) {
+    pub fn record_migrated_key(&self) {
         self.departures.fetch_add(1, Ordering::AcqRel);
     }
 
     /// Returns the number of outgoing key migrations and shard changes, or `None` if every replica eligible
     /// for failover has received them all. If a replica that missed some were elected, it would serve keys
     /// that it no longer owns.
-    pub fn unconfirmed_departures(&self) -> Option<u64> {
+    pub fn unconfirmed_migration_changes(&self) -> Option<u64> {
         let departures = self.departures.load(Ordering::Acquire);
         (self.departures_known.load(Ordering::Acquire) < departures).then_some(departures)
     }
 
     /// Records how many outgoing key migrations and shard changes have been persisted by all replicas
     /// eligible for failover.
-    pub fn confirm_departures(&self, departures: u64) {
+    pub fn confirm_migration_changes(&self, departures: u64) {
         self.departures_known.fetch_max(departures, Ordering::AcqRel);
     }
 

@@ -173,7 +173,7 @@ impl Replication {
         if config.min_replicas_to_write == 0 || config.min_replicas_max_lag_s == 0 {
             return Ok(());
         }
-        let good = self.feeds.count_good(config.min_replicas_max_lag_s);
+        let good = self.feeds.count_healthy(config.min_replicas_max_lag_s);
         if good >= config.min_replicas_to_write { Ok(()) } else { Err(CommandError::NoReplicas) }
     }
 
@@ -195,7 +195,7 @@ impl Replication {
     /// Returns the number of times the node has been promoted. Store this value with any log generation,
     /// because the node may become a replica and discard data before the generation is used.
     #[inline]
-    pub fn promotions(&self) -> u64 {
+    pub fn promotion_count(&self) -> u64 {
         self.promotions.load(Ordering::Relaxed)
     }
 
@@ -204,7 +204,7 @@ impl Replication {
         if self.is_replica() {
             return false;
         }
-        let since = self.promotions() == promotions;
+        let since = self.promotion_count() == promotions;
         #[cfg(feature = "sim")]
         if !since && rustidocs_runtime::sim::trigger_bug("saved-in-a-stale-term") {
             return true;
@@ -252,7 +252,7 @@ impl Replication {
     /// # Errors
     ///
     /// Fails with a message that explains why the import is incomplete.
-    pub fn warn_of_incomplete_import(&self) -> Result<(), CommandError> {
+    pub fn warn_about_incomplete_import(&self) -> Result<(), CommandError> {
         let LinkStatus { foreign: Some(link), trouble, .. } = &mut *self.link.lock() else { return Ok(()) };
         let why = match trouble {
             Some(why) if link.has_stopped => why.as_str(),
@@ -284,11 +284,11 @@ impl Replication {
             // Assign existing data a generation so replicas can acknowledge it.
             let generation = store.generation();
             let _written = store.wait_written_blocking(generation);
-            self.feeds.begin(generation);
+            self.feeds.record_promotion(generation);
             // If the disk is too full for this, clients can still read, but replicas are rejected.
             let recorded = discard_partial_ranges(store, keyspace).and_then(|()| {
                 // The end offset of a corrupt log is unknown, so replicas cannot resume where they left off.
-                let history = store.history().with_new_stretch(store.ends());
+                let history = store.history().with_new_segment(store.end_offsets());
                 store.set_history(if log.is_damaged() { LogHistory::default() } else { history })
             });
             self.is_author.store(recorded.is_ok() && !log.is_damaged(), Ordering::Relaxed);
@@ -306,12 +306,16 @@ impl Replication {
 
     /// Prepares a replica to load a Redis or Valkey snapshot. From now on the replica writes its own log, so
     /// a new log history is started. The data is incomplete until the store is marked complete.
-    pub(crate) fn begin_own_log(&self, store: &Store, keyspace: &Keyspace) -> Result<(), persistence::Error> {
+    pub(crate) fn begin_snapshot_import(
+        &self,
+        store: &Store,
+        keyspace: &Keyspace,
+    ) -> Result<(), persistence::Error> {
         self.begin_replace();
         store.wait_written_blocking(store.generation())?;
         discard_partial_ranges(store, keyspace)?;
         store.mark_incomplete()?;
-        store.set_history(store.history().with_new_stretch(store.ends()))
+        store.set_history(store.history().with_new_segment(store.end_offsets()))
     }
 
     /// Marks the node as receiving ranges until [`Replication::finish_replace`] is called.

@@ -136,12 +136,12 @@ impl Scripts {
 
     /// Returns true while a slow script is running. No other command may modify keys during that time.
     #[inline]
-    pub fn has_slow(&self) -> bool {
+    pub fn has_slow_script(&self) -> bool {
         self.has_slow.load(Ordering::Acquire)
     }
 
     /// Returns the oldest slow script.
-    pub fn slow(&self) -> Option<Arc<SlowScript>> {
+    pub fn oldest_slow_script(&self) -> Option<Arc<SlowScript>> {
         self.slow.borrow().first().cloned()
     }
 

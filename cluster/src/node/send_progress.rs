@@ -73,7 +73,7 @@ impl SendProgress {
     }
 
     /// Stops waiting for all generations up to the given generation. Called when the disk is too slow.
-    pub fn give_up(&self, generation: u64) {
+    pub fn stop_waiting_up_to(&self, generation: u64) {
         self.update(|inner| inner.given_up = inner.given_up.max(generation));
     }
 
@@ -168,7 +168,7 @@ mod tests {
         sent.remove_waiter(1);
         assert_eq!((first.wake_count(), second.wake_count()), (0, 1));
         assert_eq!(second.check(&sent, 1), SendState::FirstWaiter);
-        sent.give_up(1);
+        sent.stop_waiting_up_to(1);
         assert_eq!(
             (second.check(&sent, 1), second.check(&sent, 2)),
             (SendState::Sent, SendState::FirstWaiter)

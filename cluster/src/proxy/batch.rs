@@ -73,7 +73,7 @@ enum ReplySource {
 pub struct ForwardOutcome {
     /// All replies the client expects, including local ones.
     pub replies: Vec<u8>,
-    /// The nodes that executed writes, each with its token ([`super::forwarded_session::token`]).
+    /// The nodes that executed writes, each with its token ([`super::forwarded_session::term_token`]).
     pub wrote: Vec<(SocketAddr, Arc<str>)>,
     /// The maximum number of requests in the next batch. This limit is lowered after large replies.
     pub requests_max: usize,
@@ -219,7 +219,7 @@ impl ForwardBatch {
             ReplySource::Part(part) => out.extend_from_slice(reply(*part)),
             ReplySource::Joined { kind, parts } => {
                 let parts: Vec<_> = parts.iter().map(|(part, places)| (reply(*part), &places[..])).collect();
-                split::join(*kind, &parts, self.mode.protocol, out);
+                split::merge_replies(*kind, &parts, self.mode.protocol, out);
             }
         }
     }

@@ -64,7 +64,7 @@ impl DedicatedConnection {
     }
 
     /// True if the connection is to the given node and uses the given session mode.
-    pub(super) fn is_for(&self, address: SocketAddr, mode: SessionMode) -> bool {
+    pub(super) fn matches(&self, address: SocketAddr, mode: SessionMode) -> bool {
         self.address == address && self.mode == mode
     }
 
@@ -121,7 +121,7 @@ impl DedicatedConnection {
                 Err(error) => error.to_string(),
             },
             () = late => "the slot owner is not responding".to_owned(),
-            why = owner::wait_until_slotless(node, address) => why,
+            why = owner::wait_until_slots_lost(node, address) => why,
         };
         Err(Failure::Unknown(format!("{address}: {why}")))
     }

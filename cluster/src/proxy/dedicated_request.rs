@@ -16,7 +16,7 @@ use super::mode::SessionMode;
 use super::pool::{self, RequestOrigin};
 use super::redirect_kind::RedirectKind;
 use super::replies::Replies;
-use super::{count_forwarded, pause, request_timeout, retry};
+use super::{count_forwarded, request_timeout, retry, wait_before_retry};
 use crate::node::Node;
 use crate::node::clients::ClientInfo;
 
@@ -88,7 +88,7 @@ pub struct DedicatedOutcome {
     pub reply: Vec<u8>,
     /// The keys the client is now watching.
     pub watch: Option<RemoteWatch>,
-    /// The node that executed a write, and that node's token ([`super::forwarded_session::token`]).
+    /// The node that executed a write, and that node's token ([`super::forwarded_session::term_token`]).
     pub wrote: Option<(SocketAddr, Arc<str>)>,
     /// True if the client's earlier writes should no longer be tracked because their state has been reported
     /// as unknown.
@@ -212,7 +212,7 @@ impl Execution<'_> {
     ) -> Result<(DedicatedConnection, Replies), String> {
         let node = self.node;
         let mut deadline = Instant::now() + request_timeout(&node.config());
-        let mut changes = node.view.changes();
+        let mut changes = node.view.watch_changes();
         let mut target = Target::default();
         let mut hops = 0;
         loop {
@@ -257,7 +257,7 @@ impl Execution<'_> {
                 return Err(why);
             }
             if !(1..=2).contains(&hops) {
-                pause(&mut changes, deadline).await;
+                wait_before_retry(&mut changes, deadline).await;
             }
         }
     }
@@ -293,7 +293,7 @@ impl Execution<'_> {
         write::request(&mut request, &["CLIENT", "UNBLOCK", &id.to_string(), how]);
         let timeout = request_timeout(&self.node.config());
         let request = LinkRequest { bytes: request.into(), replies: 1, timeout, only_on: None };
-        let link = pool::link(self.node, owner, self.mode, self.origin);
+        let link = pool::shared_link(self.node, owner, self.mode, self.origin);
         // If this message is lost, the client stays blocked. That only happens when the slot owner is down,
         // which is detected separately.
         let _told = link.send(request, Instant::now() + timeout).await;

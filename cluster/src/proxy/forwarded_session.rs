@@ -13,10 +13,10 @@ use crate::node::Node;
 
 /// Returned when an earlier request for the same slot was rejected.
 pub const STUCK: CommandError =
-    CommandError::text("TRYAGAIN Rejected because an earlier request for this slot was rejected");
+    CommandError::from_static("TRYAGAIN Rejected because an earlier request for this slot was rejected");
 
 /// Returned when a request would block a shared connection.
-pub const WOULD_WAIT: CommandError = CommandError::text("TRYAGAIN The request would block");
+pub const WOULD_WAIT: CommandError = CommandError::from_static("TRYAGAIN The request would block");
 
 /// The state of a forwarded session.
 #[derive(Debug, Default)]
@@ -37,7 +37,7 @@ impl ForwardedSession {
     }
 
     /// True if an earlier request for this slot was rejected.
-    pub fn is_stuck(&self, slot: Slot) -> bool {
+    pub fn was_rejected(&self, slot: Slot) -> bool {
         self.refused.as_ref().is_some_and(|refused| refused.contains(slot))
     }
 
@@ -57,7 +57,7 @@ impl ForwardedSession {
 }
 
 /// A token for this node's current term as primary. Changes on every restart and promotion.
-pub fn token(node: &Node, promotions: u64) -> String {
+pub fn term_token(node: &Node, promotions: u64) -> String {
     format!("{:016x}-{promotions}", node.proxy.run)
 }
 
@@ -67,12 +67,12 @@ pub fn token(node: &Node, promotions: u64) -> String {
 /// # Errors
 /// Fails if the node has not been a primary continuously since it issued the token, or if another node issued
 /// the token. Writes from that period may have been lost.
-pub fn check(node: &Node, said: &[u8]) -> Result<u64, CommandError> {
-    let promotions = node.replication.promotions();
-    if said == token(node, promotions).as_bytes() && node.replication.is_primary_since(promotions) {
+pub fn validate_token(node: &Node, said: &[u8]) -> Result<u64, CommandError> {
+    let promotions = node.replication.promotion_count();
+    if said == term_token(node, promotions).as_bytes() && node.replication.is_primary_since(promotions) {
         return Ok(promotions);
     }
-    Err(CommandError::text(
+    Err(CommandError::from_static(
         "ERR this node is no longer the primary: the outcome of earlier writes is unknown",
     ))
 }

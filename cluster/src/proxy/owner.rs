@@ -41,7 +41,7 @@ impl Connector for OwnerConnector {
     }
 
     async fn gone(&self) -> String {
-        wait_until_slotless(&self.node, self.address).await
+        wait_until_slots_lost(&self.node, self.address).await
     }
 }
 
@@ -96,7 +96,7 @@ pub(super) async fn connect(
 
     let broken = |error: std::io::Error| Failure::NotSent(format!("{address}: {error}"));
     let owner = Address::new(&address.ip().to_string(), address.port());
-    let tls = node.tls.for_nodes(node.config().tls.cluster).map_err(broken)?;
+    let tls = node.tls.internode_context(node.config().tls.cluster).map_err(broken)?;
     let opened = RespConnection::open(owner.host(), owner.port(), tls.as_ref(), deadline).await;
     let mut connection = opened.map_err(broken)?;
     connection.decoder.set_protocol(mode.protocol);
@@ -128,8 +128,8 @@ fn rejection(why: String) -> Failure {
 }
 
 /// Waits until shortly after a node loses its last slot, then returns an error message.
-pub(super) async fn wait_until_slotless(node: &Node, address: SocketAddr) -> String {
-    let mut changes = node.view.changes();
+pub(super) async fn wait_until_slots_lost(node: &Node, address: SocketAddr) -> String {
+    let mut changes = node.view.watch_changes();
     let owns = || node.view.owners().is_owner(address);
     if !owns() {
         return std::future::pending().await;

@@ -48,7 +48,7 @@ pub struct RequestOrigin {
 }
 
 /// Returns the shared link for this client.
-pub(super) fn link(
+pub(super) fn shared_link(
     node: &Arc<Node>,
     address: SocketAddr,
     mode: SessionMode,
@@ -71,7 +71,7 @@ pub(super) fn link(
 pub(super) fn take_idle(address: SocketAddr, mode: SessionMode) -> Option<DedicatedConnection> {
     POOL.with_borrow_mut(|pool| {
         pool.unused.retain(|(since, _)| since.elapsed() < IDLE_MAX);
-        let index = pool.unused.iter().position(|(_, connection)| connection.is_for(address, mode))?;
+        let index = pool.unused.iter().position(|(_, connection)| connection.matches(address, mode))?;
         Some(pool.unused.swap_remove(index).1).filter(DedicatedConnection::is_idle)
     })
 }

@@ -35,7 +35,7 @@ impl RedirectKind {
 #[cold]
 fn from_error(error: &[u8], from: &Address) -> Option<RedirectKind> {
     // If a transaction was discarded, none of its commands ran.
-    let error = redirect::cause(ServerError::new(error));
+    let error = redirect::exec_abort_reason(ServerError::new(error));
     let socket = |to: Address| Some(SocketAddr::new(to.host().parse().ok()?, to.port()));
     match RetryDecision::classify(&error, from) {
         // Disk-full and missing-replica errors go straight to the client.

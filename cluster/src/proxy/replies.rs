@@ -19,7 +19,7 @@ pub(super) struct Replies {
     /// Any redirects, with their reply indices.
     redirects: Vec<(usize, RedirectKind)>,
     owner: Address,
-    /// The owner's token for this connection ([`super::forwarded_session::token`]).
+    /// The owner's token for this connection ([`super::forwarded_session::term_token`]).
     pub(super) token: Arc<str>,
 }
 

@@ -15,7 +15,7 @@ use shared::slot_set::SlotSet;
 use super::batch::{ForwardBatch, ForwardOutcome, Hop};
 use super::redirect_kind::RedirectKind;
 use super::replies::Replies;
-use super::{count_forwarded, pause, pool, request_timeout};
+use super::{count_forwarded, pool, request_timeout, wait_before_retry};
 use crate::node::Node;
 use crate::topology::view::{Owners, SlotOwner};
 
@@ -44,7 +44,7 @@ impl ForwardBatch {
         count_forwarded(&node, self.len());
         let timeout = request_timeout(&node.config());
         let mut deadline = Instant::now() + timeout;
-        let mut changes = node.view.changes();
+        let mut changes = node.view.watch_changes();
         let mut wrote = Vec::new();
         let mut attempts = 0;
         loop {
@@ -60,11 +60,11 @@ impl ForwardBatch {
             if attempt.answered {
                 deadline = Instant::now() + timeout;
             } else if Instant::now() >= deadline {
-                self.give_up();
+                self.fail_unanswered();
                 break;
             }
             if attempt.again || !attempt.answered && attempts > 1 {
-                pause(&mut changes, deadline).await;
+                wait_before_retry(&mut changes, deadline).await;
             }
         }
         self.into_outcome(&own, wrote)
@@ -124,7 +124,7 @@ impl ForwardBatch {
         wrote: &mut Vec<(SocketAddr, Arc<str>)>,
     ) -> Attempt {
         let sent = groups.iter_mut().map(|group| {
-            let link = pool::link(node, group.to, self.mode, self.origin);
+            let link = pool::shared_link(node, group.to, self.mode, self.origin);
             let bytes = std::mem::take(&mut group.bytes).into();
             let request = LinkRequest { bytes, replies: group.replies, timeout, only_on: None };
             async move { link.queue(request, deadline).await?.await }
@@ -203,7 +203,7 @@ impl ForwardBatch {
     }
 
     /// Handles a timeout by setting an error reply for each part that is still pending.
-    fn give_up(&mut self) {
+    fn fail_unanswered(&mut self) {
         for index in 0..self.parts.len() {
             if self.parts[index].reply.is_none() {
                 let mut reply = Vec::new();
@@ -216,7 +216,7 @@ impl ForwardBatch {
 
 /// The address of a slot's owner.
 pub(super) fn owner(owners: &Owners, slot: Slot, own: SocketAddr) -> Option<SocketAddr> {
-    match owners.of(slot) {
+    match owners.for_slot(slot) {
         SlotOwner::Me => Some(own),
         SlotOwner::At(address) => Some(address),
         SlotOwner::Unknown => None,

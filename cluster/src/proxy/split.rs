@@ -76,7 +76,12 @@ impl Split {
 
 /// Merges the per-slot replies, each of which is passed with its key positions. If any reply is an error,
 /// that error is returned instead.
-pub(super) fn join(kind: MergeStrategy, parts: &[(&[u8], &[usize])], protocol: Protocol, out: &mut Vec<u8>) {
+pub(super) fn merge_replies(
+    kind: MergeStrategy,
+    parts: &[(&[u8], &[usize])],
+    protocol: Protocol,
+    out: &mut Vec<u8>,
+) {
     let is_error = |reply: &[u8]| matches!(reply.first(), Some(b'-' | b'!'));
     if let Some((error, _)) = parts.iter().find(|(reply, _)| is_error(reply)) {
         return out.extend_from_slice(error);
@@ -88,10 +93,10 @@ pub(super) fn join(kind: MergeStrategy, parts: &[(&[u8], &[usize])], protocol: P
         }
         MergeStrategy::Sum => parts
             .iter()
-            .map(|(reply, _)| number(reply))
+            .map(|(reply, _)| parse_integer(reply))
             .sum::<Option<i64>>()
             .map(|sum| write::integer(out, sum)),
-        MergeStrategy::Values => values(parts, protocol).map(|values| {
+        MergeStrategy::Values => values_in_key_order(parts, protocol).map(|values| {
             write::array(out, values.len());
             values.iter().for_each(|value| out.extend_from_slice(value));
         }),
@@ -101,13 +106,13 @@ pub(super) fn join(kind: MergeStrategy, parts: &[(&[u8], &[usize])], protocol: P
     }
 }
 
-fn number(reply: &[u8]) -> Option<i64> {
+fn parse_integer(reply: &[u8]) -> Option<i64> {
     let digits = reply.strip_prefix(b":")?.strip_suffix(b"\r\n")?;
     std::str::from_utf8(digits).ok()?.parse().ok()
 }
 
 /// The values in key order.
-fn values<'r>(parts: &[(&'r [u8], &[usize])], protocol: Protocol) -> Option<Vec<&'r [u8]>> {
+fn values_in_key_order<'r>(parts: &[(&'r [u8], &[usize])], protocol: Protocol) -> Option<Vec<&'r [u8]>> {
     let keys = parts.iter().map(|(_, places)| places.len()).sum();
     let mut values: Vec<&[u8]> = vec![&[]; keys];
     for (reply, places) in parts {
@@ -152,7 +157,7 @@ mod tests {
     fn joined(kind: MergeStrategy, parts: &[(&str, &[usize])]) -> String {
         let parts: Vec<_> = parts.iter().map(|(reply, places)| (reply.as_bytes(), *places)).collect();
         let mut out = Vec::new();
-        join(kind, &parts, Protocol::Resp2, &mut out);
+        merge_replies(kind, &parts, Protocol::Resp2, &mut out);
         String::from_utf8(out).unwrap()
     }
 

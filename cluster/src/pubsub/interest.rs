@@ -98,7 +98,7 @@ impl Interest {
         *wanted.counts.entry(topic).or_default() += 1;
         wanted.idle.remove(&topic);
         if !wanted.known_to_peers.contains(topic) {
-            wanted.change(topic, true);
+            wanted.set_interest(topic, true);
             wanted.last_added = wanted.version;
             self.version.send_replace(wanted.version);
         }
@@ -123,24 +123,24 @@ impl Interest {
             return;
         }
         for topic in std::mem::take(&mut wanted.idle) {
-            wanted.change(topic, false);
+            wanted.set_interest(topic, false);
         }
         self.version.send_replace(wanted.version);
     }
 
     /// Returns the version that a peer needs in order to forward messages for all current subscriptions.
-    pub fn last_added(&self) -> u64 {
+    pub fn required_version(&self) -> u64 {
         self.wanted.lock().last_added
     }
 
     /// Returns a receiver for version changes, starting with the current version.
-    pub fn versions(&self) -> watch::Receiver<u64> {
+    pub fn watch_version(&self) -> watch::Receiver<u64> {
         self.version.subscribe()
     }
 
     /// Returns the update to send to a peer, along with the resulting version. `known` is the peer's current
     /// version, if any. Returns `None` if the peer is up to date.
-    pub fn since(&self, known: Option<u64>) -> Option<(u64, InterestUpdate)> {
+    pub fn changes_since(&self, known: Option<u64>) -> Option<(u64, InterestUpdate)> {
         let wanted = self.wanted.lock();
         let behind = known.map(|known| usize::try_from(wanted.version - known).unwrap_or(usize::MAX));
         let update = match behind {
@@ -153,7 +153,7 @@ impl Interest {
 }
 
 impl InterestState {
-    fn change(&mut self, topic: InterestTopic, wanted: bool) {
+    fn set_interest(&mut self, topic: InterestTopic, wanted: bool) {
         self.known_to_peers.set(topic, wanted);
         self.version += 1;
         if self.recent.len() == INTEREST_CHANGES_MAX {
@@ -179,7 +179,7 @@ mod tests {
 
     /// Updates a simulated peer, which is represented by its current version and topics.
     fn sync_peer(peer: &mut (Option<u64>, Topics), interest: &Interest) {
-        let Some((version, update)) = interest.since(peer.0) else { return };
+        let Some((version, update)) = interest.changes_since(peer.0) else { return };
         match update {
             InterestUpdate::Full(topics) => peer.1 = topics,
             InterestUpdate::Changes(changes) => {
@@ -195,18 +195,21 @@ mod tests {
         interest.add(slot(7));
         interest.add(slot(7));
         assert_eq!(
-            (interest.last_added(), *interest.versions().borrow()),
+            (interest.required_version(), *interest.watch_version().borrow()),
             (1, 1),
             "the second changed nothing"
         );
         interest.remove(slot(7));
         interest.sweep();
-        assert_eq!(interest.since(Some(1)), None, "there is another one");
+        assert_eq!(interest.changes_since(Some(1)), None, "there is another one");
         interest.remove(slot(7));
-        assert_eq!(interest.since(Some(1)), None, "somebody may come back");
+        assert_eq!(interest.changes_since(Some(1)), None, "somebody may come back");
         interest.sweep();
-        assert_eq!(interest.since(Some(1)), Some((2, InterestUpdate::Changes(vec![(slot(7), false)]))));
-        assert_eq!(interest.last_added(), 1, "nobody waits for what is not wanted any more");
+        assert_eq!(
+            interest.changes_since(Some(1)),
+            Some((2, InterestUpdate::Changes(vec![(slot(7), false)])))
+        );
+        assert_eq!(interest.required_version(), 1, "nobody waits for what is not wanted any more");
     }
 
     #[test]
@@ -216,9 +219,9 @@ mod tests {
         interest.remove(InterestTopic::Patterns);
         interest.add(InterestTopic::Patterns);
         interest.sweep();
-        assert_eq!(interest.since(Some(1)), None);
+        assert_eq!(interest.changes_since(Some(1)), None);
         assert!(matches!(
-            interest.since(None),
+            interest.changes_since(None),
             Some((1, InterestUpdate::Full(Topics { patterns: true, .. })))
         ));
     }
@@ -228,7 +231,7 @@ mod tests {
         let interest = Interest::default();
         let count = INTEREST_CHANGES_MAX as u64 + 10;
         (0..count).for_each(|number| interest.add(slot(number as u16)));
-        let update = |behind: u64| interest.since(Some(count - behind)).unwrap().1;
+        let update = |behind: u64| interest.changes_since(Some(count - behind)).unwrap().1;
         let InterestUpdate::Changes(changes) = update(INTEREST_CHANGES_MAX as u64) else {
             panic!("a full update")
         };

@@ -5,7 +5,7 @@ use crate::config::validated::OutputLimit;
 /// Returns true if a connection with this many unsent bytes must be closed. The caller stores
 /// `over_since_ms`, which is the time at which the soft limit was exceeded, or 0 if the connection is below
 /// that limit.
-pub(super) fn exceeded(
+pub(super) fn is_exceeded(
     limit: &OutputLimit,
     bytes: u64,
     over_since_ms: &mut u64,
@@ -40,13 +40,13 @@ mod tests {
         let limit = OutputLimit { hard_bytes: 100, soft_bytes: 10, soft_s: 1 };
         let mut since = 0;
         assert_eq!(lowest_limit(&limit), 10);
-        assert!(exceeded(&limit, 101, &mut since, || 5));
-        assert!(!exceeded(&limit, 11, &mut since, || 5_000));
-        assert!(!exceeded(&limit, 11, &mut since, || 6_000));
-        assert!(exceeded(&limit, 11, &mut since, || 6_001));
-        assert!(!exceeded(&limit, 10, &mut since, || 6_002) && since == 0, "caught up");
+        assert!(is_exceeded(&limit, 101, &mut since, || 5));
+        assert!(!is_exceeded(&limit, 11, &mut since, || 5_000));
+        assert!(!is_exceeded(&limit, 11, &mut since, || 6_000));
+        assert!(is_exceeded(&limit, 11, &mut since, || 6_001));
+        assert!(!is_exceeded(&limit, 10, &mut since, || 6_002) && since == 0, "caught up");
         let none = OutputLimit { hard_bytes: 0, soft_bytes: 0, soft_s: 0 };
-        assert!(!exceeded(&none, u64::MAX, &mut since, || 1));
+        assert!(!is_exceeded(&none, u64::MAX, &mut since, || 1));
         assert_eq!(lowest_limit(&none), u64::MAX);
     }
 }

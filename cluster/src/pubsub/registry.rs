@@ -135,7 +135,7 @@ impl PubSub {
             }
             subscriber.update_count(&names);
         }
-        names.confirmed_count(scope)
+        names.reported_count(scope)
     }
 
     fn add(&self, name: Bytes, subscriber: &Arc<Subscriber>) {
@@ -174,11 +174,11 @@ impl PubSub {
             }
             subscriber.update_count(&names);
         }
-        names.confirmed_count(scope)
+        names.reported_count(scope)
     }
 
     /// Returns the sorted names of the channels that have subscribers, optionally filtered by a pattern.
-    pub fn active(&self, scope: SubscriptionKind, pattern: Option<&[u8]>) -> Vec<Bytes> {
+    pub fn active_channels(&self, scope: SubscriptionKind, pattern: Option<&[u8]>) -> Vec<Bytes> {
         let wanted = |name: &Bytes| pattern.is_none_or(|pattern| glob::matches(pattern, name));
         let mut names: Vec<Bytes> = match scope {
             SubscriptionKind::Channel => {
@@ -205,7 +205,7 @@ impl PubSub {
     }
 
     /// Returns the number of patterns that have subscribers.
-    pub fn patterns(&self) -> usize {
+    pub fn pattern_count(&self) -> usize {
         self.pattern_count.load(Ordering::Relaxed)
     }
 }

@@ -56,7 +56,7 @@ impl SubscribedNames {
 
     /// Returns the subscription count reported in subscribe and unsubscribe replies. Sharded channels are
     /// counted separately.
-    pub(super) fn confirmed_count(&self, scope: SubscriptionKind) -> usize {
+    pub(super) fn reported_count(&self, scope: SubscriptionKind) -> usize {
         match scope {
             SubscriptionKind::Channel | SubscriptionKind::Pattern => {
                 self.channels.len() + self.patterns.len()
@@ -92,7 +92,7 @@ impl Subscriber {
     }
 
     /// Returns true if every subscription satisfies `test`.
-    pub fn all(&self, test: impl Fn(SubscriptionKind, &[u8]) -> bool) -> bool {
+    pub fn all_subscriptions_match(&self, test: impl Fn(SubscriptionKind, &[u8]) -> bool) -> bool {
         let mut names = self.names.lock();
         let mut scopes =
             [SubscriptionKind::Channel, SubscriptionKind::Pattern, SubscriptionKind::Shard].into_iter();
@@ -106,7 +106,7 @@ impl Subscriber {
         if queued <= limit::lowest_limit(limit) {
             return;
         }
-        if limit::exceeded(limit, queued, &mut self.over_since_ms.lock(), time::now_ms) {
+        if limit::is_exceeded(limit, queued, &mut self.over_since_ms.lock(), time::now_ms) {
             tracing::warn!(client = self.outbox.client, queued, "disconnecting a slow subscriber");
             self.outbox.close_for_limit();
         }
@@ -147,8 +147,8 @@ impl Subscription {
 
     /// Returns the subscription count reported in subscribe and unsubscribe replies. Sharded channels are
     /// counted separately.
-    pub fn confirmed_count(&self, scope: SubscriptionKind) -> usize {
-        self.subscriber.names.lock().confirmed_count(scope)
+    pub fn reported_count(&self, scope: SubscriptionKind) -> usize {
+        self.subscriber.names.lock().reported_count(scope)
     }
 
     /// Subscribes to a channel or pattern. Returns the subscription count to include in the reply.

@@ -87,12 +87,12 @@ fn removing_a_subscriber_clears_its_state() {
     }
     let mut all = all.into_iter();
     drop(all.next());
-    assert_eq!((pubsub.subscriber_count(SubscriptionKind::Channel, b"x"), pubsub.patterns()), (1, 1));
+    assert_eq!((pubsub.subscriber_count(SubscriptionKind::Channel, b"x"), pubsub.pattern_count()), (1, 1));
     drop(all.next());
     for scope in [SubscriptionKind::Channel, SubscriptionKind::Pattern, SubscriptionKind::Shard] {
-        assert!(pubsub.active(scope, None).is_empty(), "{scope:?}");
+        assert!(pubsub.active_channels(scope, None).is_empty(), "{scope:?}");
     }
-    assert_eq!(pubsub.patterns(), 0);
+    assert_eq!(pubsub.pattern_count(), 0);
 }
 
 #[test]
@@ -102,8 +102,8 @@ fn active_channels_are_sorted_and_filtered_by_pattern() {
     for name in ["b", "a1", "a2"] {
         listener.subscription.subscribe(SubscriptionKind::Channel, name.as_bytes());
     }
-    assert_eq!(pubsub.active(SubscriptionKind::Channel, None), ["a1", "a2", "b"]);
-    assert_eq!(pubsub.active(SubscriptionKind::Channel, Some(b"a?")), ["a1", "a2"]);
+    assert_eq!(pubsub.active_channels(SubscriptionKind::Channel, None), ["a1", "a2", "b"]);
+    assert_eq!(pubsub.active_channels(SubscriptionKind::Channel, Some(b"a?")), ["a1", "a2"]);
 }
 
 #[test]

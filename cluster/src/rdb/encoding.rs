@@ -35,7 +35,7 @@ pub(super) fn put_string(out: &mut Vec<u8>, string: &[u8]) {
 }
 
 /// Returns the error for a value that exceeds the request size limit.
-pub(super) fn too_large() -> Error {
+pub(super) fn too_large_error() -> Error {
     Error::Lacks(format!("imported values larger than {BULK_BYTES_MAX} bytes"))
 }
 
@@ -62,9 +62,9 @@ impl<'a> RdbInput<'a> {
     }
 
     /// Counts `bytes` toward the expansion limit.
-    pub(super) fn expand(&mut self, bytes: usize) -> Result<(), Error> {
+    pub(super) fn track_expansion(&mut self, bytes: usize) -> Result<(), Error> {
         self.expanded = self.expanded.saturating_add(bytes);
-        if self.expanded > EXPANSION_BYTES_MAX { Err(too_large()) } else { Ok(()) }
+        if self.expanded > EXPANSION_BYTES_MAX { Err(too_large_error()) } else { Ok(()) }
     }
 
     pub(super) fn take(&mut self, count: usize) -> Result<&'a [u8], Error> {
@@ -112,7 +112,7 @@ impl<'a> RdbInput<'a> {
                 self.byte()?;
                 let (compressed, plain) = (self.size()?, self.size()?);
                 let compressed = self.take(compressed)?;
-                self.expand(plain)?;
+                self.track_expansion(plain)?;
                 decompress(compressed, plain).map(Cow::Owned)
             }
             _ => {

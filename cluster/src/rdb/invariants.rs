@@ -15,7 +15,7 @@ use crate::keyspace::entry::{KeyEntry, NEVER};
 pub fn check_input(bytes: &[u8]) -> usize {
     let mut entries = Vec::new();
     for version in [Version::REDIS, Version::VALKEY] {
-        let payload = version.seal(bytes.to_vec());
+        let payload = version.append_footer(bytes.to_vec());
         entries.extend(restore(b"k", &payload, NEVER, 0));
         let sources = libraries::restore(&payload).unwrap_or_default();
         assert!(libraries::split(&libraries::join(&sources)).eq(sources.iter().map(Vec::as_slice)));

@@ -47,7 +47,7 @@ pub(super) fn write(global: &[u8], out: &mut Vec<u8>) {
 pub fn dump(global: &[u8]) -> Vec<u8> {
     let mut body = Vec::new();
     write(global, &mut body);
-    Version::COMMON.seal(body)
+    Version::COMMON.append_footer(body)
 }
 
 /// Extracts the sources from a FUNCTION DUMP payload.
@@ -57,7 +57,7 @@ pub fn dump(global: &[u8]) -> Vec<u8> {
 /// Returns [`Error::Envelope`] if the version or checksum is invalid, or a different error if the payload
 /// contains anything other than libraries.
 pub fn restore(payload: &[u8]) -> Result<Vec<Vec<u8>>, Error> {
-    let (mut input, mut sources) = (RdbInput::new(Version::unseal(payload)?.1), Vec::new());
+    let (mut input, mut sources) = (RdbInput::new(Version::verify_and_strip_footer(payload)?.1), Vec::new());
     while !input.rest().is_empty() {
         if input.byte()? != LIBRARY {
             return Err(Error::Damaged("the payload contains data other than libraries"));

@@ -33,7 +33,7 @@ pub fn dump(entry: &KeyEntry) -> Vec<u8> {
     let (kind, version) = value::type_and_version(entry);
     let mut payload = vec![kind];
     value::write(entry, &mut payload);
-    version.seal(payload)
+    version.append_footer(payload)
 }
 
 /// Returns true if the bytes contain a known RDB version at the position expected in a DUMP payload. The data
@@ -49,7 +49,7 @@ pub fn looks_like_payload(bytes: &[u8]) -> bool {
 /// Returns [`Error::Envelope`] if the version or checksum is invalid, [`Error::Lacks`] if the type is
 /// unsupported, or [`Error::Damaged`] for any other problem.
 pub fn restore(key: &[u8], payload: &[u8], deadline: u64, clock: u32) -> Result<KeyEntry, Error> {
-    let (version, body) = Version::unseal(payload)?;
+    let (version, body) = Version::verify_and_strip_footer(payload)?;
     let mut input = RdbInput::new(body);
     let kind = input.byte()?;
     let entry = value::read(&mut input, (kind, version), key, deadline, clock)?;

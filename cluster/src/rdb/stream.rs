@@ -72,7 +72,7 @@ pub(super) fn read(input: &mut RdbInput<'_>, layout: StreamLayout) -> Result<Str
     for _ in 0..input.length()? {
         let (name, mut group) = (input.string()?, read_group(input, layout)?);
         if layout < StreamLayout::WithCounters {
-            group.entries_read = stream.added_up_to(group.last_id);
+            group.entries_read = stream.entries_added_up_to(group.last_id);
         }
         if !stream.add_group(&name, group) {
             return Err(Error::Damaged("duplicate consumer group name"));
@@ -111,7 +111,7 @@ fn read_entries(
         let id = StreamId::new(ms, base.seq.wrapping_add_signed(elements.integer()?));
         let mut fields = Vec::new();
         if flags & SAME_NAMES != 0 {
-            input.expand(names_bytes)?;
+            input.track_expansion(names_bytes)?;
             for name in &names {
                 fields.push((Cow::Borrowed(&**name), elements.string()?));
             }

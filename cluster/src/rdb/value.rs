@@ -2,7 +2,7 @@
 
 use shared::limits::BULK_BYTES_MAX;
 
-use super::encoding::{RdbInput, put_length, put_string, too_large};
+use super::encoding::{RdbInput, put_length, put_string, too_large_error};
 use super::error::Error;
 use super::packed::{Elements, PackedFormat};
 use super::stream::{self, StreamLayout};
@@ -120,7 +120,7 @@ pub(super) fn read(
         let mut logged = Vec::new();
         dump::dump(&entry, &mut logged);
         if logged.len() + 2 > BULK_BYTES_MAX || key.len() > BULK_BYTES_MAX {
-            return Err(too_large());
+            return Err(too_large_error());
         }
     }
     Ok(Some(entry))

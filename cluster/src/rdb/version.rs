@@ -52,14 +52,14 @@ impl Version {
     }
 
     /// Turns a body into a payload by appending the version and checksum.
-    pub(super) fn seal(self, mut body: Vec<u8>) -> Vec<u8> {
+    pub(super) fn append_footer(self, mut body: Vec<u8>) -> Vec<u8> {
         body.extend_from_slice(&self.0.to_le_bytes());
         body.extend_from_slice(&checksum(&body));
         body
     }
 
     /// Verifies a payload and returns its version and body.
-    pub(super) fn unseal(payload: &[u8]) -> Result<(Version, &[u8]), Error> {
+    pub(super) fn verify_and_strip_footer(payload: &[u8]) -> Result<(Version, &[u8]), Error> {
         let version = Version::from_payload(payload).ok_or(Error::Envelope)?;
         match payload.split_last_chunk() {
             Some((summed, sum)) if checksum(summed) == *sum => Ok((version, &summed[..summed.len() - 2])),

@@ -61,7 +61,7 @@ pub async fn run(arguments: RebalanceArgs) -> Result<(), String> {
             survey = ClusterOverview::fetch(&arguments).await?;
         }
     }
-    let moves = plan::plan(&survey.primaries, &survey.resolve_drained(&arguments.drained)?)?;
+    let moves = plan::plan(&survey.primaries, &survey.resolve_nodes_to_drain(&arguments.drained)?)?;
     let slots: usize = moves.iter().map(|step| step.slots.len()).sum();
     if slots == 0 {
         println!("{} primaries, already balanced: nothing to move", survey.primaries.len());
@@ -78,7 +78,7 @@ pub async fn run(arguments: RebalanceArgs) -> Result<(), String> {
     SlotMover::new(&arguments, &survey, slots).run(&moves).await?;
     wait_for_new_owners(&arguments, &moves).await?;
     println!("{slots} slots have moved");
-    for id in survey.resolve_drained(&arguments.drained)? {
+    for id in survey.resolve_nodes_to_drain(&arguments.drained)? {
         println!("{} no longer owns any slots and can be removed: CLUSTER FORGET {id}", survey.address(id));
     }
     Ok(())

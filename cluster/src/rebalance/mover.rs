@@ -106,13 +106,13 @@ impl<'m> SlotMover<'m> {
                 Err(why) => return Err(why),
             };
             let job = all.elements().and_then(|jobs| jobs.last()).ok_or("the migration no longer exists")?;
-            match field(job, "state") {
+            match string_field(job, "state") {
                 "success" => return Ok(()),
                 state @ ("failed" | "cancelled") => {
-                    return Err(format!("{state}: {}", field(job, "message")));
+                    return Err(format!("{state}: {}", string_field(job, "message")));
                 }
                 _ => {
-                    let sent = number(job, "slots_sent");
+                    let sent = number_field(job, "slots_sent");
                     self.show_progress(sent.min(slots.len()), step);
                 }
             }
@@ -152,11 +152,11 @@ impl<'m> SlotMover<'m> {
 const _: () = assert!(SLOTS_AT_ONCE < SLOTS);
 
 /// Returns a string field of a migration.
-fn field<'v>(job: &'v Value, name: &str) -> &'v str {
+fn string_field<'v>(job: &'v Value, name: &str) -> &'v str {
     value(job, name).and_then(Value::as_str).unwrap_or_default()
 }
 
-fn number(job: &Value, name: &str) -> usize {
+fn number_field(job: &Value, name: &str) -> usize {
     value(job, name)
         .and_then(Value::as_int)
         .and_then(|number| usize::try_from(number).ok())

@@ -111,7 +111,7 @@ impl ClusterOverview {
     ///
     /// # Errors
     /// Fails if one of the specified primaries does not exist.
-    pub fn resolve_drained(&self, names: &[String]) -> Result<Vec<NodeId>, String> {
+    pub fn resolve_nodes_to_drain(&self, names: &[String]) -> Result<Vec<NodeId>, String> {
         let find = |name: &String| {
             let named = |primary: &&Primary| {
                 primary.id.to_string() == *name

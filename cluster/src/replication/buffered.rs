@@ -30,7 +30,7 @@ impl BufferedRecords {
 
     /// Returns true if appending the buffered records to the logs, whose end offsets are `ends`, would leave
     /// no write incomplete.
-    pub(super) fn are_complete(&self, ends: &Offsets) -> bool {
+    pub(super) fn has_only_complete_writes(&self, ends: &Offsets) -> bool {
         (0..RANGES).all(|range| self.required.is_met(range, ends[range] + self.bytes[range]))
     }
 

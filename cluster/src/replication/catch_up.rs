@@ -31,7 +31,7 @@ impl ScanBudget {
     }
 
     /// Returns true if it is time to yield, in which case the count is reset.
-    pub(super) fn is_spent(&mut self) -> bool {
+    pub(super) fn should_yield(&mut self) -> bool {
         let spent = self.keys >= KEYS_MAX || self.bytes >= BYTES_MAX;
         if spent {
             *self = ScanBudget::default();
@@ -52,7 +52,7 @@ pub(super) async fn range_digests(keyspace: &Keyspace, range: usize) -> RangeDig
             slot_digest.digest = slot_digest.digest.wrapping_add(portion.digest);
             budget.spend(portion.keys, portion.bytes);
             from = portion.next;
-            if budget.is_spent() {
+            if budget.should_yield() {
                 yield_now().await;
             }
         }
@@ -69,7 +69,7 @@ pub(super) async fn range_digests(keyspace: &Keyspace, range: usize) -> RangeDig
 
 /// Compares a slot with the replica's digest. If they match, returns the end offset of the range's log. The
 /// lock is held for no longer than it would take to dump the slot.
-pub(super) fn cut_if_equal(
+pub(super) fn end_offset_if_digest_matches(
     keyspace: &Keyspace,
     store: &Store,
     slot: Slot,
@@ -80,7 +80,7 @@ pub(super) fn cut_if_equal(
     let table = partition.table(slot);
     #[cfg(feature = "sim")]
     if rustidocs_runtime::sim::trigger_bug("slots-taken-for-equal") {
-        return Some(store.cut(slot));
+        return Some(store.cutoff_offset(slot));
     }
     let _globals = keyspace.globals.lock_for_slot(slot);
     let globals = keyspace.globals.digest(slot);
@@ -88,5 +88,5 @@ pub(super) fn cut_if_equal(
         return None;
     }
     budget.spend(table.len(), table.iter().map(KeyEntry::memory).sum());
-    (sum(table.iter()).wrapping_add(globals.unwrap_or(0)) == theirs.digest).then(|| store.cut(slot))
+    (sum(table.iter()).wrapping_add(globals.unwrap_or(0)) == theirs.digest).then(|| store.cutoff_offset(slot))
 }

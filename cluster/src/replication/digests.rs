@@ -92,8 +92,8 @@ impl DigestSender {
             let partition = node.keyspace.lock(slot.partition());
             let globals = node.keyspace.globals.lock_for_slot(slot);
             let mut portion = DigestChunk::compute(&partition, slot, self.from);
-            portion.digest = with_globals(node, slot, portion.digest);
-            let cut = store.cut(slot);
+            portion.digest = mix_in_globals(node, slot, portion.digest);
+            let cut = store.cutoff_offset(slot);
             drop((globals, partition));
             keys += portion.keys;
             bytes += portion.bytes;
@@ -188,7 +188,7 @@ pub(super) fn sum<'e>(entries: impl Iterator<Item = &'e KeyEntry>) -> u64 {
 
 /// Mixes in the digest of the global values stored with a slot. These values are included in every chunk of
 /// the slot.
-fn with_globals(node: &Node, slot: Slot, digest: u64) -> u64 {
+fn mix_in_globals(node: &Node, slot: Slot, digest: u64) -> u64 {
     digest.wrapping_add(node.keyspace.globals.digest(slot).unwrap_or(0))
 }
 
@@ -265,7 +265,7 @@ impl PendingDigests {
                 return true;
             }
             let mut here = expected.compare(locks.partition(expected.slot.partition()));
-            here.digest = with_globals(node, expected.slot, here.digest);
+            here.digest = mix_in_globals(node, expected.slot, here.digest);
             digests.checked.fetch_add(1, Ordering::Relaxed);
             if (here.held, here.digest) != (expected.held, expected.digest) {
                 let (slot, range) = (expected.slot, expected.slot.range());

@@ -13,7 +13,7 @@ pub(crate) fn dump_slot(keyspace: &Keyspace, store: &Store, slot: Slot, for_repl
     let mut entries = Vec::new();
     let partition = keyspace.lock(slot.partition());
     let _globals = keyspace.globals.lock_for_slot(slot);
-    let cut = store.cut(slot);
+    let cut = store.cutoff_offset(slot);
     if for_replica && let Some(globals) = keyspace.globals.entry(slot) {
         entries.extend_from_slice(&(globals.len() as u32).to_le_bytes());
         entries.extend_from_slice(&globals);

@@ -176,7 +176,7 @@ impl<'f> Feed<'f> {
         told: mpsc::Receiver<RangeDigests>,
     ) -> Feed<'f> {
         let follower = store.follow();
-        let next = *follower.starts();
+        let next = *follower.start_offsets();
         Feed {
             node,
             store,
@@ -218,7 +218,7 @@ impl<'f> Feed<'f> {
 
     /// Sends the per-range sync plan and the parts of the log the replica is missing.
     async fn send_plan(&mut self, replica: &ReplicaState) -> Result<(), FeedError> {
-        let (history, ends) = (self.store.history(), *self.follower.starts());
+        let (history, ends) = (self.store.history(), *self.follower.start_offsets());
         let agreed = history.common_prefix(&ends, &replica.history, &replica.ends);
         let mut backlog = Backlog::default();
         let mut modes = [SyncMode::Full; RANGES];
@@ -272,11 +272,17 @@ impl<'f> Feed<'f> {
             let mut budget = ScanBudget::default();
             for slot in Slot::in_range(range) {
                 let (keyspace, store) = (&self.node.keyspace, self.store);
-                match catch_up::cut_if_equal(keyspace, store, slot, theirs.for_slot(slot), &mut budget) {
+                match catch_up::end_offset_if_digest_matches(
+                    keyspace,
+                    store,
+                    slot,
+                    theirs.for_slot(slot),
+                    &mut budget,
+                ) {
                     Some(cut) => PrimaryFrame::Same { slot, cut }.encode(&mut self.output),
-                    None => self.dump(slot),
+                    None => self.queue_slot_entries(slot),
                 }
-                let rests = budget.is_spent();
+                let rests = budget.should_yield();
                 if rests || self.output.len() >= WRITE_BYTES {
                     self.queue_records()?;
                     self.request_heartbeat();
@@ -318,7 +324,7 @@ impl<'f> Feed<'f> {
     }
 
     /// Queues a slot's entries.
-    fn dump(&mut self, slot: Slot) {
+    fn queue_slot_entries(&mut self, slot: Slot) {
         let (cut, entries) = entries::dump_slot(&self.node.keyspace, self.store, slot, true);
         for entries in entries::chunks(&entries, WRITE_BYTES) {
             PrimaryFrame::Slot { slot, cut, entries }.encode(&mut self.output);

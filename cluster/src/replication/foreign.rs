@@ -124,7 +124,7 @@ impl<'f> Follower<'f> {
             opened = self.open(source) => opened?,
         };
         if let Some((position, snapshot)) = full_sync {
-            self.replace(&mut connection, position, snapshot).await?;
+            self.replace_dataset(&mut connection, position, snapshot).await?;
         }
         self.node.replication.link.lock().trouble = None;
         self.import.abandon_transaction();
@@ -186,7 +186,7 @@ impl<'f> Follower<'f> {
         };
         node.replication.link.lock().state = LinkState::Sync;
         let bytes = connection.read_snapshot().await?;
-        let clock = Clock::at(time::now_ms(), &node.config()).new_key();
+        let clock = Clock::at(time::now_ms(), &node.config()).initial_access_clock();
         let mut reader = SnapshotReader::open(&bytes, clock).map_err(fatal_error)?;
         while reader.advance().map_err(fatal_error)? {
             if reader.snapshot.entries.len().is_multiple_of(KEYS_AT_ONCE) {
@@ -205,7 +205,7 @@ impl<'f> Follower<'f> {
     }
 
     /// Replaces all data with a snapshot. Reads are not served until this completes.
-    async fn replace(
+    async fn replace_dataset(
         &mut self,
         connection: &mut Connection<'_>,
         position: (String, u64),
@@ -213,7 +213,7 @@ impl<'f> Follower<'f> {
     ) -> Result<(), LinkError> {
         let (replication, keys) = (&self.node.replication, snapshot.entries.len());
         self.position = None;
-        replication.begin_own_log(self.store, &self.node.keyspace).map_err(fatal_error)?;
+        replication.begin_snapshot_import(self.store, &self.node.keyspace).map_err(fatal_error)?;
         self.import.begin(&snapshot).map_err(fatal_error)?;
         for (index, entry) in std::mem::take(&mut snapshot.entries).into_iter().enumerate() {
             self.import.insert(entry).map_err(fatal_error)?;
@@ -252,7 +252,7 @@ impl<'f> Follower<'f> {
                 DecodedRequest::Request { consumed } if words.is_empty() => consumed,
                 DecodedRequest::Request { consumed } => {
                     let args = Args::new(input, &words, &input[..consumed]);
-                    asked |= args.is(0, "replconf");
+                    asked |= args.is_keyword(0, "replconf");
                     outcome = self.import.apply_command(args);
                     consumed
                 }

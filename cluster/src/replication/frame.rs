@@ -154,13 +154,13 @@ const DIGEST: u8 = 9;
 const SAME: u8 = 10;
 const RANGE_DIGESTS: u8 = 11;
 
-/// Starts a frame of the given kind. [`close`] fills in its length.
+/// Starts a frame of the given kind. [`patch_length`] fills in its length.
 pub(crate) fn open(out: &mut Vec<u8>, kind: u8) -> usize {
     out.extend_from_slice(&[kind, 0, 0, 0, 0]);
     out.len()
 }
 
-pub(crate) fn close(out: &mut [u8], from: usize) {
+pub(crate) fn patch_length(out: &mut [u8], from: usize) {
     let len = (out.len() - from) as u32;
     out[from - 4..from].copy_from_slice(&len.to_le_bytes());
 }
@@ -174,57 +174,57 @@ impl PrimaryFrame<'_> {
                 ends.iter().for_each(|end| out.extend_from_slice(&end.to_le_bytes()));
                 out.extend(modes.iter().map(|mode| u8::from(*mode == SyncMode::Full)));
                 out.extend_from_slice(history);
-                close(out, at);
+                patch_length(out, at);
             }
             PrimaryFrame::Records { range, bytes } => {
                 let at = open(out, RECORDS);
                 out.push(*range as u8);
                 out.extend_from_slice(bytes);
-                close(out, at);
+                patch_length(out, at);
             }
             PrimaryFrame::Begin { range, start } => {
                 let at = open(out, BEGIN);
                 out.push(*range as u8);
                 out.extend_from_slice(&start.to_le_bytes());
-                close(out, at);
+                patch_length(out, at);
             }
             PrimaryFrame::Slot { slot, cut, entries } => {
                 let at = open(out, SLOT);
                 out.extend_from_slice(&slot.number().to_le_bytes());
                 out.extend_from_slice(&cut.to_le_bytes());
                 out.extend_from_slice(entries);
-                close(out, at);
+                patch_length(out, at);
             }
             PrimaryFrame::Same { slot, cut } => {
                 let at = open(out, SAME);
                 out.extend_from_slice(&slot.number().to_le_bytes());
                 out.extend_from_slice(&cut.to_le_bytes());
-                close(out, at);
+                patch_length(out, at);
             }
             PrimaryFrame::End { range } => {
                 let at = open(out, END);
                 out.push(*range as u8);
-                close(out, at);
+                patch_length(out, at);
             }
             PrimaryFrame::Shard { config_epoch, slots, transfers } => {
                 let at = open(out, SHARD);
                 out.extend_from_slice(&config_epoch.to_le_bytes());
                 out.extend_from_slice(&slots[..]);
                 out.extend_from_slice(transfers);
-                close(out, at);
+                patch_length(out, at);
             }
             PrimaryFrame::Digest { slot, cut, held, digest, keys } => {
                 let at = open(out, DIGEST);
                 out.extend_from_slice(&slot.number().to_le_bytes());
                 [cut, held, digest].iter().for_each(|number| out.extend_from_slice(&number.to_le_bytes()));
                 out.extend_from_slice(keys);
-                close(out, at);
+                patch_length(out, at);
             }
             PrimaryFrame::Generation { generation, wanted } => {
                 let at = open(out, GENERATION);
                 out.extend_from_slice(&generation.to_le_bytes());
                 out.extend_from_slice(&wanted.to_le_bytes());
-                close(out, at);
+                patch_length(out, at);
             }
         }
     }
@@ -249,13 +249,13 @@ impl PrimaryFrame<'_> {
                 Some(PrimaryFrame::Plan { history, ends, modes })
             }
             RECORDS => {
-                let (range, bytes) = range(bytes)?;
+                let (range, bytes) = parse_range(bytes)?;
                 Some(PrimaryFrame::Records { range, bytes })
             }
             BEGIN => {
-                let (range, rest) = range(bytes)?;
+                let (range, rest) = parse_range(bytes)?;
                 (rest.len() == 8).then_some(())?;
-                Some(PrimaryFrame::Begin { range, start: number(rest)? })
+                Some(PrimaryFrame::Begin { range, start: parse_u64(rest)? })
             }
             SLOT => {
                 let (slot, rest) = bytes.split_first_chunk::<2>()?;
@@ -266,11 +266,11 @@ impl PrimaryFrame<'_> {
             SAME => {
                 let (slot, cut) = bytes.split_first_chunk::<2>()?;
                 (cut.len() == 8).then_some(())?;
-                Some(PrimaryFrame::Same { slot: Slot::new(u16::from_le_bytes(*slot))?, cut: number(cut)? })
+                Some(PrimaryFrame::Same { slot: Slot::new(u16::from_le_bytes(*slot))?, cut: parse_u64(cut)? })
             }
-            END => {
-                range(bytes).filter(|(_, rest)| rest.is_empty()).map(|(range, _)| PrimaryFrame::End { range })
-            }
+            END => parse_range(bytes)
+                .filter(|(_, rest)| rest.is_empty())
+                .map(|(range, _)| PrimaryFrame::End { range }),
             SHARD => {
                 let (epoch, rest) = bytes.split_first_chunk::<8>()?;
                 let (slots, transfers) = rest.split_first_chunk::<{ SlotSet::WIRE_BYTES }>()?;
@@ -280,12 +280,16 @@ impl PrimaryFrame<'_> {
                 let (slot, rest) = bytes.split_first_chunk::<2>()?;
                 let (numbers, keys) = rest.split_at_checked(24)?;
                 let slot = Slot::new(u16::from_le_bytes(*slot))?;
-                let (cut, held, digest) = (number(numbers)?, number(&numbers[8..])?, number(&numbers[16..])?);
+                let (cut, held, digest) =
+                    (parse_u64(numbers)?, parse_u64(&numbers[8..])?, parse_u64(&numbers[16..])?);
                 Some(PrimaryFrame::Digest { slot, cut, held, digest, keys })
             }
             GENERATION => {
                 (bytes.len() == 16).then_some(())?;
-                Some(PrimaryFrame::Generation { generation: number(bytes)?, wanted: number(&bytes[8..])? })
+                Some(PrimaryFrame::Generation {
+                    generation: parse_u64(bytes)?,
+                    wanted: parse_u64(&bytes[8..])?,
+                })
             }
             _ => None,
         }
@@ -299,13 +303,17 @@ impl Ack {
         for number in [self.applied, self.durable, self.offset] {
             out.extend_from_slice(&number.to_le_bytes());
         }
-        close(out, at);
+        patch_length(out, at);
     }
 
     /// Decodes the payload of a `kind` frame. Returns `None` if invalid.
     pub fn decode(kind: u8, bytes: &[u8]) -> Option<Ack> {
         (kind == ACK && bytes.len() == ACK_BYTES).then_some(())?;
-        Some(Ack { applied: number(bytes)?, durable: number(&bytes[8..])?, offset: number(&bytes[16..])? })
+        Some(Ack {
+            applied: parse_u64(bytes)?,
+            durable: parse_u64(&bytes[8..])?,
+            offset: parse_u64(&bytes[16..])?,
+        })
     }
 }
 
@@ -325,17 +333,17 @@ impl RangeDigests {
             out.extend_from_slice(&held.to_le_bytes());
             out.extend_from_slice(&digest.to_le_bytes());
         }
-        close(out, at);
+        patch_length(out, at);
     }
 
     /// Decodes the payload of a `kind` frame. Returns `None` if invalid.
     pub fn decode(kind: u8, bytes: &[u8]) -> Option<RangeDigests> {
-        let (range, rest) = range(bytes).filter(|_| kind == RANGE_DIGESTS)?;
+        let (range, rest) = parse_range(bytes).filter(|_| kind == RANGE_DIGESTS)?;
         let (slots, cut_short) = rest.as_chunks::<SLOT_DIGEST_BYTES>();
         let slots = slots.iter().map(|bytes| {
             let (slot, numbers) = bytes.split_first_chunk::<2>()?;
             let slot = Slot::new(u16::from_le_bytes(*slot)).filter(|slot| slot.range() == range)?;
-            let digest = SlotDigest { held: number(numbers)?, digest: number(&numbers[8..])? };
+            let digest = SlotDigest { held: parse_u64(numbers)?, digest: parse_u64(&numbers[8..])? };
             (digest.held > 0).then_some((slot, digest))
         });
         let slots: Vec<_> = slots.collect::<Option<_>>()?;
@@ -363,11 +371,11 @@ pub fn peek(bytes: &[u8], most: usize) -> Result<Option<(u8, usize)>, FrameTooLa
 #[derive(Debug, PartialEq, Eq)]
 pub struct FrameTooLarge;
 
-fn number(bytes: &[u8]) -> Option<u64> {
+fn parse_u64(bytes: &[u8]) -> Option<u64> {
     bytes.first_chunk().map(|bytes| u64::from_le_bytes(*bytes))
 }
 
-fn range(bytes: &[u8]) -> Option<(usize, &[u8])> {
+fn parse_range(bytes: &[u8]) -> Option<(usize, &[u8])> {
     let (range, rest) = bytes.split_first()?;
     let range = usize::from(*range);
     (range < RANGES).then_some((range, rest))

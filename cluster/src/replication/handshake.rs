@@ -36,7 +36,7 @@ pub(super) async fn foreign_handshake(
     source: &PrimaryAddress,
 ) -> Result<(TcpStream, BytesMut), HandshakeError> {
     let (mut stream, mut input) = (connect(node, source).await?, BytesMut::new());
-    let port = node.port_for_nodes(node.config().tls.replication).to_string();
+    let port = node.internode_port(node.config().tls.replication).to_string();
     let words = ["REPLCONF", "listening-port", &port, "capa", "eof", "capa", "psync2"].map(str::as_bytes);
     send_handshake(node, &mut stream, &mut input, &words).await.map_err(HandshakeError::classify_replsync)?;
     // Without this, Valkey uses an older format with no field expiry. Redis does not support the option.
@@ -59,7 +59,7 @@ impl HandshakeError {
 }
 
 async fn connect(node: &Node, source: &PrimaryAddress) -> Result<TcpStream, HandshakeError> {
-    let tls = node.tls.for_nodes(node.config().tls.replication)?;
+    let tls = node.tls.internode_context(node.config().tls.replication)?;
     Ok(TcpStream::connect_with(&source.host, source.port, tls.as_ref()).await?)
 }
 
@@ -133,7 +133,7 @@ pub(super) async fn request_sync(
     let encrypted = node.config().tls.replication;
     let mut stream = connect(node, source).await?;
     let ends: Vec<String> = local_offsets(node, store).iter().map(u64::to_string).collect();
-    let (version, port) = (LINK_VERSION.to_string(), node.port_for_nodes(encrypted).to_string());
+    let (version, port) = (LINK_VERSION.to_string(), node.internode_port(encrypted).to_string());
     let (history, ends) = (store.history().encode(), ends.join(" "));
     let my_id = node.bus.as_ref().map_or_else(|| "-".to_owned(), |bus| bus.my_id().to_string());
     let store_id = store.id().to_string();
@@ -159,7 +159,7 @@ fn parse_sync_reply(answer: &str) -> Option<(NodeId, Epoch)> {
 /// Returns this replica's end offset for each range. If a range's last sync was interrupted or its data
 /// differs from the primary's, the offset is [`INCOMPLETE`], which forces a full sync.
 fn local_offsets(node: &Node, store: &Store) -> Offsets {
-    let mut ends = store.ends();
+    let mut ends = store.end_offsets();
     let digests = &node.replication.digests;
     let comes_whole = |range| store.is_receiving(range) || digests.is_repair_requested(range);
     for (range, end) in ends.iter_mut().enumerate().filter(|(range, _)| comes_whole(*range)) {

@@ -81,7 +81,7 @@ enum LockScope {
 }
 
 /// Marks the node's data as incomplete.
-fn begin_replacing(node: &Node, store: &Store) -> Result<(), persistence::Error> {
+fn mark_data_incomplete(node: &Node, store: &Store) -> Result<(), persistence::Error> {
     if node.bus.is_none() {
         store.mark_incomplete()?;
     }
@@ -113,7 +113,7 @@ impl<'i> Ingester<'i> {
             return Err(IngestError::Protocol("data before the sync plan"));
         };
         let history = LogHistory::decode(history).map_err(IngestError::Protocol)?;
-        let mine = store.ends();
+        let mine = store.end_offsets();
         let agreed = history.common_prefix(ends, &store.history(), &mine);
         for range in 0..RANGES {
             if store.is_receiving(range) {
@@ -137,7 +137,7 @@ impl<'i> Ingester<'i> {
                 // This range's log was written by a different node from the one that the new history will
                 // list.
                 SyncMode::Full if agreed != mine[range] => {
-                    begin_replacing(node, store)?;
+                    mark_data_incomplete(node, store)?;
                     drop(store.receive(range, 0)?);
                 }
                 _ => {}
@@ -145,7 +145,7 @@ impl<'i> Ingester<'i> {
         }
         if node.bus.is_none() && modes.contains(&SyncMode::Full) {
             // From now on, the ranges that are streaming will be ahead of the ranges that need a full sync.
-            begin_replacing(node, store)?;
+            mark_data_incomplete(node, store)?;
         }
         store.set_history(history)?;
         let clock = Clock::at(time::now_ms(), &node.config());
@@ -183,7 +183,7 @@ impl<'i> Ingester<'i> {
 
     /// Closes the link. The next link applies records as they arrive, as during a full sync.
     fn abandon_buffered(&self) -> Result<(), IngestError> {
-        begin_replacing(self.node, self.store)?;
+        mark_data_incomplete(self.node, self.store)?;
         Err(IngestError::Torn)
     }
 
@@ -242,7 +242,7 @@ impl<'i> Ingester<'i> {
         }
         for (range, records) in runs {
             self.held.push(*range, records);
-            if self.held.are_complete(&self.store.ends()) {
+            if self.held.has_only_complete_writes(&self.store.end_offsets()) {
                 let held = std::mem::take(&mut self.held);
                 self.append(&held.runs(), LockScope::Together, &appended)?;
             } else if self.held.bytes() > FRAME_BYTES_MAX as u64 {
@@ -259,7 +259,7 @@ impl<'i> Ingester<'i> {
         appended: impl Fn(),
     ) -> Result<(), IngestError> {
         let (node, ranges) = (self.node, (0..RANGES).filter(|range| runs.iter().any(|run| run.0 == *range)));
-        let intakes: Vec<_> = ranges.clone().map(|range| node.log.lock_intake(range)).collect();
+        let intakes: Vec<_> = ranges.clone().map(|range| node.log.lock_ingest(range)).collect();
         let applied = node.log.with_frozen_offset(|| {
             let effects = self.store.append_records(runs)?;
             appended();
@@ -282,12 +282,12 @@ impl<'i> Ingester<'i> {
         effects: UnappliedRecords<'_>,
         locking: LockScope,
     ) -> Result<AppendOutcome, IngestError> {
-        let (node, replay, pending, ranges) = (self.node, self.replay(), &mut self.pending, &self.ranges);
+        let (node, replay, pending, ranges) = (self.node, self.replayer(), &mut self.pending, &self.ranges);
         let mut together = (locking == LockScope::Together).then(|| {
             let mut partitions: Vec<_> = effects.slots().map(Slot::partition).collect();
             partitions.sort_unstable();
             partitions.dedup();
-            PartitionLocks::several(&node.keyspace, &partitions)
+            PartitionLocks::for_partitions(&node.keyspace, &partitions)
         });
         let applied = self.store.apply(effects, |slot, position, effect| {
             // If the slot has not arrived yet, or this write precedes the offset at which the slot was
@@ -316,7 +316,7 @@ impl<'i> Ingester<'i> {
     /// Handles a digest from the primary.
     fn handle_digest(&mut self, digest: PrimaryDigest) -> Result<(), IngestError> {
         let (slot, cut) = (digest.slot, digest.cut);
-        if matches!(self.ranges[slot.range()], RangeState::Closed) || self.store.cut(slot) > cut {
+        if matches!(self.ranges[slot.range()], RangeState::Closed) || self.store.cutoff_offset(slot) > cut {
             return Err(IngestError::Protocol("a digest for data that this replica does not have"));
         }
         if !self.pending.add(digest) {
@@ -328,7 +328,7 @@ impl<'i> Ingester<'i> {
     /// Checks the pending digests whose offsets have been reached by the range's log.
     fn check_due_digests(&mut self, range: usize) -> Result<(), IngestError> {
         if !self.pending.is_empty() {
-            let end = self.store.ends()[range];
+            let end = self.store.end_offsets()[range];
             self.pending.on_offset_reached(self.node, range, end);
         }
         self.pending.differs.map_or(Ok(()), |range| Err(IngestError::Differs(range)))
@@ -338,8 +338,8 @@ impl<'i> Ingester<'i> {
         if !matches!(self.ranges[range], RangeState::Closed) {
             return Err(IngestError::Protocol("a duplicate range"));
         }
-        let _intake = self.node.log.lock_intake(range);
-        begin_replacing(self.node, self.store)?;
+        let _intake = self.node.log.lock_ingest(range);
+        mark_data_incomplete(self.node, self.store)?;
         // Keep local data until the slot arrives, since it may match the primary's.
         let receive = self.store.receive(range, start)?;
         let sync = FullSync { receive, cuts: vec![None; SLOTS_PER_RANGE], came: 0, ended: false };
@@ -348,7 +348,7 @@ impl<'i> Ingester<'i> {
     }
 
     fn handle_slot(&mut self, slot: Slot, cut: u64, entries: &[u8]) -> Result<(), IngestError> {
-        let replay = self.replay();
+        let replay = self.replayer();
         let RangeState::Full(sync) = &mut self.ranges[slot.range()] else {
             return Err(IngestError::Protocol("a slot for a range that was never started"));
         };
@@ -416,7 +416,7 @@ impl<'i> Ingester<'i> {
         Ok(())
     }
 
-    fn replay(&self) -> KeyspaceReplay<'i> {
+    fn replayer(&self) -> KeyspaceReplay<'i> {
         let clock = Clock { notify: self.node.config().notify, ..self.clock };
         KeyspaceReplay { keyspace: &self.node.keyspace, pubsub: &self.node.pubsub, clock }
     }

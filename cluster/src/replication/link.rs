@@ -235,7 +235,7 @@ fn can_replace_data(
     match (&node.bus, primary) {
         (None, _) => Ok(said),
         (Some(bus), Some((id, term))) => bus
-            .read(|engine| engine.follows(id, term).then(|| engine.may_replace(term)))
+            .read(|engine| engine.is_following(id, term).then(|| engine.can_replace_data(term)))
             .ok_or(ConnectionError::Stranger),
         (Some(_), None) => Err(ConnectionError::Stranger),
     }
@@ -469,7 +469,7 @@ impl PrimaryLink<'_> {
         for line in text.lines().take(TRANSFERS_RECORDED_MAX + 1) {
             let words: Vec<&str> = line.split_ascii_whitespace().collect();
             if let ["moves", words @ ..] = words.as_slice() {
-                told.moves = extensions::parse_moves(words).map_err(|_| ConnectionError::Protocol)?;
+                told.moves = extensions::parse_migrations(words).map_err(|_| ConnectionError::Protocol)?;
                 continue;
             }
             let (id, transfer) = extensions::parse_transfer(&words).map_err(|_| ConnectionError::Protocol)?;
@@ -521,7 +521,7 @@ impl PrimaryLink<'_> {
         let applied = self.unacknowledged.take().map_or(0, |(generation, _)| generation);
         // Only send acks to the most recent known primary, so that an older one cannot count this replica.
         if let (Some(bus), Some((primary, term))) = (&self.node.bus, self.primary)
-            && !bus.read(|engine| engine.follows(primary, term))
+            && !bus.read(|engine| engine.is_following(primary, term))
         {
             return Err(ConnectionError::Stranger);
         }
@@ -529,7 +529,7 @@ impl PrimaryLink<'_> {
         let applied = applied.max(self.unsynced.back().map_or(self.durable, |(generation, _)| *generation));
         let mut frame = Vec::new();
         let durable = if whole { self.durable } else { 0 };
-        Ack { applied, durable, offset: self.store.ends().iter().sum() }.encode(&mut frame);
+        Ack { applied, durable, offset: self.store.end_offsets().iter().sum() }.encode(&mut frame);
         if !self.write_failed {
             let written = timeout(self.repl_timeout, self.stream.write_all(&frame)).await;
             self.write_failed = written.map_err(|_| ConnectionError::Silent)?.is_err();

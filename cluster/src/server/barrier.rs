@@ -2,7 +2,7 @@
 //!
 //! A reply must remain valid even if a failure occurs later. [`ReplyDependencies`] collects the state that a
 //! batch's replies depend on and derives the [`Barrier`]s, which are the conditions that must hold before the
-//! replies are sent. Waiting can take a while, so the node's lease is checked last ([`lease`]).
+//! replies are sent. Waiting can take a while, so the node's lease is checked last ([`lease_barrier`]).
 
 use persistence::{AppendOutcome, Generation};
 use rustidocs_runtime::task::yield_now;
@@ -11,7 +11,7 @@ use rustidocs_runtime::time::{self, Duration};
 use crate::config::Consistency;
 use crate::config::validated::AppendFsync;
 use crate::node::Node;
-use crate::slot_migration::wait_departures_replicated;
+use crate::slot_migration::wait_until_migrations_replicated;
 
 /// Minimum timeout for confirmation from replicas, in milliseconds.
 const COPIES_MS: u64 = 5_000;
@@ -91,15 +91,15 @@ impl ReplyDependencies {
             });
         }
         // Check now, since the process may have been suspended after the requests arrived.
-        self.log_barrier().or_else(|| if self.keys { lease(node, self.promotions) } else { None })
+        self.log_barrier().or_else(|| if self.keys { lease_barrier(node, self.promotions) } else { None })
     }
 }
 
 /// Returns the lease barrier for a primary with the given promotion count, or `None` if no other node can
 /// currently be the primary.
-pub(super) fn lease(node: &Node, promotions: u64) -> Option<Barrier> {
+pub(super) fn lease_barrier(node: &Node, promotions: u64) -> Option<Barrier> {
     let demoted = node.bus.is_some() && !node.replication.is_primary_since(promotions);
-    (demoted || !node.view.is_leased()).then_some(Barrier::Lease { promotions })
+    (demoted || !node.view.has_lease()).then_some(Barrier::Lease { promotions })
 }
 
 /// A condition that replies wait for.
@@ -147,7 +147,7 @@ impl Barrier {
     /// Returns the next condition to check after this condition is met.
     pub(super) fn next(self, node: &Node) -> Option<Barrier> {
         // The other conditions check the lease themselves, or are followed by one that does.
-        if let Barrier::Log { promotions, .. } = self { lease(node, promotions) } else { None }
+        if let Barrier::Log { promotions, .. } = self { lease_barrier(node, promotions) } else { None }
     }
 
     /// Waits until the condition is met.
@@ -157,8 +157,8 @@ impl Barrier {
     /// sent.
     pub(super) async fn wait(self, node: &Node) -> Result<(), String> {
         match self {
-            Barrier::Log { generation, durable, .. } => wait_logged(node, generation, durable).await,
-            Barrier::Copies { all, promotions } => wait_for_copies(node, all, promotions).await,
+            Barrier::Log { generation, durable, .. } => wait_until_logged(node, generation, durable).await,
+            Barrier::Copies { all, promotions } => wait_for_replicas(node, all, promotions).await,
             Barrier::Lease { promotions } => wait_for_lease(node, promotions).await,
             Barrier::Subscriptions { version } => {
                 if let Some(bus) = &node.bus {
@@ -167,7 +167,7 @@ impl Barrier {
                 Ok(())
             }
             Barrier::MoveKnown { text } => {
-                wait_move_replicated(node, text, node.config().peer_timeout()).await
+                wait_for_migration_replication(node, text, node.config().peer_timeout()).await
             }
         }
     }
@@ -175,14 +175,14 @@ impl Barrier {
 
 /// Waits for slot migration changes to reach the disk and then the shard's replicas. `timeout` applies to
 /// each stage.
-async fn wait_move_replicated(node: &Node, text: u64, timeout: Duration) -> Result<(), String> {
+async fn wait_for_migration_replication(node: &Node, text: u64, timeout: Duration) -> Result<(), String> {
     let Some(bus) = &node.bus else { return Ok(()) };
     bus.unsynced.wait_durable(text, timeout).await?;
-    wait_departures_replicated(node, timeout).await
+    wait_until_migrations_replicated(node, timeout).await
 }
 
 /// Waits until a generation is in the log.
-async fn wait_logged(node: &Node, generation: Generation, durable: bool) -> Result<(), String> {
+async fn wait_until_logged(node: &Node, generation: Generation, durable: bool) -> Result<(), String> {
     let Some(store) = node.log.store() else { return Ok(()) };
     let logged = match durable {
         true => store.wait_durable(generation).await,
@@ -194,10 +194,10 @@ async fn wait_logged(node: &Node, generation: Generation, durable: bool) -> Resu
 /// Waits until a majority has agreed not to elect another primary. Fails if another primary has already been
 /// elected, in which case writes may be lost.
 async fn wait_for_lease(node: &Node, promotions: u64) -> Result<(), String> {
-    let mut changes = node.view.changes();
+    let mut changes = node.view.watch_changes();
     let leased = async {
         while node.replication.is_primary_since(promotions) {
-            if node.view.is_leased() {
+            if node.view.has_lease() {
                 return Ok(());
             }
             if changes.changed().await.is_err() {
@@ -213,7 +213,7 @@ async fn wait_for_lease(node: &Node, promotions: u64) -> Result<(), String> {
 
 /// Waits until replicas have persisted this node's current data and acknowledged this node as their primary.
 /// Waits for the replicas eligible for failover, or for every replica if `all` is set.
-async fn wait_for_copies(node: &Node, all: bool, promotions: u64) -> Result<(), String> {
+async fn wait_for_replicas(node: &Node, all: bool, promotions: u64) -> Result<(), String> {
     let Some(store) = node.log.store() else { return Ok(()) };
     let feeds = &node.replication.feeds;
     // This generation has not been written yet, so an ack for it shows that the replica still follows this

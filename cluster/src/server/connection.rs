@@ -211,7 +211,7 @@ impl Connection {
     /// Reads requests, executes them and writes the replies until the connection is idle or a request blocks.
     fn poll_batches(&mut self, cx: &mut Context<'_>) -> Poll<Result<Suspension, CloseReason>> {
         loop {
-            self.check_limit()?;
+            self.check_output_limit()?;
             if let Some(barrier) = ready!(self.poll_sent(cx))? {
                 return Poll::Ready(Ok(Suspension::on_barrier(barrier)));
             }
@@ -292,7 +292,7 @@ impl Connection {
     }
 
     /// Closes the connection if pending output exceeds `client-output-buffer-limit`.
-    fn check_limit(&mut self) -> Result<(), CloseReason> {
+    fn check_output_limit(&mut self) -> Result<(), CloseReason> {
         let unsent = (self.output.len() - self.sent) as u64;
         self.session.client.unsent_bytes.store(unsent as usize, Ordering::Relaxed);
         if unsent <= READ_BYTES as u64 {
@@ -349,7 +349,7 @@ impl Connection {
                 (self.needed, yields) = (0, true);
                 break None;
             }
-            match batch.next(&input[consumed..], &mut self.session, scratch) {
+            match batch.run_next(&input[consumed..], &mut self.session, scratch) {
                 DispatchResult::Ran { bytes } => consumed += bytes,
                 DispatchResult::Blocked { bytes, on } => {
                     consumed += bytes;

@@ -106,12 +106,12 @@ impl<'b> RequestBatch<'b> {
             clock,
             commands: 0,
             timing,
-            dependencies: ReplyDependencies::new(node.replication.promotions()),
+            dependencies: ReplyDependencies::new(node.replication.promotion_count()),
             has_room: false,
             last: false,
             prefetch: Prefetch::default(),
             forwarded: None,
-            is_held_back: node.scripts.has_slow(),
+            is_held_back: node.scripts.has_slow_script(),
             watched: false,
         }
     }
@@ -135,7 +135,7 @@ impl<'b> RequestBatch<'b> {
     }
 
     /// Decodes and runs the request at the front of `input`.
-    pub(super) fn next(
+    pub(super) fn run_next(
         &mut self,
         input: &[u8],
         session: &mut Session,
@@ -190,7 +190,7 @@ impl<'b> RequestBatch<'b> {
         effects: &mut PendingEffects,
         output: &mut Vec<u8>,
     ) -> RequestOutcome {
-        if self.forwarded.is_some() && self.must_wait(&args) {
+        if self.forwarded.is_some() && self.must_wait_for_forwarded(&args) {
             return RequestOutcome::Later;
         }
         let asked = session.flags.asking;
@@ -249,17 +249,17 @@ impl<'b> RequestBatch<'b> {
             reply.discard();
             Self::record_rejection(&args, &error, session);
             self.node.stats.record_error(&error);
-            reply.error(&self.adapt_error(error, session));
+            reply.error(&self.rewrite_redirect(error, session));
             RequestOutcome::Done
         });
         // ASKING is valid for one command or one transaction.
         let runs_again = || matches!(&ran, RequestOutcome::Blocked(on) if on.retries_request());
-        if asked && session.transaction.is_none() && !args.is(0, "asking") && !runs_again() {
+        if asked && session.transaction.is_none() && !args.is_keyword(0, "asking") && !runs_again() {
             session.flags.asking = false;
         }
         if let Some(tracking) = &mut session.tracking {
             // CLIENT CACHING is also valid for only one command or one transaction.
-            tracking.caching &= session.transaction.is_some() || args.is(0, "client");
+            tracking.caching &= session.transaction.is_some() || args.is_keyword(0, "client");
         }
         // Use the current state, so CLIENT REPLY ON receives a reply regardless of the previous mode.
         if session.replies != ReplyMode::On && !reply.is_push() {
@@ -278,7 +278,7 @@ impl<'b> RequestBatch<'b> {
 
     /// Adapts an error for the client. Redirects are rewritten to use the target's preferred endpoint and the
     /// port that matches the client's connection type.
-    fn adapt_error(&self, error: CommandError, session: &Session) -> CommandError {
+    fn rewrite_redirect(&self, error: CommandError, session: &Session) -> CommandError {
         if !matches!(error, CommandError::Moved(..) | CommandError::Ask(..)) {
             return error;
         }
@@ -297,7 +297,7 @@ impl<'b> RequestBatch<'b> {
         effects: &mut PendingEffects,
         reply: &mut Reply<'_>,
     ) -> Result<RequestOutcome, CommandError> {
-        let is_monitored = self.node.monitors.any();
+        let is_monitored = self.node.monitors.is_active();
         if is_monitored && !monitor::is_reported_after_run(found) {
             monitor::feed(self.node, session, found, &args, Caller::Client);
         }
@@ -325,7 +325,7 @@ impl<'b> RequestBatch<'b> {
             Handler::Session(handler) => {
                 session.client.last_command.store(self.timing.last_command(), Ordering::Relaxed);
                 if self.should_forward(session)
-                    && let Some(ran) = self.forward_session(found.spec, &args, session, reply)?
+                    && let Some(ran) = self.forward_session_command(found.spec, &args, session, reply)?
                 {
                     return Ok(ran);
                 }
@@ -351,7 +351,7 @@ impl<'b> RequestBatch<'b> {
             monitor::feed(self.node, session, found, &args, Caller::Client);
         }
         if result.is_err() {
-            self.node.stats.record_failed_call(found.row(&args));
+            self.node.stats.record_failed_call(found.stats_row(&args));
         }
         result
     }
@@ -360,7 +360,7 @@ impl<'b> RequestBatch<'b> {
     /// transaction.
     #[cold]
     fn reject(&self, args: &Args<'_>, session: &mut Session, error: CommandError) -> CommandError {
-        if args.is(0, "exec") {
+        if args.is_keyword(0, "exec") {
             session.transaction = None;
             session.watch.clear(&self.node.keyspace);
             return transaction::abort_error(error);
@@ -382,8 +382,8 @@ impl<'b> RequestBatch<'b> {
         let Some(transaction) = &mut session.transaction else { return Ok(RequestOutcome::Done) };
         if found.spec.has(flag::NO_MULTI) {
             transaction.failed = true;
-            self.node.stats.record_rejected_call(found.row(args));
-            return Err(CommandError::text("ERR Command not allowed inside a transaction"));
+            self.node.stats.record_rejected_call(found.stats_row(args));
+            return Err(CommandError::from_static("ERR Command not allowed inside a transaction"));
         }
         if transaction.failed {
             // EXEC will reject the whole transaction, so there is no need to store the request.
@@ -391,7 +391,7 @@ impl<'b> RequestBatch<'b> {
             return Ok(RequestOutcome::Done);
         }
         let request = OwnedRequest::copy(args);
-        transaction.bytes += request.memory();
+        transaction.bytes += request.memory_bytes();
         if transaction.bytes as u64 > self.config.query_buffer_bytes_max {
             tracing::warn!(id = session.client.id, "a transaction exceeded client-query-buffer-limit");
             return Ok(RequestOutcome::Close);
@@ -480,14 +480,14 @@ impl<'b> RequestBatch<'b> {
         });
         match &allowed {
             Ok((_, Route::Slot(slot)))
-                if session.forwarded.as_ref().is_some_and(|forwarded| forwarded.is_stuck(*slot)) =>
+                if session.forwarded.as_ref().is_some_and(|forwarded| forwarded.was_rejected(*slot)) =>
             {
                 return Err(forwarded_session::STUCK);
             }
             Ok(_) => {}
             // The request is forwarded.
             Err(CommandError::Moved(..)) if self.config.cluster_proxy || session.always_forwards => {}
-            Err(_) => self.node.stats.record_rejected_call(found.row(args)),
+            Err(_) => self.node.stats.record_rejected_call(found.stats_row(args)),
         }
         allowed
     }
@@ -513,7 +513,7 @@ impl<'b> RequestBatch<'b> {
         let flags = ClientFlags { readonly, ..session.flags };
         let route = route::route(spec, args, &self.config, &self.node.view, flags)?;
         if matches!(route, Route::All | Route::OneByOne) {
-            self.check_covers_cluster(spec, session)?;
+            self.check_all_keys_local(spec, session)?;
         }
         if self.node.replication.is_replica() {
             redirect_to_primary(self.node, spec, session)?;
@@ -539,7 +539,7 @@ fn protocol_error(output: &mut Vec<u8>, error: &shared::resp::ProtocolError) -> 
 /// True if this is a line from an HTTP request. A web page can make a browser send an HTTP request to a local
 /// node, and its lines would be executed as commands. Redis disconnects on the same two keywords.
 fn is_http(args: &Args<'_>) -> bool {
-    let is_http = args.is(0, "post") || args.is(0, "host:");
+    let is_http = args.is_keyword(0, "post") || args.is_keyword(0, "host:");
     if is_http {
         tracing::warn!(
             "Possible SECURITY ATTACK detected: a client sent a line of HTTP. Connection aborted."

@@ -37,7 +37,7 @@ impl RequestBatch<'_> {
 
     /// True if a request must wait for earlier forwarded requests to complete, because it may access client
     /// state or need a dedicated connection.
-    pub(super) fn must_wait(&self, args: &Args<'_>) -> bool {
+    pub(super) fn must_wait_for_forwarded(&self, args: &Args<'_>) -> bool {
         let (Some(forwarded), Some(found)) = (&self.forwarded, table::find(args.at(0))) else { return false };
         let alone = found.spec.has(flag::BLOCKING) || !is_key_command(found);
         alone || forwarded.is_full()
@@ -75,7 +75,7 @@ impl RequestBatch<'_> {
         reply.discard();
         if spec.name == "exec" && matches!(refusal, CommandError::Moved(..) | CommandError::Ask(..)) {
             if !self.watched {
-                return Err(CommandError::text(
+                return Err(CommandError::from_static(
                     "TRYAGAIN The slot moved before the transaction was executed",
                 ));
             }
@@ -108,11 +108,11 @@ impl RequestBatch<'_> {
                 let (request, writes) = (self.encode_for_owner(spec, args), !spec.has(flag::READ));
                 if may_block(spec, args) {
                     let kind = RequestKind::Blocking { slot, request, writes };
-                    return Ok(self.block_on_dedicated(kind, session));
+                    return Ok(self.block_on_dedicated_connection(kind, session));
                 }
                 let answer = (reply.start(), session.replies == ReplyMode::On);
                 let encrypted = self.config.tls.cluster;
-                let forwarded = self.forward_batch(session);
+                let forwarded = self.forwarded_batch_mut(session);
                 match refusal {
                     CommandError::Moved(..) => forwarded.push(slot, &request, writes, answer),
                     CommandError::Ask(_, to) => {
@@ -130,29 +130,29 @@ impl RequestBatch<'_> {
 
     /// Encodes a request for its slot's owner.
     fn encode_for_owner(&self, spec: &CommandSpec, args: &Args<'_>) -> Vec<u8> {
-        let with_source = eval::with_source(self.node, spec, args, self.clock.now_ms);
+        let with_source = eval::rewrite_as_eval(self.node, spec, args, self.clock.now_ms);
         encode_request(&with_source.as_ref().map_or(*args, OwnedRequest::args))
     }
 
     /// This batch's forwarded requests.
-    fn forward_batch(&mut self, session: &Session) -> &mut ForwardBatch {
+    fn forwarded_batch_mut(&mut self, session: &Session) -> &mut ForwardBatch {
         let origin = self.origin(session);
         self.forwarded.get_or_insert_with(|| {
-            Box::new(ForwardBatch::new(origin, mode(session), session.forwarded_together_max))
+            Box::new(ForwardBatch::new(origin, session_mode(session), session.forwarded_together_max))
         })
     }
 
     fn origin(&self, session: &Session) -> RequestOrigin {
         let mut own = session.client.local;
-        own.set_port(self.node.port_for_nodes(self.config.tls.cluster));
+        own.set_port(self.node.internode_port(self.config.tls.cluster));
         own.set_ip(own.ip().to_canonical());
         RequestOrigin { client: session.client.id, own }
     }
 
-    fn block_on_dedicated(&self, kind: RequestKind, session: &Session) -> RequestOutcome {
+    fn block_on_dedicated_connection(&self, kind: RequestKind, session: &Session) -> RequestOutcome {
         let request = DedicatedRequest {
             origin: self.origin(session),
-            mode: mode(session),
+            mode: session_mode(session),
             client: Arc::clone(&session.client),
             kind,
         };
@@ -190,7 +190,7 @@ impl RequestBatch<'_> {
         }
         self.node.proxy.split.fetch_add(1, Ordering::Relaxed);
         let answer = (reply.start(), session.replies == ReplyMode::On);
-        self.forward_batch(session).push_split(split.kind, parts, !found.spec.has(flag::READ), answer);
+        self.forwarded_batch_mut(session).push_split(split.kind, parts, !found.spec.has(flag::READ), answer);
         Ok(RequestOutcome::Done)
     }
 
@@ -233,7 +233,7 @@ impl RequestBatch<'_> {
 
     /// Rejects a keyspace-wide command if other nodes also store keys, because a proxy client would mistake
     /// this node's keys for the entire keyspace.
-    pub(super) fn check_covers_cluster(
+    pub(super) fn check_all_keys_local(
         &self,
         spec: &CommandSpec,
         session: &Session,
@@ -253,7 +253,7 @@ impl RequestBatch<'_> {
 
     /// Returns true if this node has all of a slot's keys, either as the slot's owner or as a replica.
     fn has_all_keys(&self, slot: Slot) -> bool {
-        self.node.view.is_mine(slot) || self.node.view.follows(slot)
+        self.node.view.serves_slot(slot) || self.node.view.replicates_slot(slot)
     }
 
     /// Handles WATCH for keys in a remote slot. As in a transaction, all keys must be in one slot.
@@ -275,15 +275,17 @@ impl RequestBatch<'_> {
             reply.ok();
             return Ok(RequestOutcome::Done);
         }
-        Ok(self
-            .block_on_dedicated(RequestKind::Watch { slot, request: encode_request(args), watch }, session))
+        Ok(self.block_on_dedicated_connection(
+            RequestKind::Watch { slot, request: encode_request(args), watch },
+            session,
+        ))
     }
 
     /// Handles session commands that also affect other nodes. Returns `None` for other commands.
     ///
     /// # Errors
     /// Fails if the other node cannot execute the command.
-    pub(super) fn forward_session(
+    pub(super) fn forward_session_command(
         &mut self,
         spec: &CommandSpec,
         args: &Args<'_>,
@@ -302,11 +304,11 @@ impl RequestBatch<'_> {
         let timeout = u64::try_from(args.int(args.len() - 1).ok()?).ok()?;
         let timeout = (timeout > 0).then(|| Duration::from_millis(timeout));
         let own = session.generation.map(|_| {
-            let token = forwarded_session::token(self.node, session.promotions);
+            let token = forwarded_session::term_token(self.node, session.promotions);
             (self.origin(session).own, token.into())
         });
         let claims = ForwardedWait::new(encode_request(args), timeout, args.len() - 2, &session.written, own);
-        Some(self.block_on_dedicated(RequestKind::Claim(claims), session))
+        Some(self.block_on_dedicated_connection(RequestKind::Claim(claims), session))
     }
 
     /// Handles WATCH for local keys when the client is already watching remote ones.
@@ -345,7 +347,7 @@ impl RequestBatch<'_> {
         let watch = session.watch.remote.take();
         let slot = match (&slots[..], &watch) {
             ([], None) => return Ok(None),
-            ([slot], None) if self.node.view.is_mine(*slot) => return Ok(None),
+            ([slot], None) if self.node.view.serves_slot(*slot) => return Ok(None),
             ([slot], None) => Some(*slot),
             ([], Some(_)) => None,
             ([slot], Some(watch)) if *slot == watch.slot => None,
@@ -387,13 +389,13 @@ impl RequestBatch<'_> {
         }
         write::request(&mut request, &["EXEC"]);
         match (slot, watch) {
-            (_, Some(watch)) => {
-                Ok(Some(self.block_on_dedicated(RequestKind::Exec { request, requests, watch }, session)))
-            }
+            (_, Some(watch)) => Ok(Some(
+                self.block_on_dedicated_connection(RequestKind::Exec { request, requests, watch }, session),
+            )),
             (None, None) => Ok(None),
             (Some(slot), None) => {
                 let answer = (reply.start(), session.replies == ReplyMode::On);
-                self.forward_batch(session).push_transaction(slot, &request, requests, answer);
+                self.forwarded_batch_mut(session).push_transaction(slot, &request, requests, answer);
                 Ok(Some(RequestOutcome::Done))
             }
         }
@@ -409,7 +411,7 @@ impl RequestBatch<'_> {
 }
 
 /// Returns the session's reply mode.
-fn mode(session: &Session) -> SessionMode {
+fn session_mode(session: &Session) -> SessionMode {
     SessionMode {
         protocol: session.protocol,
         consistency: session.consistency,

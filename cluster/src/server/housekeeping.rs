@@ -32,10 +32,10 @@ const IDLE_EVERY_MS: u64 = 1_000;
 pub fn start(node: &Arc<Node>) {
     let sieve = node.config().maxmemory_policy.by == EvictionCriterion::Sieve;
     for index in (0..PARTITIONS).filter(|_| sieve) {
-        node.keyspace.use_sieve(index, true);
+        node.keyspace.set_sieve_enabled(index, true);
     }
     for worker in 0..node.workers.len() {
-        node.workers.spawn_on(worker, expire(Arc::clone(node), worker, sieve));
+        node.workers.spawn_on(worker, expire_keys(Arc::clone(node), worker, sieve));
     }
     node.workers.spawn_on(0, disconnect_idle(Arc::clone(node)));
     node.workers.spawn_on(0, disconnect_revoked(Arc::clone(node)));
@@ -81,7 +81,7 @@ async fn reload_certificates(node: Arc<Node>) {
 
 /// Expires keys in the partitions whose index modulo the worker count is `worker`. Also wakes clients blocked
 /// on slots that have moved, and handles switching to and from SIEVE.
-async fn expire(node: Arc<Node>, worker: usize, mut has_sieve: bool) {
+async fn expire_keys(node: Arc<Node>, worker: usize, mut has_sieve: bool) {
     let mut effects = PendingEffects::default();
     loop {
         time::sleep(Duration::from_millis(EXPIRE_EVERY_MS)).await;
@@ -92,14 +92,14 @@ async fn expire(node: Arc<Node>, worker: usize, mut has_sieve: bool) {
         let sieve = config.maxmemory_policy.by == EvictionCriterion::Sieve;
         let had_sieve = std::mem::replace(&mut has_sieve, sieve);
         for index in (worker..PARTITIONS).step_by(node.workers.len()) {
-            if sieve != had_sieve && node.keyspace.use_sieve(index, sieve) {
+            if sieve != had_sieve && node.keyspace.set_sieve_enabled(index, sieve) {
                 task::yield_now().await;
             }
             commit::redirect_blocked(&node, index);
             tracking::prune(&node, index);
             // Data must not change during a pause.
             while node.clients.current_pause().is_none()
-                && !node.scripts.has_slow()
+                && !node.scripts.has_slow_script()
                 && !node.keyspace.expires_lazily.load(Ordering::Relaxed)
             {
                 let began = Instant::now();

@@ -36,7 +36,7 @@ struct PendingSlot {
 pub(super) async fn run(node: Arc<Node>) {
     loop {
         let invalidation = node.invalidations.next().await;
-        let state = walk(&node, &invalidation).await;
+        let state = scan_all_slots(&node, &invalidation).await;
         invalidation.transition_to(state);
         let progress = invalidation.progress.lock().clone();
         tracing::info!(id = invalidation.id, ?progress, "invalidation finished");
@@ -44,7 +44,7 @@ pub(super) async fn run(node: Arc<Node>) {
 }
 
 /// Scans all slots and returns the invalidation's final state.
-async fn walk(node: &Arc<Node>, invalidation: &Invalidation) -> InvalidationState {
+async fn scan_all_slots(node: &Arc<Node>, invalidation: &Invalidation) -> InvalidationState {
     let mut open = all_slots();
     let mut deadline = Instant::now() + STALL_MAX;
     while !open.is_empty() {

@@ -25,7 +25,7 @@ pub fn monitor(
     reply: &mut Reply<'_>,
 ) -> Result<(), CommandError> {
     if context.in_transaction() {
-        return Err(CommandError::text("ERR MONITOR isn't allowed for DENY BLOCKING client"));
+        return Err(CommandError::from_static("ERR MONITOR isn't allowed for DENY BLOCKING client"));
     }
     context.node.monitors.add(&context.session.client);
     reply.ok();
@@ -36,7 +36,7 @@ pub fn monitor(
 /// or takes a partition lock.
 #[inline]
 pub fn feed(node: &Node, session: &Session, found: ResolvedCommand, args: &Args<'_>, caller: Caller) {
-    if node.monitors.any() {
+    if node.monitors.is_active() {
         report(node, session, found, args, caller);
     }
 }

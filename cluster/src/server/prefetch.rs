@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     /// Runs the requests in `input` (all `GET k`) and returns the size of each prefetched group.
-    fn groups(input: &[u8]) -> Vec<usize> {
+    fn prefetch_group_sizes(input: &[u8]) -> Vec<usize> {
         let (keyspace, mut prefetch, mut words) = (Keyspace::new(1, 0), Prefetch::default(), Vec::new());
         let one = b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n".len();
         let mut groups = Vec::new();
@@ -100,10 +100,10 @@ mod tests {
     #[test]
     fn prefetches_each_pipelined_request_once() {
         let get = b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n";
-        assert_eq!(groups(get), [0], "nothing stands behind it");
-        assert_eq!(groups(&get.repeat(2)), [2]);
-        assert_eq!(groups(&get.repeat(GROUP)), [GROUP]);
-        assert_eq!(groups(&get.repeat(2 * GROUP + 3)), [GROUP, GROUP, 3]);
+        assert_eq!(prefetch_group_sizes(get), [0], "nothing stands behind it");
+        assert_eq!(prefetch_group_sizes(&get.repeat(2)), [2]);
+        assert_eq!(prefetch_group_sizes(&get.repeat(GROUP)), [GROUP]);
+        assert_eq!(prefetch_group_sizes(&get.repeat(2 * GROUP + 3)), [GROUP, GROUP, 3]);
     }
 
     #[test]

@@ -22,9 +22,9 @@ fn panicking_command(_: &mut KeyContext<'_>, _: Args<'_>, _: &mut Reply<'_>) -> 
 fn panic_disconnects_only_the_affected_client() {
     let folder = TestDir::new("panic");
     let mut settings = RawSettings::default();
-    settings.put("port", &["0"]).unwrap();
-    settings.put("dir", &[&folder.path().display().to_string()]).unwrap();
-    settings.put("io-threads", &["1"]).unwrap();
+    settings.force_set("port", &["0"]).unwrap();
+    settings.force_set("dir", &[&folder.path().display().to_string()]).unwrap();
+    settings.force_set("io-threads", &["1"]).unwrap();
     let running = RunningNode::start(settings).unwrap();
     let node = running.node();
     let (mut fallen, mut other) =

@@ -59,7 +59,7 @@ impl CommandTiming {
     /// Call this before a command.
     #[inline]
     pub(super) fn begin(&mut self, found: ResolvedCommand, args: &Args<'_>, stats: &Stats) {
-        let row = Some(found.row(args));
+        let row = Some(found.stats_row(args));
         if self.calls > 0 && (self.row != row || self.is_timed_individually(found, args)) {
             self.flush(stats);
         }
@@ -121,7 +121,7 @@ pub(super) fn record_nested(
     took: Duration,
     reply_bytes: usize,
 ) {
-    node.stats.record_calls(found.row(args), 1, took);
+    node.stats.record_calls(found.stats_row(args), 1, took);
     log_command(node, config, client, (found, args), Some(took), reply_bytes);
 }
 

@@ -143,7 +143,7 @@ impl Tracking {
         node.keyspace.trackers.add(tracking.tracker());
         if mode == TrackingMode::Broadcast {
             (0..PARTITIONS)
-                .for_each(|index| node.keyspace.lock(index).tracked.broadcast_to(tracking.tracker()));
+                .for_each(|index| node.keyspace.lock(index).tracked.add_broadcast_client(tracking.tracker()));
         }
         tracking
     }
@@ -195,15 +195,15 @@ impl Tracking {
 /// have been replaced), or if they exceed `tracking-table-max-keys`.
 pub(super) fn prune(node: &Node, partition: usize) {
     let tracked = &mut node.keyspace.lock(partition).tracked;
-    if tracked.keys() == 0 {
+    if tracked.key_count() == 0 {
         return;
     }
     let keys_max = node.config().tracked_keys_max;
     if keys_max != 0 {
-        tracked.shrink_by(node.keyspace.tracked().keys.saturating_sub(keys_max));
+        tracked.shrink_by(node.keyspace.tracking_table_size().keys.saturating_sub(keys_max));
     }
     if node.bus.is_some() {
-        let is_leased = node.view.is_leased();
-        tracked.invalidate_slots(|slot| !is_leased || !node.view.is_mine(slot));
+        let is_leased = node.view.has_lease();
+        tracked.invalidate_slots(|slot| !is_leased || !node.view.serves_slot(slot));
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rustidocs_runtime::time;
 use shared::slot::Slot;
 
-use super::{TOGETHER, wait_moves_persisted, wait_saved};
+use super::{TOGETHER, wait_saved, wait_until_migrations_persisted};
 use crate::bus::Bus;
 use crate::engine::admin::ClusterAdminError;
 use crate::engine::{ClaimRequest, Engine};
@@ -61,7 +61,7 @@ async fn respond_to_claims(node: &Node, bus: &Bus) {
         let answers: Vec<(Slot, OpenClaimRequest, bool)> = asked.iter().filter_map(let_go).collect();
         let (yes, no): (Vec<_>, Vec<_>) = answers.into_iter().partition(|(_, _, may)| *may);
         send_responses(engine, no);
-        engine.save_delayed();
+        engine.save_deferred_changes();
         yes
     });
     let Ok(yes) = let_go else { return };
@@ -70,7 +70,8 @@ async fn respond_to_claims(node: &Node, bus: &Bus) {
     }
     // A key that this node reported as removed must not reappear after a crash.
     let timeout = node.config().peer_timeout();
-    let (known, saved) = tokio::join!(wait_moves_persisted(node, timeout), wait_saved(node, timeout));
+    let (known, saved) =
+        tokio::join!(wait_until_migrations_persisted(node, timeout), wait_saved(node, timeout));
     if let Err(why) = known.and(saved) {
         tracing::debug!(why, "not all nodes have confirmed the release of the slots");
         return;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use rustidocs_runtime::time::{self, Instant};
 
-use super::{TOGETHER, wait_moves_persisted};
+use super::{TOGETHER, wait_until_migrations_persisted};
 use crate::bus::Bus;
 use crate::node::Node;
 use crate::node::migrations::{ASK_EVERY, PendingClaim};
@@ -40,8 +40,8 @@ pub async fn run_claims(node: Arc<Node>) {
 async fn process_claims(node: &Node, bus: &Bus, mut pending: Vec<PendingClaim>) -> Vec<PendingClaim> {
     // The timeout must exceed the time that the old owner takes to respond.
     let timeout = 2 * node.config().peer_timeout();
-    let known = match bus.execute(|engine, _, _| engine.save_delayed()) {
-        Ok(()) => wait_moves_persisted(node, timeout).await,
+    let known = match bus.execute(|engine, _, _| engine.save_deferred_changes()) {
+        Ok(()) => wait_until_migrations_persisted(node, timeout).await,
         Err(why) => Err(why),
     };
     let late: Vec<bool> = pending.iter().map(|claim| claim.since.elapsed() >= timeout).collect();
@@ -52,7 +52,7 @@ async fn process_claims(node: &Node, bus: &Bus, mut pending: Vec<PendingClaim>) 
         };
         for (claim, late) in pending.iter_mut().zip(&late) {
             let is_due = claim.asked.is_none_or(|asked| asked.elapsed() >= ASK_EVERY);
-            if known.is_ok() && is_due && engine.awaits_claim_reply(claim.id) {
+            if known.is_ok() && is_due && engine.is_awaiting_claim_reply(claim.id) {
                 engine.send_claim_request(claim.id);
                 claim.asked = Some(Instant::now());
             }

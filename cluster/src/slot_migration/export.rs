@@ -107,7 +107,7 @@ pub(super) async fn run(node: &Arc<Node>, bus: &Arc<Bus>, job: &Arc<MigrationJob
 
 /// Waits until it is known which node owns the slots after the handover.
 async fn wait_for_outcome(node: &Node, bus: &Bus, job: &MigrationJob) {
-    let mut changes = node.view.changes();
+    let mut changes = node.view.watch_changes();
     let unsaved = bus.execute(|engine, _, _| engine.detach_transfer(job.id));
     if let Err(why) = unsaved {
         tracing::error!(why, "cannot write nodes.conf");
@@ -132,11 +132,11 @@ async fn prepare<'e>(
     let deadline = Instant::now() + Duration::from_millis(CONNECT_MS);
     let encrypted = node.config().tls.cluster;
     let (host, port) = (address.host(), address.for_transport(encrypted).port);
-    let tls = node.tls.for_nodes(encrypted)?;
+    let tls = node.tls.internode_context(encrypted)?;
     let connecting = TcpStream::connect_with(&host, port, tls.as_ref());
     let stream = timeout_at(deadline, connecting).await.map_err(|_| ExportError::Silent)??;
     let repl_timeout = Duration::from_secs(node.config().repl_timeout_s.max(1));
-    let promotions = node.replication.promotions();
+    let promotions = node.replication.promotion_count();
     let mut export = Export {
         node,
         store,
@@ -269,7 +269,7 @@ impl Export<'_> {
         let before = self.output.len();
         let (cuts, output) = (&self.cuts, &mut self.output);
         for run in self.follower.take()?.runs {
-            run.for_each_effect(|slot, position, effect| {
+            run.for_each_mutation(|slot, position, effect| {
                 if position >= cuts[slot.index()] && !globals::is_effect(effect) {
                     SourceFrame::Effect { slot, effect }.encode(output);
                 }

@@ -5,7 +5,7 @@ use shared::epoch::Epoch;
 use shared::limits::EPOCH_MAX;
 use shared::slot::Slot;
 
-use crate::replication::frame::{close, open};
+use crate::replication::frame::{open, patch_length};
 
 /// Protocol version. Must match on both sides.
 pub const VERSION: u64 = 1;
@@ -79,23 +79,23 @@ impl SourceFrame<'_> {
                 out.extend_from_slice(&slot.number().to_le_bytes());
                 out.push(u8::from(*first));
                 out.extend_from_slice(entries);
-                close(out, at);
+                patch_length(out, at);
             }
             SourceFrame::Effect { slot, effect } => {
                 let at = open(out, EFFECT);
                 out.extend_from_slice(&slot.number().to_le_bytes());
                 out.extend_from_slice(effect);
-                close(out, at);
+                patch_length(out, at);
             }
             SourceFrame::Sync { durable } => {
                 let at = open(out, SYNC);
                 out.push(u8::from(*durable));
-                close(out, at);
+                patch_length(out, at);
             }
             SourceFrame::Take { epoch } => {
                 let at = open(out, TAKE);
                 out.extend_from_slice(&epoch.0.to_le_bytes());
-                close(out, at);
+                patch_length(out, at);
             }
         }
     }
@@ -104,16 +104,16 @@ impl SourceFrame<'_> {
     pub fn decode(kind: u8, bytes: &[u8]) -> Option<SourceFrame<'_>> {
         match kind {
             SLOT => {
-                let (slot, rest) = slot(bytes)?;
+                let (slot, rest) = parse_slot(bytes)?;
                 let (first, entries) = rest.split_first()?;
-                Some(SourceFrame::Slot { slot, first: flag(*first)?, entries })
+                Some(SourceFrame::Slot { slot, first: parse_flag(*first)?, entries })
             }
-            EFFECT => slot(bytes).map(|(slot, effect)| SourceFrame::Effect { slot, effect }),
+            EFFECT => parse_slot(bytes).map(|(slot, effect)| SourceFrame::Effect { slot, effect }),
             SYNC => match bytes {
-                [durable] => Some(SourceFrame::Sync { durable: flag(*durable)? }),
+                [durable] => Some(SourceFrame::Sync { durable: parse_flag(*durable)? }),
                 _ => None,
             },
-            TAKE => Some(SourceFrame::Take { epoch: epoch(bytes)? }),
+            TAKE => Some(SourceFrame::Take { epoch: parse_epoch(bytes)? }),
             _ => None,
         }
     }
@@ -125,18 +125,18 @@ impl TargetFrame {
         match self {
             TargetFrame::Ack => {
                 let at = open(out, ACK);
-                close(out, at);
+                patch_length(out, at);
             }
             TargetFrame::Taken { epoch } => {
                 let at = open(out, TAKEN);
                 out.extend_from_slice(&epoch.0.to_le_bytes());
-                close(out, at);
+                patch_length(out, at);
             }
             TargetFrame::Refused { why } => {
                 let at = open(out, REFUSED);
                 let end = why.floor_char_boundary(ANSWER_BYTES_MAX);
                 out.extend_from_slice(&why.as_bytes()[..end]);
-                close(out, at);
+                patch_length(out, at);
             }
         }
     }
@@ -145,23 +145,23 @@ impl TargetFrame {
     pub fn decode(kind: u8, bytes: &[u8]) -> Option<TargetFrame> {
         match kind {
             ACK => bytes.is_empty().then_some(TargetFrame::Ack),
-            TAKEN => Some(TargetFrame::Taken { epoch: epoch(bytes)? }),
+            TAKEN => Some(TargetFrame::Taken { epoch: parse_epoch(bytes)? }),
             REFUSED => Some(TargetFrame::Refused { why: std::str::from_utf8(bytes).ok()?.to_owned() }),
             _ => None,
         }
     }
 }
 
-fn slot(bytes: &[u8]) -> Option<(Slot, &[u8])> {
+fn parse_slot(bytes: &[u8]) -> Option<(Slot, &[u8])> {
     let (slot, rest) = bytes.split_first_chunk::<2>()?;
     Some((Slot::new(u16::from_le_bytes(*slot))?, rest))
 }
 
-fn flag(byte: u8) -> Option<bool> {
+fn parse_flag(byte: u8) -> Option<bool> {
     (byte < 2).then_some(byte == 1)
 }
 
-fn epoch(bytes: &[u8]) -> Option<Epoch> {
+fn parse_epoch(bytes: &[u8]) -> Option<Epoch> {
     let number = u64::from_le_bytes(bytes.try_into().ok()?);
     (number <= EPOCH_MAX).then_some(Epoch(number))
 }

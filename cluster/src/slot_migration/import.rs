@@ -90,7 +90,7 @@ pub async fn serve(
         stream,
         input: BytesMut::from(&input[..]),
         repl_timeout: Duration::from_secs(node.config().repl_timeout_s.max(1)),
-        promotions: node.replication.promotions(),
+        promotions: node.replication.promotion_count(),
         // The old owner notifies its own subscribers.
         clock: Clock { notify: Classes::default(), ..Clock::at(time::now_ms(), &node.config()) },
         last: Generation::NONE,
@@ -236,7 +236,7 @@ impl<'i> Import<'i> {
             return Ok(());
         }
         self.append(slot, &payload)?;
-        let replay = self.replay();
+        let replay = self.replayer();
         for entry in entries::parse_entries(entries).flatten() {
             let restored =
                 replay.restore_entry(entry).map_err(|_| ImportError::Protocol("an invalid entry"))?;
@@ -249,7 +249,7 @@ impl<'i> Import<'i> {
         let mut locks = PartitionLocks::One(self.node.keyspace.lock(slot.partition()));
         self.check_importable(slot)?;
         self.append(slot, effect)?;
-        let applied = self.replay().apply_effect_locked(&mut locks, slot, effect);
+        let applied = self.replayer().apply_effect_locked(&mut locks, slot, effect);
         drop(locks);
         // The write has been logged but its result is unknown, so the migration must restart.
         applied.map_err(ImportError::NotNow)
@@ -265,7 +265,7 @@ impl<'i> Import<'i> {
         Ok(())
     }
 
-    fn replay(&self) -> KeyspaceReplay<'i> {
+    fn replayer(&self) -> KeyspaceReplay<'i> {
         KeyspaceReplay { keyspace: &self.node.keyspace, pubsub: &self.node.pubsub, clock: self.clock }
     }
 
@@ -304,7 +304,7 @@ impl<'i> Import<'i> {
         for slot in job.slots.iter() {
             self.node.keyspace.lock(slot.partition()).reschedule_slot_expiries(slot);
         }
-        let completed = self.bus.execute(|engine, _, _| engine.complete(job.id));
+        let completed = self.bus.execute(|engine, _, _| engine.complete_transfer(job.id));
         let epoch = completed
             .map_err(ImportError::NotNow)?
             .map_err(|refused| ImportError::NotNow(refused.to_string()))?;

@@ -21,7 +21,7 @@ use crate::commit::{InFlightKey, InFlightKeys};
 use crate::keyspace::database::Database;
 use crate::node::Node;
 use crate::peer::MigrationTarget;
-use crate::slot_migration::{wait_for_in_flight_keys, wait_moves_persisted};
+use crate::slot_migration::{wait_for_in_flight_keys, wait_until_migrations_persisted};
 
 /// Maximum number of keys per batch.
 const BATCH_KEYS_MAX: usize = 128;
@@ -110,10 +110,10 @@ async fn connect(node: &Node, migration: &Migration) -> Result<RespConnection, C
     if let Some(connection) = node.targets.take(target) {
         return Ok(connection);
     }
-    let unknown = CommandError::text("IOERR error or timeout connecting to the client");
+    let unknown = CommandError::from_static("IOERR error or timeout connecting to the client");
     let port: u16 = target.port.parse().map_err(|_| unknown)?;
     let deadline = Instant::now() + *timeout;
-    let tls = node.tls.for_nodes(node.config().tls.cluster).map_err(write_error)?;
+    let tls = node.tls.internode_context(node.config().tls.cluster).map_err(write_error)?;
     let opened = RespConnection::open(&target.host, port, tls.as_ref(), deadline).await;
     let mut connection = opened.map_err(write_error)?;
     let database = target.database.to_string();
@@ -178,12 +178,12 @@ async fn send(
     if !migration.copy {
         // If this state were lost, this node or its successor would treat the slot as complete and the keys
         // as nonexistent.
-        let known = wait_moves_persisted(node, migration.timeout).await;
+        let known = wait_until_migrations_persisted(node, migration.timeout).await;
         known.map_err(|why| CommandError::owned(format!("IOERR {why}")))?;
     }
     let mut outcome = Ok(());
     for answer in answers {
-        let settled = in_transit.finish_first(answer.as_error().is_none() && !migration.copy);
+        let settled = in_transit.finish_first_key(answer.as_error().is_none() && !migration.copy);
         outcome = match answer {
             Value::Error(error) => outcome
                 .and(Err(CommandError::owned(format!("ERR Target instance replied with error: {error}")))),
@@ -201,9 +201,9 @@ fn is_durability_unsupported(error: &str) -> bool {
 }
 
 fn write_error(_: io::Error) -> CommandError {
-    CommandError::text("IOERR error or timeout writing to target instance")
+    CommandError::from_static("IOERR error or timeout writing to target instance")
 }
 
 fn read_error(_: io::Error) -> CommandError {
-    CommandError::text("IOERR error or timeout reading from target instance")
+    CommandError::from_static("IOERR error or timeout reading from target instance")
 }

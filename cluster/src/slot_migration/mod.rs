@@ -76,7 +76,7 @@ pub fn purge_slots(node: &Arc<Node>, slots: SlotSet) {
 
 /// Waits until no keys in these slots are being deleted.
 async fn wait_until_purged(node: &Node, slots: &SlotSet) {
-    while node.slot_migrations.is_emptying(slots) {
+    while node.slot_migrations.is_purging(slots) {
         time::sleep(Duration::from_millis(EMPTY_LOOK_MS)).await;
     }
 }
@@ -100,12 +100,12 @@ pub async fn complete_transfers(node: Arc<Node>) {
         for id in bus.read(|engine| engine.unfinished_transfers()) {
             let timeout = node.config().peer_timeout();
             let (known, saved) =
-                tokio::join!(wait_moves_persisted(&node, timeout), wait_saved(&node, timeout));
+                tokio::join!(wait_until_migrations_persisted(&node, timeout), wait_saved(&node, timeout));
             let completed = match known.and(saved) {
                 Ok(()) => bus.execute(|engine, _, _| {
                     // Query an old owner that has not responded yet.
                     engine.send_claim_request(id);
-                    engine.complete(id).map_err(|error| error.to_string())
+                    engine.complete_transfer(id).map_err(|error| error.to_string())
                 }),
                 Err(why) => Err(why),
             };
@@ -132,7 +132,7 @@ async fn wait_saved(node: &Node, timeout: Duration) -> Result<(), String> {
         let durable = time::timeout(timeout, store.wait_durable(generation)).await;
         durable.map_err(|_| "this node's disk is too slow".to_owned())?.map_err(|error| error.to_string())
     };
-    let promotions = node.replication.promotions();
+    let promotions = node.replication.promotion_count();
     let (durable, saved) = tokio::join!(durable, wait_saved_by_replicas(node, timeout));
     durable.and(saved)?;
     if node.replication.is_primary_since(promotions) { Ok(()) } else { Err(NO_PRIMARY.to_owned()) }
@@ -141,11 +141,11 @@ async fn wait_saved(node: &Node, timeout: Duration) -> Result<(), String> {
 /// Waits only for the replicas, not for the local disk.
 async fn wait_saved_by_replicas(node: &Node, timeout: Duration) -> Result<(), String> {
     let Some(store) = node.log.store() else { return Ok(()) };
-    let (feeds, promotions) = (&node.replication.feeds, node.replication.promotions());
+    let (feeds, promotions) = (&node.replication.feeds, node.replication.promotion_count());
     let generation = store.generation();
     feeds.request_durable(generation);
     let saved = async {
-        if !feeds.is_alone() {
+        if !feeds.has_no_electable_replicas() {
             // Writes are only sent to the replicas after being written locally.
             store.wait_written(generation).await.map_err(|error| error.to_string())?;
         }
@@ -163,11 +163,11 @@ async fn wait_saved_by_replicas(node: &Node, timeout: Duration) -> Result<(), St
 ///
 /// # Errors
 /// Fails if `timeout` expires or this node is no longer a primary.
-pub(crate) async fn wait_moves_persisted(node: &Node, timeout: Duration) -> Result<(), String> {
+pub(crate) async fn wait_until_migrations_persisted(node: &Node, timeout: Duration) -> Result<(), String> {
     let Some(bus) = &node.bus else { return Ok(()) };
-    let text = bus.unsynced.latest().unwrap_or(0);
+    let text = bus.unsynced.pending_revision().unwrap_or(0);
     let others = async {
-        match node.replication.feeds.unconfirmed_departures() {
+        match node.replication.feeds.unconfirmed_migration_changes() {
             Some(_) => wait_saved_by_replicas(node, timeout).await,
             None => Ok(()),
         }
@@ -181,11 +181,11 @@ pub(crate) async fn wait_moves_persisted(node: &Node, timeout: Duration) -> Resu
 ///
 /// # Errors
 /// Fails if `timeout` expires or this node is no longer a primary.
-pub(crate) async fn wait_departures_replicated(node: &Node, timeout: Duration) -> Result<(), String> {
+pub(crate) async fn wait_until_migrations_replicated(node: &Node, timeout: Duration) -> Result<(), String> {
     let feeds = &node.replication.feeds;
-    if let Some(departures) = feeds.unconfirmed_departures() {
+    if let Some(departures) = feeds.unconfirmed_migration_changes() {
         wait_saved(node, timeout).await?;
-        feeds.confirm_departures(departures);
+        feeds.confirm_migration_changes(departures);
     }
     Ok(())
 }

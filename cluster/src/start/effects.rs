@@ -19,10 +19,10 @@ impl BusHost for Node {
         let Some(store) = self.log.store() else { return LogStatus { whole: true, ..LogStatus::default() } };
         LogStatus {
             store: Some(store.id()),
-            offset: store.ends().iter().sum(),
+            offset: store.end_offsets().iter().sum(),
             whole: !self.log.is_damaged() && !(0..RANGES).any(|range| store.is_receiving(range)),
             failed: store.check().is_err(),
-            followers: self.replication.feeds.followers(store),
+            followers: self.replication.feeds.replica_states(store),
         }
     }
 
@@ -33,22 +33,25 @@ impl BusHost for Node {
             Effect::ClaimAnswered => self.slot_migrations.claims.notify_reply(),
             Effect::TellCopies => {
                 self.replication.feeds.notify_shard_changed();
-                if !topology.moves.migrating.is_empty() && !self.replication.feeds.is_alone() {
+                if !topology.moves.migrating.is_empty() && !self.replication.feeds.has_no_electable_replicas()
+                {
                     // Start notifying the replicas now, so that later commands do not have to wait.
                     let told = Arc::clone(&self);
                     self.workers.spawn(async move {
                         let timeout = Duration::from_millis(told.config().cluster_node_timeout_ms.max(1));
-                        if let Err(why) = slot_migration::wait_departures_replicated(&told, timeout).await {
+                        if let Err(why) =
+                            slot_migration::wait_until_migrations_replicated(&told, timeout).await
+                        {
                             tracing::debug!(why, "not all replicas have confirmed which slots are migrating");
                         }
                     });
                 }
             }
-            Effect::WaitFor(copies) => self.replication.feeds.set_required_copies(copies),
+            Effect::WaitFor(copies) => self.replication.feeds.set_required_replicas(copies),
             Effect::Follow => {
                 let primary = topology.my_primary().and_then(|member| member.address);
-                let source =
-                    primary.map_or(PrimaryAddress { host: String::new(), port: 0 }, PrimaryAddress::at);
+                let source = primary
+                    .map_or(PrimaryAddress { host: String::new(), port: 0 }, PrimaryAddress::from_address);
                 self.replication.follow(&self.keyspace, source);
                 // Clients waiting for this node to accept writes are redirected to the new primary.
                 self.clients.unpause();

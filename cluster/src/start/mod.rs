@@ -143,7 +143,7 @@ impl RunningNode {
         } else {
             (Arc::new(ClusterView::standalone()), None)
         };
-        let has_copy = bus.as_ref().map_or(config.replicaof.is_some(), |bus| has_copy(bus));
+        let has_copy = bus.as_ref().map_or(config.replicaof.is_some(), |bus| has_in_sync_peer(bus));
         let (keyspace, log) = match load(&config, &pubsub, Vec::new()) {
             Err(persistence::Error::Damaged { .. }) => {
                 load(&config, &pubsub, damage::auto_repair(&config, has_copy)?)?
@@ -199,7 +199,7 @@ impl RunningNode {
             tls,
             started_ms: time::now_ms(),
         });
-        access::warn_of_overrides(&node);
+        access::warn_about_overrides(&node);
         if let Err(error) = redis_files::import(&node) {
             let _stopped = RunningNode { node }.stop();
             return Err(error.into());
@@ -273,11 +273,11 @@ fn load(
 }
 
 /// Returns true if another node in the shard has all of this node's saved writes.
-fn has_copy(bus: &Bus) -> bool {
+fn has_in_sync_peer(bus: &Bus) -> bool {
     let me = bus.my_id();
     bus.is_replica()
         || bus.read(|engine| {
-            engine.topology().primary_state.as_ref().is_some_and(|it| !it.required_copies(me).is_empty())
+            engine.topology().primary_state.as_ref().is_some_and(|it| !it.required_replicas(me).is_empty())
         })
 }
 

@@ -49,7 +49,7 @@ pub struct ImportError {
 }
 
 /// Returns a function that wraps an error with this path.
-fn error_for<E: ToString>(path: &Path) -> impl Fn(E) -> ImportError {
+fn error_with_path<E: ToString>(path: &Path) -> impl Fn(E) -> ImportError {
     move |why| ImportError { path: path.to_owned(), why: why.to_string() }
 }
 
@@ -68,10 +68,12 @@ pub(super) fn import(node: &Node) -> Result<(), ImportError> {
     let Some(first) = files.first() else {
         let why =
             "an import was interrupted, and its files are missing. Restore them, or remove this directory";
-        return if was_interrupted { Err(error_for(&folder)(why)) } else { Ok(()) };
+        return if was_interrupted { Err(error_with_path(&folder)(why)) } else { Ok(()) };
     };
-    let lines =
-        files.iter().map(|path| fingerprint(path).map_err(error_for(path))).collect::<Result<Vec<_>, _>>()?;
+    let lines = files
+        .iter()
+        .map(|path| fingerprint(path).map_err(error_with_path(path)))
+        .collect::<Result<Vec<_>, _>>()?;
     let Some(store) = store else {
         tracing::warn!("without a log, the Redis or Valkey files are imported again on every start");
         return load(node, &config, first);
@@ -79,7 +81,7 @@ pub(super) fn import(node: &Node) -> Result<(), ImportError> {
     let passed_over = folder.join("not-imported");
     if node.replication.is_replica() {
         if was_interrupted {
-            return Err(error_for(first)(
+            return Err(error_with_path(first)(
                 "a previous import was interrupted. Start this node as a primary first",
             ));
         }
@@ -90,7 +92,7 @@ pub(super) fn import(node: &Node) -> Result<(), ImportError> {
             return Ok(());
         }
         let _missing = fs::remove_file(&passed_over);
-        return fs::create_private(&passed_over, lines.as_bytes()).map_err(error_for(&passed_over));
+        return fs::create_private(&passed_over, lines.as_bytes()).map_err(error_with_path(&passed_over));
     }
     if !was_interrupted {
         let marks = [&imported].into_iter().chain((!node.keyspace.is_empty()).then_some(&passed_over));
@@ -100,13 +102,13 @@ pub(super) fn import(node: &Node) -> Result<(), ImportError> {
         if !node.keyspace.is_empty() || node.log.is_damaged() {
             let why = "this node already has data. Move the file elsewhere, or import it into a node with a \
                  different dir";
-            return Err(error_for(&files[new])(why));
+            return Err(error_with_path(&files[new])(why));
         }
     }
     let durably =
-        |done: io::Result<()>| done.and_then(|()| fs::sync_dir(&folder)).map_err(error_for(&importing));
-    let on_disk = || store.wait_durable_blocking(store.generation()).map_err(error_for(&folder));
-    let forget = || Import::new(node).begin(&Snapshot::default()).map_err(error_for(&folder));
+        |done: io::Result<()>| done.and_then(|()| fs::sync_dir(&folder)).map_err(error_with_path(&importing));
+    let on_disk = || store.wait_durable_blocking(store.generation()).map_err(error_with_path(&folder));
+    let forget = || Import::new(node).begin(&Snapshot::default()).map_err(error_with_path(&folder));
     if was_interrupted {
         // Remove the marker only after the partial import has been deleted.
         forget().and_then(|()| on_disk())?;
@@ -153,21 +155,21 @@ fn load(node: &Node, config: &Config, found: &Path) -> Result<(), ImportError> {
         files = vec![snapshot];
     }
     if files.is_empty() {
-        return Err(error_for(found)(format!(
+        return Err(error_with_path(found)(format!(
             "{}.manifest was not found: check the appendfilename setting",
             config.appendfilename
         )));
     }
     let mut import = Import::new(node);
     for (index, path) in files.iter().enumerate() {
-        let bytes = fs::read(path).map_err(error_for(path))?;
+        let bytes = fs::read(path).map_err(error_with_path(path))?;
         let commands = match index == 0 && (file::is_snapshot(&bytes) || path.ends_with(&config.dbfilename)) {
-            true => load_snapshot(&mut import, config, &bytes).map_err(error_for(path))?,
+            true => load_snapshot(&mut import, config, &bytes).map_err(error_with_path(path))?,
             false => &bytes,
         };
-        if !run_commands(&mut import, commands).map_err(error_for(path))? {
+        if !run_commands(&mut import, commands).map_err(error_with_path(path))? {
             if !config.load_truncated || index + 1 < files.len() {
-                return Err(error_for(path)(
+                return Err(error_with_path(path)(
                     "the last command or transaction is truncated: see aof-load-truncated",
                 ));
             }
@@ -175,7 +177,7 @@ fn load(node: &Node, config: &Config, found: &Path) -> Result<(), ImportError> {
         }
         tracing::info!(file = %path.display(), keys = node.keyspace.len(), "imported a Redis or Valkey file");
     }
-    claim_slots(node).map_err(error_for(found))
+    claim_slots(node).map_err(error_with_path(found))
 }
 
 /// Returns true if a snapshot was taken after the last write to these files.
@@ -190,8 +192,8 @@ fn is_newest(snapshot: &Path, files: &[PathBuf]) -> Result<bool, ImportError> {
     }
     // If the files were copied right after shutdown, only the older AOF base file reveals that. A single-file
     // AOF has commands appended after its snapshot, so its timestamp is inconclusive.
-    if is_copy(snapshot) || matches!(files, [base, _, ..] if is_copy(base)) {
-        return Err(error_for(snapshot)(
+    if is_copied_snapshot(snapshot) || matches!(files, [base, _, ..] if is_copied_snapshot(base)) {
+        return Err(error_with_path(snapshot)(
             "append-only files also exist, and the timestamps do not show which is newer. If the \
              old server had `appendonly yes`, move this file elsewhere. Otherwise, move the \
              append-only files",
@@ -202,7 +204,7 @@ fn is_newest(snapshot: &Path, files: &[PathBuf]) -> Result<bool, ImportError> {
 }
 
 /// Returns true if a snapshot file was written long after the snapshot was taken.
-fn is_copy(path: &Path) -> bool {
+fn is_copied_snapshot(path: &Path) -> bool {
     let writing_s = SAVE_S_MIN + fs::metadata(path).map_or(0, |file| file.len()) / SAVE_BYTES_PER_S_MIN;
     snapshot_time_s(path).is_some_and(|taken_s| mtime_s(path) > Some(taken_s.saturating_add(writing_s)))
 }
@@ -232,12 +234,12 @@ fn append_only_files(config: &Config) -> Result<Vec<PathBuf>, ImportError> {
                 .filter(|it| has_data(it))
                 .collect());
         }
-        text => text.map_err(error_for(&manifest))?,
+        text => text.map_err(error_with_path(&manifest))?,
     };
     let mut files = Vec::new();
     for line in text.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
         let (mut buffer, mut words) = (Vec::new(), Vec::new());
-        inline::split(line.as_bytes(), &mut buffer, &mut words).map_err(error_for(&manifest))?;
+        inline::split(line.as_bytes(), &mut buffer, &mut words).map_err(error_with_path(&manifest))?;
         let value = |name: &[u8]| {
             let pair = words.chunks_exact(2).find(|pair| buffer[pair[0].clone()] == *name)?;
             std::str::from_utf8(&buffer[pair[1].clone()]).ok()
@@ -248,7 +250,7 @@ fn append_only_files(config: &Config) -> Result<Vec<PathBuf>, ImportError> {
             // This file has been superseded by the base file.
             (Some(_), Some("h")) => {}
             _ => {
-                return Err(error_for(&manifest)(format!(
+                return Err(error_with_path(&manifest)(format!(
                     "no file name in line '{}'",
                     quoted(line.as_bytes())
                 )));
@@ -260,7 +262,7 @@ fn append_only_files(config: &Config) -> Result<Vec<PathBuf>, ImportError> {
 
 /// Imports the snapshot at the start of `bytes` and returns the remainder.
 fn load_snapshot<'b>(import: &mut Import<'_>, config: &Config, bytes: &'b [u8]) -> Result<&'b [u8], String> {
-    let clock = Clock::at(time::now_ms(), config).new_key();
+    let clock = Clock::at(time::now_ms(), config).initial_access_clock();
     let mut reader = SnapshotReader::open(bytes, clock).map_err(|error| error.to_string())?;
     while reader.advance().map_err(|error| error.to_string())? {}
     let rest = reader.rest();

@@ -47,7 +47,7 @@ pub fn open_files() -> Option<u64> {
 }
 
 /// The process's open file limit, if any.
-pub fn open_files_max() -> Option<u64> {
+pub fn open_file_limit() -> Option<u64> {
     rustix::process::getrlimit(rustix::process::Resource::Nofile).current
 }
 

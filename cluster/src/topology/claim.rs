@@ -56,7 +56,7 @@ impl Topology {
             // increase when slots move.
             let to = self.moves.migrating.get(&slot).filter(|_| self.moves.let_go.contains(&slot));
             let let_go = to.is_some_and(|to| self.shard_of(*to) == Some(shard));
-            let given_up = self.is_disclaimed(slot) || given.contains(slot) || let_go;
+            let given_up = self.is_claim_withdrawn(slot) || given.contains(slot) || let_go;
             let succeeds = |owner: &Member| given_up || (owner.shard == shard && owner.term < term);
             match self.owner(slot).map(|owner| (owner.id, owner.config_epoch, succeeds(owner))) {
                 Some((owner, held_since, false)) if held_since >= epoch => {
@@ -153,7 +153,7 @@ mod tests {
         let mut topology = three_nodes();
         topology.member_mut(id(2)).unwrap().config_epoch = Epoch(5);
         topology.claim(id(2), Epoch(5), &slots(&[1, 2]));
-        topology.disclaim(id(2), &slots(&[2]));
+        topology.update_claimed_slots(id(2), &slots(&[2]));
         assert_eq!(
             topology.owner(Slot::new(1).unwrap()).unwrap().id,
             id(2),
@@ -161,7 +161,7 @@ mod tests {
         );
         topology.claim(id(3), Epoch(4), &slots(&[1, 2]));
         assert_eq!(topology.member(id(3)).unwrap().slots(), &slots(&[1]));
-        assert!(!topology.is_disclaimed(Slot::new(1).unwrap()));
+        assert!(!topology.is_claim_withdrawn(Slot::new(1).unwrap()));
     }
 
     #[test]

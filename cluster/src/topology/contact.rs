@@ -78,7 +78,7 @@ impl Contact {
 
     /// Returns how long the peer has been silent while a reply is outstanding, in milliseconds. Returns
     /// `None` if no reply is outstanding.
-    pub fn silent_ms(&self, now: MonotonicTime) -> Option<u64> {
+    pub fn unresponsive_ms(&self, now: MonotonicTime) -> Option<u64> {
         let waiting = now.since(self.ping_sent?);
         Some(self.heard.map_or(waiting, |at| waiting.min(now.since(at))))
     }

@@ -35,7 +35,7 @@ pub(super) fn nodes_with_shards(topology: &Topology, clock: WallClock) -> String
         let tls_port = member.address.map_or(0, |address| address.tls_port);
         let tls_port = if tls_port == 0 { String::new() } else { format!(",tls-port={tls_port}") };
         let fields = format!(",shard-id={}{tls_port}", member.shard);
-        text.push_str(&line(topology, member, clock, &fields, false));
+        text.push_str(&format_line(topology, member, clock, &fields, false));
         text.push('\n');
     }
     text
@@ -44,10 +44,16 @@ pub(super) fn nodes_with_shards(topology: &Topology, clock: WallClock) -> String
 /// Formats a node as `id ip:port@bus-port[,hostname] flags primary ping-sent pong-received config-epoch
 /// link-state slot…`. Times are in Unix milliseconds.
 pub fn node(topology: &Topology, member: &Member, clock: WallClock, encrypted: bool) -> String {
-    line(topology, member, clock, "", encrypted)
+    format_line(topology, member, clock, "", encrypted)
 }
 
-fn line(topology: &Topology, member: &Member, clock: WallClock, fields: &str, encrypted: bool) -> String {
+fn format_line(
+    topology: &Topology,
+    member: &Member,
+    clock: WallClock,
+    fields: &str,
+    encrypted: bool,
+) -> String {
     let me = member.id == topology.my_id();
     let address =
         member.address.map_or_else(|| ":0@0".to_owned(), |a| a.for_transport(encrypted).to_string());

@@ -131,7 +131,7 @@ impl Member {
 
     /// True if the member is reachable and its link is open. When a process crashes, its link closes long
     /// before the node timeout expires.
-    pub fn is_linked(&self) -> bool {
+    pub fn is_connected(&self) -> bool {
         self.is_reachable() && self.contact.open_link().is_some()
     }
 }

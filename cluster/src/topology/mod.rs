@@ -166,13 +166,13 @@ impl Topology {
     }
 
     /// Number of nodes that own slots. A majority of these nodes forms a quorum.
-    pub fn size(&self) -> usize {
+    pub fn voter_count(&self) -> usize {
         self.members.values().filter(|m| m.is_voter()).count()
     }
 
     /// Number of nodes needed for a majority.
     pub fn majority(&self) -> usize {
-        self.size() / 2 + 1
+        self.voter_count() / 2 + 1
     }
 
     /// This node's records for a shard.
@@ -327,7 +327,7 @@ impl Topology {
 
     /// Applies the complete list of slots that a member claims. Any other slots that the member owns will be
     /// assigned to the next node that claims them.
-    pub fn disclaim(&mut self, id: NodeId, claimed: &SlotSet) {
+    pub fn update_claimed_slots(&mut self, id: NodeId, claimed: &SlotSet) {
         let Some(member) = self.members.get(&id) else { return };
         let given_up = member.slots.difference(claimed);
         let kept = member.slots.difference(&given_up);
@@ -335,7 +335,7 @@ impl Topology {
     }
 
     /// True if the slot's owner no longer claims it.
-    pub fn is_disclaimed(&self, slot: Slot) -> bool {
+    pub fn is_claim_withdrawn(&self, slot: Slot) -> bool {
         self.disclaimed.contains(slot)
     }
 

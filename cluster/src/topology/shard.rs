@@ -169,7 +169,7 @@ impl PrimaryState {
     }
 
     /// Returns the replicas that must persist a write before the primary considers it saved.
-    pub fn required_copies(&self, me: NodeId) -> BTreeSet<CopyId> {
+    pub fn required_replicas(&self, me: NodeId) -> BTreeSet<CopyId> {
         let pending = self.pending.iter().flat_map(|set| &set.copies);
         let named = self.committed.copies.iter().chain(pending).chain(&self.inherited);
         named.copied().filter(|copy| copy.node != me).collect()

@@ -15,7 +15,7 @@ pub struct PrimaryAddress {
 
 impl PrimaryAddress {
     /// Creates a primary address from a cluster node's address.
-    pub fn at(address: Address) -> PrimaryAddress {
+    pub fn from_address(address: Address) -> PrimaryAddress {
         PrimaryAddress { host: address.host(), port: address.port }
     }
 }

@@ -81,7 +81,7 @@ pub enum SlotOwner {
 
 impl Owners {
     /// The owner of this slot.
-    pub fn of(&self, slot: Slot) -> SlotOwner {
+    pub fn for_slot(&self, slot: Slot) -> SlotOwner {
         match self.0.owners[slot.index()] {
             NOBODY => SlotOwner::Unknown,
             MINE => SlotOwner::Me,
@@ -181,7 +181,7 @@ impl ClusterView {
     /// and this node can reply without contacting them. Checked just before replies are sent, so that a
     /// process that was paused does not send stale replies.
     #[inline]
-    pub fn is_leased(&self) -> bool {
+    pub fn has_lease(&self) -> bool {
         let until = self.leased_until.load(Ordering::Relaxed);
         let leased = until == u64::MAX || self.now().as_ms() < until;
         #[cfg(feature = "sim")]
@@ -200,19 +200,19 @@ impl ClusterView {
     }
 
     /// A counter that changes when the served slots or the lease change.
-    pub fn changes(&self) -> watch::Receiver<u64> {
+    pub fn watch_changes(&self) -> watch::Receiver<u64> {
         self.changes.subscribe()
     }
 
     /// True if this node currently serves the slot. This is the only check on the hot path.
     #[inline]
-    pub fn is_mine(&self, slot: Slot) -> bool {
+    pub fn serves_slot(&self, slot: Slot) -> bool {
         self.mine[slot.index() / 64].load(Ordering::Relaxed) & (1 << (slot.index() % 64)) != 0
     }
 
     /// The node that serves the slot.
     pub fn owner(&self, slot: Slot) -> Ownership {
-        if self.is_mine(slot) {
+        if self.serves_slot(slot) {
             return Ownership::Mine;
         }
         let table = Arc::clone(&self.table.read());
@@ -244,7 +244,7 @@ impl ClusterView {
     }
 
     /// True if the slot belongs to the primary that this node follows.
-    pub fn follows(&self, slot: Slot) -> bool {
+    pub fn replicates_slot(&self, slot: Slot) -> bool {
         self.table.read().followed.contains(slot)
     }
 
@@ -296,7 +296,7 @@ impl ClusterView {
             moving.extend(topology.pending_claims().map(|slot| (slot, Ownership::InTransfer)));
         }
         let names = topology.members().filter(|m| m.has_joined()).map(|m| m.id).collect();
-        self.serve_only(&served);
+        self.retain_served_slots(&served);
         let followed = topology.my_primary().map(|primary| primary.slots().clone()).unwrap_or_default();
         *self.table.write() = Arc::new(OwnerTable {
             up,
@@ -311,7 +311,7 @@ impl ClusterView {
         self.changes.send_modify(|count| *count += 1);
     }
 
-    fn serve_only(&self, slots: &SlotSet) {
+    fn retain_served_slots(&self, slots: &SlotSet) {
         for (word, keep) in self.mine.iter().zip(words(slots)) {
             word.fetch_and(keep, Ordering::Relaxed);
         }
@@ -357,7 +357,7 @@ mod tests {
         let owners = view.owners();
         let second = address(2).client().unwrap();
         assert_eq!(
-            [63, 64, 65].map(|n| owners.of(slot(n))),
+            [63, 64, 65].map(|n| owners.for_slot(slot(n))),
             [SlotOwner::Me, SlotOwner::At(second), SlotOwner::Unknown]
         );
         assert!(owners.is_owner(second) && !owners.is_owner(address(3).client().unwrap()));
@@ -385,7 +385,7 @@ mod tests {
         let view = ClusterView::down(false);
         view.update(&topology, true);
         view.update(&topology, false);
-        assert!(!view.is_mine(slot(1)) && !view.is_up());
+        assert!(!view.serves_slot(slot(1)) && !view.is_up());
         assert_eq!(view.owner(slot(1)), Ownership::Down { elsewhere: None });
         assert_eq!(view.owner(slot(2)), Ownership::Down { elsewhere: Some(address(2)) });
         assert_eq!(view.owner(slot(3)), Ownership::Unassigned);
@@ -400,7 +400,7 @@ mod tests {
         topology.moves.importing.insert(slot(2), id(2));
         let view = ClusterView::down(false);
         view.update(&topology, true);
-        assert!(!view.is_mine(slot(1)));
+        assert!(!view.serves_slot(slot(1)));
         assert_eq!(view.owner(slot(1)), Ownership::Migrating(address(3)));
         assert_eq!(view.owner(slot(2)), Ownership::Importing { from: Some(address(2)) });
         topology.moves.end(slot(1));

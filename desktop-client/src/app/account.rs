@@ -47,7 +47,7 @@ impl App {
     }
 
     /// Checks that the server in a link responds, without redeeming the link's invitation.
-    pub(super) fn try_server(&mut self, link: PageAddress, sender: &ComponentSender<App>) {
+    pub(super) fn probe_server(&mut self, link: PageAddress, sender: &ComponentSender<App>) {
         let Some(welcome) = &mut self.welcome else { return };
         let server = PageAddress { server: link.server.clone(), document: None, token: None };
         welcome.show_connecting(link);
@@ -225,7 +225,7 @@ impl Panel<Account> {
         };
         // This request may fail: a share link has no session to end, and the local token must be removed even
         // if the server is unreachable.
-        let ended = self.api.change(Method::DELETE, "/session", Value::Null).await;
+        let ended = self.api.send_command(Method::DELETE, "/session", Value::Null).await;
         self.parts.logins.remove_server(here).map_err(|error| {
             DirectoryError::Refused(tr!("Couldn’t remove your sign-in details: {error}.", error))
         })?;
@@ -256,7 +256,7 @@ impl Panel<Account> {
             if let Some(name) =
                 dialogs::prompt(&panel.window, [tr("Your name"), "", tr("Name"), tr("_Rename")], &name).await
             {
-                panel.api.change(Method::PATCH, &path, json!({ "name": name })).await?;
+                panel.api.send_command(Method::PATCH, &path, json!({ "name": name })).await?;
                 panel.parts.to.emit(AppMsg::Renamed(name));
                 panel.window.close();
             }

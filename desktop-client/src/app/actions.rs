@@ -71,7 +71,7 @@ pub(super) fn install(window: &adw::ApplicationWindow, sender: &ComponentSender<
         document_action("copy", sender, DocumentAction::Copy),
         document_action("move", sender, DocumentAction::Move),
         document_action("delete", sender, DocumentAction::Delete),
-        appearance(),
+        create_theme_action(),
     ]);
     let app = relm4::main_application();
     for (action, keys) in KEYS {
@@ -94,7 +94,7 @@ fn document_action(name: &str, sender: &ComponentSender<App>, ask: DocumentActio
 }
 
 /// Restores the saved theme, and creates the action that selects the light, dark or system theme.
-fn appearance() -> WindowAction {
+fn create_theme_action() -> WindowAction {
     let saved = preferences::load(APPEARANCE).unwrap_or_else(|| "default".to_owned());
     apply_theme(&saved);
     WindowAction::builder("appearance")

@@ -21,7 +21,7 @@ impl App {
     }
 
     /// Routes undo and redo to the comment being written. Returns true if it handled them.
-    pub(super) fn route_to_comment(&self, input: &PageInput) -> bool {
+    pub(super) fn route_undo_to_comment(&self, input: &PageInput) -> bool {
         match input {
             PageInput::Undo => self.window.comments.try_activate("text.undo"),
             PageInput::Redo => self.window.comments.try_activate("text.redo"),

@@ -19,9 +19,9 @@ use super::{App, AppMsg, OpenDocument, Page, text_files};
 use crate::convert::locale_name;
 use crate::i18n::{msgid, plural, tr};
 use crate::session::Api;
-use crate::session::room::driver::random_client;
+use crate::session::room::driver::random_client_id;
 use crate::sheet::page::SheetContent;
-use crate::ui::accessible::named;
+use crate::ui::accessible::with_accessible_name;
 
 const SEPARATORS: [(char, &str); 4] =
     [(',', msgid("Comma")), (';', msgid("Semicolon")), ('\t', msgid("Tab")), ('|', "|")];
@@ -123,10 +123,10 @@ async fn read(window: &adw::ApplicationWindow, path: PathBuf) -> Result<Option<I
         };
         options.text = Some(form);
     }
-    let imported = in_background(move || process::read(&bytes, &options, random_client())).await?;
+    let imported = in_background(move || process::read(&bytes, &options, random_client_id())).await?;
     let ImportedSpreadsheet { updates, losses } = imported.map_err(error_message)?;
     let heading = tr!("Open “{name}”?", name);
-    if !losses.is_empty() && !confirm_losses(window, &heading, &losses, tr("_Open")).await {
+    if !losses.is_empty() && !confirm_data_loss(window, &heading, &losses, tr("_Open")).await {
         return Ok(None);
     }
     Ok(Some(ImportedDocument { title: name, updates: updates.into_iter().map(Bytes::from).collect() }))
@@ -146,11 +146,11 @@ async fn write(window: &adw::ApplicationWindow, title: &str, content: SheetConte
     let make = move || {
         let sheet = (format != Format::Xlsx).then_some(content.sheet.as_str());
         // The displayed values may predate the last edit.
-        file::export(&content.workbook, &*file::values(&content.workbook)?, format, sheet)
+        file::export(&content.workbook, &*file::calculate_values(&content.workbook)?, format, sheet)
     };
     let made = in_background(make).await?.map_err(error_message)?;
     let heading = tr!("Export “{title}”?", title);
-    if !made.losses.is_empty() && !confirm_losses(window, &heading, &made.losses, tr("_Save")).await {
+    if !made.losses.is_empty() && !confirm_data_loss(window, &heading, &made.losses, tr("_Save")).await {
         return Ok(());
     }
     in_background(move || fs::write(&path, made.bytes)).await?.map_err(|error| error.to_string())
@@ -164,9 +164,9 @@ async fn print(
     pdf: Option<PathBuf>,
 ) -> Result<(), String> {
     let make = move || {
-        let values = file::values(&content.workbook).map_err(error_message)?;
-        let sheet = content.workbook.sheet_named(&content.sheet).ok_or_else(String::new)?;
-        values.pages(&content.workbook, sheet).map_err(|_| {
+        let values = file::calculate_values(&content.workbook).map_err(error_message)?;
+        let sheet = content.workbook.sheet_by_name(&content.sheet).ok_or_else(String::new)?;
+        values.paginate(&content.workbook, sheet).map_err(|_| {
             tr("Too many pages. To print part of the sheet, create a range named “Print_Area”.").to_owned()
         })
     };
@@ -257,7 +257,7 @@ async fn prompt_import_options(
 }
 
 fn dropdown(name: &str, options: &[&str], chosen: usize) -> gtk::DropDown {
-    let choice: gtk::DropDown = named(name);
+    let choice: gtk::DropDown = with_accessible_name(name);
     choice.set_model(Some(&gtk::StringList::new(options)));
     choice.set_selected(chosen as u32);
     choice.set_tooltip_text(Some(name));
@@ -278,7 +278,7 @@ fn show_rows(grid: &gtk::Grid, rows: &[Vec<String>]) {
 }
 
 /// Lists the content that will be lost and asks the user whether to continue.
-pub(super) async fn confirm_losses(
+pub(super) async fn confirm_data_loss(
     window: &adw::ApplicationWindow,
     heading: &str,
     losses: &Losses,

@@ -249,7 +249,7 @@ impl Component for App {
         } else if let Some(file) = init.options.file {
             sender.input(AppMsg::OpenFile(Some(file)));
         } else {
-            app.last = app.memory.last();
+            app.last = app.memory.last_document();
         }
         ComponentParts { model: app, widgets: () }
     }
@@ -278,10 +278,10 @@ impl Component for App {
             AppMsg::AskAbout(ask, id) => self.run_document_action(ask, id, root, &sender),
             AppMsg::Request(request) => self.request(request),
             AppMsg::SignIn(link, is_remembered) => self.sign_in(link, is_remembered, &sender),
-            AppMsg::Connect(link) => self.try_server(link, &sender),
+            AppMsg::Connect(link) => self.probe_server(link, &sender),
             AppMsg::SignOut(here) => self.sign_out(here, &sender),
             AppMsg::Renamed(name) => self.rename_user(name, &sender),
-            AppMsg::Trashed(id, status) => self.show_trashed(&id, &status, &sender),
+            AppMsg::Trashed(id, status) => self.show_trash_notice(&id, &status, &sender),
             AppMsg::Notice(words) => self.window.toast(&words),
             AppMsg::RemoveOtherRoots => {
                 // The focused button is about to disappear.
@@ -291,7 +291,7 @@ impl Component for App {
                 }
             }
             AppMsg::Comment => self.window.comments.begin(),
-            AppMsg::ToPage(input) if self.route_to_comment(&input) => {}
+            AppMsg::ToPage(input) if self.route_undo_to_comment(&input) => {}
             AppMsg::ToPage(input) => {
                 if let Some(open) = &self.open {
                     open.page.emit(input);
@@ -309,8 +309,8 @@ impl Component for App {
                     self.window.toast(&error.to_string());
                 }
             }
-            AppMsg::Shortcuts => dialogs::shortcuts(root),
-            AppMsg::About => dialogs::about(root),
+            AppMsg::Shortcuts => dialogs::show_shortcuts(root),
+            AppMsg::About => dialogs::show_about(root),
             AppMsg::Closing if self.window.comments.has_drafts() => prompts::confirm_quit(root, &sender),
             AppMsg::Closing | AppMsg::Quit => {
                 self.commit_input();
@@ -339,7 +339,7 @@ impl App {
     }
 
     /// Keeps the current document open if the new document fails to open.
-    fn keep_page(&mut self) {
+    fn keep_page_as_fallback(&mut self) {
         self.is_creating = false;
         self.window.discard_type_ahead();
         if let Some(open) = &self.open {
@@ -401,10 +401,10 @@ impl App {
         }
         if let Some((id, kind)) = created {
             self.open(id.clone(), kind, false, sender);
-            self.fill_from_file(&id, kind);
+            self.apply_imported_file(&id, kind);
         }
         if self.is_creating && !notices.is_empty() {
-            self.keep_page();
+            self.keep_page_as_fallback();
         }
         for (id, kind) in unsaved {
             self.warn_unsaved(id, kind, sender);
@@ -415,7 +415,7 @@ impl App {
     }
 
     /// Applies an imported file's edits to the document created for it.
-    fn fill_from_file(&mut self, id: &DocumentId, kind: DocumentKind) {
+    fn apply_imported_file(&mut self, id: &DocumentId, kind: DocumentKind) {
         let Some(updates) = self.from_file.take().filter(|_| kind == DocumentKind::Sheet) else { return };
         // If the new document could not be opened, the old one is still there.
         let Some(open) = self.open.as_ref().filter(|open| open.handle.document == *id) else { return };
@@ -468,7 +468,7 @@ impl App {
             self.show_peers();
         }
         if has_new_access {
-            self.introduce_user();
+            self.publish_user_name();
         }
         if is_denied {
             self.check_trash(id.clone(), sender);
@@ -493,7 +493,7 @@ impl App {
             PageOutput::TakesKeys => self.window.keys.replay(),
             PageOutput::Summary(words) => {
                 self.window.show_summary(&words);
-                self.window.comments.touch();
+                self.window.comments.mark_changed();
             }
             PageOutput::UndoState { can_undo, can_redo } => self.window.show_undo(can_undo, can_redo),
             PageOutput::Notice(words) => self.window.toast(&words),

@@ -54,8 +54,8 @@ impl App {
         make: bool,
         sender: &ComponentSender<App>,
     ) {
-        if self.open.as_ref().is_some_and(|open| open.is(&id, kind)) {
-            self.window.fold_sidebar();
+        if self.open.as_ref().is_some_and(|open| open.matches(&id, kind)) {
+            self.window.collapse_sidebar();
             if let Some(open) = &self.open {
                 open.page.emit(PageInput::Focus);
             }
@@ -67,7 +67,7 @@ impl App {
             Ok(open) => open,
             Err(error) => {
                 self.window.toast(&error.to_string());
-                return self.keep_page();
+                return self.keep_page_as_fallback();
             }
         };
         self.window.show_page(open.page.widget(), self.server.document_url(&id).is_some());
@@ -93,7 +93,7 @@ impl App {
         self.hidden.retain(|hidden| hidden.handle.document != id);
         self.hidden.truncate(HIDDEN_PAGES_MAX);
         self.release_closed_pages();
-        self.introduce_user();
+        self.publish_user_name();
         self.save_last_document();
         self.show_title();
     }
@@ -150,7 +150,7 @@ impl App {
         sender: &ComponentSender<App>,
     ) -> Result<OpenDocument, SendError> {
         let session = self.session.as_mut().ok_or(SendError::Ended)?;
-        if let Some(index) = self.hidden.iter().position(|hidden| hidden.is(id, kind)) {
+        if let Some(index) = self.hidden.iter().position(|hidden| hidden.matches(id, kind)) {
             session.show(&self.hidden[index].handle)?;
             let open = OpenDocument { peers: Vec::new(), ..self.hidden.remove(index) };
             open.page.emit(PageInput::Returned);
@@ -163,7 +163,7 @@ impl App {
         };
         Ok(OpenDocument {
             handle,
-            subject: page.subject(),
+            subject: page.comment_target(),
             page,
             status: DocumentStatus::default(),
             other_roots: OtherRoots::default(),
@@ -192,7 +192,7 @@ impl OpenDocument {
         }
     }
 
-    fn is(&self, id: &DocumentId, kind: DocumentKind) -> bool {
+    fn matches(&self, id: &DocumentId, kind: DocumentKind) -> bool {
         self.handle.document == *id && self.handle.kind == kind
     }
 }
@@ -218,10 +218,10 @@ impl Page {
         })
     }
 
-    fn subject(&self) -> Rc<dyn CommentTarget> {
+    fn comment_target(&self) -> Rc<dyn CommentTarget> {
         match self {
-            Page::Text(page) => page.model().subject(),
-            Page::Sheet(page) => page.model().subject(),
+            Page::Text(page) => page.model().comment_target(),
+            Page::Sheet(page) => page.model().comment_target(),
         }
     }
 

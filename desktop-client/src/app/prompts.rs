@@ -113,7 +113,7 @@ impl App {
             (DocumentAction::Star, _) => {
                 let method = if facts.starred { Method::DELETE } else { Method::PUT };
                 run_after_prompt(async { Some(()) }, sender, async move |()| {
-                    api.change(method, &format!("/stars/{name}"), Value::Null).await
+                    api.send_command(method, &format!("/stars/{name}"), Value::Null).await
                 });
             }
             (DocumentAction::Copy, _) => {
@@ -137,8 +137,12 @@ impl App {
                     &facts.folder,
                 );
                 run_after_prompt(answer, sender, async move |folder| {
-                    api.change(Method::PATCH, &format!("/documents/{name}"), json!({ "folder": folder }))
-                        .await
+                    api.send_command(
+                        Method::PATCH,
+                        &format!("/documents/{name}"),
+                        json!({ "folder": folder }),
+                    )
+                    .await
                 });
             }
         }
@@ -151,7 +155,7 @@ impl App {
             return;
         };
         let path = format!("/recent/{}", path_segment(id.as_str()));
-        relm4::spawn_local(async move { api.change(Method::PUT, &path, Value::Null).await });
+        relm4::spawn_local(async move { api.send_command(Method::PUT, &path, Value::Null).await });
     }
 
     fn is_online(&self) -> bool {

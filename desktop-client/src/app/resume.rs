@@ -51,7 +51,7 @@ impl App {
 
     /// Marks the listed documents that have a local copy.
     pub(super) fn mark_offline_documents(&self) {
-        self.window.sidebar.mark_offline(|entry| self.memory.is_available_offline(entry));
+        self.window.sidebar.mark_available_offline(|entry| self.memory.is_available_offline(entry));
     }
 
     /// Clears the list from the screen and from the local cache.
@@ -81,6 +81,6 @@ impl App {
     pub(super) fn save_last_document(&self) {
         let Some(open) = &self.open else { return };
         let place = open.position();
-        self.memory.save_last(&LastDocument { document: open.handle.document.to_string(), place });
+        self.memory.save_last_document(&LastDocument { document: open.handle.document.to_string(), place });
     }
 }

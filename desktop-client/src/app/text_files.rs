@@ -22,7 +22,7 @@ use serde_json::Value;
 use shared::limits::FILE_BYTES_MAX;
 
 use super::AppMsg;
-use super::files::{choose_file, confirm_losses, error_message, in_background, show_message};
+use super::files::{choose_file, confirm_data_loss, error_message, in_background, show_message};
 use crate::convert::locale_name;
 use crate::i18n::{tr, trn};
 use crate::session::url::path_segment;
@@ -56,14 +56,16 @@ pub(super) async fn open(
     let address = format!("/files?name={}{}", path_segment(&name), if path.is_dir() { ".zip" } else { "" });
     let file = Bytes::from(in_background(move || read_or_zip(&path)).await??);
     let send = async |address: &str| {
-        let answer =
-            api.bytes(Method::POST, address, Body::File(file.clone())).await.map_err(|it| it.to_string())?;
+        let answer = api
+            .fetch_bytes(Method::POST, address, Body::File(file.clone()))
+            .await
+            .map_err(|it| it.to_string())?;
         serde_json::from_slice::<ImportResponse>(&answer)
             .map_err(|_| tr("The server sent an invalid response.").to_owned())
     };
     let mut made = send(&format!("{address}&lossless=1")).await?;
     if made.id.is_none()
-        && confirm_losses(window, &tr!("Open “{name}”?", name), &made.not_kept, tr("_Open")).await
+        && confirm_data_loss(window, &tr!("Open “{name}”?", name), &made.not_kept, tr("_Open")).await
     {
         made = send(&address).await?;
     }
@@ -99,7 +101,7 @@ pub(super) fn print(window: &adw::ApplicationWindow, handle: DocumentHandle, tit
         let printed = async {
             let (text, flow, losses) = prepare_for_print(&handle, &title, source).await?;
             if losses.is_empty()
-                || confirm_losses(&window, &tr!("Print “{title}”?", title), &losses, tr("_Print")).await
+                || confirm_data_loss(&window, &tr!("Print “{title}”?", title), &losses, tr("_Print")).await
             {
                 print::print(window.upcast_ref(), &title, text, flow, None).await?;
             }
@@ -119,7 +121,7 @@ async fn write(
 ) -> Result<(), String> {
     let heading = tr!("Export “{title}”?", title);
     let place = async |name: &str, losses: &Losses| {
-        if !losses.is_empty() && !confirm_losses(window, &heading, losses, tr("_Save")).await {
+        if !losses.is_empty() && !confirm_data_loss(window, &heading, losses, tr("_Save")).await {
             return None;
         }
         choose_file(window, gtk::FileChooserAction::Save, tr("Export"), tr("_Save"), Some(name)).await
@@ -188,12 +190,12 @@ async fn fetch_embeds(
         let path = embed.path(handle.document.as_str());
         let shown = format!("{path}?locale={locale}");
         let content = match embed {
-            Embed::Picture(_) => match api.bytes(Method::GET, &path, Body::Empty).await {
+            Embed::Picture(_) => match api.fetch_bytes(Method::GET, &path, Body::Empty).await {
                 Ok(bytes) if !is_usable(bytes.clone()).await => continue,
                 answer => answer.map(|bytes| EmbedContent::Picture(bytes.into())),
             },
             Embed::Range { .. } => api.get(&shown).await.map(EmbedContent::Cells),
-            Embed::Chart { .. } => match api.bytes(Method::GET, &shown, Body::Empty).await {
+            Embed::Chart { .. } => match api.fetch_bytes(Method::GET, &shown, Body::Empty).await {
                 Ok(svg) => Ok(EmbedContent::Picture(
                     in_background(move || render_png(&svg)).await?.unwrap_or_default(),
                 )),

@@ -28,7 +28,7 @@ impl App {
     }
 
     /// Shows the trash notice, unless the user has navigated away or still has unsaved changes to copy.
-    pub(super) fn show_trashed(
+    pub(super) fn show_trash_notice(
         &mut self,
         id: &DocumentId,
         status: &TrashStatus,
@@ -64,6 +64,6 @@ impl App {
             .description(hint)
             .child(&restore);
         self.close_page();
-        self.window.show_trashed(&page.build());
+        self.window.show_trash_notice(&page.build());
     }
 }

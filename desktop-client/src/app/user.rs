@@ -34,7 +34,7 @@ pub(super) fn restore(user: &Collaborator, flags: &DesktopArgs) -> Collaborator 
         store(DEVICE, device);
         device
     });
-    Collaborator::new(&name, flags.color.as_deref()).identified_by(None, Some(&device.to_string()))
+    Collaborator::new(&name, flags.color.as_deref()).with_identity(None, Some(&device.to_string()))
 }
 
 /// Creates the bar that prompts for the user's name. The bar is initially hidden and never grabs focus.
@@ -56,7 +56,7 @@ pub(super) fn name_prompt() -> gtk::Box {
 
 impl App {
     /// Publishes the user's name in the open document, and prompts for a name if none is set.
-    pub(super) fn introduce_user(&self) {
+    pub(super) fn publish_user_name(&self) {
         let Some(open) = &self.open else { return };
         // If the session is busy, the previous name stays in effect.
         let _ = open.handle.set_presence(USER, json!(self.user()));
@@ -88,7 +88,7 @@ impl App {
         let Some(open) = &self.open else { return self.person.clone() };
         let Access { name, user, .. } = &open.status.access;
         Collaborator::new(name.as_ref().unwrap_or(&self.person.name), self.start.flags.color.as_deref())
-            .identified_by(user.as_deref(), self.person.device.as_deref())
+            .with_identity(user.as_deref(), self.person.device.as_deref())
     }
 
     pub(super) fn prompt_for_name(
@@ -101,7 +101,7 @@ impl App {
         let to = sender.input_sender().clone();
         run_after_prompt(answer, sender, async move |name| {
             if let Some(id) = member {
-                api.change(Method::PATCH, &format!("/members/{id}"), json!({ "name": name })).await?;
+                api.send_command(Method::PATCH, &format!("/members/{id}"), json!({ "name": name })).await?;
             }
             to.emit(AppMsg::Renamed(name));
             Ok(())
@@ -113,7 +113,7 @@ impl App {
         store(NAME, &name);
         self.window.comments.set_name(&name);
         self.person.name = name;
-        self.introduce_user();
+        self.publish_user_name();
         // For members, the display name is fixed when the connection is opened.
         if let Some(open) = self.open.as_ref().filter(|open| open.status.access.member.is_some()) {
             let (id, kind) = (open.handle.document.clone(), open.handle.kind);

@@ -6,7 +6,7 @@ use relm4::{adw, gtk};
 use crate::i18n::tr;
 use crate::session::DirectoryError;
 use crate::session::url::PageAddress;
-use crate::ui::accessible::named;
+use crate::ui::accessible::with_accessible_name;
 
 /// The command that starts a server.
 const HOST_COMMAND: &str = "rustidocs-server --data docs --listen 0.0.0.0:8080";
@@ -27,7 +27,7 @@ impl WelcomePage {
     /// Calls `on_connect` with the link that the user enters.
     pub(super) fn new(on_connect: impl Fn(PageAddress) + Clone + 'static) -> WelcomePage {
         let prompt = tr("Server address or invitation link");
-        let field: gtk::Entry = named(prompt);
+        let field: gtk::Entry = with_accessible_name(prompt);
         field.set_placeholder_text(Some("https://docs.example.com"));
         field.set_input_purpose(gtk::InputPurpose::Url);
         field.set_hexpand(true);

@@ -17,7 +17,7 @@ use crate::page::PageInput;
 use crate::session::collaborator::Peer;
 use crate::session::status::DocumentStatus;
 use crate::session::{Collaborator, Listing};
-use crate::ui::accessible::{menu_button, named};
+use crate::ui::accessible::{menu_button, with_accessible_name};
 use crate::ui::adaptive::show_if_fits;
 use crate::ui::banner::Banner;
 use crate::ui::collaborators::Collaborators;
@@ -165,7 +165,7 @@ impl MainWindow {
         self.enable("share", can_share);
         self.enable("comments", can_share);
         self.show_undo(false, false);
-        self.fold_sidebar();
+        self.collapse_sidebar();
     }
 
     /// Hides the page while its document is unavailable, and shows it once loaded.
@@ -191,7 +191,7 @@ impl MainWindow {
         self.leave_page(CLOSED);
     }
 
-    pub(super) fn show_trashed(&self, page: &adw::StatusPage) {
+    pub(super) fn show_trash_notice(&self, page: &adw::StatusPage) {
         self.stack.child_by_name(TRASHED).inspect(|earlier| self.stack.remove(earlier));
         self.stack.add_named(page, Some(TRASHED));
         self.leave_page(TRASHED);
@@ -228,7 +228,7 @@ impl MainWindow {
 
     /// Hides the sidebar after the user selects an item, if the window is so narrow that the sidebar covers
     /// the page.
-    pub(super) fn fold_sidebar(&self) {
+    pub(super) fn collapse_sidebar(&self) {
         if self.flap.is_folded() {
             self.flap.set_reveal_flap(false);
         }
@@ -320,7 +320,7 @@ fn page_header(
     share: &gtk::Button,
     menu: &gtk::MenuButton,
 ) -> adw::HeaderBar {
-    let toggle: gtk::ToggleButton = named(tr("Show documents"));
+    let toggle: gtk::ToggleButton = with_accessible_name(tr("Show documents"));
     toggle.set_icon_name("sidebar-show-symbolic");
     toggle.set_tooltip_text(Some(tr("Documents (F9)")));
     toggle.set_focus_on_click(false);

@@ -59,7 +59,11 @@ impl Api {
     /// # Errors
     ///
     /// See [`Api::call`].
-    pub async fn field<T: DeserializeOwned>(&self, path: &str, field: &str) -> Result<T, DirectoryError> {
+    pub async fn fetch_field<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        field: &str,
+    ) -> Result<T, DirectoryError> {
         read(self.get::<Value>(path).await?.get_mut(field).map(Value::take).unwrap_or_default())
     }
 
@@ -76,7 +80,7 @@ impl Api {
         body: Value,
     ) -> Result<T, DirectoryError> {
         let body = if body.is_null() { Body::Empty } else { Body::Json(body) };
-        read(serde_json::from_slice(&self.bytes(method, path, body).await?).unwrap_or_default())
+        read(serde_json::from_slice(&self.fetch_bytes(method, path, body).await?).unwrap_or_default())
     }
 
     /// Sends a request and returns the raw response body.
@@ -84,7 +88,7 @@ impl Api {
     /// # Errors
     ///
     /// Fails if the document service is not configured, is unreachable or rejects the request.
-    pub async fn bytes(&self, method: Method, path: &str, body: Body) -> Result<Bytes, DirectoryError> {
+    pub async fn fetch_bytes(&self, method: Method, path: &str, body: Body) -> Result<Bytes, DirectoryError> {
         let unsent = |error: SendError| DirectoryError::Unavailable(error.to_string());
         let (answer, answered) = oneshot::channel();
         send(&self.0, SessionCommand::Call(ApiCall { method, path: path.to_owned(), body, answer }))
@@ -97,7 +101,7 @@ impl Api {
     /// # Errors
     ///
     /// See [`Api::call`].
-    pub async fn change(&self, method: Method, path: &str, body: Value) -> Result<(), DirectoryError> {
+    pub async fn send_command(&self, method: Method, path: &str, body: Value) -> Result<(), DirectoryError> {
         self.call::<Value>(method, path, body).await.map(drop)
     }
 }

@@ -36,7 +36,7 @@ mod tests {
                 let field = |index| user.split('=').nth(index).filter(|field| !field.is_empty());
                 let color = field(1).map_or("", |color| PALETTE[color.parse::<usize>().unwrap()]);
                 let peer = peer(client, field(0).unwrap(), color);
-                Peer { person: peer.person.identified_by(field(2), field(3)), ..peer }
+                Peer { person: peer.person.with_identity(field(2), field(3)), ..peer }
             };
             let mut peers: Vec<Peer> = (0..).zip(users.split(", ")).map(user).collect();
             let (own, others) = peers.split_first_mut().unwrap();

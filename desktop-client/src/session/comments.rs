@@ -101,7 +101,7 @@ impl CommentStore {
     }
 
     /// Returns a document's pending commands.
-    pub fn unsent(&self, document: &DocumentId) -> Vec<PendingCommand> {
+    pub fn pending_commands(&self, document: &DocumentId) -> Vec<PendingCommand> {
         self.unsent.borrow().iter().filter(|it| it.document == document.as_str()).cloned().collect()
     }
 
@@ -111,13 +111,13 @@ impl CommentStore {
     ///
     /// Returns an error message if too many commands are pending or the write fails.
     pub fn push(&self, document: &DocumentId, name: &str, action: CommentAction) -> Result<(), String> {
-        if self.unsent(document).len() >= UNSENT_MAX {
+        if self.pending_commands(document).len() >= UNSENT_MAX {
             return Err(tr("Too many unsent comments. Reconnect to add more.").to_owned());
         }
         let id = Some(format!("{:012x}{:016x}", now_ms(), rng::random_u64()));
         let command = CommentCommand { id, name: Some(name.to_owned()), action };
         let unsent = PendingCommand { document: document.to_string(), command, refusal: None };
-        replace(&self.path(unsent.id()), &json!(unsent).to_string(), true)
+        replace_file(&self.path(unsent.id()), &json!(unsent).to_string(), true)
             .map_err(|error| tr!("Couldn’t save the comment on this computer: {error}.", error))?;
         self.unsent.borrow_mut().push(unsent);
         Ok(())
@@ -146,7 +146,7 @@ impl CommentStore {
         if let Some(unsent) = self.unsent.borrow_mut().iter_mut().find(|it| it.id() == id) {
             unsent.refusal = refusal;
             // If this fails, the command is resent the next time the app starts.
-            let _ = replace(&self.path(id), &json!(unsent).to_string(), true);
+            let _ = replace_file(&self.path(id), &json!(unsent).to_string(), true);
         }
     }
 
@@ -174,7 +174,7 @@ impl CommentStore {
         // If caching fails, the app just shows fewer comments when started offline.
         let _ = match &list.threads {
             Some(threads) if threads.is_empty() => fs::remove_file(file),
-            Some(threads) => replace(&file, &serde_json::to_string(threads).unwrap_or_default(), false),
+            Some(threads) => replace_file(&file, &serde_json::to_string(threads).unwrap_or_default(), false),
             None => Ok(()),
         };
         Ok(list)
@@ -202,7 +202,7 @@ fn address(document: &str) -> String {
 }
 
 /// Atomically replaces a file, making it readable only by its owner.
-fn replace(path: &Path, json: &str, is_durable: bool) -> io::Result<()> {
+fn replace_file(path: &Path, json: &str, is_durable: bool) -> io::Result<()> {
     let (folder, beside) =
         (path.parent().unwrap_or(path), path.with_extension(rng::random_u64().to_string()));
     fs::create_private_dir(folder)?;

@@ -136,7 +136,7 @@ impl Mailbox {
     }
 
     /// Calls `window` whenever there are new events. Never returns.
-    pub async fn wake(&self, window: impl Fn()) {
+    pub async fn run_wake_loop(&self, window: impl Fn()) {
         let mut next = Instant::now();
         loop {
             self.shared.news.notified().await;
@@ -180,7 +180,7 @@ mod tests {
             let waker = mailbox.clone();
             let task = tokio::spawn(async move {
                 waker
-                    .wake(|| {
+                    .run_wake_loop(|| {
                         count.fetch_add(1, Ordering::Relaxed);
                     })
                     .await;

@@ -68,7 +68,7 @@ use journal::StateDir;
 use limits::EDIT_QUEUE_MAX;
 use mailbox::Mailbox;
 pub use mailbox::{DocumentEvents, EventBatch, OpenRequestId};
-use room::driver::{RoomCommand, RoomContext, RoomOptions, random_client};
+use room::driver::{RoomCommand, RoomContext, RoomOptions, random_client_id};
 pub use server::ServerAddress;
 use worker::{SessionCommand, Worker};
 
@@ -159,7 +159,7 @@ impl SessionHandle {
         make: bool,
     ) -> Result<DocumentHandle, SendError> {
         self.last_opening_id += 1;
-        let (opening_id, client) = (self.last_opening_id, random_client());
+        let (opening_id, client) = (self.last_opening_id, random_client_id());
         let opening = RoomOptions { document: document.clone(), kind, client, id: opening_id, make };
         self.send(SessionCommand::Open(opening))?;
         self.shown = opening_id;
@@ -238,7 +238,7 @@ impl DocumentHandle {
             document,
             kind: DocumentKind::Text,
             opening_id: OpenRequestId::MAX,
-            client: random_client(),
+            client: random_client_id(),
             commands,
         }
     }

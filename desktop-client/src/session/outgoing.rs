@@ -73,7 +73,7 @@ impl OutgoingEdits {
     }
 
     /// Returns true if the session has exited and accepts no more edits. The page must then close.
-    pub fn has_ended(&self) -> bool {
+    pub fn is_session_closed(&self) -> bool {
         self.ended.get()
     }
 }
@@ -90,9 +90,9 @@ mod tests {
         let (handle, mut sent) = handle(DocumentKind::Text, 1);
         let outgoing = OutgoingEdits::new(handle);
         outgoing.push(Bytes::from_static(b"heard"));
-        assert_eq!((sent.take().0.len(), outgoing.has_ended()), (1, false));
+        assert_eq!((sent.take().0.len(), outgoing.is_session_closed()), (1, false));
         drop(sent);
         outgoing.push(Bytes::from_static(b"unheard"));
-        assert!(outgoing.has_ended());
+        assert!(outgoing.is_session_closed());
     }
 }

@@ -58,7 +58,7 @@ impl PendingEdits {
     }
 
     /// Returns the edits after the given sequence number.
-    pub fn after(&self, number: u64) -> impl Iterator<Item = &LocalEdit> {
+    pub fn edits_after(&self, number: u64) -> impl Iterator<Item = &LocalEdit> {
         let start = self.edits.partition_point(|edit| edit.last <= number);
         self.edits.range(start..)
     }
@@ -79,7 +79,7 @@ impl PendingEdits {
     }
 
     /// Sequence number of the last edit ever added, or 0 if none.
-    pub fn last(&self) -> u64 {
+    pub fn last_sequence_number(&self) -> u64 {
         self.last
     }
 
@@ -194,7 +194,7 @@ mod tests {
                 prop_assert_eq!(pending.iter().map(|edit| edit.first).collect::<Vec<_>>(), model.clone());
                 prop_assert_eq!(pending.edit_count(), model.len() as u64);
                 prop_assert_eq!(pending.bytes(), model.len() * update.len());
-                prop_assert_eq!(pending.after(20).map(|edit| edit.last).collect::<Vec<_>>(),
+                prop_assert_eq!(pending.edits_after(20).map(|edit| edit.last).collect::<Vec<_>>(),
                     model.iter().copied().filter(|&n| n > 20).collect::<Vec<_>>());
             }
         }

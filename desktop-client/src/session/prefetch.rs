@@ -40,7 +40,7 @@ impl Prefetcher {
         let mut downloads = BTreeMap::new();
         loop {
             self.listed.notified().await;
-            while !self.pass(&context, &mut downloads).await {
+            while !self.run_pass(&context, &mut downloads).await {
                 sleep(PASS_INTERVAL).await;
             }
             sleep(PASS_INTERVAL).await;
@@ -48,7 +48,7 @@ impl Prefetcher {
     }
 
     /// Downloads missing or outdated documents. Returns false if a retry is needed.
-    async fn pass(&self, context: &RoomContext, downloads: &mut BTreeMap<DocumentId, Instant>) -> bool {
+    async fn run_pass(&self, context: &RoomContext, downloads: &mut BTreeMap<DocumentId, Instant>) -> bool {
         downloads.retain(|_, at| at.elapsed() < REFRESH_INTERVAL);
         let mut is_done = true;
         for (view, count) in VIEWS {
@@ -71,18 +71,19 @@ impl Prefetcher {
 
     fn needs_download(&self, RoomContext { folder, .. }: &RoomContext, entry: &DocumentEntry) -> bool {
         let is_current = |downloaded: Vec<u8>| downloaded == entry.facts.modified.to_string().as_bytes();
-        !folder.has_copy(&entry.id, entry.kind)
+        !folder.has_local_copy(&entry.id, entry.kind)
             || !(self.opened.lock().contains(&entry.id)
-                || fs::read(folder.downloaded_path(&entry.id)).is_ok_and(is_current))
+                || fs::read(folder.download_marker_path(&entry.id)).is_ok_and(is_current))
     }
 
     async fn download(&self, context: &RoomContext, entry: &DocumentEntry) -> Result<(), DirectoryError> {
         let path = format!("/documents/{}?format=yjs", path_segment(entry.id.as_str()));
         let state = context.directory.call(Method::GET, &path, Body::Empty).await?;
         // The user may have opened the document in the meantime.
-        if self.needs_download(context, entry) && context.store_copy(&entry.id, entry.kind, &state) {
+        if self.needs_download(context, entry) && context.store_local_copy(&entry.id, entry.kind, &state) {
             // Without this file, the document is merely downloaded again.
-            let _ = fs::write(context.folder.downloaded_path(&entry.id), entry.facts.modified.to_string());
+            let _ =
+                fs::write(context.folder.download_marker_path(&entry.id), entry.facts.modified.to_string());
         }
         Ok(())
     }

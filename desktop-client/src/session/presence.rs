@@ -54,7 +54,7 @@ impl RoomPresence {
     }
 
     /// Hides the user from peers, or shows them again.
-    pub fn set_away(&mut self, is_away: bool) {
+    pub fn set_hidden(&mut self, is_away: bool) {
         self.unsaid |= std::mem::replace(&mut self.is_away, is_away) != is_away;
     }
 
@@ -88,14 +88,14 @@ impl RoomPresence {
     }
 
     /// Time of the next [`RoomPresence::message`]. `None` if there is nothing to send.
-    pub fn due_ms(&self) -> Option<u64> {
+    pub fn next_message_at_ms(&self) -> Option<u64> {
         let wait = u64::try_from(CARET_WAIT.as_millis()).unwrap_or(u64::MAX);
         self.unsaid.then(|| self.said_ms.map_or(0, |said| said.saturating_add(wait)))
     }
 
     /// The awareness message to send, if one is due. It carries only the latest caret.
     pub fn message(&mut self, now_ms: u64) -> Option<Vec<u8>> {
-        self.due_ms().filter(|due| *due <= now_ms)?;
+        self.next_message_at_ms().filter(|due| *due <= now_ms)?;
         self.unsaid = false;
         self.said_ms = Some(now_ms);
         if self.is_away {
@@ -135,7 +135,7 @@ fn peer(client: ClientId, state: &str) -> Option<Peer> {
     let user = state.get(USER)?;
     let word = |name: &str| user.get(name).and_then(Value::as_str);
     let person = Collaborator::new(word("name").unwrap_or_default(), word("color"))
-        .identified_by(word("id"), word("device"));
+        .with_identity(word("id"), word("device"));
     let caret = state.get(CURSOR).and_then(|cursor| serde_json::from_value::<Caret>(cursor.clone()).ok());
     Some(Peer { client, person, caret, state })
 }
@@ -187,7 +187,7 @@ mod tests {
         let (mut ana, mut ben) = (ana(), RoomPresence::new(2, &Collaborator::new("Ben", None)));
         for (is_away, now_ms) in [(false, 0), (true, 100), (false, 60_000)] {
             ana.tick(now_ms);
-            ana.set_away(is_away);
+            ana.set_hidden(is_away);
             ben.receive(&ana.message(now_ms).unwrap(), now_ms);
             assert_eq!(ben.peers().is_empty(), is_away);
         }

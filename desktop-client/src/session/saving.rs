@@ -46,7 +46,7 @@ impl SaveTracker {
 
     /// Returns the save progress at the given time.
     pub fn progress(&self, unsaved: bool, now_ms: u64) -> SaveProgress {
-        let (settles, late) = (self.settles_at_ms(), self.late_at_ms());
+        let (settles, late) = (self.settles_at_ms(), self.overdue_at_ms());
         match unsaved {
             true if late.is_some_and(|late| late <= now_ms) => SaveProgress::Late,
             false if settles.is_none_or(|settles| settles <= now_ms) => SaveProgress::Settled,
@@ -55,8 +55,8 @@ impl SaveTracker {
     }
 
     /// Returns the time at which [`SaveTracker::progress`] will next change, assuming no other event occurs.
-    pub fn changes_at_ms(&self, unsaved: bool, now_ms: u64) -> Option<u64> {
-        let change = if unsaved { self.late_at_ms() } else { self.settles_at_ms() };
+    pub fn next_change_ms(&self, unsaved: bool, now_ms: u64) -> Option<u64> {
+        let change = if unsaved { self.overdue_at_ms() } else { self.settles_at_ms() };
         change.filter(|at| *at > now_ms)
     }
 
@@ -64,7 +64,7 @@ impl SaveTracker {
         Some(self.edited_ms? + SETTLED_AFTER_MS)
     }
 
-    fn late_at_ms(&self) -> Option<u64> {
+    fn overdue_at_ms(&self) -> Option<u64> {
         Some(self.waits_since_ms? + LATE_AFTER_MS)
     }
 }
@@ -91,7 +91,7 @@ mod tests {
             before = unsaved;
             let progress = format!("{:?}", saving.progress(unsaved > 0, now));
             assert_eq!(progress.to_lowercase(), expected.replace(' ', ""), "{line}");
-            assert_eq!(saving.changes_at_ms(unsaved > 0, now), next.parse().ok(), "{line}");
+            assert_eq!(saving.next_change_ms(unsaved > 0, now), next.parse().ok(), "{line}");
         }
     }
 }

@@ -109,7 +109,7 @@ impl ServerAddress {
 
     /// Returns a document's URL in the web app, or `None` for a cluster without a document service.
     pub fn document_url(&self, document: &DocumentId) -> Option<String> {
-        Some(self.base_url()? + &document.page_path())
+        Some(self.base_url()? + &document.web_app_path())
     }
 
     /// The web app's base URL.

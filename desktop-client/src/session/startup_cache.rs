@@ -49,7 +49,7 @@ impl StartupCache {
 
     /// Returns true if the document can be opened without a connection.
     pub fn is_available_offline(&self, entry: &DocumentEntry) -> bool {
-        self.folder.has_copy(&entry.id, entry.kind)
+        self.folder.has_local_copy(&entry.id, entry.kind)
     }
 
     /// Stores a new list.
@@ -61,12 +61,12 @@ impl StartupCache {
     }
 
     /// The last opened document.
-    pub fn last(&self) -> Option<LastDocument> {
+    pub fn last_document(&self) -> Option<LastDocument> {
         self.load(LAST)
     }
 
     /// Records which document is open.
-    pub fn save_last(&self, last: &LastDocument) {
+    pub fn save_last_document(&self, last: &LastDocument) {
         self.store(LAST, last);
     }
 
@@ -82,7 +82,7 @@ impl StartupCache {
     /// Clears the cache and removes local document copies on sign-out. Unsaved edits are kept.
     pub fn clear_all(&mut self) {
         self.clear_list();
-        self.folder.remove_copies();
+        self.folder.remove_local_copies();
     }
 
     fn load<T: DeserializeOwned>(&self, name: &str) -> Option<T> {
@@ -130,20 +130,23 @@ mod tests {
         let last = LastDocument { document: "a/b".into(), place: Some(3.into()) };
         let (mut memory, id) = (read("ws://one"), &list[0].id);
         memory.save_list(&list);
-        memory.save_last(&last);
-        memory.folder.write_copy(id, DocumentKind::Sheet, b"cells").unwrap();
+        memory.save_last_document(&last);
+        memory.folder.write_local_copy(id, DocumentKind::Sheet, b"cells").unwrap();
         let mut pending = PendingEdits::default();
         let (mut journal, _) = memory.folder.open(id, "sheet", &mut pending).unwrap();
         journal.append(pending.push(Bytes::from_static(b"edit"))).unwrap();
         journal.close().unwrap();
-        assert_eq!((read("ws://one").list(), read("ws://one").last()), (&list[..], Some(last)));
+        assert_eq!((read("ws://one").list(), read("ws://one").last_document()), (&list[..], Some(last)));
         assert!(read("ws://two").list().is_empty());
 
         memory.clear_all();
         let memory = read("ws://one");
-        assert!(memory.list().is_empty() && memory.last().is_none());
+        assert!(memory.list().is_empty() && memory.last_document().is_none());
         assert_eq!(
-            (memory.folder.read_copy(id, DocumentKind::Sheet), memory.folder.documents_with_orphans().len()),
+            (
+                memory.folder.read_local_copy(id, DocumentKind::Sheet),
+                memory.folder.documents_with_orphaned_edits().len()
+            ),
             (None, 1)
         );
     }

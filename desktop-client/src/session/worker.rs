@@ -16,7 +16,7 @@ use super::limits::{CLOSE_DEADLINE, DIRECTORY_WAIT, EDIT_QUEUE_MAX};
 use super::mailbox::{Mailbox, OpenRequestId};
 use super::notice::{NEEDS_CONNECTION, UserNotice};
 use super::prefetch::Prefetcher;
-use super::room::driver::{Driver, RoomCommand, RoomContext, RoomOptions, random_client};
+use super::room::driver::{Driver, RoomCommand, RoomContext, RoomOptions, random_client_id};
 use crate::i18n::tr;
 
 /// How long to wait for a room to stop when its document is reopened.
@@ -85,7 +85,7 @@ impl Worker {
         window: impl Fn() + Send + 'static,
     ) {
         let mailbox = self.context.mailbox.clone();
-        let waker = task::spawn(async move { mailbox.wake(window).await });
+        let waker = task::spawn(async move { mailbox.run_wake_loop(window).await });
         self.deliver_orphaned_edits();
         // Starred and recent documents are only available with a document service.
         let prefetch = matches!(*self.context.directory, Directory::Service(_))
@@ -122,9 +122,9 @@ impl Worker {
 
     /// Sends unsaved edits left over from windows that were killed or were closed while offline.
     fn deliver_orphaned_edits(&mut self) {
-        for (document, kind) in self.context.folder.documents_with_orphans() {
+        for (document, kind) in self.context.folder.documents_with_orphaned_edits() {
             let Ok(kind) = kind.parse() else { continue };
-            self.start(RoomOptions { document, kind, client: random_client(), id: 0, make: false });
+            self.start(RoomOptions { document, kind, client: random_client_id(), id: 0, make: false });
         }
     }
 

@@ -75,7 +75,7 @@ impl Axis {
     }
 
     /// Returns the indexes in a range, skipping hidden ones. A filter can hide thousands of consecutive rows.
-    pub fn unhidden(&self, lines: Range<usize>) -> impl Iterator<Item = usize> + '_ {
+    pub fn unhidden_indexes(&self, lines: Range<usize>) -> impl Iterator<Item = usize> + '_ {
         let first = self.exceptions.partition_point(|exception| exception.index < lines.start);
         let mut exceptions = self.exceptions[first..].iter().peekable();
         lines.filter(move |line| {
@@ -112,8 +112,8 @@ mod tests {
         let axis = Axis::new(5, 10.0, [(2, 0.0)]);
         assert_eq!(axis.index_at(20.0), Some(3));
         assert_eq!(axis.index_at(19.9), Some(1));
-        assert_eq!(axis.unhidden(1..5).collect::<Vec<_>>(), [1, 3, 4]);
-        assert_eq!(axis.unhidden(2..3).count(), 0);
+        assert_eq!(axis.unhidden_indexes(1..5).collect::<Vec<_>>(), [1, 3, 4]);
+        assert_eq!(axis.unhidden_indexes(2..3).count(), 0);
     }
 
     proptest! {

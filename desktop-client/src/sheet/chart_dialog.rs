@@ -7,7 +7,7 @@ use rustidocs_sheet::{CellRange, Chart, ChartChange, ChartKind, DataLayout, Posi
 use shared::limits::{CHART_TITLE_CHARS_MAX, TEXT_BOX_CHARS_MAX};
 
 use crate::i18n::tr;
-use crate::ui::accessible::named;
+use crate::ui::accessible::with_accessible_name;
 use crate::ui::adaptive::wrap_label;
 use crate::ui::dialogs::confirm_on_return;
 
@@ -35,7 +35,7 @@ pub fn show_dialog(
     let kind = gtk::DropDown::from_strings(&ChartKind::ALL.map(kind_name));
     kind.set_selected(ChartKind::ALL.iter().position(|kind| *kind == chart.kind).unwrap_or(0) as u32);
     let entry = |name: &str, text: &str| {
-        let entry: gtk::Entry = named(name);
+        let entry: gtk::Entry = with_accessible_name(name);
         entry.set_text(text);
         confirm_on_return(&entry);
         entry

@@ -139,13 +139,13 @@ impl ChartView {
     }
 
     /// The cell at the upper left corner.
-    pub fn at(&self) -> Position {
+    pub fn top_left_cell(&self) -> Position {
         self.imp().at.get()
     }
 
     /// The cell at the lower right corner.
-    pub fn end(&self, grid: &Grid) -> Position {
-        let (at, (width, height)) = (self.at(), self.imp().size.get());
+    pub fn bottom_right_cell(&self, grid: &Grid) -> Position {
+        let (at, (width, height)) = (self.top_left_cell(), self.imp().size.get());
         grid.read(|model| Position {
             row: model.rows.index_at(model.rows.offset(at.row) + height).unwrap_or(at.row),
             col: model.cols.index_at(model.cols.offset(at.col) + width).unwrap_or(at.col),
@@ -178,10 +178,10 @@ impl ChartView {
             Some((false, x, y)) => shift = (x, y),
             None => {}
         }
-        let (x, y, ..) = grid.cell_area(self.at());
+        let (x, y, ..) = grid.cell_area(self.top_left_cell());
         let [across, down] = self.imp().offset.get().map(f64::from);
         let (x, y) = (x + across + shift.0, y + down + shift.1);
-        let first = grid.pane_start(self.at());
+        let first = grid.pane_start(self.top_left_cell());
         let (left, top) = (x.max(first.0), y.max(first.1));
         let (right, bottom) = ((x + size.0).min(grid.width().into()), (y + size.1).min(grid.height().into()));
         self.queue_draw();
@@ -242,14 +242,14 @@ impl ChartView {
         }
     }
 
-    fn report(&self, event: ChartEvent) {
+    fn emit(&self, event: ChartEvent) {
         if let Some(on_event) = &*self.imp().on_event.borrow() {
             on_event(event);
         }
     }
 
     /// Returns true if a point in the widget is in the chart's bottom-right corner.
-    fn is_corner(&self, x: f64, y: f64) -> bool {
+    fn is_on_resize_handle(&self, x: f64, y: f64) -> bool {
         let (size, hidden) = (self.imp().size.get(), self.imp().hidden.get());
         x + hidden.0 > size.0 - CORNER && y + hidden.1 > size.1 - CORNER
     }
@@ -266,7 +266,7 @@ fn add_controllers(view: &ChartView) {
     keys.connect_key_pressed(move |_, key, _, modifiers| {
         let event = weak.upgrade().and_then(|view| Some((event_for_key(key, modifiers)?, view)));
         let Some((event, view)) = event else { return glib::Propagation::Proceed };
-        view.report(event);
+        view.emit(event);
         glib::Propagation::Stop
     });
     view.add_controller(keys);
@@ -276,7 +276,7 @@ fn add_controllers(view: &ChartView) {
     focus.connect_enter(move |_| {
         if let Some(view) = weak.upgrade() {
             view.queue_draw();
-            view.report(ChartEvent::Focused);
+            view.emit(ChartEvent::Focused);
         }
     });
     let weak = view.downgrade();
@@ -294,9 +294,9 @@ fn add_controllers(view: &ChartView) {
         let Some(view) = weak.upgrade() else { return };
         view.grab_focus();
         if gesture.current_button() == gdk::BUTTON_SECONDARY {
-            view.report(ChartEvent::Menu(x, y));
+            view.emit(ChartEvent::Menu(x, y));
         } else if count == 2 {
-            view.report(ChartEvent::Edit);
+            view.emit(ChartEvent::Edit);
         }
     });
     view.add_controller(clicks);
@@ -305,7 +305,11 @@ fn add_controllers(view: &ChartView) {
     let weak = view.downgrade();
     motion.connect_motion(move |_, x, y| {
         if let Some(view) = weak.upgrade() {
-            view.set_cursor_from_name(Some(if view.is_corner(x, y) { "nwse-resize" } else { "move" }));
+            view.set_cursor_from_name(Some(if view.is_on_resize_handle(x, y) {
+                "nwse-resize"
+            } else {
+                "move"
+            }));
         }
     });
     view.add_controller(motion);
@@ -335,7 +339,7 @@ fn connect_drag(view: &ChartView) {
     drags.connect_drag_begin(move |_, x, y| {
         let Some(view) = weak.upgrade() else { return };
         let place = view.parent().and_then(|parent| view.translate_coordinates(&parent, x, y));
-        begun.set(place.map(|(left, top)| (view.is_corner(x, y), left, top)));
+        begun.set(place.map(|(left, top)| (view.is_on_resize_handle(x, y), left, top)));
     });
     let weak = view.downgrade();
     drags.connect_drag_update(move |gesture, dx, dy| {
@@ -353,8 +357,8 @@ fn connect_drag(view: &ChartView) {
     drags.connect_drag_end(move |_, _, _| {
         let Some(view) = weak.upgrade() else { return };
         match view.imp().drag.take() {
-            Some((true, x, y)) => view.report(ChartEvent::Grow(x, y)),
-            Some((false, x, y)) => view.report(ChartEvent::Move(x, y)),
+            Some((true, x, y)) => view.emit(ChartEvent::Grow(x, y)),
+            Some((false, x, y)) => view.emit(ChartEvent::Move(x, y)),
             None => {}
         }
         if let Some(parent) = view.parent() {

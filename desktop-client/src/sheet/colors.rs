@@ -14,7 +14,7 @@ const LIGHT: [&str; COLORS] = ["#1a5fb4", "#c01c28", "#813d9c", "#1b7339", "#a14
 const DARK: [&str; COLORS] = ["#8ab8f0", "#ff938c", "#dda0ea", "#8fe0a4", "#ffb878", "#7fd8e6"];
 
 /// Returns the color at this index for a widget's theme.
-pub(super) fn reference(widget: &impl IsA<gtk::Widget>, number: usize) -> gdk::RGBA {
+pub(super) fn reference_color(widget: &impl IsA<gtk::Widget>, number: usize) -> gdk::RGBA {
     let page = widget.style_context().lookup_color("view_bg_color").unwrap_or(gdk::RGBA::WHITE);
     let colors = if text_color_on(&page) == gdk::RGBA::BLACK { LIGHT } else { DARK };
     gdk::RGBA::parse(colors[number % COLORS]).unwrap_or(gdk::RGBA::BLUE)

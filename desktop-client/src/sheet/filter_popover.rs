@@ -11,7 +11,7 @@ use rustidocs_sheet::Condition;
 
 use super::grid::Grid;
 use crate::i18n::{msgid, tr};
-use crate::ui::accessible::named;
+use crate::ui::accessible::with_accessible_name;
 use crate::ui::controls;
 use crate::ui::dialogs::confirm_on_return;
 
@@ -56,8 +56,11 @@ pub(super) fn open(
     column: &ColumnFilter,
     done: impl Fn(Option<TypedCondition>, bool) -> bool + 'static,
 ) {
-    let (kind, first, second): (gtk::DropDown, gtk::Entry, gtk::Entry) =
-        (named(tr("Condition")), named(tr("Value")), named(tr("Maximum value")));
+    let (kind, first, second): (gtk::DropDown, gtk::Entry, gtk::Entry) = (
+        with_accessible_name(tr("Condition")),
+        with_accessible_name(tr("Value")),
+        with_accessible_name(tr("Maximum value")),
+    );
     kind.set_model(Some(&gtk::StringList::new(&KINDS.map(tr))));
     let list = gtk::Box::new(gtk::Orientation::Vertical, 0);
     let all = gtk::CheckButton::with_label(tr("All values"));

@@ -8,7 +8,7 @@ use relm4::gtk::glib;
 use relm4::gtk::prelude::*;
 
 use crate::i18n::{msgid, tr};
-use crate::ui::accessible::{menu_button, named};
+use crate::ui::accessible::{menu_button, with_accessible_name};
 
 /// Width of the name box, in characters.
 const NAME_CHARS: i32 = 7;
@@ -40,7 +40,7 @@ impl FormulaBar {
         ] {
             set_margin(&root, 6);
         }
-        let name: gtk::Entry = named(tr("Name box"));
+        let name: gtk::Entry = with_accessible_name(tr("Name box"));
         name.set_width_chars(NAME_CHARS);
         name.set_max_width_chars(NAME_CHARS);
         gtk::prelude::EntryExt::set_alignment(&name, 0.5);
@@ -50,7 +50,7 @@ impl FormulaBar {
         let names = menu_button(tr("Named ranges"));
         names.add_css_class("flat");
         let sign = gtk::Label::builder().label("ƒx").css_classes(["dim-label"]).build();
-        let content: gtk::Entry = named(tr("Formula bar"));
+        let content: gtk::Entry = with_accessible_name(tr("Formula bar"));
         content.set_buffer(text);
         content.set_hexpand(true);
         content.set_tooltip_text(Some(tr(CONTENT_HINT)));
@@ -75,7 +75,7 @@ impl FormulaBar {
     }
 
     /// Returns the button that opens the list of named ranges.
-    pub fn names(&self) -> &gtk::MenuButton {
+    pub fn names_button(&self) -> &gtk::MenuButton {
         &self.names
     }
 
@@ -99,7 +99,7 @@ impl FormulaBar {
     }
 
     /// Calls `go` when the user enters a cell name.
-    pub fn connect_go(&self, go: impl Fn(&str) + 'static) {
+    pub fn connect_navigate(&self, go: impl Fn(&str) + 'static) {
         self.name.connect_activate(move |entry| go(entry.text().as_str()));
     }
 
@@ -137,11 +137,11 @@ impl FormulaBar {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ui::testing::on_display;
+    use crate::ui::testing::run_on_display;
 
     #[test]
     fn name_box_keeps_typed_text_until_active_cell_changes() {
-        on_display(|| {
+        run_on_display(|| {
             let bar = FormulaBar::new(&gtk::EntryBuffer::new(None::<&str>));
             bar.set_name("B1");
             bar.name.set_text("C");

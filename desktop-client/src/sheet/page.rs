@@ -157,7 +157,7 @@ impl Component for SheetPage {
             }
             PageInput::Arrived => self.has_arrived = true,
             PageInput::Focus => {
-                self.binding.focus_typing();
+                self.binding.focus_editor_or_grid();
                 self.report_ready(&sender);
             }
         }
@@ -204,7 +204,7 @@ impl SheetPage {
     }
 
     /// Returns the workbook as a [`CommentTarget`] for the comments panel.
-    pub fn subject(&self) -> Rc<dyn CommentTarget> {
+    pub fn comment_target(&self) -> Rc<dyn CommentTarget> {
         Rc::new(Rc::clone(&self.binding))
     }
 

@@ -7,7 +7,7 @@ use relm4::{adw, gtk};
 use rustidocs_sheet::data::search::SearchQuery;
 
 use crate::i18n::tr;
-use crate::ui::accessible::named;
+use crate::ui::accessible::with_accessible_name;
 use crate::ui::adaptive::wrap_box;
 
 /// Replace bar events.
@@ -36,7 +36,7 @@ pub struct ReplaceBar {
 impl ReplaceBar {
     /// Creates a bar that opens and closes with `find`.
     pub fn new(find: &gtk::SearchBar) -> ReplaceBar {
-        let with: gtk::Entry = named(tr("Replace with"));
+        let with: gtk::Entry = with_accessible_name(tr("Replace with"));
         with.set_placeholder_text(Some(tr("Replace with")));
         with.set_hexpand(true);
         let (one, all) = (gtk::Button::with_label(tr("Replace")), gtk::Button::with_label(tr("Replace all")));

@@ -10,7 +10,7 @@ use rustidocs_calc::view::sort::SortKey;
 use shared::limits::SORT_KEYS_MAX;
 
 use crate::i18n::{msgid, tr};
-use crate::ui::accessible::{icon_button, named};
+use crate::ui::accessible::{icon_button, with_accessible_name};
 use crate::ui::adaptive::{ellipsize_dropdown, wrap_box, wrap_label};
 
 /// The sort direction labels.
@@ -100,7 +100,8 @@ impl SortKeyRows {
     fn add(keys: &Rc<SortKeyRows>, chosen: usize) {
         let is_first = keys.rows.borrow().is_empty();
         let row = gtk::Box::new(gtk::Orientation::Horizontal, 6);
-        let (col, direction): (gtk::DropDown, gtk::DropDown) = (named(tr("Column")), named(tr("Order")));
+        let (col, direction): (gtk::DropDown, gtk::DropDown) =
+            (with_accessible_name(tr("Column")), with_accessible_name(tr("Order")));
         col.set_model(Some(&keys.names()));
         col.set_selected(u32::try_from(chosen).unwrap_or(0));
         col.set_hexpand(true);

@@ -68,7 +68,7 @@ impl Tabs {
         add.connect_clicked(glib::clone!(
             #[strong]
             on_event,
-            move |_| report(&on_event, TabEvent::Add)
+            move |_| emit(&on_event, TabEvent::Add)
         ));
         Tabs { root, buttons, scrolled: scroll.hadjustment(), on_event, names: Rc::default() }
     }
@@ -127,7 +127,7 @@ impl Tabs {
         // result.
         tab.connect_clicked(move |tab| {
             tab.set_active(shown);
-            report(&on_event, TabEvent::Show(place));
+            emit(&on_event, TabEvent::Show(place));
         });
         let clicks = gtk::GestureClick::new();
         clicks.set_button(0);
@@ -139,7 +139,7 @@ impl Tabs {
                     menu(&tab, place, &on_event);
                 }
             } else if count == 2 {
-                report(&on_event, TabEvent::Rename(place));
+                emit(&on_event, TabEvent::Rename(place));
             }
         });
         tab.add_controller(clicks);
@@ -159,7 +159,7 @@ fn underline(tab: &gtk::ToggleButton, color: gtk::gdk::RGBA) {
     tab.style_context().add_provider(&style, gtk::STYLE_PROVIDER_PRIORITY_APPLICATION);
 }
 
-fn report(on_event: &OnEvent, event: TabEvent) {
+fn emit(on_event: &OnEvent, event: TabEvent) {
     if let Some(on_event) = on_event.borrow().as_ref() {
         on_event(event);
     }
@@ -176,7 +176,7 @@ fn menu(tab: &gtk::Widget, place: usize, on_event: &OnEvent) {
             if let Some(popover) = popover.upgrade() {
                 popover.popdown();
             }
-            report(&on_event, event.clone());
+            emit(&on_event, event.clone());
         });
         items.append(&item);
     }
@@ -193,11 +193,11 @@ fn menu(tab: &gtk::Widget, place: usize, on_event: &OnEvent) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ui::testing::{on_display, wait_for};
+    use crate::ui::testing::{run_on_display, wait_for};
 
     #[test]
     fn active_tab_is_scrolled_into_view() {
-        on_display(|| {
+        run_on_display(|| {
             let tabs = Tabs::new();
             let window = gtk::Window::builder().default_width(400).child(tabs.widget()).build();
             window.present();

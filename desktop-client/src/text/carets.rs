@@ -44,7 +44,7 @@ impl Carets {
     /// Positions the given users' carets. `resolve` maps a caret to a buffer position. A caret that cannot be
     /// resolved keeps its previous position, or stays hidden if it is new. Returns true if any caret could
     /// not be resolved.
-    pub(super) fn place(
+    pub(super) fn update_positions(
         &mut self,
         buffer: &gtk::TextBuffer,
         peers: &[Peer],
@@ -74,7 +74,7 @@ impl Carets {
     }
 
     /// Returns true if any name label is visible. Labels disappear automatically.
-    pub(super) fn shows_names(&self) -> bool {
+    pub(super) fn has_visible_names(&self) -> bool {
         self.carets.values().any(|caret| caret.moved.elapsed() < NAME_SHOWN)
     }
 

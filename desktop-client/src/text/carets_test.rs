@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::*;
 use crate::session::collaborator::{Caret, Collaborator};
-use crate::ui::testing::{on_display, wait_for};
+use crate::ui::testing::{run_on_display, wait_for};
 
 fn ben() -> Peer {
     let caret = Caret { anchor: Value::Null, head: Value::Null };
@@ -29,7 +29,7 @@ impl Fixture {
     }
 
     fn place(&mut self, place: Option<(i32, i32)>) -> bool {
-        self.carets.place(&self.view.buffer(), &[ben()], |_| place)
+        self.carets.update_positions(&self.view.buffer(), &[ben()], |_| place)
     }
 
     /// A character's left edge, in pixels.
@@ -56,7 +56,7 @@ impl Fixture {
 
 #[test]
 fn remote_selection_moves_with_the_selected_text() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = Fixture::new("The garden is green");
         assert!(!fixture.place(Some((4, 10))));
         let drawn = fixture.selection().expect("a selection");
@@ -75,7 +75,7 @@ fn remote_selection_moves_with_the_selected_text() {
 
 #[test]
 fn unresolved_caret_keeps_its_last_position() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = Fixture::new("The garden is green");
         let before = fixture.marks_at(4);
         fixture.place(Some((4, 4)));
@@ -83,7 +83,7 @@ fn unresolved_caret_keeps_its_last_position() {
         assert!(drawn.is_some());
         assert!(fixture.place(None), "it is said that a place is not known");
         assert_eq!(fixture.caret(), drawn);
-        assert!(!fixture.carets.place(&fixture.view.buffer(), &[], |_| None));
+        assert!(!fixture.carets.update_positions(&fixture.view.buffer(), &[], |_| None));
         assert_eq!(fixture.caret(), None);
         assert_eq!(fixture.marks_at(4), before, "nothing of it is left in the text");
     });
@@ -91,11 +91,11 @@ fn unresolved_caret_keeps_its_last_position() {
 
 #[test]
 fn name_label_is_hidden_when_caret_is_idle() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = Fixture::new("The garden is green");
         fixture.place(Some((4, 4)));
         let named = fixture.caret().expect("a caret");
-        wait_for("the name goes", || !fixture.carets.shows_names());
+        wait_for("the name goes", || !fixture.carets.has_visible_names());
         fixture.place(Some((4, 4)));
         let unnamed = fixture.caret().expect("a caret");
         assert!(unnamed.width() < named.width() && unnamed.height() < named.height(), "{unnamed:?}");

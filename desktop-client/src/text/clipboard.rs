@@ -116,7 +116,7 @@ async fn paste(
     let caret = buffer.cursor_position();
     let selected =
         buffer.selection_bounds().map_or(caret..caret, |(start, end)| start.offset()..end.offset());
-    view.is_editable().then(|| input.change([(selected.clone(), plain.as_str())]))?;
+    view.is_editable().then(|| input.replace_ranges([(selected.clone(), plain.as_str())]))?;
     view.scroll_mark_onscreen(&buffer.get_insert());
     // Text typed at either end stays outside these marks.
     let marks = [(selected.start, false), (buffer.cursor_position(), true)]
@@ -134,7 +134,7 @@ async fn paste(
     for (_, bytes) in pictures {
         // After one failure, the remaining images would time out too.
         has_failed = has_failed
-            || handle.api().bytes(Method::POST, &path, Body::File(bytes.clone().into())).await.is_err();
+            || handle.api().fetch_bytes(Method::POST, &path, Body::File(bytes.clone().into())).await.is_err();
         lost += usize::from(has_failed);
     }
     let [start, end] = place();
@@ -143,7 +143,7 @@ async fn paste(
             [start.offset() - 2, end.offset() + 2].map(|at| buffer.iter_at_offset(at.max(0)));
         let markdown =
             pad_for_paste(&note.text, &buffer.text(&before, &start, true), &buffer.text(&end, &after, true));
-        input.change([(start.offset()..end.offset(), markdown.as_str())]);
+        input.replace_ranges([(start.offset()..end.offset(), markdown.as_str())]);
         view.scroll_mark_onscreen(&buffer.get_insert());
         if lost > 0 {
             let words =
@@ -180,11 +180,11 @@ mod tests {
     use super::*;
     use crate::session::replica::TextReplica;
     use crate::session::testing::handle;
-    use crate::ui::testing::{on_display, wait_for};
+    use crate::ui::testing::{run_on_display, wait_for};
 
     #[test]
     fn pasted_html_is_converted_to_markdown() {
-        on_display(|| {
+        run_on_display(|| {
             let buffer = sourceview5::Buffer::new(None);
             let (handle, _sent) = handle(rustidocs_document::DocumentKind::Text, 1);
             let input = BufferBinding::bind(&buffer, TextReplica::new(1).unwrap(), handle.clone(), || {});

@@ -35,7 +35,7 @@ struct CommentHighlights {
 
 impl TextPage {
     /// Returns the document as a [`CommentTarget`] for the comments panel.
-    pub fn subject(&self) -> Rc<dyn CommentTarget> {
+    pub fn comment_target(&self) -> Rc<dyn CommentTarget> {
         let tags = COLORS.map(|color| gtk::TextTag::builder().background_rgba(&color).build());
         tags.iter().for_each(|tag| _ = self.buffer.tag_table().add(tag));
         let (view, input) = (self.view.clone().upcast(), Rc::clone(&self.input));
@@ -51,7 +51,7 @@ impl CommentHighlights {
     }
 
     /// Returns the top of the character at a mark, in the view's coordinates.
-    fn top_of(&self, mark: &gtk::TextMark) -> i32 {
+    fn mark_y(&self, mark: &gtk::TextMark) -> i32 {
         self.view.iter_location(&self.view.buffer().iter_at_mark(mark)).y() - self.view.visible_rect().y()
     }
 
@@ -113,13 +113,13 @@ impl CommentTarget for CommentHighlights {
     }
 
     fn line_top(&self, thread: &str, within: &gtk::Widget) -> Option<i32> {
-        let top = self.top_of(&self.marks.borrow().get(thread)?[0]);
+        let top = self.mark_y(&self.marks.borrow().get(thread)?[0]);
         Some(self.view.translate_coordinates(within, 0.0, top.into())?.1 as i32)
     }
 
     fn beside_selection(&self, within: &gtk::Widget) -> Option<(f64, f64)> {
         let (view, buffer) = (&self.view, self.view.buffer());
-        let top = (buffer.has_selection() && view.is_focus()).then(|| self.top_of(&buffer.get_insert()));
+        let top = (buffer.has_selection() && view.is_focus()).then(|| self.mark_y(&buffer.get_insert()));
         let top = top.filter(|top| (0..view.height()).contains(top))?;
         let left = view.width() - (view.right_margin() - BUTTON_GAP).max(BUTTON_ROOM);
         view.translate_coordinates(within, left.into(), top.into())

@@ -91,7 +91,7 @@ impl Decoration {
                 if !is_seen(at) => {}
             Decoration::Figure { at, above, ref drawing } => {
                 if is_seen(at) {
-                    drawing.draw(view.upcast_ref(), snapshot, &corner(view, at, above));
+                    drawing.draw(view.upcast_ref(), snapshot, &figure_origin(view, at, above));
                 }
             }
             Decoration::Bullet(at) => {
@@ -154,13 +154,13 @@ pub(super) fn task_at(ornaments: &[Decoration], view: &gtk::TextView, x: i32, y:
 pub(super) fn heading_at(ornaments: &[Decoration], view: &gtk::TextView, x: i32, y: i32) -> Option<usize> {
     ornaments.iter().find_map(|ornament| {
         let Decoration::Figure { at, above, drawing } = ornament else { return None };
-        let corner = corner(view, *at, *above);
+        let corner = figure_origin(view, *at, *above);
         drawing.heading_at(x as f32 - corner.x(), y as f32 - corner.y())
     })
 }
 
 /// The upper left corner of a figure.
-fn corner(view: &gtk::TextView, at: i32, above: f32) -> Point {
+fn figure_origin(view: &gtk::TextView, at: i32, above: f32) -> Point {
     let (top, height) = view.line_yrange(&view.buffer().iter_at_offset(at));
     Point::new(view.left_margin() as f32, (top + height) as f32 - above)
 }

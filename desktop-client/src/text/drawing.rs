@@ -59,7 +59,7 @@ impl Drawing {
             Figure::Contents(headings) if headings.is_empty() => {
                 drawing.add_message(view, tr("Headings you add will appear here."), width);
             }
-            Figure::Contents(headings) => drawing.add_contents(view, headings, width),
+            Figure::Contents(headings) => drawing.add_table_of_contents(view, headings, width),
             Figure::Picture(texture, [across, down]) => {
                 let fit = (width as f32 / across).min(1.0);
                 drawing.height = (down * fit).round();
@@ -126,7 +126,7 @@ impl Drawing {
         self.areas.push((Rect::new(0.0, 0.0, width as f32, self.height), SHADE));
     }
 
-    fn add_contents(&mut self, view: &gtk::Widget, headings: &[(u8, String)], width: i32) {
+    fn add_table_of_contents(&mut self, view: &gtk::Widget, headings: &[(u8, String)], width: i32) {
         let top = headings.iter().map(|(level, _)| *level).min().unwrap_or(1);
         for (number, (level, words)) in headings.iter().enumerate() {
             let x = PADDING[0] + f32::from(level - top) * LEVEL_INDENT;

@@ -99,7 +99,7 @@ impl Figures {
         let weak = Rc::downgrade(&figures);
         figures.view.buffer().connect_changed(move |_| _ = weak.upgrade().map(|it| it.is_edited.set(true)));
         let weak = Rc::downgrade(&figures);
-        glib::timeout_add_local(TICK, move || weak.upgrade().map(|it| it.load_due()).is_some().into());
+        glib::timeout_add_local(TICK, move || weak.upgrade().map(|it| it.refresh_stale()).is_some().into());
         figures
     }
 
@@ -142,7 +142,7 @@ impl Figures {
     }
 
     /// Loads the figures near the viewport that are due for a refresh.
-    pub(super) fn load_due(self: &Rc<Self>) {
+    pub(super) fn refresh_stale(self: &Rc<Self>) {
         self.watch_nearby();
         let now = Instant::now();
         for (subject, known) in self.known.borrow_mut().iter_mut().filter(|(_, it)| it.is_near) {
@@ -213,7 +213,7 @@ impl Figures {
             let locale = path_segment(&locale_name(|name| std::env::var(name).ok()));
             path += &format!("?locale={locale}&dark={}", u8::from(adw::StyleManager::default().is_dark()));
         }
-        let answer = handle.api().bytes(Method::GET, &path, Body::Empty).await?;
+        let answer = handle.api().fetch_bytes(Method::GET, &path, Body::Empty).await?;
         if answer == before {
             return Ok(None);
         }

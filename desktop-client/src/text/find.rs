@@ -14,7 +14,7 @@ use crate::sheet::replace_bar::{ReplaceBar, ReplaceEvent};
 use crate::ui::find_bar::{FindBar, FindEvent};
 
 /// Creates the find and replace bars for this view.
-pub(super) fn bars(
+pub(super) fn create_search_bars(
     view: &DocumentView,
     buffer: &sourceview5::Buffer,
     input: &Rc<BufferBinding>,
@@ -84,7 +84,7 @@ impl TextSearch {
                 let is_match =
                     |(start, end): &_| from(start).is_some_and(|it| (it.0, it.1) == (*start, *end));
                 let selected = buffer.selection_bounds().filter(is_match);
-                input.change(selected.map(|(start, end)| (start.offset()..end.offset(), &with[..])));
+                input.replace_ranges(selected.map(|(start, end)| (start.offset()..end.offset(), &with[..])));
             }
             ReplaceEvent::All(with) => {
                 // Limit the number of replacements, since each is a separate edit. The find bar shows how
@@ -92,7 +92,7 @@ impl TextSearch {
                 let all = std::iter::successors(from(&buffer.start_iter()), |(_, end, _)| from(end));
                 let found: Vec<_> =
                     all.take(TEXT_MATCHES_MAX).map(|it| it.0.offset()..it.1.offset()).collect();
-                input.change(found.into_iter().rev().map(|chars| (chars, &with[..])));
+                input.replace_ranges(found.into_iter().rev().map(|chars| (chars, &with[..])));
             }
         }
         self.go_to_match(true, true);

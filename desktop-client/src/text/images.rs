@@ -149,6 +149,6 @@ async fn upload(
     let picture = DocumentImage::from_bytes(&bytes)
         .map_err(|bad: InvalidImage| to_sentence(&tr_dynamic(&bad.to_string())))?;
     let path = format!("/documents/{}/pictures", path_segment(editing.handle.document.as_str()));
-    let sent = editing.handle.api().bytes(Method::POST, &path, Body::File(bytes.into())).await;
+    let sent = editing.handle.api().fetch_bytes(Method::POST, &path, Body::File(bytes.into())).await;
     sent.map(|_| Embed::Picture(picture.name)).map_err(|error| error.to_string())
 }

@@ -14,7 +14,7 @@ use gtk::prelude::*;
 use relm4::gtk;
 use rustidocs_document::TextDocument;
 use rustidocs_document::text::VisibleText;
-use rustidocs_markdown::{Splice, fit_to_table, follow_cell};
+use rustidocs_markdown::{Splice, fit_to_table, keep_caret_in_cell};
 use shared::limits::DOCUMENT_BYTES_MAX;
 use sourceview5::Buffer;
 
@@ -125,13 +125,13 @@ impl BufferBinding {
     }
 
     /// Returns true if text was rejected as too long, and resets the flag.
-    pub(super) fn take_too_long(&self) -> bool {
+    pub(super) fn take_too_long_flag(&self) -> bool {
         self.too_long.take()
     }
 
     /// Returns true if the session has exited and accepts no more edits.
-    pub(super) fn has_ended(&self) -> bool {
-        self.outgoing.has_ended()
+    pub(super) fn is_session_closed(&self) -> bool {
+        self.outgoing.is_session_closed()
     }
 
     /// Records that an input method started or stopped composing.
@@ -145,7 +145,7 @@ impl BufferBinding {
     }
 
     /// Replaces character ranges in sequence, as one undo step.
-    pub(super) fn change<'a>(&self, splices: impl IntoIterator<Item = (Range<i32>, &'a str)>) {
+    pub(super) fn replace_ranges<'a>(&self, splices: impl IntoIterator<Item = (Range<i32>, &'a str)>) {
         self.close_undo_group();
         for (chars, text) in splices {
             let [mut start, mut end] = [chars.start, chars.end].map(|at| self.buffer.iter_at_offset(at));
@@ -164,7 +164,7 @@ impl BufferBinding {
             self.close_undo_group();
             let update = self.replica.borrow_mut().splice_all(splices);
             self.applying.set(true);
-            self.change(
+            self.replace_ranges(
                 splices.iter().map(|it| (offset(it.chars.start)..offset(it.chars.end), &it.text[..])),
             );
             self.applying.set(false);
@@ -182,7 +182,7 @@ impl BufferBinding {
     }
 
     /// Keeps the selection in its table cell if `receive` moves or deletes cells.
-    pub(super) fn keep_cell(&self, receive: impl FnOnce()) {
+    pub(super) fn preserve_cell_selection(&self, receive: impl FnOnce()) {
         let selection = |text: &VisibleText| {
             let marks = [self.buffer.get_insert(), self.buffer.selection_bound()];
             marks.map(|mark| text.scalar_to_byte(position(self.buffer.iter_at_mark(&mark).offset())))
@@ -195,7 +195,8 @@ impl BufferBinding {
             let text = self.text();
             let (old, new, to) = (before.to_string(), text.to_string(), selection(&text));
             let place = |at| self.buffer.iter_at_offset(offset(text.byte_to_scalar(at)));
-            if let [Some(head), Some(anchor)] = [0, 1].map(|end| follow_cell(&old, from[end], &new, to[end]))
+            if let [Some(head), Some(anchor)] =
+                [0, 1].map(|end| keep_caret_in_cell(&old, from[end], &new, to[end]))
             {
                 self.buffer.select_range(&place(head), &place(anchor));
             }
@@ -217,13 +218,13 @@ impl BufferBinding {
     /// Undoes the latest local edits.
     pub(super) fn undo(&self) {
         let undone = self.replica.borrow_mut().undo();
-        self.show_undone(undone);
+        self.show_undo_outcome(undone);
     }
 
     /// Redoes the edits that were undone.
     pub(super) fn redo(&self) {
         let undone = self.replica.borrow_mut().redo();
-        self.show_undone(undone);
+        self.show_undo_outcome(undone);
     }
 
     /// Returns whether undo and redo are available.
@@ -241,7 +242,7 @@ impl BufferBinding {
     pub(super) fn caret(&self) -> Option<Caret> {
         let head = self.buffer.iter_at_mark(&self.buffer.get_insert()).offset();
         let anchor = self.buffer.iter_at_mark(&self.buffer.selection_bound()).offset();
-        self.replica.borrow().caret(position(anchor), position(head))
+        self.replica.borrow().encode_selection(position(anchor), position(head))
     }
 
     /// Resolves a peer's selection to its anchor and head, as character offsets.
@@ -251,7 +252,7 @@ impl BufferBinding {
 
     /// Resolves a local or remote caret to its anchor and head offsets in the buffer.
     pub(super) fn locate(&self, caret: &Caret) -> Option<(i32, i32)> {
-        let (anchor, head) = self.replica.borrow().resolve(caret)?;
+        let (anchor, head) = self.replica.borrow().resolve_selection(caret)?;
         Some((offset(anchor), offset(head)))
     }
 
@@ -289,7 +290,7 @@ impl BufferBinding {
         line.set_line_offset(0);
         let passage = (self.shows_grids.get() && line.char() == '|')
             .then(|| self.passage(&(line.offset()..at.offset())))?;
-        fit_to_table(&passage.source, passage.byte(at.offset()), text)
+        fit_to_table(&passage.source, passage.to_byte_offset(at.offset()), text)
     }
 
     fn delete(&self, start: i32, end: i32) -> bool {
@@ -310,7 +311,7 @@ impl BufferBinding {
         self.outgoing.push(update);
     }
 
-    fn show_undone(&self, undone: Result<UndoOutcome, CorruptReplicaError>) {
+    fn show_undo_outcome(&self, undone: Result<UndoOutcome, CorruptReplicaError>) {
         let Ok(undone) = undone else {
             self.failed.set(true);
             return;
@@ -337,7 +338,8 @@ impl BufferBinding {
         for change in changes {
             match change {
                 ViewChange::Insert { at, text } => {
-                    self.buffer.insert(&mut self.buffer.iter_at_offset(offset(*at)), &displayable(text));
+                    self.buffer
+                        .insert(&mut self.buffer.iter_at_offset(offset(*at)), &sanitize_for_display(text));
                 }
                 ViewChange::Delete { at, chars } => {
                     let mut start = self.buffer.iter_at_offset(offset(*at));
@@ -362,7 +364,7 @@ impl BufferBinding {
 }
 
 /// Replaces each character that is not allowed in a GTK buffer with a single placeholder character.
-fn displayable(text: &str) -> String {
+fn sanitize_for_display(text: &str) -> String {
     text.replace(['\0', '\u{FFFC}'], "\u{FFFD}")
 }
 

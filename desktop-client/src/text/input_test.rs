@@ -7,7 +7,7 @@ use rustidocs_document::DocumentKind;
 
 use super::*;
 use crate::session::testing::{SentCommands, handle};
-use crate::ui::testing::on_display;
+use crate::ui::testing::run_on_display;
 
 /// Ana's buffer, and Ben's copy of the same text.
 struct Fixture {
@@ -70,7 +70,7 @@ impl Fixture {
 
 #[test]
 fn conflicting_markup_is_repaired_for_everyone() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = Fixture::new();
         fixture.insert_text(0, "- Title");
         fixture.sync_to_ben();
@@ -86,7 +86,7 @@ fn conflicting_markup_is_repaired_for_everyone() {
 
 #[test]
 fn local_edits_are_sent_once_and_remote_edits_are_not_echoed() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = Fixture::new();
         fixture.insert_text(0, "Hello 😀");
         fixture.delete_range(0, 1);
@@ -107,7 +107,7 @@ fn local_edits_are_sent_once_and_remote_edits_are_not_echoed() {
 
 #[test]
 fn line_endings_are_normalized() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = Fixture::new();
         fixture.insert_text(0, "one\r\ntwo\rthree\u{2029}four");
         assert_eq!(fixture.buffer_text(), "one\ntwo\nthree\nfour");
@@ -118,7 +118,7 @@ fn line_endings_are_normalized() {
 
 #[test]
 fn unsupported_characters_become_placeholders() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = Fixture::new();
         fixture.remote_splice(0, 0, "a\0b\u{FFFC}c");
         fixture.sync_from_ben();
@@ -131,7 +131,7 @@ fn unsupported_characters_become_placeholders() {
 
 #[test]
 fn caret_stays_before_remote_insert_except_during_ime_composition() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = Fixture::new();
         fixture.insert_text(0, "ab");
         fixture.buffer.place_cursor(&fixture.buffer.iter_at_offset(1));
@@ -152,7 +152,7 @@ fn caret_stays_before_remote_insert_except_during_ime_composition() {
 
 #[test]
 fn undo_moves_caret_to_the_reverted_edit() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = Fixture::new();
         fixture.insert_text(0, "mine");
         fixture.sync_to_ben();
@@ -172,7 +172,7 @@ fn undo_moves_caret_to_the_reverted_edit() {
 
 #[test]
 fn encoded_caret_positions_resolve_correctly_after_edits() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = Fixture::new();
         fixture.insert_text(0, "one 😀 two");
         fixture.buffer.select_range(&fixture.buffer.iter_at_offset(6), &fixture.buffer.iter_at_offset(9));
@@ -193,7 +193,7 @@ fn encoded_caret_positions_resolve_correctly_after_edits() {
 
 #[test]
 fn buffer_matches_replica_under_concurrent_edits() {
-    on_display(|| {
+    run_on_display(|| {
         let config = ProptestConfig { cases: 64, failure_persistence: None, ..ProptestConfig::default() };
         let edit = (0usize..5, any::<prop::sample::Index>(), 0usize..4, "[a-c\n😀]{0,3}");
         proptest!(config, |(steps in prop::collection::vec(edit, 1..60))| {
@@ -231,7 +231,7 @@ fn buffer_matches_replica_under_concurrent_edits() {
 
 #[test]
 fn parsing_starts_near_viewport_unless_inside_a_code_block() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = Fixture::new();
         fixture.insert_text(0, &"é *word*\n\n".repeat(10_000));
         fixture.sync_to_ben();
@@ -239,8 +239,11 @@ fn parsing_starts_near_viewport_unless_inside_a_code_block() {
         let look = |fixture: &Fixture| {
             fixture.input.passage(&last);
             let passage = fixture.input.passage(&last);
-            let wanted = passage.bytes(&last);
-            assert_eq!((&passage.source[wanted.clone()], passage.chars(&wanted)), ("é *word*", last.clone()));
+            let wanted = passage.to_byte_range(&last);
+            assert_eq!(
+                (&passage.source[wanted.clone()], passage.to_char_range(&wanted)),
+                ("é *word*", last.clone())
+            );
             let mut spans = rustidocs_markdown::spans(&passage.source, wanted, None).into_iter();
             (
                 spans.any(|span| span.kind == rustidocs_markdown::SpanKind::CodeBlock),
@@ -265,7 +268,7 @@ fn parsing_starts_near_viewport_unless_inside_a_code_block() {
 
 #[test]
 fn caret_and_new_text_stay_in_row_moved_by_another_user() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = Fixture::new();
         fixture.insert_text(0, "|a|\n|-|\n|b|\n|c|");
         fixture.sync_to_ben();
@@ -273,7 +276,7 @@ fn caret_and_new_text_stay_in_row_moved_by_another_user() {
         fixture.insert_text(14, "at");
         let BufferBinding { buffer, .. } = &*fixture.input;
         buffer.place_cursor(&buffer.iter_at_offset(16));
-        fixture.input.keep_cell(|| {
+        fixture.input.preserve_cell_selection(|| {
             fixture.input.receive(&[moved.into()]);
             fixture.input.repair(false);
         });

@@ -31,7 +31,7 @@ use crate::session::collaborator::Peer;
 use crate::session::presence::CURSOR;
 use crate::session::replica::TextReplica;
 use crate::session::{DocumentHandle, SendError};
-use crate::ui::accessible::named;
+use crate::ui::accessible::with_accessible_name;
 use crate::ui::banner::Banner;
 use crate::ui::find_bar::FindBar;
 
@@ -173,7 +173,7 @@ impl Component for TextPage {
             move |_, composed| input.set_composing(!composed.is_empty())
         ));
         preferences::add_zoom_shortcuts(&view);
-        let (find, replace) = find::bars(&view, &buffer, &input);
+        let (find, replace) = find::create_search_bars(&view, &buffer, &input);
         let model = TextPage {
             tools: Tools::bind(&view, &input),
             spelling: SpellChecker::bind(&view, &input),
@@ -203,7 +203,7 @@ impl Component for TextPage {
     fn update(&mut self, input: PageInput, sender: ComponentSender<Self>, _root: &gtk::Box) {
         match input {
             PageInput::Updates(updates) => {
-                self.input.keep_cell(|| {
+                self.input.preserve_cell_selection(|| {
                     self.input.receive(&updates);
                     self.repair(!self.is_online);
                 });
@@ -226,7 +226,7 @@ impl Component for TextPage {
                 self.spelling.set_title(&title);
                 self.schedule_count(&sender);
             }
-            PageInput::Place(place) => self.go_to(place),
+            PageInput::Place(place) => self.restore_caret(place),
             PageInput::Online(is_online) => self.is_online = is_online,
             PageInput::Retry => self.input.retry(),
             PageInput::Undo if self.view.is_editable() => self.revert(BufferBinding::undo),
@@ -254,11 +254,11 @@ impl Component for TextPage {
 
     fn update_cmd(&mut self, note: TextEvent, sender: ComponentSender<Self>, _root: &gtk::Box) {
         match note {
-            TextEvent::Changed if self.input.has_ended() => {
+            TextEvent::Changed if self.input.is_session_closed() => {
                 let _ = sender.output(PageOutput::Failed(SendError::Ended.to_string()));
             }
             TextEvent::Changed => {
-                if self.input.take_too_long() {
+                if self.input.take_too_long_flag() {
                     let words =
                         tr("Couldn’t insert the text because it would exceed the document size limit.");
                     let _ = sender.output(PageOutput::Notice(words.into()));
@@ -288,7 +288,7 @@ impl TextPage {
 
     /// Restores the caret but not the selection, so that the first keystroke cannot overwrite previously
     /// selected text.
-    fn go_to(&self, place: serde_json::Value) {
+    fn restore_caret(&self, place: serde_json::Value) {
         let Some((_, head)) = serde_json::from_value(place).ok().and_then(|it| self.input.locate(&it)) else {
             return;
         };
@@ -376,7 +376,7 @@ impl TextPage {
 }
 
 fn document_view(buffer: &sourceview5::Buffer) -> DocumentView {
-    let view: DocumentView = named(tr("Text"));
+    let view: DocumentView = with_accessible_name(tr("Text"));
     view.set_buffer(Some(buffer));
     view.set_wrap_mode(gtk::WrapMode::WordChar);
     view.set_editable(false);

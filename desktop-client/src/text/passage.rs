@@ -48,22 +48,22 @@ pub(super) struct Passage {
 impl Passage {
     /// Converts a document character offset to a source byte offset. Offsets before the passage map past its
     /// end.
-    pub(super) fn byte(&self, at: i32) -> usize {
+    pub(super) fn to_byte_offset(&self, at: i32) -> usize {
         self.text.scalar_to_byte(at as usize).checked_sub(self.start).unwrap_or(usize::MAX)
     }
 
     /// Converts a character range in the passage to a source byte range.
-    pub(super) fn bytes(&self, chars: &Range<i32>) -> Range<usize> {
-        self.byte(chars.start)..self.byte(chars.end)
+    pub(super) fn to_byte_range(&self, chars: &Range<i32>) -> Range<usize> {
+        self.to_byte_offset(chars.start)..self.to_byte_offset(chars.end)
     }
 
     /// Converts a source byte offset to a document character offset.
-    pub(super) fn char(&self, byte: usize) -> i32 {
+    pub(super) fn to_char_offset(&self, byte: usize) -> i32 {
         self.text.byte_to_scalar(self.start + byte) as i32
     }
 
     /// Converts a source byte range to a document character range.
-    pub(super) fn chars(&self, bytes: &Range<usize>) -> Range<i32> {
-        self.char(bytes.start)..self.char(bytes.end)
+    pub(super) fn to_char_range(&self, bytes: &Range<usize>) -> Range<i32> {
+        self.to_char_offset(bytes.start)..self.to_char_offset(bytes.end)
     }
 }

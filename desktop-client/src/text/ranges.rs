@@ -72,7 +72,7 @@ pub(super) fn show_dialog(editing: &EditHandle) {
         .sheet
         .connect_selected_item_notify(move |_| weak.upgrade().iter().for_each(|it| it.run(load_options)));
     panel.run(async |panel| {
-        let mut sheets: Vec<WorkbookItem> = panel.api.field("/documents", "documents").await?;
+        let mut sheets: Vec<WorkbookItem> = panel.api.fetch_field("/documents", "documents").await?;
         sheets.retain(|it| it.kind == "sheet");
         let titles: gtk::StringList = sheets.iter().map(|it| it.title.clone()).collect();
         if sheets.is_empty() {
@@ -105,7 +105,7 @@ async fn load_options(panel: &Rc<Panel<RangeDialog>>) -> PanelResult {
         parts.cells.set_text(cells);
     };
     show(Vec::new(), "");
-    let charts = panel.api.field(&format!("/documents/{}/charts", path_segment(&id)), "charts").await?;
+    let charts = panel.api.fetch_field(&format!("/documents/{}/charts", path_segment(&id)), "charts").await?;
     let first = excerpt(panel, &id, FIRST_CELL).await?.range;
     let filled = first.rsplit_once('!').map_or(&first[..], |(sheet, _)| sheet).to_owned();
     if selected_workbook(parts).is_some_and(|now| now.id == id) {

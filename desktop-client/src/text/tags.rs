@@ -186,10 +186,10 @@ impl Tags {
         let place = |at| self.buffer.iter_at_offset(at);
         for (look, tag) in self.tags.borrow().iter() {
             let (old, new) = (self.ranges(tag, &chars), wanted.remove(look).unwrap_or_default());
-            for range in missing(&old, &new) {
+            for range in range_difference(&old, &new) {
                 self.buffer.remove_tag(tag, &place(range.start), &place(range.end));
             }
-            for range in missing(&new, &old) {
+            for range in range_difference(&new, &old) {
                 self.buffer.apply_tag(tag, &place(range.start), &place(range.end));
             }
         }
@@ -218,7 +218,10 @@ impl Tags {
 }
 
 /// The ranges that are not in `others`, which must be sorted.
-fn missing<'a>(ranges: &'a [Range<i32>], others: &'a [Range<i32>]) -> impl Iterator<Item = &'a Range<i32>> {
+fn range_difference<'a>(
+    ranges: &'a [Range<i32>],
+    others: &'a [Range<i32>],
+) -> impl Iterator<Item = &'a Range<i32>> {
     let key = |range: &Range<i32>| (range.start, range.end);
     ranges.iter().filter(move |range| others.binary_search_by_key(&key(range), key).is_err())
 }

@@ -178,7 +178,7 @@ impl Tools {
         self.view.set_cursor_visible(is_editor);
         self.modes.set_visible(self.is_markdown());
         for (control, button) in self.buttons.borrow().iter() {
-            let needs = |condition| control.needs().any(|it| it == condition);
+            let needs = |condition| control.required_conditions().any(|it| it == condition);
             button.set_visible(self.is_markdown() || !needs("markdown"));
             button.set_sensitive(match control.id {
                 "source" => is_editor,

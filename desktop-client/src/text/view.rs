@@ -34,7 +34,7 @@ impl Default for DocumentView {
 impl DocumentView {
     /// Shows remote carets. Returns true if any position was unresolved.
     pub(super) fn place_carets(&self, peers: &[Peer], resolve: impl Fn(&Peer) -> Option<(i32, i32)>) -> bool {
-        let unknown = self.imp().carets.borrow_mut().place(&self.buffer(), peers, resolve);
+        let unknown = self.imp().carets.borrow_mut().update_positions(&self.buffer(), peers, resolve);
         self.queue_draw();
         self.redraw_when_names_expire();
         unknown
@@ -103,7 +103,7 @@ impl DocumentView {
 
     fn redraw_when_names_expire(&self) {
         let imp = self.imp();
-        if imp.timer.borrow().is_some() || !imp.carets.borrow().shows_names() {
+        if imp.timer.borrow().is_some() || !imp.carets.borrow().has_visible_names() {
             return;
         }
         let source = glib::timeout_add_local_once(

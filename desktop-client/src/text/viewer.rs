@@ -11,7 +11,7 @@ use super::preview::{Preview, PreviewMode};
 use super::view::DocumentView;
 use crate::session::DocumentHandle;
 use crate::session::replica::{CorruptReplicaError, TextReplica};
-use crate::ui::accessible::named;
+use crate::ui::accessible::with_accessible_name;
 
 /// Returns the view and its scrolled window. Images and charts are loaded through `handle`.
 pub(crate) fn build(
@@ -20,7 +20,7 @@ pub(crate) fn build(
     is_markdown: bool,
     handle: &DocumentHandle,
 ) -> Result<(gtk::TextView, gtk::ScrolledWindow), CorruptReplicaError> {
-    let (buffer, view): (_, DocumentView) = (sourceview5::Buffer::new(None), named(name));
+    let (buffer, view): (_, DocumentView) = (sourceview5::Buffer::new(None), with_accessible_name(name));
     buffer.set_highlight_matching_brackets(false);
     buffer.set_text(text);
     follow_color_scheme(&buffer);

@@ -8,7 +8,7 @@ use gtk::prelude::*;
 use relm4::gtk;
 
 /// Creates a widget of this type with the accessible name `name`.
-pub fn named<T: IsA<gtk::Widget> + IsA<glib::Object> + Default>(name: &str) -> T {
+pub fn with_accessible_name<T: IsA<gtk::Widget> + IsA<glib::Object> + Default>(name: &str) -> T {
     T::static_type(); // registers types of ours
     let description = format!(
         "<interface><object class=\"{}\" id=\"it\"><accessibility><property name=\"label\">{}</property>\
@@ -21,7 +21,7 @@ pub fn named<T: IsA<gtk::Widget> + IsA<glib::Object> + Default>(name: &str) -> T
 
 /// An icon button whose name is also its tooltip. Clicking it does not move keyboard focus.
 pub fn icon_button(icon: &str, name: &str) -> gtk::Button {
-    let button: gtk::Button = named(name);
+    let button: gtk::Button = with_accessible_name(name);
     button.set_icon_name(icon);
     button.set_focus_on_click(false);
     button.set_tooltip_text(Some(name));
@@ -30,7 +30,7 @@ pub fn icon_button(icon: &str, name: &str) -> gtk::Button {
 
 /// A menu button whose name is also its tooltip. Clicking it does not move keyboard focus.
 pub fn menu_button(name: &str) -> gtk::MenuButton {
-    let button: gtk::MenuButton = named(name);
+    let button: gtk::MenuButton = with_accessible_name(name);
     button.set_focus_on_click(false);
     button.set_tooltip_text(Some(name));
     button

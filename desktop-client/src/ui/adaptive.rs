@@ -84,10 +84,16 @@ mod imp {
         fn measure(&self, row: &gtk::Widget, way: gtk::Orientation, width: i32) -> (i32, i32, i32, i32) {
             if way == Horizontal {
                 let narrowest = children(row).map(|it| it.measure(Horizontal, -1).0).max().unwrap_or(0);
-                return (narrowest, span(children(row).map(|it| natural_size(&it, Horizontal))), -1, -1);
+                return (
+                    narrowest,
+                    total_size(children(row).map(|it| natural_size(&it, Horizontal))),
+                    -1,
+                    -1,
+                );
             }
-            let height =
-                span(lines(row, if width < 0 { i32::MAX } else { width }).iter().map(|it| height_of(it)));
+            let height = total_size(
+                lines(row, if width < 0 { i32::MAX } else { width }).iter().map(|it| line_height(it)),
+            );
             (height, height, -1, -1)
         }
 
@@ -96,9 +102,9 @@ mod imp {
             for line in &lines {
                 // If the widgets wrap onto multiple lines, stretch each line so that the edges align.
                 let grows = |child: &gtk::Widget| lines.len() > 1 || child.hexpands();
-                let free = width - span(line.iter().map(|it| natural_size(it, Horizontal)));
+                let free = width - total_size(line.iter().map(|it| natural_size(it, Horizontal)));
                 let share = free / line.iter().filter(|it| grows(it)).count().max(1) as i32;
-                let (height, mut x) = (height_of(line), 0);
+                let (height, mut x) = (line_height(line), 0);
                 for child in line {
                     let size =
                         (natural_size(child, Horizontal) + if grows(child) { share } else { 0 }).min(width);
@@ -116,7 +122,8 @@ mod imp {
         for child in children(row) {
             match lines.last_mut() {
                 Some(line)
-                    if span(line.iter().chain([&child]).map(|it| natural_size(it, Horizontal))) <= width =>
+                    if total_size(line.iter().chain([&child]).map(|it| natural_size(it, Horizontal)))
+                        <= width =>
                 {
                     line.push(child);
                 }
@@ -134,12 +141,12 @@ mod imp {
         widget.measure(way, -1).1
     }
 
-    fn height_of(line: &[gtk::Widget]) -> i32 {
+    fn line_height(line: &[gtk::Widget]) -> i32 {
         line.iter().map(|it| natural_size(it, Vertical)).max().unwrap_or(0)
     }
 
     /// The total of these sizes, including gaps.
-    fn span(sizes: impl Iterator<Item = i32>) -> i32 {
+    fn total_size(sizes: impl Iterator<Item = i32>) -> i32 {
         (sizes.map(|size| size + GAP).sum::<i32>() - GAP).max(0)
     }
 }

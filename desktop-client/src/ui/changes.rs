@@ -7,8 +7,8 @@ use gtk::{gdk, glib, pango};
 use relm4::gtk;
 use rustidocs_document::history::schema::{Changes, Contributor, DiffKind, DiffRun, SheetChanges};
 
-use super::accessible::named;
-use super::panel::name_of;
+use super::accessible::with_accessible_name;
+use super::panel::author_display_name;
 use crate::i18n::tr;
 use crate::session::DocumentHandle;
 use crate::text::viewer;
@@ -37,7 +37,7 @@ pub fn view(changes: &Changes, is_markdown: bool, handle: &DocumentHandle) -> Op
 }
 
 /// Returns true if anything was added or removed.
-pub fn has_any(changes: &Changes) -> bool {
+pub fn has_changes(changes: &Changes) -> bool {
     changes.runs.iter().any(is_change)
         || changes.sheets.iter().any(|sheet| first_changed_row(sheet).is_some())
 }
@@ -51,8 +51,9 @@ fn first_changed_row(sheet: &SheetChanges) -> Option<usize> {
 }
 
 /// Returns the name and color of a run's author, if the run is highlighted.
-fn author_of<'a>(run: &DiffRun, authors: &'a [Contributor]) -> Option<(&'a str, &'a str)> {
-    let known = run.author.and_then(|at| authors.get(at)).map(|by| (name_of(&by.author), &by.color[..]));
+fn run_author<'a>(run: &DiffRun, authors: &'a [Contributor]) -> Option<(&'a str, &'a str)> {
+    let known =
+        run.author.and_then(|at| authors.get(at)).map(|by| (author_display_name(&by.author), &by.color[..]));
     known.or_else(|| is_change(run).then(|| (tr("Someone"), "gray")))
 }
 
@@ -65,7 +66,7 @@ fn document(changes: &Changes, is_markdown: bool, handle: &DocumentHandle) -> Op
     for (run, text) in changes.runs.iter().zip(&texts) {
         let start = end;
         end += text.chars().count() as i32;
-        let Some((name, color)) = author_of(run, &changes.authors) else { continue };
+        let Some((name, color)) = run_author(run, &changes.authors) else { continue };
         first = first.or(is_change(run).then_some(start));
         let (tag, _) = tags.entry((run.author, run.change as u8)).or_insert_with(|| {
             let tag = highlight(run.change, color);
@@ -119,7 +120,7 @@ fn grid(sheet: &SheetChanges, authors: &[Contributor]) -> gtk::Box {
         item.set_activatable(false);
         item.set_child(Some(&line));
     });
-    let list: gtk::ListView = named(tr("Version preview"));
+    let list: gtk::ListView = with_accessible_name(tr("Version preview"));
     list.add_css_class("version-grid");
     list.set_factory(Some(&factory));
     list.set_model(Some(&gtk::NoSelection::new(Some(gtk::StringList::new(&vec![""; sheet.rows.len() + 1])))));
@@ -145,14 +146,14 @@ fn heading(name: &str, width: usize) -> gtk::Label {
 fn cell(runs: &[DiffRun], authors: &[Contributor], width: usize) -> gtk::Label {
     let markup = |run: &DiffRun| {
         let text = glib::markup_escape_text(&run.text.replace(char::is_control, " "));
-        let Some((_, color)) = author_of(run, authors) else { return text.into() };
+        let Some((_, color)) = run_author(run, authors) else { return text.into() };
         let line =
             if run.change == DiffKind::Removed { "strikethrough='true'" } else { "underline='single'" };
         format!("<span bgcolor='{}' bgalpha='30%' {line}>{text}</span>", glib::markup_escape_text(color))
     };
     let label = fixed_label(width).xalign(0.0).build();
     label.set_markup(&runs.iter().map(markup).collect::<Vec<String>>().join(" "));
-    label.set_tooltip_text(runs.iter().find_map(|run| author_of(run, authors)).map(|(name, _)| name));
+    label.set_tooltip_text(runs.iter().find_map(|run| run_author(run, authors)).map(|(name, _)| name));
     label
 }
 

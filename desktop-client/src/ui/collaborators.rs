@@ -7,7 +7,7 @@ use gtk::gdk;
 use gtk::prelude::*;
 use relm4::{RelmWidgetExt, gtk};
 
-use super::accessible::named;
+use super::accessible::with_accessible_name;
 use super::contrast::text_color_on;
 use crate::i18n::tr;
 use crate::session::Collaborator;
@@ -30,7 +30,7 @@ impl Collaborators {
     #[expect(clippy::new_without_default, reason = "`Default` should not create widgets")]
     pub fn new() -> Collaborators {
         let discs = gtk::Box::builder().spacing(2).valign(gtk::Align::Center).build();
-        let list: gtk::ListBox = named(tr("People in this document"));
+        let list: gtk::ListBox = with_accessible_name(tr("People in this document"));
         list.set_selection_mode(gtk::SelectionMode::None);
         list.add_css_class("people");
         let content = gtk::Box::new(gtk::Orientation::Vertical, 6);
@@ -116,7 +116,7 @@ fn row(person: &Collaborator, words: &str) -> gtk::ListBoxRow {
     let content = gtk::Box::builder().spacing(10).build();
     content.append(&avatar(person));
     content.append(&gtk::Label::builder().label(words).xalign(0.0).build());
-    let row: gtk::ListBoxRow = named(words);
+    let row: gtk::ListBoxRow = with_accessible_name(words);
     row.set_child(Some(&content));
     row.set_activatable(false);
     row

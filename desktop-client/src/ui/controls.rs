@@ -4,7 +4,7 @@ use gtk::prelude::*;
 use gtk::{gio, glib};
 use relm4::gtk;
 
-use super::accessible::named;
+use super::accessible::with_accessible_name;
 use super::icons::icon;
 use crate::i18n::tr;
 
@@ -33,13 +33,13 @@ impl Control {
     }
 
     /// The conditions under which the control is available.
-    pub(crate) fn needs(self) -> impl Iterator<Item = &'static str> {
+    pub(crate) fn required_conditions(self) -> impl Iterator<Item = &'static str> {
         self.needs.split_whitespace()
     }
 
     /// Creates a button of any kind, with an icon and a tooltip. Clicking it does not move keyboard focus.
     pub(crate) fn button<T: IsA<gtk::Widget> + IsA<glib::Object> + Default>(self) -> T {
-        let button: T = named(self.label);
+        let button: T = with_accessible_name(self.label);
         button.set_tooltip_text(Some(&match self.keys {
             "" => self.label.to_owned(),
             keys => format!("{} ({})", self.label, keys.replace("Shift", tr("Shift"))),
@@ -111,7 +111,7 @@ pub(crate) fn menu(name: &str, actions: &str, holds: &dyn Fn(&str) -> bool) -> g
     let model = gio::Menu::new();
     for group in groups(name) {
         let section = gio::Menu::new();
-        for control in group.into_iter().filter(|control| control.needs().all(holds)) {
+        for control in group.into_iter().filter(|control| control.required_conditions().all(holds)) {
             match menu(control.id, actions, holds) {
                 submenu if submenu.n_items() > 0 => section.append_submenu(Some(control.label), &submenu),
                 _ => section.append_item(&control.menu_item(actions)),

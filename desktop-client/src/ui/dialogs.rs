@@ -7,7 +7,7 @@ use gtk::glib;
 use relm4::{adw, gtk};
 use shared::limits::DOCUMENT_TITLE_BYTES_MAX;
 
-use super::accessible::named;
+use super::accessible::with_accessible_name;
 use super::adaptive::is_narrow;
 use super::panel::row;
 use crate::i18n::tr;
@@ -28,7 +28,7 @@ pub fn prompt(
     [heading, hint, label, verb]: [&str; 4],
     text: &str,
 ) -> DialogResponse<String> {
-    let entry: gtk::Entry = named(label);
+    let entry: gtk::Entry = with_accessible_name(label);
     entry.set_text(text);
     confirm_on_return(&entry);
     entry.set_max_width_chars(32);
@@ -99,7 +99,7 @@ pub fn truncate_title(title: &str) -> String {
 }
 
 /// Shows the app's name, version and license.
-pub fn about(window: &adw::ApplicationWindow) {
+pub fn show_about(window: &adw::ApplicationWindow) {
     let about = adw::AboutWindow::builder()
         .transient_for(window)
         .modal(true)
@@ -116,19 +116,20 @@ pub fn about(window: &adw::ApplicationWindow) {
 
 /// Shows the keyboard shortcuts in a new window each time. Reusing a hidden window is unsafe on GTK 4.8: a
 /// screen reader may query it just after it closes, and since a hidden window has no name, the app crashes.
-pub fn shortcuts(window: &adw::ApplicationWindow) {
+pub fn show_shortcuts(window: &adw::ApplicationWindow) {
     let Some(shortcuts) = gtk::Builder::from_string(SHORTCUTS).object::<gtk::ShortcutsWindow>("shortcuts")
     else {
         return;
     };
-    let shown = if is_narrow(window) { as_list(&shortcuts, window.width()) } else { shortcuts.upcast() };
+    let shown =
+        if is_narrow(window) { reflow_as_list(&shortcuts, window.width()) } else { shortcuts.upcast() };
     shown.set_transient_for(Some(window));
     shown.present();
 }
 
 /// Rearranges the shortcuts window into one scrollable column. GTK's default layout has two columns and
 /// cannot shrink.
-fn as_list(shortcuts: &gtk::ShortcutsWindow, width: i32) -> gtk::Window {
+fn reflow_as_list(shortcuts: &gtk::ShortcutsWindow, width: i32) -> gtk::Window {
     let (page, mut group) = (adw::PreferencesPage::new(), adw::PreferencesGroup::new());
     let mut waiting = vec![shortcuts.clone().upcast::<gtk::Widget>()];
     while let Some(widget) = waiting.pop() {

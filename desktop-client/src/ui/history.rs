@@ -13,9 +13,11 @@ use rustidocs_runtime::time::now_ms;
 use serde_json::{Value, json};
 use shared::names::DocumentId;
 
-use super::accessible::named;
+use super::accessible::with_accessible_name;
 use super::adaptive::wrap_box;
-use super::panel::{Panel, PanelResult, format_date_time, join_details, local_time, name_of, row};
+use super::panel::{
+    Panel, PanelResult, author_display_name, format_date_time, join_details, local_time, row,
+};
 use super::{changes, dialogs};
 use crate::i18n::tr;
 use crate::session::url::path_segment;
@@ -53,7 +55,7 @@ struct HistoryDialog {
 /// Opens the dialog.
 pub fn open(around: (&adw::ApplicationWindow, Api), id: &DocumentId, title: &str, is_markdown: bool) {
     let (list, view): (gtk::ListBox, _) =
-        (named(tr("Versions")), adw::Bin::builder().hexpand(true).vexpand(true).build());
+        (with_accessible_name(tr("Versions")), adw::Bin::builder().hexpand(true).vexpand(true).build());
     list.add_css_class("navigation-sidebar");
     let legend = wrap_box(Vec::<gtk::Widget>::new());
     legend.add_css_class("version-authors");
@@ -76,7 +78,7 @@ pub fn open(around: (&adw::ApplicationWindow, Api), id: &DocumentId, title: &str
     // In a narrow dialog, the version list overlays the changes.
     let separator = gtk::Separator::new(gtk::Orientation::Vertical);
     let content = adw::Flap::builder().flap(&left).separator(&separator).content(&right).build();
-    let toggle: gtk::ToggleButton = named(tr("Show versions"));
+    let toggle: gtk::ToggleButton = with_accessible_name(tr("Show versions"));
     toggle.set_icon_name("sidebar-show-symbolic");
     toggle.set_tooltip_text(Some(tr("Show versions")));
     content.bind_property("reveal-flap", &toggle, "active").bidirectional().sync_create().build();
@@ -114,7 +116,7 @@ pub fn open(around: (&adw::ApplicationWindow, Api), id: &DocumentId, title: &str
         let Some(name) = asked.await else { return Ok(()) };
         panel
             .api
-            .change(Method::POST, &format!("{}/versions", panel.parts.path), json!({ "name": name }))
+            .send_command(Method::POST, &format!("{}/versions", panel.parts.path), json!({ "name": name }))
             .await?;
         panel.read().await
     }));
@@ -174,8 +176,10 @@ impl Panel<HistoryDialog> {
             return Ok(());
         }
         for version in &versions {
-            let (time, authors) =
-                (format_date_time(version.time), version.authors.iter().map(name_of).collect::<Vec<_>>());
+            let (time, authors) = (
+                format_date_time(version.time),
+                version.authors.iter().map(author_display_name).collect::<Vec<_>>(),
+            );
             let reason = match version.reason {
                 VersionReason::Start => tr("First version"),
                 VersionReason::Time => "",
@@ -240,7 +244,7 @@ impl Panel<HistoryDialog> {
         let since = before
             .map_or_else(|| local_time(now_ms(), "%F 00:00:00"), |before| local_time(before.time, "%F %T"));
         changes.authors.iter().for_each(|by| legend.append(&self.author_button(by, since.clone())));
-        Ok(changes::has_any(&changes))
+        Ok(changes::has_changes(&changes))
     }
 
     fn author_button(
@@ -248,7 +252,8 @@ impl Panel<HistoryDialog> {
         Contributor { author, color }: &Contributor,
         since: String,
     ) -> gtk::Button {
-        let (by, question) = (author.clone(), tr!("Revert edits by {name}", name = name_of(author)));
+        let (by, question) =
+            (author.clone(), tr!("Revert edits by {name}", name = author_display_name(author)));
         let button = self.button("", &question.clone(), async move |panel| {
             let hint = tr("All their edits since this time will be reverted. Other people’s edits \
                  will be kept. Everyone using the same link counts as one author.");
@@ -263,7 +268,7 @@ impl Panel<HistoryDialog> {
                 .map_err(|_| DirectoryError::Refused(tr!("Enter a time in this format: {since}.", since)))?;
             panel.restore_or_revert("revert", json!({ "author": by, "since": time.to_unix() * 1_000 })).await
         });
-        let [color, name] = [color, name_of(author)].map(glib::markup_escape_text);
+        let [color, name] = [color, author_display_name(author)].map(glib::markup_escape_text);
         let offer = if *author == Author::default() {
             String::new()
         } else {

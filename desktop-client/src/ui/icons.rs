@@ -11,7 +11,7 @@ use relm4::gtk::gdk_pixbuf::Pixbuf;
 use relm4::gtk::prelude::*;
 use relm4::gtk::{cairo, gdk, gio, glib};
 
-use super::accessible::named;
+use super::accessible::with_accessible_name;
 
 /// An icon's width and height, in pixels.
 const SIZE: i32 = 20;
@@ -21,12 +21,12 @@ static PATHS: LazyLock<BTreeMap<&str, &str>> =
 
 /// Creates an icon widget.
 pub(crate) fn icon(name: &'static str) -> gtk::DrawingArea {
-    icon_with(name, |_, _| {})
+    decorated_icon(name, |_, _| {})
 }
 
 /// Creates a flat icon button whose label is its tooltip. Clicking it does not move keyboard focus.
 pub(crate) fn flat_button(name: &'static str, label: &str) -> gtk::Button {
-    let button: gtk::Button = named(label);
+    let button: gtk::Button = with_accessible_name(label);
     button.set_child(Some(&icon(name)));
     button.set_css_classes(&["flat", "image-button"]);
     button.set_focus_on_click(false);
@@ -35,7 +35,7 @@ pub(crate) fn flat_button(name: &'static str, label: &str) -> gtk::Button {
 }
 
 /// Creates an icon widget and calls `decorate` to draw on top of the icon.
-fn icon_with(
+fn decorated_icon(
     name: &'static str,
     decorate: impl Fn(&cairo::Context, &gdk::RGBA) + 'static,
 ) -> gtk::DrawingArea {
@@ -73,7 +73,7 @@ impl ColorIcon {
     pub(crate) fn new(name: &'static str) -> ColorIcon {
         let color: Rc<Cell<Option<gdk::RGBA>>> = Rc::default();
         let shown = Rc::clone(&color);
-        let area = icon_with(name, move |context, text| {
+        let area = decorated_icon(name, move |context, text| {
             paint(context, &shown.get().unwrap_or(*text), (3.0, 16.0, 14.0, 3.0));
         });
         ColorIcon { area, color }

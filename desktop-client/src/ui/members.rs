@@ -14,8 +14,8 @@ use shared::limits::AUDIT_LISTED_MAX;
 use super::adaptive::wrap_box;
 use super::dialogs;
 use super::panel::{
-    Panel, PanelResult, Rows, choice_row, entry_text, format_date_time, join_details, label_for, name_of,
-    row, selected_value, translated_choices,
+    Panel, PanelResult, Rows, author_display_name, choice_row, entry_text, format_date_time, join_details,
+    label_for, row, selected_value, translated_choices,
 };
 use crate::i18n::{msgid, tr};
 use crate::session::Api;
@@ -99,8 +99,8 @@ impl Panel<MembersDialog> {
     }
 
     async fn read(self: &Rc<Self>) -> PanelResult {
-        let own: Option<String> = self.api.field("/access", "member").await?;
-        let members: Vec<TeamMember> = self.api.field("/members", "members").await?;
+        let own: Option<String> = self.api.fetch_field("/access", "member").await?;
+        let members: Vec<TeamMember> = self.api.fetch_field("/members", "members").await?;
         self.parts
             .list
             .set(members.iter().filter_map(|member| self.row(member, own.as_ref() == Some(&member.id))));
@@ -139,7 +139,7 @@ impl Panel<MembersDialog> {
             &tr!("Role for {name}", name),
             (&translated_choices(ROLES), role),
             async move |panel, role| {
-                let done = panel.api.change(Method::PATCH, &changed, json!({ "role": role })).await;
+                let done = panel.api.send_command(Method::PATCH, &changed, json!({ "role": role })).await;
                 done.and(panel.read().await)
             },
         );
@@ -147,7 +147,7 @@ impl Panel<MembersDialog> {
             let hint = tr("They’ll lose access immediately, and their sharing links will stop working. \
                  Their documents will be kept.");
             if dialogs::confirm(&panel.window, [&question, hint, tr("_Remove")]).await.is_some() {
-                panel.api.change(Method::DELETE, &path, Value::Null).await?;
+                panel.api.send_command(Method::DELETE, &path, Value::Null).await?;
             }
             panel.read().await
         });
@@ -177,7 +177,7 @@ pub fn open_audit(around: (&adw::ApplicationWindow, Api)) {
 impl Panel<AuditDialog> {
     async fn read(self: &Rc<Self>) -> PanelResult {
         let path = format!("/audit{}", self.parts.older.borrow());
-        let entries: Vec<AuditEntry> = self.api.field(&path, "entries").await?;
+        let entries: Vec<AuditEntry> = self.api.fetch_field(&path, "entries").await?;
         self.parts.list.extend(entries.iter().map(
             |AuditEntry { time, action, by, from, document, detail, .. }| {
                 let told = join_details(&[
@@ -186,18 +186,18 @@ impl Panel<AuditDialog> {
                     detail,
                     document.as_deref().unwrap_or_default(),
                 ]);
-                row(&format!("{} {}", name_of(by), action_label(*action)), &told, [])
+                row(&format!("{} {}", author_display_name(by), action_label(*action)), &told, [])
             },
         ));
         if entries.is_empty() && self.parts.older.borrow().is_empty() {
             self.parts.list.set([row(tr("No activity yet."), "", [])]);
         }
         let last = entries.last().filter(|_| entries.len() == AUDIT_LISTED_MAX);
-        self.parts.list.0.set_header_suffix(last.map(|last| self.older_button(last)).as_ref());
+        self.parts.list.0.set_header_suffix(last.map(|last| self.load_older_button(last)).as_ref());
         Ok(())
     }
 
-    fn older_button(self: &Rc<Self>, last: &AuditEntry) -> gtk::Button {
+    fn load_older_button(self: &Rc<Self>, last: &AuditEntry) -> gtk::Button {
         self.parts.older.replace(format!("?before={}", last.id));
         self.button(tr("Show more"), tr("Show more"), async |panel| {
             panel.parts.list.set([]);

@@ -8,7 +8,7 @@ use gtk::glib;
 use relm4::{adw, gtk};
 use rustidocs_document::users::Author;
 
-use super::accessible::{icon_button, named};
+use super::accessible::{icon_button, with_accessible_name};
 use super::adaptive::{ellipsize_dropdown, is_narrow, wrap_box};
 use crate::i18n::tr;
 use crate::session::{Api, DirectoryError};
@@ -91,7 +91,7 @@ impl<T: 'static> Panel<T> {
         name: &str,
         work: impl AsyncFn(&Rc<Self>) -> PanelResult + 'static,
     ) -> gtk::Button {
-        let (button, action): (gtk::Button, _) = (named(name), self.action(work));
+        let (button, action): (gtk::Button, _) = (with_accessible_name(name), self.action(work));
         // Setting the button's own label would override its name.
         button.set_child(Some(&gtk::Label::new(Some(label))));
         button.add_css_class("text-button");
@@ -107,7 +107,7 @@ impl<T: 'static> Panel<T> {
         (choices, value): (&[(V, &str)], &V),
         work: impl AsyncFn(&Rc<Self>, V) -> PanelResult + 'static,
     ) -> gtk::DropDown {
-        let choice: gtk::DropDown = named(name);
+        let choice: gtk::DropDown = with_accessible_name(name);
         choice.set_model(Some(&gtk::StringList::new(&choices.iter().map(|it| it.1).collect::<Vec<_>>())));
         choice.set_selected(
             choices.iter().position(|it| it.0 == *value).and_then(|at| at.try_into().ok()).unwrap_or(0),
@@ -227,7 +227,7 @@ pub fn format_date_time(ms: u64) -> String {
 }
 
 /// Returns an author's display name.
-pub fn name_of(author: &Author) -> &str {
+pub fn author_display_name(author: &Author) -> &str {
     author.name.as_deref().unwrap_or(if author.link.is_some() {
         tr("Someone with a link")
     } else {

@@ -157,7 +157,8 @@ impl Panel<ShareDialog> {
     }
 
     async fn load_links(self: &Rc<Self>) -> PanelResult {
-        let links: Vec<ShareLink> = self.api.field(&format!("/links/{}", self.parts.id), "links").await?;
+        let links: Vec<ShareLink> =
+            self.api.fetch_field(&format!("/links/{}", self.parts.id), "links").await?;
         self.parts.links.set(links.into_iter().map(|link| self.link_row(link)));
         Ok(())
     }
@@ -168,7 +169,7 @@ impl Panel<ShareDialog> {
             format!("/links/{}?link={}", self.parts.id, path_segment(&id)),
         );
         let revoke = self.button(tr("Revoke"), &tr!("Revoke link for {name}", name), async move |panel| {
-            panel.api.change(Method::DELETE, &path, Value::Null).await?;
+            panel.api.send_command(Method::DELETE, &path, Value::Null).await?;
             panel.load_links().await
         });
         let end = expires.map_or_else(
@@ -180,14 +181,17 @@ impl Panel<ShareDialog> {
 
     async fn sharing(&self) -> Result<Option<Sharing>, DirectoryError> {
         let sharing: Option<Sharing> =
-            self.api.field(&format!("/documents/{}?format=info", self.parts.id), "sharing").await?;
+            self.api.fetch_field(&format!("/documents/{}?format=info", self.parts.id), "sharing").await?;
         let first = |owner| Sharing { owner, workspace: Some(AccessRole::Write), ..Sharing::default() };
         Ok(sharing.or(self.parts.member.clone().map(first)))
     }
 
     async fn load_members(self: &Rc<Self>) -> PanelResult {
         if let Some(sharing) = self.sharing().await? {
-            self.show_members(&sharing, &self.api.field::<Vec<TeamMember>>("/members", "members").await?);
+            self.show_members(
+                &sharing,
+                &self.api.fetch_field::<Vec<TeamMember>>("/members", "members").await?,
+            );
         }
         Ok(())
     }
@@ -233,7 +237,8 @@ impl Panel<ShareDialog> {
                 _ = sharing.people.insert(std::mem::replace(&mut sharing.owner, id), AccessRole::Admin)
             }
         }
-        let done = self.api.change(Method::PUT, &format!("/sharing/{}", self.parts.id), json!(sharing)).await;
+        let done =
+            self.api.send_command(Method::PUT, &format!("/sharing/{}", self.parts.id), json!(sharing)).await;
         done.and(self.load_members().await)
     }
 }

@@ -15,7 +15,7 @@ use rustidocs_document::users::AccessRole;
 use rustidocs_runtime::time::now_ms;
 use shared::names::DocumentId;
 
-use super::accessible::{menu_button, named};
+use super::accessible::{menu_button, with_accessible_name};
 use super::panel::{format_date_time, join_details, local_time};
 use crate::i18n::{msgid, tr};
 use crate::session::limits::DIRECTORY_DOCUMENTS_MAX;
@@ -75,7 +75,7 @@ impl Sidebar {
         chosen: impl Fn(DocumentId, DocumentKind) + 'static,
         searched: impl Fn(ListFilter) + 'static,
     ) -> Sidebar {
-        let list: gtk::ListBox = named(tr("Documents"));
+        let list: gtk::ListBox = with_accessible_name(tr("Documents"));
         list.set_selection_mode(gtk::SelectionMode::Single);
         list.add_css_class("navigation-sidebar");
         let search = gtk::SearchEntry::builder()
@@ -101,7 +101,7 @@ impl Sidebar {
         stack.add_named(&scroller, Some("list"));
         let root = gtk::Box::builder().orientation(gtk::Orientation::Vertical).build();
         root.append(&search);
-        let views: gtk::DropDown = named(tr("View"));
+        let views: gtk::DropDown = with_accessible_name(tr("View"));
         views.set_model(Some(&gtk::StringList::new(&VIEWS.map(|(_, words)| tr(words)))));
         views.add_css_class("sidebar-search");
         views.set_visible(false);
@@ -123,7 +123,7 @@ impl Sidebar {
         let rows: Rc<RefCell<BTreeMap<DocumentId, Row>>> = Rc::default();
         let known = Rc::clone(&rows);
         list.connect_row_activated(move |_, activated| {
-            let found = row_of(&known.borrow(), activated).map(|row| row.entry.clone());
+            let found = row_for_widget(&known.borrow(), activated).map(|row| row.entry.clone());
             if let Some(entry) = found {
                 chosen(entry.id, entry.kind);
             }
@@ -260,7 +260,7 @@ impl Sidebar {
         for entry in entries.into_values() {
             let mut row = match gone.remove(&entry.id) {
                 Some(known) if known.entry == entry => known,
-                Some(known) if known.entry.title == entry.title => with_details(Row { entry, ..known }),
+                Some(known) if known.entry.title == entry.title => populate_row(Row { entry, ..known }),
                 Some(known) => {
                     // GTK 4.8 reads the accessible name only when a widget is created.
                     self.list.remove(&known.row);
@@ -295,7 +295,7 @@ impl Sidebar {
     }
 
     /// Marks the documents that are available offline.
-    pub fn mark_offline(&self, is_available: impl Fn(&DocumentEntry) -> bool) {
+    pub fn mark_available_offline(&self, is_available: impl Fn(&DocumentEntry) -> bool) {
         self.rows.borrow().values().for_each(|row| row.offline.set_visible(is_available(&row.entry)));
     }
 
@@ -340,7 +340,7 @@ fn sort_and_filter(
         let is_by_visit =
             VIEWS.get(choice.selected() as usize).is_some_and(|(view, _)| *view == DocumentListView::Recent);
         let key = |row| {
-            row_of(&known, row)
+            row_for_widget(&known, row)
                 .map(|it| (it.found.filter(|_| is_by_visit), Reverse(it.entry.facts.modified), &it.entry.id))
         };
         key(a).cmp(&key(b)).into()
@@ -349,12 +349,12 @@ fn sort_and_filter(
     list.set_filter_func(move |row| {
         let has_title =
             |row: &Row| views.selected() == 0 && Search::new(&search.text()).matches(&row.entry.title);
-        row_of(&known.borrow(), row).is_none_or(|row| row.found.is_some() || has_title(row))
+        row_for_widget(&known.borrow(), row).is_none_or(|row| row.found.is_some() || has_title(row))
     });
 }
 
 /// Fills in a row's details and builds its menu.
-fn with_details(row: Row) -> Row {
+fn populate_row(row: Row) -> Row {
     let (about, target) = (&row.entry.facts, row.entry.id.as_str().to_variant());
     let words = match &about.excerpt {
         _ if about.damaged => tr("Corrupted on the server").to_owned(),
@@ -390,7 +390,7 @@ fn with_details(row: Row) -> Row {
 }
 
 /// Finds a widget's document, using the widget's name as the id.
-fn row_of<'a>(rows: &'a BTreeMap<DocumentId, Row>, widget: &gtk::ListBoxRow) -> Option<&'a Row> {
+fn row_for_widget<'a>(rows: &'a BTreeMap<DocumentId, Row>, widget: &gtk::ListBoxRow) -> Option<&'a Row> {
     rows.get(&widget.widget_name().parse::<DocumentId>().ok()?)
 }
 
@@ -432,7 +432,7 @@ fn row(entry: DocumentEntry) -> Row {
     lines.append(&above);
     let time = gtk::Label::builder().css_classes(["caption", "dim-label", "numeric"]).build();
     let below = gtk::Box::builder().spacing(8).build();
-    let offline: gtk::Image = named(tr("Available offline"));
+    let offline: gtk::Image = with_accessible_name(tr("Available offline"));
     offline.set_icon_name(Some("emblem-ok-symbolic"));
     offline.set_tooltip_text(Some(tr("Available offline")));
     offline.set_pixel_size(12);
@@ -454,7 +454,7 @@ fn row(entry: DocumentEntry) -> Row {
         DocumentKind::Text => tr("document"),
         DocumentKind::Sheet => tr("spreadsheet"),
     };
-    let row: gtk::ListBoxRow = named(&format!("{}, {kind}", entry.title));
+    let row: gtk::ListBoxRow = with_accessible_name(&format!("{}, {kind}", entry.title));
     row.set_widget_name(entry.id.as_str());
     row.set_child(Some(&content));
     let click = gtk::GestureClick::builder().button(gtk::gdk::BUTTON_SECONDARY).build();
@@ -464,5 +464,5 @@ fn row(entry: DocumentEntry) -> Row {
         move |_, _, _, _| more.popup()
     ));
     row.add_controller(click);
-    with_details(Row { row, time, facts, offline, more, entry, found: None })
+    populate_row(Row { row, time, facts, offline, more, entry, found: None })
 }

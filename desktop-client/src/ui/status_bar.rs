@@ -87,11 +87,11 @@ impl StatusBar {
 mod tests {
     use super::*;
     use crate::session::status::ConnectionStatus;
-    use crate::ui::testing::on_display;
+    use crate::ui::testing::run_on_display;
 
     #[test]
     fn pending_comment_counts_as_unsaved() {
-        on_display(|| {
+        run_on_display(|| {
             let bar = StatusBar::new();
             bar.show(&DocumentStatus { connection: ConnectionStatus::Online, ..DocumentStatus::default() });
             bar.set_pending_comments(2);

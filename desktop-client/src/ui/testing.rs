@@ -25,7 +25,7 @@ const X11_SETUP: [u8; 12] = [b'l', 0, 11, 0, 0, 0, 0, 0, 0, 0, 0, 0];
 
 /// Runs the calling test's body on an empty display. A process cannot safely change its own environment, so
 /// the test re-executes itself with the display set.
-pub(crate) fn on_display(body: impl FnOnce()) {
+pub(crate) fn run_on_display(body: impl FnOnce()) {
     if std::env::var_os(INSIDE).is_some() {
         adw::init().expect("a display");
         body();
@@ -34,7 +34,7 @@ pub(crate) fn on_display(body: impl FnOnce()) {
     let test = std::thread::current().name().expect("tests have names").to_owned();
     let folder = TestDir::new("display");
     let program = std::env::current_exe().expect("the path of the test");
-    let display = Display::borrow_from(&program.with_file_name("displays"));
+    let display = Display::acquire_from_pool(&program.with_file_name("displays"));
     let output = Command::new(program)
         .args([&test[..], "--exact", "--nocapture"])
         .env(INSIDE, "1")
@@ -78,7 +78,7 @@ struct Display {
 
 impl Display {
     /// Takes the first free slot of the pool, and starts its server if necessary.
-    fn borrow_from(pool: &Path) -> Display {
+    fn acquire_from_pool(pool: &Path) -> Display {
         fs::create_dir_all(pool).expect("a directory for the pool");
         let free = (0..u16::MAX).find_map(|slot| {
             let lock = File::create(pool.join(format!("{slot}.lock"))).expect("a lock file");
@@ -100,7 +100,7 @@ fn start_server(log: &Path) {
     let _ = fs::remove_file(log);
     let log = File::create_new(log).expect("a log file");
     log.lock().expect("a lock");
-    Command::new(binary::installed("Xvfb"))
+    Command::new(binary::installed_binary("Xvfb"))
         .args(["-displayfd", "1", "-screen", "0", "1000x700x24", "-nolisten", "tcp", "-extension", "GLX"])
         .args(["-terminate", IDLE_SECONDS])
         .stdin(Stdio::null())

@@ -10,7 +10,7 @@ use rustidocs_document::history::schema::TrashedDocument;
 use serde_json::Value;
 
 use super::dialogs;
-use super::panel::{Panel, PanelResult, Rows, format_date_time, join_details, name_of, row};
+use super::panel::{Panel, PanelResult, Rows, author_display_name, format_date_time, join_details, row};
 use crate::i18n::tr;
 use crate::session::Api;
 use crate::session::url::path_segment;
@@ -28,7 +28,7 @@ pub fn open(around: (&adw::ApplicationWindow, Api)) {
 impl Panel<Trash> {
     async fn read(self: &Rc<Self>) -> PanelResult {
         let (documents, mut ids): (Vec<TrashedDocument>, _) =
-            (self.api.field("/trash", "documents").await?, HashSet::new());
+            (self.api.fetch_field("/trash", "documents").await?, HashSet::new());
         let rows = documents.iter().map(|trashed| self.row(trashed, ids.insert(&trashed.id)));
         self.parts.0.set(rows.chain(documents.is_empty().then(|| row(tr("The trash is empty."), "", []))));
         Ok(())
@@ -47,7 +47,7 @@ impl Panel<Trash> {
             tr!("Delete “{title}” forever?", title = dialogs::truncate_title(title)),
         );
         let restore = self.button(tr("Restore"), &tr!("Restore {title}", title), async move |panel| {
-            panel.api.change(Method::POST, &back, Value::Null).await?;
+            panel.api.send_command(Method::POST, &back, Value::Null).await?;
             panel.read().await
         });
         let purge =
@@ -56,11 +56,11 @@ impl Panel<Trash> {
                     "This document and its version history will be deleted forever. This can’t be undone.",
                 );
                 if dialogs::confirm(&panel.window, [&question, hint, tr("_Delete forever")]).await.is_some() {
-                    panel.api.change(Method::DELETE, &path, Value::Null).await?;
+                    panel.api.send_command(Method::DELETE, &path, Value::Null).await?;
                 }
                 panel.read().await
             });
         let buttons = [restore, purge].into_iter().filter(|_| is_last).map(Cast::upcast);
-        row(title, &join_details(&[&format_date_time(*deleted), name_of(by)]), buttons)
+        row(title, &join_details(&[&format_date_time(*deleted), author_display_name(by)]), buttons)
     }
 }

@@ -27,7 +27,7 @@ impl Backend {
     }
 
     /// Like [`Backend::new`], with a service that requires a [link](Backend::link).
-    pub(crate) fn with_links() -> Backend {
+    pub(crate) fn with_link_auth() -> Backend {
         let folder = TestDir::new("desktop");
         let secret = folder.path().join(SECRET).display().to_string();
         std::fs::write(&secret, "a secret for the tests of the desktop app").expect("a file");
@@ -35,7 +35,7 @@ impl Backend {
     }
 
     fn start(folder: TestDir, nodes: usize, options: &[&str]) -> Backend {
-        let cluster = Cluster::ours(nodes, 0);
+        let cluster = Cluster::start_rustidocs(nodes, 0);
         let service = Service::start_on(&cluster.url(), folder.path(), options);
         Backend { service, cluster, folder }
     }
@@ -58,7 +58,7 @@ impl Backend {
 
     /// Waits until the CSV export of a spreadsheet contains `text`, and returns the response.
     #[track_caller]
-    pub(crate) fn wait_csv(&self, document: &str, sheet: &str, text: &str) -> String {
+    pub(crate) fn wait_for_csv(&self, document: &str, sheet: &str, text: &str) -> String {
         let path = format!("/documents/{document}?format=csv&sheet={sheet}");
         wait::until_some(text, || self.service.get(&path).filter(|response| response.contains(text)))
     }

@@ -21,7 +21,7 @@ fn shared_budget_spreadsheet_has_exact_totals() {
     // Ben connects to the cluster directly.
     let ben = desktop.open(&["--server", &desktop.backend.cluster.url(), "--kind", "sheet", "budget"], "Ben");
     for window in [&ana, &ben] {
-        window.wait_label("All changes saved");
+        window.wait_for_label("All changes saved");
     }
     // Starting at the first cell, Ana enters one bill per row: date, payee and amount, as printed on the
     // bill.
@@ -95,8 +95,8 @@ fn shared_budget_spreadsheet_has_exact_totals() {
     for window in [&ana, &ben] {
         shows(window, "B3", "$850.39", "=B1-B2");
     }
-    desktop.backend.wait_csv("budget", "Sheet2", "850.39");
-    desktop.backend.wait_csv("budget", "Sheet2", "1649.61");
+    desktop.backend.wait_for_csv("budget", "Sheet2", "850.39");
+    desktop.backend.wait_for_csv("budget", "Sheet2", "1649.61");
 
     // Ana starts a shopping list, and searches it.
     ana.press(&["shift+F11"]);
@@ -107,12 +107,12 @@ fn shared_budget_spreadsheet_has_exact_totals() {
     }
     ana.press(&["ctrl+h"]);
     ana.type_text("nuts");
-    ana.wait_label("1 of 2");
-    ana.wait_sheet("A1: pine nuts");
+    ana.wait_for_label("1 of 2");
+    ana.wait_for_sheet("A1: pine nuts");
     ana.press(&["Return"]);
-    ana.wait_sheet("A2: Walnuts");
+    ana.wait_for_sheet("A2: Walnuts");
     ana.press(&["shift+Return"]);
-    ana.wait_sheet("A1: pine nuts");
+    ana.wait_for_sheet("A1: pine nuts");
     ana.press(&["Escape", "Right"]);
-    ana.wait_sheet("B1: empty");
+    ana.wait_for_sheet("B1: empty");
 }

@@ -13,22 +13,22 @@ use crate::desktop::{AppWindow, Desktop};
 fn users_can_edit_a_document_concurrently() {
     let mut desktop = Desktop::new(Backend::new());
     let ana = desktop.window("Ana", "notes");
-    ana.wait_label("All changes saved");
+    ana.wait_for_label("All changes saved");
     type_concurrently_with_two_browsers(&desktop, &ana);
 
     // `cargo xtask test` compiles the translations.
     desktop.set_language("es");
     let dora = desktop.window("Dora", "notes");
-    dora.wait_label("Todos los cambios guardados");
-    dora.wait_label("15 palabras · 1 línea");
+    dora.wait_for_label("Todos los cambios guardados");
+    dora.wait_for_label("15 palabras · 1 línea");
     dora.close();
 
     desktop.set_language("en");
     let ben = desktop.window("Ben", "notes");
-    ben.wait_label("15 words · 1 line");
+    ben.wait_for_label("15 words · 1 line");
     for step in [take_turns_and_undo, compose_a_character, find_replace_and_format] {
         ana.press(&["ctrl+a", "BackSpace"]);
-        ben.wait_text("");
+        ben.wait_for_text("");
         step(&ana, &ben);
     }
 }
@@ -62,42 +62,42 @@ fn take_turns_and_undo(ana: &AppWindow, ben: &AppWindow) {
     ana.wait_for("Ben is here", |sight| sight.has_description("Ben is here"));
     ben.wait_for("Ana is here", |sight| sight.has_description("Ana is here"));
     ana.type_text("The garden");
-    ben.wait_text("The garden");
+    ben.wait_for_text("The garden");
     ben.press(&["ctrl+End"]);
     ben.type_text(" is green.");
-    ana.wait_text("The garden is green.");
+    ana.wait_for_text("The garden is green.");
     for window in [ana, ben] {
-        window.wait_label("All changes saved");
-        window.wait_label("4 words · 1 line");
+        window.wait_for_label("All changes saved");
+        window.wait_for_label("4 words · 1 line");
     }
 
     // Undo reverts the user's own last word.
     ana.press(&["ctrl+z"]);
-    ben.wait_text("The  is green.");
+    ben.wait_for_text("The  is green.");
     ana.press(&["ctrl+shift+z"]);
-    ben.wait_text("The garden is green.");
-    ana.wait_text("The garden is green.");
-    ana.wait_label("All changes saved");
+    ben.wait_for_text("The garden is green.");
+    ana.wait_for_text("The garden is green.");
+    ana.wait_for_label("All changes saved");
 }
 
 /// Checks that a character is not sent while it is being composed, and that remote edits do not interrupt the
 /// composition.
 fn compose_a_character(ana: &AppWindow, ben: &AppWindow) {
     ana.type_text("caf");
-    ben.wait_text("caf");
-    ana.wait_label("All changes saved");
+    ben.wait_for_text("caf");
+    ana.wait_for_label("All changes saved");
     // Ana enters a character by code point. GTK shows an underlined "u00e9" in its place.
     ana.press(&["ctrl+shift+u"]);
     ana.type_text("00e9");
     // Meanwhile, Ben types in front of the character being composed.
     ben.press(&["ctrl+Home"]);
     ben.type_text("one ");
-    ana.wait_text("one caf");
-    ben.wait_text("one caf");
-    ana.wait_label("All changes saved");
+    ana.wait_for_text("one caf");
+    ben.wait_for_text("one caf");
+    ana.wait_for_label("All changes saved");
     ana.press(&["space"]);
-    ana.wait_text("one café");
-    ben.wait_text("one café");
+    ana.wait_for_text("one café");
+    ben.wait_for_text("one café");
     ana.press(&["ctrl+z"]);
     ben.wait_for("a composed letter is undone as one", |sight| {
         sight.text().is_some_and(|text| !text.contains('é') && text.starts_with("one "))
@@ -106,32 +106,32 @@ fn compose_a_character(ana: &AppWindow, ben: &AppWindow) {
 
 fn find_replace_and_format(ana: &AppWindow, ben: &AppWindow) {
     ana.type_text("pine nuts and walnuts");
-    ana.wait_text("pine nuts and walnuts");
+    ana.wait_for_text("pine nuts and walnuts");
     ana.press(&["ctrl+Home", "ctrl+f"]);
     ana.type_text("nuts");
-    ana.wait_label("1 of 2");
+    ana.wait_for_label("1 of 2");
     ana.press(&["Return"]);
-    ana.wait_label("2 of 2");
+    ana.wait_for_label("2 of 2");
     ana.press(&["Return"]);
-    ana.wait_label("1 of 2");
+    ana.wait_for_label("1 of 2");
     ana.press(&["shift+Return"]);
-    ana.wait_label("2 of 2");
+    ana.wait_for_label("2 of 2");
     ana.type_text("x");
-    ana.wait_label("No matches");
+    ana.wait_for_label("No matches");
     // The last match stays selected when the bar closes, so typing replaces it.
     ana.press(&["BackSpace"]);
-    ana.wait_label("2 of 2");
+    ana.wait_for_label("2 of 2");
     ana.press(&["Escape"]);
     ana.type_text("chart");
-    ana.wait_text("pine nuts and walchart");
+    ana.wait_for_text("pine nuts and walchart");
 
     // Replacing all matches is a single undo step.
     ana.press(&["ctrl+f"]);
     ana.type_text("n");
-    ana.wait_label("1 of 3");
+    ana.wait_for_label("1 of 3");
     ana.click("Replace all");
-    ana.wait_text("pie uts ad walchart");
+    ana.wait_for_text("pie uts ad walchart");
     ana.press(&["Escape", "ctrl+z", "ctrl+End", "ctrl+shift+8", "Return", "Tab", "ctrl+b"]);
     ana.type_text("tea");
-    ben.wait_text("- pine nuts and walchart\n  - **tea**");
+    ben.wait_for_text("- pine nuts and walchart\n  - **tea**");
 }

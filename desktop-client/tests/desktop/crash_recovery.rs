@@ -54,7 +54,7 @@ fn edits_are_recovered_after_killing_everything() {
             window.wait_for("everybody's words", |sight| {
                 seen.iter().all(|seen| contains_all(sight, &seen.kept))
             });
-            window.wait_label("All changes saved");
+            window.wait_for_label("All changes saved");
         }
         type_burst(&windows, round, &mut seen);
         fill_some_cells(&clerk, round, &mut filled);
@@ -72,18 +72,18 @@ fn edits_are_recovered_after_killing_everything() {
         // No window is open yet, so none can resend data that the cluster lost.
         let text = read(&desktop, "minutes?format=text");
         let cells = read(&desktop, "ledger?format=csv");
-        let lost = missing(&cells, &filled);
+        let lost = missing_words(&cells, &filled);
         assert!(lost.is_empty(), "seed {seed}, round {round}: saved, and gone: {lost:?}\n{cells}");
         for seen in &seen {
-            let lost = missing(&text, &seen.saved);
+            let lost = missing_words(&text, &seen.saved);
             assert!(lost.is_empty(), "seed {seed}, round {round}: saved, and gone: {lost:?}\n{text}");
-            by_journal += missing(&text, &seen.kept).len();
+            by_journal += missing_words(&text, &seen.kept).len();
         }
     }
     let windows = PEOPLE.map(|person| desktop.window(person, "minutes"));
     for window in &windows {
         window.wait_for("everybody's words", |sight| seen.iter().all(|seen| contains_all(sight, &seen.kept)));
-        window.wait_label("All changes saved");
+        window.wait_for_label("All changes saved");
     }
     let counts = seen.each_ref().map(|seen| (seen.saved.len(), seen.kept.len()));
     println!("words saved and seen: {counts:?}; of these only in a journal after a kill: {by_journal}");
@@ -101,7 +101,7 @@ fn type_burst(windows: &[AppWindow], round: usize, seen: &mut [ObservedWords]) {
         window.type_text(&burst.iter().map(|word| format!("{word} ")).collect::<String>());
         window.wait_for("the words of the burst", |sight| contains_all(sight, &burst));
         // The status label is checked after the words appear, so it confirms that they are saved.
-        window.wait_label("All changes saved");
+        window.wait_for_label("All changes saved");
         seen[place].saved.extend(burst.iter().cloned());
         seen[place].kept.extend(burst);
     }
@@ -109,7 +109,7 @@ fn type_burst(windows: &[AppWindow], round: usize, seen: &mut [ObservedWords]) {
 
 /// Makes the spreadsheet user fill the first cells of this round's column and wait until they are saved.
 fn fill_some_cells(clerk: &AppWindow, round: usize, filled: &mut BTreeSet<String>) {
-    clerk.wait_label("All changes saved");
+    clerk.wait_for_label("All changes saved");
     let column = COLUMNS[round];
     clerk.go_to(&format!("{column}1"));
     for number in 0..BURST {
@@ -121,7 +121,7 @@ fn fill_some_cells(clerk: &AppWindow, round: usize, filled: &mut BTreeSet<String
     }
     let next = format!("{column}{}: empty", BURST + 1);
     clerk.wait_for("the next cell", |sight| sight.sheet().as_deref() == Some(&next));
-    clerk.wait_label("All changes saved");
+    clerk.wait_for_label("All changes saved");
 }
 
 fn read(desktop: &Desktop, document: &str) -> String {
@@ -196,7 +196,7 @@ fn start_servers(desktop: &mut Desktop, rng: &mut Rng) {
     for node in nodes {
         desktop.backend.cluster.node_mut(node).start();
     }
-    desktop.backend.cluster.wait_ok();
+    desktop.backend.cluster.wait_until_healthy();
     desktop.backend.service.start();
 }
 
@@ -211,10 +211,10 @@ fn word(person: &str, round: usize, number: usize) -> String {
     format!("{person}{round}-{number}.")
 }
 
-fn missing<'a>(text: &str, words: &'a BTreeSet<String>) -> Vec<&'a String> {
+fn missing_words<'a>(text: &str, words: &'a BTreeSet<String>) -> Vec<&'a String> {
     words.iter().filter(|word| !text.contains(word.as_str())).collect()
 }
 
 fn contains_all(sight: &AccessibilityTree, words: &BTreeSet<String>) -> bool {
-    sight.text().is_some_and(|text| missing(&text, words).is_empty())
+    sight.text().is_some_and(|text| missing_words(&text, words).is_empty())
 }

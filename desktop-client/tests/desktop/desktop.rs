@@ -124,7 +124,7 @@ impl Desktop {
             }
         }
         let log = self.backend.dir().join("typing.log");
-        let process = Process::spawn_with(&binary::installed("xdotool"), &chain, &log, |command| {
+        let process = Process::spawn_with(&binary::installed_binary("xdotool"), &chain, &log, |command| {
             command.env("DISPLAY", &self.screen.display)
         });
         BackgroundTypist { process, display: self.screen.display.clone(), letters }
@@ -252,19 +252,19 @@ impl AppWindow {
 
     /// Waits until the text view has this text.
     #[track_caller]
-    pub(crate) fn wait_text(&self, text: &str) {
+    pub(crate) fn wait_for_text(&self, text: &str) {
         self.wait_for(&format!("the text {text:?}"), |sight| sight.text().as_deref() == Some(text));
     }
 
     /// Waits until the grid has this [description](AccessibilityTree::sheet).
     #[track_caller]
-    pub(crate) fn wait_sheet(&self, description: &str) {
+    pub(crate) fn wait_for_sheet(&self, description: &str) {
         self.wait_for(description, |sight| sight.sheet().as_deref() == Some(description));
     }
 
     /// Waits until a label has this text.
     #[track_caller]
-    pub(crate) fn wait_label(&self, words: &str) {
+    pub(crate) fn wait_for_label(&self, words: &str) {
         self.wait_for(words, |sight| sight.has_text(words));
     }
 
@@ -327,12 +327,12 @@ impl AppWindow {
     pub(crate) fn resize(&self, width: u32, height: u32) {
         let id = self.x11_id().expect("the window is open");
         self.xdotool(&["windowsize", &id, &width.to_string(), &height.to_string()]);
-        self.wait_size(width, height);
+        self.wait_for_size(width, height);
     }
 
     /// Waits until the window has the given size and its content fits.
     #[track_caller]
-    pub(crate) fn wait_size(&self, width: u32, height: u32) {
+    pub(crate) fn wait_for_size(&self, width: u32, height: u32) {
         let id = self.x11_id().expect("the window is open");
         wait::until(&format!("a window of {width} × {height}"), || {
             let mut ask = Command::new("xdotool");
@@ -399,7 +399,7 @@ fn start_x_server(folder: &Path) -> (Process, String) {
     // arrive late on a busy machine.
     let arguments = ["-displayfd", "1", "-screen", "0", "1400x900x24", "-nolisten", "tcp", "-noreset", "-r"];
     let arguments = [&arguments[..], &["-extension", "GLX"]].concat();
-    let process = Process::spawn(&binary::installed("Xvfb"), &arguments, &log);
+    let process = Process::spawn(&binary::installed_binary("Xvfb"), &arguments, &log);
     let number = wait::until_some("the screen has a number", || {
         process.log().lines().find_map(|line| line.trim().parse::<u32>().ok())
     });
@@ -410,9 +410,10 @@ fn start_x_server(folder: &Path) -> (Process, String) {
 fn start_session_bus(folder: &Path, display: &str) -> (Process, String) {
     let log = folder.join("bus.log");
     let arguments = ["--session", "--nofork", "--print-address"];
-    let process = Process::spawn_with(&binary::installed("dbus-daemon"), &arguments, &log, |command| {
-        with_clean_env(command, folder, display, "")
-    });
+    let process =
+        Process::spawn_with(&binary::installed_binary("dbus-daemon"), &arguments, &log, |command| {
+            with_clean_env(command, folder, display, "")
+        });
     let address = wait::until_some("the bus has an address", || {
         process.log().lines().find(|line| line.starts_with("unix:")).map(str::to_owned)
     });

@@ -25,22 +25,22 @@ fn users_can_create_switch_and_delete_documents() {
     });
     leave_while_editing_a_cell(&desktop.backend, ana);
 
-    ben.wait_text("one two\né three");
+    ben.wait_for_text("one two\né three");
     // A deleted document closes in every window.
     let deleted = desktop.backend.service.request("DELETE", "/documents/notes", "").unwrap_or_default();
     assert!(deleted.starts_with("HTTP/1.1 204"), "{deleted}");
-    ben.wait_label("This document was deleted.");
+    ben.wait_for_label("This document was deleted.");
     ben.wait_for("one document less", |sight| !sight.has_sidebar_row("notes, document"));
 }
 
 fn start_before_the_service(desktop: &mut Desktop) -> AppWindow {
     desktop.backend.service.kill();
     let ben = desktop.window_without_document("Ben");
-    ben.wait_label(&format!("Can’t connect to {}. Retrying…", desktop.backend.service.address()));
+    ben.wait_for_label(&format!("Can’t connect to {}. Retrying…", desktop.backend.service.address()));
     ben.press(&["ctrl+n"]);
-    ben.wait_label(NEEDS_CONNECTION);
+    ben.wait_for_label(NEEDS_CONNECTION);
     desktop.backend.service.start();
-    ben.wait_label("No documents yet");
+    ben.wait_for_label("No documents yet");
     ben
 }
 
@@ -48,32 +48,32 @@ fn survive_queries_for_closed_windows(ben: &AppWindow) {
     ben.query_closed_windows();
     // The shortcuts window opens and closes.
     ben.press(&["ctrl+question"]);
-    ben.wait_label("Shortcuts");
+    ben.wait_for_label("Shortcuts");
     ben.press(&["Escape"]);
     ben.wait_for("the window of keys gone", |sight| !sight.has_text("Shortcuts"));
     ben.query_closed_windows();
-    ben.wait_label("No documents yet");
+    ben.wait_for_label("No documents yet");
 }
 
 fn create_and_delete_a_spreadsheet(desktop: &mut Desktop, ben: &AppWindow) {
     let question = "Delete “Untitled spreadsheet”?";
     ben.press(&["ctrl+shift+n"]);
-    ben.wait_sheet("A1: empty");
-    ben.wait_label("All changes saved");
+    ben.wait_for_sheet("A1: empty");
+    ben.wait_for_label("All changes saved");
     ben.wait_for("the new spreadsheet, and no toast", |sight| {
         sight.has_sidebar_row("Untitled spreadsheet, spreadsheet") && !sight.has_text(NEEDS_CONNECTION)
     });
 
     desktop.backend.service.kill();
-    ben.wait_label(OFFLINE);
+    ben.wait_for_label(OFFLINE);
     ben.press(&DELETE_FIRST);
-    ben.wait_label(NEEDS_CONNECTION);
+    ben.wait_for_label(NEEDS_CONNECTION);
     ben.wait_for("no dialog", |sight| sight.sheet().is_some() && !sight.has_text(question));
     desktop.backend.service.start();
     ben.wait_for("no banner", |sight| sight.has_text("All changes saved") && !sight.has_text(OFFLINE));
 
     ben.press(&DELETE_FIRST);
-    ben.wait_label(question);
+    ben.wait_for_label(question);
     ben.press(&["alt+d"]);
     ben.wait_for("no document", |sight| sight.has_text("No documents yet") && sight.sheet().is_none());
 }
@@ -88,8 +88,8 @@ fn type_ahead(desktop: &Desktop, ben: &AppWindow) -> AppWindow {
     ana.press(&["BackSpace", "o", "Return", "dead_acute", "e"]);
     service.resume();
     ana.type_text(" three");
-    ana.wait_text("one two\né three");
-    ana.wait_label("All changes saved");
+    ana.wait_for_text("one two\né three");
+    ana.wait_for_label("All changes saved");
     ben.click("notes, document");
     // Raise Ana's window again: keys go to the top window when a dialog closes.
     ana.click("Text");
@@ -101,12 +101,12 @@ fn type_ahead(desktop: &Desktop, ben: &AppWindow) -> AppWindow {
     // Shift+Space and Super are only used for shortcuts, whereas a dead key begins composing a character.
     ana.press(&["Return", "dead_acute", "e", "Return", "Up", "Up", "shift+space", "super+x", "Down"]);
     service.resume();
-    ana.wait_sheet("A2: é");
+    ana.wait_for_sheet("A2: é");
     ana.press(&["Up"]);
-    ana.wait_sheet("A1: 12");
+    ana.wait_for_sheet("A1: 12");
 
     ana.press(&["shift+F2"]);
-    ana.wait_label("Rename document");
+    ana.wait_for_label("Rename document");
     ana.type_text("Plan");
     // The key pressed after Return must not end up in the title.
     ana.press(&["Return", "x"]);
@@ -115,7 +115,7 @@ fn type_ahead(desktop: &Desktop, ben: &AppWindow) -> AppWindow {
         !sight.has_text("Rename document") && sight.has_sidebar_row("Plan, spreadsheet")
     });
     ana.press(&["Escape", "7", "Return", "Up"]);
-    ana.wait_sheet("A1: 7");
+    ana.wait_for_sheet("A1: 7");
     ana
 }
 
@@ -131,32 +131,32 @@ fn leave_while_editing_a_cell(backend: &Backend, ana: AppWindow) {
     ana.wait_for("a new document", |sight| {
         sight.has_sidebar_row("Untitled document, document") && sight.text().as_deref() == Some("")
     });
-    backend.wait_csv(&id_of(backend, "Plan"), "Sheet1", "switched");
+    backend.wait_for_csv(&find_id_by_title(backend, "Plan"), "Sheet1", "switched");
     ana.type_text("hello");
-    ana.wait_text("hello");
+    ana.wait_for_text("hello");
 
     // Both documents keep their selection and undo history.
     ana.press(&["shift+Left"]);
     ana.click("Plan, spreadsheet");
-    ana.wait_sheet("A1: switched");
+    ana.wait_for_sheet("A1: switched");
     ana.press(&["ctrl+z"]);
-    ana.wait_sheet("A1: 7");
+    ana.wait_for_sheet("A1: 7");
     ana.click("Untitled document, document");
-    ana.wait_text("hello");
+    ana.wait_for_text("hello");
     ana.type_text("!");
-    ana.wait_text("hell!");
+    ana.wait_for_text("hell!");
     ana.press(&["ctrl+z"; 6]);
-    ana.wait_text("");
+    ana.wait_for_text("");
 
     ana.press(&["ctrl+shift+n"]);
-    ana.wait_sheet("A1: empty");
-    ana.wait_label("All changes saved");
+    ana.wait_for_sheet("A1: empty");
+    ana.wait_for_label("All changes saved");
     begin_edit("closed");
     ana.close();
-    backend.wait_csv(&id_of(backend, "Untitled spreadsheet"), "Sheet1", "closed");
+    backend.wait_for_csv(&find_id_by_title(backend, "Untitled spreadsheet"), "Sheet1", "closed");
 }
 
-fn id_of(backend: &Backend, title: &str) -> String {
+fn find_id_by_title(backend: &Backend, title: &str) -> String {
     let list = curl(&[&format!("http://{}/documents", backend.service.address())]);
     let list: Value = serde_json::from_slice(&list).expect("JSON");
     let found = list["documents"].as_array().into_iter().flatten().find(|entry| entry["title"] == title);

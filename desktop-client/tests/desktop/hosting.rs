@@ -6,7 +6,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 
 use rustidocs_runtime::testing::guide::{Servers, commands};
-use rustidocs_runtime::testing::machines::isolated;
+use rustidocs_runtime::testing::machines::run_isolated;
 use rustidocs_runtime::testing::{Process, Script, TestDir, office, wait};
 use serde_json::json;
 
@@ -18,7 +18,7 @@ const NAME: &str = "docs.example";
 
 #[test]
 fn remote_users_collaborate_over_stalled_or_slow_connection() {
-    isolated(|| {
+    run_isolated(|| {
         let servers = Servers::new(1);
         let (_service, [anas_link, bens_link]) = start(&servers);
         let mut team = Team::new(servers.address(8080), "hosting.mjs");
@@ -32,7 +32,7 @@ fn remote_users_collaborate_over_stalled_or_slow_connection() {
         });
         text.press(&["ctrl+End"]);
         text.type_text("!");
-        text.wait_text(&format!("{written}!"));
+        text.wait_for_text(&format!("{written}!"));
         team.pages.call("show", json!({ "text": format!("{written}!"), "cells": {} }));
         assert_eq!(team.pages.call("faults", json!({})), json!([]));
 
@@ -44,10 +44,10 @@ fn remote_users_collaborate_over_stalled_or_slow_connection() {
 
 #[test]
 fn remote_users_collaborate_behind_nginx_subpath() {
-    isolated(|| {
+    run_isolated(|| {
         let servers = Servers::new(1);
         let ([start, enter], [invite]) = (commands("Behind nginx"), commands("Invite users"));
-        let (_service, _nginx) = (servers.serve(0, &start), servers.nginx());
+        let (_service, _nginx) = (servers.start_server(0, &start), servers.start_nginx());
         // The URL must open the document list even without a trailing slash.
         let first_link = servers.run(&enter).replace("/docs/#", "/docs#");
         Team::new(servers.address(80), "hosting.mjs")
@@ -59,7 +59,7 @@ fn remote_users_collaborate_behind_nginx_subpath() {
 
 #[test]
 fn guest_reviewed_minutes_open_in_libreoffice() {
-    isolated(|| {
+    run_isolated(|| {
         let servers = Servers::new(1);
         let (_service, [ana, ben]) = start(&servers);
         let Team { mut pages, screen, folder } = Team::new(servers.address(8080), "minutes.mjs");
@@ -74,14 +74,14 @@ fn guest_reviewed_minutes_open_in_libreoffice() {
         pages.call("seeCells", json!({}));
 
         pages.call("reviewOffline", json!({}));
-        ben.wait_label(OFFLINE);
+        ben.wait_for_label(OFFLINE);
         ben.press(&["ctrl+Home", "End"]);
         ben.type_text(" of May");
         pages.call("comeBack", json!({}));
         ben.click("Comments");
         ben.press(&["ctrl+End"]);
-        ben.wait_label("Replace with: Sunday");
-        ben.wait_label("Your reply");
+        ben.wait_for_label("Replace with: Sunday");
+        ben.wait_for_label("Your reply");
         ben.click("Accept");
 
         let file = folder.path().join("minutes.docx");
@@ -111,7 +111,8 @@ fn guest_reviewed_minutes_open_in_libreoffice() {
 fn start(servers: &Servers) -> (Process, [String; 2]) {
     let ([start], [invite]) = (commands("Start"), commands("Invite users"));
     // `script` runs the service in a pseudo-terminal.
-    let service = servers.serve(0, &format!("script --quiet --flush --command 'exec {start}' /dev/null"));
+    let service =
+        servers.start_server(0, &format!("script --quiet --flush --command 'exec {start}' /dev/null"));
     let first_link = wait::until_some("the first link is printed", || {
         let log = service.log();
         let link = log.split_inclusive('\n').find(|line| line.contains("/#") && line.ends_with('\n'));
@@ -156,7 +157,7 @@ impl Team {
         let text = self.screen.open(&[link("text")], "Ben");
         let sheet =
             self.screen.open(&["--server", link("list"), "--kind", "sheet", link("sheetId")], "Ben-2");
-        text.wait_text("Ana Cleo");
+        text.wait_for_text("Ana Cleo");
         text.press(&["ctrl+End"]);
         text.type_text(" Ben");
         sheet.wait_for("the sheet", |sight| sight.sheet().is_some_and(|words| words.starts_with("A1: 6")));
@@ -166,16 +167,16 @@ impl Team {
         self.pages.call("show", json!({ "text": "Ana Cleo Ben", "cells": { "C1": "42" } }));
 
         self.pages.call("goSilent", json!({}));
-        text.wait_label(OFFLINE);
+        text.wait_for_label(OFFLINE);
         text.type_text(" offline");
-        sheet.wait_label(OFFLINE);
+        sheet.wait_for_label(OFFLINE);
         sheet.type_text("offline");
         sheet.press(&["Return"]);
         let merged = "Still Ana Cleo Ben offline";
         self.pages.call("comeBack", json!({ "text": merged, "cells": { "C1": "56", "C2": "offline" } }));
-        text.wait_text(merged);
+        text.wait_for_text(merged);
         for window in [&text, &sheet] {
-            window.wait_label("All changes saved");
+            window.wait_for_label("All changes saved");
         }
         self.pages.call("walkAround", json!({}));
         assert_eq!(self.pages.call("faults", json!({})), json!([]));

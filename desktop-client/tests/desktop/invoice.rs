@@ -30,7 +30,7 @@ fn shared_invoice_opens_correctly_in_libreoffice() {
     let desktop = Desktop::new(Backend::new());
     let (ana, ben) = (desktop.sheet("Ana", "invoice"), desktop.sheet("Ben", "invoice"));
     for window in [&ana, &ben] {
-        window.wait_label("All changes saved");
+        window.wait_for_label("All changes saved");
     }
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../doc-service/tests/node");
     let mut cleo = Script::run(&folder, &["invoice.mjs", &desktop.backend.service.address()], "");
@@ -87,7 +87,7 @@ fn shared_invoice_opens_correctly_in_libreoffice() {
         ben.wait_for(price, |sight| sight.sheet().is_some_and(|shown| shown.starts_with(price)));
         cleo.call("showCells", json!({ "cells": { "A3": "Lamps", "C5": "$0.07", "D10": "$572.47" } }));
     }
-    ben.wait_label("All changes saved");
+    ben.wait_for_label("All changes saved");
 
     // Cleo is warned that the `LET` formula is exported only as its computed value.
     let file = desktop.dir().join("invoice.xlsx");

@@ -26,17 +26,17 @@ fn view_a_foreign_document(desktop: &Desktop) {
     };
     let id: DocumentId = "page".parse().expect("an id");
     let key = id.log_key();
-    let mut wire = desktop.backend.cluster.node(desktop.backend.cluster.owner_of(&key)).wire();
+    let mut wire = desktop.backend.cluster.node(desktop.backend.cluster.owner_of(&key)).connect();
     wire.call(&[&b"XADD"[..], key.as_bytes(), b"*", b"u", &update]);
     let ana = desktop.window("Ana", "page");
-    ana.wait_text("Plan\nBuy milk");
-    ana.wait_label(
+    ana.wait_for_text("Plan\nBuy milk");
+    ana.wait_for_label(
         "This document uses another app’s format. You can view the text here and edit it in that app.",
     );
     assert!(!ana.accessibility_tree().has_text("Remove…"), "the page is all that the document has");
     ana.type_text("typed");
-    ana.wait_label("All changes saved");
-    ana.wait_text("Plan\nBuy milk");
+    ana.wait_for_label("All changes saved");
+    ana.wait_for_text("Plan\nBuy milk");
     let read = desktop.backend.service.request("GET", "/documents/page?format=text", "").expect("a response");
     assert!(read.ends_with("\r\n\r\nPlan\nBuy milk"), "{read}");
 }
@@ -50,20 +50,20 @@ fn remove_a_foreign_root(desktop: &Desktop) {
         txn.encode_update_v1()
     };
     let key = "notes".parse::<DocumentId>().expect("an id").log_key();
-    let mut wire = desktop.backend.cluster.node(desktop.backend.cluster.owner_of(&key)).wire();
+    let mut wire = desktop.backend.cluster.node(desktop.backend.cluster.owner_of(&key)).connect();
     wire.call(&[&b"XADD"[..], key.as_bytes(), b"*", b"u", &update]);
     let ana = desktop.window("Ana", "notes");
-    ana.wait_text("mine\nx");
+    ana.wait_for_text("mine\nx");
     let notice = "This document also contains data from another app: “junk” (9 bytes).";
-    ana.wait_label(notice);
+    ana.wait_for_label(notice);
     ana.click("Remove…");
-    ana.wait_label("Remove data from other apps?");
+    ana.wait_for_label("Remove data from other apps?");
     ana.press(&["alt+r"]);
     ana.wait_for("no notice", |sight| !sight.has_text(notice) && sight.text().as_deref() == Some("mine"));
     ana.press(&["ctrl+End"]);
     ana.type_text(" again");
-    ana.wait_text("mine again");
-    ana.wait_label("All changes saved");
+    ana.wait_for_text("mine again");
+    ana.wait_for_label("All changes saved");
     let read = desktop.backend.service.request("GET", "/roots/notes", "").expect("a response");
     assert!(read.contains(r#""count":0"#), "{read}");
 }

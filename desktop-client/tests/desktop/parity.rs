@@ -42,7 +42,7 @@ fn desktop_app_web_app_and_api_produce_the_same_workbook() {
         curl(&[&documents, "--json", &json!({ "kind": "sheet", "id": id }).to_string()]);
     }
     let window = desktop.sheet("Ana", "window");
-    window.wait_label("All changes saved");
+    window.wait_for_label("All changes saved");
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../doc-service/tests/node");
     let mut page = Script::run(&folder, &["invoice.mjs", &desktop.backend.service.address()], "");
     page.call("open", json!({ "document": "page" }));

@@ -17,27 +17,27 @@ fn app_resumes_at_last_position_while_offline() {
     ana.wait_for("the list", |sight| sight.has_sidebar_row("Costs, spreadsheet"));
     ana.type_text("bring spons");
     ana.press(&["Home", "ctrl+Right"]);
-    ana.wait_text("bring spons");
-    ana.wait_label("All changes saved");
+    ana.wait_for_text("bring spons");
+    ana.wait_for_label("All changes saved");
     ana.resize(360, 500);
     ana.close();
 
     desktop.backend.service.kill();
     let ana = desktop.window_without_document("Ana");
-    ana.wait_text("bring spons");
-    ana.wait_size(360, 500);
+    ana.wait_for_text("bring spons");
+    ana.wait_for_size(360, 500);
     ana.type_text(" Zorro");
-    ana.wait_text("bring Zorro spons");
-    ana.wait_label("6 unsaved changes");
+    ana.wait_for_text("bring Zorro spons");
+    ana.wait_for_label("6 unsaved changes");
     ana.press(&["Left", "Menu"]);
-    ana.wait_label("Add to dictionary");
+    ana.wait_for_label("Add to dictionary");
     ana.press(&["y"]);
     ana.wait_for("no menu", |sight| !sight.has_text("Add to dictionary"));
     assert_eq!(std::fs::read_to_string(desktop.dir().join("state-Ana/rustidocs/words")).unwrap(), "zorro\n");
     ana.press(&["End", "Menu"]);
-    ana.wait_label("spoons");
+    ana.wait_for_label("spoons");
     ana.press(&["Up", "Up", "Up", "Return"]);
-    ana.wait_text("bring Zorro spoons");
+    ana.wait_for_text("bring Zorro spoons");
     ana.press(&["F9"]);
     ana.wait_for("the list", |sight| {
         sight.has_sidebar_row("Picnic, document") && sight.has_sidebar_row("Costs, spreadsheet")

@@ -13,29 +13,29 @@ fn admin_can_restore_cleared_and_deleted_documents() {
         wait::until_some("the first link", || std::fs::read_to_string(folder.path().join("first-link")).ok());
     let screen = Screen::new(folder.path());
     let ana = screen.open(&[link.trim()], "Ana");
-    ana.wait_label("No documents yet");
+    ana.wait_for_label("No documents yet");
     ana.close();
 
     let ana = screen.open(&["notes"], "Ana");
-    ana.wait_label("All changes saved");
+    ana.wait_for_label("All changes saved");
     ana.type_text("A year of work on this text");
     ana.press(&["ctrl+a", "BackSpace"]);
-    ana.wait_text("");
-    ana.wait_label("All changes saved");
+    ana.wait_for_text("");
+    ana.wait_for_label("All changes saved");
     ana.press(&["ctrl+shift+h"]);
     ana.click("Before major change · Administrator");
     ana.wait_for("its text", |sight| {
         sight.entry("Version preview").as_deref() == Some("A year of work on this text")
     });
     ana.click("Restore this version");
-    ana.wait_text("A year of work on this text");
+    ana.wait_for_text("A year of work on this text");
     ana.press(&["Escape"]);
     ana.wait_for("no dialog", |sight| sight.entry("Version preview").is_none());
 
     ana.press(&["ctrl+k", "Return", "Tab", "space", "Up", "Return"]);
-    ana.wait_label("Delete “notes”?");
+    ana.wait_for_label("Delete “notes”?");
     ana.press(&["alt+d"]);
-    ana.wait_label("No documents yet");
+    ana.wait_for_label("No documents yet");
     ana.press(&["F10", "t"]);
     ana.click("Restore notes");
     ana.wait_for("it is back", |sight| sight.has_sidebar_row("notes, document"));

@@ -53,7 +53,7 @@ impl TargetDocument {
         let (mut is_complete, mut is_asked) = (false, false);
         while !(is_complete && is_asked) {
             let message = receiver.next().await.expect("the document");
-            match Message::decode_long(&message) {
+            match Message::decode_unbounded(&message) {
                 Ok(Message::SyncStep2(update)) => {
                     document.push(message.slice_ref(update));
                     is_complete = true;
@@ -133,10 +133,10 @@ impl Receiver {
     }
 
     /// Returns the next update, and skips other messages.
-    pub(crate) async fn update(&mut self) -> Option<Bytes> {
+    pub(crate) async fn next_update(&mut self) -> Option<Bytes> {
         loop {
             let message = self.next().await?;
-            if let Ok(Message::Update(update)) = Message::decode_long(&message) {
+            if let Ok(Message::Update(update)) = Message::decode_unbounded(&message) {
                 return Some(message.slice_ref(update));
             }
         }

@@ -98,7 +98,7 @@ impl ClientGroup {
 }
 
 async fn listen(mut receiver: Receiver, replica: Arc<Mutex<ClientReplica>>, arrived: Arc<Notify>) {
-    while let Some(update) = receiver.update().await {
+    while let Some(update) = receiver.next_update().await {
         replica.lock().receive(&update);
         arrived.notify_one();
     }

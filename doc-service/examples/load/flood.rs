@@ -26,7 +26,7 @@ pub(crate) async fn run(target: &TargetDocument, cluster: &str, count: usize, in
         // update.
         let mut letters = 0;
         while letters < count as u32 {
-            let update = receiver.update().await.expect("the service should keep running");
+            let update = receiver.next_update().await.expect("the service should keep running");
             let facts = validate(&update).expect("an update");
             letters = facts.clocks.iter().map(|range| range.end).fold(letters, u32::max);
         }

@@ -22,7 +22,7 @@ pub(crate) struct Latencies {
 
 impl Latencies {
     /// Returns the list in which an author records its send times.
-    pub(crate) fn author(&mut self, client: u64) -> SendTimes {
+    pub(crate) fn author_send_times(&mut self, client: u64) -> SendTimes {
         self.sent.entry(client).or_default().clone()
     }
 

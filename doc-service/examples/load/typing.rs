@@ -51,7 +51,7 @@ pub(crate) async fn run(targets: &[TargetDocument], plan: &Workload, meter: &Met
     let per_second = plan.per_second;
     let rooms = rooms.into_iter().map(|(mut audience, authors)| async move {
         let typists = authors.into_iter().map(|(sender, doc)| {
-            let sent = audience.latencies.author(doc.client_id().get());
+            let sent = audience.latencies.author_send_times(doc.client_id().get());
             tokio::spawn(run_typist(sender, doc, sent, end, per_second))
         });
         let typed = try_join_all(typists).await.expect("a typist");

@@ -4,7 +4,7 @@ use shared::names::DocumentId;
 
 /// Path and fragment for a document or the document list.
 pub fn path(document: Option<&DocumentId>, token: &str) -> String {
-    let path = document.map_or_else(|| "/".to_owned(), DocumentId::page_path);
+    let path = document.map_or_else(|| "/".to_owned(), DocumentId::web_app_path);
     format!("{path}#{token}")
 }
 

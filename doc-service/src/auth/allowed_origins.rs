@@ -85,7 +85,7 @@ impl AllowedOrigins {
         if self.checks_host && source.has_proxy {
             return Err(OriginRejection::Proxy);
         }
-        if let Some(host) = source.host.filter(|host| self.checks_host && !self.is_known(host)) {
+        if let Some(host) = source.host.filter(|host| self.checks_host && !self.is_known_host(host)) {
             return Err(OriginRejection::Host(host.to_owned()));
         }
         match source.origin {
@@ -101,11 +101,11 @@ impl AllowedOrigins {
         }
     }
 
-    fn is_known(&self, host: &str) -> bool {
+    fn is_known_host(&self, host: &str) -> bool {
         let name = without_port(host);
         name.eq_ignore_ascii_case("localhost")
             || name.parse::<Ipv4Addr>().is_ok()
-            || ipv6(name).is_some()
+            || parse_ipv6(name).is_some()
             || self.hosts.iter().any(|known| without_port(known).eq_ignore_ascii_case(name))
     }
 
@@ -143,7 +143,7 @@ pub fn normalize_origin(text: &str) -> Result<String, ParseOriginError> {
 /// Returns a configuration hint for a rejected origin. Requests from remote pages usually come through a
 /// proxy that does not forward the host name. `--allow-host` makes tokens mandatory, whereas `--allow-origin`
 /// would open the service to everyone.
-fn hint(origin: &str) -> String {
+fn config_hint(origin: &str) -> String {
     let host = origin.strip_prefix("http://").or_else(|| origin.strip_prefix("https://"));
     match host.filter(|host| !is_local(without_port(host))) {
         Some(host) => format!("if {host} points to this service, start it with --allow-host {host}"),
@@ -155,11 +155,11 @@ fn hint(origin: &str) -> String {
 fn is_local(name: &str) -> bool {
     name.eq_ignore_ascii_case("localhost")
         || name.parse::<Ipv4Addr>().is_ok_and(|address| address.is_loopback())
-        || ipv6(name).is_some_and(|address| address.to_canonical().is_loopback())
+        || parse_ipv6(name).is_some_and(|address| address.to_canonical().is_loopback())
 }
 
 /// Parses a bracketed IPv6 address.
-fn ipv6(name: &str) -> Option<Ipv6Addr> {
+fn parse_ipv6(name: &str) -> Option<Ipv6Addr> {
     name.strip_prefix('[')?.strip_suffix(']')?.parse().ok()
 }
 

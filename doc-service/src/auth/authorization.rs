@@ -119,7 +119,7 @@ impl Authorization {
 /// Waits for a permission change notification that applies to this document or to all documents.
 pub async fn permissions_changed(changes: &mut Receiver<Option<DocumentId>>, document: Option<&DocumentId>) {
     while let Ok(Some(changed)) = changes.recv().await {
-        if document.is_some_and(|own| changed == *own || changed == super::scope::outermost(own)) {
+        if document.is_some_and(|own| changed == *own || changed == super::scope::root_document(own)) {
             return;
         }
     }

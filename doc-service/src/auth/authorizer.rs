@@ -108,18 +108,18 @@ impl Auth {
         let mut claims = Claims { from, ..Claims::unrestricted() };
         let Some(keys) = &self.keys else { return Ok(claims) };
         let token = token.filter(|token| !token.is_empty()).ok_or(TokenValidationError::Missing)?;
-        let mut checked = keys.check(token, now_s());
+        let mut checked = keys.check(token, now_secs());
         if matches!(checked, Err(TokenValidationError::Algorithm | TokenValidationError::Signature))
             && keys.fetch_missing_key(token).await
         {
-            checked = keys.check(token, now_s());
+            checked = keys.check(token, now_secs());
         }
         let entered = async {
             claims = Claims { from: claims.from.clone(), ..checked? };
             if let (TokenScope::Document(own), Some(link)) = (&claims.scope, &claims.link) {
                 self.link_role(own, link).await?;
             }
-            self.current(&claims).await
+            self.current_claims(&claims).await
         };
         let entered = entered.await;
         if let Err(AccessDenied::Token(bad)) = &entered {
@@ -129,7 +129,7 @@ impl Auth {
     }
 
     /// Returns up-to-date permissions for a member's token. The permissions of other tokens never change.
-    async fn current(&self, claims: &Claims) -> Result<Claims, AccessDenied> {
+    async fn current_claims(&self, claims: &Claims) -> Result<Claims, AccessDenied> {
         let Some(pass) = &claims.pass else { return Ok(claims.clone()) };
         match self.members.find(claims.member().unwrap_or_default(), pass).await? {
             Some((_, Some(pass))) if pass.is_invitation => Err(TokenValidationError::Invitation.into()),
@@ -158,7 +158,7 @@ impl Auth {
     /// Returns [`AccessDenied::Elsewhere`] if the token is not for this document, [`AccessDenied::Token`] if
     /// it is expired or revoked, or [`AccessDenied::Away`] if the cluster is unavailable.
     pub async fn role(&self, claims: &Claims, document: &DocumentId) -> Result<AccessRole, AccessDenied> {
-        if claims.is_expired(now_s()) {
+        if claims.is_expired(now_secs()) {
             return Err(TokenValidationError::Expired.into());
         }
         match (&claims.scope, &claims.link) {
@@ -168,7 +168,7 @@ impl Auth {
                 self.link_role(document, link).await
             }
             (_, Some(_)) => Err(AccessDenied::Elsewhere),
-            (_, None) => self.role_by_scope(&self.current(claims).await?, document).await,
+            (_, None) => self.role_by_scope(&self.current_claims(claims).await?, document).await,
         }
     }
 
@@ -180,8 +180,10 @@ impl Auth {
         match &claims.scope {
             TokenScope::Everything => Ok(claims.role),
             // A subdocument belongs to its parent's workspace, regardless of where it is listed.
-            TokenScope::Workspace(_) => match self.catalog.find(&scope::outermost(document)).await? {
-                MetaLookup::Document(meta) => role_in(claims, &meta).ok_or(AccessDenied::Elsewhere),
+            TokenScope::Workspace(_) => match self.catalog.find(&scope::root_document(document)).await? {
+                MetaLookup::Document(meta) => {
+                    role_for_listed_document(claims, &meta).ok_or(AccessDenied::Elsewhere)
+                }
                 _ => Err(AccessDenied::Elsewhere),
             },
             TokenScope::Documents(patterns) if patterns.iter().any(|it| it.covers(document)) => {
@@ -205,7 +207,7 @@ impl Auth {
         let (mut role, mut id) = (AccessRole::Admin, id.to_owned());
         for _ in 0..LINK_CHAIN_MAX {
             let link = self.links.find(document, &id).await?.ok_or(TokenValidationError::Revoked)?;
-            if link.expires.is_some_and(|expires| expires <= now_s()) {
+            if link.expires.is_some_and(|expires| expires <= now_secs()) {
                 return Err(TokenValidationError::Expired.into());
             }
             role = role.min(link.role);
@@ -244,9 +246,11 @@ impl Auth {
 
     /// Returns the role that the caller had for a deleted document. Share links no longer apply, because they
     /// are deleted with the document.
-    pub fn role_in_deleted(&self, claims: &Claims, meta: &Meta) -> Option<AccessRole> {
+    pub fn role_for_deleted_document(&self, claims: &Claims, meta: &Meta) -> Option<AccessRole> {
         let covers = match &claims.scope {
-            TokenScope::Everything | TokenScope::Workspace(_) => return role_in(claims, meta),
+            TokenScope::Everything | TokenScope::Workspace(_) => {
+                return role_for_listed_document(claims, meta);
+            }
             TokenScope::Documents(patterns) => patterns.iter().any(|pattern| pattern.covers(&meta.id)),
             TokenScope::Document(own) => claims.link.is_none() && scope::belongs_to(&meta.id, own),
             TokenScope::Metrics => false,
@@ -356,7 +360,7 @@ impl Auth {
     /// # Errors
     ///
     /// Returns [`AccessDenied::Elsewhere`] if the token is for specific documents.
-    pub fn role_in_list(&self, claims: &Claims) -> Result<AccessRole, AccessDenied> {
+    pub fn document_list_role(&self, claims: &Claims) -> Result<AccessRole, AccessDenied> {
         match claims.scope {
             TokenScope::Everything | TokenScope::Workspace(_) => Ok(claims.role),
             TokenScope::Document(_) | TokenScope::Documents(_) | TokenScope::Metrics => {
@@ -396,7 +400,7 @@ impl Auth {
         by: &Claims,
     ) -> Result<Option<ShareLink>, ClientError> {
         let changed = self.links.set_role(document, id, role, by).await?;
-        self.announce(Some(document)).await;
+        self.broadcast_permission_change(Some(document)).await;
         Ok(changed)
     }
 
@@ -407,39 +411,39 @@ impl Auth {
     /// Returns [`ClientError`] if the cluster is unreachable or rejects the command.
     pub async fn revoke_link(&self, document: &DocumentId, id: &str) -> Result<bool, ClientError> {
         let is_removed = self.links.remove(document, id).await?;
-        self.announce(Some(document)).await;
+        self.broadcast_permission_change(Some(document)).await;
         Ok(is_removed)
     }
 
     /// Makes open connections recheck their permissions for one document or for all documents.
-    pub fn links_changed(&self, document: Option<&DocumentId>) {
+    pub fn recheck_permissions(&self, document: Option<&DocumentId>) {
         // Without open connections, there is no one to notify.
         let _ = self.changes.send(document.cloned());
     }
 
     /// Notifies all service instances of a permission change, which may affect one document or all documents.
     /// Returns once the change is saved.
-    pub async fn announce(&self, document: Option<&DocumentId>) {
-        self.links_changed(document);
-        announce::links(&self.client, document).await;
+    pub async fn broadcast_permission_change(&self, document: Option<&DocumentId>) {
+        self.recheck_permissions(document);
+        announce::permissions_changed(&self.client, document).await;
         self.wait_saved().await;
     }
 
     /// Waits until every primary has saved its data, so that a crash cannot restore revoked access.
     pub async fn wait_saved(&self) {
-        if let Err(error) = self.client.verify_saving(SAVED_DEADLINE).await {
+        if let Err(error) = self.client.verify_durable_writes(SAVED_DEADLINE).await {
             tracing::warn!(%error, "could not confirm that a permission change was saved");
         }
     }
 }
 
 /// Returns the role that a global or workspace token grants for a listed document.
-pub fn role_in(claims: &Claims, meta: &Meta) -> Option<AccessRole> {
+pub fn role_for_listed_document(claims: &Claims, meta: &Meta) -> Option<AccessRole> {
     match (&claims.scope, &meta.sharing) {
         (TokenScope::Everything, _) => Some(claims.role),
         // A subdocument inherits its parent's permissions.
         (TokenScope::Workspace(own), _)
-            if *own != meta.workspace || scope::outermost(&meta.id) != meta.id =>
+            if *own != meta.workspace || scope::root_document(&meta.id) != meta.id =>
         {
             None
         }
@@ -468,6 +472,6 @@ fn require_at_least(role: AccessRole, needed: AccessRole) -> Result<(), AccessDe
 }
 
 /// Returns the current time as a Unix timestamp in seconds.
-pub fn now_s() -> u64 {
+pub fn now_secs() -> u64 {
     now_ms() / 1_000
 }

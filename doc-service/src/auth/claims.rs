@@ -155,7 +155,7 @@ impl Claims {
     /// Returns a key that identifies the user. The key is the user id in the token, or the full set of claims
     /// if the token has no id. All users of a share link therefore count as one user. Returns `None` if
     /// tokens are not required.
-    pub fn holder(&self) -> Option<String> {
+    pub fn user_key(&self) -> Option<String> {
         let identity = self.identity.as_ref()?;
         let id = identity.id.as_ref().map(|id| format!("id {id}"));
         Some(id.unwrap_or_else(|| Value::Object(self.raw_claims()).to_string()))

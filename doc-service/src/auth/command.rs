@@ -6,7 +6,7 @@ use clap::{ArgGroup, Args};
 use shared::names::DocumentId;
 use url::Url;
 
-use super::authorizer::now_s;
+use super::authorizer::now_secs;
 use super::claims::{Claims, Identity, TokenScope, is_valid_user};
 use super::keys::Keys;
 use super::scope::Pattern;
@@ -64,7 +64,7 @@ pub fn run(flags: TokenFlags) -> Result<String, String> {
         scope: scope.unwrap_or(if flags.metrics { TokenScope::Metrics } else { TokenScope::Everything }),
         role,
         identity: Some(Identity { name, id }),
-        expires: expires.map(|seconds| now_s() + seconds),
+        expires: expires.map(|seconds| now_secs() + seconds),
         ..Claims::unrestricted()
     };
     let token = keys.sign(&claims).ok_or("failed to sign the token")?;

@@ -24,7 +24,7 @@ pub async fn announce(auth: &Auth, secret: &Path, listen: SocketAddr, encrypted:
     let written = async {
         let invite = |team: &mut Team| {
             let account = team.add(PLACEHOLDER_NAME, None, AccessRole::Admin, MemberState::Invited)?;
-            Ok(account.issue(MemberCredential::for_days(INVITATION_DAYS, true)))
+            Ok(account.issue(MemberCredential::valid_for_days(INVITATION_DAYS, true)))
         };
         let token =
             auth.sign_credential(&auth.members.update(invite).await?).ok_or("no secret is configured")?;

@@ -38,7 +38,7 @@ pub struct ShareLink {
 impl ShareLink {
     /// Ties a link to its creator's permissions. For a member, these outlive the session in which the link
     /// was created.
-    pub fn created_by(self, maker: &Claims) -> ShareLink {
+    pub fn with_creator(self, maker: &Claims) -> ShareLink {
         let end = maker.expires.filter(|_| maker.member().is_none());
         let expires = self.expires.into_iter().chain(end).min();
         ShareLink {
@@ -108,7 +108,7 @@ impl Links {
             return Ok(None);
         }
         let link = ShareLink { id: format!("{:016x}", rng::random_u64()), ..link };
-        self.client.call(set(&document.links_key(), &link)).await?;
+        self.client.call(store_command(&document.links_key(), &link)).await?;
         Ok(Some(link))
     }
 
@@ -132,8 +132,8 @@ impl Links {
             let get = Command::new("HGET").key(key).arg(id);
             let changed = self.client.watched_transaction(&keys, vec![get], |replies| {
                 let found = replies.first().and_then(|found| read(id, found.as_bytes()?))?;
-                let found = if role > found.role { found.created_by(by) } else { found };
-                Some(vec![set(key, link.insert(ShareLink { role, ..found }))])
+                let found = if role > found.role { found.with_creator(by) } else { found };
+                Some(vec![store_command(key, link.insert(ShareLink { role, ..found }))])
             });
             match changed.await? {
                 WatchOutcome::Done(_) => return Ok(link),
@@ -155,7 +155,7 @@ impl Links {
 }
 
 /// Returns the command that writes a link into the hash with this key.
-pub fn set(key: &str, link: &ShareLink) -> Command {
+pub fn store_command(key: &str, link: &ShareLink) -> Command {
     Command::new("HSET").key(key).arg(&link.id).arg(json!(link).to_string()).idempotent()
 }
 

@@ -16,7 +16,7 @@ use shared::limits::{MEMBER_PASSES_MAX, MEMBERS_MAX};
 use shared::resp::Value;
 
 use super::AccessRole;
-use super::authorizer::now_s;
+use super::authorizer::now_secs;
 
 /// The key of the hash.
 pub const MEMBERS_KEY: &str = "docs:members";
@@ -223,7 +223,8 @@ impl Team {
                 other.member.name
             )));
         }
-        let member = TeamMember { id: new_id(), name: name.to_owned(), email, role, state, created: now_s() };
+        let member =
+            TeamMember { id: new_id(), name: name.to_owned(), email, role, state, created: now_secs() };
         Ok(self.0.entry(member.id.clone()).or_insert(Account {
             member,
             subject: None,
@@ -261,12 +262,12 @@ impl Account {
 
 impl MemberCredential {
     /// Creates a credential valid for this many days.
-    pub fn for_days(days: u64, is_invitation: bool) -> MemberCredential {
-        MemberCredential { is_invitation, expires: Some(now_s() + days * 24 * 3_600), by: None }
+    pub fn valid_for_days(days: u64, is_invitation: bool) -> MemberCredential {
+        MemberCredential { is_invitation, expires: Some(now_secs() + days * 24 * 3_600), by: None }
     }
 
     fn is_valid(&self) -> bool {
-        self.expires.is_none_or(|expires| expires > now_s())
+        self.expires.is_none_or(|expires| expires > now_secs())
     }
 }
 

@@ -14,7 +14,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 pub struct PermitPool {
     all: Arc<Semaphore>,
     per_person: usize,
-    /// The per-user semaphore of each [holder](super::Claims::holder) that has a permit or is waiting for
+    /// The per-user semaphore of each [holder](super::Claims::user_key) that has a permit or is waiting for
     /// one.
     shares: Arc<Mutex<HashMap<String, Weak<Semaphore>>>>,
 }
@@ -36,7 +36,7 @@ impl PermitPool {
     /// required.
     pub async fn acquire(&self, holder: Option<String>) -> PoolPermit {
         let own = match holder {
-            Some(holder) => self.share(holder).acquire_owned().await.ok(),
+            Some(holder) => self.user_semaphore(holder).acquire_owned().await.ok(),
             None => None,
         };
         PoolPermit { permits: [own, Arc::clone(&self.all).acquire_owned().await.ok()] }
@@ -44,11 +44,11 @@ impl PermitPool {
 
     /// Acquires a permit if one is available.
     pub fn try_acquire(&self, holder: Option<String>) -> Option<PoolPermit> {
-        let own = holder.map(|holder| self.share(holder).try_acquire_owned()).transpose().ok()?;
+        let own = holder.map(|holder| self.user_semaphore(holder).try_acquire_owned()).transpose().ok()?;
         Some(PoolPermit { permits: [own, Some(Arc::clone(&self.all).try_acquire_owned().ok()?)] })
     }
 
-    fn share(&self, holder: String) -> Arc<Semaphore> {
+    fn user_semaphore(&self, holder: String) -> Arc<Semaphore> {
         let mut shares = self.shares.lock();
         if let Some(share) = shares.get(&holder).and_then(Weak::upgrade) {
             return share;

@@ -11,7 +11,7 @@ use rustidocs_runtime::client::Encryption;
 use rustidocs_runtime::time::{Duration, timeout};
 use shared::limits::{JWKS_BYTES_MAX, SESSION_DAYS};
 
-use super::authorizer::now_s;
+use super::authorizer::now_secs;
 use super::claims::{TokenValidationError, is_valid_user};
 use super::jwks::JwksSource;
 use super::members::{MemberCredential, MemberError, Team};
@@ -56,13 +56,13 @@ impl Auth {
             .keys
             .as_ref()
             .ok_or(TokenValidationError::Used)
-            .and_then(|keys| keys.check(invitation, now_s()));
+            .and_then(|keys| keys.check(invitation, now_secs()));
         let exchange = |team: &mut Team| {
             let claims = claims.as_ref().map_err(|_| MemberError::Unknown)?;
             let account = team.account(claims.member().unwrap_or_default())?;
             let pass = claims.pass.as_ref().and_then(|id| account.passes.remove(id));
             pass.filter(|pass| pass.is_invitation).ok_or(MemberError::Unknown)?;
-            Ok(account.issue(MemberCredential::for_days(SESSION_DAYS, false)))
+            Ok(account.issue(MemberCredential::valid_for_days(SESSION_DAYS, false)))
         };
         let issued =
             if claims.is_ok() { self.members.update(exchange).await } else { Err(MemberError::Unknown) };
@@ -90,10 +90,10 @@ impl Auth {
         from: String,
     ) -> Result<(TeamMember, String), MemberError> {
         let issue = |team: &mut Team| {
-            let id = member_for(team, person, domains)?;
+            let id = find_or_create_member(team, person, domains)?;
             let account = team.account(&id)?;
             account.subject = Some(person.subject.clone());
-            Ok(account.issue(MemberCredential::for_days(SESSION_DAYS, false)))
+            Ok(account.issue(MemberCredential::valid_for_days(SESSION_DAYS, false)))
         };
         Ok(self.complete_sign_in(self.members.update(issue).await?, from, "identity provider").await)
     }
@@ -120,7 +120,11 @@ impl Auth {
 
 /// Finds or creates a user's member record. Email is only matched until the member's first sign-in, because
 /// the provider may reassign the address later.
-fn member_for(team: &mut Team, person: &OidcUser, domains: &[String]) -> Result<String, MemberError> {
+fn find_or_create_member(
+    team: &mut Team,
+    person: &OidcUser,
+    domains: &[String],
+) -> Result<String, MemberError> {
     let email = person.email.as_ref().map(|email| email.to_lowercase());
     let mut known: Vec<_> = team.0.values().collect();
     known.retain(|it| {
@@ -189,7 +193,7 @@ mod tests {
                 email: email.contains('@').then(|| email.into()),
                 name: None,
             };
-            let id = member_for(team, &person, &domains).ok()?;
+            let id = find_or_create_member(team, &person, &domains).ok()?;
             team.account(&id).unwrap().subject = Some(subject.into());
             Some(id)
         };

@@ -91,7 +91,7 @@ impl ServerSettings {
         Ok(ServerSettings {
             listen,
             tls,
-            objects: objects.or_else(|| data.as_deref().map(store_of)),
+            objects: objects.or_else(|| data.as_deref().map(object_store_for)),
             data,
             machine: MachineSettings { name: flags.machine, invitation },
             cluster,
@@ -105,7 +105,7 @@ impl ServerSettings {
 }
 
 /// Returns the object store for a data directory, which is either local or shared with other machines.
-fn store_of(data: &Path) -> StoreAddress {
+fn object_store_for(data: &Path) -> StoreAddress {
     let shared = fs::read_to_string(data.join(MACHINE_FOLDER).join(OBJECTS_FOLDER)).ok();
     shared
         .and_then(|it| it.trim().parse().ok())

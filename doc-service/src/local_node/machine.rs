@@ -116,7 +116,7 @@ impl LocalMachine {
         let machine = LocalMachine { data: data.to_owned(), name, port, invitation, has_new_secret };
         match &known {
             Some(_) => machine.check_store(store).await?,
-            None => machine.find_store(store, is_first).await?,
+            None => machine.verify_store_marker(store, is_first).await?,
         }
         machine.write_files()?;
         if known.as_ref().is_none_or(|known| known.name != machine.name) {
@@ -170,7 +170,7 @@ impl LocalMachine {
 
     /// Looks for the cluster's marker file in the object store. The first machine writes the marker, and
     /// every other machine must be able to read it.
-    async fn find_store(&self, store: &Store, is_first: bool) -> Result<(), LocalNodeError> {
+    async fn verify_store_marker(&self, store: &Store, is_first: bool) -> Result<(), LocalNodeError> {
         let mark = self.invitation.fingerprint();
         let put = async || store.put(&format!("{MARKS}/{mark}"), Bytes::new()).await;
         // If all machines are given the same invitation, the machines and the object store may start in any

@@ -123,7 +123,7 @@ impl LocalNode {
     pub async fn find_running(data: &Path) -> Result<Option<ClientConfig>, LocalNodeError> {
         let machine = LocalMachine::load(data)?;
         let count = if machine.is_some() { MACHINE_NODES } else { 1 };
-        let Some(port) = port::in_use(&data.join(FOLDER), count).await else { return Ok(None) };
+        let Some(port) = port::running_node_port(&data.join(FOLDER), count).await else { return Ok(None) };
         let settings = NodeSettings::load_or_create(data)
             .map_err(|error| LocalNodeError::File(data.display().to_string(), error))?;
         Ok(Some(machine.map_or_else(|| settings.client(port), |machine| machine.client())))
@@ -142,7 +142,7 @@ impl LocalNode {
 
     /// Returns true if this is the standalone node's address. With several machines, a replica takes over
     /// from a node whose disk has failed.
-    pub fn is_at(&self, address: &Address) -> bool {
+    pub fn has_address(&self, address: &Address) -> bool {
         self.access.seeds.contains(address)
     }
 

@@ -44,7 +44,7 @@ pub(super) async fn choose(folder: &Path, count: u16) -> Result<u16, LocalNodeEr
 }
 
 /// Returns the first node's port if that node is running. `count` is the number of nodes in the directory.
-pub(super) async fn in_use(folder: &Path, count: u16) -> Option<u16> {
+pub(super) async fn running_node_port(folder: &Path, count: u16) -> Option<u16> {
     find_busy_port(previous_port(folder, count).ok()??, 1).await
 }
 

@@ -101,7 +101,7 @@ impl Collaborators {
     }
 
     /// Drops all remote users after a disconnect from the room. Local web clients must be announced again.
-    pub(crate) fn on_room_lost(&mut self) {
+    pub(crate) fn on_room_disconnect(&mut self) {
         self.elsewhere = Awareness::new();
         self.decode();
         self.reannounce();
@@ -170,7 +170,7 @@ impl Collaborators {
             let Presence { user, sheet, .. } = Presence::from_json(state);
             let PresenceUser { name, color, id, device, .. } = user?;
             let person =
-                Collaborator::new(&name, Some(&color)).identified_by(id.as_deref(), device.as_deref());
+                Collaborator::new(&name, Some(&color)).with_identity(id.as_deref(), device.as_deref());
             Some((client, UserPresence { person, cursor: sheet }))
         });
         self.decoded = decoded.collect();

@@ -61,7 +61,7 @@ impl Registry {
     pub(super) fn new(service: Arc<Service>) -> Arc<Registry> {
         let registry = Arc::new(Registry { service, replicas: DashMap::new() });
         let weak = Arc::downgrade(&registry);
-        registry.service.live_workbooks.provide(move |id| {
+        registry.service.live_workbooks.set_provider(move |id| {
             let registry = weak.upgrade();
             Box::pin(async move { registry?.state_for_save(&id).await })
         });
@@ -73,7 +73,7 @@ impl Registry {
     /// # Errors
     ///
     /// Fails if the document does not exist, is not a spreadsheet, or cannot be opened right now.
-    pub async fn view(
+    pub async fn add_viewer(
         self: &Arc<Self>,
         id: &DocumentId,
         permissions: Permissions,
@@ -103,7 +103,7 @@ impl Registry {
     /// # Errors
     ///
     /// Fails if the document does not exist, cannot be loaded right now, or has too many subscribers.
-    pub async fn follow(
+    pub async fn subscribe(
         self: &Arc<Self>,
         id: &DocumentId,
         after: Option<String>,
@@ -183,7 +183,7 @@ impl ReplicaHandle {
     }
 
     /// Makes sure that later reads include a saved edit. The room may confirm an edit before relaying it.
-    pub(super) async fn include(&self, update: Bytes, author: Author) -> Result<(), CloseReason> {
+    pub(super) async fn ensure_applied(&self, update: Bytes, author: Author) -> Result<(), CloseReason> {
         self.run(Job::Include(update, author)).await
     }
 

@@ -128,12 +128,12 @@ fn estimate_weight(state: &[u8]) -> usize {
 
 impl ReplicaMemory {
     pub(super) fn weight(&self) -> usize {
-        (self.measured + self.added).min(self.reservation.memory().load_max())
+        (self.measured + self.added).min(self.reservation.memory().load_limit())
     }
 
     /// Accounts for an update that was applied.
     pub(super) fn grow(&mut self, update: &[u8]) {
-        self.added += Size::of_entry(update).weight;
+        self.added += Size::from_entry(update).weight;
         self.reservation.resize(self.weight());
     }
 
@@ -192,7 +192,7 @@ impl RoomConnection {
             return None;
         };
         let (message, author) = split_author(&payload);
-        let message = Message::decode_long(message)
+        let message = Message::decode_unbounded(message)
             .inspect_err(|error| tracing::warn!(%error, "received an invalid message from the room"));
         Some(match message.ok()? {
             Message::Update(update) => {

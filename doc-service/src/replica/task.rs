@@ -75,7 +75,7 @@ pub(super) async fn run(
     let served = async {
         let (mut actor, mut wake) = Actor::open(service.clone(), id.clone(), options, changed).await?;
         loop {
-            let (is_tick, weight) = (matches!(wake, Wake::Tick), actor.weight_of(&wake));
+            let (is_tick, weight) = (matches!(wake, Wake::Tick), actor.estimate_memory_for(&wake));
             let handled = memory::run_or_offload(weight, move || (actor.handle(wake), actor)).await;
             let result;
             (result, actor) = handled.map_err(|_| CloseReason::reloading())?;
@@ -229,7 +229,7 @@ impl Actor {
 
     /// Returns the document's estimated memory usage if handling `wake` may read the whole document, or 0
     /// otherwise.
-    fn weight_of(&self, wake: &Wake) -> usize {
+    fn estimate_memory_for(&self, wake: &Wake) -> usize {
         let reads_all = match wake {
             Wake::Messages(messages, _) => {
                 messages.iter().any(|it| matches!(it, ReplicaActorMessage::Job(..)))
@@ -299,7 +299,7 @@ impl Actor {
         {
             let edits = session.take_edits();
             let Some((_, author)) = edits.first() else { continue };
-            self.notify_followers(Some(author.clone()), Vec::new())?;
+            self.notify_subscribers(Some(author.clone()), Vec::new())?;
             edits.iter().for_each(|(update, _)| self.memory.grow(update));
             if self.is_joined() {
                 self.outgoing
@@ -316,7 +316,7 @@ impl Actor {
             && let Some((job, reply)) = self.jobs.pop_front()
         {
             if self.content.sheet().is_some_and(|session| session.refresh_clock(Instant::now())) {
-                self.notify_followers(None, Vec::new())?;
+                self.notify_subscribers(None, Vec::new())?;
             }
             let mut result = Ok(());
             match job {
@@ -326,7 +326,7 @@ impl Actor {
                         Some(feed) => feed,
                         none => none.insert(Feed::new(self.content.snapshot()?)),
                     };
-                    result = feed.follow(follower, after.as_deref());
+                    result = feed.subscribe(follower, after.as_deref());
                 }
                 Job::Include(update, author) => {
                     let pieces = UpdateChunks::new(update, UpdateLimits::LONG_MESSAGE, PIECE_BYTES)
@@ -352,7 +352,7 @@ impl Actor {
                 (_, None) => {}
                 (RoomEvent::SyncRequest(known), _) => {
                     self.apply_by_author(&std::mem::take(&mut edits))?;
-                    self.send_missing(&known);
+                    self.send_missing_edits(&known);
                 }
                 (RoomEvent::Awareness(update), Some(session)) => session.people.receive(&update, now_ms),
                 (RoomEvent::AwarenessQuery, Some(session)) => session.people.reannounce(),
@@ -360,7 +360,7 @@ impl Actor {
                     if let Membership::Joined { before: Some(before), .. } = &self.membership
                         && count > 0
                     {
-                        session.saved_through(before + count);
+                        session.mark_saved_through(before + count);
                         self.is_current = true;
                     }
                 }
@@ -387,10 +387,10 @@ impl Actor {
     fn apply(&mut self, updates: &[Bytes], author: Option<Author>) -> Result<(), CloseReason> {
         let MergeResult { new, delta } = self.content.apply(updates)?;
         new.iter().for_each(|update| self.memory.grow(update));
-        delta.map_or(Ok(()), |delta| self.notify_followers(author, delta))
+        delta.map_or(Ok(()), |delta| self.notify_subscribers(author, delta))
     }
 
-    fn notify_followers(&mut self, author: Option<Author>, delta: Vec<Delta>) -> Result<(), CloseReason> {
+    fn notify_subscribers(&mut self, author: Option<Author>, delta: Vec<Delta>) -> Result<(), CloseReason> {
         self.changed.send_replace(());
         if let Some(feed) = &mut self.feed {
             feed.push(self.content.snapshot()?, author, delta);
@@ -400,9 +400,9 @@ impl Actor {
 
     /// Sends the room the edits that it is missing. Queued edits are still sent too, because the room counts
     /// them.
-    fn send_missing(&mut self, known: &StateVector) {
+    fn send_missing_edits(&mut self, known: &StateVector) {
         let Some(session) = self.content.sheet() else { return };
-        let Some(missing) = session.missing(known) else { return };
+        let Some(missing) = session.encode_missing_edits(known) else { return };
         self.outgoing.push_back(Outgoing::Answer(missing.into()));
         if let Membership::Joined { before: before @ None, .. } = &mut self.membership {
             *before = Some(session.edit_count());
@@ -427,7 +427,7 @@ impl Actor {
         self.outgoing.clear();
         self.is_current = false;
         if let Some(session) = self.content.sheet() {
-            session.people.on_room_lost();
+            session.people.on_room_disconnect();
             session.set_online(false);
         }
         let (service, id, known) =

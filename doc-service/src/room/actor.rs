@@ -170,7 +170,7 @@ impl Actor {
                 messages = batch(inbox), if may_ask => Wake::Asked(messages),
                 // Nothing else is ready, even after yielding.
                 () = task::yield_now(), if !self.questions.is_empty() => Wake::Question,
-                () = report_due() => {
+                () = wait_for_size_request() => {
                     #[cfg(feature = "sim")]
                     self.room.report_sizes();
                     continue;
@@ -211,12 +211,12 @@ impl Actor {
             Wake::Tick => self.tick(now, &mut out).await?,
         }
         self.perform(out, now).await?;
-        self.pace(now);
+        self.resume_throttled_senders(now);
         Ok(())
     }
 
     /// Resumes the senders of large edits once all clients have sufficiently drained their outboxes.
-    fn pace(&mut self, now: Instant) {
+    fn resume_throttled_senders(&mut self, now: Instant) {
         if self.paced.is_empty() {
             return;
         }
@@ -335,17 +335,20 @@ impl Actor {
         let now = Instant::now();
         let is_waiting =
             !self.paced.is_empty() || !self.stopping.is_empty() || self.channel_lost_at.is_some();
-        let within = if is_waiting { Some(TICK) } else { self.room.tick_within() };
+        let within = if is_waiting { Some(TICK) } else { self.room.max_tick_delay() };
         let idle_at = self
             .room
             .participants()
             .is_empty()
             .then(|| (self.used_at + self.context.idle_after).max(now + TICK));
-        [within.map(|within| now + within), idle_at, self.saving.ticker.next_at()].into_iter().flatten().min()
+        [within.map(|within| now + within), idle_at, self.saving.ticker.next_save_at()]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     async fn tick(&mut self, now: Instant, out: &mut Effects) -> Result<(), RoomExit> {
-        out.broken |= now >= self.reload_after && self.room.is_overflowed();
+        out.broken |= now >= self.reload_after && self.room.has_overflowed();
         if self.channel_lost_at.is_some_and(|since| now.saturating_duration_since(since) >= CHANNEL_LOST_MAX)
         {
             return Err(RoomExit::Closed(CloseReason::ClusterAway(
@@ -382,7 +385,7 @@ impl Actor {
             }
             self.publications.send_new().await.map_err(|error| RoomExit::cluster_unavailable(&error))?;
             if self.room.in_flight().has_unsaved() {
-                self.publications.await_saved(self.room.in_flight().last_publication());
+                self.publications.start_save_check(self.room.in_flight().last_publication());
             }
             if out.broken {
                 out = self.reload().await?;
@@ -398,7 +401,7 @@ impl Actor {
 
 /// Waits until the simulation requests queue sizes. This does not count as a tick, so the simulation can
 /// detect missing ticks.
-async fn report_due() {
+async fn wait_for_size_request() {
     if cfg!(feature = "sim") { sleep(TICK).await } else { std::future::pending().await }
 }
 

@@ -27,7 +27,7 @@ impl ChunkedEdit {
     ///
     /// Fails if the update is invalid, in which case no part of it is sent to the room.
     pub fn split(update: Bytes, is_answer: bool) -> Result<ChunkedEdit, CloseReason> {
-        let weight_left = weight(&update, is_answer);
+        let weight_left = estimate_memory(&update, is_answer);
         let pieces =
             UpdateChunks::new(update, UpdateLimits::LONG_MESSAGE, PIECE_BYTES).map_err(|bad| match bad {
                 UpdateValidationError::TooLong(_) => {
@@ -44,7 +44,7 @@ impl Iterator for ChunkedEdit {
 
     fn next(&mut self) -> Option<RoomRequest> {
         let update = self.pieces.next()?;
-        self.weight_left = self.weight_left.saturating_sub(weight(&update, self.is_answer));
+        self.weight_left = self.weight_left.saturating_sub(estimate_memory(&update, self.is_answer));
         // Every chunk of a valid update is valid.
         let saves = validate(&update).map(|facts| facts.state_vector()).unwrap_or_default();
         let weight_behind = self.pieces.peek().map_or(0, |_| self.weight_left.max(1));
@@ -55,7 +55,7 @@ impl Iterator for ChunkedEdit {
 
 /// Returns an upper bound on the memory that an update adds to a document. Deletions in a sync reply are
 /// excluded, because the reply repeats all existing deletions.
-fn weight(update: &[u8], is_answer: bool) -> usize {
+fn estimate_memory(update: &[u8], is_answer: bool) -> usize {
     let weight = Update::measure(update).map(|(weight, _)| weight).unwrap_or_default();
     weight.growth() - if is_answer { weight.splits_by_deletions } else { 0 }
 }

@@ -7,7 +7,7 @@ use rustidocs_document::Document;
 use rustidocs_document::update::{DeleteRange, Update, UpdateLimits};
 
 /// Returns true if the document already contains the whole update.
-pub(super) fn is_known(document: &Document, update: &[u8]) -> bool {
+pub(super) fn is_already_applied(document: &Document, update: &[u8]) -> bool {
     let Ok(echo) = Update::parse(update, UpdateLimits::MESSAGE) else { return false };
     if echo.blocks.iter().any(|block| block.end() > document.clock(block.id.client)) {
         return false;
@@ -66,15 +66,15 @@ mod tests {
         delete(&doc, 2, 1);
         let mut document = Document::new(DocumentKind::Text, READ_ONLY_CLIENT);
         document.apply(&encode_state(&doc)).unwrap();
-        assert!(is_known(&document, &reader) && is_known(&document, &encode_state(&doc)));
+        assert!(is_already_applied(&document, &reader) && is_already_applied(&document, &encode_state(&doc)));
         delete(&doc, 1, 1);
-        assert!(!is_known(&document, &encode_state(&doc)), "a deletion");
+        assert!(!is_already_applied(&document, &encode_state(&doc)), "a deletion");
         let letter = Doc::with_client_id(2);
         {
             let mut transaction = letter.transact_mut();
             let content = transaction.get_or_insert_text("content");
             content.push(&mut transaction, "x");
         }
-        assert!(!is_known(&document, &encode_state(&letter)), "a letter");
+        assert!(!is_already_applied(&document, &encode_state(&letter)), "a letter");
     }
 }

@@ -50,7 +50,13 @@ impl InFlightEdits {
     }
 
     /// Records that an author is awaiting save confirmation for the last publication.
-    pub fn await_saved(&mut self, author: ParticipantId, saves: StateVector, edits: u64, now: Instant) {
+    pub fn register_save_waiter(
+        &mut self,
+        author: ParticipantId,
+        saves: StateVector,
+        edits: u64,
+        now: Instant,
+    ) {
         self.unsaved.push_back(UnsavedEdit { publication: self.published, author, saves, edits, at: now });
     }
 
@@ -61,7 +67,7 @@ impl InFlightEdits {
     }
 
     /// Returns the relayed part of the document's state vector, excluding updates not echoed yet.
-    pub fn relayed(&self, known: &StateVector) -> StateVector {
+    pub fn relayed_state_vector(&self, known: &StateVector) -> StateVector {
         let mut unseen: HashMap<ClientId, u32> = HashMap::new();
         for update in self.unseen.keys() {
             let Ok(facts) = validate(update) else { return StateVector::new() };
@@ -142,10 +148,10 @@ mod tests {
     fn barrier_applies_to_previously_published_edits() {
         let (mut edits, now) = (InFlightEdits::default(), Instant::now());
         edits.publish("a".into(), now);
-        edits.await_saved(ParticipantId(1), StateVector::new(), 1, now);
+        edits.register_save_waiter(ParticipantId(1), StateVector::new(), 1, now);
         let barrier = edits.last_publication();
         edits.publish("b".into(), now);
-        edits.await_saved(ParticipantId(2), StateVector::new(), 1, now);
+        edits.register_save_waiter(ParticipantId(2), StateVector::new(), 1, now);
         let told: Vec<_> = edits.mark_saved(barrier).map(|unsaved| unsaved.author).collect();
         assert_eq!(told, [ParticipantId(1)]);
         assert!(edits.has_unsaved());

@@ -78,7 +78,7 @@ impl Actor {
         }
         let mut out = Effects::default();
         if let Some(state) = content.state {
-            self.room.read_state(&state.update, &mut out);
+            self.room.merge_saved_state(&state.update, &mut out);
         }
         self.room.read(&content.entries, Instant::now(), &mut out);
         self.position = content.position;
@@ -98,7 +98,7 @@ impl Actor {
         let (position, covers) = (content.position, log_position(&content));
         let mut out = Effects::default();
         if let Some(state) = &content.state {
-            self.room.read_state(&state.update, &mut out);
+            self.room.merge_saved_state(&state.update, &mut out);
         }
         match self.room.document().encode_since(&StateVector::new()) {
             Ok(update) => {
@@ -142,7 +142,8 @@ async fn merge(
     weight: usize,
     content: CatchUp,
 ) -> Result<Document, RoomExit> {
-    let loaded = context.memory.with_copy(weight, move || load::merge(options, content)).await??;
+    let loaded =
+        context.memory.with_copy_reservation(weight, move || load::merge(options, content)).await??;
     load::remove_bad_entries(&context.client, id, &loaded.culprits)
         .await
         .map_err(|error| RoomExit::cluster_unavailable(&error))?;

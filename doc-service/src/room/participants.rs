@@ -148,7 +148,7 @@ impl Participants {
             // Only the latest claim is valid.
             Some(alive_check) => alive_check.claim = claim,
             None => {
-                let received = participant.outbox.received();
+                let received = participant.outbox.bytes_received();
                 participant.alive_check = Some(LivenessCheck { since: now, received, claim });
                 participant.outbox.ping();
             }
@@ -160,7 +160,7 @@ impl Participants {
     pub fn take_unresponsive(&mut self, now: Instant) -> Vec<(ParticipantId, Claim)> {
         let mut silent = Vec::new();
         for (id, participant) in &mut self.members {
-            let received = participant.outbox.received();
+            let received = participant.outbox.bytes_received();
             let is_over = |alive_check: &mut LivenessCheck| {
                 received != alive_check.received
                     || now.saturating_duration_since(alive_check.since) >= ALIVE_ANSWER_MAX

@@ -135,12 +135,12 @@ impl RoomPresence {
     }
 
     /// Lets a connection announce any number of clients.
-    pub fn allow_many(&mut self, id: ParticipantId) {
+    pub fn allow_multiple_clients(&mut self, id: ParticipantId) {
         self.speak_for_many.insert(id);
     }
 
     /// Returns true if a connection can announce any number of clients.
-    pub fn can_announce_many(&self, id: ParticipantId) -> bool {
+    pub fn allows_multiple_clients(&self, id: ParticipantId) -> bool {
         self.speak_for_many.contains(&id)
     }
 

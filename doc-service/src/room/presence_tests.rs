@@ -11,7 +11,7 @@ fn awareness_update(client: ClientId, clock: u64, state: &str) -> Bytes {
 }
 
 /// Returns the broadcast that this update triggers.
-fn published(presence: &mut RoomPresence, from: ParticipantId, update: &Bytes) -> Option<Bytes> {
+fn resulting_broadcast(presence: &mut RoomPresence, from: ParticipantId, update: &Bytes) -> Option<Bytes> {
     let publish = presence.announce(from, update).publish;
     if let Some(update) = &publish {
         presence.apply_remote(update, 0).unwrap();
@@ -20,17 +20,17 @@ fn published(presence: &mut RoomPresence, from: ParticipantId, update: &Bytes) -
 }
 
 /// Creates a room in which Ana's connection has announced Yjs client 5 and Mallory's has announced client 6.
-fn with_ana() -> RoomPresence {
+fn room_with_two_clients() -> RoomPresence {
     let mut presence = RoomPresence::default();
     for (from, update) in [(ANA, awareness_update(5, 1, "{}")), (MALLORY, awareness_update(6, 1, "{}"))] {
-        assert_eq!(published(&mut presence, from, &update), Some(update));
+        assert_eq!(resulting_broadcast(&mut presence, from, &update), Some(update));
     }
     presence
 }
 
 #[test]
 fn connected_client_cannot_be_impersonated() {
-    let mut presence = with_ana();
+    let mut presence = room_with_two_clients();
     for state in ["{}", "null"] {
         assert_eq!(
             presence.announce(MALLORY, &awareness_update(5, NUMBER_MAX, state)),
@@ -63,7 +63,7 @@ fn new_and_returning_clients_get_a_fresh_clock() {
         Some(awareness_update(5, 1, "{}"))
     );
     let moved = awareness_update(5, 1, "{}");
-    assert_eq!(published(&mut presence, ANA, &moved), Some(moved));
+    assert_eq!(resulting_broadcast(&mut presence, ANA, &moved), Some(moved));
     assert_eq!(presence.leave(ANA, 1), Some(awareness_update(5, 1, "null")));
     // The client reconnects with its old clock.
     assert_eq!(
@@ -71,13 +71,13 @@ fn new_and_returning_clients_get_a_fresh_clock() {
         Some(awareness_update(5, 2, "{}"))
     );
     let back = awareness_update(5, 2, "{}");
-    assert_eq!(published(&mut presence, ANA_AGAIN, &back), Some(back));
+    assert_eq!(resulting_broadcast(&mut presence, ANA_AGAIN, &back), Some(back));
     assert!(!presence.is_empty());
 }
 
 #[test]
 fn disconnect_clears_presence() {
-    let mut presence = with_ana();
+    let mut presence = room_with_two_clients();
     presence.announce(MALLORY, &awareness_update(5, 1, "{}"));
     let last = awareness_update(5, 2, "{\"a\":1}");
     presence.announce(ANA, &last);
@@ -99,12 +99,12 @@ fn disconnect_clears_presence() {
 
 #[test]
 fn reconnect_triggers_liveness_check_of_old_connection() {
-    let mut presence = with_ana();
+    let mut presence = room_with_two_clients();
     assert_eq!(presence.announce(ANA_AGAIN, &awareness_update(5, 1, "{}")).check_alive, Some(ANA));
     // The old connection has closed. Everyone is notified, including Ana, who resends her state.
     presence.leave(ANA, 1);
     let back = awareness_update(5, 2, "{}");
-    assert_eq!(published(&mut presence, ANA_AGAIN, &back), Some(back));
+    assert_eq!(resulting_broadcast(&mut presence, ANA_AGAIN, &back), Some(back));
 }
 
 #[test]
@@ -128,7 +128,7 @@ fn remote_client_liveness_is_checked_via_channel() {
 
 #[test]
 fn echoed_messages_trigger_at_most_one_liveness_check() {
-    let mut presence = with_ana();
+    let mut presence = room_with_two_clients();
     let echo = |clock| awareness_update(5, clock, "{}");
     assert_eq!(presence.announce(ANA_AGAIN, &echo(1)).check_alive, Some(ANA));
     assert_eq!(presence.announce(ANA_AGAIN, &echo(1)), AwarenessOutcome::default());

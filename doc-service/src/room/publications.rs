@@ -138,7 +138,7 @@ impl Publications {
     }
 
     /// Starts checking whether all edits up to this publication are saved, unless a check is already pending.
-    pub(super) fn await_saved(&mut self, publication: PublicationNumber) {
+    pub(super) fn start_save_check(&mut self, publication: PublicationNumber) {
         if self.barrier.is_some() {
             return;
         }
@@ -237,7 +237,7 @@ mod tests {
     #[tokio::test]
     async fn pending_awareness_updates_and_edits_have_separate_limits() {
         let folder = TestDir::new("publications");
-        let node = TestNode::redis(folder.path(), &[]);
+        let node = TestNode::start_redis(folder.path(), &[]);
         let client = Client::connect_url(&node.url()).await.unwrap();
         let document_client = DocumentClient::new(&client, &"notes".parse().unwrap());
         let mut publications = Publications::new(document_client, Arc::default());

@@ -135,7 +135,7 @@ impl Actor {
             state: if doubts_log || is_last {
                 StateRequirement::Urgent
             } else {
-                self.room.size().state_need()
+                self.room.size().state_requirement()
             },
             is_modified: std::mem::take(&mut self.saving.is_modified),
             doubts_log,
@@ -177,13 +177,13 @@ impl Actor {
                 let _ = reply.send(());
             }
             SaveRequest::MergeState(state, reply) => {
-                self.room.read_state(&state, out);
+                self.room.merge_saved_state(&state, out);
                 let _ = reply.send(());
             }
             SaveRequest::HasUnlogged(reply) => _ = reply.send(self.room.unlogged().has_missing()),
             SaveRequest::Revision(reply) => _ = reply.send(self.room.document().revision().ok()),
             // The captured state would be missing entries that the save trims.
-            SaveRequest::Capture { .. } if self.room.is_overflowed() => {}
+            SaveRequest::Capture { .. } if self.room.has_overflowed() => {}
             SaveRequest::Capture { with_state, reply } => match self.capture(with_state).await? {
                 Some(capture) => _ = reply.send(capture),
                 None => out.broken = true,

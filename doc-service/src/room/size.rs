@@ -44,7 +44,7 @@ impl DocumentSize {
     pub fn new(mut reservation: Reservation, state: Size, log: Size) -> Result<DocumentSize, CloseReason> {
         // The memory estimate for the log is an upper bound. An overestimate must not permanently prevent the
         // document from opening.
-        let weight = (state.weight + log.weight).min(reservation.memory().load_max());
+        let weight = (state.weight + log.weight).min(reservation.memory().load_limit());
         if !reservation.try_resize(weight) {
             return Err(NO_MEMORY);
         }
@@ -67,7 +67,7 @@ impl DocumentSize {
     ///
     /// [`CloseReason::TooBig`] if the edit does not fit, or [`CloseReason::Full`] if it may fit later.
     pub fn admit(&mut self, growth: usize, only_deletes: bool, now: Instant) -> Result<(), CloseReason> {
-        let document_max = self.reservation.memory().document_max();
+        let document_max = self.reservation.memory().document_limit();
         let slack = if only_deletes { document_max / SLACK_PARTS } else { 0 };
         let weight = self.weight() + growth;
         if weight <= document_max + slack {
@@ -105,8 +105,8 @@ impl DocumentSize {
     }
 
     /// Returns whether a new state is needed.
-    pub fn state_need(&self) -> StateRequirement {
-        if self.is_asked || self.log.weight >= self.reservation.memory().document_max() / SLACK_PARTS {
+    pub fn state_requirement(&self) -> StateRequirement {
+        if self.is_asked || self.log.weight >= self.reservation.memory().document_limit() / SLACK_PARTS {
             StateRequirement::Urgent
         } else if self.log.bytes * LOG_PARTS > self.state.bytes {
             StateRequirement::Wanted
@@ -143,9 +143,9 @@ mod tests {
         assert_eq!(full.admit(1_000, true, now), Ok(()));
         full.add(size(10, 1_000));
         assert!(matches!(full.admit(1, false, now), Err(CloseReason::Full(_))), "it may be lighter now");
-        assert_eq!(full.state_need(), StateRequirement::Urgent);
+        assert_eq!(full.state_requirement(), StateRequirement::Urgent);
         full.record_measurement(size(10, MAX / 2), full.log(), now);
-        assert_eq!((full.admit(1, false, now), full.state_need()), (Ok(()), StateRequirement::None));
+        assert_eq!((full.admit(1, false, now), full.state_requirement()), (Ok(()), StateRequirement::None));
     }
 
     #[test]
@@ -162,8 +162,8 @@ mod tests {
     fn state_is_rewritten_when_log_reaches_threshold() {
         let mut long = document(size(1_000, 10_000));
         long.add(size(250, 1_000));
-        assert_eq!(long.state_need(), StateRequirement::None);
+        assert_eq!(long.state_requirement(), StateRequirement::None);
         long.add(size(1, 1_000));
-        assert_eq!(long.state_need(), StateRequirement::Wanted);
+        assert_eq!(long.state_requirement(), StateRequirement::Wanted);
     }
 }

@@ -14,7 +14,7 @@ pub async fn publish(client: &Client, channel: &str, message: &Value) {
 
 /// Notifies all services that permissions have changed, either for one document or globally, so that they
 /// reauthorize their open connections.
-pub async fn links(client: &Client, document: Option<&DocumentId>) {
+pub async fn permissions_changed(client: &Client, document: Option<&DocumentId>) {
     publish(
         client,
         CONTROL_CHANNEL,
@@ -24,11 +24,11 @@ pub async fn links(client: &Client, document: Option<&DocumentId>) {
 }
 
 /// Notifies all services that a document was deleted, so they close it.
-pub async fn deletion(client: &Client, document: &DocumentId) {
+pub async fn document_deleted(client: &Client, document: &DocumentId) {
     publish(client, CONTROL_CHANNEL, &json!({ "event": "deleted", "document": document.as_str() })).await;
 }
 
 /// Notifies all services that a webhook was added or removed.
-pub async fn webhooks(client: &Client) {
+pub async fn webhooks_changed(client: &Client) {
     publish(client, CONTROL_CHANNEL, &json!({ "event": "webhooks" })).await;
 }

@@ -121,7 +121,7 @@ pub async fn report(config: &ClientConfig) -> Result<ClusterReport, String> {
     let times =
         join_all(owners.map(|node| query_text(config, &node.address, &["GET", LAST_BACKUP_KEY]))).await;
     let last_backup = times.into_iter().find_map(|time| time.ok()?.parse().ok());
-    Ok(ClusterReport { machines: machines(&nodes), risk: risk(&nodes), last_backup })
+    Ok(ClusterReport { machines: machines(&nodes), risk: availability_risk(&nodes), last_backup })
 }
 
 fn machines(nodes: &[NodeStatus]) -> Vec<MachineReport> {
@@ -148,7 +148,7 @@ fn lag(replica: &NodeStatus, primary: &NodeStatus) -> Option<u64> {
 }
 
 /// Returns the reason, if any, why losing a single machine could cause an outage.
-fn risk(nodes: &[NodeStatus]) -> Option<String> {
+fn availability_risk(nodes: &[NodeStatus]) -> Option<String> {
     let silent: BTreeSet<&str> = nodes.iter().filter(|it| it.info.is_none()).map(|it| &*it.machine).collect();
     if !silent.is_empty() {
         let verb = if silent.len() == 1 { "is" } else { "are" };
@@ -185,7 +185,7 @@ mod tests {
 
     /// Evaluates a cluster of three primaries. Each is described by its machine, its replica's machine, and
     /// the number of in-sync nodes in its shard.
-    fn risk_of(shards: [(&str, &str, u8); 3]) -> Option<String> {
+    fn three_primary_risk(shards: [(&str, &str, u8); 3]) -> Option<String> {
         let nodes = shards.iter().enumerate().flat_map(|(id, (home, other, in_sync))| {
             let primary = format!("p{id} 10.0.0.1:7000@17000,{home} master - 0 0 1 connected 0-9 12 [5->-x]");
             let replica = format!("r{id} 10.0.0.1:7001@17001,{other} slave p{id} 0 0 1 connected");
@@ -197,12 +197,12 @@ mod tests {
         });
         let nodes: Vec<NodeStatus> = nodes.collect();
         assert_eq!(machines(&nodes).iter().map(|machine| machine.slots).sum::<usize>(), 33);
-        risk(&nodes)
+        availability_risk(&nodes)
     }
 
     #[test]
     fn fault_tolerance_requires_replicas_and_a_majority() {
-        assert_eq!(risk_of([("a", "b", 2), ("b", "c", 2), ("c", "a", 2)]), None);
+        assert_eq!(three_primary_risk([("a", "b", 2), ("b", "c", 2), ("c", "a", 2)]), None);
         for (shards, part) in [
             ([("a", "b", 2), ("b", "c", 1), ("c", "a", 2)], "slots on b have no in-sync replica"),
             ([("a", "b", 2), ("b", "a", 2), ("c", "c", 2)], "slots on c have no in-sync replica"),
@@ -210,7 +210,7 @@ mod tests {
             ([("a", "b", 2), ("b", "a", 2), ("a", "b", 2)], "Two machines"),
             ([("a", "a", 2), ("a", "a", 2), ("a", "a", 2)], "only one machine"),
         ] {
-            assert!(risk_of(shards).unwrap().contains(part), "{shards:?}");
+            assert!(three_primary_risk(shards).unwrap().contains(part), "{shards:?}");
         }
     }
 }

@@ -109,7 +109,7 @@ impl Health {
     pub async fn check(&self) -> HealthResult {
         let meaning = self.check_settings().await?;
         timeout(ANSWER_MAX, self.check_cluster()).await.unwrap_or(Err(HealthProblem::Silent))?;
-        self.client.verify_saving(SAVED_MAX).await?;
+        self.client.verify_durable_writes(SAVED_MAX).await?;
         let damaged =
             timeout(ANSWER_MAX, self.damaged_slots()).await.map_err(|_| HealthProblem::Silent)??;
         self.is_damaged.store(!damaged.is_empty(), Ordering::Relaxed);
@@ -128,7 +128,7 @@ impl Health {
     /// Fails if a primary does not respond.
     pub async fn damaged_slots(&self) -> Result<Vec<String>, ClientError> {
         let mut slots = Vec::new();
-        for (node, info) in self.client.each_primary(&Command::new("INFO").arg("persistence")).await {
+        for (node, info) in self.client.call_all_primaries(&Command::new("INFO").arg("persistence")).await {
             let info = info?;
             let damaged = info
                 .as_str()
@@ -169,7 +169,7 @@ impl Health {
             return Ok(());
         }
         let info = Command::new("CLUSTER").arg("INFO").idempotent();
-        for (node, answer) in self.client.each_primary(&info).await {
+        for (node, answer) in self.client.call_all_primaries(&info).await {
             if answer?.as_str().is_some_and(|text| text.contains("cluster_state:fail")) {
                 return Err(HealthProblem::Down(node));
             }

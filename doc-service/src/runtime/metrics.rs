@@ -181,7 +181,7 @@ impl Metrics {
             registry.register(name, help, gauge.clone());
         }
         let calculations = Counter::default();
-        calculations.inc_by(rustidocs_calc::full_calculations());
+        calculations.inc_by(rustidocs_calc::full_calculation_count());
         for (name, help, counter) in [
             ("away", "Documents closed because the cluster was unavailable", &self.away_total),
             ("connections", "Total WebSocket connections accepted", &self.connections_total),

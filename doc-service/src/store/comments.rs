@@ -85,7 +85,7 @@ impl<'a> Comments<'a> {
     /// # Errors
     ///
     /// Fails if the cluster request fails.
-    pub async fn is_done(&self, digest: &str) -> Result<bool, ClientError> {
+    pub async fn was_executed(&self, digest: &str) -> Result<bool, ClientError> {
         Ok(!self.client.call(self.score(digest)).await?.is_null())
     }
 
@@ -139,9 +139,9 @@ impl<'a> Comments<'a> {
             let (threads, _) = decided.ok_or_else(|| unsaved_error("no response received"))??;
             self.index_for_users(awaited_users(&threads, owner)).await.map_err(CatalogError::from)?;
             Catalog::new(self.client.clone()).notify(self.id, &meta.workspace);
-            self.client.verify_saving(SAVED_DEADLINE).await.map_err(CatalogError::from)?;
+            self.client.verify_durable_writes(SAVED_DEADLINE).await.map_err(CatalogError::from)?;
             // The confirmation may come from a new primary that never received the change.
-            if self.is_done(digest).await.map_err(CatalogError::from)? {
+            if self.was_executed(digest).await.map_err(CatalogError::from)? {
                 return Ok(threads);
             }
         }
@@ -258,14 +258,17 @@ impl<'a> Comments<'a> {
 /// # Errors
 ///
 /// Fails if the cluster request fails.
-pub async fn waiting_for(client: &Client, person: &str) -> Result<Vec<DocumentId>, ClientError> {
+pub async fn documents_needing_attention(
+    client: &Client,
+    person: &str,
+) -> Result<Vec<DocumentId>, ClientError> {
     let listed = client.call(Command::new("ZREVRANGE").key(commented_key(person)).int(0).int(-1)).await?;
     let ids = listed.elements().unwrap_or_default().iter().filter_map(|id| id.as_str()?.parse().ok());
-    let checks: Vec<_> = ids.map(|id| if_waiting(client, id, person)).collect();
+    let checks: Vec<_> = ids.map(|id| check_needs_attention(client, id, person)).collect();
     Ok(try_join_all(checks).await?.into_iter().flatten().collect())
 }
 
-async fn if_waiting(
+async fn check_needs_attention(
     client: &Client,
     id: DocumentId,
     person: &str,
@@ -284,7 +287,7 @@ pub fn random_id() -> String {
 }
 
 fn awaited_users<'t>(threads: &'t Threads, owner: Option<&'t str>) -> BTreeSet<&'t str> {
-    threads.values().flat_map(|thread| thread.waiting_on(owner)).collect()
+    threads.values().flat_map(|thread| thread.awaiting_reply_from(owner)).collect()
 }
 
 fn commented_key(person: &str) -> String {

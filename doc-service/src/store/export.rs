@@ -80,27 +80,29 @@ impl From<ExportError> for CatalogError {
 /// # Errors
 ///
 /// Fails if the document is corrupt or formula evaluation times out.
-pub fn readable(document: &Document) -> Result<String, ExportError> {
+pub fn readable_snapshot(document: &Document) -> Result<String, ExportError> {
     match document.kind() {
         DocumentKind::Text => text::plain_text(document).map_err(|_| ExportError::Damaged),
         DocumentKind::Sheet => {
-            WorkbookState::from(Workbook::read(document).map_err(|_| ExportError::Damaged)?).readable()
+            WorkbookState::from(Workbook::read(document).map_err(|_| ExportError::Damaged)?)
+                .readable_snapshot()
         }
     }
 }
 
-/// Like [`readable`], for a document that is encoded as one update.
+/// Like [`readable_snapshot`], for a document that is encoded as one update.
 ///
 /// # Errors
 ///
 /// Fails if the document is corrupt or formula evaluation times out.
-pub fn readable_state(kind: DocumentKind, update: &[u8]) -> Result<String, ExportError> {
+pub fn readable_snapshot_from_state(kind: DocumentKind, update: &[u8]) -> Result<String, ExportError> {
     match kind {
-        DocumentKind::Text => {
-            readable(&Document::load(kind, READ_ONLY_CLIENT, update).map_err(|_| ExportError::Damaged)?)
-        }
+        DocumentKind::Text => readable_snapshot(
+            &Document::load(kind, READ_ONLY_CLIENT, update).map_err(|_| ExportError::Damaged)?,
+        ),
         DocumentKind::Sheet => {
-            WorkbookState::from(Workbook::from_state(update).map_err(|_| ExportError::Damaged)?).readable()
+            WorkbookState::from(Workbook::from_state(update).map_err(|_| ExportError::Damaged)?)
+                .readable_snapshot()
         }
     }
 }
@@ -136,7 +138,7 @@ impl WorkbookState {
     /// # Errors
     ///
     /// Fails if formula evaluation times out.
-    pub fn readable(mut self) -> Result<String, ExportError> {
+    pub fn readable_snapshot(mut self) -> Result<String, ExportError> {
         self.checkpoint.take_if(|checkpoint| checkpoint.wait(COMPUTE_DEADLINE).is_none());
         Ok(workbook_to_csv(&self.workbook, &*self.values()?))
     }
@@ -144,7 +146,7 @@ impl WorkbookState {
 
 impl LiveWorkbooks {
     /// Sets the function that finds replicas. Only the first call has an effect.
-    pub fn provide(&self, find: impl Fn(DocumentId) -> LiveState + Send + Sync + 'static) {
+    pub fn set_provider(&self, find: impl Fn(DocumentId) -> LiveState + Send + Sync + 'static) {
         self.0.get_or_init(|| Box::new(find));
     }
 
@@ -162,7 +164,7 @@ impl fmt::Debug for LiveWorkbooks {
 
 impl ExportLimiter {
     /// Creates a limiter for slow work, such as evaluating a spreadsheet.
-    pub fn for_long_work() -> ExportLimiter {
+    pub fn for_slow_jobs() -> ExportLimiter {
         ExportLimiter::new(TURNS_MAX, TURNS_MAX - 1)
     }
 
@@ -178,7 +180,7 @@ impl ExportLimiter {
         }
     }
 
-    /// Acquires a permit for this [holder](crate::auth::Claims::holder). The permit is released when it is
+    /// Acquires a permit for this [holder](crate::auth::Claims::user_key). The permit is released when it is
     /// dropped.
     ///
     /// # Errors
@@ -227,7 +229,7 @@ mod tests {
 
     #[tokio::test]
     async fn exports_are_rejected_when_queue_is_full() {
-        let turns = ExportLimiter::for_long_work();
+        let turns = ExportLimiter::for_slow_jobs();
         let mut running = Vec::new();
         for _ in 0..TURNS_MAX {
             running.push(turns.acquire(None).await.unwrap());

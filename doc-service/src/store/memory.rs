@@ -57,13 +57,13 @@ impl MemoryBudget {
     }
 
     /// Returns the memory usage above which a document rejects edits, in bytes.
-    pub fn document_max(&self) -> usize {
+    pub fn document_limit(&self) -> usize {
         (self.bound / 4).min(DOCUMENT_WEIGHT_BYTES_MAX)
     }
 
     /// Returns the memory usage above which a document is not loaded, in bytes. A document can only be this
     /// large if it was written under a higher limit or without going through the service.
-    pub fn load_max(&self) -> usize {
+    pub fn load_limit(&self) -> usize {
         self.bound / 16 * 5
     }
 
@@ -94,7 +94,7 @@ impl MemoryBudget {
     /// # Errors
     ///
     /// Fails if the wait times out or the work panics.
-    pub async fn with_copy<T: Send + 'static>(
+    pub async fn with_copy_reservation<T: Send + 'static>(
         &self,
         weight: usize,
         make: impl FnOnce() -> T + Send + 'static,
@@ -166,20 +166,20 @@ mod tests {
     fn large_documents_cannot_use_memory_reserved_for_small_documents() {
         let memory = Arc::new(MemoryBudget::new(2 << 30));
         let [mut first, mut second, mut third] = [(); 3].map(|()| memory.reserve());
-        assert!(first.try_resize(memory.document_max()) && second.try_resize(memory.document_max()));
-        assert!(!third.try_resize(memory.document_max()));
+        assert!(first.try_resize(memory.document_limit()) && second.try_resize(memory.document_limit()));
+        assert!(!third.try_resize(memory.document_limit()));
         while third.try_resize(third.bytes + (1 << 20)) {}
         assert!(memory.reserve().try_resize(1 << 20), "a light document");
         drop(first);
-        assert!(third.try_resize(memory.document_max()));
-        assert_eq!(memory.reserved(), 2 * memory.document_max());
+        assert!(third.try_resize(memory.document_limit()));
+        assert_eq!(memory.reserved(), 2 * memory.document_limit());
     }
 
     #[tokio::test]
     async fn only_large_copies_wait_for_available_memory() {
         let memory = MemoryBudget::new(2 << 30);
-        let first = memory.reserve_copy(memory.load_max()).await.unwrap();
-        let mut second = Box::pin(memory.reserve_copy(memory.document_max() / 2));
+        let first = memory.reserve_copy(memory.load_limit()).await.unwrap();
+        let mut second = Box::pin(memory.reserve_copy(memory.document_limit() / 2));
         assert!((&mut second).now_or_never().is_none());
         assert!(memory.reserve_copy(COPY_UNIT_BYTES - 1).now_or_never().is_some());
         drop(first);

@@ -17,18 +17,18 @@ const FIRST_LOAD_BYTES_MAX: u64 = 310 * 1024;
 /// Uses a single node, because the node count makes no difference to the web app and idle nodes would consume
 /// CPU time throughout the scenario.
 fn single_node() -> ServiceFixture {
-    ServiceFixture::on(Cluster::ours(1, 0), &[])
+    ServiceFixture::with_cluster(Cluster::start_rustidocs(1, 0), &[])
 }
 
 /// Creates a document, then enough newer documents to push it off the list. The newer documents are created
 /// by copying keys on the node, which is much faster than making a thousand requests.
-fn bury_document(stage: &ServiceFixture, title: &str) {
+fn create_document_beyond_list_limit(stage: &ServiceFixture, title: &str) {
     for (id, title) in [("old", title), ("newer", "Newer")] {
         let body = json!({ "kind": "text", "id": id, "title": title });
         assert_eq!(request(&stage.service, "POST", "/documents", Some(body)).status, 201);
     }
     let key = |id: &str| id.parse::<DocumentId>().expect("an id").meta_key();
-    let mut wire = stage.cluster.node(0).wire();
+    let mut wire = stage.cluster.node(0).connect();
     let [workspace, modified] = ["workspace", "modified"]
         .map(|field| wire.call(&["HGET", &key("newer"), field]).as_str().expect(field).to_owned());
     let dump = wire.call(&["DUMP", &key("newer")]);
@@ -74,7 +74,7 @@ fn users_edit_document_together_in_the_browser() {
     ask("renameAndDelete", json!({}));
     ask("keepNothing", json!({}));
     ask("spanish", json!({}));
-    bury_document(&stage, "Old résumé");
+    create_document_beyond_list_limit(&stage, "Old résumé");
     ask("findOld", json!({}));
     assert_eq!(ask("faults", json!({})), json!([]));
 }
@@ -115,7 +115,7 @@ fn keystrokes_are_not_lost_or_misplaced_while_service_stalls() {
 
 #[test]
 fn web_app_opens_offline_and_clears_data_when_access_is_lost() {
-    let (stage, admin) = team::stage(&[]);
+    let (stage, admin) = team::start_fixture(&[]);
     let does = |request: &str, body: Value| {
         let answer = admin.try_request(request, body);
         assert!(answer.status < 300, "{request}: {}", answer.body);

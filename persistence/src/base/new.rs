@@ -117,7 +117,7 @@ impl PendingBase {
             receiving: false,
             start: state.increment_start.load(Ordering::Acquire),
             logs: manifest.logs.iter().copied().filter(|number| *number >= self.number).collect(),
-            reaches: state.durable_end.load(Ordering::Acquire).max(self.base.highest_cut()),
+            reaches: state.durable_end.load(Ordering::Acquire).max(self.base.highest_cutoff()),
         };
         match next.install(&self.folder) {
             Ok(()) => self.base.keep(),
@@ -145,7 +145,7 @@ impl PendingBase {
     }
 
     /// Removes the previous files, unless the current manifest still lists them.
-    pub(crate) fn remove_older(&self) {
+    pub(crate) fn remove_old_files(&self) {
         if let Some((number, _)) = self.older.base {
             remove(&self.folder.base(number));
         }

@@ -29,7 +29,7 @@ impl CutOffsets {
 
     /// Returns true if the base file already includes the slot's mutation at this log position.
     #[inline]
-    pub(crate) fn cover(&self, slot: Slot, position: u64) -> bool {
+    pub(crate) fn covers(&self, slot: Slot, position: u64) -> bool {
         position < self.cuts[slot.index() - self.first_slot]
     }
 
@@ -65,7 +65,7 @@ pub(crate) fn restore(
                 return Err(Error::damaged(&path, at, "unexpected data after the cut table"));
             }
             if item.slot == CUTS_SLOT {
-                let cuts = decode_cuts(item.bytes).filter(|cuts| cuts.len() == SLOTS_PER_RANGE);
+                let cuts = decode_cutoffs(item.bytes).filter(|cuts| cuts.len() == SLOTS_PER_RANGE);
                 let cuts = cuts.ok_or_else(|| Error::damaged(&path, at, "the cut table is incomplete"))?;
                 table = Some(CutOffsets { first_slot: folder.range * SLOTS_PER_RANGE, cuts });
                 continue;
@@ -108,7 +108,7 @@ fn open(folder: &RangeDir, path: &Path, number: u64, length: u64) -> Result<Reco
     }
 }
 
-pub(crate) fn decode_cuts(bytes: &[u8]) -> Option<Vec<u64>> {
+pub(crate) fn decode_cutoffs(bytes: &[u8]) -> Option<Vec<u64>> {
     let (cuts, rest) = bytes.as_chunks::<8>();
     rest.is_empty().then(|| cuts.iter().map(|cut| u64::from_le_bytes(*cut)).collect())
 }

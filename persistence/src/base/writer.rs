@@ -90,7 +90,7 @@ impl BaseWriter {
     }
 
     /// Returns the highest log offset at which a slot has been dumped so far.
-    pub(crate) fn highest_cut(&self) -> u64 {
+    pub(crate) fn highest_cutoff(&self) -> u64 {
         self.cuts.iter().flatten().copied().max().unwrap_or_default()
     }
 

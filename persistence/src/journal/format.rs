@@ -5,7 +5,7 @@ use std::ops::Range;
 use shared::limits::{JOURNAL_BYTES_MAX, RANGES};
 
 use crate::header::{Header, HeaderError, HeaderKind};
-use crate::record::{ITEM_HEADER_BYTES, Items, RECORD_HEADER_BYTES, RecordHeader, crc_of, seal};
+use crate::record::{ITEM_HEADER_BYTES, Items, RECORD_HEADER_BYTES, RecordHeader, record_crc, seal};
 
 /// Alignment of headers and records in bytes, so that a torn write never damages an older record.
 pub(super) const PAGE_BYTES: usize = 4096;
@@ -70,7 +70,7 @@ impl<'a> JournalChunk<'a> {
 }
 
 /// File position of a pass's header.
-pub(super) fn header_at(pass: u64) -> u64 {
+pub(super) fn header_position(pass: u64) -> u64 {
     pass % 2 * PAGE_BYTES as u64
 }
 
@@ -101,7 +101,7 @@ pub(super) fn end_record(record: &mut Vec<u8>, length: u64) {
 
 /// Returns the chunks written since the journal was last reset, in the order they became durable. A partially
 /// written final record is skipped, since it was never reported as durable.
-pub(super) fn pieces(journal: &[u8]) -> Result<Vec<JournalChunk<'_>>, JournalError> {
+pub(super) fn read_chunks(journal: &[u8]) -> Result<Vec<JournalChunk<'_>>, JournalError> {
     let pass = last_pass(journal)?;
     let (mut pieces, mut at) = (Vec::new(), FIRST_RECORD as usize);
     while let Some((offset, payload)) = record(journal, at)
@@ -125,7 +125,7 @@ pub(super) fn pieces(journal: &[u8]) -> Result<Vec<JournalChunk<'_>>, JournalErr
 
 /// Returns the chunks of all valid records, including those from earlier passes. Incremental files are
 /// append-only, so old chunks are still correct.
-pub(super) fn all_pieces(journal: &[u8]) -> Vec<JournalChunk<'_>> {
+pub(super) fn read_all_chunks(journal: &[u8]) -> Vec<JournalChunk<'_>> {
     let (mut pieces, mut at) = (Vec::new(), FIRST_RECORD as usize);
     while at < journal.len() {
         let payload = record(journal, at).map_or(&[][..], |(_, payload)| payload);
@@ -142,8 +142,10 @@ pub(super) fn all_pieces(journal: &[u8]) -> Vec<JournalChunk<'_>> {
 /// Returns the current pass, which is the most recent pass with a valid header.
 fn last_pass(journal: &[u8]) -> Result<u64, JournalError> {
     let headers = [0, 1].map(|pass| {
-        let header =
-            Header::decode(HeaderKind::Journal, journal.get(header_at(pass) as usize..).unwrap_or_default());
+        let header = Header::decode(
+            HeaderKind::Journal,
+            journal.get(header_position(pass) as usize..).unwrap_or_default(),
+        );
         // Far below the maximum, so that offsets never overflow.
         header.map(|header| {
             Some(header.number).filter(|number| number % 2 == pass && *number < u64::from(u32::MAX))
@@ -169,7 +171,7 @@ fn record(journal: &[u8], at: usize) -> Option<(u64, &[u8])> {
         return None;
     }
     let payload = rest.get(..header.length as usize)?;
-    (crc_of(raw, payload) == header.crc).then_some((header.offset, payload))
+    (record_crc(raw, payload) == header.crc).then_some((header.offset, payload))
 }
 
 #[cfg(test)]
@@ -190,7 +192,7 @@ mod tests {
     }
 
     /// Builds a record that contains a single chunk.
-    fn record_of(pass: u64, at: u64, bytes: &[u8]) -> Vec<u8> {
+    fn single_chunk_record(pass: u64, at: u64, bytes: &[u8]) -> Vec<u8> {
         let pieces = JournalChunk::encoded_len(bytes.len() as u64);
         let mut record = Vec::new();
         begin_record(&mut record, offset_at(pass, at), pieces);
@@ -205,10 +207,10 @@ mod tests {
         let (mut journal, mut places) = (vec![0; 64 * PAGE_BYTES], Vec::new());
         for (pass, texts) in passes.iter().enumerate() {
             let (pass, mut at) = (pass as u64, FIRST_RECORD);
-            write(&mut journal, header_at(pass), &header(pass));
+            write(&mut journal, header_position(pass), &header(pass));
             places.clear();
             for text in texts {
-                let record = record_of(pass, at, text);
+                let record = single_chunk_record(pass, at, text);
                 write(&mut journal, at, &record);
                 places.push(at);
                 at += record.len() as u64;
@@ -218,7 +220,7 @@ mod tests {
     }
 
     fn payloads(journal: &[u8]) -> Result<Vec<Vec<u8>>, JournalError> {
-        pieces(journal).map(|pieces| pieces.iter().map(|piece| piece.bytes.to_vec()).collect())
+        read_chunks(journal).map(|pieces| pieces.iter().map(|piece| piece.bytes.to_vec()).collect())
     }
 
     fn passes() -> impl Strategy<Value = Vec<Vec<Vec<u8>>>> {
@@ -258,13 +260,13 @@ mod tests {
                 // A new pass whose header was only partly written.
                 let pass = passes.len() as u64;
                 let whole = header(pass);
-                write(&mut bytes, header_at(pass), &whole[..torn.index(32)]);
-                let is_whole = bytes[header_at(pass) as usize..].starts_with(&whole);
+                write(&mut bytes, header_position(pass), &whole[..torn.index(32)]);
+                let is_whole = bytes[header_position(pass) as usize..].starts_with(&whole);
                 let expected = if is_whole { &[][..] } else { last };
                 prop_assert_eq!(&payloads(&bytes).unwrap()[..], expected);
             } else if let Some(at) = places.last() {
                 let before = journal(&[&passes[..passes.len() - 1], &[last[..last.len() - 1].to_vec()]].concat()).0;
-                let record = record_of(passes.len() as u64 - 1, *at, last.last().unwrap());
+                let record = single_chunk_record(passes.len() as u64 - 1, *at, last.last().unwrap());
                 let cut = torn.index(RECORD_HEADER_BYTES + 22 + last.last().unwrap().len());
                 bytes[*at as usize + cut..].copy_from_slice(&before[*at as usize + cut..]);
                 let whole = bytes[*at as usize..][..record.len()] == record[..];
@@ -288,7 +290,7 @@ mod tests {
         fn missing_header_in_nonempty_pass_is_reported_as_corruption(passes in passes()) {
             let (mut bytes, places) = journal(&passes);
             let pass = passes.len() as u64 - 1;
-            bytes[header_at(pass) as usize..][..32].fill(0);
+            bytes[header_position(pass) as usize..][..32].fill(0);
             if pass == 0 || !places.is_empty() {
                 prop_assert!(matches!(payloads(&bytes), Err(JournalError::Damaged(..))));
             }

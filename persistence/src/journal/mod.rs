@@ -172,7 +172,7 @@ impl Journal {
     }
 
     /// Returns the incremental files that must be synced before the journal can be reset.
-    pub(crate) fn unsynced_increments(&self) -> Vec<Arc<LogFile>> {
+    pub(crate) fn unsynced_incremental_files(&self) -> Vec<Arc<LogFile>> {
         self.behind.iter().filter_map(Weak::upgrade).collect()
     }
 
@@ -205,7 +205,7 @@ impl Journal {
         self.record.clear();
         self.record.extend_from_slice(&header.encode());
         self.record.resize(PAGE_BYTES, 0);
-        self.write(format::header_at(self.pass))?;
+        self.write(format::header_position(self.pass))?;
         self.sync()
     }
 
@@ -246,7 +246,7 @@ mod tests {
         // The first and last byte of the incremental file that are stored in the on-disk journal, if any.
         let holds = || {
             let bytes = rustidocs_runtime::fs::read(layout.journal()).unwrap();
-            let pieces = format::pieces(&bytes).unwrap();
+            let pieces = format::read_chunks(&bytes).unwrap();
             pieces.last().map(|last| (pieces[0].at, last.at + last.bytes.len() as u64))
         };
         let (mut begun, mut passes) = (0, 1);

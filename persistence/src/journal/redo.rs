@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use rustidocs_runtime::fs::{self, File, FileExt, OpenOptions};
 
-use super::format::{JournalChunk, JournalError, all_pieces, pieces};
+use super::format::{JournalChunk, JournalError, read_all_chunks, read_chunks};
 use crate::disk;
 use crate::error::{Error, IoContext};
 use crate::header::VERSION;
@@ -29,7 +29,7 @@ pub(crate) fn redo(layout: &StoreLayout) -> Result<(), Error> {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
         Err(error) => return Err(error).io_context("cannot read", &path),
     };
-    let pieces = pieces(&journal).map_err(|bad| match bad {
+    let pieces = read_chunks(&journal).map_err(|bad| match bad {
         JournalError::Damaged(at, what) => Error::damaged(&path, at, what),
         JournalError::Version(found) => Error::Version { file: path.clone(), found, known: VERSION },
     })?;
@@ -59,7 +59,7 @@ pub(crate) fn redo(layout: &StoreLayout) -> Result<(), Error> {
 /// is read.
 pub(crate) fn redo_all(layout: &StoreLayout) -> Result<(), Error> {
     let journal = fs::read(layout.journal()).io_context("cannot read", &layout.journal())?;
-    let mut pieces = all_pieces(&journal);
+    let mut pieces = read_all_chunks(&journal);
     pieces.sort_by_key(|piece| (piece.range, piece.number, piece.at));
     for pieces in pieces.chunk_by(|a, b| (a.range, a.number) == (b.range, b.number)) {
         let path = layout.range(pieces[0].range).log(pieces[0].number);

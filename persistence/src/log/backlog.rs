@@ -33,7 +33,7 @@ impl Source {
         self.offset += self.record.len() as u64;
         self.record.clear();
         let more = self.piece.read(&mut self.record, 1)?;
-        self.order = Dependency::all_in(&self.record).next().map(|dependency| dependency.order);
+        self.order = Dependency::from_records(&self.record).next().map(|dependency| dependency.order);
         Ok(more)
     }
 }

@@ -130,13 +130,13 @@ impl LogFile {
     }
 
     /// Returns true if there is so much unsynced data that an fsync would be slow.
-    pub(crate) fn is_behind(&self) -> bool {
+    pub(crate) fn has_sync_backlog(&self) -> bool {
         self.written.load(Ordering::Relaxed) >= self.begun.load(Ordering::Relaxed) + WRITEBACK_BYTES
     }
 
     /// Starts OS writeback if a lot of data is pending, so that a later fsync has less work to do.
     pub(crate) fn begin_writeback(&self) -> Result<(), Error> {
-        if self.is_behind() {
+        if self.has_sync_backlog() {
             let (begun, written) = (self.begun.load(Ordering::Relaxed), self.written.load(Ordering::Acquire));
             self.flush()?;
             // This is only a hint: the fsync does the rest.

@@ -63,7 +63,7 @@ pub(crate) fn walk(
     manifest: &Manifest,
     mut each: impl FnMut(LogItem<'_>) -> Result<(), String>,
 ) -> Result<LogScan, Error> {
-    let mut increments = find_increments(folder, manifest)?;
+    let mut increments = find_incremental_files(folder, manifest)?;
     let mut end = manifest.start;
     let mut before: Option<(PathBuf, u64)> = None;
     for index in 0..increments.len() {
@@ -74,7 +74,7 @@ pub(crate) fn walk(
         // offset would not match.
         if increment.length > 0 {
             let position = IncrementPosition { folder, before: before.as_ref(), start: end, followed };
-            end = walk_one(&position, increment, &mut each)?;
+            end = walk_file(&position, increment, &mut each)?;
             before = Some((increment.path.clone(), increment.valid));
         }
     }
@@ -88,7 +88,7 @@ pub(crate) fn walk(
     Ok(LogScan { increments, end })
 }
 
-fn find_increments(folder: &RangeDir, manifest: &Manifest) -> Result<Vec<IncrementInfo>, Error> {
+fn find_incremental_files(folder: &RangeDir, manifest: &Manifest) -> Result<Vec<IncrementInfo>, Error> {
     let found = |number: &u64| {
         let path = folder.log(*number);
         match rustidocs_runtime::fs::metadata(&path) {
@@ -116,7 +116,7 @@ struct IncrementPosition<'a> {
 }
 
 /// Reads one incremental file. Returns the offset at which its valid data ends.
-fn walk_one(
+fn walk_file(
     position: &IncrementPosition<'_>,
     increment: &mut IncrementInfo,
     each: &mut impl FnMut(LogItem<'_>) -> Result<(), String>,

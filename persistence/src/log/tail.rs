@@ -38,7 +38,7 @@ impl Tail<'_> {
         if expected.starts_with(&found) || self.has_zero_sector(0, 1)? {
             return Ok(());
         }
-        Err(self.unexplained_damage(0, what))
+        Err(self.unexplained_corruption_error(0, what))
     }
 
     /// Returns an error unless the invalid record at this position could have been caused by a crash.
@@ -54,18 +54,18 @@ impl Tail<'_> {
                 return self.reject_corrupt_length(at, raw);
             }
         }
-        if self.has_zero_sector(at, end)? { Ok(()) } else { Err(self.unexplained_damage(at, what)) }
+        if self.has_zero_sector(at, end)? { Ok(()) } else { Err(self.unexplained_corruption_error(at, what)) }
     }
 
     /// Returns an error if the invalid bytes are followed by valid data. They were already durable when that
     /// data was written, so they cannot be the result of an interrupted write.
     fn reject_if_valid_data_follows(&self, at: u64, after: u64, what: &str) -> Result<(), Error> {
         if self.followed {
-            return Err(self.damaged(at, format!("{what}, but a later log file contains data")));
+            return Err(self.corruption_error(at, format!("{what}, but a later log file contains data")));
         }
         match self.find_valid_record(after)? {
             Some(later) => {
-                Err(self.damaged(at, format!("{what}, but a valid record follows at byte {later}")))
+                Err(self.corruption_error(at, format!("{what}, but a valid record follows at byte {later}")))
             }
             None => Ok(()),
         }
@@ -76,7 +76,7 @@ impl Tail<'_> {
     fn reject_corrupt_length(&self, at: u64, raw: &[u8; RECORD_HEADER_BYTES]) -> Result<(), Error> {
         let payload = self.read(at + RECORD_HEADER_BYTES as u64, self.length)?;
         if crc_with_length(payload.len() as u32, raw, &payload) == RecordHeader::decode(raw).crc {
-            return Err(self.damaged(at, "incorrect record length".to_owned()));
+            return Err(self.corruption_error(at, "incorrect record length".to_owned()));
         }
         Ok(())
     }
@@ -129,11 +129,11 @@ impl Tail<'_> {
         Ok(bytes)
     }
 
-    fn unexplained_damage(&self, at: u64, what: &str) -> Error {
-        self.damaged(at, format!("{what} (not caused by a crash)"))
+    fn unexplained_corruption_error(&self, at: u64, what: &str) -> Error {
+        self.corruption_error(at, format!("{what} (not caused by a crash)"))
     }
 
-    fn damaged(&self, at: u64, what: String) -> Error {
+    fn corruption_error(&self, at: u64, what: String) -> Error {
         Error::damaged(self.path, at, what)
     }
 }

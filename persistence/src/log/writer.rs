@@ -58,7 +58,7 @@ impl LogWriter {
     /// [`Error::Io`] if a write or fsync fails, and [`Error::Poisoned`] from then on.
     pub fn step(&mut self) -> Result<(), Error> {
         let generation = self.take(WriteMode::ToFile)?;
-        let behind = self.increments.iter().any(|increment| increment.log.is_behind());
+        let behind = self.increments.iter().any(|increment| increment.log.has_sync_backlog());
         self.core.mark_written(generation, behind);
         Ok(())
     }
@@ -80,8 +80,8 @@ impl LogWriter {
         }
         drop(all_ranges);
         let ends = std::array::from_fn(|range| self.increments[range].end + self.taken[range].len() as u64);
-        dependency::fill_in(&mut self.taken, &dependencies, &ends);
-        self.write_taken(generation, mode)
+        dependency::fill_dependencies(&mut self.taken, &dependencies, &ends);
+        self.write_generation(generation, mode)
             .and_then(|()| next_logs.into_iter().try_for_each(|(range, log)| self.switch(range, log)))
             .inspect_err(|error| self.core.poison(error))?;
         Ok(generation)
@@ -93,7 +93,7 @@ impl LogWriter {
         self.increments[range].log.flush().inspect_err(|error| self.core.poison(error))
     }
 
-    fn write_taken(&mut self, generation: Generation, mode: WriteMode) -> Result<(), Error> {
+    fn write_generation(&mut self, generation: Generation, mode: WriteMode) -> Result<(), Error> {
         for (range, taken) in self.taken.iter_mut().enumerate().filter(|(_, taken)| !taken.is_empty()) {
             seal(taken);
             let wrote_header = self.increments[range].write(range, taken, mode)?;

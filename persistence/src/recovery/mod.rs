@@ -117,7 +117,7 @@ fn recover(
     redo(layout)?;
     let mut ranges = in_parallel(0..RANGES, |range| range::scan(layout.range(range)))?;
     if !is_incomplete(layout)? {
-        range::drop_torn_writes(&mut ranges);
+        range::drop_incomplete_writes(&mut ranges);
     }
     in_parallel(&mut ranges, |range| range::replay(range, replay))?;
     in_parallel(&mut ranges, |range| range::sync(range, cut_torn))?;
@@ -128,10 +128,10 @@ fn recover(
 
 /// Returns true if the store is marked by [`Store::mark_incomplete`](crate::Store::mark_incomplete).
 pub(crate) fn is_incomplete(layout: &StoreLayout) -> Result<bool, Error> {
-    match fs::metadata(layout.incomplete()) {
+    match fs::metadata(layout.incomplete_marker()) {
         Ok(_) => Ok(true),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
-        Err(error) => Err(error).io_context("cannot stat", &layout.incomplete()),
+        Err(error) => Err(error).io_context("cannot stat", &layout.incomplete_marker()),
     }
 }
 

@@ -31,7 +31,7 @@ pub(super) struct RecoveringRange {
 /// Finds the end of a range's log and its dependencies. Does not modify any files.
 pub(super) fn scan(folder: RangeDir) -> Result<RecoveringRange, Error> {
     let manifest = Manifest::read_required(&folder)?;
-    reject_unlisted_increments(&folder, &manifest)?;
+    reject_unlisted_log_files(&folder, &manifest)?;
     let (mut walked, mut dependencies) = (LogScan { increments: Vec::new(), end: 0 }, Vec::new());
     if !manifest.receiving {
         walked = walk(&folder, &manifest, |logged| {
@@ -47,7 +47,7 @@ pub(super) fn scan(folder: RangeDir) -> Result<RecoveringRange, Error> {
 }
 
 /// Lowers each log's end offset to exclude writes that a crash left incomplete. Does not modify any files.
-pub(super) fn drop_torn_writes(ranges: &mut [RecoveringRange]) {
+pub(super) fn drop_incomplete_writes(ranges: &mut [RecoveringRange]) {
     // A range that is still being received has no log that other ranges could depend on.
     if ranges.iter().any(|range| range.manifest.receiving) {
         return;
@@ -56,7 +56,7 @@ pub(super) fn drop_torn_writes(ranges: &mut [RecoveringRange]) {
     let end = |range: &RecoveringRange| if range.folder.stands_in { u64::MAX } else { range.walked.end };
     let ends: Offsets = std::array::from_fn(|range| end(&ranges[range]));
     let dependencies: Vec<_> = ranges.iter().map(|range| range.dependencies.as_slice()).collect();
-    let ends = dependency::consistent_ends(ends, &dependencies);
+    let ends = dependency::consistent_end_offsets(ends, &dependencies);
     for (range, end) in ranges.iter_mut().zip(ends) {
         range.walked.end_at(end.min(range.walked.end));
     }
@@ -87,7 +87,7 @@ pub(super) fn replay(range: &mut RecoveringRange, replay: &impl Replay) -> Resul
         if position >= walked.end {
             return Ok(());
         }
-        if cuts.cover(slot, position) {
+        if cuts.covers(slot, position) {
             report.covered += 1;
             return Ok(());
         }
@@ -199,7 +199,7 @@ fn record_end(folder: &RangeDir, manifest: &mut Manifest, end: u64) -> Result<()
 
 /// Returns an error if an incremental file is missing from the manifest. A file is written only after the
 /// manifest lists it, so a newer file that is non-empty but unlisted means that its manifest entry was lost.
-pub(super) fn reject_unlisted_increments(folder: &RangeDir, manifest: &Manifest) -> Result<(), Error> {
+pub(super) fn reject_unlisted_log_files(folder: &RangeDir, manifest: &Manifest) -> Result<(), Error> {
     for path in files(folder)? {
         if let RangeFileName::Log(number) = parse_file_name(&path)
             && manifest.logs.first().is_some_and(|first| number > *first)

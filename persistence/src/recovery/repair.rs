@@ -44,7 +44,7 @@ pub struct RepairReport {
 }
 
 /// Returns the slots of a range, such as `1024-2047`.
-pub fn slots_of(range: usize) -> String {
+pub fn format_slot_range(range: usize) -> String {
     format!("{}-{}", range * SLOTS_PER_RANGE, (range + 1) * SLOTS_PER_RANGE - 1)
 }
 
@@ -59,9 +59,9 @@ pub fn check(dir: &Path) -> Result<Vec<Damage>, Error> {
     let mut errors = Vec::new();
     for read in [read_format(&layout), read_history(&layout).map(drop), read_or_create_id(&layout).map(drop)]
     {
-        errors.extend(extract_damage(read)?);
+        errors.extend(extract_corruption(read)?);
     }
-    let ranges = match extract_damage(redo(&layout))? {
+    let ranges = match extract_corruption(redo(&layout))? {
         Some(error) => vec![Damage { range: None, error }],
         None => damaged_ranges(&layout)?,
     };
@@ -79,19 +79,19 @@ pub fn check(dir: &Path) -> Result<Vec<Damage>, Error> {
 pub fn repair(dir: &Path, remedy: RepairMode) -> Result<RepairReport, Error> {
     let (layout, _lock) = lock(dir)?;
     let mut notes = Vec::new();
-    if let Some(error) = extract_damage(read_format(&layout))? {
+    if let Some(error) = extract_corruption(read_format(&layout))? {
         create::write_format(&layout)?;
         notes.push(format!("{error}. It will be rewritten."));
     }
-    if let Some(error) = extract_damage(read_or_create_id(&layout).map(drop))? {
+    if let Some(error) = extract_corruption(read_or_create_id(&layout).map(drop))? {
         write_id(&layout)?;
         notes.push(format!("{error}. The store was assigned a new ID."));
     }
-    if let Some(error) = extract_damage(read_history(&layout).map(drop))? {
+    if let Some(error) = extract_corruption(read_history(&layout).map(drop))? {
         clear_history(&layout)?;
         notes.push(format!("{error}. Replicas will verify all their data on the next sync."));
     }
-    if let Some(error) = extract_damage(redo(&layout))? {
+    if let Some(error) = extract_corruption(redo(&layout))? {
         let is_journal = matches!(&error, Error::Damaged { file, .. } if *file == layout.journal());
         if is_journal && remedy == RepairMode::Lossless {
             return Err(error);
@@ -118,7 +118,7 @@ pub fn repair(dir: &Path, remedy: RepairMode) -> Result<RepairReport, Error> {
     }
     for (damage, range) in left.iter().zip(ranges) {
         let done = match remedy {
-            RepairMode::Cut => salvage::keep_readable(&layout.range(range))?,
+            RepairMode::Cut => salvage::salvage_valid_records(&layout.range(range))?,
             _ => salvage::mark_for_resync(&layout.range(range))
                 .map(|()| "They will be restored from another node.".into())?,
         };
@@ -147,13 +147,13 @@ fn clear_history(layout: &StoreLayout) -> Result<(), Error> {
 fn damaged_ranges(layout: &StoreLayout) -> Result<Vec<Damage>, Error> {
     let found = in_parallel(0..RANGES, |number| {
         let read = range::scan(layout.range(number)).and_then(|mut range| range::replay(&mut range, &()));
-        Ok(extract_damage(read)?.map(|error| Damage { range: Some(number), error }))
+        Ok(extract_corruption(read)?.map(|error| Damage { range: Some(number), error }))
     });
     Ok(found?.into_iter().flatten().collect())
 }
 
 /// Separates corruption from errors that repair cannot fix.
-fn extract_damage(read: Result<(), Error>) -> Result<Option<Error>, Error> {
+fn extract_corruption(read: Result<(), Error>) -> Result<Option<Error>, Error> {
     match read {
         Err(error @ Error::Damaged { .. }) => Ok(Some(error)),
         other => other.map(|()| None),
@@ -162,7 +162,7 @@ fn extract_damage(read: Result<(), Error>) -> Result<Option<Error>, Error> {
 
 impl fmt::Display for Damage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.range.iter().try_for_each(|range| write!(f, "slots {}: ", slots_of(*range)))?;
+        self.range.iter().try_for_each(|range| write!(f, "slots {}: ", format_slot_range(*range)))?;
         self.error.fmt(f)
     }
 }

@@ -44,7 +44,7 @@ pub struct TornTail {
 
 impl RecoveryReport {
     /// All truncated tails, in range order.
-    pub fn torn_tails(&self) -> impl Iterator<Item = &TornTail> {
+    pub fn truncated_tails(&self) -> impl Iterator<Item = &TornTail> {
         self.ranges.iter().filter_map(|range| range.torn.as_ref())
     }
 
@@ -64,7 +64,7 @@ impl fmt::Display for RecoveryReport {
             self.sum(|range| range.bytes),
             self.elapsed.as_secs_f64()
         )?;
-        self.torn_tails().try_for_each(|torn| write!(f, "; {torn}"))
+        self.truncated_tails().try_for_each(|torn| write!(f, "; {torn}"))
     }
 }
 

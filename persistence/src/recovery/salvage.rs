@@ -8,8 +8,8 @@ use rustidocs_runtime::time::now_ms;
 use shared::limits::SLOTS_PER_RANGE;
 use shared::slot::Slot;
 
-use super::range::{files, parse_file_name, reject_unlisted_increments};
-use crate::base::reader::{decode_cuts, restore};
+use super::range::{files, parse_file_name, reject_unlisted_log_files};
+use crate::base::reader::{decode_cutoffs, restore};
 use crate::base::writer::BaseWriter;
 use crate::disk;
 use crate::error::{Error, IoContext};
@@ -18,7 +18,7 @@ use crate::layout::{RangeDir, RangeFileName};
 use crate::log::LogFile;
 use crate::log::reader::walk;
 use crate::manifest::{InstallError, Manifest};
-use crate::record::{CUTS_SLOT, Items, RECORD_HEADER_BYTES, RecordHeader, crc_of, offset_at};
+use crate::record::{CUTS_SLOT, Items, RECORD_HEADER_BYTES, RecordHeader, offset_at, record_crc};
 
 /// Backs up a file, if it exists, under a name that the store ignores.
 pub(crate) fn back_up_file(path: &Path) -> Result<(), Error> {
@@ -40,10 +40,10 @@ pub(super) fn mark_for_resync(folder: &RangeDir) -> Result<(), Error> {
 
 /// Keeps the valid records of the base file, and the log up to the first corrupt record. Returns a
 /// description of what was lost.
-pub(super) fn keep_readable(folder: &RangeDir) -> Result<String, Error> {
+pub(super) fn salvage_valid_records(folder: &RangeDir) -> Result<String, Error> {
     let number = back_up_range(folder)?;
     let known =
-        Manifest::read(folder).ok().flatten().filter(|it| reject_unlisted_increments(folder, it).is_ok());
+        Manifest::read(folder).ok().flatten().filter(|it| reject_unlisted_log_files(folder, it).is_ok());
     let mut manifest = known.map_or_else(|| guess_manifest(folder), Ok)?;
     let (reached, mut lost) = (std::mem::take(&mut manifest.reaches), Vec::new());
     let (mut end, bytes) = truncate_log(folder, &manifest)?;
@@ -58,7 +58,7 @@ pub(super) fn keep_readable(folder: &RangeDir) -> Result<String, Error> {
                 let mut base = salvage_base(folder, (old, number), end, &mut lost)?;
                 manifest.base = Some((number, base.finish()?.length));
                 base.keep();
-                base.highest_cut()
+                base.highest_cutoff()
             }
         };
     } else if manifest.start > 0 {
@@ -182,7 +182,7 @@ fn salvage_base(
                 lost.push(format!("keys in slots {last_slot}-{slot}, or parts of their values"));
             }
             match slot.checked_sub(first).and_then(|index| entries.get_mut(index)) {
-                _ if item.slot == CUTS_SLOT => cuts = decode_cuts(item.bytes),
+                _ if item.slot == CUTS_SLOT => cuts = decode_cutoffs(item.bytes),
                 Some(of_slot) => of_slot.push(item.bytes),
                 None => {}
             }
@@ -214,7 +214,7 @@ fn record(base: &[u8], at: usize) -> Option<&[u8]> {
     let (raw, rest) = base.get(at..)?.split_first_chunk::<RECORD_HEADER_BYTES>()?;
     let header = RecordHeader::decode(raw);
     let fits = header.invalid_reason(offset_at(at as u64, 0), rest.len() as u64).is_none();
-    rest.get(..header.length as usize).filter(|payload| fits && crc_of(raw, payload) == header.crc)
+    rest.get(..header.length as usize).filter(|payload| fits && record_crc(raw, payload) == header.crc)
 }
 
 /// Returns an incremental file's header and its first record header, if the file is long enough.

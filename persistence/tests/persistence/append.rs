@@ -9,7 +9,7 @@ use crate::test_dir::TestDir;
 fn appends_are_recovered_after_close_and_after_crash() {
     let folder = TestDir::new();
     let (store, keyspace, report) = open(&on_demand_config(&folder)).unwrap();
-    assert_eq!(report.torn_tails().count(), 0);
+    assert_eq!(report.truncated_tails().count(), 0);
     store.start().unwrap();
     let mut last = Generation::NONE;
     for number in 0..10_000u64 {

@@ -137,9 +137,9 @@ fn write_spanning_two_records_is_atomic() {
     wait_written(&store);
     assert_eq!(open(&on_demand_config(&folder.copy())).unwrap().1.state().len(), 2);
     let crashed = folder.copy();
-    truncate(&crashed, "range-00/log.1", store.ends()[0]);
+    truncate(&crashed, "range-00/log.1", store.end_offsets()[0]);
     let (_store, keyspace, report) = open(&on_demand_config(&crashed)).unwrap();
-    assert_eq!((keyspace.state().len(), report.torn_tails().count()), (0, 1));
+    assert_eq!((keyspace.state().len(), report.truncated_tails().count()), (0, 1));
 }
 
 #[test]
@@ -177,7 +177,7 @@ fn backlog_keeps_records_of_a_multi_slot_write_close_together() {
         wait_written(&store);
     }
     let mut backlog = Backlog::default();
-    for (range, end) in store.ends().into_iter().enumerate().filter(|(_, end)| *end > 0) {
+    for (range, end) in store.end_offsets().into_iter().enumerate().filter(|(_, end)| *end > 0) {
         backlog.add(range, 0, store.read_log(range, 0, end).unwrap().unwrap()).unwrap();
     }
     let (mut ends, mut required, mut records, mut held) =
@@ -192,5 +192,5 @@ fn backlog_keeps_records_of_a_multi_slot_write_close_together() {
         };
         assert!(held < 200, "{held} bytes wait for other records");
     }
-    assert_eq!((ends, held), (store.ends(), 0));
+    assert_eq!((ends, held), (store.end_offsets(), 0));
 }

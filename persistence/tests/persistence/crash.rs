@@ -66,7 +66,7 @@ fn files(dir: &Path) -> Vec<PathBuf> {
 
 /// Returns the number of recovered mutations per range. Panics unless they form an exact prefix of what was
 /// appended.
-fn prefixes(histories: &[RangeHistory], state: &KeyspaceState) -> Vec<usize> {
+fn recovered_counts(histories: &[RangeHistory], state: &KeyspaceState) -> Vec<usize> {
     let prefix = |(range, history): (usize, &RangeHistory)| {
         let state = range_state(state, range);
         history.prefix(&state).unwrap_or_else(|| panic!("range {range} holds what it never held: {state:?}"))
@@ -87,8 +87,8 @@ proptest! {
         let (folder, histories) = ScriptRunner::run(&script).crash();
         let (state, report) = reopen(&folder).unwrap();
         let written: Vec<_> = histories.iter().map(|history| history.written).collect();
-        prop_assert_eq!(prefixes(&histories, &state), written);
-        prop_assert_eq!(report.torn_tails().count(), 0);
+        prop_assert_eq!(recovered_counts(&histories, &state), written);
+        prop_assert_eq!(report.truncated_tails().count(), 0);
     }
 
     #[test]
@@ -121,12 +121,12 @@ proptest! {
             }
         }
         let (state, _) = reopen(&folder).unwrap();
-        for (prefix, history) in prefixes(&histories, &state).into_iter().zip(&histories) {
+        for (prefix, history) in recovered_counts(&histories, &state).into_iter().zip(&histories) {
             prop_assert!((history.durable..=history.written).contains(&prefix));
         }
         let (again, report) = reopen(&folder).unwrap();
         prop_assert_eq!(again, state, "recovery is done once");
-        prop_assert_eq!(report.torn_tails().count(), 0);
+        prop_assert_eq!(report.truncated_tails().count(), 0);
     }
 
     #[test]
@@ -157,9 +157,9 @@ proptest! {
                 Err(Error::Version { file, .. }) => prop_assert_eq!(&file, path),
                 Err(other) => panic!("{other}"),
                 Ok((state, report)) => {
-                    let prefixes = prefixes(&histories, &state);
+                    let prefixes = recovered_counts(&histories, &state);
                     let lost: Vec<_> = (0..histories.len()).filter(|range| prefixes[*range] < histories[*range].written).collect();
-                    let torn: Vec<_> = report.torn_tails().collect();
+                    let torn: Vec<_> = report.truncated_tails().collect();
                     prop_assert!(torn.iter().all(|torn| torn.file == *path));
                     // A log truncated at a record boundary is indistinguishable from a shorter log. The same
                     // holds if the journal restores only part of the log.

@@ -77,7 +77,7 @@ fn steps(dir: &Path) -> Vec<String> {
 }
 
 /// The operations in one range.
-fn steps_of(dir: &Path, range: &str) -> Vec<String> {
+fn steps_in_range(dir: &Path, range: &str) -> Vec<String> {
     steps(dir).into_iter().filter(|step| step.contains(range)).collect()
 }
 
@@ -156,15 +156,15 @@ fn recovery_fsyncs_unsynced_data_before_updating_the_manifest() {
     steps(folder.path());
     let noted = ["fsync range-00/manifest.new", "rename range-00/manifest.new", "fsync range-00"];
     drop(open(&on_demand_config(&folder)).unwrap());
-    assert_eq!(steps_of(folder.path(), "range-00"), [&["fsync range-00/log.1"][..], &noted].concat());
+    assert_eq!(steps_in_range(folder.path(), "range-00"), [&["fsync range-00/log.1"][..], &noted].concat());
     // Nothing is new, so there is nothing to record.
     drop(open(&on_demand_config(&folder)).unwrap());
-    assert_eq!(steps_of(folder.path(), "range-00"), ["fsync range-00/log.1"]);
+    assert_eq!(steps_in_range(folder.path(), "range-00"), ["fsync range-00/log.1"]);
     let log = folder.path().join("range-00/log.1");
     let torn = [&fs::read(&log).unwrap()[..], b"torn"].concat();
     fs::write(&log, torn).unwrap();
     drop(open(&on_demand_config(&folder)).unwrap());
-    assert_eq!(steps_of(folder.path(), "range-00"), ["cut range-00/log.1", "fsync range-00/log.1"]);
+    assert_eq!(steps_in_range(folder.path(), "range-00"), ["cut range-00/log.1", "fsync range-00/log.1"]);
 }
 
 #[test]
@@ -264,7 +264,7 @@ fn full_journal_resets_once_logs_are_durable() {
             }
             let (_store, recovered, report) = open(&on_demand_config(&crashed)).unwrap();
             assert_eq!(recovered.state(), keyspace.state(), "round {round}");
-            assert_eq!(report.torn_tails().count(), 0);
+            assert_eq!(report.truncated_tails().count(), 0);
         }
     }
     assert!(replaced && full < 300, "{full}");
@@ -288,9 +288,9 @@ fn data_is_written_to_the_journal_first_when_a_caller_is_waiting() {
     // The process is killed here.
     let (_other, recovered, _) = open(&on_demand_config(&folder.copy())).unwrap();
     assert_eq!(recovered.state(), keyspace.state());
-    let (mut piece, mut read) = (store.read_log(0, 0, store.ends()[0]).unwrap().unwrap(), Vec::new());
+    let (mut piece, mut read) = (store.read_log(0, 0, store.end_offsets()[0]).unwrap().unwrap(), Vec::new());
     while piece.read(&mut read, 1024).unwrap() {}
-    assert_eq!(read.len() as u64, store.ends()[0]);
+    assert_eq!(read.len() as u64, store.end_offsets()[0]);
 }
 
 #[test]

@@ -60,7 +60,7 @@ fn files(folder: &TestDir) -> Vec<PathBuf> {
 }
 
 /// Opens the store after replacing the bytes of one file. `files` holds the original bytes of all files.
-fn try_damaged(
+fn open_corrupted(
     folder: &TestDir,
     states: &[KeyspaceState],
     files: &[(PathBuf, Vec<u8>)],
@@ -89,7 +89,7 @@ fn try_damaged(
             if found + 1 == states.len() {
                 tally.whole += 1;
             } else {
-                assert!(report.torn_tails().all(|torn| torn.file == path));
+                assert!(report.truncated_tails().all(|torn| torn.file == path));
                 tally.shorter += 1;
             }
         }
@@ -110,8 +110,8 @@ fn corruption_is_detected_or_affects_only_the_tail() {
         for at in (0..whole.len()).step_by(step) {
             let mut bytes = whole.clone();
             bytes[at] ^= 1 << (at % 8);
-            try_damaged(&folder, &states, &files, (path, &bytes), &mut flips);
-            try_damaged(&folder, &states, &files, (path, &whole[..at]), &mut cuts);
+            open_corrupted(&folder, &states, &files, (path, &bytes), &mut flips);
+            open_corrupted(&folder, &states, &files, (path, &whole[..at]), &mut cuts);
         }
         let tried = whole.len().div_ceil(step);
         let all_refused = OutcomeCounts { refused: tried, ..OutcomeCounts::default() };
@@ -163,7 +163,7 @@ fn bit_flip_in_any_file_can_be_repaired() {
     let (folder, states) = create_store();
     let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     let whole = keyspace.state();
-    store.set_history(store.history().with_new_stretch(store.ends())).unwrap();
+    store.set_history(store.history().with_new_segment(store.end_offsets())).unwrap();
     keyspace.add(&store, slot(5_000), 7).unwrap();
     store.close().unwrap();
     drop(store);

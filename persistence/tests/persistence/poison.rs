@@ -10,7 +10,7 @@ use crate::model::{Keyspace, block_on, on_demand_config, open, slot};
 use crate::test_dir::TestDir;
 
 /// A store whose range 0 writes to a device.
-fn store_on(device: &str, folder: &TestDir) -> (Store, Keyspace) {
+fn store_on_device(device: &str, folder: &TestDir) -> (Store, Keyspace) {
     let (store, ..) = open(&on_demand_config(folder)).unwrap();
     store.close().unwrap();
     drop(store);
@@ -24,7 +24,7 @@ fn store_on(device: &str, folder: &TestDir) -> (Store, Keyspace) {
 #[test]
 fn full_disk_poisons_the_store_for_all_callers() {
     let folder = TestDir::new();
-    let (store, keyspace) = store_on("/dev/full", &folder);
+    let (store, keyspace) = store_on_device("/dev/full", &folder);
     store.start().unwrap();
     let good = keyspace.add(&store, slot(5_000), 1).unwrap().generation;
     store.wait_durable_blocking(good).unwrap();
@@ -51,7 +51,7 @@ fn full_disk_poisons_the_store_for_all_callers() {
 #[test]
 fn failed_fsync_is_not_retried() {
     let folder = TestDir::new();
-    let (store, keyspace) = store_on("/dev/null", &folder);
+    let (store, keyspace) = store_on_device("/dev/null", &folder);
     let (mut writer, mut syncer) = store.drivers().unwrap();
     let bad = keyspace.add(&store, slot(0), 1).unwrap().generation;
     writer.step().unwrap();
@@ -69,7 +69,7 @@ fn failed_fsync_is_not_retried() {
 #[test]
 fn log_file_is_durable_before_the_next_is_written() {
     let folder = TestDir::new();
-    let (store, keyspace) = store_on("/dev/null", &folder);
+    let (store, keyspace) = store_on_device("/dev/null", &folder);
     let (mut writer, _syncer) = store.drivers().unwrap();
     keyspace.add(&store, slot(0), 1).unwrap();
     writer.step().unwrap();
@@ -94,7 +94,7 @@ fn restart_discards_partial_write_and_keeps_acknowledged_data() {
     let (_store, recovered, report) = open(&on_demand_config(&folder)).unwrap();
     let expected: Vec<u64> = (1..=acknowledged).collect();
     assert_eq!(recovered.state().into_values().collect::<Vec<_>>(), [expected]);
-    assert_eq!(report.torn_tails().count(), 1);
+    assert_eq!(report.truncated_tails().count(), 1);
 }
 
 /// Reads until a line starts with `refused`. Returns the preceding lines along with that line.

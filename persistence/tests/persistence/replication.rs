@@ -43,7 +43,7 @@ impl StorePeer {
 
     /// Copies the log from the peer's files. Returns false if they do not go back far enough.
     fn read_from(&self, from: &StorePeer) -> bool {
-        let (mine, theirs) = (self.store.ends(), from.store.written_ends());
+        let (mine, theirs) = (self.store.end_offsets(), from.store.written_end_offsets());
         (0..RANGES).all(|range| {
             if mine[range] == theirs[range] {
                 return true;
@@ -114,14 +114,14 @@ proptest! {
                     let folder = to.folder.copy();
                     let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
                     store.start().unwrap();
-                    prop_assert_eq!(store.ends(), to.store.ends());
+                    prop_assert_eq!(store.end_offsets(), to.store.end_offsets());
                     to = StorePeer { folder, store, keyspace };
                 }
             }
         }
         to.catch_up(&from, &mut follower);
         prop_assert_eq!(to.keyspace.state(), from.keyspace.state());
-        prop_assert_eq!(to.store.ends(), from.store.ends());
+        prop_assert_eq!(to.store.end_offsets(), from.store.end_offsets());
         // The replica's own later appends start a new record, which can be read back too.
         to.keyspace.add(&to.store, slot(0), 0).unwrap();
         to.wait_written();
@@ -142,14 +142,14 @@ fn partially_received_range_is_empty_after_a_crash() {
     from.wait_written();
     block_on(to.store.wait_durable(to.store.generation())).unwrap();
     let mut follower = from.store.follow();
-    let start = follower.starts()[0];
+    let start = follower.start_offsets()[0];
     let mut receive = to.store.receive(0, start).unwrap();
     assert!(matches!(to.store.begin_rewrite(0), Err(Error::RewriteRunning { range: 0 })));
     let mut crashes = Vec::new();
     for (number, at) in Slot::in_range(0).enumerate() {
         // This mirrors how the sender dumps a slot: it reads the list and the log offset under one lock while
         // writes continue.
-        let cut = from.store.cut(at);
+        let cut = from.store.cutoff_offset(at);
         let list = from.keyspace.state().remove(&at).unwrap_or_default();
         let mut entries = receive.begin_slot(at, cut);
         entries.push(|bytes| list.iter().for_each(|number| bytes.extend_from_slice(&number.to_le_bytes())));
@@ -167,7 +167,11 @@ fn partially_received_range_is_empty_after_a_crash() {
     receive.finish().unwrap();
     for crash in crashes {
         let (store, keyspace, _) = open(&on_demand_config(&crash)).unwrap();
-        assert_eq!((keyspace.state().len(), store.ends()[0]), (1, 0), "only the other range holds something");
+        assert_eq!(
+            (keyspace.state().len(), store.end_offsets()[0]),
+            (1, 0),
+            "only the other range holds something"
+        );
         store.start().unwrap();
         store.reset_range(0).unwrap();
         keyspace.add(&store, slot(3), 1).unwrap();
@@ -182,7 +186,7 @@ fn partially_received_range_is_empty_after_a_crash() {
     let mut expected = from.keyspace.state();
     expected.insert(slot(2_000), vec![7]);
     assert_eq!(keyspace.state(), expected);
-    assert_eq!(store.ends()[0], from.store.ends()[0]);
+    assert_eq!(store.end_offsets()[0], from.store.end_offsets()[0]);
 }
 
 /// Appends the records that the peer has written for range 0 to the log, without applying them.
@@ -201,7 +205,7 @@ fn aborted_transfer_leaves_range_empty_and_can_be_retried() {
     to.wait_written();
     for start in [500, 0, 70] {
         drop(to.store.receive(0, start).unwrap());
-        assert_eq!(to.store.ends()[0], start);
+        assert_eq!(to.store.end_offsets()[0], start);
         assert!(to.store.is_receiving(0) && !to.store.is_receiving(1));
         let rewriting = to.store.begin_rewrite(0).map(drop);
         assert!(
@@ -210,7 +214,7 @@ fn aborted_transfer_leaves_range_empty_and_can_be_retried() {
         );
     }
     let (store, keyspace, _) = open(&on_demand_config(&to.folder.copy())).unwrap();
-    assert_eq!((keyspace.state().len(), store.ends()[0]), (0, 0));
+    assert_eq!((keyspace.state().len(), store.end_offsets()[0]), (0, 0));
     assert!(store.is_receiving(0) && !store.is_receiving(1), "it is not taken for one that is empty");
     // The range can also be reset to empty. Later writes then persist.
     to.store.reset_range(0).unwrap();
@@ -233,7 +237,7 @@ fn mismatched_records_are_rejected_without_side_effects() {
     let refused = |range: usize, records: &[u8]| {
         let result = to.apply_records(range, records);
         assert!(matches!(result, Err(Error::Unfit { .. })), "{result:?}");
-        assert_eq!(to.store.ends(), [0; RANGES]);
+        assert_eq!(to.store.end_offsets(), [0; RANGES]);
     };
     refused(0, &runs[1].bytes);
     refused(1, &runs[0].bytes);

@@ -73,7 +73,7 @@ struct OpenStore {
 impl OpenStore {
     fn new(folder: &TestDir) -> OpenStore {
         let (store, keyspace, report) = open(&on_demand_config(folder)).unwrap();
-        assert_eq!(report.torn_tails().count(), 0);
+        assert_eq!(report.truncated_tails().count(), 0);
         let (writer, syncer) = store.drivers().unwrap();
         OpenStore { store, keyspace, writer, syncer, rewrite: None, switching: Vec::new() }
     }

@@ -50,7 +50,7 @@ impl Log {
         fs::write(&self.path, bytes).unwrap();
         match open(&on_demand_config(&self.folder)) {
             Ok((_store, keyspace, report)) => {
-                let torn: Vec<_> = report.torn_tails().collect();
+                let torn: Vec<_> = report.truncated_tails().collect();
                 let left = fs::read(&self.path).unwrap();
                 assert!(bytes.starts_with(&left));
                 assert_eq!(torn.len(), usize::from(left.len() < bytes.len()), "a report for every cut");
@@ -103,7 +103,7 @@ fn three_records() -> (Vec<u8>, Vec<usize>) {
 
 /// Returns the number of mutations in the complete records before this position, and the end position of the
 /// last of those records.
-fn complete_before(places: &[usize], byte: usize) -> (usize, usize) {
+fn complete_records_before(places: &[usize], byte: usize) -> (usize, usize) {
     let parts = places[1..].iter().take_while(|end| **end <= byte).count();
     ((0..parts).sum(), places[parts])
 }
@@ -131,7 +131,7 @@ fn record_of_length(length: usize) -> Vec<u8> {
 fn recovery_accepts_a_log_truncated_at_any_offset() {
     let (log, (whole, places)) = (Log::new(), three_records());
     for length in 0..=whole.len() {
-        let (effects, end) = complete_before(&places, length);
+        let (effects, end) = complete_records_before(&places, length);
         if length == end {
             assert_eq!(log.open_with(&whole[..length]), Outcome::Opened { effects, cut: None });
         } else {
@@ -147,7 +147,7 @@ fn recovery_accepts_a_log_with_trailing_zeros() {
         for zeros in [1, 15, 16, 55, SECTOR, 10_000] {
             // Nothing else is in the sector, so losing the header means losing everything.
             let bytes = [&whole[..*part], &vec![0; zeros]].concat();
-            log.assert_truncated(*part, complete_before(&places, *part).0, &bytes);
+            log.assert_truncated(*part, complete_records_before(&places, *part).0, &bytes);
         }
     }
 }

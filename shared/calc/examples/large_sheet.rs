@@ -56,7 +56,7 @@ fn main() {
         .map(|row| (Position { row, col: 0 }, if row == 0 { "1".into() } else { format!("=A{row}+1") }))
         .collect();
     let formulas: Vec<(Position, &str)> = formulas.iter().map(|(at, text)| (*at, &text[..])).collect();
-    let typed = step("chain", || ana.type_all(&sheet, &formulas).expect("formulas"));
+    let typed = step("chain", || ana.enter_inputs(&sheet, &formulas).expect("formulas"));
     let computed = |evaluator: &EvaluatorClient| {
         let _ = evaluator.wait(Duration::from_secs(60)).expect("values");
     };
@@ -74,7 +74,7 @@ fn main() {
         ("all depend", in_chain(chain)),
     ] {
         let text = if at.row > beside.row { format!("=A{}+2", at.row) } else { "12".into() };
-        let edit = ana.type_into(&sheet, at, &text).expect("an edit");
+        let edit = ana.enter_input(&sheet, at, &text).expect("an edit");
         step(name, || {
             evaluator.apply_changes(ana.workbook(), &edit.changes);
             computed(&evaluator);
@@ -93,7 +93,7 @@ fn main() {
         computed(&evaluator);
     });
     for text in ["7", "8", "9"] {
-        let edit = ana.type_into(&sheet, Position::default(), text).expect("an edit");
+        let edit = ana.enter_input(&sheet, Position::default(), text).expect("an edit");
         step("one lookup", || {
             evaluator.apply_changes(ana.workbook(), &edit.changes);
             computed(&evaluator);

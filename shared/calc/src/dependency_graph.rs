@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ironcalc_base::expressions::parser::Node;
 use rustidocs_sheet::formula::functions::{FunctionTrait, has_trait, is_criterion};
 
-use super::rewrite::name_of;
+use super::rewrite::function_name;
 
 /// Maximum number of distinct ranges. Scanning more would cost more time than it saves.
 const RANGES_MAX: usize = 10_000;
@@ -54,7 +54,7 @@ impl CellRange {
     }
 
     /// Clips the range so that it ends before the row that `end` returns for its sheet.
-    pub(super) fn above(self, end: impl FnOnce(u32) -> i32) -> CellRange {
+    pub(super) fn clip_rows(self, end: impl FnOnce(u32) -> i32) -> CellRange {
         CellRange { last: (self.last.0.min(end(self.sheet)).max(self.first.0), self.last.1), ..self }
     }
 
@@ -90,7 +90,7 @@ impl DependencyGraph {
     }
 
     /// Records that a formula may read any cell.
-    pub(super) fn add_all(&mut self) {
+    pub(super) fn add_global_dependency(&mut self) {
         *self = DependencyGraph { any: true, ..DependencyGraph::default() };
     }
 
@@ -98,7 +98,7 @@ impl DependencyGraph {
     pub(super) fn add(&mut self, formula: &Node, at: Address) {
         let has_room = !self.any && self.ranges.len() < RANGES_MAX && self.references < REFERENCES_MAX;
         let Some(ranges) = has_room.then(|| ranges(formula, (at.1, at.2))).flatten() else {
-            return self.add_all();
+            return self.add_global_dependency();
         };
         for range in ranges {
             self.references += if range.len() <= SMALL_RANGE_CELLS_MAX {
@@ -135,7 +135,7 @@ pub(super) fn ranges(formula: &Node, at: (i32, i32)) -> Option<Vec<CellRange>> {
             | Node::ImplicitIntersection { child, .. }
             | Node::LambdaDefKind { body: child, .. } => open.push(child),
             Node::FunctionKind { args, .. } => {
-                let name = name_of(node);
+                let name = function_name(node);
                 if has_trait(&name, FunctionTrait::Criteria) {
                     found.extend(criteria_ranges(&name, args, at)?);
                 } else if has_trait(&name, FunctionTrait::Volatile) {

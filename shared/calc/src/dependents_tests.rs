@@ -79,7 +79,7 @@ fn compare(edits: Vec<(usize, Position, String)>) {
     let [mut following, mut loading] = [(); 2].map(|()| EvaluatorClient::spawn_with(None, || {}).unwrap());
     following.load(document.workbook());
     for (sheet, at, text) in edits {
-        let edit = document.type_into(&sheets[sheet], at, &text).unwrap();
+        let edit = document.enter_input(&sheets[sheet], at, &text).unwrap();
         following.apply_changes(document.workbook(), &edit.changes);
         loading.load(document.workbook());
         let [some, all] = [&following, &loading].map(|one| one.wait(wait::TIMEOUT).unwrap());
@@ -107,11 +107,11 @@ proptest! {
 fn edit_recalculates_only_dependent_and_volatile_formulas() {
     let mut document = SheetDocument::new(1).unwrap();
     for row in 1..50 {
-        document.type_into(FIRST_SHEET, Position { row, col: 0 }, &format!("=A{row}+1")).unwrap();
+        document.enter_input(FIRST_SHEET, Position { row, col: 0 }, &format!("=A{row}+1")).unwrap();
     }
-    document.type_into(FIRST_SHEET, Position { row: 60, col: 0 }, "=NOW()*0").unwrap();
+    document.enter_input(FIRST_SHEET, Position { row: 60, col: 0 }, "=NOW()*0").unwrap();
     for (row, formula) in [(61, "=PMT(0.1,A2,A3)"), (62, "=XLOOKUP(A2,A1:A9,A2:A10)")] {
-        document.type_into(FIRST_SHEET, Position { row, col: 0 }, formula).unwrap();
+        document.enter_input(FIRST_SHEET, Position { row, col: 0 }, formula).unwrap();
     }
     let mut evaluator = Evaluator::default();
     let load = Some(Arc::new(WorkbookInput::from_workbook(document.workbook())));

@@ -18,7 +18,7 @@ pub struct CalcBatch {
     pub load: Option<Arc<WorkbookInput>>,
     /// Cell edits to apply after any workbook has been loaded, each with its sheet index.
     pub edits: Vec<(usize, CellInput)>,
-    /// Sheet, row and column of a formula to try in isolation; see [`IronCalc::evaluate_alone`].
+    /// Sheet, row and column of a formula to try in isolation; see [`IronCalc::evaluate_in_isolation`].
     pub alone: Option<(usize, usize, usize)>,
 }
 
@@ -78,7 +78,7 @@ impl Evaluator {
             engine.set(*sheet, cell)?;
         }
         if let Some((sheet, row, col)) = batch.alone {
-            engine.evaluate_alone(sheet, row, col);
+            engine.evaluate_in_isolation(sheet, row, col);
             values(engine, std::iter::once((sheet, row, col)), &mut self.bytes)?;
             return Ok(CalcOutcome::default());
         }

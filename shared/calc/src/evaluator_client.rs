@@ -36,7 +36,7 @@ const THREAD_KEPT: Duration = Duration::from_secs(1);
 static FULL_CALCULATIONS: AtomicU64 = AtomicU64::new(0);
 
 /// Returns how many times evaluators in this process have sent a whole workbook to an engine.
-pub fn full_calculations() -> u64 {
+pub fn full_calculation_count() -> u64 {
     FULL_CALCULATIONS.load(Ordering::Relaxed)
 }
 
@@ -401,7 +401,7 @@ impl Worker {
             if outcome.is_ok() {
                 break;
             }
-            let found = self.find_over_limit(shared).ok_or(EngineExited)?;
+            let found = self.find_crashing_formula(shared).ok_or(EngineExited)?;
             self.over_limit.add(&self.workbook, found);
             outcome = self.request_values(shared, None, None);
         }
@@ -410,7 +410,7 @@ impl Worker {
 
     /// Returns the first formula that crashes the engine, or `None` if there is none or evaluating the other
     /// formulas takes too long.
-    fn find_over_limit(&mut self, shared: &Shared) -> Option<CellCoords> {
+    fn find_crashing_formula(&mut self, shared: &Shared) -> Option<CellCoords> {
         let began = Instant::now();
         let order = limits::dependency_order(&self.workbook, self.workbook.formulas());
         let goes_on =

@@ -98,7 +98,7 @@ impl WorkbookInput {
         }));
         WorkbookInput {
             sheets: workbook.sheets().iter().map(|sheet| SheetInput::from_sheet(workbook, sheet)).collect(),
-            names: names.filter(|(_, formula)| fits(formula)).collect(),
+            names: names.filter(|(_, formula)| is_within_limits(formula)).collect(),
             iterates: workbook.is_iteration_enabled(),
         }
     }
@@ -164,7 +164,7 @@ impl InputValue {
 
     /// Builds the input from a formula in engine syntax.
     pub(super) fn formula(shown: String) -> InputValue {
-        if fits(&shown) { InputValue::Formula(shown.into()) } else { InputValue::Refused }
+        if is_within_limits(&shown) { InputValue::Formula(shown.into()) } else { InputValue::Refused }
     }
 }
 
@@ -174,7 +174,7 @@ pub(super) fn engine_name(place: usize) -> String {
 }
 
 /// Returns the index of the sheet with this engine name.
-pub(super) fn sheet_index_of(engine_name: &str) -> Option<usize> {
+pub(super) fn parse_sheet_index(engine_name: &str) -> Option<usize> {
     engine_name.strip_prefix("RustiDocs_")?.parse().ok()
 }
 
@@ -191,12 +191,12 @@ pub(super) fn to_engine_syntax(
         out.push('!');
     };
     let shown = formula::to_display_with(stored, workbook, sheet, push_name);
-    formula::structured::with_addresses(shown, workbook, row, push_name)
+    formula::structured::expand_to_addresses(shown, workbook, row, push_name)
 }
 
 /// Returns true if the formula is within the engine's limits. Spreadsheet applications do not accept formulas
 /// longer than 8192 characters.
-fn fits(shown: &str) -> bool {
+fn is_within_limits(shown: &str) -> bool {
     const _: () = assert!(FORMULA_NESTING_MAX <= 256, "the engine's stack size depends on this limit");
     shown.chars().count() <= 8192 && formula::check::check_nesting(shown).is_ok()
 }

@@ -10,15 +10,15 @@ use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::Error;
 use ironcalc_base::expressions::types::CellReferenceRC;
 use ironcalc_base::types::{Cell, FormulaValue, Row, SpillValue};
-use rustidocs_sheet::formula::functions::{FunctionTrait, calls_function_with};
+use rustidocs_sheet::formula::functions::{FunctionTrait, calls_function_with_trait};
 use rustidocs_sheet::formula::scan::{FormulaToken, scan};
 
 use super::dependency_graph::{Address, DependencyGraph};
 use super::input::{ABOUT_SHEETS, ANSWERS, CellInput, InputValue, PROBE, WorkbookInput, engine_name};
-use super::partial_recalculation::{PartialRecalculation, cell, is_blocked};
-use super::rewrite::{Rewriter, formulas_with_residue, has_groups};
+use super::partial_recalculation::{PartialRecalculation, cell, is_spill_blocked};
+use super::rewrite::{Rewriter, formulas_with_cancellation_error, has_droppable_parentheses};
 use super::stepwise::{self, StepwiseEvaluation};
-use super::subtotals::{SkippedRows, without_skipped};
+use super::subtotals::{SkippedRows, exclude_skipped_rows};
 use super::value::{CalcValue, LIMIT_ERROR};
 use super::{Engine, EngineError, formatter};
 
@@ -46,7 +46,7 @@ pub struct IronCalc {
     has_limits: bool,
     /// True if any edit may change all results: a spill is blocked, or a spill cell was edited.
     is_tangled: bool,
-    /// The state of [`IronCalc::evaluate_alone`].
+    /// The state of [`IronCalc::evaluate_in_isolation`].
     steps: Option<StepwiseEvaluation>,
 }
 
@@ -107,7 +107,7 @@ impl IronCalc {
 
     /// Evaluates one formula to see if it exceeds a limit. Formulas already evaluated this way keep their
     /// values. The workbook must be reloaded afterward.
-    pub fn evaluate_alone(&mut self, sheet: usize, row: usize, col: usize) {
+    pub fn evaluate_in_isolation(&mut self, sheet: usize, row: usize, col: usize) {
         if self.steps.is_none() {
             self.count_used_rows();
         }
@@ -122,7 +122,13 @@ impl IronCalc {
         formula.is_none_or(|(formula, _)| self.rewriter.is_supported(&mut (**formula).clone(), &[]))
     }
 
-    fn put(&mut self, sheet: usize, row: usize, col: usize, input: &InputValue) -> Result<(), EngineError> {
+    fn set_cell(
+        &mut self,
+        sheet: usize,
+        row: usize,
+        col: usize,
+        input: &InputValue,
+    ) -> Result<(), EngineError> {
         let (sheet, row, col) = address(sheet, row, col);
         let model = &mut self.model;
         let done = match input {
@@ -135,7 +141,7 @@ impl IronCalc {
                 model.set_user_input(sheet, row, col, "=#NULL!".to_owned())
             }
             InputValue::Formula(formula) => {
-                let put = self.put_formula(sheet, row, col, formula);
+                let put = self.set_formula(sheet, row, col, formula);
                 return put
                     .or_else(|_| self.model.set_user_input(sheet, row, col, REFUSED.to_owned()))
                     .map_err(EngineError);
@@ -185,7 +191,7 @@ impl IronCalc {
     fn snap_sums_to_zero(&mut self) -> bool {
         let mut any = false;
         for (sheet, formulas) in self.model.workbook.worksheets.iter().zip(&mut self.model.parsed_formulas) {
-            for formula in formulas_with_residue(sheet) {
+            for formula in formulas_with_cancellation_error(sheet) {
                 any |=
                     formulas.get_mut(formula).is_some_and(|(sum, _)| self.rewriter.snap_top_level_sum(sum));
             }
@@ -194,12 +200,12 @@ impl IronCalc {
     }
 
     /// Sets a cell's formula, in a form that the engine computes correctly.
-    fn put_formula(&mut self, sheet: u32, row: i32, col: i32, formula: &str) -> Result<(), String> {
+    fn set_formula(&mut self, sheet: u32, row: i32, col: i32, formula: &str) -> Result<(), String> {
         // Parenthesize the formula. Otherwise the engine parses as much as it can and shows that prefix's
         // value.
         let formula = normalize_operators(formula.strip_prefix('=').unwrap_or(formula));
-        let formula = with_computed_ends(&formula);
-        let formula = match without_skipped(&formula, sheet as usize, &self.skipped) {
+        let formula = rewrite_computed_range_ends(&formula);
+        let formula = match exclude_skipped_rows(&formula, sheet as usize, &self.skipped) {
             Some(other) => Cow::Owned(other),
             None => formula,
         };
@@ -213,13 +219,13 @@ impl IronCalc {
             self.model.workbook.worksheet_mut(sheet)?.sheet_data.set_cell(row, col, original.clone());
             return Ok(());
         }
-        let kept = has_groups(&formula).then(|| {
+        let kept = has_droppable_parentheses(&formula).then(|| {
             let cell = CellReferenceRC { sheet: engine_name(sheet as usize), row, column: col };
             self.rewriter.preserve_grouping(&formula, &cell)
         });
         let formula = kept.flatten().unwrap_or(formula.into_owned());
         self.model.set_user_input(sheet, row, col, format!("=({formula})"))?;
-        let is_random = || calls_function_with(&formula, FunctionTrait::Random);
+        let is_random = || calls_function_with_trait(&formula, FunctionTrait::Random);
         let cell = self.model.workbook.worksheet(sheet)?.cell(row, col).map(Cow::into_owned);
         let Some((cell, index)) =
             cell.and_then(|cell| cell.get_formula().map(|index| (cell, index as usize)))
@@ -244,7 +250,7 @@ impl IronCalc {
         let (is_single, known) = (matches!(cell, Cell::CellFormula { .. }), known.get(index));
         match known {
             Some(known) => self.reads.add(&known.typed, (sheet, row, col)),
-            None => self.reads.add_all(),
+            None => self.reads.add_global_dependency(),
         }
         if known.is_some_and(|known| known.spills) && is_single {
             let style = cell.get_style();
@@ -290,7 +296,7 @@ impl Engine for IronCalc {
         let first_cell = CellReferenceRC { sheet: engine_name(0), row: 1, column: 1 };
         let mut functions = Vec::new();
         for (place, (name, formula)) in workbook.names.iter().enumerate() {
-            let formula = with_computed_ends(formula.trim_start_matches('='));
+            let formula = rewrite_computed_range_ends(formula.trim_start_matches('='));
             let (about, row, col) = address(about, place, 3);
             self.model.update_cell_with_text(about, row, col, name).map_err(EngineError)?;
             self.model.update_cell_with_text(about, row, col + 1, &formula).map_err(EngineError)?;
@@ -308,10 +314,10 @@ impl Engine for IronCalc {
         }
         // `StepwiseEvaluation` needs a formula that no cell uses.
         self.model.set_user_input(about as u32 - 1, 1, 1, "=1+1".to_owned()).map_err(EngineError)?;
-        self.put(about - 1, 0, 0, &InputValue::Nothing)?;
+        self.set_cell(about - 1, 0, 0, &InputValue::Nothing)?;
         for (place, sheet) in workbook.sheets.iter().enumerate() {
             for ((row, col), input) in &sheet.cells {
-                self.put(place, *row as usize, *col as usize, input)?;
+                self.set_cell(place, *row as usize, *col as usize, input)?;
             }
         }
         Ok(())
@@ -323,9 +329,9 @@ impl Engine for IronCalc {
         self.is_tangled |= matches!(self.cell(sheet, cell.row, cell.col), Some(Cell::SpillCell { .. }));
         if self.extent(sheet, cell.row, cell.col) != (1, 1) {
             self.is_tangled = true;
-            self.put(sheet, cell.row, cell.col, &InputValue::Nothing)?;
+            self.set_cell(sheet, cell.row, cell.col, &InputValue::Nothing)?;
         }
-        self.put(sheet, cell.row, cell.col, &cell.input)
+        self.set_cell(sheet, cell.row, cell.col, &cell.input)
     }
 
     fn evaluate(&mut self) {
@@ -352,7 +358,7 @@ impl Engine for IronCalc {
             }
         }
         let mut cells = self.model.workbook.worksheets.iter().flat_map(|sheet| sheet.sheet_data.cells());
-        self.is_tangled = cells.any(|(.., cell)| is_blocked(&cell));
+        self.is_tangled = cells.any(|(.., cell)| is_spill_blocked(&cell));
     }
 
     fn value(&self, sheet: usize, row: usize, col: usize) -> CalcValue {
@@ -435,7 +441,7 @@ fn relative_form(formula: &str, row: i32, col: i32) -> Option<Vec<u8>> {
 
 /// Adjusts ranges with a computed endpoint, such as `Sheet2!A1:INDEX(…)`, so that the engine can parse them.
 /// The engine otherwise treats any word that follows a cell reference and a colon as a column name.
-fn with_computed_ends(formula: &str) -> Cow<'_, str> {
+fn rewrite_computed_range_ends(formula: &str) -> Cow<'_, str> {
     let is_open = |pair: &[FormulaToken<'_>]| matches!(pair, [FormulaToken::Reference { .. }, FormulaToken::Text(text)] if text.starts_with(':'));
     let pieces = if formula.contains(':') { scan(formula).unwrap_or_default() } else { Vec::new() };
     if !pieces.windows(2).any(is_open) {

@@ -55,7 +55,7 @@ pub mod view;
 pub mod wire;
 mod work_queue;
 
-pub use evaluator_client::{Checkpoint, EvaluatorClient, full_calculations, has_formulas};
+pub use evaluator_client::{Checkpoint, EvaluatorClient, full_calculation_count, has_formulas};
 pub use input::{CellInput, InputValue, WorkbookInput};
 pub use process::{Program, serve_if_requested};
 pub use value::{CalcValue, Values};

@@ -11,7 +11,7 @@ use rustidocs_sheet::CellRange;
 use rustidocs_sheet::formula::scan::{FormulaToken, scan};
 use rustidocs_sheet::formula::shift;
 
-use super::input::{InputValue, WorkbookInput, sheet_index_of};
+use super::input::{InputValue, WorkbookInput, parse_sheet_index};
 
 /// Sheet, row and column indexes.
 pub(super) type CellCoords = (usize, usize, usize);
@@ -69,7 +69,7 @@ pub(super) fn dependency_order(
         let with_reads = |at| (at, references(workbook, at).collect::<Vec<_>>());
         let mut open = Vec::from_iter(left.remove(&(sheet, col, row)).then(|| with_reads(at)));
         while let Some((at, reads)) = open.last_mut() {
-            match reads.last().map(|(sheet, range)| take_one(&mut left, *sheet, *range)) {
+            match reads.last().map(|(sheet, range)| pop_formula_in_range(&mut left, *sheet, *range)) {
                 Some(Some(read)) => open.push(with_reads(read)),
                 Some(None) => drop(reads.pop()),
                 None => {
@@ -83,7 +83,11 @@ pub(super) fn dependency_order(
 }
 
 /// Removes one formula in a range from a set sorted by sheet and column.
-fn take_one(left: &mut BTreeSet<CellCoords>, sheet: usize, range: CellRange) -> Option<CellCoords> {
+fn pop_formula_in_range(
+    left: &mut BTreeSet<CellCoords>,
+    sheet: usize,
+    range: CellRange,
+) -> Option<CellCoords> {
     let mut from = (sheet, range.first_col, range.first_row);
     loop {
         let (_, col, row) =
@@ -100,7 +104,7 @@ fn references(workbook: &WorkbookInput, at: CellCoords) -> impl Iterator<Item = 
     let pieces = formula_at(workbook, at).and_then(|formula| scan(formula).ok()).unwrap_or_default();
     pieces.into_iter().filter_map(move |piece| match piece {
         FormulaToken::Reference { sheet, target, .. } => {
-            Some((sheet.map_or(Some(at.0), |name| sheet_index_of(&name))?, CellRange::from(&target)))
+            Some((sheet.map_or(Some(at.0), |name| parse_sheet_index(&name))?, CellRange::from(&target)))
         }
         FormulaToken::Text(_) => None,
     })

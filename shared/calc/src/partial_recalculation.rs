@@ -39,7 +39,7 @@ impl PartialRecalculation {
             read.extend(ranges(typed(*sheet, index)?, (*row, *col))?);
         }
         let used = |sheet: u32| model.workbook.worksheet(sheet).map_or(0, |sheet| sheet.dimension().max_row);
-        let cut = |range: CellRange| if range.len() > CELLS_MAX { range.above(used) } else { range };
+        let cut = |range: CellRange| if range.len() > CELLS_MAX { range.clip_rows(used) } else { range };
         let read: Vec<CellRange> = read.into_iter().map(cut).collect();
         if read.iter().map(CellRange::len).fold(0, usize::saturating_add) > CELLS_MAX {
             return None;
@@ -82,11 +82,13 @@ pub(super) fn cell<'m>(model: &'m Model<'_>, (sheet, row, col): Address) -> Opti
 /// Returns false if a formula's result depends on more than the cells it reads: it is circular, or needs
 /// neighboring cells.
 fn is_self_contained(cell: &Cell) -> bool {
-    !is_circular(cell) && !is_blocked(cell) && !matches!(cell, Cell::ArrayFormula { r, .. } if *r != (1, 1))
+    !is_circular(cell)
+        && !is_spill_blocked(cell)
+        && !matches!(cell, Cell::ArrayFormula { r, .. } if *r != (1, 1))
 }
 
 /// Returns true if other cells block a formula's spill.
-pub(super) fn is_blocked(cell: &Cell) -> bool {
+pub(super) fn is_spill_blocked(cell: &Cell) -> bool {
     matches!(cell, Cell::ArrayFormula { v: FormulaValue::Error { ei: Error::SPILL, .. }, .. })
 }
 

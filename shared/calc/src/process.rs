@@ -79,7 +79,7 @@ impl Program {
 pub fn serve_if_requested() -> Option<ExitCode> {
     // Use this path rather than the binary's name, because an update may replace the file while it runs.
     let _ = PROGRAM.set(Program::new("/proc/self/exe".into()));
-    serve_as(FLAG, || {
+    serve_if_flag_set(FLAG, || {
         let mut evaluator = Evaluator::default();
         Box::new(move |bytes| {
             let batch = wire::decode_batch(&bytes).ok()?;
@@ -90,7 +90,7 @@ pub fn serve_if_requested() -> Option<ExitCode> {
 }
 
 /// Runs `work` if this process was started with `flag`, and returns its exit code.
-pub fn serve_as(flag: &str, work: HandlerFactory) -> Option<ExitCode> {
+pub fn serve_if_flag_set(flag: &str, work: HandlerFactory) -> Option<ExitCode> {
     let mut args = std::env::args().skip(1);
     if args.next().as_deref() != Some(flag) {
         return None;
@@ -189,15 +189,15 @@ impl EngineProcess {
     ///
     /// Fails if the process cannot be spawned or its pipes are unavailable.
     pub fn start(program: &Program) -> Result<EngineProcess> {
-        EngineProcess::start_as(FLAG, program)
+        EngineProcess::start_with_flag(FLAG, program)
     }
 
-    /// Starts the process in the mode selected by the given flag. See [`serve_as`].
+    /// Starts the process in the mode selected by the given flag. See [`serve_if_flag_set`].
     ///
     /// # Errors
     ///
     /// Fails if the process cannot be spawned or its pipes are unavailable.
-    pub fn start_as(flag: &str, program: &Program) -> Result<EngineProcess> {
+    pub fn start_with_flag(flag: &str, program: &Program) -> Result<EngineProcess> {
         let mut command = Command::new(&program.path);
         command.arg(flag).arg(program.memory_bytes.to_string()).arg(program.seconds.to_string());
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use rustidocs_sheet::formula::stored::with_sheet;
+use rustidocs_sheet::formula::stored::qualify_with_sheet;
 use rustidocs_sheet::style::rules::{RuleFormula, StoredRule};
 use rustidocs_sheet::{Sheet, SheetId, Workbook, formula};
 use shared::limits::RULE_FORMULAS_MAX;
@@ -35,9 +35,10 @@ pub(super) fn sheets(workbook: &Workbook) -> Vec<SheetInput> {
     let sheet =
         |(sheet, rule, RuleFormula { stored, cells, is_number }): (SheetId, Arc<str>, RuleFormula)| {
             let here: &Sheet = workbook.sheet(&sheet)?;
-            room = room.checked_sub(cells.cells())?;
+            room = room.checked_sub(cells.cell_count())?;
             // The function reduces an array to one value, since it must not spill.
-            let first = to_engine_syntax(&with_sheet(&stored, &sheet), workbook, None, Some(cells.first_row));
+            let first =
+                to_engine_syntax(&qualify_with_sheet(&stored, &sheet), workbook, None, Some(cells.first_row));
             let first =
                 format!("={}({})", if is_number { "MAX" } else { "AND" }, first.trim_start_matches('='));
             let copies = cells.positions().map(|at| {

@@ -12,7 +12,7 @@ use rustidocs_sheet::formula::scan::{FormulaToken, scan};
 use rustidocs_sheet::grid::address::cell_name;
 use rustidocs_sheet::{CellRange, Sheet};
 
-use super::input::sheet_index_of;
+use super::input::parse_sheet_index;
 
 /// An empty range, for a subtotal whose rows are all excluded.
 const EMPTY: &str = "RustiDocs_sheets!XFD1:XFD1";
@@ -29,18 +29,21 @@ pub struct SkippedRows {
 impl SkippedRows {
     /// Collects a sheet's skipped rows.
     pub(super) fn from_sheet(sheet: &Sheet) -> SkippedRows {
-        let said = sheet.rows().with_attributes();
+        let said = sheet.rows().iter_attributes();
         let has_filter = sheet.shared_filter().is_some();
         let filtered = said.iter().filter(|(_, said)| has_filter && said.filtered);
         let hidden = said.iter().filter(|(_, said)| said.hidden || has_filter && said.filtered);
         let mut hidden: Vec<usize> = hidden.map(|(row, _)| *row).chain(sheet.rows().collapsed()).collect();
         hidden.sort_unstable();
         hidden.dedup();
-        SkippedRows { filtered: runs(filtered.map(|(row, _)| *row)), hidden: runs(hidden.into_iter()) }
+        SkippedRows {
+            filtered: contiguous_ranges(filtered.map(|(row, _)| *row)),
+            hidden: contiguous_ranges(hidden.into_iter()),
+        }
     }
 }
 
-fn runs(rows: impl Iterator<Item = usize>) -> Vec<Range<u32>> {
+fn contiguous_ranges(rows: impl Iterator<Item = usize>) -> Vec<Range<u32>> {
     let mut runs: Vec<Range<u32>> = Vec::new();
     for row in rows {
         let row = row as u32;
@@ -54,7 +57,7 @@ fn runs(rows: impl Iterator<Item = usize>) -> Vec<Range<u32>> {
 
 /// Rewrites a formula on sheet `here` so that `SUBTOTAL` receives only the included rows. `None` if it is
 /// unchanged.
-pub(super) fn without_skipped(formula: &str, here: usize, skipped: &[SkippedRows]) -> Option<String> {
+pub(super) fn exclude_skipped_rows(formula: &str, here: usize, skipped: &[SkippedRows]) -> Option<String> {
     if skipped.iter().all(|rows| rows.hidden.is_empty()) {
         return None;
     }
@@ -77,7 +80,7 @@ pub(super) fn without_skipped(formula: &str, here: usize, skipped: &[SkippedRows
         let ends = |text: &str| text.trim_start().starts_with([',', ')']);
         let is_argument = out.trim_end().ends_with(',')
             && pieces.get(at + 1).is_some_and(|next| matches!(next, FormulaToken::Text(text) if ends(text)));
-        let place = sheet.map_or(Some(here), sheet_index_of);
+        let place = sheet.map_or(Some(here), parse_sheet_index);
         let rows = place.and_then(|place| skipped.get(place)).filter(|_| is_argument);
         let rows = match (open.last(), rows) {
             (Some(Some(true)), Some(rows)) => &rows.hidden[..],
@@ -157,8 +160,11 @@ mod tests {
     #[test]
     fn hidden_and_filtered_rows_are_excluded_only_from_subtotals() {
         let skipped = [
-            SkippedRows { filtered: runs([2, 4, 5].into_iter()), hidden: runs([0, 2, 4, 5].into_iter()) },
-            SkippedRows { filtered: runs(0..9), hidden: runs(0..9) },
+            SkippedRows {
+                filtered: contiguous_ranges([2, 4, 5].into_iter()),
+                hidden: contiguous_ranges([0, 2, 4, 5].into_iter()),
+            },
+            SkippedRows { filtered: contiguous_ranges(0..9), hidden: contiguous_ranges(0..9) },
         ];
         for (formula, due) in [
             ("SUBTOTAL(9,B2:B9)+SUM(B2:B9)", "SUBTOTAL(9,B2:B2,B4:B4,B7:B9)+SUM(B2:B9)"),
@@ -169,9 +175,9 @@ mod tests {
             ("AGGREGATE(9,5,A1:A4)+AGGREGATE(9,4,A1:A4)", "AGGREGATE(9,5,A2:A2,A4:A4)+AGGREGATE(9,4,A1:A4)"),
             ("AGGREGATE(14,5,A1:A4,1)", "AGGREGATE(14,5,A1:A4,1)"),
         ] {
-            assert_eq!(without_skipped(formula, 0, &skipped).as_deref(), Some(due));
+            assert_eq!(exclude_skipped_rows(formula, 0, &skipped).as_deref(), Some(due));
         }
-        assert_eq!(without_skipped("SUM(B2:B9)", 0, &skipped), None);
-        assert_eq!(without_skipped("SUBTOTAL(9,B2:B9)", 0, &[SkippedRows::default()]), None);
+        assert_eq!(exclude_skipped_rows("SUM(B2:B9)", 0, &skipped), None);
+        assert_eq!(exclude_skipped_rows("SUBTOTAL(9,B2:B9)", 0, &[SkippedRows::default()]), None);
     }
 }

@@ -33,7 +33,7 @@ impl Fixture {
 
     fn put(&mut self, sheet: &str, cell: &str, typed: &str) {
         let (row, col) = parse_cell(cell).unwrap();
-        let edit = self.document.type_into(sheet, Position { row, col }, typed).unwrap();
+        let edit = self.document.enter_input(sheet, Position { row, col }, typed).unwrap();
         self.apply_edit(edit);
     }
 
@@ -121,7 +121,7 @@ fn values_are_recalculated_when_dependencies_change() {
     let edit = fixture.document.insert_dimension(&data, Axis::Row, 0, 3).unwrap();
     fixture.apply_edit(edit);
     assert_eq!(fixture.displayed("A1"), "8");
-    let edit = fixture.document.name_formula("Tax", "=A1").unwrap();
+    let edit = fixture.document.define_named_formula("Tax", "=A1").unwrap();
     fixture.apply_edit(edit);
     fixture.put(FIRST_SHEET, "A3", "=Tax*10+1");
     assert_eq!(fixture.displayed("A3"), "81");
@@ -167,7 +167,7 @@ fn indirect_function_resolves_sheet_names() {
 #[test]
 fn named_functions_are_rewritten_like_other_formulas() {
     let mut fixture = Fixture::new();
-    let edit = fixture.document.name_formula("Shown", "=LAMBDA(x,\"is \"&x)").unwrap();
+    let edit = fixture.document.define_named_formula("Shown", "=LAMBDA(x,\"is \"&x)").unwrap();
     fixture.apply_edit(edit);
     fixture.put(FIRST_SHEET, "A1", "=Shown(0.1+0.2)");
     assert_eq!(fixture.displayed("A1"), "is 0.3");
@@ -250,7 +250,7 @@ fn export_includes_computed_values() {
 fn csv_export_skips_oversized_sheets() {
     let mut document = SheetDocument::new(1).unwrap();
     let put = |document: &mut SheetDocument, sheet: &str, row| {
-        document.type_into(sheet, Position { row, col: 0 }, "far").unwrap();
+        document.enter_input(sheet, Position { row, col: 0 }, "far").unwrap();
     };
     put(&mut document, FIRST_SHEET, SHEET_ROWS_MAX - 1);
     for _ in 0..3 {
@@ -361,7 +361,7 @@ fn evaluates_long_dependency_chains_and_spilled_arrays() {
         .map(|row| (Position { row, col: 0 }, if row == 0 { "1".into() } else { format!("=A{row}+1") }))
         .collect();
     let typed: Vec<(Position, &str)> = typed.iter().map(|(at, text)| (*at, &text[..])).collect();
-    let edit = fixture.document.type_all(FIRST_SHEET, &typed).unwrap();
+    let edit = fixture.document.enter_inputs(FIRST_SHEET, &typed).unwrap();
     fixture.apply_edit(edit);
     assert_eq!(fixture.displayed("A20000"), "20000");
     fixture.put(FIRST_SHEET, "C1", "=SEQUENCE(3,2)");
@@ -381,7 +381,7 @@ fn detects_long_cycles_and_evaluates_chains_in_any_direction() {
     let column: Vec<(Position, String)> =
         (0..LONG_ONE).map(|row| (Position { row, col: 0 }, below(row, "1"))).collect();
     let column: Vec<(Position, &str)> = column.iter().map(|(at, text)| (*at, &text[..])).collect();
-    let edit = fixture.document.type_all(FIRST_SHEET, &column).unwrap();
+    let edit = fixture.document.enter_inputs(FIRST_SHEET, &column).unwrap();
     fixture.apply_edit(edit);
     assert_eq!(fixture.displayed("A1"), LONG_ONE.to_string());
     // Now the last cell depends on the first.

@@ -29,7 +29,7 @@ pub enum CalcValue {
 
 impl CalcValue {
     /// Formats the value for display. Without a number format, numbers use their shortest form.
-    pub fn show(&self, number_format: Option<&str>, locale: &Locale) -> String {
+    pub fn format_for_display(&self, number_format: Option<&str>, locale: &Locale) -> String {
         match self {
             CalcValue::Number(number) => format::format_value(*number, number_format, locale),
             other => other.literal_text(),
@@ -94,7 +94,7 @@ impl Values {
     /// formats depend on other cells.
     pub fn needs_restyle(&self, before: &Values, sheet: &Sheet) -> bool {
         let is_changed = |id: &str| !self.changed_since(before, id).is_empty();
-        sheet.compares_cells() && is_changed(sheet.id())
+        sheet.has_cross_cell_rules() && is_changed(sheet.id())
             || sheet.rules().iter().any(|rule| is_changed(&rule_formulas::id(sheet.id(), &rule.id)))
     }
 
@@ -112,6 +112,7 @@ impl Values {
 
     /// Returns a cell's displayed text, in its number format.
     pub fn display_text(&self, sheet: &Sheet, cell: CellKey) -> String {
-        self.cell_value(sheet, cell).show(sheet.effective_format(cell).as_deref(), sheet.locale())
+        self.cell_value(sheet, cell)
+            .format_for_display(sheet.effective_format(cell).as_deref(), sheet.locale())
     }
 }

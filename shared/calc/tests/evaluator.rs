@@ -38,7 +38,7 @@ impl Fixture {
     fn fill_column(&mut self, col: usize, typed: &[String]) {
         let typed: Vec<(Position, &str)> =
             typed.iter().enumerate().map(|(row, text)| (Position { row, col }, &text[..])).collect();
-        let edit = self.document.type_all(&self.sheet, &typed).unwrap();
+        let edit = self.document.enter_inputs(&self.sheet, &typed).unwrap();
         self.evaluator.apply_changes(self.document.workbook(), &edit.changes);
     }
 
@@ -50,7 +50,7 @@ impl Fixture {
 }
 
 /// Builds a column of `length` cells: a first cell, then formulas that each reference the cell above.
-fn chain(first: &str, length: usize, next: impl Fn(&str) -> String) -> Vec<String> {
+fn formula_chain(first: &str, length: usize, next: impl Fn(&str) -> String) -> Vec<String> {
     std::iter::once(first.to_owned()).chain((1..length).map(|row| next(&format!("A{row}")))).collect()
 }
 
@@ -70,7 +70,7 @@ fn assert_hits_limit(what: &str, hostile: &[String]) {
 
 #[test]
 fn exponential_string_growth_hits_the_limit() {
-    assert_hits_limit("a chain of &", &chain("xx", 60, |above| format!("={above}&{above}")));
+    assert_hits_limit("a chain of &", &formula_chain("xx", 60, |above| format!("={above}&{above}")));
 }
 
 #[test]
@@ -117,7 +117,7 @@ fn large_but_valid_workloads_succeed() {
         let shown = fixture.displayed(0, 0);
         assert!(shown == shows || typed.contains('^') && shown != LIMIT_ERROR, "{typed}: {shown}");
     }
-    fixture.fill_column(0, &chain("1", 20_000, |above| format!("={above}+1")));
+    fixture.fill_column(0, &formula_chain("1", 20_000, |above| format!("={above}+1")));
     assert_eq!(fixture.displayed(19_999, 0), "20000");
     fixture.fill_column(0, &[format!("={}1", "1^".repeat(2_000))]);
     assert_eq!(fixture.displayed(0, 0), "1");
@@ -128,7 +128,7 @@ fn large_but_valid_workloads_succeed() {
 #[test]
 fn oversized_value_is_not_displayed() {
     let mut fixture = Fixture::with_program(Program::new(workspace_binary(SERVER)));
-    fixture.fill_column(0, &chain(&"x".repeat(1 << 10), 9, |above| format!("={above}&{above}")));
+    fixture.fill_column(0, &formula_chain(&"x".repeat(1 << 10), 9, |above| format!("={above}&{above}")));
     assert_eq!((fixture.displayed(7, 0).len(), fixture.displayed(8, 0)), (1 << 17, LIMIT_ERROR.to_owned()));
 }
 

@@ -47,7 +47,7 @@ impl Catalog {
     pub async fn create(&self, meta: &Meta, content: Vec<Command>) -> Result<bool, ClientError> {
         let (id, key, has_content) = (&meta.id, meta.id.meta_key(), !content.is_empty());
         self.client.check_settings(&key).await?;
-        let mut commands = set_missing(meta);
+        let mut commands = set_missing_fields(meta);
         commands.push(Command::new("HDEL").key(&key).arg("deleted"));
         commands.push(Command::new("PERSIST").key(&key));
         commands.extend(content);
@@ -232,11 +232,11 @@ impl Catalog {
             id.history_key(),
             id.lease_key(),
             id.links_key(),
-            id.seen_key(),
+            id.last_read_key(),
         ];
         let delete = content
             .iter()
-            .chain(&id.receipt_keys())
+            .chain(&id.idempotency_keys())
             .chain(&comment_keys(id))
             .fold(Command::new("DEL"), |command, key| command.key(key));
         let meta = id.meta_key();
@@ -247,7 +247,7 @@ impl Catalog {
             // transactions.
             Err(error) if error.is_out_of_memory() => {
                 self.client.call(delete.idempotent()).await?;
-                self.strip(&meta).await?;
+                self.strip_metadata(&meta).await?;
                 self.client.call(forget.idempotent()).await?;
             }
             deleted => _ = deleted?,
@@ -267,7 +267,7 @@ impl Catalog {
 
     /// Marks a document as deleted without allocating server memory, by removing all of its fields except
     /// [`LAST_FIELD`].
-    async fn strip(&self, meta: &str) -> Result<(), ClientError> {
+    async fn strip_metadata(&self, meta: &str) -> Result<(), ClientError> {
         let fields = self.client.call(Command::new("HKEYS").key(meta).idempotent()).await?;
         let fields = fields.elements().unwrap_or_default().iter().filter_map(Value::as_bytes);
         let others = fields.filter(|field| *field != LAST_FIELD.as_bytes());
@@ -298,7 +298,7 @@ impl Catalog {
 
 /// Returns the commands that set every missing field, starting with `created`. If two callers create a
 /// document at the same time, all fields come from the same caller.
-pub fn set_missing(meta: &Meta) -> Vec<Command> {
+pub fn set_missing_fields(meta: &Meta) -> Vec<Command> {
     let fields = [
         ("created", meta.created.to_string()),
         ("kind", meta.kind.as_str().to_owned()),

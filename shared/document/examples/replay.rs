@@ -50,7 +50,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         return bench_concurrent_inserts();
     }
     let trace = if json.is_empty() { synthetic_trace() } else { serde_json::from_str(&json)? };
-    let updates = edits(&trace, times);
+    let updates = trace_updates(&trace, times);
     println!("{} edits, {} bytes", updates.len(), updates.iter().map(Vec::len).sum::<usize>());
     let before = resident_kib();
     let started = Instant::now();
@@ -126,7 +126,7 @@ fn status(name: &str) -> String {
 
 /// Returns the updates produced by an unmodified yrs client that replays the trace several times, each time
 /// at the start of the document.
-fn edits(trace: &Trace, times: usize) -> Vec<Vec<u8>> {
+fn trace_updates(trace: &Trace, times: usize) -> Vec<Vec<u8>> {
     let doc = yrs::Doc::with_client_id(1);
     let content = doc.get_or_insert_text("content");
     let mut updates = Vec::new();

@@ -144,7 +144,7 @@ impl Undo {
             Direction::Redo => manager.redo_blocking(),
         }));
         if went.is_err() || document.doc().unobserve_update_v1(OBSERVER).is_err() {
-            self.abandon();
+            self.leak();
             return Err(EnginePanic);
         }
         let updates = std::mem::take(&mut *updates.lock());
@@ -160,7 +160,7 @@ impl Undo {
     }
 
     /// Leaks the manager of a broken document, since dropping it would block on the document's lock.
-    pub fn abandon(&mut self) {
+    pub fn leak(&mut self) {
         std::mem::forget(std::mem::replace(&mut self.manager, UndoManager::new()));
     }
 }

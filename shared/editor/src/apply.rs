@@ -96,13 +96,13 @@ fn dispatch(
             let used = values.used_extent(scope.sheet);
             user.bounds.check_copy(scope.sheet, values, CellRange::between(Position::default(), used))?;
             return Ok(CommandOutcome {
-                pages: Some(values.pages(scope.workbook, scope.sheet)?),
+                pages: Some(values.paginate(scope.workbook, scope.sheet)?),
                 ..CommandOutcome::default()
             });
         }
         Operation::FreezePanes { at } => {
             let (at, is_frozen) =
-                (scope.cell(&at)?, scope.sheet.rows().frozen() + scope.sheet.cols().frozen() > 0);
+                (scope.cell(&at)?, scope.sheet.rows().frozen_count() + scope.sheet.cols().frozen_count() > 0);
             let (rows, cols) =
                 if is_frozen { (0, 0) } else { (at.row.max(usize::from(at.col == 0)), at.col) };
             if rows.max(cols) > FROZEN_LINES_MAX {
@@ -124,7 +124,7 @@ fn dispatch(
         }
         Operation::Replace { query, with, at } => {
             let only = at.map(|at| scope.cell(&at)).transpose()?;
-            let replacement = Replacement { query, with, only, cells_max: user.bounds.cells_max() };
+            let replacement = Replacement { query, with, only, cells_max: user.bounds.max_cells() };
             let hidden = scope.workbook.hidden_match_count(&sheet, &replacement);
             let mut outcome = perform_action(document, user, &sheet, &SheetAction::Replace(replacement))?;
             outcome.notices.push(CommandNotice::Replaced { cells: outcome.edit.changed_cells(), hidden });
@@ -135,7 +135,7 @@ fn dispatch(
             // because it may have been typed hours ago.
             if let Some(key) = scope.deleted_cell(&at).filter(|_| user.seen.is_some()) {
                 return Ok(document
-                    .type_into_deleted(&sheet, key, &text)?
+                    .enter_input_in_deleted_cell(&sheet, key, &text)?
                     .ok_or(CommandRejection::Gone)?
                     .into());
             }

@@ -180,7 +180,7 @@ pub struct ChartUpdate {
 
 impl Operation {
     /// Returns a command that runs this operation on the sheet with the given id or name.
-    pub fn on(self, sheet: &str) -> Command {
+    pub fn on_sheet(self, sheet: &str) -> Command {
         Command { sheet: sheet.to_owned(), operation: self }
     }
 

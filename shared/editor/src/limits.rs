@@ -34,7 +34,7 @@ pub enum CommandLimits {
 
 impl CommandLimits {
     /// Maximum number of cells one command can change.
-    pub fn cells_max(self) -> usize {
+    pub fn max_cells(self) -> usize {
         match self {
             CommandLimits::Alone => SHEET_CELLS_MAX,
             CommandLimits::Shared => SHEET_ACTION_CELLS_MAX,
@@ -42,13 +42,13 @@ impl CommandLimits {
     }
 
     pub(crate) fn check(self, sheet: &Sheet, action: &SheetAction) -> Result<(), CommandRejection> {
-        self.if_shared(|| match action {
-            SheetAction::Toggle(selection, _) => check_styled(selection.range()),
-            SheetAction::Format(range, change) => check_style(change).and(check_styled(*range)),
-            SheetAction::Merge(range) => check_styled(*range),
+        self.check_if_shared(|| match action {
+            SheetAction::Toggle(selection, _) => check_formatted_cell_count(selection.range()),
+            SheetAction::Format(range, change) => check_style(change).and(check_formatted_cell_count(*range)),
+            SheetAction::Merge(range) => check_formatted_cell_count(*range),
             SheetAction::Fill(range, _) => {
                 let (row, col) = sheet.used_extent();
-                self.check_cells(clamp_to_used(*range, Position { row, col }).cells())
+                self.check_cells(clamp_to_used_range(*range, Position { row, col }).cell_count())
             }
             SheetAction::Insert(lines)
             | SheetAction::Delete(lines)
@@ -65,7 +65,7 @@ impl CommandLimits {
     }
 
     pub(crate) fn check_cells(self, cells: usize) -> Result<(), CommandRejection> {
-        self.if_shared(|| check(cells <= SHEET_ACTION_CELLS_MAX))
+        self.check_if_shared(|| check(cells <= SHEET_ACTION_CELLS_MAX))
     }
 
     pub(crate) fn check_copy(
@@ -74,7 +74,7 @@ impl CommandLimits {
         values: &Values,
         range: CellRange,
     ) -> Result<(), CommandRejection> {
-        self.if_shared(|| check_copy(sheet, values, range, values.used_extent(sheet)))
+        self.check_if_shared(|| check_copy(sheet, values, range, values.used_extent(sheet)))
     }
 
     pub(crate) fn check_paste(
@@ -83,14 +83,17 @@ impl CommandLimits {
         text: &str,
         html: Option<&str>,
     ) -> Result<(), CommandRejection> {
-        self.if_shared(|| check_paste(into, text, html))
+        self.check_if_shared(|| check_paste(into, text, html))
     }
 
     pub(crate) fn check_filters(self, sheet: &Sheet, own: &PersonalFilters) -> Result<(), CommandRejection> {
-        self.if_shared(|| check_filters(sheet, own))
+        self.check_if_shared(|| check_filters(sheet, own))
     }
 
-    fn if_shared(self, check: impl FnOnce() -> Result<(), CommandRejection>) -> Result<(), CommandRejection> {
+    fn check_if_shared(
+        self,
+        check: impl FnOnce() -> Result<(), CommandRejection>,
+    ) -> Result<(), CommandRejection> {
         if self == CommandLimits::Shared { check() } else { Ok(()) }
     }
 }
@@ -101,12 +104,12 @@ fn check(fits: bool) -> Result<(), CommandRejection> {
 
 /// Rejects a command that formats too many individual cells. An entire row or column only needs a single
 /// style.
-fn check_styled(range: CellRange) -> Result<(), CommandRejection> {
+fn check_formatted_cell_count(range: CellRange) -> Result<(), CommandRejection> {
     check(match (range.rows() == Axis::Row.count(), range.cols() == Axis::Col.count()) {
         (true, true) => true,
         (true, false) => range.cols() <= SHEET_ACTION_CELLS_MAX,
         (false, true) => range.rows() <= SHEET_ACTION_CELLS_MAX,
-        (false, false) => range.cells() <= SHEET_ACTION_CELLS_MAX,
+        (false, false) => range.cell_count() <= SHEET_ACTION_CELLS_MAX,
     })
 }
 
@@ -136,8 +139,8 @@ fn check_copy(
     range: CellRange,
     used: Position,
 ) -> Result<(), CommandRejection> {
-    let range = clamp_to_used(range, used);
-    if range.cells() > COPIED_CELLS_MAX {
+    let range = clamp_to_used_range(range, used);
+    if range.cell_count() > COPIED_CELLS_MAX {
         return Err(CommandRejection::Edit(EditError::TooLarge));
     }
     let mut bytes = 0;
@@ -161,7 +164,7 @@ fn check_paste(into: CellRange, text: &str, html: Option<&str>) -> Result<(), Co
     let TableSize { rows, cols, cells } = TableSize::from_text(text).with_html(html.unwrap_or_default());
     let (down, across) = (into.last_row + 1 == Axis::Row.count(), into.last_col + 1 == Axis::Col.count());
     let filled = match (down, across) {
-        (false, false) => into.cells(),
+        (false, false) => into.cell_count(),
         (true, false) => rows.saturating_mul(into.cols()),
         (false, true) => cols.saturating_mul(into.rows()),
         (true, true) => cells,
@@ -172,8 +175,8 @@ fn check_paste(into: CellRange, text: &str, html: Option<&str>) -> Result<(), Co
 /// Rejects a fill operation that would write too many cells or too much text.
 fn check_fill(sheet: &Sheet, from: CellRange, into: CellRange) -> Result<(), CommandRejection> {
     let (row, col) = sheet.used_extent();
-    let [from, into] = [from, into].map(|range| clamp_to_used(range, Position { row, col }));
-    if from.cells().max(into.cells()) > SHEET_ACTION_CELLS_MAX {
+    let [from, into] = [from, into].map(|range| clamp_to_used_range(range, Position { row, col }));
+    if from.cell_count().max(into.cell_count()) > SHEET_ACTION_CELLS_MAX {
         return Err(CommandRejection::Edit(EditError::TooLarge));
     }
     let length = |at: Position| match sheet.cell_at(at.row, at.col) {
@@ -181,7 +184,7 @@ fn check_fill(sheet: &Sheet, from: CellRange, into: CellRange) -> Result<(), Com
         _ => 0,
     };
     let bytes: usize = from.positions().map(length).sum();
-    let copies = into.cells() / from.cells().max(1) + 1;
+    let copies = into.cell_count() / from.cell_count().max(1) + 1;
     check(bytes.saturating_mul(copies) <= MADE_BYTES_MAX)
 }
 
@@ -218,7 +221,7 @@ impl TableSize {
         let mut rest = text.strip_suffix('\n').unwrap_or(text);
         let (mut table, mut col) = (TableSize { rows: 1, cols: 1, cells: 1 }, 1);
         loop {
-            let mut after = after_field(rest).chars();
+            let mut after = skip_field(rest).chars();
             match after.next() {
                 Some('\t') => col += 1,
                 Some(_) => (table.rows, col) = (table.rows + 1, 1),
@@ -240,7 +243,7 @@ impl TableSize {
 }
 
 /// Returns the text after the first field. The result is either empty or starts with a tab or newline.
-fn after_field(text: &str) -> &str {
+fn skip_field(text: &str) -> &str {
     let after_quotes = |inside: &str| {
         let mut from = 0;
         loop {
@@ -265,7 +268,7 @@ fn after_field(text: &str) -> &str {
 
 /// Returns the part of a range that is in use. A range of entire rows or columns is truncated at the last
 /// non-empty cell.
-pub fn clamp_to_used(range: CellRange, used: Position) -> CellRange {
+pub fn clamp_to_used_range(range: CellRange, used: Position) -> CellRange {
     let last = |first: usize, last: usize, axis: Axis, used: usize| {
         if last + 1 == axis.count() { used.max(first + 1) - 1 } else { last }
     };
@@ -329,7 +332,7 @@ mod tests {
     fn actions_cannot_generate_oversized_text() {
         let mut document = SheetDocument::new(7).unwrap();
         let first = Position::default();
-        document.type_into("s0", first, &"x".repeat(100_000)).unwrap();
+        document.enter_input("s0", first, &"x".repeat(100_000)).unwrap();
         let sheet = document.workbook().sheet("s0").unwrap();
         assert!(check_fill(sheet, CellRange::cell(first), range("A1", "A99")).is_ok());
         assert!(check_fill(sheet, CellRange::cell(first), range("A1", "A9999")).is_err(), "1 GB");

@@ -130,7 +130,7 @@ impl ListEditor {
 
     /// Runs the named command at a random location.
     pub fn perform(&mut self, name: &str) {
-        let ((requests, intent), mut steps) = (self.example(name), 0);
+        let ((requests, intent), mut steps) = (self.example_requests(name), 0);
         for request in requests {
             match self.run(request) {
                 Ok(outcome) => steps += usize::from(!outcome.edit.updates.is_empty()),
@@ -163,7 +163,7 @@ impl ListEditor {
     }
 
     /// Returns the requests a user would send for a command, and the expected change to the records.
-    fn example(&mut self, name: &str) -> (Vec<Value>, Intent) {
+    fn example_requests(&mut self, name: &str) -> (Vec<Value>, Intent) {
         let (view, user, is_table) = (View(&self.document), self.index, self.list != PriceListKind::Plain);
         let rows = view.record_rows();
         let own = rows.iter().map(|row| (*row + 1, view.text(*row, NAME), view.text(*row, LABEL)));

@@ -59,7 +59,7 @@ impl<'w> SheetScope<'w> {
     pub fn new(workbook: &'w Workbook, sheet: &str) -> Result<SheetScope<'w>, CommandRejection> {
         let found = match sheet {
             "" => workbook.sheets().first(),
-            _ => workbook.sheet(sheet).or_else(|| workbook.sheet_named(sheet)),
+            _ => workbook.sheet(sheet).or_else(|| workbook.sheet_by_name(sheet)),
         };
         Ok(SheetScope { workbook, sheet: found.ok_or(EditError::NoSheet)? })
     }

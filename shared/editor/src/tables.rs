@@ -60,8 +60,8 @@ pub(crate) fn apply(
         }
         TableOperation::Autofill { from, into, copies } => {
             // The fill starts after merged cells, not inside them.
-            let from = scope.sheet.merged().expand_range(scope.range(&from)?);
-            let into = match (into, scope.sheet.fill_end(from)) {
+            let from = scope.sheet.merged_ranges().expand_range(scope.range(&from)?);
+            let into = match (into, scope.sheet.autofill_end_row(from)) {
                 (Some(into), _) => scope.selection(&into)?,
                 (None, Some(last_row)) => CellRange { last_row, ..from }.into(),
                 (None, None) => return Ok(CommandOutcome::default()),
@@ -95,11 +95,11 @@ pub(crate) fn apply(
             return outline(document, user, sheet, lines, change);
         }
         TableOperation::Fit { widths } => {
-            let resizes = fit(&scope, &widths)?;
+            let resizes = fit_columns(&scope, &widths)?;
             return Ok(document.apply_actions(sheet, &resizes)?.into());
         }
     };
-    let filtered = filter(document, values, user, sheet, change, own);
+    let filtered = apply_filter(document, values, user, sheet, change, own);
     document.set_personal_filters(&user.own_filters);
     filtered
 }
@@ -125,7 +125,7 @@ fn sort(
 }
 
 /// Changes the filter that the user sees. `own` contains the user's current personal filters.
-fn filter(
+fn apply_filter(
     document: &mut SheetDocument,
     values: &Values,
     user: &mut EditorUser,
@@ -134,7 +134,7 @@ fn filter(
     mut own: PersonalFilters,
 ) -> Result<CommandOutcome, CommandRejection> {
     let sheet = SheetScope::new(document.workbook(), id)?.sheet;
-    let next = match values.refilter(sheet, change).ok_or(CommandRejection::NoTable)? {
+    let next = match values.update_filter(sheet, change).ok_or(CommandRejection::NoTable)? {
         // A read-only user falls back to a personal filter.
         FilterUpdate::Shared(SheetAction::Filter(Some(filter), hidden)) if !user.can_write() => {
             FilterUpdate::Own(Some(Arc::new(PersonalFilter { filter, hidden: hidden.into() })))
@@ -185,7 +185,10 @@ fn visible_cell(sheet: &Sheet, user: &EditorUser, axis: Axis) -> Option<Selectio
     Some(sheet.next_visible(axis, active)).filter(|visible| *visible != active).map(Selection::cell)
 }
 
-fn fit(scope: &SheetScope<'_>, widths: &[(Index, f64)]) -> Result<Vec<SheetAction>, CommandRejection> {
+fn fit_columns(
+    scope: &SheetScope<'_>,
+    widths: &[(Index, f64)],
+) -> Result<Vec<SheetAction>, CommandRejection> {
     if widths.len() > FITTED_COLS_MAX {
         return Err(EditError::TooLarge.into());
     }

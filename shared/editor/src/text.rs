@@ -74,7 +74,7 @@ pub fn apply_to_text(
     command: TextCommand,
 ) -> Result<TextOutcome, CommandRejection> {
     if !matches!(command, TextCommand::AppendRich { .. }) {
-        check_plain(document)?;
+        check_plain_text(document)?;
     }
     let end = document.visible().len();
     let (places, text) = match command {
@@ -117,7 +117,7 @@ pub fn apply_to_text(
 /// # Errors
 ///
 /// Fails if the document belongs to a rich-text editor or another application, or if it is broken.
-pub fn check_plain(document: &TextDocument) -> Result<(), CommandRejection> {
+pub fn check_plain_text(document: &TextDocument) -> Result<(), CommandRejection> {
     match document.text_outside_content().map_err(EditError::from)? {
         Some(_) => Err(CommandRejection::NotPlainText),
         None => Ok(()),

@@ -44,7 +44,7 @@ pub(crate) fn enter(
     }
     user.bounds.check_cells(rows.iter().map(Vec::len).sum())?;
     let first = match into {
-        Some(into) if into.cells() > 1 && (rows.len() > into.rows() || cols > into.cols()) => {
+        Some(into) if into.cell_count() > 1 && (rows.len() > into.rows() || cols > into.cols()) => {
             return Err(CommandRejection::Overflow);
         }
         Some(into) => Position { row: into.first_row, col: into.first_col },

@@ -7,7 +7,7 @@
 
 use std::error::Error;
 
-use rustidocs_files::{ImportOptions, import::import, values};
+use rustidocs_files::{ImportOptions, calculate_values, import::import};
 use rustidocs_sheet::data::notes;
 use rustidocs_sheet::grid::address::cell_name;
 use rustidocs_sheet::{Axis, CellRange, Position, SheetDocument};
@@ -25,7 +25,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         for (at, note) in sheet.notes_in(all).into_iter().filter(|(_, note)| note.contains_key("Import")) {
             let computed = match &computed {
                 Some(computed) => computed,
-                None => computed.insert(values(workbook)?),
+                None => computed.insert(calculate_values(workbook)?),
             };
             let key = sheet.key_at(at.row, at.col).ok_or("a note refers to a missing cell")?;
             let (cell, typed) = (cell_name(at.row, at.col), workbook.input_text(sheet, key));

@@ -27,7 +27,7 @@ pub(super) struct ArrayFormulas {
 impl ArrayFormulas {
     /// Records the range of an array formula. The formula itself is in the first cell of the range.
     pub(super) fn add(&mut self, range: CellRange, is_fixed: bool) -> Result<(), FileError> {
-        self.cells = self.cells.saturating_add(range.cells());
+        self.cells = self.cells.saturating_add(range.cell_count());
         self.ranges.insert(Position { row: range.first_row, col: range.first_col }, (range, is_fixed));
         if self.cells > SHEET_CELLS_MAX {
             return Err(FileError::TooLarge("it has too many array formula cells".to_owned()));
@@ -41,12 +41,12 @@ impl ArrayFormulas {
     }
 
     /// Returns the anchor cells of the dynamic array formulas.
-    pub(super) fn dynamic(&self) -> Vec<Position> {
+    pub(super) fn dynamic_anchors(&self) -> Vec<Position> {
         self.ranges.iter().filter(|(_, (_, is_fixed))| !is_fixed).map(|(at, _)| *at).collect()
     }
 
     /// Clears the formulas' spill ranges in a sheet. A formula that could not be imported keeps its values.
-    pub(super) fn spill(&self, sheet: &mut ImportedSheet, losses: &mut Losses) {
+    pub(super) fn clear_spill_ranges(&self, sheet: &mut ImportedSheet, losses: &mut Losses) {
         if self.ranges.is_empty() {
             return;
         }
@@ -55,9 +55,9 @@ impl ArrayFormulas {
         let mut covered = HashSet::new();
         for (first, (range, is_fixed)) in &self.ranges {
             let value = |at: Position| places.get(&at).map(|place| &cells[*place].value);
-            let is_repeated = *is_fixed && may_be_repeated(*range, value);
+            let is_repeated = *is_fixed && has_repeated_rows_or_columns(*range, value);
             let Some(cell) = places.get(first).map(|place| &mut cells[*place]) else { continue };
-            if let Some(formula) = cell.formula.take_if(|_| range.cells() > SPILL_CELLS_MAX) {
+            if let Some(formula) = cell.formula.take_if(|_| range.cell_count() > SPILL_CELLS_MAX) {
                 replace_with_value(cell, &formula, &mut sheet.notes, losses);
                 continue;
             }
@@ -69,7 +69,7 @@ impl ArrayFormulas {
         }
         sheet.spilled = cells.extract_if(.., |cell| covered.contains(&cell.at)).collect();
         sheet.arrays =
-            self.ranges.values().map(|(range, _)| *range).filter(|range| range.cells() > 1).collect();
+            self.ranges.values().map(|(range, _)| *range).filter(|range| range.cell_count() > 1).collect();
     }
 }
 
@@ -77,7 +77,7 @@ impl ArrayFormulas {
 /// as true.
 fn all_true(range: CellRange) -> String {
     // LibreOffice only supports `SEQUENCE` since 24.8.
-    if range.cells() > CONSTANT_CELLS_MAX {
+    if range.cell_count() > CONSTANT_CELLS_MAX {
         return format!("SEQUENCE({},{})", range.rows(), range.cols());
     }
     format!("{{{}}}", vec![vec!["1"; range.cols()].join(","); range.rows()].join(";"))
@@ -85,7 +85,10 @@ fn all_true(range: CellRange) -> String {
 
 /// Returns true if, according to the file, all rows or all columns of a range hold the same values. A
 /// fixed-size formula repeats a single-row or single-column result to fill its range.
-fn may_be_repeated<'v>(range: CellRange, value: impl Fn(Position) -> Option<&'v CellInput>) -> bool {
+fn has_repeated_rows_or_columns<'v>(
+    range: CellRange,
+    value: impl Fn(Position) -> Option<&'v CellInput>,
+) -> bool {
     let known = |at| value(at).filter(|value| **value != CellInput::Nothing);
     let same = |one, other| known(one).zip(known(other)).is_none_or(|(one, other)| one == other);
     range.rows() > 1 && range.positions().all(|at| same(at, Position { row: range.first_row, ..at }))
@@ -110,7 +113,7 @@ mod tests {
         let (mut arrays, mut losses) = (ArrayFormulas::default(), Losses::default());
         arrays.add(CellRange::between(cells[0].at, cells[1].at), false).unwrap();
         let mut sheet = ImportedSheet { cells, ..ImportedSheet::default() };
-        arrays.spill(&mut sheet, &mut losses);
+        arrays.clear_spill_ranges(&mut sheet, &mut losses);
         assert_eq!(sheet.cells, [cell(0, None), cell(SPILL_CELLS_MAX, None)]);
         assert_eq!(losses.count(LossKind::Formulas), 1);
     }

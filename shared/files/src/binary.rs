@@ -8,9 +8,9 @@ use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedSheet, 
 use rustidocs_sheet::{Locale, Position, SheetProperties, Style};
 use shared::limits::SHEETS_MAX;
 
-use super::cached_values::mark;
+use super::cached_values::mark_formula_lost;
 use super::losses::{LossKind, Losses};
-use super::package::damaged;
+use super::package::corrupt_file_error;
 use super::xlsx::scope::WorkbookScope;
 use super::{FileError, xlsx};
 
@@ -26,7 +26,7 @@ pub(super) fn open_xls(file: &[u8]) -> Result<Xls<Cursor<&[u8]>>, FileError> {
     Xls::new(Cursor::new(file)).map_err(|error| match error {
         XlsError::Password => FileError::Locked,
         _ if file.windows(encrypted.len()).any(|bytes| bytes == encrypted) => FileError::Locked,
-        error => damaged(error),
+        error => corrupt_file_error(error),
     })
 }
 
@@ -39,7 +39,8 @@ pub(super) fn read_xls(file: &[u8], locale: &Locale) -> ReadResult {
 
 /// Reads a binary workbook from Excel 2007 or later.
 pub(super) fn read_xlsb(file: &[u8], locale: &Locale) -> ReadResult {
-    let refused = |error| if let XlsbError::Password = error { FileError::Locked } else { damaged(error) };
+    let refused =
+        |error| if let XlsbError::Password = error { FileError::Locked } else { corrupt_file_error(error) };
     let workbook = Xlsb::new(Cursor::new(file)).map_err(refused)?;
     let is_1904 = workbook.has_1904_epoch();
     read(workbook, is_1904, locale)
@@ -72,7 +73,7 @@ where
     book.styles = formats.map(|format| Style { number_format: Some(format), ..Style::default() }).into();
     for (place, sheet) in known.into_iter().enumerate().filter(|(_, sheet)| sheet.typ == SheetType::WorkSheet)
     {
-        let values = workbook.worksheet_range(&sheet.name).map_err(damaged)?;
+        let values = workbook.worksheet_range(&sheet.name).map_err(corrupt_file_error)?;
         let position = |start: Option<(u32, u32)>, row: usize, col: usize| {
             let (first_row, first_col) = start.unwrap_or_default();
             Position { row: first_row as usize + row, col: first_col as usize + col }
@@ -98,7 +99,7 @@ where
                 .to_input_syntax(&with_function_names(stored), (Some(place), Some(at)))
                 .filter(|_| !stored.starts_with(UNDECODED));
             if typed.is_none() {
-                mark(at, "Its formula could not be read.", &mut notes, &mut losses);
+                mark_formula_lost(at, "Its formula could not be read.", &mut notes, &mut losses);
             }
             let cell: &mut ImportedCell =
                 cells.entry(at).or_insert_with(|| xlsx::cell(at, DataRef::Empty, None, false));

@@ -22,11 +22,11 @@ pub(super) fn replace_with_value(
 ) {
     cell.formula = error_formula(&cell.value);
     let formula = formula.trim_start_matches('=');
-    mark(cell.at, &format!("Its formula is not supported: ={formula:.500}"), notes, losses);
+    mark_formula_lost(cell.at, &format!("Its formula is not supported: ={formula:.500}"), notes, losses);
 }
 
 /// Records a cell's formula as lost and adds a note explaining why.
-pub(super) fn mark(at: Position, why: &str, notes: &mut Vec<ImportedNote>, losses: &mut Losses) {
+pub(super) fn mark_formula_lost(at: Position, why: &str, notes: &mut Vec<ImportedNote>, losses: &mut Losses) {
     if losses.count(LossKind::Formulas) < FILE_NOTED_VALUES_MAX {
         notes.push(ImportedNote {
             at,

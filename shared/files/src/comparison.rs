@@ -12,7 +12,7 @@ use rustidocs_calc::evaluator::ComputedCell;
 use rustidocs_calc::ironcalc::IronCalc;
 use rustidocs_calc::{CalcValue, Engine, InputValue, STACK_BYTES, WorkbookInput};
 use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedWorkbook};
-use rustidocs_sheet::formula::functions::{FunctionTrait, calls_function_with};
+use rustidocs_sheet::formula::functions::{FunctionTrait, calls_function_with_trait};
 use rustidocs_sheet::formula::scan::{FormulaToken, scan};
 use rustidocs_sheet::grid::address::cell_name;
 use rustidocs_sheet::{CellInput, CellRange, Position, SheetDocument, SheetEdit};
@@ -68,20 +68,20 @@ pub(super) fn compare(
         return found;
     }
     let mut input = WorkbookInput::from_workbook(document.workbook());
-    let is_changing = |formula: &str| calls_function_with(formula, FunctionTrait::Changing);
+    let is_changing = |formula: &str| calls_function_with_trait(formula, FunctionTrait::Changing);
     let changing = NameSet::matching(book, is_changing);
     let mut theirs: HashMap<(usize, Position), (&CellInput, CellRange)> = HashMap::new();
     let mut spilled: HashMap<(usize, Position), &CellInput> = HashMap::new();
     for (place, (sheet, ours)) in book.sheets.iter().zip(&mut input.sheets).enumerate() {
         spilled.extend(sheet.spilled.iter().map(|cell| ((place, cell.at), &cell.value)));
-        let arrays = by_first_cell(&sheet.arrays);
+        let arrays = index_by_first_cell(&sheet.arrays);
         for ImportedCell { at, value, formula } in &sheet.cells {
             let Some(formula) = formula else { continue };
             let range = arrays.get(at).copied().unwrap_or(CellRange::cell(*at));
             if is_changing(formula) || changing.any_used_in(formula) {
                 let values: Vec<&CellInput> =
                     range.positions().map(|at| *spilled.get(&(place, at)).unwrap_or(&value)).collect();
-                ours.cells.insert((at.row as u32, at.col as u32), constant(&values, range.cols()));
+                ours.cells.insert((at.row as u32, at.col as u32), array_constant(&values, range.cols()));
             }
             theirs.insert((place, *at), (value, range));
         }
@@ -92,14 +92,14 @@ pub(super) fn compare(
     };
     let key = |cell: &ComputedCell| (cell.sheet, Position { row: cell.row, col: cell.col });
     let other = |value: &CellInput, cell: &ComputedCell| {
-        if is_same(value, &cell.value, input.iterates) { None } else { format_value(value) }
+        if matches_cached_value(value, &cell.value, input.iterates) { None } else { format_value(value) }
     };
     // The cells in a formula's spill range are listed consecutively.
     for filled in outcome.values.chunk_by(|_, next| !theirs.contains_key(&key(next))) {
         let (place, at) = key(&filled[0]);
         let Some((value, range)) = theirs.get(&(place, at)) else { continue };
         let later = filled[1..].iter().find_map(|cell| Some((other(spilled.get(&key(cell))?, cell)?, cell)));
-        let words = match (other(value, &filled[0]), range.cells(), later) {
+        let words = match (other(value, &filled[0]), range.cell_count(), later) {
             (Some(value), ..) => format!("had the value {value}"),
             (_, 1, _) if filled.len() != 1 => "filled 1 cell".to_owned(),
             (_, cells, _) if filled.len() != cells => format!("filled {cells} cells"),
@@ -109,7 +109,7 @@ pub(super) fn compare(
             _ => continue,
         };
         let difference = match &filled[0].value {
-            _ if filled.len() > range.cells() => Difference::Larger,
+            _ if filled.len() > range.cell_count() => Difference::Larger,
             CalcValue::Error(error) if error == "#SPILL!" => Difference::Larger,
             CalcValue::Error(error) => {
                 found.has_circle |= error == "#CIRC!";
@@ -125,7 +125,7 @@ pub(super) fn compare(
             edit.updates.extend(noted.into_iter().flat_map(|noted| noted.updates));
         }
     }
-    mark_unknown(Arc::unwrap_or_clone(input), &mut found.differences);
+    mark_unsupported(Arc::unwrap_or_clone(input), &mut found.differences);
     found
 }
 
@@ -156,7 +156,7 @@ impl NameSet {
 
 /// Finds the mismatched formulas that the engine does not support. The remaining mismatches may simply be
 /// dependents of these formulas.
-fn mark_unknown(mut input: WorkbookInput, differences: &mut BTreeMap<(usize, Position), Difference>) {
+fn mark_unsupported(mut input: WorkbookInput, differences: &mut BTreeMap<(usize, Position), Difference>) {
     if differences.is_empty() {
         return;
     }
@@ -222,16 +222,16 @@ impl Comparison {
         // A defined name is not located in a cell, so use a dummy position.
         let nowhere = (sheets.len(), Position::default());
         let differing =
-            NameSet::matching(book, |formula| self.depends_on_difference(formula, nowhere, &sheets));
+            NameSet::matching(book, |formula| self.depends_on_mismatch(formula, nowhere, &sheets));
         for (place, sheet) in book.sheets.iter_mut().enumerate() {
-            let (sizes, mut freed) = (by_first_cell(&sheet.arrays), BTreeSet::new());
+            let (sizes, mut freed) = (index_by_first_cell(&sheet.arrays), BTreeSet::new());
             for cell in &mut sheet.cells {
                 let Some(difference) = self.differences.get(&(place, cell.at)) else { continue };
                 let Some(formula) = cell.formula.clone() else { continue };
                 let (body, size) = (formula.trim_start_matches('='), sizes.get(&cell.at));
                 let is_cause = || {
                     !differing.any_used_in(&formula)
-                        && !self.depends_on_difference(&formula, (place, cell.at), &sheets)
+                        && !self.depends_on_mismatch(&formula, (place, cell.at), &sheets)
                 };
                 cell.formula = match (difference, remedy) {
                     (Difference::Unknown, _) | (_, RepairStrategy::KeepValues) => None,
@@ -261,7 +261,7 @@ impl Comparison {
 
     /// Returns true if a cell's formula refers to another cell whose result does not match its cached value.
     /// `names` are the sheet names.
-    fn depends_on_difference(&self, formula: &str, own: (usize, Position), names: &[String]) -> bool {
+    fn depends_on_mismatch(&self, formula: &str, own: (usize, Position), names: &[String]) -> bool {
         scan(formula).unwrap_or_default().iter().any(|piece| {
             let FormulaToken::Reference { sheet, target, .. } = piece else { return false };
             let place =
@@ -284,13 +284,13 @@ fn first_cell(range: &CellRange) -> Position {
     Position { row: range.first_row, col: range.first_col }
 }
 
-fn by_first_cell(ranges: &[CellRange]) -> HashMap<Position, CellRange> {
+fn index_by_first_cell(ranges: &[CellRange]) -> HashMap<Position, CellRange> {
     ranges.iter().map(|range| (first_cell(range), *range)).collect()
 }
 
 /// Returns a formula that evaluates to an array of the given values, with the given row length. Other
 /// formulas can refer to the array as `A1#`.
-fn constant(values: &[&CellInput], cols: usize) -> InputValue {
+fn array_constant(values: &[&CellInput], cols: usize) -> InputValue {
     let written = |value: &&CellInput| match value {
         CellInput::Nothing => "\"\"".to_owned(),
         CellInput::Text(error) if error_formula(value).is_some() => error.clone(),
@@ -318,7 +318,7 @@ fn format_value(value: &CellInput) -> Option<String> {
     }
 }
 
-fn is_same(theirs: &CellInput, ours: &CalcValue, iterates: bool) -> bool {
+fn matches_cached_value(theirs: &CellInput, ours: &CalcValue, iterates: bool) -> bool {
     match (theirs, ours) {
         (CellInput::Number(theirs, date_time), CalcValue::Number(ours)) => {
             let most = if date_time.is_some() { SECOND } else { TOLERANCE * theirs.abs().max(1.0) };

@@ -16,7 +16,7 @@ const CLIENT: u64 = 1;
 ///
 /// # Errors
 ///
-/// Any error from [`process::read`], [`values`] or [`export()`]. [`FileError::Damaged`] if the imported
+/// Any error from [`process::read`], [`calculate_values`] or [`export()`]. [`FileError::Damaged`] if the imported
 /// document cannot be loaded.
 pub fn convert(
     file: &[u8],
@@ -31,7 +31,7 @@ pub fn convert(
     for applied in document.apply(&updates).1 {
         applied.map_err(|bad| damaged(&bad))?;
     }
-    let exported = export(document.workbook(), &*values(document.workbook())?, format, sheet)?;
+    let exported = export(document.workbook(), &*calculate_values(document.workbook())?, format, sheet)?;
     Ok((exported, losses))
 }
 
@@ -40,7 +40,7 @@ pub fn convert(
 /// # Errors
 ///
 /// [`FileError::Limit`] if the evaluator cannot start or times out.
-pub fn values(workbook: &Workbook) -> Result<std::sync::Arc<Values>, FileError> {
+pub fn calculate_values(workbook: &Workbook) -> Result<std::sync::Arc<Values>, FileError> {
     let mut evaluator = EvaluatorClient::spawn(|| {}).map_err(|_| FileError::Limit)?;
     evaluator.load(workbook);
     evaluator.wait(Duration::from_secs(VALUES_WAIT_SECONDS_MAX)).ok_or(FileError::Limit)

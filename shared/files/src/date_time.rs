@@ -6,7 +6,7 @@ use rustidocs_sheet::{CellInput, InputContext};
 /// component. Any other input is kept as text.
 pub(super) fn read(text: String) -> CellInput {
     let (sign, length) = text.strip_prefix('-').map_or((1.0, &*text), |length| (-1.0, length));
-    if let Some(days) = length.strip_prefix("PT").and_then(duration) {
+    if let Some(days) = length.strip_prefix("PT").and_then(parse_duration) {
         return CellInput::Number(sign * days, Some("[hh]:mm:ss".to_owned()));
     }
     let plain = text.trim_end_matches('Z').replace('T', " ");
@@ -17,7 +17,7 @@ pub(super) fn read(text: String) -> CellInput {
 }
 
 /// Parses hours, minutes and seconds, such as `02H30M00.5S`, into days.
-fn duration(text: &str) -> Option<f64> {
+fn parse_duration(text: &str) -> Option<f64> {
     let (mut seconds, mut rest) = (0.0, text);
     for (unit, length) in [('H', 3_600.0), ('M', 60.0), ('S', 1.0)] {
         if let Some((number, after)) = rest.split_once(unit) {

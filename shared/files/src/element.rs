@@ -5,7 +5,7 @@ use quick_xml::events::{BytesStart, Event};
 use shared::limits::FILE_NESTING_MAX;
 
 use super::FileError;
-use super::package::{Package, attribute, damaged};
+use super::package::{Package, attribute, corrupt_file_error};
 
 /// An element and its descendants.
 pub(super) struct Element {
@@ -74,7 +74,7 @@ impl Package<'_> {
                     if parent.is_some() || names.contains(&start.local_name().as_ref()) =>
                 {
                     if open.len() >= FILE_NESTING_MAX {
-                        return Err(damaged("its XML is nested too deeply"));
+                        return Err(corrupt_file_error("its XML is nested too deeply"));
                     }
                     open.push(Element {
                         start: start.into_owned(),
@@ -90,7 +90,9 @@ impl Package<'_> {
                 (Event::GeneralRef(reference), Some(element)) => {
                     match resolve_predefined_entity(&reference) {
                         Some(text) => element.text.push_str(text),
-                        None => element.text.extend(reference.resolve_char_ref().map_err(damaged)?),
+                        None => {
+                            element.text.extend(reference.resolve_char_ref().map_err(corrupt_file_error)?)
+                        }
                     }
                 }
                 (Event::End(_), _) => match (open.pop(), open.last_mut()) {

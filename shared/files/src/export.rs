@@ -39,15 +39,15 @@ pub fn export(
 ) -> Result<ExportedFile, FileError> {
     let (bytes, losses) = match format {
         Format::Xlsx => xlsx::write(workbook, values, spill_ranges(workbook, values)?)?,
-        Format::Csv => csv(workbook, values, sheet, ',')?,
-        Format::Tsv => csv(workbook, values, sheet, '\t')?,
+        Format::Csv => export_csv(workbook, values, sheet, ',')?,
+        Format::Tsv => export_csv(workbook, values, sheet, '\t')?,
         Format::Json | Format::Raw => (to_json(workbook, values).into_bytes(), Losses::default()),
         _ => return Err(FileError::WrongFormat),
     };
     Ok(ExportedFile { bytes, losses })
 }
 
-fn csv(
+fn export_csv(
     workbook: &Workbook,
     values: &Values,
     name: Option<&str>,
@@ -55,7 +55,7 @@ fn csv(
 ) -> Result<(Vec<u8>, Losses), FileError> {
     let mut losses = Losses::default();
     let sheet = match name {
-        Some(name) => workbook.sheet_named(name).ok_or_else(|| FileError::NoSheet(name.to_owned()))?,
+        Some(name) => workbook.sheet_by_name(name).ok_or_else(|| FileError::NoSheet(name.to_owned()))?,
         None => {
             losses.add(LossKind::Sheets, workbook.sheets().len().saturating_sub(1));
             workbook.sheets().first().ok_or_else(|| FileError::NoSheet("1".to_owned()))?
@@ -88,7 +88,7 @@ fn spill_ranges(workbook: &Workbook, values: &Values) -> Result<Vec<Vec<CellRang
             _ => ranges.push(CellRange::cell(Position { row, col })),
         }
     }
-    ranges.iter_mut().for_each(|ranges| ranges.retain(|range| range.cells() > 1));
+    ranges.iter_mut().for_each(|ranges| ranges.retain(|range| range.cell_count() > 1));
     Ok(ranges)
 }
 

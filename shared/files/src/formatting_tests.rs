@@ -14,10 +14,10 @@ use super::losses::LossKind;
 use super::tests::{at, document, file, range, xlsx_round_trip};
 use super::workbook_tests::build_zip;
 use super::xlsx::write::replace_in_parts;
-use super::{Format, values};
+use super::{Format, calculate_values};
 
 /// Returns a document with the headings Item, Note, Plan and Total, and three rows.
-fn budget() -> SheetDocument {
+fn budget_document() -> SheetDocument {
     let mut document = SheetDocument::new(7).unwrap();
     let cells = "Item\tNote\tPlan\tTotal\nRent\tx\t5\t0\nFood\ty\t5\t5\nBus\tz\t5\t10";
     document.paste_text(FIRST_SHEET, range("A1", "A1"), cells).unwrap();
@@ -26,12 +26,15 @@ fn budget() -> SheetDocument {
 
 pub(super) fn rendered(document: &SheetDocument, name: &str) -> RenderedCell {
     let (sheet, at) = (&document.workbook().sheets()[0], at(name));
-    values(document.workbook()).unwrap().render(sheet, sheet.key_at(at.row, at.col).unwrap()).unwrap()
+    calculate_values(document.workbook())
+        .unwrap()
+        .render(sheet, sheet.key_at(at.row, at.col).unwrap())
+        .unwrap()
 }
 
 #[test]
 fn formatting_round_trips_through_xlsx() {
-    let mut ours = budget();
+    let mut ours = budget_document();
     for (name, change) in [
         ("A1", StyleChange::Size(Some(36))),
         ("A1", StyleChange::Font(Some("Georgia".into()))),
@@ -46,11 +49,14 @@ fn formatting_round_trips_through_xlsx() {
     for change in
         [SheetChange::TabColor(Some("#ff0000".into())), SheetChange::HidesGrid(true), SheetChange::Page(page)]
     {
-        ours.change_sheet(FIRST_SHEET, &change).unwrap();
+        ours.change_sheet_setting(FIRST_SHEET, &change).unwrap();
     }
     let (other, _) = ours.add_sheet(None).unwrap();
-    ours.change_sheet(&other, &SheetChange::Hidden(true)).unwrap();
-    assert!(ours.change_sheet(FIRST_SHEET, &SheetChange::Hidden(true)).is_err(), "one sheet must stay");
+    ours.change_sheet_setting(&other, &SheetChange::Hidden(true)).unwrap();
+    assert!(
+        ours.change_sheet_setting(FIRST_SHEET, &SheetChange::Hidden(true)).is_err(),
+        "one sheet must stay"
+    );
     let seen = |document: &SheetDocument| {
         let settings = document.workbook().sheets().iter().map(|sheet| sheet.properties().clone());
         (["A1", "A2", "A3", "A4"].map(|name| rendered(document, name)), settings.collect::<Vec<_>>())
@@ -62,7 +68,7 @@ fn formatting_round_trips_through_xlsx() {
 
 #[test]
 fn conditional_formatting_round_trips_through_xlsx() {
-    let mut ours = budget();
+    let mut ours = budget_document();
     for (test, cells) in
         [(Test::Formula, ["A2", "B4"]), (Test::Scale, ["D2", "D4"]), (Test::Bar, ["D2", "D4"])]
     {
@@ -79,7 +85,7 @@ fn conditional_formatting_round_trips_through_xlsx() {
 
 #[test]
 fn data_bar_limit_can_reference_a_cell() {
-    let mut ours = budget();
+    let mut ours = budget_document();
     let stops =
         [Threshold::Number(0.0), Threshold::Formula].map(|at| ColorStop { at, color: "#0000ff".into() });
     let style = Style { number_format: Some(";;;".into()), ..Style::default() };
@@ -103,7 +109,7 @@ fn drawings_round_trip_through_xlsx() {
             ..ChartChange::default()
         },
     ] {
-        let mut ours = budget();
+        let mut ours = budget_document();
         let ranges = vec![range("A1", "A4"), range("D1", "D4")];
         ours.apply_action(FIRST_SHEET, &SheetAction::Chart(ChartAction::InsertApart(ranges))).unwrap();
         let id = ours.workbook().sheets()[0].charts().next().unwrap().0.to_owned();
@@ -111,7 +117,7 @@ fn drawings_round_trip_through_xlsx() {
             .unwrap();
         let drawn = |document: &SheetDocument| {
             let (workbook, sheet) = (document.workbook(), &document.workbook().sheets()[0]);
-            values(workbook)
+            calculate_values(workbook)
                 .unwrap()
                 .plot(workbook, sheet, sheet.charts().next().unwrap().1)
                 .unwrap()
@@ -128,12 +134,12 @@ fn drawings_round_trip_through_xlsx() {
 
 #[test]
 fn print_titles_repeat_on_every_page() {
-    let mut ours = budget();
+    let mut ours = budget_document();
     ours.apply_action(FIRST_SHEET, &SheetAction::Chart(ChartAction::Insert(range("C1", "D4")))).unwrap();
-    ours.type_into(FIRST_SHEET, at("A70"), "The end").unwrap();
-    ours.name_cells(FIRST_SHEET, range("A1", "D1"), "Print_Titles").unwrap();
+    ours.enter_input(FIRST_SHEET, at("A70"), "The end").unwrap();
+    ours.define_named_range(FIRST_SHEET, range("A1", "D1"), "Print_Titles").unwrap();
     let workbook = ours.workbook();
-    let pages = values(workbook).unwrap().pages(workbook, &workbook.sheets()[0]).unwrap();
+    let pages = calculate_values(workbook).unwrap().paginate(workbook, &workbook.sheets()[0]).unwrap();
     let has = |part| pages.iter().map(|page| page.svg().contains(part)).collect::<Vec<_>>();
     assert_eq!(["Note", "Rent", "The end"].map(has), [[true, true], [true, false], [false, true]]);
     assert_eq!(pages.iter().map(|page| page.svg().matches("viewBox").count()).collect::<Vec<_>>(), [2, 1]);
@@ -141,7 +147,7 @@ fn print_titles_repeat_on_every_page() {
 
 #[test]
 fn pasted_cells_keep_bold_colors_and_line_breaks() {
-    let mut ours = budget();
+    let mut ours = budget_document();
     let html = "<style>.xl65 {font-weight:700; background:#FFFF00}</style><table><tr>\
                 <td class=xl65>one<br>two</td><td><font color='#ff0000'><i>3</i></font></td></tr></table>";
     ours.paste_html(FIRST_SHEET, range("F1", "F1"), html).unwrap();
@@ -178,7 +184,7 @@ fn ods_import_preserves_formatting() {
 
 #[test]
 fn custom_table_style_applies_cell_colors() {
-    let mut ours = budget();
+    let mut ours = budget_document();
     ours.create_table(FIRST_SHEET, range("A1", "D4")).unwrap();
     ours.format(FIRST_SHEET, range("B2", "B2"), &StyleChange::Fill(Some("#0000ff".into()))).unwrap();
     let dxf = |rgb| format!("<dxf><fill><patternFill><bgColor rgb='FF{rgb}'/></patternFill></fill></dxf>");
@@ -221,7 +227,7 @@ fn axis_dates_keep_their_format_in_xlsx() {
 
 #[test]
 fn table_text_color_overrides_default_font_color() {
-    let mut ours = budget();
+    let mut ours = budget_document();
     ours.create_table(FIRST_SHEET, range("A1", "D4")).unwrap();
     let grey = ("xl/styles", "<color theme=\"1\"/>", "<color rgb='FF404040'/>");
     let (theirs, _) = document(&replace_in_parts(&file(&ours, Format::Xlsx).bytes, grey).unwrap());
@@ -243,7 +249,10 @@ fn chart_sheet_plots_hidden_rows_only_if_enabled() {
         sheet.write_column(0, 0, [1, 2, 4]).unwrap().set_row_hidden(1).unwrap();
         let theirs = xlsx_round_trip(&document(&book.save_to_buffer().unwrap()).0);
         let (workbook, sheet) = (theirs.workbook(), &theirs.workbook().sheets()[0]);
-        let plot = values(workbook).unwrap().plot(workbook, sheet, sheet.charts().next().unwrap().1).unwrap();
+        let plot = calculate_values(workbook)
+            .unwrap()
+            .plot(workbook, sheet, sheet.charts().next().unwrap().1)
+            .unwrap();
         assert_eq!(plot.series[0].values, drawn);
     }
 }

@@ -10,7 +10,7 @@ use shared::protocol::state_vector::ClientId;
 
 use super::comparison::{Comparison, RepairStrategy, compare};
 use super::losses::{LossKind, Losses};
-use super::package::{Package, damaged};
+use super::package::{Package, corrupt_file_error};
 use super::text::{self, CsvDialect};
 use super::{FileError, binary, ods, xls, xlsx};
 
@@ -65,7 +65,7 @@ pub fn import(
     }
     let make = |book: &ImportedWorkbook| {
         let (mut comparison, document) =
-            (Comparison::default(), SheetDocument::new(client).map_err(damaged)?);
+            (Comparison::default(), SheetDocument::new(client).map_err(corrupt_file_error)?);
         let made = document.import(book, |document, edit| comparison = compare(book, document, edit))?;
         Ok::<_, FileError>((made, comparison))
     };

@@ -55,7 +55,7 @@ pub mod text;
 mod xls;
 mod xlsx;
 
-pub use convert::{convert, values};
+pub use convert::{calculate_values, convert};
 pub use error::FileError;
 pub use export::export;
 pub use format::Format;

@@ -27,10 +27,10 @@ impl<'f> Package<'f> {
     /// Opens a package, rejecting it if its unpacked size exceeds [`FILE_UNPACKED_BYTES_MAX`]. The declared
     /// size cannot be trusted, so readers must also enforce their own limits.
     pub(super) fn open(file: &'f [u8]) -> Result<Package<'f>, FileError> {
-        let mut zip = ZipArchive::new(Cursor::new(file)).map_err(damaged)?;
+        let mut zip = ZipArchive::new(Cursor::new(file)).map_err(corrupt_file_error)?;
         let mut bytes = 0u64;
         for at in 0..zip.len() {
-            bytes = bytes.saturating_add(zip.by_index_raw(at).map_err(damaged)?.size());
+            bytes = bytes.saturating_add(zip.by_index_raw(at).map_err(corrupt_file_error)?.size());
         }
         if bytes > FILE_UNPACKED_BYTES_MAX {
             let most = FILE_UNPACKED_BYTES_MAX >> 20;
@@ -61,10 +61,10 @@ impl<'f> Package<'f> {
         let mut bytes = Vec::new();
         self.0
             .by_index(at)
-            .map_err(damaged)?
+            .map_err(corrupt_file_error)?
             .take(bytes_max as u64 + 1)
             .read_to_end(&mut bytes)
-            .map_err(damaged)?;
+            .map_err(corrupt_file_error)?;
         Ok((bytes.len() <= bytes_max).then_some(bytes))
     }
 
@@ -87,13 +87,14 @@ impl<'f> Package<'f> {
         mut visit: impl FnMut(Event<'_>) -> Result<(), FileError>,
     ) -> Result<(), FileError> {
         let Some(at) = self.0.index_for_name(part) else { return Ok(()) };
-        let mut xml = quick_xml::Reader::from_reader(BufReader::new(self.0.by_index(at).map_err(damaged)?));
+        let mut xml =
+            quick_xml::Reader::from_reader(BufReader::new(self.0.by_index(at).map_err(corrupt_file_error)?));
         let config = xml.config_mut();
         (config.check_end_names, config.expand_empty_elements) = (false, true);
         let mut buffer = Vec::new();
         loop {
             buffer.clear();
-            match xml.read_event_into(&mut buffer).map_err(damaged)? {
+            match xml.read_event_into(&mut buffer).map_err(corrupt_file_error)? {
                 Event::Eof => return Ok(()),
                 event => visit(event)?,
             }
@@ -155,6 +156,6 @@ pub(super) fn flag(element: &BytesStart<'_>, name: &str) -> bool {
     matches!(attribute(element, name).as_deref(), Some("1" | "true"))
 }
 
-pub(super) fn damaged(error: impl std::fmt::Display) -> FileError {
+pub(super) fn corrupt_file_error(error: impl std::fmt::Display) -> FileError {
     FileError::Damaged(error.to_string())
 }

@@ -1,7 +1,7 @@
 //! Reads files in a separate process with memory and time limits. This protects the caller from parser bugs
 //! and from files that decompress to many times their size.
 
-use rustidocs_calc::process::{EngineProcess, Program, serve_as};
+use rustidocs_calc::process::{EngineProcess, Program, serve_if_flag_set};
 use serde::{Deserialize, Serialize};
 use shared::limits::{FILE_BYTES_MAX, FILE_MEMORY_BYTES_MAX, FILE_SECONDS_MAX};
 use shared::protocol::lib0::{Lib0Error, Lib0Reader, write_byte_string, write_number};
@@ -27,7 +27,7 @@ struct ResponseHeader(Result<Losses, FileError>);
 /// If this process was started in file reader mode, runs the reader and returns its exit code. Every binary
 /// that imports files must call this at the start of main.
 pub fn serve_if_requested() -> Option<std::process::ExitCode> {
-    serve_as(FLAG, || Box::new(|request| handle_request(&request).ok()))
+    serve_if_flag_set(FLAG, || Box::new(|request| handle_request(&request).ok()))
 }
 
 /// Reads a file in a separate process and waits for the result. If the binary never called the engine's
@@ -41,7 +41,7 @@ pub fn read(
     options: &ImportOptions,
     client: ClientId,
 ) -> Result<ImportedSpreadsheet, FileError> {
-    match reader_for(file)? {
+    match reader_program(file)? {
         Some(program) => read_with(&program, file, options, client),
         None => import(file, options, client),
     }
@@ -54,7 +54,7 @@ pub fn read(
 /// Fails if the file is too large, is corrupt or contains no text, or if the reader process terminates
 /// unexpectedly.
 pub fn read_documents(file: &[u8], name: &str) -> Result<Notes, FileError> {
-    match reader_for(file)? {
+    match reader_program(file)? {
         Some(program) => request_notes(&program, TEXTS, name, file),
         None => prose::read(file, name),
     }
@@ -67,14 +67,14 @@ pub fn read_documents(file: &[u8], name: &str) -> Result<Notes, FileError> {
 ///
 /// Fails if the HTML is too large or too deeply nested, or if the reader process terminates unexpectedly.
 pub fn read_clipboard(html: &[u8]) -> Result<Notes, FileError> {
-    match reader_for(html)? {
+    match reader_program(html)? {
         Some(program) => request_notes(&program, CLIPBOARD, "", html),
         None => prose::read_clipboard(html),
     }
 }
 
 /// Returns the current executable with the file reader's resource limits, if it supports file reader mode.
-fn reader_for(file: &[u8]) -> Result<Option<Program>, FileError> {
+fn reader_program(file: &[u8]) -> Result<Option<Program>, FileError> {
     if file.len() > FILE_BYTES_MAX {
         return Err(FileError::TooLarge(format!("the limit is {} MB", FILE_BYTES_MAX >> 20)));
     }
@@ -103,7 +103,7 @@ pub fn read_with(
 }
 
 fn send_request(program: &Program, request: &[u8]) -> Result<Vec<u8>, FileError> {
-    EngineProcess::start_as(FLAG, program)
+    EngineProcess::start_with_flag(FLAG, program)
         .and_then(|mut process| process.call(request))
         .map_err(|_| FileError::Limit)
 }

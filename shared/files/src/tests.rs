@@ -50,9 +50,9 @@ fn document_round_trips_through_xlsx() {
     let mut ours = SheetDocument::new(7).unwrap();
     let long_name = "A name that is longer than 31 letters";
     let (other, _) = ours.add_sheet(Some(long_name)).unwrap();
-    ours.type_into(&other, at("B2"), "'007").unwrap();
+    ours.enter_input(&other, at("B2"), "'007").unwrap();
     // File formats count each of these characters as two code units.
-    ours.type_into(&other, at("B3"), &"😀".repeat(20_000)).unwrap();
+    ours.enter_input(&other, at("B3"), &"😀".repeat(20_000)).unwrap();
     let cells = [
         ("A1", "1.5"),
         ("A2", "=A1*2"),
@@ -63,7 +63,7 @@ fn document_round_trips_through_xlsx() {
         ("C1", "=A1:A2*2"),
         ("D1", "=SUM(A1:A2*2)"),
     ];
-    ours.type_all(FIRST_SHEET, &cells.map(|(name, text)| (at(name), text))).unwrap();
+    ours.enter_inputs(FIRST_SHEET, &cells.map(|(name, text)| (at(name), text))).unwrap();
     let line = Border { line: BorderLine::Double, color: Some("#ff0000".into()) };
     let style = Style {
         bold: true,
@@ -82,7 +82,7 @@ fn document_round_trips_through_xlsx() {
         ours.group_dimension(FIRST_SHEET, grouped, true).unwrap();
     }
     ours.collapse_dimension(FIRST_SHEET, lines(Axis::Row, 11, 1), true).unwrap();
-    ours.name_formula("price", "=Sheet1!A1").unwrap();
+    ours.define_named_formula("price", "=Sheet1!A1").unwrap();
     ours.freeze_dimension(FIRST_SHEET, Axis::Row, 1).unwrap();
     ours.write_note(FIRST_SHEET, at("A1"), "Ana", "Is this < 2?\nYes").unwrap();
 
@@ -103,7 +103,7 @@ fn document_round_trips_through_xlsx() {
     );
     assert_eq!(sheet.style(sheet.key_at(0, 0).unwrap()), Some(&style));
     assert_eq!(sheet.merges().collect::<Vec<_>>(), [CellRange::between(at("E1"), at("F2"))]);
-    assert_eq!((sheet.rows().frozen(), sheet.cols().frozen()), (1, 0));
+    assert_eq!((sheet.rows().frozen_count(), sheet.cols().frozen_count()), (1, 0));
     let note = sheet.note(sheet.key_at(0, 0).unwrap()).map(notes::format_note);
     assert_eq!(note.as_deref(), Some("Ana: Is this < 2?\nYes"));
     assert_eq!(sheet.cols().sizes().collect::<Vec<_>>(), [(1, 170.0)]);
@@ -256,10 +256,10 @@ fn text_that_looks_like_a_formula_stays_text_in_libreoffice() {
     ];
     let mut ours = SheetDocument::new(7).unwrap();
     for (row, text) in texts.iter().enumerate() {
-        ours.type_into(FIRST_SHEET, Position { row, col: 0 }, &format!("'{text}")).unwrap();
-        ours.type_into(FIRST_SHEET, Position { row, col: 1 }, "-2").unwrap();
+        ours.enter_input(FIRST_SHEET, Position { row, col: 0 }, &format!("'{text}")).unwrap();
+        ours.enter_input(FIRST_SHEET, Position { row, col: 1 }, "-2").unwrap();
     }
-    ours.type_into(FIRST_SHEET, at("C1"), "=\"=2\"&\"+2\"").unwrap();
+    ours.enter_input(FIRST_SHEET, at("C1"), "=\"=2\"&\"+2\"").unwrap();
     let (csv, tsv) = (file(&ours, Format::Csv).bytes, file(&ours, Format::Tsv).bytes);
     assert!(csv.starts_with(b"'=1+1,-2,'=2+2\n"));
     for bytes in [&csv, &tsv] {

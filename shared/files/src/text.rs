@@ -70,7 +70,7 @@ pub struct Preview {
 }
 
 /// Detects a file's dialect.
-pub fn guess(file: &[u8], locale: &Locale) -> CsvDialect {
+pub fn guess_dialect(file: &[u8], locale: &Locale) -> CsvDialect {
     let encoding = Encoding::for_bom(file).map_or_else(|| detect_encoding(file), |(encoding, _)| encoding);
     let text = encoding.decode(sample(file)).0;
     let (named, text) = declared_separator(&text);
@@ -85,7 +85,7 @@ pub fn guess(file: &[u8], locale: &Locale) -> CsvDialect {
 ///
 /// [`FileError::TooLarge`] if the previewed portion alone exceeds the sheet limits.
 pub fn preview(file: &[u8], form: Option<&CsvDialect>, locale: &Locale) -> Result<Preview, FileError> {
-    let form = form.cloned().unwrap_or_else(|| guess(file, locale));
+    let form = form.cloned().unwrap_or_else(|| guess_dialect(file, locale));
     let (book, _) = read(sample(file), Some(&form), locale)?;
     let mut rows = vec![Vec::new(); PREVIEW_LINES];
     for ImportedCell { at, value, .. } in book.sheets.into_iter().flat_map(|sheet| sheet.cells) {
@@ -108,7 +108,7 @@ pub(super) fn read(
     form: Option<&CsvDialect>,
     locale: &Locale,
 ) -> Result<(ImportedWorkbook, Losses), FileError> {
-    let form = form.cloned().unwrap_or_else(|| guess(file, locale));
+    let form = form.cloned().unwrap_or_else(|| guess_dialect(file, locale));
     let encoding = Encoding::for_label(form.encoding.as_bytes()).unwrap_or(UTF_8);
     let (decoded, _, has_errors) = encoding.decode(file);
     let mut losses = Losses::default();
@@ -261,7 +261,7 @@ mod tests {
     use super::*;
 
     fn detect_dialect(file: &[u8]) -> (String, char, char) {
-        let form = guess(file, &Locale::default());
+        let form = guess_dialect(file, &Locale::default());
         (form.encoding, form.separator, form.decimal)
     }
 

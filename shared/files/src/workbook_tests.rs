@@ -93,7 +93,7 @@ fn formula_losses(losses: &Losses) -> [usize; 4] {
 /// Returns the input text and value of a cell on the first sheet.
 pub(super) fn input_and_value(document: &SheetDocument, name: &str) -> (String, CalcValue) {
     let (workbook, at) = (document.workbook(), Position::from_a1(name).unwrap());
-    let (sheet, values) = (&workbook.sheets()[0], super::values(workbook).unwrap());
+    let (sheet, values) = (&workbook.sheets()[0], super::calculate_values(workbook).unwrap());
     let key = sheet.key_at(at.row, at.col).unwrap();
     (workbook.input_text(sheet, key), values.cell_value(sheet, key))
 }
@@ -174,9 +174,9 @@ fn defined_names_support_constants_formulas_and_sheet_scope() {
                  | C5 =SUM(INDIRECT(\"Block\")) → 30 | H2 =Block+1 → 21 | C6 =_xlfn.LET(_xlpm.vat,2,_xlpm.vat) → 2";
     let mut document =
         open_and_verify(&[("S", &format!("{TENS} | {first}")), ("T", "A1 3 | B1 =Rate*10 → 30")], &names);
-    document.name_formula("Vat", "=0.25").unwrap();
+    document.define_named_formula("Vat", "=0.25").unwrap();
     assert_eq!(input_and_value(&document, "C1").1, CalcValue::Number(25.0));
-    document.name_formula("Vat", "=Vat+Vat").unwrap();
+    document.define_named_formula("Vat", "=Vat+Vat").unwrap();
     assert!(matches!(input_and_value(&document, "C1").1, CalcValue::Error(_)));
 }
 
@@ -243,9 +243,9 @@ fn circular_formulas_converge_to_the_values_in_the_source_file() {
     let cells = "A1 1000 | A2 =0.1*(A1+A3)/2 → 105.263157894737 | A3 =A1+A2 → 1105.26315789474 | B1 =ROUND(A2,0) → 105";
     let mut document = xlsx_round_trip(&open_and_verify(&[("S", cells)], ""));
     let sheet = document.workbook().sheets()[0].id().clone();
-    document.type_into(&sheet, at("A1"), "1900").unwrap();
+    document.enter_input(&sheet, at("A1"), "1900").unwrap();
     assert_eq!(input_and_value(&document, "B1").1, CalcValue::Number(200.0));
-    document.type_into(&sheet, at("A2"), "=A3+1").unwrap();
+    document.enter_input(&sheet, at("A2"), "=A3+1").unwrap();
     assert!(matches!(input_and_value(&document, "B1").1, CalcValue::Error(_)), "this circle never settles");
 }
 
@@ -254,23 +254,23 @@ fn table_grows_with_new_rows_and_round_trips() {
     let mut document = SheetDocument::new(7).unwrap();
     document.paste_text(FIRST_SHEET, range("A1", "A1"), "Item\tPrice\tDouble\na\t1\nb\t2").unwrap();
     document.create_table(FIRST_SHEET, range("A1", "C3")).unwrap();
-    document.type_into(FIRST_SHEET, at("C2"), "=[@Price]*2").unwrap();
-    document.type_into(FIRST_SHEET, at("E1"), "=SUM(Table1[Double])").unwrap();
+    document.enter_input(FIRST_SHEET, at("C2"), "=[@Price]*2").unwrap();
+    document.enter_input(FIRST_SHEET, at("E1"), "=SUM(Table1[Double])").unwrap();
     let mut document = xlsx_round_trip(&document);
     assert_eq!(input_and_value(&document, "E1"), ("=SUM(Table1[Double])".to_owned(), CalcValue::Number(6.0)));
     let sheet = document.workbook().sheets()[0].id().clone();
-    document.type_into(&sheet, at("B4"), "4").unwrap();
+    document.enter_input(&sheet, at("B4"), "4").unwrap();
     assert_eq!(
         input_and_value(&document, "E1").1,
         CalcValue::Number(14.0),
         "the new row has the formula of its column"
     );
-    document.type_into(&sheet, at("C5"), "=SUM(C2:C4)").unwrap();
+    document.enter_input(&sheet, at("C5"), "=SUM(C2:C4)").unwrap();
     assert_eq!(input_and_value(&document, "E1").1, CalcValue::Number(14.0), "a total is no row of the table");
-    document.type_into(&sheet, at("C1"), "Twice").unwrap();
+    document.enter_input(&sheet, at("C1"), "Twice").unwrap();
     assert_eq!(input_and_value(&document, "E1"), ("=SUM(Table1[Twice])".to_owned(), CalcValue::Number(14.0)));
     document.insert_dimension(&sheet, rustidocs_sheet::Axis::Row, 2, 1).unwrap();
-    document.type_into(&sheet, at("B3"), "10").unwrap();
+    document.enter_input(&sheet, at("B3"), "10").unwrap();
     assert_eq!(
         input_and_value(&document, "E1").1,
         CalcValue::Number(34.0),

@@ -63,7 +63,7 @@ fn pixel() -> (Vec<u8>, String) {
     (bytes, address)
 }
 
-fn minutes() -> (TextExport, String) {
+fn sample_minutes() -> (TextExport, String) {
     let (bytes, address) = pixel();
     let source = MINUTES.replace("PICTURE", &address);
     let mut text = TextExport::new("Minutes", &source);
@@ -81,7 +81,7 @@ fn codes(losses: &Losses) -> Value {
 
 #[test]
 fn document_round_trips_through_docx_and_zip() {
-    let (text, source) = minutes();
+    let (text, source) = sample_minutes();
     for (format, name) in [(Format::Docx, "Minutes.docx"), (Format::Bundle, "Minutes.zip")] {
         let file = text.export(format).unwrap();
         assert_eq!((&*file.name, codes(&file.losses)), (name, json!({})));
@@ -94,7 +94,7 @@ fn document_round_trips_through_docx_and_zip() {
 
 #[test]
 fn interoperates_with_libreoffice_writer() {
-    let (folder, (text, source)) = (TestDir::new("texts"), minutes());
+    let (folder, (text, source)) = (TestDir::new("texts"), sample_minutes());
     let [ours, page] = ["ours.docx", "page.html"].map(|name| folder.path().join(name));
     fs::write(&ours, text.export(Format::Docx).unwrap().bytes).unwrap();
     fs::write(&page, text.export(Format::Html).unwrap().bytes).unwrap();

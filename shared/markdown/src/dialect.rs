@@ -27,11 +27,11 @@ type SpannedEvent<'a> = (Event<'a>, Range<usize>);
 /// Unlike pulldown-cmark, this treats every line break as a hard break, turns bare URLs and email addresses
 /// into links, and leaves `~one~` and `$5-$6` as plain text.
 pub fn parse(source: &str) -> Vec<SpannedEvent<'_>> {
-    adapt(source, Parser::new_ext(source, OPTIONS).into_offset_iter())
+    apply_dialect(source, Parser::new_ext(source, OPTIONS).into_offset_iter())
 }
 
 /// Applies the dialect to pulldown-cmark's events.
-pub(crate) fn adapt<'a>(
+pub(crate) fn apply_dialect<'a>(
     source: &'a str,
     mut events: impl Iterator<Item = SpannedEvent<'a>>,
 ) -> Vec<SpannedEvent<'a>> {

@@ -139,7 +139,7 @@ impl MarkdownEdit {
     /// The selected lines. The last line is excluded if the selection ends at the start of that line.
     pub(crate) fn selected_lines(&self) -> Vec<Range<usize>> {
         let Range { start, end } = self.selection.range();
-        let lines = crate::lines::from(&self.text, start);
+        let lines = crate::lines::starting_at(&self.text, start);
         lines.take_while(|line| line.start <= start || line.start < end).collect()
     }
 }

@@ -33,7 +33,7 @@ impl Embed {
     /// Parses a URL. Returns `None` if it cannot be embedded.
     pub fn parse(address: &str) -> Option<Embed> {
         if let Some(name) = address.strip_prefix("pictures/") {
-            return DocumentImage::media_type_of(name).map(|_| Embed::Picture(name.to_owned()));
+            return DocumentImage::media_type_for_name(name).map(|_| Embed::Picture(name.to_owned()));
         }
         // A browser would resolve dot segments and request a different URL with the reader's permissions.
         let decoded = |part: &str| {

@@ -67,7 +67,7 @@ impl DocumentImage {
     }
 
     /// Returns the media type for an image name, or `None` if the name is invalid.
-    pub fn media_type_of(name: &str) -> Option<&'static str> {
+    pub fn media_type_for_name(name: &str) -> Option<&'static str> {
         let (digits, ending) = name.split_once('.')?;
         let is_hash =
             digits.len() == NAME_DIGITS && digits.bytes().all(|it| b"0123456789abcdef".contains(&it));
@@ -89,7 +89,7 @@ mod tests {
     fn images_are_validated_and_named_by_content_hash() {
         let picture = DocumentImage::from_bytes(&gif(30, 20, 40)).unwrap();
         assert_eq!(
-            (picture.size, DocumentImage::media_type_of(&picture.name)),
+            (picture.size, DocumentImage::media_type_for_name(&picture.name)),
             ([30, 20], Some("image/gif"))
         );
         assert_ne!(DocumentImage::from_bytes(&gif(30, 20, 41)).unwrap().name, picture.name);
@@ -103,6 +103,6 @@ mod tests {
             DocumentImage::from_bytes(b"<svg xmlns='http://www.w3.org/2000/svg'/>"),
             Err(InvalidImage::Unknown)
         );
-        assert_eq!(DocumentImage::media_type_of("state-1.png"), None);
+        assert_eq!(DocumentImage::media_type_for_name("state-1.png"), None);
     }
 }

@@ -18,7 +18,7 @@ pub(crate) fn toggle(edit: &mut MarkdownEdit, mark: &str) {
         return toggle_at_caret(edit, mark);
     }
     // A format cannot span two blocks or cells, nor start or end with a space.
-    let parts: Vec<_> = (edit.selected_lines().into_iter().flat_map(|line| scopes(text, line)))
+    let parts: Vec<_> = (edit.selected_lines().into_iter().flat_map(|line| formattable_ranges(text, line)))
         .map(|scope| (trim(text, scope.start.max(selected.start)..scope.end.min(selected.end)), scope))
         .filter(|(part, _)| !is_blank(&text[part.clone()]))
         .map(|(part, scope)| (part, formatted_spans(text, scope, mark, None)))
@@ -27,8 +27,8 @@ pub(crate) fn toggle(edit: &mut MarkdownEdit, mark: &str) {
     let (Some((first, _)), Some((last, _))) = (parts.first(), parts.last()) else { return };
     let changes: Changes = (parts.iter())
         .flat_map(|(part, spans)| match covering_span(spans, part) {
-            Some(span) if is_on => turn_off(text, span, part, mark),
-            _ => turn_on(spans, part, mark),
+            Some(span) if is_on => remove_format(text, span, part, mark),
+            _ => apply_format(spans, part, mark),
         })
         .collect();
     let (start, end) = (map_position(&changes, first.start, true), map_position(&changes, last.end, false));
@@ -54,12 +54,12 @@ fn toggle_at_caret(edit: &mut MarkdownEdit, mark: &str) {
         Some(span) if is_blank(&text[at..span.end]) && !is_blank(&text[span.start..at]) => {
             // Formats nested inside this one continue after it.
             let inner = text[at..span.end - length].trim().to_owned();
-            step_out(edit, span.end);
+            move_caret_past_delimiters(edit, span.end);
             edit.insert(edit.selection.head, &inner.chars().rev().chain(inner.chars()).collect::<String>());
             edit.selection.head - inner.len()
         }
         Some(span) => {
-            let changes = turn_off(text, &span, &(at..at), mark);
+            let changes = remove_format(text, &span, &(at..at), mark);
             let reopens_here = changes.last() == Some(&(at..at, mark));
             let caret = map_position(&changes, at, true) - if reopens_here { length } else { 0 };
             edit.replace_all(changes);
@@ -81,13 +81,13 @@ pub(crate) fn exit_formatting(edit: &mut MarkdownEdit) -> bool {
     let spans = ["**", "*", "~~", "`"].into_iter().flat_map(|mark| formatted_spans_near(text, at, mark));
     let is_at_end = edit.selection.anchor == at && spans.into_iter().any(|span| ends_here(&span));
     if is_at_end {
-        step_out(edit, at + leading_run_len(&text[at..], DELIMITERS));
+        move_caret_past_delimiters(edit, at + leading_run_len(&text[at..], DELIMITERS));
     }
     is_at_end
 }
 
 /// Moves the caret and any preceding spaces to `end`, because `**word **` would not render as bold.
-fn step_out(edit: &mut MarkdownEdit, end: usize) {
+fn move_caret_past_delimiters(edit: &mut MarkdownEdit, end: usize) {
     let at = edit.selection.head;
     let spaces = edit.text[..at].trim_end_matches(' ').len()..at;
     edit.replace_all(vec![(end..end, &" ".repeat(spaces.len())), (spaces, "")]);
@@ -95,7 +95,7 @@ fn step_out(edit: &mut MarkdownEdit, end: usize) {
 }
 
 /// Formats `part`, merging it with the formatted spans that it touches.
-fn turn_on<'a>(spans: &[Range<usize>], part: &Range<usize>, mark: &'a str) -> Changes<'a> {
+fn apply_format<'a>(spans: &[Range<usize>], part: &Range<usize>, mark: &'a str) -> Changes<'a> {
     let (mut changes, mut is_opened, mut is_closed) = (Vec::new(), false, false);
     for span in spans.iter().filter(|span| span.start <= part.end && part.start <= span.end) {
         changes.extend(
@@ -114,7 +114,7 @@ fn turn_on<'a>(spans: &[Range<usize>], part: &Range<usize>, mark: &'a str) -> Ch
 }
 
 /// Removes the format from `part` of a span, leaving the rest of the span formatted.
-fn turn_off<'a>(text: &str, span: &Range<usize>, part: &Range<usize>, mark: &'a str) -> Changes<'a> {
+fn remove_format<'a>(text: &str, span: &Range<usize>, part: &Range<usize>, mark: &'a str) -> Changes<'a> {
     let (opener, closer) = (span.start..span.start + mark.len(), span.end - mark.len()..span.end);
     let [start, end] = [part.start, part.end].map(|at| at.clamp(opener.end, closer.start));
     let [left, right] = [span.start..start, end..span.end].map(|side| trim(text, side));
@@ -125,7 +125,7 @@ fn turn_off<'a>(text: &str, span: &Range<usize>, part: &Range<usize>, mark: &'a 
 }
 
 /// Returns the parts of a line that can be formatted: its table cells, or the text after its block marker.
-fn scopes(text: &str, line: Range<usize>) -> Vec<Range<usize>> {
+fn formattable_ranges(text: &str, line: Range<usize>) -> Vec<Range<usize>> {
     let source = &text[line.clone()];
     if tables::is_delimiter_row(source) {
         return Vec::new();
@@ -138,7 +138,7 @@ fn scopes(text: &str, line: Range<usize>) -> Vec<Range<usize>> {
 }
 
 fn formatted_spans_near(text: &str, caret: usize, mark: &str) -> Vec<Range<usize>> {
-    let scopes = scopes(text, lines::at(text, caret));
+    let scopes = formattable_ranges(text, lines::at(text, caret));
     scopes.into_iter().flat_map(|scope| formatted_spans(text, scope, mark, Some(caret))).collect()
 }
 

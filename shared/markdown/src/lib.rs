@@ -44,7 +44,7 @@ pub use outline::{Heading, outline};
 pub use plain::plain_text;
 pub use repair::{ChangeCause, TableRepairState, repair};
 pub use spans::{Grid, Span, SpanKind, find_parse_start, spans};
-pub use tables::{Align, caret_in_cell, fit_to_table, follow_cell};
+pub use tables::{Align, caret_in_cell, fit_to_table, keep_caret_in_cell};
 
 /// Title extensions that indicate plain text or source code. The web app lists them in `text/languages.ts`.
 const OTHER_ENDINGS: &str = "txt log c cc cpp cxx h hh hpp css go html htm java js jsx mjs cjs json py rs sh \
@@ -94,8 +94,8 @@ pub fn edit(text: &str, selection: Selection, command: MarkdownCommand) -> Optio
         MarkdownCommand::DeleteRow => tables::delete_row(&mut edit)?,
         MarkdownCommand::DeleteColumn => tables::delete_column(&mut edit)?,
         MarkdownCommand::Align(align) => tables::align(&mut edit, align)?,
-        MarkdownCommand::Backspace => tables::guard_border(&mut edit, false)?,
-        MarkdownCommand::Delete => tables::guard_border(&mut edit, true)?,
+        MarkdownCommand::Backspace => tables::protect_cell_border(&mut edit, false)?,
+        MarkdownCommand::Delete => tables::protect_cell_border(&mut edit, true)?,
         MarkdownCommand::Enter => {
             let has_moved = inline::exit_formatting(&mut edit);
             (tables::select_cell_below(&mut edit).or_else(|| lists::continue_block(&mut edit)))

@@ -10,7 +10,7 @@ pub(crate) fn at(text: &str, at: usize) -> Range<usize> {
 }
 
 /// The line containing a position, and all following lines.
-pub(crate) fn from(text: &str, start: usize) -> impl Iterator<Item = Range<usize>> {
+pub(crate) fn starting_at(text: &str, start: usize) -> impl Iterator<Item = Range<usize>> {
     successors(Some(at(text, start)), |line| (line.end < text.len()).then(|| at(text, line.end + 1)))
 }
 
@@ -23,7 +23,7 @@ pub(crate) fn above(text: &str, start: usize) -> impl Iterator<Item = Range<usiz
 pub(crate) fn block(text: &str, at: usize, test: impl Fn(&str) -> bool) -> Vec<Range<usize>> {
     let passes = |line: &Range<usize>| test(&text[line.clone()]);
     let first = above(text, at).take_while(passes).last();
-    from(text, first.map_or(at, |line| line.start)).take_while(passes).collect()
+    starting_at(text, first.map_or(at, |line| line.start)).take_while(passes).collect()
 }
 
 /// Returns the length of the string's prefix that consists only of the given characters.

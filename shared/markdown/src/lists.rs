@@ -41,7 +41,7 @@ pub(crate) fn indent(edit: &mut MarkdownEdit, inwards: bool) -> Option<()> {
         Some(parent) if !inwards => parent.lead.len(),
         _ => return Some(()),
     };
-    let moved: Vec<_> = lines::from(text, first.start)
+    let moved: Vec<_> = lines::starting_at(text, first.start)
         .map(|line| (line.start, Prefix::parse(&text[line]).lead.len()))
         .take_while(|(start, lead)| *start == first.start || *start < selected.end || *lead > depth)
         .filter(|(_, lead)| *lead >= depth)
@@ -65,7 +65,7 @@ fn item_above(text: &str, at: usize, test: impl Fn(usize) -> bool) -> Option<Pre
 /// Renumbers `count` lines from the start of the selection. Other items are renumbered only at render time,
 /// because concurrent rewrites of the same number would be concatenated.
 fn renumber(edit: &mut MarkdownEdit, count: usize) {
-    let own: Vec<_> = lines::from(&edit.text, edit.selection.range().start).take(count + 1).collect();
+    let own: Vec<_> = lines::starting_at(&edit.text, edit.selection.range().start).take(count + 1).collect();
     // The indentation and the last number of each open list.
     let mut open: Vec<(usize, Option<u64>)> = Vec::new();
     let mut changes = Vec::new();

@@ -4,10 +4,10 @@ use std::ops::Range;
 
 use pulldown_cmark::{BrokenLink, CodeBlockKind, Event, LinkType, Parser, Tag, TagEnd};
 
-use crate::dialect::{OPTIONS, adapt};
+use crate::dialect::{OPTIONS, apply_dialect};
 use crate::embeds::Embed;
 use crate::lines::{self, Prefix, leading_run_len};
-use crate::tables::{Align, cell_around, cells, content};
+use crate::tables::{Align, cells, content, enclosing_cell};
 
 /// Maximum footnote label length in characters.
 const LABEL_CHARS_MAX: usize = 100;
@@ -108,7 +108,7 @@ pub fn spans(text: &str, wanted: Range<usize>, carets: Option<[usize; 2]>) -> Ve
     let parser = Parser::new_with_broken_link_callback(&text[start..end], OPTIONS, Some(far_link));
     let mut walk =
         SpanBuilder { text: &text[..end], carets, spans: Vec::new(), open: Vec::new(), read: start };
-    for (event, range) in adapt(&text[start..end], parser.into_offset_iter()) {
+    for (event, range) in apply_dialect(&text[start..end], parser.into_offset_iter()) {
         walk.handle_event(event, start + range.start..start + range.end);
     }
     walk.spans
@@ -212,11 +212,11 @@ impl<'a> SpanBuilder<'a> {
                 // Hiding markup would misalign a table's pipes.
                 if let Some(embed) = Embed::parse(&dest_url).filter(|_| !self.open.contains(&Tag::TableCell))
                 {
-                    self.figure(whole, SpanKind::Embed(embed));
+                    self.add_widget(whole, SpanKind::Embed(embed));
                 }
             }
             Tag::Paragraph if self.open.is_empty() && source.eq_ignore_ascii_case("[toc]") => {
-                self.figure(whole, SpanKind::Contents);
+                self.add_widget(whole, SpanKind::Contents);
             }
             Tag::FootnoteDefinition(_) => self.footnote(whole.start, "]:"),
             Tag::Heading { level, .. } => self.heading(whole, level as u8),
@@ -235,7 +235,7 @@ impl<'a> SpanBuilder<'a> {
     }
 
     /// Adds an element that is rendered in place of its source.
-    fn figure(&mut self, whole: Range<usize>, kind: SpanKind) {
+    fn add_widget(&mut self, whole: Range<usize>, kind: SpanKind) {
         while self.spans.pop_if(|span| span.range.start >= whole.start).is_some() {}
         self.add_markup(whole.clone(), SpanKind::Hidden, &whole);
         self.add(whole, kind);
@@ -331,7 +331,7 @@ impl<'a> SpanBuilder<'a> {
     fn quote(&mut self, whole: Range<usize>) {
         let text = self.text;
         let outer = self.open.iter().filter(|tag| matches!(tag.to_end(), TagEnd::BlockQuote(_))).count();
-        for line in lines::from(text, whole.start).take_while(|line| line.start < whole.end) {
+        for line in lines::starting_at(text, whole.start).take_while(|line| line.start < whole.end) {
             let lead = Prefix::parse(&text[line.clone()]).lead;
             // A quote can start after a list marker.
             let first = whole.start.checked_sub(line.start);
@@ -360,7 +360,7 @@ impl<'a> SpanBuilder<'a> {
         let text = self.text;
         let whole = whole.start..lines::at(text, whole.end).end;
         let lines: Vec<_> =
-            lines::from(text, whole.start).take_while(|line| line.start < whole.end).collect();
+            lines::starting_at(text, whole.start).take_while(|line| line.start < whole.end).collect();
         let mut rows: Vec<_> = lines.iter().map(|line| cells(text, line.clone())).collect();
         let columns = rows.first().map_or(0, Vec::len);
         let is_plain = lines.iter().all(|line| text[line.clone()].starts_with('|'))
@@ -376,7 +376,7 @@ impl<'a> SpanBuilder<'a> {
                 let is_beside = is_complete && one == other && [line.start, line.end].contains(&one);
                 index != 1
                     && (is_beside
-                        || cell_around(text, line.clone(), one.min(other)..one.max(other)).is_some())
+                        || enclosing_cell(text, line.clone(), one.min(other)..one.max(other)).is_some())
             })
         });
         if (self.is_shown(&whole) && !is_in_cell)

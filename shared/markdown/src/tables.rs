@@ -78,7 +78,7 @@ pub(crate) fn is_delimiter_row(line: &str) -> bool {
 /// Returns the end of the line that contains a position, or the end of the table if that line is part of a
 /// table.
 pub(crate) fn end_of_block(text: &str, at: usize) -> usize {
-    let rows = lines::from(text, at).take_while(|line| is_row(&text[line.clone()]));
+    let rows = lines::starting_at(text, at).take_while(|line| is_row(&text[line.clone()]));
     rows.last().unwrap_or_else(|| lines::at(text, at)).end
 }
 
@@ -182,9 +182,9 @@ pub(crate) fn delete_column(edit: &mut MarkdownEdit) -> Option<()> {
 /// Keeps the caret in the same cell after another user has moved or deleted rows or columns. `from` is the
 /// caret's position in the old text (`before`), and `to` is its position after the change. Returns `None`
 /// outside tables.
-pub fn follow_cell(before: &str, from: usize, text: &str, to: usize) -> Option<usize> {
+pub fn keep_caret_in_cell(before: &str, from: usize, text: &str, to: usize) -> Option<usize> {
     let (old, new) = (Table::at(before, from)?, Table::at(text, to)?);
-    let cell = cell_around(before, old.rows[old.row].clone(), from..from)?;
+    let cell = enclosing_cell(before, old.rows[old.row].clone(), from..from)?;
     let heading = old.content(before, (0, old.column)).map(|it| &before[it]);
     let is_known = |cell: &Range<usize>| {
         before[old.rows[old.row].clone()].contains(&format!("|{}|", &text[cell.clone()]))
@@ -208,7 +208,7 @@ pub(crate) fn align(edit: &mut MarkdownEdit, align: Align) -> Option<()> {
 }
 
 /// Intercepts Backspace (or Delete, if `forward` is set) when it would remove a cell border.
-pub(crate) fn guard_border(edit: &mut MarkdownEdit, forward: bool) -> Option<()> {
+pub(crate) fn protect_cell_border(edit: &mut MarkdownEdit, forward: bool) -> Option<()> {
     let at = Some(edit.selection.head).filter(|at| *at == edit.selection.anchor)?;
     let table = Table::at(&edit.text, at).filter(|table| table.row != DELIMITER)?;
     let (content, row) = (table.content(&edit.text, (table.row, table.column))?, &table.rows[table.row]);
@@ -230,7 +230,7 @@ pub fn fit_to_table(text: &str, at: usize, inserted: &str) -> Option<String> {
         let gap = if previous == '\n' { "\n" } else { "\n\n" };
         return (!inserted.starts_with(['|', '\n', ' '])).then(|| format!("{gap}{inserted}"));
     }
-    cell_around(text, lines::at(text, at), at..at)?;
+    enclosing_cell(text, lines::at(text, at), at..at)?;
     let escaped = inserted.replace('\n', " ").replace("\\|", "|").replace('|', "\\|");
     let fitted = escaped
         .strip_prefix('\\')
@@ -240,7 +240,7 @@ pub fn fit_to_table(text: &str, at: usize, inserted: &str) -> Option<String> {
 }
 
 /// Returns the cell in a row that contains `range`, unless that cell has no closing pipe yet.
-pub(crate) fn cell_around(text: &str, row: Range<usize>, range: Range<usize>) -> Option<Range<usize>> {
+pub(crate) fn enclosing_cell(text: &str, row: Range<usize>, range: Range<usize>) -> Option<Range<usize>> {
     let mut closed = cells(text, row.clone()).into_iter().filter(|cell| cell.end < row.end);
     closed.find(|cell| cell.start <= range.start && range.end <= cell.end)
 }

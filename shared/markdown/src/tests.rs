@@ -72,13 +72,13 @@ fn run(program: &str, arguments: &[&str], input: &str) -> Value {
 }
 
 /// Runs a task of `doc-service/web/test/markdown-peer.ts` on each input.
-fn in_web_app(task: &str, inputs: impl Into<Value>) -> Value {
+fn run_in_web_app(task: &str, inputs: impl Into<Value>) -> Value {
     run("npm", &["run", "--silent", "markdown-peer"], &json!([task, inputs.into()]).to_string())
 }
 
 #[test]
 fn desktop_and_web_commands_match() {
-    assert_eq!(in_web_app("commands", [()])[0], json!(COMMANDS.map(|(name, _)| name).to_vec()));
+    assert_eq!(run_in_web_app("commands", [()])[0], json!(COMMANDS.map(|(name, _)| name).to_vec()));
 }
 
 /// Parses text with `‸` for a caret, or `«` and `»` for anchor and head.

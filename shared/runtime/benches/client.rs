@@ -17,7 +17,7 @@ const AT_ONCE: usize = 512;
 
 fn main() {
     let folder = TestDir::new("bench");
-    let node = TestNode::redis(folder.path(), &[]);
+    let node = TestNode::start_redis(folder.path(), &[]);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {
         let client = Client::connect(ClientConfig::new(vec![node.address().parse().unwrap()])).await.unwrap();
@@ -75,7 +75,7 @@ async fn messages(client: &Client) {
         }
         tokio::select! {
             Some(answer) = publishing.next() => drop(answer.unwrap()),
-            events = subscription.batch(AT_ONCE) => {
+            events = subscription.next_batch(AT_ONCE) => {
                 assert!(events.iter().all(|event| matches!(event, SubscriptionEvent::Message { .. })));
                 received += events.len();
             }

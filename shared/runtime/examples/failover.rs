@@ -49,12 +49,12 @@ fn keys(cluster: &Cluster, count: usize) -> Vec<String> {
 /// Starts a cluster of three primaries, each with one synced replica, and a node timeout of 1 s.
 fn cluster(program: ServerBinary) -> Cluster {
     let cluster = match program {
-        ServerBinary::Ours => Cluster::ours(3, 1),
-        ServerBinary::Redis => Cluster::redis(3, 1),
+        ServerBinary::Ours => Cluster::start_rustidocs(3, 1),
+        ServerBinary::Redis => Cluster::start_redis(3, 1),
     };
     if program == ServerBinary::Ours {
         for primary in 0..3 {
-            let mut wire = cluster.node(primary).wire();
+            let mut wire = cluster.node(primary).connect();
             wait::until("its replica is in sync", || {
                 let info = wire.call(&["INFO", "replication"]);
                 info.as_str().is_some_and(|info| info.contains("in_sync_copies:2"))
@@ -99,13 +99,13 @@ fn throughput() -> (f64, f64) {
     let port = cluster.node(0).port();
     let (mut one, mut quorum) = (Vec::new(), Vec::new());
     for _ in 0..ROUNDS {
-        one.push(sets(port, &keys, "ONE"));
-        quorum.push(sets(port, &keys, "QUORUM"));
+        one.push(measure_set_rate(port, &keys, "ONE"));
+        quorum.push(measure_set_rate(port, &keys, "QUORUM"));
     }
     (median(&mut one), median(&mut quorum))
 }
 
-fn sets(port: u16, keys: &[String], consistency: &str) -> f64 {
+fn measure_set_rate(port: u16, keys: &[String], consistency: &str) -> f64 {
     let (stop, done) = (AtomicBool::new(false), AtomicUsize::new(0));
     thread::scope(|scope| {
         for client in 0..CLIENTS {

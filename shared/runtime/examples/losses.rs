@@ -73,8 +73,8 @@ fn main() {
 /// Returns the number of acknowledged writes that were lost.
 fn measure(case: Scenario, (name, program, consistency): (&str, ServerBinary, Option<&'static str>)) -> i64 {
     let mut cluster = match program {
-        ServerBinary::Ours => Cluster::ours(3, 1),
-        ServerBinary::Redis => Cluster::redis(3, 1),
+        ServerBinary::Ours => Cluster::start_rustidocs(3, 1),
+        ServerBinary::Redis => Cluster::start_redis(3, 1),
     };
     let in_sync = if program == ServerBinary::Ours { "in_sync_copies:2" } else { "state=online" };
     wait::until("the replica is in sync", || replication(&cluster, 0).contains(in_sync));
@@ -115,7 +115,7 @@ fn measure(case: Scenario, (name, program, consistency): (&str, ServerBinary, Op
         }
     }
     let answered: Vec<i64> = clients.into_iter().map(|client| client.join().expect("a client")).collect();
-    let mut wire = cluster.node(if elected { 3 } else { 0 }).wire();
+    let mut wire = cluster.node(if elected { 3 } else { 0 }).connect();
     let there = keys.iter().map(|key| {
         let mut value = wire.call(&["GET", key]);
         wait::until("the cluster should be serving requests", || {
@@ -131,7 +131,7 @@ fn measure(case: Scenario, (name, program, consistency): (&str, ServerBinary, Op
 }
 
 fn replication(cluster: &Cluster, node: usize) -> String {
-    cluster.node(node).wire().call(&["INFO", "replication"]).as_str().unwrap_or_default().to_owned()
+    cluster.node(node).connect().call(&["INFO", "replication"]).as_str().unwrap_or_default().to_owned()
 }
 
 fn is_primary(cluster: &Cluster, node: usize) -> bool {

@@ -96,15 +96,17 @@ fn fill(wire: &mut BlockingConnection) {
 }
 
 fn id(cluster: &Cluster, node: usize) -> String {
-    cluster.node(node).wire().call(&["CLUSTER", "MYID"]).as_str().expect("its name").to_owned()
+    cluster.node(node).connect().call(&["CLUSTER", "MYID"]).as_str().expect("its name").to_owned()
 }
 
 async fn measure(way: MigrationMethod) -> MigrationResult {
     let cluster = match way {
-        MigrationMethod::Stream | MigrationMethod::RedisCli(ServerBinary::Ours) => Cluster::ours(3, 0),
-        MigrationMethod::RedisCli(ServerBinary::Redis) => Cluster::redis(3, 0),
+        MigrationMethod::Stream | MigrationMethod::RedisCli(ServerBinary::Ours) => {
+            Cluster::start_rustidocs(3, 0)
+        }
+        MigrationMethod::RedisCli(ServerBinary::Redis) => Cluster::start_redis(3, 0),
     };
-    fill(&mut cluster.node(0).wire());
+    fill(&mut cluster.node(0).connect());
     let client = Client::connect_url(&cluster.url()).await.expect("a client");
     let stop = Arc::new(AtomicBool::new(false));
     let slowest_us = Arc::new(AtomicU64::new(0));
@@ -120,7 +122,7 @@ async fn measure(way: MigrationMethod) -> MigrationResult {
     let began = Instant::now();
     let (source, target) = (id(&cluster, 0), id(&cluster, 1));
     let address = cluster.node(0).address();
-    let mut control = cluster.node(0).wire();
+    let mut control = cluster.node(0).connect();
     let moved = task::spawn(async move {
         tokio::task::spawn_blocking(move || match way {
             MigrationMethod::Stream => {

@@ -35,7 +35,7 @@ fn main() {
         let mut rounds = [Vec::new(), Vec::new()];
         for _ in 0..ROUNDS {
             for (cluster, figures) in clusters.iter().zip(&mut rounds) {
-                figures.push(round(cluster, pipeline, messages));
+                figures.push(measure_cpu_per_message(cluster, pipeline, messages));
             }
         }
         let mut ratios: Vec<f64> =
@@ -53,10 +53,10 @@ fn median(figures: &mut [f64]) -> f64 {
 }
 
 /// Returns the CPU time per message across all nodes, in microseconds.
-fn round(cluster: &Cluster, pipeline: usize, messages: usize) -> f64 {
-    let mut subscriber = cluster.node(1).wire();
+fn measure_cpu_per_message(cluster: &Cluster, pipeline: usize, messages: usize) -> f64 {
+    let mut subscriber = cluster.node(1).connect();
     subscriber.call(&["SUBSCRIBE", "channel"]);
-    let mut publisher = cluster.node(0).wire();
+    let mut publisher = cluster.node(0).connect();
     let payload = "x".repeat(MESSAGE_BYTES);
     let mut requests = Vec::new();
     (0..pipeline).for_each(|_| write::request(&mut requests, &["PUBLISH", "channel", &payload]));

@@ -158,7 +158,7 @@ impl SheetAction {
     /// Returns the number of cells that the action clears as a side effect.
     pub fn discarded_cell_count(&self, sheet: &Sheet) -> usize {
         let SheetAction::Merge(range) = self else { return 0 };
-        sheet.lost_by_merging(sheet.merged().expand_range(*range))
+        sheet.count_cells_lost_in_merge(sheet.merged_ranges().expand_range(*range))
     }
 }
 
@@ -170,7 +170,7 @@ impl SheetDocument {
     /// Propagates the error of the underlying method, such as [`Self::type_into`] for [`SheetAction::Type`].
     pub fn apply_action(&mut self, sheet: &str, action: &SheetAction) -> Result<SheetEdit, EditError> {
         match action {
-            SheetAction::Type(at, text) => self.type_into(sheet, *at, text),
+            SheetAction::Type(at, text) => self.enter_input(sheet, *at, text),
             SheetAction::Clear(range) => self.clear(sheet, self.expand_to_merged_cells(sheet, *range)),
             SheetAction::Fill(range, axis) => self.fill(sheet, *range, *axis),
             SheetAction::Toggle(selection, font) => self.toggle(sheet, selection, *font),
@@ -200,10 +200,10 @@ impl SheetDocument {
             SheetAction::AddSheet => self.add_sheet(None).map(|(_, edit)| edit),
             SheetAction::RenameSheet(name) => self.rename_sheet(sheet, name),
             SheetAction::DeleteSheet => self.delete_sheet(sheet),
-            SheetAction::ChangeSheet(change) => self.change_sheet(sheet, change),
+            SheetAction::ChangeSheet(change) => self.change_sheet_setting(sheet, change),
             SheetAction::MakeTable(range) => self.create_table(sheet, *range),
             SheetAction::Replace(replacement) => self.replace(sheet, replacement),
-            SheetAction::NameCells(range, name) => self.name_cells(sheet, *range, name),
+            SheetAction::NameCells(range, name) => self.define_named_range(sheet, *range, name),
             SheetAction::DefineName(name, formula) => self.define_name(sheet, name, formula),
             SheetAction::Note(at, author, text) => self.write_note(sheet, *at, author, text),
             SheetAction::DeleteNotes(range) => self.delete_notes(sheet, *range),
@@ -231,7 +231,7 @@ impl SheetDocument {
 
     /// Expands the range to fully cover any merged cells.
     fn expand_to_merged_cells(&self, sheet: &str, range: CellRange) -> CellRange {
-        self.workbook().sheet(sheet).map_or(range, |sheet| sheet.merged().expand_range(range))
+        self.workbook().sheet(sheet).map_or(range, |sheet| sheet.merged_ranges().expand_range(range))
     }
 
     fn fill(&mut self, sheet: &str, range: CellRange, axis: Axis) -> Result<SheetEdit, EditError> {
@@ -247,7 +247,7 @@ impl SheetDocument {
         if first == last {
             // The first row or column has no predecessor to fill from, so it is left unchanged.
             let lines = self.workbook().sheet(sheet).ok_or(EditError::NoSheet)?.dimension(axis);
-            *first = lines.unfiltered(0..*first).next_back().unwrap_or(*first);
+            *first = lines.unfiltered_positions(0..*first).next_back().unwrap_or(*first);
         } else {
             *start += 1;
         }

@@ -80,7 +80,7 @@ fn base(kind: DocumentKind) -> Vec<u8> {
         DocumentKind::Sheet => {
             let mut sheet = SheetDocument::new(ANA).expect("a new sheet");
             for (col, typed) in ["1", "text", "=SUM(A1:B2)"].iter().enumerate() {
-                sheet.type_into(FIRST_SHEET, Position { row: 1, col }, typed).expect("an edit");
+                sheet.enter_input(FIRST_SHEET, Position { row: 1, col }, typed).expect("an edit");
             }
             sheet.document().snapshot().expect("a snapshot")
         }
@@ -118,7 +118,7 @@ fn valid_edit(document: Document) -> Option<Vec<u8>> {
         }
         DocumentKind::Sheet => {
             let mut sheet = SheetDocument::from_document(document).expect("a sheet");
-            let edit = sheet.type_into(FIRST_SHEET, Position { row: 1, col: 1 }, "ok").ok()?;
+            let edit = sheet.enter_input(FIRST_SHEET, Position { row: 1, col: 1 }, "ok").ok()?;
             edit.updates.into_iter().next()
         }
     }
@@ -138,10 +138,10 @@ pub fn formulas_round_trip(pieces: &[(String, u16)]) {
     let _ = formula::to_absolute(&typed);
     formula::to_display(&typed, document.workbook(), Some(FIRST_SHEET));
     let at = Position { row: 2, col: 3 };
-    let Ok(_) = document.type_into(FIRST_SHEET, at, &typed) else { return };
+    let Ok(_) = document.enter_input(FIRST_SHEET, at, &typed) else { return };
     let shown = displayed_formula(&document, at);
     if shown.len() <= FORMULA_BYTES_MAX {
-        document.type_into(FIRST_SHEET, at, &shown).expect("displayed values should be valid input");
+        document.enter_input(FIRST_SHEET, at, &shown).expect("displayed values should be valid input");
         assert_eq!(self::displayed_formula(&document, at), shown, "{typed}");
     }
 }

@@ -58,7 +58,7 @@ impl Locale {
     pub fn from_environment(variable: impl Fn(&str) -> Option<String>) -> Locale {
         let country = |category: &str| {
             let named = ["LC_ALL", category, "LANG"].into_iter().filter_map(&variable);
-            country(&named.into_iter().find(|name| !name.is_empty()).unwrap_or_default())
+            locale_or_default(&named.into_iter().find(|name| !name.is_empty()).unwrap_or_default())
         };
         Locale::from_categories(country("LC_NUMERIC"), country("LC_TIME"), country("LC_MONETARY"))
     }
@@ -70,8 +70,7 @@ impl Locale {
 
     /// Looks up a locale such as `de_DE` or `de-DE`. Returns `None` for an unknown language.
     pub fn try_from_name(name: &str) -> Option<Locale> {
-        find_country(&name.replace('-', "_"))
-            .map(|country| Locale::from_categories(country, country, country))
+        find_locale(&name.replace('-', "_")).map(|country| Locale::from_categories(country, country, country))
     }
 
     /// Returns the locale name, such as `de_DE`. If the settings come from several locales, returns the name
@@ -84,7 +83,7 @@ impl Locale {
         let decimal = locale_match!(numeric => LC_NUMERIC::DECIMAL_POINT).chars().next().unwrap_or('.');
         let thousands = locale_match!(numeric => LC_NUMERIC::THOUSANDS_SEP).chars().next();
         let grouping = locale_match!(numeric => LC_NUMERIC::GROUPING);
-        let (order, date_separator) = date_order(locale_match!(time => LC_TIME::D_FMT));
+        let (order, date_separator) = parse_date_order(locale_match!(time => LC_TIME::D_FMT));
         let usual = if decimal == '.' { ',' } else { '.' };
         Locale {
             decimal,
@@ -124,11 +123,11 @@ impl Locale {
     }
 }
 
-fn country(name: &str) -> Country {
-    find_country(name).unwrap_or(Country::en_US)
+fn locale_or_default(name: &str) -> Country {
+    find_locale(name).unwrap_or(Country::en_US)
 }
 
-fn find_country(name: &str) -> Option<Country> {
+fn find_locale(name: &str) -> Option<Country> {
     let name = name.split('.').next().unwrap_or_default();
     let plain = name.split('@').next().unwrap_or_default();
     // A bare language, or one with an unsupported region, uses its default region: `de` means `de_DE`.
@@ -140,7 +139,7 @@ fn find_country(name: &str) -> Option<Country> {
 }
 
 /// Parses a date format such as `%d.%m.%Y` (strftime).
-fn date_order(format: &str) -> (DateOrder, char) {
+fn parse_date_order(format: &str) -> (DateOrder, char) {
     let format = match format {
         "%D" => "%m/%d/%y",
         "%F" => "%Y-%m-%d",

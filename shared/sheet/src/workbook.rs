@@ -91,14 +91,14 @@ impl Workbook {
     }
 
     /// Returns the first visible sheet, or the first sheet if concurrent edits have hidden them all.
-    pub fn first_visible(&self) -> Option<&Sheet> {
+    pub fn first_visible_sheet(&self) -> Option<&Sheet> {
         self.sheets.iter().find(|sheet| !sheet.properties.hidden).or(self.sheets.first())
     }
 
     /// Returns true if the sheet exists and is visible.
     pub fn is_visible(&self, id: &str) -> bool {
         self.sheet(id).is_some_and(|sheet| !sheet.properties.hidden)
-            || self.first_visible().is_some_and(|first| *first.id == *id)
+            || self.first_visible_sheet().is_some_and(|first| *first.id == *id)
     }
 
     /// Returns true if iterative calculation is enabled.
@@ -112,7 +112,7 @@ impl Workbook {
     }
 
     /// Looks up a sheet by display name, ignoring case.
-    pub fn sheet_named(&self, name: &str) -> Option<&Sheet> {
+    pub fn sheet_by_name(&self, name: &str) -> Option<&Sheet> {
         let name = name.to_lowercase();
         self.sheets.iter().find(|sheet| sheet.name.to_lowercase() == name)
     }
@@ -305,7 +305,7 @@ impl Sheet {
     }
 
     /// Returns the number of non-empty cells.
-    pub fn filled_cells(&self) -> usize {
+    pub fn filled_cell_count(&self) -> usize {
         self.cells.len()
     }
 
@@ -327,13 +327,14 @@ impl Sheet {
 
     /// Returns the merged ranges at their current positions. A range is omitted if any cell other than its
     /// first has content. This can happen if one user sorts or fills cells while another merges them.
-    pub fn merged(&self) -> &Merges {
+    pub fn merged_ranges(&self) -> &Merges {
         &self.merged
     }
 
     /// Recomputes merge positions after merges, rows or columns change.
     pub(super) fn update_merge_positions(&mut self) {
-        self.placed_merges = Merges::new(self.merges.values().filter_map(|corners| self.range_of(*corners)));
+        self.placed_merges =
+            Merges::new(self.merges.values().filter_map(|corners| self.range_from_corners(*corners)));
         self.update_visible_merges();
     }
 
@@ -355,7 +356,7 @@ impl Sheet {
     /// the result changed.
     pub(super) fn update_visible_merges(&mut self) -> bool {
         let merges = &self.placed_merges;
-        let size = merges.iter().map(|range| range.cells()).fold(0, usize::saturating_add);
+        let size = merges.iter().map(|range| range.cell_count()).fold(0, usize::saturating_add);
         let mut filled: Vec<Position> = if size <= self.cells.len() {
             let inside = merges.iter().flat_map(CellRange::positions);
             inside.filter(|at| self.cell_at(at.row, at.col).is_some()).collect()
@@ -381,7 +382,7 @@ impl Sheet {
     }
 
     /// Returns true if changing one cell can affect the formatting of others.
-    pub fn compares_cells(&self) -> bool {
+    pub fn has_cross_cell_rules(&self) -> bool {
         self.rules.iter().any(|stored| stored.rule.test.compares_cells())
     }
 
@@ -399,7 +400,7 @@ impl Sheet {
     pub(super) fn update_rule_ranges(&mut self) {
         let mut rules: Vec<(f64, StoredRule)> = Vec::new();
         for (id, kept) in &self.kept_rules {
-            if let Some(range) = self.range_of(kept.corners) {
+            if let Some(range) = self.range_from_corners(kept.corners) {
                 rules.push((kept.order, StoredRule { id: id.clone(), range, rule: kept.rule.clone() }));
             }
         }
@@ -440,7 +441,7 @@ impl Sheet {
     }
 
     /// Returns the stored form of a range that is not part of a formula. The result can include a growth tag.
-    pub(super) fn corners(&self, range: CellRange, tag: Option<String>) -> Option<String> {
+    pub(super) fn stored_corners(&self, range: CellRange, tag: Option<String>) -> Option<String> {
         let [left, right] = self.cols.anchors(range.first_col, range.last_col, "")?;
         let [top, bottom] = self.rows.anchors(range.first_row, range.last_row, &left)?;
         let bottom = tag.map_or_else(|| bottom.to_string(), |tag| anchor::with_tag(&bottom, &tag));
@@ -448,7 +449,7 @@ impl Sheet {
     }
 
     /// Returns the range between two stored corners, ignoring deleted rows and columns.
-    pub(super) fn range_of(&self, (one, other): (CellKey, CellKey)) -> Option<CellRange> {
+    pub(super) fn range_from_corners(&self, (one, other): (CellKey, CellKey)) -> Option<CellRange> {
         let (first_row, last_row) = self.rows.anchored_span((one.row, other.row), &self.cols.id(one.col))?;
         let (first_col, last_col) = self.cols.span(one.col, other.col)?;
         Some(CellRange { first_row, first_col, last_row, last_col })
@@ -460,7 +461,7 @@ impl Sheet {
         let is_alike = self.cols.order() == before.cols.order()
             && (&self.row_styles, &self.col_styles, &self.whole_style)
                 == (&before.row_styles, &before.col_styles, &before.whole_style);
-        let moved = self.rows.order().difference(before.rows.order()).map(|(first, _)| first);
+        let moved = self.rows.order().differing_span(before.rows.order()).map(|(first, _)| first);
         let changed =
             [self.cells.differences(&before.cells), self.styles.differences(&before.styles)].concat();
         let mut found = Vec::new();
@@ -489,7 +490,7 @@ impl Sheet {
             ends.into_iter().fold((0, 0), |(rows, cols), (row, col)| (rows.max(row), cols.max(col)));
         let end = |lines: &Dimension, styles: &BTreeMap<DimensionKey, Style>| {
             let styled = styles.keys().filter_map(|line| lines.position(*line)).max();
-            let said = lines.with_attributes().last().map(|(position, _)| *position);
+            let said = lines.iter_attributes().last().map(|(position, _)| *position);
             let grouped = lines.groups().iter().map(|group| group.last).max();
             styled.max(said).max(grouped).map_or(0, |last| last + 1)
         };

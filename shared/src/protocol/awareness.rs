@@ -126,7 +126,7 @@ impl Awareness {
     /// Sets the local client's JSON state. Pass `None` when the client leaves. Returns the update to send.
     pub fn set(&mut self, own: ClientId, state: Option<String>, now_ms: u64) -> Vec<u8> {
         // Start at 1: y-protocols gives unknown clients clock 0, so a state with that clock would not be new.
-        let clock = self.clients.get(&own).map_or(1, |entry| next(entry.clock));
+        let clock = self.clients.get(&own).map_or(1, |entry| next_clock(entry.clock));
         self.clients.insert(own, ClientState { clock, state, last_seen_ms: now_ms });
         self.encode(&[own])
     }
@@ -218,11 +218,11 @@ impl Awareness {
             && let Some(entry) = self.clients.get_mut(&client)
             && entry.state.is_some()
         {
-            entry.clock = next(clock);
+            entry.clock = next_clock(clock);
             changes.updated.push(client);
             return;
         }
-        if !self.has_room(client, state) {
+        if !self.has_capacity(client, state) {
             return;
         }
         let known = self.clients.get(&client);
@@ -241,7 +241,7 @@ impl Awareness {
 
     /// Returns true if a state fits. A small state needs only a client slot. Large states must also fit in a
     /// shared budget.
-    fn has_room(&self, client: ClientId, state: &str) -> bool {
+    fn has_capacity(&self, client: ClientId, state: &str) -> bool {
         let is_large = |state: &str| state.len() > AWARENESS_BYTES_MAX / AWARENESS_CLIENTS_MAX / 2;
         if is_large(state) {
             let others = self.clients.iter().filter(|(other, _)| **other != client);
@@ -302,7 +302,7 @@ fn encode_entries(entries: &[(ClientId, &ClientState)]) -> Vec<u8> {
 }
 
 /// Returns the next clock value. Saturates at the maximum, because peers cannot decode a higher value.
-fn next(clock: u64) -> u64 {
+fn next_clock(clock: u64) -> u64 {
     (clock + 1).min(NUMBER_MAX)
 }
 

@@ -35,7 +35,7 @@ pub const PART_BYTES_MAX: usize = 8 * 1024;
 const _: () = assert!(EVERY.as_millis() * 2 < SILENCE_MAX.as_millis());
 
 /// Splits a message into fragments, one per frame. The caller must send an empty frame after the last one.
-pub fn parts(message: &[u8]) -> impl Iterator<Item = Bytes> {
+pub fn split_into_fragments(message: &[u8]) -> impl Iterator<Item = Bytes> {
     message.chunks(PART_BYTES_MAX).map(|part| [&[PART], part].concat().into())
 }
 
@@ -73,7 +73,7 @@ mod tests {
     #[test]
     fn reassembles_fragments_interleaved_with_heartbeats() {
         let (message, mut arrived) = (vec![PART; 2 * PART_BYTES_MAX + 1], MessageAssembler::default());
-        for frame in parts(&message).chain([Bytes::from_static(PULSE)]) {
+        for frame in split_into_fragments(&message).chain([Bytes::from_static(PULSE)]) {
             assert_eq!(arrived.push_frame(frame), Ok(None));
         }
         assert_eq!(arrived.push_frame(Bytes::new()), Ok(Some(message.into())));
@@ -83,6 +83,6 @@ mod tests {
     #[test]
     fn unterminated_message_hits_the_size_limit() {
         let (message, mut arrived) = (vec![0; MESSAGE_BYTES_MAX + 1], MessageAssembler::default());
-        assert!(parts(&message).any(|frame| arrived.push_frame(frame) == Err(TooLong)));
+        assert!(split_into_fragments(&message).any(|frame| arrived.push_frame(frame) == Err(TooLong)));
     }
 }

@@ -84,13 +84,13 @@ impl<'a> Message<'a> {
     /// # Errors
     ///
     /// Returns [`InvalidMessage::TooLong`] if the message exceeds [`MESSAGE_BYTES_MAX`] bytes. Also returns
-    /// any error from [`Self::decode_long`].
+    /// any error from [`Self::decode_unbounded`].
     pub fn decode(frame: &'a [u8]) -> Result<Message<'a>, InvalidMessage> {
         let (frame, _) = split_author(frame);
         if frame.len() > MESSAGE_BYTES_MAX {
             return Err(InvalidMessage::TooLong);
         }
-        Message::decode_long(frame)
+        Message::decode_unbounded(frame)
     }
 
     /// Decodes one message of any length.
@@ -99,7 +99,7 @@ impl<'a> Message<'a> {
     ///
     /// Returns [`InvalidMessage::Kind`] if the message type is unknown, [`InvalidMessage::Encoding`] if the
     /// message is malformed, or [`InvalidMessage::Trailing`] if it has trailing bytes.
-    pub fn decode_long(frame: &'a [u8]) -> Result<Message<'a>, InvalidMessage> {
+    pub fn decode_unbounded(frame: &'a [u8]) -> Result<Message<'a>, InvalidMessage> {
         let mut reader = Lib0Reader::new(frame);
         let message = match reader.number()? {
             SYNC => match reader.number()? {
@@ -189,26 +189,26 @@ impl<'a> Message<'a> {
 
 /// Encodes an edit for its document's channel: a [`Message::Update`] followed by the author as a JSON object.
 /// y-protocols readers stop at the end of the message. `author` is empty if unknown.
-pub fn with_author(update: &[u8], author: &[u8]) -> Vec<u8> {
+pub fn encode_with_author(update: &[u8], author: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(update.len() + author.len() + 12);
     Message::Update(update).encode_into(&mut out);
     out.extend_from_slice(author);
     out
 }
 
-/// Splits the output of [`with_author`] into message and author. Any other input yields an empty author.
+/// Splits the output of [`encode_with_author`] into message and author. Any other input yields an empty author.
 pub fn split_author(payload: &[u8]) -> (&[u8], &[u8]) {
     let mut reader = Lib0Reader::new(payload);
     let is_edit =
         reader.number() == Ok(SYNC) && reader.number() == Ok(UPDATE) && reader.byte_string().is_ok();
     match payload.split_at(reader.position()) {
-        (message, author) if is_edit && is_author(author) => (message, author),
+        (message, author) if is_edit && is_valid_author_suffix(author) => (message, author),
         _ => (payload, &[]),
     }
 }
 
 /// Returns true if the bytes are a valid author suffix for an edit.
-pub fn is_author(bytes: &[u8]) -> bool {
+pub fn is_valid_author_suffix(bytes: &[u8]) -> bool {
     bytes.len() <= AUTHOR_BYTES_MAX && bytes.starts_with(b"{")
 }
 
@@ -242,11 +242,11 @@ mod tests {
 
     #[test]
     fn author_suffix_is_allowed_only_in_pubsub_messages() {
-        let payload = with_author(&[0, 0], br#"{"name":"Ana"}"#);
+        let payload = encode_with_author(&[0, 0], br#"{"name":"Ana"}"#);
         assert_eq!(split_author(&payload), (&[0, 2, 2, 0, 0][..], &br#"{"name":"Ana"}"#[..]));
         assert_eq!(Message::decode(&payload), Ok(Message::Update(&[0, 0])));
         assert_eq!(
-            Message::decode_long(&payload),
+            Message::decode_unbounded(&payload),
             Err(InvalidMessage::Trailing(14)),
             "no client names an author"
         );

@@ -28,7 +28,7 @@ impl StateVector {
     }
 
     /// Advances a client's clock to `clock`, unless it is already higher.
-    pub fn raise(&mut self, client: ClientId, clock: u32) {
+    pub fn advance(&mut self, client: ClientId, clock: u32) {
         if clock > 0 {
             let known = self.0.entry(client).or_insert(clock);
             *known = clock.max(*known);
@@ -38,7 +38,7 @@ impl StateVector {
     /// Merges `other` into this vector, keeping the higher clock for each client.
     pub fn merge(&mut self, other: &StateVector) {
         for (client, clock) in other.iter() {
-            self.raise(client, clock);
+            self.advance(client, clock);
         }
     }
 
@@ -84,7 +84,7 @@ impl StateVector {
         let mut vector = StateVector::new();
         for _ in 0..reader.count(2)? {
             let client = reader.number()?;
-            vector.raise(client, reader.number_u32()?);
+            vector.advance(client, reader.number_u32()?);
         }
         Ok(vector)
     }
@@ -93,7 +93,7 @@ impl StateVector {
 impl FromIterator<(ClientId, u32)> for StateVector {
     fn from_iter<I: IntoIterator<Item = (ClientId, u32)>>(clocks: I) -> StateVector {
         let mut vector = StateVector::new();
-        clocks.into_iter().for_each(|(client, clock)| vector.raise(client, clock));
+        clocks.into_iter().for_each(|(client, clock)| vector.advance(client, clock));
         vector
     }
 }

@@ -43,7 +43,7 @@ impl BoundaryScanner {
     /// Returns [`ProtocolError`] if the reply is malformed, too large or nested too deeply.
     pub fn find(&mut self, buf: &[u8], protocol: Protocol) -> Result<BoundaryStatus, ProtocolError> {
         while let Some(due) = self.due.last_mut() {
-            let (next, inside) = match element(buf, self.at, protocol)? {
+            let (next, inside) = match parse_element(buf, self.at, protocol)? {
                 Element::Incomplete { needed } if needed > REPLY_BYTES_MAX => {
                     return Err(ProtocolError::ReplyTooLong);
                 }
@@ -97,7 +97,7 @@ enum Element {
 
 /// Parses the element at `at`: a complete scalar or an aggregate header.
 #[inline]
-fn element(buf: &[u8], at: usize, protocol: Protocol) -> Result<Element, ProtocolError> {
+fn parse_element(buf: &[u8], at: usize, protocol: Protocol) -> Result<Element, ProtocolError> {
     let Some(&kind) = buf.get(at) else { return Ok(Element::Incomplete { needed: at + 1 }) };
     let three = protocol == Protocol::Resp3;
     match kind {
@@ -113,7 +113,7 @@ fn element(buf: &[u8], at: usize, protocol: Protocol) -> Result<Element, Protoco
     match kind {
         b'$' | b'*' if !three && line == b"-1" => Ok(Element::Scalar { next }),
         b'$' | b'!' | b'=' => {
-            let bytes = number(line)?;
+            let bytes = parse_length(line)?;
             if bytes > BULK_BYTES_MAX {
                 return Err(ProtocolError::BulkLength);
             }
@@ -124,9 +124,9 @@ fn element(buf: &[u8], at: usize, protocol: Protocol) -> Result<Element, Protoco
                 Some(_) => Err(ProtocolError::ExpectedCrlf),
             }
         }
-        b'*' | b'~' | b'>' => Ok(Element::Aggregate { count: number(line)?, next }),
-        b'%' => Ok(Element::Aggregate { count: number(line)?.saturating_mul(2), next }),
-        b'|' => Ok(Element::Attribute { count: number(line)?.saturating_mul(2), next }),
+        b'*' | b'~' | b'>' => Ok(Element::Aggregate { count: parse_length(line)?, next }),
+        b'%' => Ok(Element::Aggregate { count: parse_length(line)?.saturating_mul(2), next }),
+        b'|' => Ok(Element::Attribute { count: parse_length(line)?.saturating_mul(2), next }),
         _ => Ok(Element::Scalar { next }),
     }
 }
@@ -149,7 +149,7 @@ fn line(buf: &[u8], from: usize) -> Result<Option<(&[u8], usize)>, ProtocolError
 
 /// Parses a length: digits only, no sign.
 #[inline]
-fn number(line: &[u8]) -> Result<usize, ProtocolError> {
+fn parse_length(line: &[u8]) -> Result<usize, ProtocolError> {
     if line.is_empty() {
         return Err(ProtocolError::ReplyLine);
     }

@@ -20,14 +20,14 @@ pub fn split(line: &[u8], scratch: &mut Vec<u8>, args: &mut Vec<Range<usize>>) -
     let mut rest = line.trim_ascii_start();
     while !rest.is_empty() {
         let start = scratch.len();
-        rest = word(rest, scratch)?.trim_ascii_start();
+        rest = read_word(rest, scratch)?.trim_ascii_start();
         args.push(start..scratch.len());
     }
     Ok(())
 }
 
 /// Appends the first argument to `out` and returns the rest of the line.
-fn word<'a>(mut rest: &'a [u8], out: &mut Vec<u8>) -> Result<&'a [u8], ProtocolError> {
+fn read_word<'a>(mut rest: &'a [u8], out: &mut Vec<u8>) -> Result<&'a [u8], ProtocolError> {
     loop {
         match rest {
             [] => return Ok(rest),

@@ -69,7 +69,7 @@ impl RequestLimits {
         unauthenticated: true,
     };
 
-    fn too_many(&self, count: usize) -> ProtocolError {
+    fn too_many_args_error(&self, count: usize) -> ProtocolError {
         if self.unauthenticated && count <= REQUEST_ARGS_MAX {
             ProtocolError::ArgumentCountUnauthenticated
         } else {
@@ -77,7 +77,7 @@ impl RequestLimits {
         }
     }
 
-    fn too_long(&self, bytes: usize) -> ProtocolError {
+    fn too_long_error(&self, bytes: usize) -> ProtocolError {
         if self.unauthenticated && bytes <= BULK_BYTES_MAX {
             ProtocolError::BulkLengthUnauthenticated
         } else {
@@ -110,8 +110,8 @@ pub fn decode_with_limits(
     args.clear();
     match buf.first() {
         None => Ok(DecodedRequest::Incomplete { needed: 1 }),
-        Some(b'*') => array(bounds, buf, args),
-        Some(_) => inline(buf),
+        Some(b'*') => decode_array(bounds, buf, args),
+        Some(_) => decode_inline(buf),
     }
 }
 
@@ -121,19 +121,19 @@ const BULK_BYTES_MIN: usize = 6;
 /// Maximum size of a valid length line, which consists of a sign, 19 digits and a CR.
 const LENGTH_LINE_BYTES_MAX: usize = 21;
 
-fn array(
+fn decode_array(
     bounds: &RequestLimits,
     buf: &[u8],
     args: &mut Vec<Range<usize>>,
 ) -> Result<DecodedRequest, ProtocolError> {
-    let (count, mut at) = match length(buf, 1, ProtocolError::ArgumentCount)? {
+    let (count, mut at) = match read_length(buf, 1, ProtocolError::ArgumentCount)? {
         Length::Incomplete => return Ok(DecodedRequest::Incomplete { needed: buf.len() + 1 }),
         // Like redis-server, treat *-1 the same as *0 and ignore the request.
         Length::Negative { next } => return Ok(DecodedRequest::Request { consumed: next }),
         Length::Is { value, next } => (value, next),
     };
     if count > bounds.args_max {
-        return Err(bounds.too_many(count));
+        return Err(bounds.too_many_args_error(count));
     }
     // Do not trust the declared argument count when allocating. Cap it based on the number of bytes buffered.
     args.reserve(count.min((buf.len() - at) / BULK_BYTES_MIN));
@@ -144,7 +144,7 @@ fn array(
             Some(b'$') => {}
             Some(&other) => return Err(ProtocolError::ExpectedBulk(other)),
         }
-        let (bytes, start) = match length(buf, at + 1, ProtocolError::BulkLength)? {
+        let (bytes, start) = match read_length(buf, at + 1, ProtocolError::BulkLength)? {
             Length::Incomplete => {
                 return Ok(DecodedRequest::Incomplete { needed: retry_threshold(buf, at + rest_min) });
             }
@@ -152,7 +152,7 @@ fn array(
             Length::Is { value, next } => (value, next),
         };
         if bytes > bounds.bulk_bytes_max {
-            return Err(bounds.too_long(bytes));
+            return Err(bounds.too_long_error(bytes));
         }
         let end = start + bytes;
         match buf.get(end..end + 2) {
@@ -183,7 +183,7 @@ enum Length {
 
 /// Reads the number at `from`, up to its CRLF. Returns the error `bad` if it is not a number.
 #[inline]
-fn length(buf: &[u8], from: usize, bad: ProtocolError) -> Result<Length, ProtocolError> {
+fn read_length(buf: &[u8], from: usize, bad: ProtocolError) -> Result<Length, ProtocolError> {
     let mut value = 0_usize;
     let mut at = from;
     let negative = buf.get(from) == Some(&b'-');
@@ -210,7 +210,7 @@ fn length(buf: &[u8], from: usize, bad: ProtocolError) -> Result<Length, Protoco
     }
 }
 
-fn inline(buf: &[u8]) -> Result<DecodedRequest, ProtocolError> {
+fn decode_inline(buf: &[u8]) -> Result<DecodedRequest, ProtocolError> {
     let seen = &buf[..buf.len().min(INLINE_BYTES_MAX)];
     match seen.iter().position(|&byte| byte == b'\n') {
         Some(end) => {
@@ -236,7 +236,7 @@ mod tests {
         }
     }
 
-    fn needed(bytes: &[u8]) -> usize {
+    fn bytes_needed(bytes: &[u8]) -> usize {
         match decode(bytes, &mut Vec::new()) {
             Ok(DecodedRequest::Incomplete { needed }) => needed,
             other => panic!("{other:?}"),
@@ -257,12 +257,12 @@ mod tests {
 
     #[test]
     fn size_hint_never_overestimates() {
-        assert_eq!(needed(b""), 1);
-        assert_eq!(needed(b"*2\r"), 4);
-        assert_eq!(needed(b"*2\r\n"), 5);
-        assert_eq!(needed(b"*1\r\n$1000\r\nabc"), 11 + 1_000 + 2);
-        assert_eq!(needed(b"*3\r\n$1000\r\nabc"), 11 + 1_000 + 2);
-        assert_eq!(needed(b"GET k"), 6);
+        assert_eq!(bytes_needed(b""), 1);
+        assert_eq!(bytes_needed(b"*2\r"), 4);
+        assert_eq!(bytes_needed(b"*2\r\n"), 5);
+        assert_eq!(bytes_needed(b"*1\r\n$1000\r\nabc"), 11 + 1_000 + 2);
+        assert_eq!(bytes_needed(b"*3\r\n$1000\r\nabc"), 11 + 1_000 + 2);
+        assert_eq!(bytes_needed(b"GET k"), 6);
     }
 
     #[test]

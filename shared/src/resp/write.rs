@@ -142,7 +142,7 @@ pub fn request<B: BufMut, A: AsRef<[u8]>>(out: &mut B, args: &[A]) {
 }
 
 /// Number of bytes that [`bulk`] writes for a string of this length.
-pub fn bulk_bytes(length: usize) -> usize {
+pub fn bulk_encoded_len(length: usize) -> usize {
     let digits = length.checked_ilog10().unwrap_or(0) as usize + 1;
     1 + digits + 2 + length + 2
 }
@@ -247,7 +247,7 @@ mod tests {
         for length in [0, 1, 9, 10, 99, 100, 12_345] {
             let mut out = Vec::new();
             bulk(&mut out, &vec![b'x'; length]);
-            assert_eq!(out.len(), bulk_bytes(length));
+            assert_eq!(out.len(), bulk_encoded_len(length));
         }
     }
 }

@@ -8,7 +8,7 @@ use crate::state::{ModelState, epoch_index, voter_ids};
 /// Returns true if a node may become a candidate. The model has no failure detection: a node may start an
 /// election at any time. This covers every FAIL, including false positives.
 pub(crate) fn can_become_candidate(config: &Config, state: &ModelState, copy: CopyId) -> bool {
-    let node = state.copy(copy);
+    let node = state.node(copy);
     !node.is_primary
         && !node.is_candidate
         && !node.frozen
@@ -19,24 +19,24 @@ pub(crate) fn can_become_candidate(config: &Config, state: &ModelState, copy: Co
 /// Bumps `currentEpoch` on disk and requests votes.
 pub(crate) fn become_candidate(config: &Config, state: &mut ModelState, copy: CopyId) {
     state.spent.candidacies += 1;
-    let node = state.copy_mut(copy);
+    let node = state.node_mut(copy);
     node.current_epoch = config.next_epoch(node.current_epoch);
     node.is_candidate = true;
     let epoch = node.current_epoch;
     let request = VoteRequest { config_epoch: node.config_epoch, generation: node.generation };
-    state.sent_mut(epoch).requests[copy.index()] = Some(request);
+    state.epoch_messages_mut(epoch).requests[copy.index()] = Some(request);
 }
 
 /// Reverts a candidate to a replica. The votes it received in that epoch become void, because only the
 /// candidate counts them.
-pub(crate) fn give_up(state: &mut ModelState, copy: CopyId) {
-    state.copy_mut(copy).is_candidate = false;
+pub(crate) fn abandon_election(state: &mut ModelState, copy: CopyId) {
+    state.node_mut(copy).is_candidate = false;
 }
 
 /// Returns true if a candidate has a majority of the votes. There are three shards with a vote each. Two
 /// votes are a majority, and the candidate's own shard does not vote.
 pub(crate) fn can_win(config: &Config, state: &ModelState, copy: CopyId) -> bool {
-    let node = state.copy(copy);
+    let node = state.node(copy);
     if !node.is_candidate || node.frozen {
         return false;
     }
@@ -49,13 +49,13 @@ pub(crate) fn can_win(config: &Config, state: &ModelState, copy: CopyId) -> bool
 
 /// Promotes the candidate to primary. The new epoch starts from the candidate's current log.
 pub(crate) fn win(state: &mut ModelState, copy: CopyId) {
-    let node = state.copy_mut(copy);
+    let node = state.node_mut(copy);
     node.step_down();
     node.is_primary = true;
     node.config_epoch = node.current_epoch;
     node.floor = node.synced;
     let (epoch, log) = (node.config_epoch, node.log);
-    let sent = state.sent_mut(epoch);
+    let sent = state.epoch_messages_mut(epoch);
     sent.primary = Some(copy);
     sent.elected |= copy.bit();
     sent.stream = log;

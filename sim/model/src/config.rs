@@ -53,12 +53,12 @@ impl Config {
     };
 
     /// Returns a copy of this configuration with the given fault injected.
-    pub const fn with(self, fault: ProtocolFault) -> Config {
+    pub const fn with_fault(self, fault: ProtocolFault) -> Config {
         Config { fault: Some(fault), ..self }
     }
 
     /// Returns a copy of this configuration with the given rule disabled.
-    pub const fn without(self, rule: RelaxedRule) -> Config {
+    pub const fn without_rule(self, rule: RelaxedRule) -> Config {
         Config { relaxed: Some(rule), ..self }
     }
 

@@ -15,20 +15,20 @@ pub(crate) fn can_crash(config: &Config, spent: &EventCounts) -> bool {
 /// it has since lost.
 pub(crate) fn crash(config: &Config, state: &mut ModelState, copy: CopyId) {
     state.spent.crashes += 1;
-    let node = state.copy_mut(copy);
+    let node = state.node_mut(copy);
     node.log = node.log.prefix(usize::from(node.synced));
     restart(config, state, copy, ProtocolFault::RestartedPrimaryGoesOn);
 }
 
 pub(crate) fn can_lose_data(config: &Config, state: &ModelState, copy: CopyId) -> bool {
-    state.spent.empties < config.empties && state.copy(copy).generation == 0
+    state.spent.empties < config.empties && state.node(copy).generation == 0
 }
 
 /// Crashes a node and restarts it with an empty data directory. Its `nodes.conf` survives; without it, the
 /// node would get a new name and belong to no shard.
 pub(crate) fn lose_data(config: &Config, state: &mut ModelState, copy: CopyId) {
     state.spent.empties += 1;
-    let node = state.copy_mut(copy);
+    let node = state.node_mut(copy);
     node.log = Log::default();
     node.generation += 1;
     let goes_on = match config.fault {
@@ -41,7 +41,7 @@ pub(crate) fn lose_data(config: &Config, state: &mut ModelState, copy: CopyId) {
 /// Restarts a node, clearing its in-memory state. A primary resumes with its current log if
 /// [`Config::restart`] allows it, or if the fault given in `goes_on` is injected.
 fn restart(config: &Config, state: &mut ModelState, copy: CopyId, goes_on: ProtocolFault) {
-    let node = state.copy_mut(copy);
+    let node = state.node_mut(copy);
     let (was_primary, epoch) = (node.is_primary, node.config_epoch);
     node.step_down();
     node.frozen = false;
@@ -49,7 +49,7 @@ fn restart(config: &Config, state: &mut ModelState, copy: CopyId, goes_on: Proto
         return;
     }
     drop_lease(state, epoch);
-    let may_go_on = state.copy(copy).generation == 0 || config.has_fault(goes_on);
+    let may_go_on = state.node(copy).generation == 0 || config.has_fault(goes_on);
     match config.restart {
         RestartPolicy::ElectedAgain if config.has_fault(goes_on) => resume_as_primary(state, copy, epoch),
         RestartPolicy::NewHistory
@@ -64,13 +64,13 @@ fn restart(config: &Config, state: &mut ModelState, copy: CopyId, goes_on: Proto
 /// Resumes a restarted primary with its log. `epoch` is either the old epoch (if a fault is injected) or the
 /// epoch of the new history. All connections are new, so no replica has acknowledged anything yet.
 fn resume_as_primary(state: &mut ModelState, copy: CopyId, epoch: Epoch) {
-    let node = state.copy_mut(copy);
+    let node = state.node_mut(copy);
     node.is_primary = true;
     node.config_epoch = epoch;
     node.current_epoch = node.current_epoch.max(epoch);
     node.floor = node.synced;
     let log = node.log;
-    let sent = state.sent_mut(epoch);
+    let sent = state.epoch_messages_mut(epoch);
     sent.primary = Some(copy);
     sent.elected |= copy.bit();
     sent.stream = log;

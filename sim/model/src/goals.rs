@@ -30,51 +30,55 @@ pub const LEASE_AFTER_WAKING: &str = "a paused primary regains its lease after r
 pub fn all() -> Vec<Property<Config>> {
     vec![
         Property::sometimes(FAILOVER, |_, state: &ModelState| {
-            new_primary(state).is_some_and(|id| has_saved(state, id) && saved_in(state, 1))
+            new_primary(state)
+                .is_some_and(|id| has_saved_writes(state, id) && has_saved_entry_in_epoch(state, 1))
         }),
         Property::sometimes(SAVED_AFTER_FAILOVER, |_, state: &ModelState| {
-            new_primary(state).is_some() && saved_in(state, 2)
+            new_primary(state).is_some() && has_saved_entry_in_epoch(state, 2)
         }),
         Property::sometimes(SHRINK, |config, state: &ModelState| {
             let quiet = state.spent.candidacies == 0 && state.spent.empties == 0;
-            quiet && !state.saved.is_empty() && config.copy_ids().any(|id| !has_saved(state, id))
+            quiet && !state.saved.is_empty() && config.node_ids().any(|id| !has_saved_writes(state, id))
         }),
         Property::sometimes(REENTRY, |config, state: &ModelState| {
-            let sent = state.sent(1);
+            let sent = state.epoch_messages(1);
             let [_, shrunk, grown, ..] = sent.sets;
-            let back =
-                |id: CopyId| !shrunk.contains_copy(id) && grown.contains_copy(id) && has_saved(state, id);
-            state.recorded_version(1) == 2 && !state.saved.is_empty() && config.copy_ids().any(back)
+            let back = |id: CopyId| {
+                !shrunk.contains_node(id) && grown.contains_node(id) && has_saved_writes(state, id)
+            };
+            state.recorded_version(1) == 2 && !state.saved.is_empty() && config.node_ids().any(back)
         }),
         Property::sometimes(REJOIN, |_, state: &ModelState| {
-            new_primary(state).is_some() && epochs().skip(1).any(|epoch| state.sent(epoch).acked(P1) > 0)
+            new_primary(state).is_some()
+                && epochs().skip(1).any(|epoch| state.epoch_messages(epoch).acked_offset(P1) > 0)
         }),
         Property::sometimes(REELECTION, |_, state: &ModelState| {
-            epochs().skip(1).any(|epoch| state.sent(epoch).primary == Some(P1)) && has_saved(state, P1)
+            epochs().skip(1).any(|epoch| state.epoch_messages(epoch).primary == Some(P1))
+                && has_saved_writes(state, P1)
         }),
         Property::sometimes(EMPTY_PRIMARY, |_, state: &ModelState| {
-            let back = state.copy(P1).generation == 1 && has_saved(state, P1);
-            new_primary(state).is_some() && back && saved_in(state, 1)
+            let back = state.node(P1).generation == 1 && has_saved_writes(state, P1);
+            new_primary(state).is_some() && back && has_saved_entry_in_epoch(state, 1)
         }),
         Property::sometimes(READ_AFTER_FAILOVER, |_, state: &ModelState| {
             state.read.is_some_and(|read| read.answered && read.epoch > 1 && !read.must_show.is_empty())
         }),
         Property::sometimes(LEASE_AFTER_WAKING, |config, state: &ModelState| {
-            state.spent.freezes > 0 && config.copy_ids().any(|id| lease::can_serve_alone(config, state, id))
+            state.spent.freezes > 0 && config.node_ids().any(|id| lease::can_serve_locally(config, state, id))
         }),
     ]
 }
 
 /// The serving primary of the highest epoch, if it is not P1.
 fn new_primary(state: &ModelState) -> Option<CopyId> {
-    state.sent(state.newest_epoch()).primary.filter(|&id| id != P1 && state.copy(id).is_serving())
+    state.epoch_messages(state.newest_epoch()).primary.filter(|&id| id != P1 && state.node(id).is_serving())
 }
 
-fn has_saved(state: &ModelState, id: CopyId) -> bool {
-    state.copy(id).log.starts_with(&state.saved) && !state.saved.is_empty()
+fn has_saved_writes(state: &ModelState, id: CopyId) -> bool {
+    state.node(id).log.starts_with(&state.saved) && !state.saved.is_empty()
 }
 
 /// Returns true if any entry from this epoch has been saved.
-fn saved_in(state: &ModelState, epoch: u8) -> bool {
+fn has_saved_entry_in_epoch(state: &ModelState, epoch: u8) -> bool {
     state.saved.entries().iter().any(|entry| entry.epoch == epoch)
 }

@@ -22,14 +22,14 @@ pub fn all() -> Vec<Property<Config>> {
         Property::always("a QUORUM read is never stale", quorum_read_is_never_stale),
         Property::always(
             "only the newest primary serves requests without a quorum",
-            only_newest_primary_serves_alone,
+            only_newest_primary_serves_locally,
         ),
     ]
 }
 
 /// At most one node is elected in an epoch.
 fn one_primary_per_epoch(_: &Config, state: &ModelState) -> bool {
-    epochs().all(|epoch| state.sent(epoch).elected.count_ones() <= 1)
+    epochs().all(|epoch| state.epoch_messages(epoch).elected.count_ones() <= 1)
 }
 
 /// A voter votes at most once per epoch, regardless of failures.
@@ -47,7 +47,7 @@ fn epochs_never_decrease(_: &Config, state: &ModelState) -> bool {
 fn primary_has_all_saved_writes(_: &Config, state: &ModelState) -> bool {
     let kept = newest_primary(state)
         .filter(|&primary| has_original_log(state, primary))
-        .is_none_or(|primary| state.copy(primary).log.starts_with(&state.saved));
+        .is_none_or(|primary| state.node(primary).log.starts_with(&state.saved));
     kept && !state.broken.elected_without_saved
 }
 
@@ -61,14 +61,14 @@ fn one_saved_write_per_position(_: &Config, state: &ModelState) -> bool {
 /// recorded a set proposed by this primary, every node in that set has all saved writes.
 fn in_sync_logs_agree(config: &Config, state: &ModelState) -> bool {
     let Some(leader) = newest_primary(state) else { return true };
-    let epoch = state.copy(leader).config_epoch;
-    let sent = state.sent(epoch);
-    let committed = primary::committed(config, state, epoch);
+    let epoch = state.node(leader).config_epoch;
+    let sent = state.epoch_messages(epoch);
+    let committed = primary::committed_isr(config, state, epoch);
     let own_set = !sent.sets[state.recorded_version(epoch)].is_empty();
-    config.copy_ids().filter(|&id| id != leader && committed.contains(id, state.copy(id).generation)).all(
+    config.node_ids().filter(|&id| id != leader && committed.contains(id, state.node(id).generation)).all(
         |id| {
-            let log = state.copy(id).log;
-            let follows = sent.acked_with(id, state.copy(id).generation) > 0;
+            let log = state.node(id).log;
+            let follows = sent.acked_offset_for_log(id, state.node(id).generation) > 0;
             let complete = log.starts_with(&state.saved);
             (complete || !(follows || own_set)) && (sent.stream.starts_with(&log) || !follows)
         },
@@ -85,8 +85,8 @@ fn saved_writes_are_never_truncated(_: &Config, state: &ModelState) -> bool {
 
 /// Epoch and position uniquely identify a write, across all logs and the network.
 fn one_write_per_epoch_and_position(config: &Config, state: &ModelState) -> bool {
-    let on_disk = config.copy_ids().map(|id| &state.copy(id).log);
-    let logs: Vec<&Log> = on_disk.chain(epochs().map(|epoch| &state.sent(epoch).stream)).collect();
+    let on_disk = config.node_ids().map(|id| &state.node(id).log);
+    let logs: Vec<&Log> = on_disk.chain(epochs().map(|epoch| &state.epoch_messages(epoch).stream)).collect();
     let agree = |a: &Log, b: &Log| {
         a.entries().iter().zip(b.entries()).all(|(x, y)| x.epoch != y.epoch || x.write == y.write)
     };
@@ -100,26 +100,26 @@ fn quorum_read_is_never_stale(_: &Config, state: &ModelState) -> bool {
 
 /// A primary that serves requests at consistency level ONE has the highest epoch, so no other node has
 /// acknowledged a newer write.
-fn only_newest_primary_serves_alone(config: &Config, state: &ModelState) -> bool {
+fn only_newest_primary_serves_locally(config: &Config, state: &ModelState) -> bool {
     let newest = state.newest_epoch();
     config
-        .copy_ids()
-        .filter(|&id| lease::can_serve_alone(config, state, id))
-        .all(|id| state.copy(id).config_epoch == newest)
+        .node_ids()
+        .filter(|&id| lease::can_serve_locally(config, state, id))
+        .all(|id| state.node(id).config_epoch == newest)
 }
 
 /// The primary of the highest epoch, unless it has stepped down.
 fn newest_primary(state: &ModelState) -> Option<CopyId> {
     let newest = state.newest_epoch();
-    let id = state.sent(newest).primary?;
-    let node = state.copy(id);
+    let id = state.epoch_messages(newest).primary?;
+    let node = state.node(id);
     (node.is_primary && node.config_epoch == newest).then_some(id)
 }
 
 /// Returns true if the primary still has the data directory it was elected with. If an injected fault lets it
 /// continue with an empty directory, its replies are checked instead of its log.
 fn has_original_log(state: &ModelState, primary: CopyId) -> bool {
-    let node = state.copy(primary);
-    let request = state.sent(node.config_epoch).requests[primary.index()];
+    let node = state.node(primary);
+    let request = state.epoch_messages(node.config_epoch).requests[primary.index()];
     node.generation == request.map_or(0, |request| request.generation)
 }

@@ -26,7 +26,7 @@ impl Isr {
     }
 
     /// Returns true if any log of this node is in the set.
-    pub fn contains_copy(self, copy: CopyId) -> bool {
+    pub fn contains_node(self, copy: CopyId) -> bool {
         self.contains(copy, 0) || self.contains(copy, 1)
     }
 

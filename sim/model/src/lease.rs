@@ -10,8 +10,8 @@ use crate::ids::{CopyId, VoterId};
 use crate::log::Epoch;
 use crate::state::ModelState;
 
-pub(crate) fn can_promise(config: &Config, state: &ModelState, voter: VoterId, primary: CopyId) -> bool {
-    let (v, node) = (state.voter(voter), state.copy(primary));
+pub(crate) fn can_grant_lease(config: &Config, state: &ModelState, voter: VoterId, primary: CopyId) -> bool {
+    let (v, node) = (state.voter(voter), state.node(primary));
     config.lease
         && node.is_serving()
         && v.promised != node.config_epoch
@@ -20,8 +20,8 @@ pub(crate) fn can_promise(config: &Config, state: &ModelState, voter: VoterId, p
 
 /// Grants a lease when a voter's reply to the primary's ping arrives in time. (A late reply does not grant a
 /// lease. It only causes the voter to withhold its vote temporarily.)
-pub(crate) fn promise(state: &mut ModelState, voter: VoterId, primary: CopyId) {
-    let epoch = state.copy(primary).config_epoch;
+pub(crate) fn grant_lease(state: &mut ModelState, voter: VoterId, primary: CopyId) {
+    let epoch = state.node(primary).config_epoch;
     let v = state.voter_mut(voter);
     v.config_epoch = v.config_epoch.max(epoch);
     v.promised = epoch;
@@ -32,7 +32,8 @@ pub(crate) fn promise(state: &mut ModelState, voter: VoterId, primary: CopyId) {
 /// primary is paused.
 pub(crate) fn expire(state: &mut ModelState, voter: VoterId) {
     let epoch = state.voter(voter).promised;
-    let stopped = epoch != 0 && state.sent(epoch).primary.is_some_and(|primary| state.copy(primary).frozen);
+    let stopped =
+        epoch != 0 && state.epoch_messages(epoch).primary.is_some_and(|primary| state.node(primary).frozen);
     let v = state.voter_mut(voter);
     v.promised = 0;
     if !stopped && v.believed == epoch {
@@ -41,18 +42,18 @@ pub(crate) fn expire(state: &mut ModelState, voter: VoterId) {
 }
 
 pub(crate) fn can_freeze(config: &Config, state: &ModelState, primary: CopyId) -> bool {
-    state.copy(primary).is_serving() && state.spent.freezes < config.freezes
+    state.node(primary).is_serving() && state.spent.freezes < config.freezes
 }
 
 pub(crate) fn freeze(state: &mut ModelState, primary: CopyId) {
     state.spent.freezes += 1;
-    state.copy_mut(primary).frozen = true;
+    state.node_mut(primary).frozen = true;
 }
 
 /// Resumes a paused primary. The primary checks its clock first, so it cannot serve requests until it has
 /// received fresh replies from a majority.
 pub(crate) fn wake(config: &Config, state: &mut ModelState, primary: CopyId) {
-    let node = state.copy_mut(primary);
+    let node = state.node_mut(primary);
     node.frozen = false;
     let epoch = node.config_epoch;
     if !config.has_fault(ProtocolFault::WakesWithItsLease) {
@@ -62,8 +63,8 @@ pub(crate) fn wake(config: &Config, state: &mut ModelState, primary: CopyId) {
 
 /// Returns true if a primary can serve requests at consistency level ONE from its own disk and memory. This
 /// requires a lease from a majority, including the primary itself.
-pub(crate) fn can_serve_alone(config: &Config, state: &ModelState, primary: CopyId) -> bool {
-    let node = state.copy(primary);
+pub(crate) fn can_serve_locally(config: &Config, state: &ModelState, primary: CopyId) -> bool {
+    let node = state.node(primary);
     let leased = state.voters.iter().any(|voter| voter.believed == node.config_epoch);
     node.is_serving() && (leased || config.has_fault(ProtocolFault::OldPrimaryKeepsAnswering))
 }

@@ -61,17 +61,17 @@ impl Hash for EpochMessages {
 
 impl EpochMessages {
     /// Version of the newest in-sync set that was sent.
-    pub fn newest_set(&self) -> usize {
+    pub fn latest_isr_version(&self) -> usize {
         self.sets.iter().rposition(|set| !set.is_empty()).unwrap_or(0)
     }
 
     /// The highest offset that a node acknowledged in this epoch, with any of its logs.
-    pub fn acked(&self, copy: CopyId) -> usize {
+    pub fn acked_offset(&self, copy: CopyId) -> usize {
         usize::from(self.acks[copy.index()].into_iter().max().unwrap_or(0))
     }
 
     /// The highest offset that a node acknowledged with this log.
-    pub fn acked_with(&self, copy: CopyId, generation: u8) -> usize {
+    pub fn acked_offset_for_log(&self, copy: CopyId, generation: u8) -> usize {
         usize::from(self.acks[copy.index()][usize::from(generation)])
     }
 }

@@ -17,7 +17,7 @@ impl Model for Config {
     }
 
     fn actions(&self, state: &ModelState, actions: &mut Vec<ModelAction>) {
-        for copy in self.copy_ids() {
+        for copy in self.node_ids() {
             self.primary_actions(state, copy, actions);
             self.replica_actions(state, copy, actions);
             self.failure_actions(state, copy, actions);
@@ -64,7 +64,7 @@ impl Config {
             actions.push(ModelAction::AskRead(copy));
         }
         for epoch in epochs() {
-            for candidate in self.copy_ids().filter(|&c| voter::can_vote_again(self, state, copy, c, epoch)) {
+            for candidate in self.node_ids().filter(|&c| voter::can_vote_again(self, state, copy, c, epoch)) {
                 actions.push(ModelAction::SecondVote(copy, candidate, epoch));
             }
         }
@@ -75,14 +75,14 @@ impl Config {
             for offset in replica::receivable_offsets(self, state, copy, epoch) {
                 actions.push(ModelAction::Receive(copy, epoch, offset));
             }
-            if replica::can_learn(self, state, copy, epoch) {
+            if replica::can_discover_primary(self, state, copy, epoch) {
                 actions.push(ModelAction::Learn(copy, epoch));
             }
         }
         if candidate::can_become_candidate(self, state, copy) {
             actions.push(ModelAction::BecomeCandidate(copy));
         }
-        if state.copy(copy).is_candidate {
+        if state.node(copy).is_candidate {
             actions.push(ModelAction::GiveUp(copy));
         }
         if candidate::can_win(self, state, copy) {
@@ -98,11 +98,11 @@ impl Config {
             for version in voter::recordable_versions(self, state, voter, epoch) {
                 actions.push(ModelAction::Record(voter, epoch, version));
             }
-            for copy in self.copy_ids().filter(|&copy| voter::can_vote(self, state, voter, copy, epoch)) {
+            for copy in self.node_ids().filter(|&copy| voter::can_vote(self, state, voter, copy, epoch)) {
                 actions.push(ModelAction::Vote(voter, copy, epoch));
             }
         }
-        for copy in self.copy_ids().filter(|&copy| lease::can_promise(self, state, voter, copy)) {
+        for copy in self.node_ids().filter(|&copy| lease::can_grant_lease(self, state, voter, copy)) {
             actions.push(ModelAction::Promise(voter, copy));
         }
         if state.voter(voter).promised != 0 {
@@ -123,7 +123,7 @@ impl Config {
         if lease::can_freeze(self, state, copy) {
             actions.push(ModelAction::Freeze(copy));
         }
-        if state.copy(copy).frozen {
+        if state.node(copy).frozen {
             actions.push(ModelAction::Wake(copy));
         }
     }
@@ -133,16 +133,16 @@ impl Config {
             ModelAction::Write(copy) => primary::write(state, copy),
             ModelAction::Sync(copy) => primary::sync(state, copy),
             ModelAction::Receive(copy, epoch, offset) => replica::receive(self, state, copy, epoch, offset),
-            ModelAction::Learn(copy, epoch) => replica::learn(state, copy, epoch),
+            ModelAction::Learn(copy, epoch) => replica::discover_primary(state, copy, epoch),
             ModelAction::AnswerSaved(copy) => primary::reply(self, state, copy),
             ModelAction::Propose(copy, set) => primary::propose(state, copy, set),
             ModelAction::Record(voter, epoch, version) => voter::record(state, voter, epoch, version),
             ModelAction::BecomeCandidate(copy) => candidate::become_candidate(self, state, copy),
-            ModelAction::GiveUp(copy) => candidate::give_up(state, copy),
+            ModelAction::GiveUp(copy) => candidate::abandon_election(state, copy),
             ModelAction::Vote(voter, copy, epoch) => voter::vote(state, voter, copy, epoch),
             ModelAction::SecondVote(holder, copy, epoch) => voter::vote_again(state, holder, copy, epoch),
             ModelAction::Win(copy) => candidate::win(state, copy),
-            ModelAction::Promise(voter, copy) => lease::promise(state, voter, copy),
+            ModelAction::Promise(voter, copy) => lease::grant_lease(state, voter, copy),
             ModelAction::RunOut(voter) => lease::expire(state, voter),
             ModelAction::Freeze(copy) => lease::freeze(state, copy),
             ModelAction::Wake(copy) => lease::wake(self, state, copy),

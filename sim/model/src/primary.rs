@@ -10,26 +10,26 @@ use crate::state::{ModelState, epoch_index};
 use crate::voter;
 
 pub(crate) fn can_write(config: &Config, state: &ModelState, primary: CopyId) -> bool {
-    state.copy(primary).is_serving() && state.spent.writes < config.writes
+    state.node(primary).is_serving() && state.spent.writes < config.writes
 }
 
 /// Accepts a client write and streams it before it reaches disk.
 pub(crate) fn write(state: &mut ModelState, primary: CopyId) {
     state.spent.writes += 1;
     let write = state.spent.writes;
-    let node = state.copy_mut(primary);
+    let node = state.node_mut(primary);
     let epoch = node.config_epoch;
     node.log.push(LogEntry { epoch, write });
-    state.sent_mut(epoch).stream = state.copy(primary).log;
+    state.epoch_messages_mut(epoch).stream = state.node(primary).log;
 }
 
 pub(crate) fn can_sync(state: &ModelState, primary: CopyId) -> bool {
-    let node = state.copy(primary);
+    let node = state.node(primary);
     node.is_serving() && usize::from(node.synced) < node.log.len()
 }
 
 pub(crate) fn sync(state: &mut ModelState, primary: CopyId) {
-    let node = state.copy_mut(primary);
+    let node = state.node_mut(primary);
     node.synced = node.log.len() as u8;
 }
 
@@ -39,19 +39,19 @@ pub(crate) fn sync(state: &mut ModelState, primary: CopyId) {
 /// proposed set contains the primary and nodes that have caught up in this epoch. A node has caught up once
 /// it has acknowledged every write that the primary inherited or confirmed to a client.
 pub(crate) fn proposals(config: &Config, state: &ModelState, primary: CopyId) -> Vec<Isr> {
-    let node = state.copy(primary);
+    let node = state.node(primary);
     if !node.is_serving() || state.spent.isr_changes >= config.isr_changes {
         return Vec::new();
     }
-    let sent = state.sent(node.config_epoch);
-    let newest = sent.newest_set();
+    let sent = state.epoch_messages(node.config_epoch);
+    let newest = sent.latest_isr_version();
     if newest != state.recorded_version(node.config_epoch) || newest + 1 >= SETS_MAX {
         return Vec::new();
     }
     let mut sets = vec![Isr::default().with(primary, node.generation)];
-    for copy in config.copy_ids().filter(|&copy| copy != primary) {
-        let generation = state.copy(copy).generation;
-        let caught_up = sent.acked_with(copy, generation) >= usize::from(node.floor);
+    for copy in config.node_ids().filter(|&copy| copy != primary) {
+        let generation = state.node(copy).generation;
+        let caught_up = sent.acked_offset_for_log(copy, generation) >= usize::from(node.floor);
         if caught_up || config.has_fault(ProtocolFault::RecordedBeforeCaughtUp) {
             sets.extend(sets.clone().into_iter().map(|set| set.with(copy, generation)));
         }
@@ -64,16 +64,16 @@ pub(crate) fn proposals(config: &Config, state: &ModelState, primary: CopyId) ->
 /// that set.
 pub(crate) fn propose(state: &mut ModelState, primary: CopyId, set: Isr) {
     state.spent.isr_changes += 1;
-    let sent = state.sent_mut(state.copy(primary).config_epoch);
-    let version = sent.newest_set() + 1;
+    let sent = state.epoch_messages_mut(state.node(primary).config_epoch);
+    let version = sent.latest_isr_version() + 1;
     sent.sets[version] = set;
 }
 
-/// Returns the newest in-sync set that a majority has recorded in an epoch, or [`first_set`] if none has been
+/// Returns the newest in-sync set that a majority has recorded in an epoch, or [`initial_isr`] if none has been
 /// recorded yet.
-pub(crate) fn committed(config: &Config, state: &ModelState, epoch: Epoch) -> Isr {
-    let recorded = state.sent(epoch).sets[state.recorded_version(epoch)];
-    if recorded.is_empty() { first_set(config, state, epoch) } else { recorded }
+pub(crate) fn committed_isr(config: &Config, state: &ModelState, epoch: Epoch) -> Isr {
+    let recorded = state.epoch_messages(epoch).sets[state.recorded_version(epoch)];
+    if recorded.is_empty() { initial_isr(config, state, epoch) } else { recorded }
 }
 
 /// Returns the nodes that must acknowledge writes from an epoch's primary, along with their offsets. This
@@ -87,16 +87,16 @@ pub(crate) fn required_acks(
     primary: CopyId,
     epoch: Epoch,
 ) -> Vec<(CopyId, usize)> {
-    let sent = state.sent(epoch);
-    let (committed, pending) = (committed(config, state, epoch), sent.sets[sent.newest_set()]);
+    let sent = state.epoch_messages(epoch);
+    let (committed, pending) = (committed_isr(config, state, epoch), sent.sets[sent.latest_isr_version()]);
     let named = match config.fault {
         Some(ProtocolFault::SavedBeforeShrinkIsRecorded) if !pending.is_empty() => pending,
         Some(ProtocolFault::EnteredButNotWaitedFor) => committed,
         _ => committed.union(pending),
     };
     let acked = |copy, generation| match config.fault {
-        Some(ProtocolFault::AckOfAnOlderLog) => sent.acked(copy),
-        _ => sent.acked_with(copy, generation),
+        Some(ProtocolFault::AckOfAnOlderLog) => sent.acked_offset(copy),
+        _ => sent.acked_offset_for_log(copy, generation),
     };
     let logs = named.logs().filter(|&(copy, _)| copy != primary);
     logs.map(|(copy, generation)| (copy, acked(copy, generation))).collect()
@@ -108,24 +108,28 @@ pub(crate) fn required_acks(
 /// Any other node could only be elected based on an older set. That would require a vote from one of the same
 /// voters, which no longer record sets for older epochs. A new history inherits all sets of its epoch,
 /// including the first, because they are stored on the primary's own disk.
-fn first_set(config: &Config, state: &ModelState, epoch: Epoch) -> Isr {
+fn initial_isr(config: &Config, state: &ModelState, epoch: Epoch) -> Isr {
     let voted = config.voted_epoch(epoch);
     if voted != epoch {
-        return state.sent(voted).sets.into_iter().fold(first_set(config, state, voted), Isr::union);
+        return state
+            .epoch_messages(voted)
+            .sets
+            .into_iter()
+            .fold(initial_isr(config, state, voted), Isr::union);
     }
-    let primary = state.sent(epoch).primary.map_or(0, CopyId::bit);
+    let primary = state.epoch_messages(epoch).primary.map_or(0, CopyId::bit);
     let voters = state.voters.iter().filter(|voter| voter.votes[epoch_index(epoch)] & primary != 0);
-    voters.map(|voter| voter::recorded_before(state, voter, epoch)).fold(Isr::default(), Isr::union)
+    voters.map(|voter| voter::last_isr_before(state, voter, epoch)).fold(Isr::default(), Isr::union)
 }
 
 /// The log length that the primary can report as saved: synced locally and acknowledged as synced by every
 /// required node.
 pub(crate) fn safe_offset(config: &Config, state: &ModelState, primary: CopyId) -> usize {
-    let node = state.copy(primary);
+    let node = state.node(primary);
     if config.has_fault(ProtocolFault::SavedByMajorityOfCopies) {
-        let sent = state.sent(node.config_epoch);
+        let sent = state.epoch_messages(node.config_epoch);
         let mut offsets: Vec<_> =
-            config.copy_ids().filter(|&copy| copy != primary).map(|copy| sent.acked(copy)).collect();
+            config.node_ids().filter(|&copy| copy != primary).map(|copy| sent.acked_offset(copy)).collect();
         offsets.sort_unstable();
         return offsets[offsets.len() - config.copies / 2].min(usize::from(node.synced));
     }
@@ -137,7 +141,7 @@ pub(crate) fn safe_offset(config: &Config, state: &ModelState, primary: CopyId) 
 /// Returns true if any write is ready to be confirmed. The primary always confirms all safe writes;
 /// confirming fewer is equivalent to replying earlier.
 pub(crate) fn can_reply(config: &Config, state: &ModelState, primary: CopyId) -> bool {
-    let node = state.copy(primary);
+    let node = state.node(primary);
     if !node.is_serving() {
         return false;
     }
@@ -148,7 +152,7 @@ pub(crate) fn can_reply(config: &Config, state: &ModelState, primary: CopyId) ->
 /// Notifies clients that their writes are saved.
 pub(crate) fn reply(config: &Config, state: &mut ModelState, primary: CopyId) {
     let safe = safe_offset(config, state, primary);
-    let node = state.copy_mut(primary);
+    let node = state.node_mut(primary);
     node.floor = node.floor.max(safe as u8);
     let told = node.log.prefix(safe);
     state.report_saved(told);

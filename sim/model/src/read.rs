@@ -6,18 +6,18 @@ use crate::primary::{required_acks, safe_offset};
 use crate::state::{ModelState, QuorumRead};
 
 pub(crate) fn can_request(config: &Config, state: &ModelState, primary: CopyId) -> bool {
-    config.read && state.read.is_none() && state.copy(primary).is_serving()
+    config.read && state.read.is_none() && state.node(primary).is_serving()
 }
 
 pub(crate) fn request(state: &mut ModelState, primary: CopyId) {
-    let epoch = state.copy(primary).config_epoch;
+    let epoch = state.node(primary).config_epoch;
     state.read =
         Some(QuorumRead { copy: primary, epoch, must_show: state.saved, confirmed: 0, answered: false });
 }
 
 /// Returns true if a replica can confirm that the node handling the read is still its primary.
 pub(crate) fn can_confirm(state: &ModelState, copy: CopyId) -> bool {
-    let node = state.copy(copy);
+    let node = state.node(copy);
     state.read.is_some_and(|read| {
         !read.answered
             && read.copy != copy
@@ -39,7 +39,7 @@ pub(crate) fn confirm(state: &mut ModelState, copy: CopyId) {
 /// primary inherited.
 pub(crate) fn can_reply(config: &Config, state: &ModelState) -> bool {
     let Some(read) = state.read else { return false };
-    let node = state.copy(read.copy);
+    let node = state.node(read.copy);
     if read.answered || !node.is_serving() || node.config_epoch != read.epoch {
         return false;
     }
@@ -58,11 +58,11 @@ pub(crate) fn reply(config: &Config, state: &mut ModelState) {
     read.answered = true;
     let QuorumRead { copy, must_show, .. } = *read;
     if config.has_fault(ProtocolFault::ReadByMajorityOfCopies) {
-        state.broken.read_missed |= !state.copy(copy).log.starts_with(&must_show);
+        state.broken.read_missed |= !state.node(copy).log.starts_with(&must_show);
         return;
     }
     let safe = safe_offset(config, state, copy);
-    let node = state.copy_mut(copy);
+    let node = state.node_mut(copy);
     node.floor = node.floor.max(safe as u8);
     let shown =
         if config.has_fault(ProtocolFault::ReadShowsUnsaved) { node.log } else { node.log.prefix(safe) };

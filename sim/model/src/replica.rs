@@ -3,32 +3,32 @@
 use crate::config::{Config, ProtocolFault, RelaxedRule};
 use crate::ids::CopyId;
 use crate::log::{Epoch, Log};
-use crate::primary::committed;
+use crate::primary::committed_isr;
 use crate::state::ModelState;
 
 /// Returns true if a node accepts an epoch's primary. The epoch must not be lower than the node's config
 /// epoch or, if the node is a candidate, its election epoch.
 fn accepts_primary(config: &Config, state: &ModelState, copy: CopyId, epoch: Epoch) -> bool {
-    let node = state.copy(copy);
+    let node = state.node(copy);
     let is_candidate_above = node.is_candidate && epoch < node.current_epoch;
     epoch >= node.config_epoch && (!is_candidate_above || config.is_relaxed(RelaxedRule::AcksAsCandidate))
 }
 
 /// Returns true if messages of this epoch can reach the node.
 fn is_reachable(state: &ModelState, copy: CopyId, epoch: Epoch) -> bool {
-    !state.copy(copy).frozen && state.sent(epoch).primary.is_some_and(|primary| primary != copy)
+    !state.node(copy).frozen && state.epoch_messages(epoch).primary.is_some_and(|primary| primary != copy)
 }
 
 /// Returns true if a node can discover a primary with a higher epoch through gossip. This does not change the
 /// node's log.
-pub(crate) fn can_learn(config: &Config, state: &ModelState, copy: CopyId, epoch: Epoch) -> bool {
+pub(crate) fn can_discover_primary(config: &Config, state: &ModelState, copy: CopyId, epoch: Epoch) -> bool {
     is_reachable(state, copy, epoch)
-        && epoch > state.copy(copy).config_epoch
+        && epoch > state.node(copy).config_epoch
         && accepts_primary(config, state, copy, epoch)
 }
 
-pub(crate) fn learn(state: &mut ModelState, copy: CopyId, epoch: Epoch) {
-    let node = state.copy_mut(copy);
+pub(crate) fn discover_primary(state: &mut ModelState, copy: CopyId, epoch: Epoch) {
+    let node = state.node_mut(copy);
     node.step_down();
     node.config_epoch = epoch;
     node.current_epoch = node.current_epoch.max(epoch);
@@ -46,7 +46,7 @@ pub(crate) fn receivable_offsets(
     {
         return Vec::new();
     }
-    let sent = state.sent(epoch);
+    let sent = state.epoch_messages(epoch);
     (usize::from(sent.inherited)..=sent.stream.len()).collect()
 }
 
@@ -58,16 +58,16 @@ pub(crate) fn receivable_offsets(
 pub(crate) fn receive(config: &Config, state: &mut ModelState, copy: CopyId, epoch: Epoch, offset: usize) {
     if !accepts_primary(config, state, copy, epoch) {
         // `ProtocolFault::AckToOldEpoch`: the node acknowledges only its offset, like `REPLCONF ACK`.
-        acknowledge(state, copy, epoch, state.copy(copy).log.len());
+        acknowledge(state, copy, epoch, state.node(copy).log.len());
         return;
     }
-    let sent = state.sent(epoch);
+    let sent = state.epoch_messages(epoch);
     let streamed = sent.stream.prefix(offset);
-    let own = state.copy(copy).log;
+    let own = state.node(copy).log;
     let shared = own.common_prefix_len(&streamed);
     let rest = &own.entries()[shared..];
     let wiped = config.has_fault(ProtocolFault::EmptyPrimaryWipesReplica)
-        && sent.primary.is_some_and(|primary| state.copy(primary).generation > 0);
+        && sent.primary.is_some_and(|primary| state.node(primary).generation > 0);
     let may_cut =
         if config.is_relaxed(RelaxedRule::HistoryMayCut) { epoch } else { config.voted_epoch(epoch) };
     let log = if rest.iter().all(|entry| entry.epoch < may_cut) || wiped {
@@ -81,7 +81,7 @@ pub(crate) fn receive(config: &Config, state: &mut ModelState, copy: CopyId, epo
         return;
     };
     record_truncation(config, state, copy, &own, &log);
-    let node = state.copy_mut(copy);
+    let node = state.node_mut(copy);
     node.log = log;
     let still_candidate = node.is_candidate && epoch < node.current_epoch;
     node.step_down();
@@ -92,14 +92,14 @@ pub(crate) fn receive(config: &Config, state: &mut ModelState, copy: CopyId, epo
 }
 
 fn acknowledge(state: &mut ModelState, copy: CopyId, epoch: Epoch, offset: usize) {
-    let generation = usize::from(state.copy(copy).generation);
-    let ack = &mut state.sent_mut(epoch).acks[copy.index()][generation];
+    let generation = usize::from(state.node(copy).generation);
+    let ack = &mut state.epoch_messages_mut(epoch).acks[copy.index()][generation];
     *ack = (*ack).max(offset as u8);
 }
 
 /// Records a violation if a node in the newest in-sync set lost a saved entry from its log.
 fn record_truncation(config: &Config, state: &mut ModelState, copy: CopyId, old: &Log, new: &Log) {
-    if !committed(config, state, state.newest_epoch()).contains(copy, state.copy(copy).generation) {
+    if !committed_isr(config, state, state.newest_epoch()).contains(copy, state.node(copy).generation) {
         return;
     }
     let saved = state.saved.entries().iter().enumerate();

@@ -125,7 +125,7 @@ impl ModelState {
         let mut epochs = [EpochMessages::default(); EPOCHS_MAX];
         epochs[0].primary = Some(P1);
         epochs[0].elected = P1.bit();
-        epochs[0].sets[0] = config.copy_ids().fold(Isr::default(), |isr, copy| isr.with(copy, 0));
+        epochs[0].sets[0] = config.node_ids().fold(Isr::default(), |isr, copy| isr.with(copy, 0));
         let mut copies = [follower; COPIES_MAX];
         copies[P1.index()].is_primary = true;
         ModelState {
@@ -140,12 +140,12 @@ impl ModelState {
     }
 
     /// Returns the state of a node in the shard.
-    pub fn copy(&self, id: CopyId) -> &CopyState {
+    pub fn node(&self, id: CopyId) -> &CopyState {
         &self.copies[id.index()]
     }
 
     /// Returns a mutable reference to the state of a node in the shard.
-    pub fn copy_mut(&mut self, id: CopyId) -> &mut CopyState {
+    pub fn node_mut(&mut self, id: CopyId) -> &mut CopyState {
         &mut self.copies[id.index()]
     }
 
@@ -160,18 +160,18 @@ impl ModelState {
     }
 
     /// The messages of an epoch.
-    pub fn sent(&self, epoch: Epoch) -> &EpochMessages {
+    pub fn epoch_messages(&self, epoch: Epoch) -> &EpochMessages {
         &self.epochs[epoch_index(epoch)]
     }
 
     /// Mutable access to an epoch's messages.
-    pub fn sent_mut(&mut self, epoch: Epoch) -> &mut EpochMessages {
+    pub fn epoch_messages_mut(&mut self, epoch: Epoch) -> &mut EpochMessages {
         &mut self.epochs[epoch_index(epoch)]
     }
 
     /// The highest epoch that has a primary.
     pub fn newest_epoch(&self) -> Epoch {
-        epochs().rev().find(|&epoch| self.sent(epoch).elected != 0).unwrap_or(0)
+        epochs().rev().find(|&epoch| self.epoch_messages(epoch).elected != 0).unwrap_or(0)
     }
 
     /// Version of the newest in-sync set that a majority has recorded in an epoch. The primary counts toward
@@ -208,7 +208,7 @@ impl CopyState {
 
 impl Config {
     /// The ids of the shard's nodes in this configuration.
-    pub fn copy_ids(&self) -> impl Iterator<Item = CopyId> + use<> {
+    pub fn node_ids(&self) -> impl Iterator<Item = CopyId> + use<> {
         (0..self.copies as u8).map(CopyId)
     }
 }

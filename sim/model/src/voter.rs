@@ -20,7 +20,7 @@ pub(crate) fn recordable_versions(
     if epoch < v.min_accepted_epoch(config, ProtocolFault::RecordsAfterVoting) {
         return Vec::new();
     }
-    (v.recorded[epoch_index(epoch)] + 1..=state.sent(epoch).newest_set() as u8).collect()
+    (v.recorded[epoch_index(epoch)] + 1..=state.epoch_messages(epoch).latest_isr_version() as u8).collect()
 }
 
 impl Voter {
@@ -54,12 +54,12 @@ pub(crate) fn can_vote(
     epoch: Epoch,
 ) -> bool {
     let v = state.voter(voter);
-    let Some(request) = state.sent(epoch).requests[copy.index()] else { return false };
-    let promised_to_other = v.promised != 0 && state.sent(v.promised).primary != Some(copy);
+    let Some(request) = state.epoch_messages(epoch).requests[copy.index()] else { return false };
+    let promised_to_other = v.promised != 0 && state.epoch_messages(v.promised).primary != Some(copy);
     epoch > v.last_vote.max(v.config_epoch)
         && (request.config_epoch >= v.config_epoch || config.is_relaxed(RelaxedRule::CandidateKnowsLess))
         && !promised_to_other
-        && in_sync(config, recorded_before(state, v, epoch), copy, request.generation)
+        && in_sync(config, last_isr_before(state, v, epoch), copy, request.generation)
 }
 
 /// Casts a vote. `lastVoteEpoch` is persisted before the vote is sent.
@@ -90,33 +90,34 @@ pub(crate) fn can_vote_again(
     copy: CopyId,
     epoch: Epoch,
 ) -> bool {
-    let node = state.copy(holder);
-    let sent = state.sent(node.config_epoch);
+    let node = state.node(holder);
+    let sent = state.epoch_messages(node.config_epoch);
     config.has_fault(ProtocolFault::ShardVotesTwice)
         && node.is_serving()
         && holder != copy
         && epoch > node.current_epoch
-        && state.sent(epoch).requests[copy.index()]
-            .is_some_and(|request| in_sync(config, sent.sets[sent.newest_set()], copy, request.generation))
+        && state.epoch_messages(epoch).requests[copy.index()].is_some_and(|request| {
+            in_sync(config, sent.sets[sent.latest_isr_version()], copy, request.generation)
+        })
 }
 
 pub(crate) fn vote_again(state: &mut ModelState, holder: CopyId, copy: CopyId, epoch: Epoch) {
-    let node = state.copy_mut(holder);
+    let node = state.node_mut(holder);
     node.step_down();
     node.current_epoch = epoch;
-    state.sent_mut(epoch).second_votes |= copy.bit();
+    state.epoch_messages_mut(epoch).second_votes |= copy.bit();
 }
 
 /// The last in-sync set that a voter recorded in any epoch below `epoch`.
-pub(crate) fn recorded_before(state: &ModelState, voter: &Voter, epoch: Epoch) -> Isr {
+pub(crate) fn last_isr_before(state: &ModelState, voter: &Voter, epoch: Epoch) -> Isr {
     let newest = (1..epoch).rev().find(|&epoch| voter.recorded[epoch_index(epoch)] > 0).unwrap_or(1);
-    state.sent(newest).sets[usize::from(voter.recorded[epoch_index(newest)])]
+    state.epoch_messages(newest).sets[usize::from(voter.recorded[epoch_index(newest)])]
 }
 
 fn in_sync(config: &Config, set: Isr, copy: CopyId, generation: u8) -> bool {
     match config.fault {
         Some(ProtocolFault::CandidateOutOfIsr) => true,
-        Some(ProtocolFault::EmptyReplicaElected) => set.contains_copy(copy),
+        Some(ProtocolFault::EmptyReplicaElected) => set.contains_node(copy),
         _ => set.contains(copy, generation),
     }
 }

@@ -23,12 +23,12 @@ pub(crate) struct Author {
 
 impl Author {
     /// Number of words typed so far.
-    pub(crate) fn words(&self) -> usize {
+    pub(crate) fn word_count(&self) -> usize {
         self.typed.len()
     }
 
     /// Returns the number of words that the session is guaranteed to have accepted by the given time.
-    fn accepted_by(&self, at: Duration) -> usize {
+    fn words_accepted_before(&self, at: Duration) -> usize {
         self.typed.partition_point(|typed| *typed + TAKEN_AFTER <= at)
     }
 }
@@ -57,14 +57,16 @@ impl Authors {
     /// its journal.
     pub(crate) fn record_alive(&mut self, author: usize, now: Duration) {
         let author = &mut self.authors[author];
-        author.kept = author.accepted_by(now);
+        author.kept = author.words_accepted_before(now);
     }
 
     /// Records an app's unsaved edit count from a status no older than `since`. Returns how many of its words
     /// are saved.
     pub(crate) fn record_unsaved(&mut self, author: usize, unsaved: u64, since: Duration) -> usize {
         let author = &mut self.authors[author];
-        let saved = author.accepted_by(since).saturating_sub(usize::try_from(unsaved).unwrap_or(usize::MAX));
+        let saved = author
+            .words_accepted_before(since)
+            .saturating_sub(usize::try_from(unsaved).unwrap_or(usize::MAX));
         author.saved = author.saved.max(saved);
         author.saved
     }

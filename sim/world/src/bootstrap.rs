@@ -101,7 +101,7 @@ pub(crate) async fn run_admin_command(world: &Rc<World>, order: &SimFault) {
 /// Sends a command. Returns true if the node accepts it.
 pub(crate) async fn try_command(name: &str, words: &[&str]) -> bool {
     let answer = query(name, words).await;
-    trace::line("admin", format_args!("{name}: {words:?}: {answer:?}"));
+    trace::record("admin", format_args!("{name}: {words:?}: {answer:?}"));
     matches!(answer, Some(Value::Simple(_)))
 }
 
@@ -154,7 +154,7 @@ pub(crate) async fn wait_for_recovery(world: &Rc<World>, timeout: Duration) -> R
         }
     };
     if tokio::time::timeout(timeout, healed).await.is_ok() {
-        trace::line("run", format_args!("healed"));
+        trace::record("run", format_args!("healed"));
         return Ok(());
     }
     let mut why = String::new();

@@ -44,7 +44,7 @@ async fn edit_document(world: &World, desk: &Desktop, number: usize) -> Result<(
     let handle =
         session.open(world.document.clone(), DocumentKind::Text, true).map_err(|error| error.to_string())?;
     let author = world.authors.borrow_mut().register();
-    trace::line(name, format_args!("opens the document as author {author}"));
+    trace::record(name, format_args!("opens the document as author {author}"));
     let mut rng = Rng::from_seed(world.seed.wrapping_mul(1_000).wrapping_add(500 + author as u64));
     let mut page =
         SimEditor { replica: TextReplica::new(handle.client).map_err(|error| error.to_string())?, handle };
@@ -54,7 +54,7 @@ async fn edit_document(world: &World, desk: &Desktop, number: usize) -> Result<(
         sleep(Duration::from_millis(1 + rng.below(pause))).await;
         let batch = session.take();
         for notice in &batch.notices {
-            trace::line(name, format_args!("receives: {notice:?}"));
+            trace::record(name, format_args!("receives: {notice:?}"));
         }
         if let Some(news) = batch.document {
             page.replica.apply(&news.updates).map_err(|error| error.to_string())?;
@@ -65,7 +65,7 @@ async fn edit_document(world: &World, desk: &Desktop, number: usize) -> Result<(
             if let Some(status) = news.status {
                 let mut authors = world.authors.borrow_mut();
                 let saved = authors.record_unsaved(author, status.unsaved, looked);
-                trace::line(
+                trace::record(
                     name,
                     format_args!("{:?}, {} unsaved, {saved} saved", status.connection, status.unsaved),
                 );

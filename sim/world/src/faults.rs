@@ -57,7 +57,7 @@ impl Faults {
     }
 
     fn inject(&mut self, sim: &mut Sim<'_>, planned: &ScheduledFault, now: Duration) {
-        trace::line("plan", format_args!("{:?} for {:?}", planned.fault, planned.lasts));
+        trace::record("plan", format_args!("{:?} for {:?}", planned.fault, planned.lasts));
         self.number += 1;
         let machine = |node: usize| &self.world.machines[node];
         match &planned.fault {
@@ -93,15 +93,15 @@ impl Faults {
                     self.world.machines[*node].wipe.set(true);
                 }
             }
-            SimFault::BrokenDisk(node) => machine(*node).host.set_disk(Disk::Broken),
-            SimFault::FullDisk(node) => machine(*node).host.set_disk(Disk::Full),
+            SimFault::BrokenDisk(node) => machine(*node).host.set_disk_state(Disk::Broken),
+            SimFault::FullDisk(node) => machine(*node).host.set_disk_state(Disk::Full),
             SimFault::Freeze(node) => machine(*node).host.freeze(),
             SimFault::Partition(group) => {
                 let everybody = if group.len() * 2 > NODES { NODES } else { self.names.len() };
                 self.network.block(self.number, network::crossing_links(group, everybody), sim, &self.names);
             }
             SimFault::OneWay { group, out } => {
-                self.network.block(self.number, network::one_way(group, *out), sim, &self.names);
+                self.network.block(self.number, network::one_way_links(group, *out), sim, &self.names);
             }
             SimFault::Latency(ms) => sim.set_max_message_latency(Duration::from_millis(*ms)),
             SimFault::Clock(node, ms) => machine(*node).host.set_clock_offset_ms(*ms),
@@ -114,7 +114,7 @@ impl Faults {
     }
 
     fn repair(&mut self, sim: &mut Sim<'_>, number: u64, fault: &SimFault) {
-        trace::line("plan", format_args!("mended: {fault:?}"));
+        trace::record("plan", format_args!("mended: {fault:?}"));
         match fault {
             SimFault::Power(node) | SimFault::Wipe(node) | SimFault::Flip(node, _) => {
                 self.restore_power(sim, number, &[*node])
@@ -123,7 +123,7 @@ impl Faults {
                 self.restore_power(sim, number, &std::array::from_fn::<usize, NODES, _>(|node| node));
             }
             SimFault::BrokenDisk(node) | SimFault::FullDisk(node) => {
-                self.world.machines[*node].host.set_disk(Disk::Healthy);
+                self.world.machines[*node].host.set_disk_state(Disk::Healthy);
                 self.kill(sim, *node, Duration::ZERO);
             }
             SimFault::Freeze(node) => self.world.machines[*node].host.thaw(),

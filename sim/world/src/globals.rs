@@ -28,7 +28,7 @@ pub(crate) async fn run(world: Rc<World>) {
         sent += 1;
         let (node, name) = (rng.below(NODES as u64) as usize, format!("global{sent}"));
         let is_saved = add(&world.machines[node].name, &name).await == Some(true);
-        trace::line("globals", format_args!("{name} on {} saved: {is_saved}", world.machines[node].name));
+        trace::record("globals", format_args!("{name} on {} saved: {is_saved}", world.machines[node].name));
         if is_saved {
             world.count("globals saved");
             world.oracle.borrow_mut().globals.push((node % PRIMARIES, name));

@@ -30,14 +30,14 @@ const SOURCE: &str = "
     return redis.call('SORT', places, 'STORE', sorted)";
 
 /// The stream's companion keys, in the same slot.
-fn companions(stream: &str) -> [String; 4] {
+fn companion_keys(stream: &str) -> [String; 4] {
     ["hash", "counter", "places", "sorted"].map(|name| format!("{{{stream}}}{name}"))
 }
 
 /// Builds the request that runs the script for a given write number.
 pub(crate) fn request(stream: &str, write: &str) -> Vec<String> {
     let first = ["EVAL", SOURCE, "5", stream].map(str::to_owned);
-    first.into_iter().chain(companions(stream)).chain([write.to_owned()]).collect()
+    first.into_iter().chain(companion_keys(stream)).chain([write.to_owned()]).collect()
 }
 
 /// Checks that a node's data reflects exactly these writes.
@@ -50,7 +50,7 @@ pub(crate) async fn check(
     mut writes: Vec<u64>,
 ) -> Result<(), String> {
     writes.sort_unstable();
-    let [hash, counter, places, sorted] = companions(stream);
+    let [hash, counter, places, sorted] = companion_keys(stream);
     let mut ask = async |words: &[&str]| match link.request(words, TIMEOUT).await {
         Ok(Value::Error(error)) => Err(format!("{words:?} was rejected: {error}")),
         answer => answer.map_err(|_| format!("no reply to {words:?}")),

@@ -150,10 +150,10 @@ impl LoadClient {
         let RequestOutcome::Answered(Value::Array(counts), on) = saved else { return };
         let is_saved = counts.first().and_then(Value::as_int) == Some(1);
         if is_saved && Some(on) == connection {
-            self.with_key(&name, |key| key.save(&written));
+            self.with_key(&name, |key| key.mark_saved(&written));
             self.world.count(if self.relies == Guarantee::LateWaitaof { "saved late" } else { "saved" });
         }
-        trace::line(&self.name, format_args!("{name} {written:?} saved: {is_saved}"));
+        trace::record(&self.name, format_args!("{name} {written:?} saved: {is_saved}"));
     }
 
     /// Performs one write. Returns the write number and the id of the connection that replied.
@@ -182,22 +182,22 @@ impl LoadClient {
                     key.unknown.remove(&write);
                     key.answered.insert(write);
                     if saved {
-                        key.save(&[write]);
+                        key.mark_saved(&[write]);
                     }
                 });
                 self.world.count("answered");
-                trace::line(&self.name, format_args!("{name} {write} answered {value:?}"));
+                trace::record(&self.name, format_args!("{name} {write} answered {value:?}"));
                 Some((write, on))
             }
             RequestOutcome::Refused => {
                 self.with_key(name, |key| key.unknown.remove(&write));
                 self.world.count("refused");
-                trace::line(&self.name, format_args!("{name} {write} refused"));
+                trace::record(&self.name, format_args!("{name} {write} refused"));
                 None
             }
             RequestOutcome::Unknown => {
                 self.world.count("unknown");
-                trace::line(&self.name, format_args!("{name} {write} unknown"));
+                trace::record(&self.name, format_args!("{name} {write} unknown"));
                 None
             }
         }

@@ -55,21 +55,21 @@ async fn run_node(world: &World, machine: &NodeMachine) {
             // A partly deleted log is corrupt, and a node correctly refuses to start with it. The disk must
             // be repaired first.
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                trace::line(&machine.name, format_args!("failed to remove the log: {error}"));
+                trace::record(&machine.name, format_args!("failed to remove the log: {error}"));
                 sleep(AGAIN).await;
             }
             _ => machine.wipe.set(false),
         }
     }
     if let Some(choice) = machine.flip.take() {
-        trace::line(&machine.name, format_args!("flipping a bit in {:?}", flip_bit(choice)));
+        trace::record(&machine.name, format_args!("flipping a bit in {:?}", flip_bit(choice)));
     }
     loop {
         machine.boots.set(machine.boots.get() + 1);
-        trace::line(&machine.name, format_args!("starts"));
+        trace::record(&machine.name, format_args!("starts"));
         match settings().map(RunningNode::start) {
             Ok(Ok(running)) => watch(world, machine, running.node()).await,
-            Ok(Err(error)) => trace::line(&machine.name, format_args!("failed to start: {error}")),
+            Ok(Err(error)) => trace::record(&machine.name, format_args!("failed to start: {error}")),
             Err(why) => world.report_failure(why),
         }
         sleep(AGAIN).await;
@@ -93,7 +93,7 @@ fn settings() -> Result<RawSettings, String> {
         ("repl-digest-period", DIGEST_PERIOD_S),
     ];
     for (name, value) in pairs {
-        settings.put(name, &[value]).map_err(|why| format!("{name} {value}: {why}"))?;
+        settings.force_set(name, &[value]).map_err(|why| format!("{name} {value}: {why}"))?;
     }
     Ok(settings)
 }
@@ -139,14 +139,14 @@ async fn watch(world: &World, machine: &NodeMachine, node: &Node) {
     while !*stopping.borrow() {
         sleep(LOOK).await;
         compared.observe(world, &machine.name, node);
-        if machine.host.disk() != Disk::Healthy {
+        if machine.host.disk_state() != Disk::Healthy {
             // The node failed to persist its state, so that state was never sent to another node.
             continue;
         }
         if let Some(bus) = &node.bus {
             bus.read(|engine| {
                 world.epochs.borrow_mut().observe(world, &machine.name, engine);
-                let leased = node.view.is_leased();
+                let leased = node.view.has_lease();
                 world.writers.borrow_mut().observe(world, &machine.name, engine, leased);
                 machine.in_sync.set(engine.in_sync_summary().map_or(0, |(_, copies)| copies));
                 engine
@@ -191,7 +191,7 @@ fn report_usage(machine: &NodeMachine, node: &Node, bus: &Bus) {
 /// Dumps a node's log for each slot range whose log is complete from the beginning.
 fn dump_log(node: &Node) -> Result<LogDump, Box<dyn std::error::Error>> {
     let Some(store) = node.log.store() else { return Ok(vec![None; RANGES]) };
-    let ends = store.written_ends();
+    let ends = store.written_end_offsets();
     let mut log = Vec::new();
     for (range, end) in ends.into_iter().enumerate() {
         let mut bytes = Vec::new();

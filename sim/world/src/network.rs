@@ -55,7 +55,7 @@ pub(crate) fn crossing_links(group: &BTreeSet<usize>, everybody: usize) -> BTree
 }
 
 /// All links out of, or into, a group of nodes.
-pub(crate) fn one_way(group: &BTreeSet<usize>, out: bool) -> BTreeSet<DirectedLink> {
+pub(crate) fn one_way_links(group: &BTreeSet<usize>, out: bool) -> BTreeSet<DirectedLink> {
     let is_cut = |&(from, to): &DirectedLink| {
         let (inside, outside) = if out { (from, to) } else { (to, from) };
         group.contains(&inside) && !group.contains(&outside)

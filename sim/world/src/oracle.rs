@@ -49,7 +49,7 @@ impl Key {
     }
 
     /// Marks writes as saved.
-    pub(crate) fn save(&mut self, writes: &[u64]) {
+    pub(crate) fn mark_saved(&mut self, writes: &[u64]) {
         for write in writes {
             self.answered.remove(write);
             self.saved.insert(*write);

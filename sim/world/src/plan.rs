@@ -128,8 +128,8 @@ fn random_fault(rng: &mut Rng, shard: Option<usize>) -> ScheduledFault {
         9 => SimFault::BrokenDisk(node),
         10 => SimFault::FullDisk(node),
         11..=13 => SimFault::Freeze(node),
-        14..=15 => SimFault::Partition(group(rng)),
-        16..=17 => SimFault::OneWay { group: group(rng), out: rng.below(2) == 0 },
+        14..=15 => SimFault::Partition(random_group(rng)),
+        16..=17 => SimFault::OneWay { group: random_group(rng), out: rng.below(2) == 0 },
         18 => SimFault::Latency(20 + rng.below(400)),
         19 => SimFault::Clock(node, rng.below(20_000) as i64 - 10_000),
         20..=22 => migrate(rng),
@@ -222,6 +222,6 @@ fn isolate_and_failback(rng: &mut Rng) -> [ScheduledFault; 7] {
 }
 
 /// A group of one to three random nodes.
-fn group(rng: &mut Rng) -> BTreeSet<usize> {
+fn random_group(rng: &mut Rng) -> BTreeSet<usize> {
     (0..=rng.below(3)).map(|_| rng.below(NODES as u64) as usize).collect()
 }

@@ -57,7 +57,7 @@ impl QuorumReader {
         let RequestOutcome::Answered(value, _) = read else { return };
         self.world.count("read");
         let value = number(&value);
-        trace::line(
+        trace::record(
             &self.name,
             format_args!("{} read {value:?}, but {before} was already saved", register.name),
         );
@@ -68,7 +68,7 @@ impl QuorumReader {
         }
         // The write was on every required disk before it became visible.
         if let Some(seen @ 1..) = value {
-            key.save(&[seen]);
+            key.mark_saved(&[seen]);
         }
     }
 }

@@ -115,7 +115,7 @@ async fn migrate_slot(world: &Rc<World>, key: &str, to: usize, may_go_on: impl F
         let Some((database, key)) = keys.first() else { break };
         let words = ["MIGRATE", &ip, &port, "", database, MIGRATE_MS, "REPLACE", "KEYS", key];
         let answer = query_db(source, database, &words).await;
-        trace::line("admin", format_args!("{source}: {words:?}: {answer:?}"));
+        trace::record("admin", format_args!("{source}: {words:?}: {answer:?}"));
         if !matches!(answer, Some(Value::Simple(_))) {
             return false;
         }

@@ -33,9 +33,9 @@ pub(crate) fn run(seed: u64, record: Option<&Path>) -> ExitCode {
     trace::start();
     rustidocs_runtime::sim::seed(seed);
     let plan = Plan::from_seed(seed);
-    trace::line("plan", format_args!("write-back probability: {}%", plan.written_back));
+    trace::record("plan", format_args!("write-back probability: {}%", plan.written_back));
     for planned in &plan.faults {
-        trace::line("plan", format_args!("{planned}"));
+        trace::record("plan", format_args!("{planned}"));
     }
     let world = match World::new(seed, plan) {
         Ok(world) => world,
@@ -57,7 +57,7 @@ pub(crate) fn run(seed: u64, record: Option<&Path>) -> ExitCode {
     }
     let counts: Vec<String> =
         world.counts.borrow().iter().map(|(what, count)| format!("{what} {count}")).collect();
-    trace::line("run", format_args!("{}", counts.join(", ")));
+    trace::record("run", format_args!("{}", counts.join(", ")));
     if let Some(path) = record
         && let Err(error) = trace::save(path)
     {
@@ -80,7 +80,7 @@ pub(crate) fn run(seed: u64, record: Option<&Path>) -> ExitCode {
     for planned in &world.plan.faults {
         println!("  {planned}");
     }
-    println!("last events:\n{}", trace::last(LAST_LINES));
+    println!("last events:\n{}", trace::last_lines(LAST_LINES));
     println!("wrong:");
     for fault in faults.iter() {
         println!("  {fault}");
@@ -96,7 +96,7 @@ thread_local! {
 fn install_panic_hook() {
     std::panic::set_hook(Box::new(|panic| {
         PANICS.set(PANICS.get() + 1);
-        trace::line("PANIC", format_args!("{panic}"));
+        trace::record("PANIC", format_args!("{panic}"));
     }));
 }
 
@@ -205,7 +205,7 @@ fn drive(world: &Rc<World>, sim: &mut Sim<'_>) -> Result<(), String> {
 async fn orchestrate(world: Rc<World>) -> Result<(), String> {
     let formed = tokio::time::timeout(FORMING, bootstrap::form_cluster(&world)).await;
     formed.map_err(|_| "timed out forming the cluster")??;
-    world.enter(SimStage::Load);
+    world.enter_stage(SimStage::Load);
     let end = trace::now() + Duration::from_millis(LOAD_MS);
     while trace::now() < end {
         let orders = std::mem::take(&mut *world.orders.borrow_mut());
@@ -214,20 +214,20 @@ async fn orchestrate(world: Rc<World>) -> Result<(), String> {
         }
         sleep(Duration::from_millis(10)).await;
     }
-    world.enter(SimStage::Healing);
+    world.enter_stage(SimStage::Healing);
     // Allow time for the last replies to reach clients.
     sleep(Duration::from_secs(4)).await;
     bootstrap::wait_for_recovery(&world, HEALING).await?;
     reshard::finish(&world).await;
     invariants::convergence::check(&world).await;
     if invariants::lag::check(&world).await && invariants::convergence::check(&world).await.is_some() {
-        invariants::convergence::check_set(&world).await;
+        invariants::convergence::check_overwrite(&world).await;
     }
     spreadsheet::check(&world).await.map_err(|error| error.to_string())?;
     invariants::memory::check(&world).await;
     // Documents may have been saved in the meantime.
     bootstrap::wait_for_recovery(&world, HEALING).await?;
-    world.enter(SimStage::Showing);
+    world.enter_stage(SimStage::Showing);
     while world.machines.iter().any(|machine| machine.shown.borrow().is_none()) {
         sleep(Duration::from_millis(20)).await;
     }

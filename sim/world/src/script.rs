@@ -58,7 +58,7 @@ impl Script {
         };
         sleep(Duration::from_millis(self.rng.below(PAUSE_MS_MAX))).await;
         let written = self.router.request(slot, &["SET", &key, &text]).await;
-        trace::line(
+        trace::record(
             "script",
             format_args!("writes marker {mark}in a {}-byte value: {written:?}", text.len()),
         );

@@ -28,9 +28,9 @@ pub(crate) async fn run(world: Rc<World>, number: usize) {
     let serving = async {
         computer.wait_until_up().await;
         loop {
-            trace::line(&computer.name, format_args!("starts"));
+            trace::record(&computer.name, format_args!("starts"));
             let ended = start::run_until(settings(&world), std::future::pending()).await;
-            trace::line(&computer.name, format_args!("ended: {ended:?}"));
+            trace::record(&computer.name, format_args!("ended: {ended:?}"));
             sleep(AGAIN).await;
         }
     };

@@ -77,7 +77,7 @@ async fn edit(world: &World, number: usize) -> Result<(), Box<dyn Error>> {
             editor.perform(STRUCTURAL[random.below(STRUCTURAL.len() as u64) as usize]);
             world.count("sheet commands");
         }
-        editor.trace.drain(..).for_each(|line| trace::line(&user.computer.name, format_args!("{line}")));
+        editor.trace.drain(..).for_each(|line| trace::record(&user.computer.name, format_args!("{line}")));
         for update in editor.outbox.drain(..) {
             user.is_saved.set(false);
             handle.edit(update.into())?;

@@ -46,7 +46,7 @@ pub(crate) fn now() -> Duration {
 }
 
 /// Records an event or observation.
-pub(crate) fn line(who: &str, what: fmt::Arguments<'_>) {
+pub(crate) fn record(who: &str, what: fmt::Arguments<'_>) {
     LINES.with_borrow_mut(|lines| {
         // Writing to a vector cannot fail.
         let _ = writeln!(lines, "{:>6} {who}: {what}", NOW.get().as_millis());
@@ -68,7 +68,7 @@ pub(crate) fn digest() -> u64 {
 }
 
 /// Returns the last lines of the trace.
-pub(crate) fn last(count: usize) -> String {
+pub(crate) fn last_lines(count: usize) -> String {
     LINES.with_borrow(|lines| {
         let text = String::from_utf8_lossy(lines);
         let skipped = text.lines().count().saturating_sub(count);

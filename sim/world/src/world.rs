@@ -171,14 +171,14 @@ impl World {
     }
 
     /// Begins the next stage.
-    pub(crate) fn enter(&self, stage: SimStage) {
-        trace::line("run", format_args!("{stage:?}"));
+    pub(crate) fn enter_stage(&self, stage: SimStage) {
+        trace::record("run", format_args!("{stage:?}"));
         self.stage.set(stage);
     }
 
     /// Reports a failure.
     pub(crate) fn report_failure(&self, what: String) {
-        trace::line("FAULT", format_args!("{what}"));
+        trace::record("FAULT", format_args!("{what}"));
         let mut faults = self.faults.borrow_mut();
         if faults.len() < FAULTS_MAX {
             faults.push(what);

@@ -15,7 +15,7 @@ pub(crate) fn command(program: &Path) -> io::Result<Command> {
         .long_about("Runs a node until SIGTERM. Settings have the same names as in redis-server and are given as \
              --NAME VALUE. The most common ones are listed here with their defaults. CONFIG GET '*' lists them all.")
         .arg(&config)
-        .args(help(program, None)?.lines().filter_map(setting))
+        .args(help(program, None)?.lines().filter_map(parse_setting))
         .arg(Arg::new("version").long("version").action(ArgAction::SetTrue).help("Print version"));
     for subcommand in [
         Command::new("local").about("Run several nodes that form a cluster"),
@@ -26,7 +26,7 @@ pub(crate) fn command(program: &Path) -> io::Result<Command> {
     ] {
         let help = help(program, Some(subcommand.get_name()))?;
         let (usage, description) = help.split_once("\n\n").or(help.split_once('\n')).unwrap_or((help, ""));
-        node = node.subcommand(subcommand.long_about(description).args(options(usage)));
+        node = node.subcommand(subcommand.long_about(description).args(parse_options(usage)));
     }
     Ok(node)
 }
@@ -41,14 +41,14 @@ fn help(program: &Path, subcommand: Option<&str>) -> io::Result<&'static str> {
 }
 
 /// Parses a line such as `  --port 6379    description`.
-fn setting(line: &'static str) -> Option<Arg> {
+fn parse_setting(line: &'static str) -> Option<Arg> {
     let (name, rest) = line.strip_prefix("  --")?.split_once(' ')?;
     let (value, description) = rest.split_once("  ")?;
     Some(Arg::new(name).long(name).value_name("VALUE").help(format!("{} ({value})", description.trim())))
 }
 
 /// Parses the options in a usage line such as `rebalance --cluster HOST:PORT [--plan]`.
-fn options(usage: &'static str) -> impl Iterator<Item = Arg> {
+fn parse_options(usage: &'static str) -> impl Iterator<Item = Arg> {
     usage.split("--").skip(1).filter(|option| option.starts_with(char::is_lowercase)).map(|option| {
         let option = option.trim_end_matches([' ', '[', ']', '…']);
         match option.split_once(' ') {

@@ -21,8 +21,15 @@ const START_DEADLINE: Duration = Duration::from_secs(20);
 /// Runs this benchmark and returns its tables.
 pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
     let house = Deployment::start()?;
-    let typing = house.load(&["--clients", CLIENTS, "--seconds", SECONDS, "--per-second", PER_SECOND])?;
-    let flood = house.load(&["--cluster", &house.cluster, "--flood", FLOOD_EDITS])?;
+    let typing = house.run_load_generator(&[
+        "--clients",
+        CLIENTS,
+        "--seconds",
+        SECONDS,
+        "--per-second",
+        PER_SECOND,
+    ])?;
+    let flood = house.run_load_generator(&["--cluster", &house.cluster, "--flood", FLOOD_EDITS])?;
     let rows = vec![
         ReportRow {
             what: format!("end-to-end keystroke latency with {CLIENTS} users in one document: p99"),
@@ -101,7 +108,7 @@ impl Deployment {
     }
 
     /// Runs the load generator and returns its JSON output.
-    fn load(&self, arguments: &[&str]) -> Result<String, String> {
+    fn run_load_generator(&self, arguments: &[&str]) -> Result<String, String> {
         let output = Command::new(profile_dir("release").join("examples/load"))
             .args(["--server", &self.service])
             .args(arguments)

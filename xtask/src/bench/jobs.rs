@@ -10,7 +10,7 @@ use crate::{ecosystem, test};
 /// Runs this benchmark and returns its table.
 pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
     ecosystem::install()?;
-    let valkey = test::from_conda_forge("valkey-server", "9.1")?.join("valkey-server");
+    let valkey = test::install_from_conda_forge("valkey-server", "9.1")?.join("valkey-server");
     let mut build = cargo_command();
     build.args(["build", "--release", "-p", "cluster", "--bins", "--example", "lost_jobs"]);
     run_to_completion(build)?;

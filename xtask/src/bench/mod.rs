@@ -75,7 +75,7 @@ pub(crate) fn bench(arguments: &[String]) -> TaskResult {
         _ => return Err(format!("unknown option: {} (available: --short)", options.join(" "))),
     };
     let parts = if parts.is_empty() { PARTS.to_vec() } else { parts };
-    setup::packages(setup::Purpose::Test)?;
+    setup::install_system_packages(setup::Purpose::Test)?;
     let mut build = cargo_command();
     build.args(["build", "--release", "--bins"]).current_dir(root());
     if parts.contains(&"window") {

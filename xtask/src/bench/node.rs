@@ -76,7 +76,7 @@ const WITHOUT_LOG: [(usize, &[Workload]); 2] = [
 /// Runs this benchmark. Each round measures all servers in turn.
 pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
     let with_log = throughput(true, &[(100, &[SET, PIPELINED_SET])], rounds)?;
-    Ok(vec![throughput(false, &WITHOUT_LOG, rounds)?, with_log, memory()?])
+    Ok(vec![throughput(false, &WITHOUT_LOG, rounds)?, with_log, measure_memory()?])
 }
 
 pub(super) struct Measurement {
@@ -100,7 +100,7 @@ fn throughput(
         }
         for load in *loads {
             let round = |_| servers.iter().map(|server| load.run(server)).collect();
-            rows.push(load.row(&(0..rounds).map(round).collect::<Result<Vec<_>, _>>()?));
+            rows.push(load.comparison_row(&(0..rounds).map(round).collect::<Result<Vec<_>, _>>()?));
         }
     }
     let with = if appendonly { "with appendfsync everysec" } else { "without persistence" };
@@ -118,7 +118,7 @@ fn throughput(
 
 impl Workload {
     /// Compares our node with the best competing server. Each round has results for all [`SERVERS`].
-    fn row(&self, rounds: &[Vec<Measurement>]) -> ReportRow {
+    fn comparison_row(&self, rounds: &[Vec<Measurement>]) -> ReportRow {
         let middle = |figure: &dyn Fn(&[Measurement]) -> f64| {
             median(rounds.iter().map(|round| figure(round)).collect())
         };
@@ -189,7 +189,7 @@ impl Workload {
     }
 }
 
-fn memory() -> Result<ReportSection, String> {
+fn measure_memory() -> Result<ReportSection, String> {
     let words = |count: u32, pair: fn(u32) -> String| (0..count).map(pair).collect::<Vec<_>>().join(" ");
     let mut rows = Vec::new();
     for (what, keys, command, rest) in [

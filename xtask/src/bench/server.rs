@@ -10,7 +10,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::repository::profile_dir;
-use crate::test::from_conda_forge;
+use crate::test::install_from_conda_forge;
 
 const START_DEADLINE: Duration = Duration::from_secs(20);
 
@@ -49,7 +49,7 @@ impl BenchServer {
         let program = match kind {
             ServerKind::Ours => profile_dir("release").join("rustidocs-node"),
             ServerKind::Redis => PathBuf::from("redis-server"),
-            ServerKind::Other(package, version) => from_conda_forge(package, version)?.join(package),
+            ServerKind::Other(package, version) => install_from_conda_forge(package, version)?.join(package),
         };
         let child = Command::new(&program)
             .args([

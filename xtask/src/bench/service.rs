@@ -65,13 +65,15 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
         .map_err(|error| format!("failed to raise the open file limit: {error}"))?;
     let idle: Rounds = (0..rounds)
         .map(|_| {
-            let ours = DocumentServer::rustidocs()?.load(IDLE)?;
-            Ok([ours, DocumentServer::hocuspocus()?.load(IDLE)?])
+            let ours = DocumentServer::rustidocs()?.run_load_generator(IDLE)?;
+            Ok([ours, DocumentServer::hocuspocus()?.run_load_generator(IDLE)?])
         })
         .collect::<Result<_, String>>()?;
     let servers = [DocumentServer::rustidocs()?, DocumentServer::hocuspocus()?];
     let in_turn = |rounds: usize, load: &str| -> Result<Rounds, String> {
-        (0..rounds).map(|_| Ok([servers[0].load(load)?, servers[1].load(load)?])).collect()
+        (0..rounds)
+            .map(|_| Ok([servers[0].run_load_generator(load)?, servers[1].run_load_generator(load)?]))
+            .collect()
     };
     let (burst, crowd) = (in_turn(rounds, BURST)?, in_turn(rounds, CROWD)?);
     let (long_text, many) = (in_turn(rounds, LONG_TEXT)?, in_turn(rounds, MANY_DOCUMENTS)?);
@@ -216,7 +218,7 @@ impl DocumentServer {
     }
 
     /// Runs the load generator on new documents, and returns its result.
-    fn load(&self, options: &str) -> Result<String, String> {
+    fn run_load_generator(&self, options: &str) -> Result<String, String> {
         let output = Command::new("taskset")
             .args(["--cpu-list", LOAD_CORE])
             .arg(profile_dir("release").join("examples/load"))

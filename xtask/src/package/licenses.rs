@@ -31,7 +31,7 @@ pub(super) fn copyright_file() -> Result<String, String> {
 /// Lists the libraries in a package's binaries, followed by each distinct license text.
 pub(super) fn third_party_notices(package: &Package) -> Result<String, String> {
     let libraries = match package.manifest {
-        "doc-service" => [crates(&["doc-service", "cluster"])?, web_packages()?].concat(),
+        "doc-service" => [crates(&["doc-service", "cluster"])?, npm_packages()?].concat(),
         other => crates(&[other])?,
     };
     let mut list = "The binaries include the libraries listed below, followed by their license texts.\n\
@@ -75,7 +75,7 @@ fn crates(ours: &[&str]) -> Result<Vec<Library>, String> {
 }
 
 /// The npm packages bundled in the web app.
-fn web_packages() -> Result<Vec<Library>, String> {
+fn npm_packages() -> Result<Vec<Library>, String> {
     let page = root().join(web::FOLDER);
     setup::install_node_packages(&page)?;
     let mut npm = std::process::Command::new("npm");

@@ -54,7 +54,7 @@ const PACKAGES: [Package; 2] = [
 /// Builds all release artifacts. With `--programs DIR`, skips the build and packages those binaries. DIR must
 /// also contain [`MANUALS`].
 pub(crate) fn package(arguments: &[String]) -> TaskResult {
-    if !setup::on_path("apt-get") {
+    if !setup::is_on_path("apt-get") {
         return Err("packages must be built on Debian 12".to_owned());
     }
     let programs = match arguments {
@@ -69,7 +69,7 @@ pub(crate) fn package(arguments: &[String]) -> TaskResult {
         ));
     }
     setup::install(TOOLS)?;
-    let cargo_deb = setup::cargo_tool("cargo-deb", CARGO_DEB)?;
+    let cargo_deb = setup::install_cargo_tool("cargo-deb", CARGO_DEB)?;
     if programs.canonicalize().is_ok_and(|programs| programs.starts_with(output_dir())) {
         return Err(format!(
             "{} is cleared before packaging: move the binaries to another directory",
@@ -102,7 +102,7 @@ pub(crate) fn package(arguments: &[String]) -> TaskResult {
 pub(crate) fn test(arguments: &[String]) -> TaskResult {
     package(arguments)?;
     setup::install(TEST_TOOLS)?;
-    let mut script = setup::as_root("bash", &[]);
+    let mut script = setup::run_as_root("bash", &[]);
     script.arg(root().join("doc-service/packaging/debian/test.sh")).arg(output_dir());
     run_to_completion(script)
 }
@@ -114,7 +114,7 @@ fn output_dir() -> PathBuf {
 
 /// Runs a release build and returns the binary directory.
 fn build() -> Result<PathBuf, String> {
-    setup::packages(setup::Purpose::Run)?;
+    setup::install_system_packages(setup::Purpose::Run)?;
     web::build()?;
     let mut cargo = cargo_command();
     cargo.args(["build", "--release", "--locked"]).current_dir(root());

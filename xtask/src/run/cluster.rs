@@ -9,7 +9,7 @@ use std::path::Path;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::{START_DEADLINE, local, wait_until_listening};
+use super::{START_DEADLINE, localhost_address, wait_until_listening};
 use crate::TaskResult;
 use crate::child::Service;
 
@@ -52,7 +52,7 @@ pub(super) fn start(program: &Path, data: &Path) -> Result<Vec<Service>, String>
 }
 
 fn form_cluster() -> TaskResult {
-    if info(PORT, "CLUSTER INFO", "cluster_slots_assigned")? == "0" {
+    if info_field(PORT, "CLUSTER INFO", "cluster_slots_assigned")? == "0" {
         for number in 0..PRIMARIES {
             let (first, last) = (SLOTS / PRIMARIES * number, SLOTS / PRIMARIES * (number + 1) - 1);
             let last = if number + 1 == PRIMARIES { SLOTS - 1 } else { last };
@@ -62,12 +62,12 @@ fn form_cluster() -> TaskResult {
     let all = NODES.to_string();
     wait_until("the nodes have discovered each other", || {
         for port in ports().skip(1) {
-            if info(port, "CLUSTER INFO", "cluster_known_nodes")? != all {
+            if info_field(port, "CLUSTER INFO", "cluster_known_nodes")? != all {
                 request(PORT, &format!("CLUSTER MEET 127.0.0.1 {port}"))?;
                 thread::sleep(LOOK_EVERY);
             }
         }
-        all_nodes(|port| Ok(info(port, "CLUSTER INFO", "cluster_known_nodes")? == all))
+        all_nodes(|port| Ok(info_field(port, "CLUSTER INFO", "cluster_known_nodes")? == all))
     })?;
     for number in PRIMARIES..NODES {
         let id = request(PORT + number - PRIMARIES, "CLUSTER MYID")?;
@@ -77,16 +77,16 @@ fn form_cluster() -> TaskResult {
             .any(|line| line.contains("myself") && line.split(' ').count() > 8);
         if !owns_slots {
             wait_until("the replica is attached to its primary", || {
-                let is_replica = info(PORT + number, "INFO replication", "role")? == "slave";
+                let is_replica = info_field(PORT + number, "INFO replication", "role")? == "slave";
                 Ok(is_replica || request(PORT + number, &format!("CLUSTER REPLICATE {id}")).is_ok())
             })?;
         }
     }
     wait_until("all slots are served and all replicas are connected", || {
         all_nodes(|port| {
-            let up = info(port, "CLUSTER INFO", "cluster_state")? == "ok";
-            let follows = info(port, "INFO replication", "role")? == "master"
-                || info(port, "INFO replication", "master_link_status")? == "up";
+            let up = info_field(port, "CLUSTER INFO", "cluster_state")? == "ok";
+            let follows = info_field(port, "INFO replication", "role")? == "master"
+                || info_field(port, "INFO replication", "master_link_status")? == "up";
             Ok(up && follows)
         })
     })
@@ -108,7 +108,7 @@ fn wait_until(what: &str, mut is_so: impl FnMut() -> Result<bool, String>) -> Ta
 }
 
 /// The value of the line `name:value` in a reply.
-fn info(port: u16, question: &str, name: &str) -> Result<String, String> {
+fn info_field(port: u16, question: &str, name: &str) -> Result<String, String> {
     let text = request(port, question)?;
     let value = text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'));
     value.map(str::to_owned).ok_or_else(|| format!("the node on port {port} did not report its {name}"))
@@ -117,7 +117,7 @@ fn info(port: u16, question: &str, name: &str) -> Result<String, String> {
 /// Sends one line and reads one reply, which must be a simple or bulk string.
 fn request(port: u16, line: &str) -> Result<String, String> {
     let failed = |error: std::io::Error| format!("the node on port {port}: {error}");
-    let mut stream = TcpStream::connect(local(port)).map_err(failed)?;
+    let mut stream = TcpStream::connect(localhost_address(port)).map_err(failed)?;
     stream.set_read_timeout(Some(ANSWER_DEADLINE)).map_err(failed)?;
     stream.write_all(format!("{line}\r\n").as_bytes()).map_err(failed)?;
     let mut reader = BufReader::new(stream);

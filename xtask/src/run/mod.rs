@@ -36,7 +36,7 @@ pub(crate) fn run(arguments: &[String]) -> TaskResult {
         other => return Err(format!("run accepts at most one document name, but got: {}", other.join(" "))),
     };
     check_ports_free()?;
-    setup::packages(setup::Purpose::Run)?;
+    setup::install_system_packages(setup::Purpose::Run)?;
     web::build()?;
     println!("xtask: building the cluster and the document service; the first build takes a few minutes");
     build::binaries(&[NODE, SERVICE])?;
@@ -77,7 +77,7 @@ pub(crate) fn run(arguments: &[String]) -> TaskResult {
     }
     loop {
         // While a node is down, its replica takes over.
-        nodes.iter_mut().try_for_each(Service::keep_alive)?;
+        nodes.iter_mut().try_for_each(Service::restart_if_exited)?;
         if let Some(how) = documents.exit_reason() {
             return Err(how);
         }
@@ -99,7 +99,7 @@ fn open_browser(page: &str) {
 
 /// Checks that the required ports are free before starting the build.
 fn check_ports_free() -> TaskResult {
-    let taken = |port: &u16| TcpListener::bind(local(*port)).is_err();
+    let taken = |port: &u16| TcpListener::bind(localhost_address(*port)).is_err();
     let ports = cluster::ports().flat_map(|port| [port, port + cluster::BUS_OFFSET]).chain([SERVICE_PORT]);
     match ports.into_iter().find(taken) {
         None => Ok(()),
@@ -121,7 +121,7 @@ fn start_service() -> Result<Service, String> {
     Ok(service)
 }
 
-fn local(port: u16) -> SocketAddr {
+fn localhost_address(port: u16) -> SocketAddr {
     SocketAddr::from(([127, 0, 0, 1], port))
 }
 
@@ -134,7 +134,7 @@ fn has_display() -> bool {
 /// Waits until a server listens on its port.
 fn wait_until_listening(server: &mut Service, port: u16) -> TaskResult {
     let deadline = Instant::now() + START_DEADLINE;
-    while TcpStream::connect(local(port)).is_err() {
+    while TcpStream::connect(localhost_address(port)).is_err() {
         if let Some(how) = server.exit_reason() {
             return Err(how);
         }

@@ -3,7 +3,7 @@
 use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
 use std::net::TcpStream;
 
-use super::{FIRST_DOCUMENT, SERVICE_PORT, START_DEADLINE, cluster, local};
+use super::{FIRST_DOCUMENT, SERVICE_PORT, START_DEADLINE, cluster, localhost_address};
 
 const AUTHOR: &str = "RustiDocs Team";
 const WELCOME: &str = include_str!("welcome.md");
@@ -84,7 +84,7 @@ fn send(request: &str, json: &str) -> io::Result<String> {
 }
 
 fn connect(port: u16) -> io::Result<TcpStream> {
-    let stream = TcpStream::connect(local(port))?;
+    let stream = TcpStream::connect(localhost_address(port))?;
     stream.set_read_timeout(Some(START_DEADLINE))?;
     Ok(stream)
 }

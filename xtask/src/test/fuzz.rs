@@ -17,7 +17,7 @@ const OPTIONS: [&str; 4] = ["-max_total_time=60", "-timeout=30", "-len_control=0
 
 /// Runs the named targets, or all of them, for a minute each. A failure does not stop the remaining ones.
 pub(super) fn test(names: &[String]) -> TaskResult {
-    let program = setup::cargo_tool("cargo-fuzz", CARGO_FUZZ)?;
+    let program = setup::install_cargo_tool("cargo-fuzz", CARGO_FUZZ)?;
     let cargo_fuzz = |directory: &str, arguments: &[&str]| {
         let mut command = Command::new(&program);
         // cargo-fuzz expects a nightly compiler, but the pinned stable compiler works as long as sanitizers

@@ -53,13 +53,13 @@ pub(crate) fn test(arguments: &[String]) -> TaskResult {
     if let Some((_, targets)) = arguments.split_first().filter(|(first, _)| *first == "--fuzz") {
         return fuzz::test(targets);
     }
-    setup::packages(setup::Purpose::Test)?;
-    setup::nextest()?;
-    setup::node_packages()?;
+    setup::install_system_packages(setup::Purpose::Test)?;
+    setup::install_nextest()?;
+    setup::install_all_node_packages()?;
     web::build()?;
     translations::compile(&profile_dir("debug"))?;
     if arguments == ["--other-servers"] {
-        return on_other_servers();
+        return test_against_other_servers();
     }
     if arguments == ["--openapi"] {
         return openapi::test();
@@ -68,7 +68,7 @@ pub(crate) fn test(arguments: &[String]) -> TaskResult {
         return ecosystem::test();
     }
     if arguments == ["--s3"] {
-        return on_s3();
+        return test_against_s3();
     }
     if arguments == ["--doc"] {
         return doctests();
@@ -95,7 +95,7 @@ pub(crate) fn test(arguments: &[String]) -> TaskResult {
         ecosystem::install()?;
         nextest.env(DEEP.0, DEEP.1).args(["--ignore-default-filter", "--features", "failover-model/deep"]);
     }
-    let skips = requirements::skips(cores)?;
+    let skips = requirements::tests_to_skip(cores)?;
     // nextest takes the union of several filtersets, so the exclusions must be part of a single one.
     let selected = if selected.is_empty() { "all()".to_owned() } else { selected.join(" | ") };
     let skipped: String = skips.iter().map(|skip| format!(" - {}", skip.tests)).collect();
@@ -114,10 +114,10 @@ pub(crate) fn test(arguments: &[String]) -> TaskResult {
         doctests,
         openapi::test,
         || package::test(&[]),
-        on_s3,
+        test_against_s3,
         || redis_suite::test(&[]),
         || fuzz::test(&[]),
-        on_other_servers,
+        test_against_other_servers,
     ];
     parts.iter().filter(|_| deep).try_for_each(|test| test())
 }
@@ -134,9 +134,9 @@ fn doctests() -> TaskResult {
 }
 
 /// Runs service tests against Valkey and a recent Redis.
-fn on_other_servers() -> TaskResult {
+fn test_against_other_servers() -> TaskResult {
     for (server, version) in OTHER_SERVERS {
-        let program = from_conda_forge(server, version)?.join(server);
+        let program = install_from_conda_forge(server, version)?.join(server);
         println!("xtask: testing the service against {server} {version}");
         let excluded = if server == "valkey-server" { "none()" } else { "test(::compat_valkey_)" };
         let mut nextest = build::cargo(&["nextest", "run", "--tests", "--ignore-default-filter"]);
@@ -149,8 +149,9 @@ fn on_other_servers() -> TaskResult {
 
 /// Runs the version history and backup tests against SeaweedFS, an object store that verifies request
 /// signatures.
-fn on_s3() -> TaskResult {
-    let (weed, folder) = (from_conda_forge("seaweedfs", SEAWEEDFS)?.join("weed"), root().join("target/s3"));
+fn test_against_s3() -> TaskResult {
+    let (weed, folder) =
+        (install_from_conda_forge("seaweedfs", SEAWEEDFS)?.join("weed"), root().join("target/s3"));
     let _ = std::fs::remove_dir_all(&folder);
     std::fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
     let keys = ["AWS_ACCESS_KEY_ID=tests", "AWS_SECRET_ACCESS_KEY=secret"];
@@ -196,10 +197,10 @@ fn on_s3() -> TaskResult {
 }
 
 /// Installs a package into `target/` with micromamba. Returns its binary directory.
-pub(crate) fn from_conda_forge(package: &str, version: &str) -> Result<PathBuf, String> {
+pub(crate) fn install_from_conda_forge(package: &str, version: &str) -> Result<PathBuf, String> {
     let folder = root().join(format!("target/servers/{package}-{version}"));
     if !folder.join("bin").exists() {
-        if !setup::on_path("micromamba") {
+        if !setup::is_on_path("micromamba") {
             return Err(format!("micromamba is required to install {package} from conda-forge"));
         }
         let mut install = Command::new("micromamba");

@@ -6,7 +6,7 @@ use std::process::Command;
 use crate::TaskResult;
 use crate::repository::root;
 
-/// Tests that use `rustidocs_runtime::testing::machines::isolated`.
+/// Tests that use `rustidocs_runtime::testing::machines::run_isolated`.
 const NEED_NAMESPACES: &str =
     "test(/^(clustering::partition|hosting|operations::machines|processes::partition)::/)";
 
@@ -20,7 +20,7 @@ pub(super) struct Skip {
 }
 
 /// Returns the tests to skip. In CI, skipping a test is an error.
-pub(super) fn skips(cpus: usize) -> Result<Vec<Skip>, String> {
+pub(super) fn tests_to_skip(cpus: usize) -> Result<Vec<Skip>, String> {
     let mut skips = Vec::new();
     if let Err(error) = probe_namespaces() {
         let reason = format!("cannot create network namespaces ({error})");

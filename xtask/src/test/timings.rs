@@ -21,7 +21,7 @@ pub(super) fn run_and_report(nextest: Command) -> TaskResult {
     let outcome = run_to_completion(nextest);
     if let Ok(xml) = fs::read_to_string(report) {
         println!("xtask: slowest tests (all times are in {REPORT})");
-        for (seconds, name) in slowest_first(&xml).iter().take(LISTED) {
+        for (seconds, name) in sorted_test_durations(&xml).iter().take(LISTED) {
             println!("{seconds:8.1} s  {name}");
         }
     }
@@ -29,7 +29,7 @@ pub(super) fn run_and_report(nextest: Command) -> TaskResult {
 }
 
 /// Returns each test's duration in seconds, and its name.
-fn slowest_first(xml: &str) -> Vec<(f64, String)> {
+fn sorted_test_durations(xml: &str) -> Vec<(f64, String)> {
     let parse = |element: &str| {
         let (tag, _) = element.split_once('>')?;
         let attribute = |name: &str| tag.split_once(&format!(" {name}=\""))?.1.split('"').next();
@@ -51,6 +51,6 @@ mod tests {
             <testcase name="a::quick" classname="shared" timestamp="2026" time="9.5"/>
             <testcase classname="cluster::node" name="slow" time="10.25"><failure/></testcase>"#;
         let expected = [(10.25, "cluster::node slow".to_owned()), (9.5, "shared a::quick".to_owned())];
-        assert_eq!(super::slowest_first(xml), expected);
+        assert_eq!(super::sorted_test_durations(xml), expected);
     }
 }

@@ -59,13 +59,13 @@ pub(super) fn check(root: &Path, faults: &mut Vec<String>) -> Result<(), String>
         check_manifest(name, allowed, &manifest, faults);
     }
     for name in WINDOWLESS {
-        check_tree(name, &tree(root, name)?, faults);
+        check_tree(name, &dependency_tree(root, name)?, faults);
     }
     Ok(())
 }
 
 /// All dependencies of a workspace crate, one per line.
-fn tree(root: &Path, name: &str) -> Result<String, String> {
+fn dependency_tree(root: &Path, name: &str) -> Result<String, String> {
     let mut cargo = Command::new("cargo");
     cargo.args(["tree", "--locked", "--package", name, "--edges", "normal,build", "--prefix", "none"]);
     let output = cargo.current_dir(root).output().map_err(|error| format!("cargo tree: {error}"))?;

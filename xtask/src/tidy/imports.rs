@@ -100,11 +100,11 @@ impl<'t> Crate<'t> {
         for (from, file) in self.files.iter().enumerate() {
             let named = |name: &str| file.paths.iter().any(|path| path.as_slice() == [name]);
             let uses = file.uses.iter().filter(|(name, _)| !file.hands_on.contains(*name) || named(name));
-            let uses = uses.filter_map(|(_, path)| self.absolute(file, path));
+            let uses = uses.filter_map(|(_, path)| self.absolute_path(file, path));
             let paths = file.paths.iter().filter(|path| path.len() > 1).filter_map(|path| {
                 let mut whole = file.uses.get(path[0]).cloned().unwrap_or_default();
                 whole.extend(&path[usize::from(!whole.is_empty())..]);
-                self.absolute(file, &whole)
+                self.absolute_path(file, &whole)
             });
             for path in uses.chain(paths) {
                 if let Some((to, name)) = self.find_definition(path)
@@ -118,7 +118,7 @@ impl<'t> Crate<'t> {
     }
 
     /// Resolves a path relative to the crate root. Returns `None` if it points to another crate.
-    fn absolute(&self, file: &File<'t>, path: &[&'t str]) -> Option<Path<'t>> {
+    fn absolute_path(&self, file: &File<'t>, path: &[&'t str]) -> Option<Path<'t>> {
         let mut module = file.module.clone();
         let mut rest = path;
         while let Some((first, behind)) = rest.split_first() {
@@ -143,7 +143,7 @@ impl<'t> Crate<'t> {
             let (file, name) = (self.by_module[&path[..depth]], *path.get(depth)?);
             let owner = &self.files[file];
             let next = owner.uses.get(name).filter(|_| owner.hands_on.contains(name));
-            match next.and_then(|next| self.absolute(owner, next)) {
+            match next.and_then(|next| self.absolute_path(owner, next)) {
                 Some(next) if !path.starts_with(&next) => path.splice(..=depth, next),
                 _ => return Some((file, name)),
             };

@@ -57,7 +57,7 @@ pub(super) fn check(name: &str, text: &str, faults: &mut Vec<String>) {
                 faults.push(format!("{place}: {word}: {why}"));
             }
         }
-        if number < product && under_facade(name) {
+        if number < product && must_use_runtime_facade(name) {
             for word in FACADE_ONLY.iter().filter(|word| line.contains(**word)) {
                 faults.push(format!("{place}: only rustidocs_runtime can use {word}"));
             }
@@ -72,7 +72,7 @@ pub(super) fn check(name: &str, text: &str, faults: &mut Vec<String>) {
     }
 }
 
-fn under_facade(name: &str) -> bool {
+fn must_use_runtime_facade(name: &str) -> bool {
     let test = name.ends_with("_test.rs") || name.ends_with("/tests.rs") || name.contains("/testing");
     let is_facade = name.starts_with("shared/runtime/src/") && !name.contains("/client/");
     let is_product = !test && name.contains("/src/") && !is_facade && !NOT_SIMULATED.contains(&name);

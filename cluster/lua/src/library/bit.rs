@@ -18,7 +18,7 @@ pub(super) const FUNCTIONS: Functions = &[
 ];
 
 /// Returns an argument, rounded and reduced modulo 2^32.
-fn bits(state: &State, number: usize) -> Result<u32> {
+fn bits_argument(state: &State, number: usize) -> Result<u32> {
     Ok(state.check_number(number)?.round_ties_even().rem_euclid(4_294_967_296.0) as u32)
 }
 
@@ -27,22 +27,24 @@ fn return_bits(state: &mut State, bits: u32) -> Result<u32> {
 }
 
 fn unary(state: &mut State, operation: fn(u32) -> u32) -> Result<u32> {
-    return_bits(state, operation(bits(state, 1)?))
+    return_bits(state, operation(bits_argument(state, 1)?))
 }
 
 fn shift(state: &mut State, operation: fn(u32, u32) -> u32) -> Result<u32> {
-    return_bits(state, operation(bits(state, 1)?, bits(state, 2)?))
+    return_bits(state, operation(bits_argument(state, 1)?, bits_argument(state, 2)?))
 }
 
 fn fold(state: &mut State, operation: fn(u32, u32) -> u32) -> Result<u32> {
-    let step = |so_far, number| bits(state, number).map(|next| operation(so_far, next));
-    let result = (2..=state.count()).try_fold(bits(state, 1)?, step)?;
+    let step = |so_far, number| bits_argument(state, number).map(|next| operation(so_far, next));
+    let result = (2..=state.count()).try_fold(bits_argument(state, 1)?, step)?;
     return_bits(state, result)
 }
 
 fn to_hex(state: &mut State) -> Result<u32> {
-    let (value, digits) =
-        (bits(state, 1)?, if state.count() < 2 { 8 } else { bits(state, 2)?.cast_signed() });
+    let (value, digits) = (
+        bits_argument(state, 1)?,
+        if state.count() < 2 { 8 } else { bits_argument(state, 2)?.cast_signed() },
+    );
     let text = if digits < 0 { format!("{value:08X}") } else { format!("{value:08x}") };
     state.return_string(&text[8 - digits.unsigned_abs().min(8) as usize..])
 }

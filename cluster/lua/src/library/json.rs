@@ -11,9 +11,11 @@ pub(super) const FUNCTIONS: Functions = &[
     ("encode_max_depth", |state| set_depth(state, |settings| &mut settings.encode_depth)),
     ("decode_max_depth", |state| set_depth(state, |settings| &mut settings.decode_depth)),
     ("encode_invalid_numbers", |state| {
-        set_choice(state, &["off", "on", "null"], |settings| &mut settings.invalid_numbers)
+        set_enum_option(state, &["off", "on", "null"], |settings| &mut settings.invalid_numbers)
     }),
-    ("encode_keep_buffer", |state| set_choice(state, &["off", "on"], |settings| &mut settings.keep_buffer)),
+    ("encode_keep_buffer", |state| {
+        set_enum_option(state, &["off", "on"], |settings| &mut settings.keep_buffer)
+    }),
 ];
 
 /// `cjson.null`.
@@ -31,7 +33,7 @@ pub(crate) const DEFAULTS: JsonSettings = JsonSettings {
 };
 
 fn settings() -> JsonSettings {
-    scope::with(|scope| scope.run.json)
+    scope::with_current(|scope| scope.run.json)
 }
 
 /// Gets or sets a depth limit. The limit cannot exceed [`DEPTH_MAX`] because of the stack size.
@@ -41,13 +43,13 @@ fn set_depth(state: &mut State, setting: fn(&mut JsonSettings) -> &mut usize) ->
         let Some(depth @ 1..=DEPTH_MAX) = depth else {
             return Err(state.arg_error(1, &format!("expected integer between 1 and {DEPTH_MAX}")));
         };
-        scope::with(|scope| *setting(&mut scope.run.json) = depth);
+        scope::with_current(|scope| *setting(&mut scope.run.json) = depth);
     }
     state.return_value(number(*setting(&mut settings())))
 }
 
 /// Gets or sets an option that has a fixed set of values. Booleans map to `on` and `off`.
-fn set_choice(
+fn set_enum_option(
     state: &mut State,
     choices: &[&'static str],
     setting: fn(&mut JsonSettings) -> &mut &'static str,
@@ -58,7 +60,7 @@ fn set_choice(
         word => choices.iter().copied().find(|choice| choice.as_bytes() == state.bytes(word)),
     };
     let Some(choice) = choice else { return Err(state.arg_error(1, "invalid option")) };
-    scope::with(|scope| *setting(&mut scope.run.json) = choice);
+    scope::with_current(|scope| *setting(&mut scope.run.json) = choice);
     match choice {
         "on" | "off" => state.return_value(Val::Bool(choice == "on")),
         _ => state.return_string(choice),
@@ -76,7 +78,7 @@ fn encode(state: &mut State) -> Result<u32> {
 }
 
 fn write(state: &mut State, value: Val, depth: usize, out: &mut Vec<u8>) -> Result<()> {
-    scope::visit(state)?;
+    scope::check_traversal_limits(state)?;
     match value {
         Val::Nil | Val::LightUserdata(0) => out.extend_from_slice(b"null"),
         Val::Num(number) if !number.is_finite() => match settings().invalid_numbers {
@@ -97,7 +99,7 @@ fn write_table(state: &mut State, table: LuaTable, depth: usize, out: &mut Vec<u
     if depth > settings().encode_depth {
         return fail(format!("Cannot serialise, excessive nesting ({depth})"));
     }
-    scope::check(state)?;
+    scope::check_can_continue(state)?;
     let entries = state.entries(table)?;
     let length = array_length(&entries).filter(|length| *length > 0);
     if length.is_some_and(|length| length > 10 && length > 2 * entries.len()) {
@@ -161,7 +163,7 @@ fn decode(state: &mut State) -> Result<u32> {
     let text = state.check_string(1)?;
     heap::reserve(state, text.len())?;
     let mut reader = JsonParser { text: &text, at: 0 };
-    let value = reader.value(state, 1)?;
+    let value = reader.parse_value(state, 1)?;
     if reader.peek().is_some() { reader.expected("the end") } else { state.return_value(value) }
 }
 
@@ -203,16 +205,16 @@ impl JsonParser<'_> {
         fail(format!("Expected {what} but found {found} at character {}", self.at + 1))
     }
 
-    fn value(&mut self, state: &mut State, depth: usize) -> Result<Val> {
-        scope::visit(state)?;
+    fn parse_value(&mut self, state: &mut State, depth: usize) -> Result<Val> {
+        scope::check_traversal_limits(state)?;
         match self.peek() {
-            Some(b'"') => self.string().map(|string| state.string(string)),
-            Some(open @ (b'[' | b'{')) => self.table(state, open == b'{', depth),
-            _ => self.literal(),
+            Some(b'"') => self.parse_string().map(|string| state.string(string)),
+            Some(open @ (b'[' | b'{')) => self.parse_table(state, open == b'{', depth),
+            _ => self.parse_literal(),
         }
     }
 
-    fn table(&mut self, state: &mut State, is_object: bool, depth: usize) -> Result<Val> {
+    fn parse_table(&mut self, state: &mut State, is_object: bool, depth: usize) -> Result<Val> {
         self.at += 1;
         if depth > settings().decode_depth {
             return fail(format!("Found too many nested data structures ({depth}) at character {}", self.at));
@@ -224,23 +226,23 @@ impl JsonParser<'_> {
                 return self.expected(if is_object { "comma or object end" } else { "comma or array end" });
             }
             count += 1;
-            let key = if is_object { state.string(self.key()?) } else { number(count) };
-            let value = self.value(state, depth + 1)?;
+            let key = if is_object { state.string(self.parse_key()?) } else { number(count) };
+            let value = self.parse_value(state, depth + 1)?;
             state.set(table, key, value)?;
         }
         Ok(Val::Table(table))
     }
 
-    fn key(&mut self) -> Result<Vec<u8>> {
+    fn parse_key(&mut self) -> Result<Vec<u8>> {
         if self.peek() != Some(b'"') {
             return self.expected("object key string");
         }
-        let key = self.string()?;
+        let key = self.parse_string()?;
         if self.skip(b':') { Ok(key) } else { self.expected("colon") }
     }
 
     /// Parses a number or keyword. Like CJSON, also accepts `nan`, `inf` and hexadecimal numbers.
-    fn literal(&mut self) -> Result<Val> {
+    fn parse_literal(&mut self) -> Result<Val> {
         let rest = &self.text[self.at..];
         let length =
             rest.iter().take_while(|byte| byte.is_ascii_alphanumeric() || b"+-.".contains(byte)).count();
@@ -258,7 +260,7 @@ impl JsonParser<'_> {
         Ok(value)
     }
 
-    fn string(&mut self) -> Result<Vec<u8>> {
+    fn parse_string(&mut self) -> Result<Vec<u8>> {
         let mut string = Vec::new();
         self.at += 1;
         loop {
@@ -269,7 +271,7 @@ impl JsonParser<'_> {
                     return Ok(string);
                 }
                 [b'\\', b'u', ..] => {
-                    let units = [self.at, self.at + 6].into_iter().map_while(|at| self.code_unit(at));
+                    let units = [self.at, self.at + 6].into_iter().map_while(|at| self.parse_code_unit(at));
                     let Some(Ok(character)) = char::decode_utf16(units).next() else {
                         return self.syntax_error("value", "invalid unicode escape code");
                     };
@@ -291,7 +293,7 @@ impl JsonParser<'_> {
     }
 
     /// Returns the UTF-16 code unit of a `\uXXXX` escape.
-    fn code_unit(&self, at: usize) -> Option<u16> {
+    fn parse_code_unit(&self, at: usize) -> Option<u16> {
         let digits = self.text.get(at..at + 6)?.strip_prefix(b"\\u")?;
         digits.iter().try_fold(0, |unit, digit| Some(unit << 4 | char::from(*digit).to_digit(16)? as u16))
     }

@@ -83,12 +83,12 @@ pub(crate) fn open(state: &mut State) -> Result<Globals> {
     }
     // Scripts must not reach the real `string` table through the string metatable.
     if let Some(strings) = state.gc.type_metatables.into_iter().flatten().next() {
-        let shown = sandbox::read_only(state, strings)?;
+        let shown = sandbox::read_only_proxy(state, strings)?;
         let string = state.field(running, "string");
         state.set_field(strings, "__index", string)?;
         state.set_field(strings, "__metatable", Val::Table(shown))?;
     }
-    let (loading, proxy) = (state.table(0), sandbox::read_only(state, running)?);
+    let (loading, proxy) = (state.table(0), sandbox::read_only_proxy(state, running)?);
     for (globals, is_loading) in [(running, false), (loading, true)] {
         let api = redis::create_api(state, is_loading)?;
         expose_global(state, globals, &["redis", "server"], api)?;
@@ -105,6 +105,6 @@ pub(crate) fn open(state: &mut State) -> Result<Globals> {
 
 /// Exposes a table as a read-only global.
 fn expose_global(state: &mut State, globals: LuaTable, names: &[&str], table: LuaTable) -> Result<()> {
-    let proxy = Val::Table(sandbox::read_only(state, table)?);
+    let proxy = Val::Table(sandbox::read_only_proxy(state, table)?);
     names.iter().try_for_each(|name| state.set_field(globals, name, proxy))
 }

@@ -30,7 +30,7 @@ fn pack(state: &mut State) -> Result<u32> {
 }
 
 fn write(state: &mut State, value: Val, depth: usize, out: &mut Vec<u8>) -> Result<()> {
-    scope::visit(state)?;
+    scope::check_traversal_limits(state)?;
     match value {
         Val::Bool(value) => out.push(0xc2 + u8::from(value)),
         Val::Num(value) => write_number(value, out),
@@ -43,7 +43,7 @@ fn write(state: &mut State, value: Val, depth: usize, out: &mut Vec<u8>) -> Resu
             out.extend_from_slice(bytes);
         }
         Val::Table(table) if depth < PACKED_DEPTH_MAX => {
-            scope::check(state)?;
+            scope::check_can_continue(state)?;
             let entries = state.entries(table)?;
             if array_length(&entries) == Some(entries.len()) {
                 write_length(entries.len(), (0x90, 16), 0xdc, out);
@@ -131,7 +131,7 @@ fn read_unsigned(input: &mut &[u8], bytes: usize) -> Result<u64> {
 }
 
 fn read(state: &mut State, input: &mut &[u8], depth: usize) -> Result<Val> {
-    scope::visit(state)?;
+    scope::check_traversal_limits(state)?;
     if depth > UNPACKED_DEPTH_MAX {
         return fail("stack overflow (too many nested tables)");
     }

@@ -38,8 +38,8 @@ impl Format<'_> {
                 b'f' => 4,
                 b'l' | b'L' | b'T' | b'd' => 8,
                 b's' => 0,
-                b'c' => self.count(1)?,
-                b'i' | b'I' => match self.count(4)? {
+                b'c' => self.parse_count(1)?,
+                b'i' | b'I' => match self.parse_count(4)? {
                     bytes @ ..=INTEGER_BYTES_MAX => bytes,
                     bytes => {
                         return fail(format!(
@@ -63,7 +63,7 @@ impl Format<'_> {
         match letter {
             b' ' => {}
             b'<' | b'>' => self.is_big_endian = letter == b'>',
-            b'!' => match self.count(8)? {
+            b'!' => match self.parse_count(8)? {
                 alignment if alignment.is_power_of_two() => self.alignment = alignment,
                 alignment => return fail(format!("alignment {alignment} is not a power of 2")),
             },
@@ -72,7 +72,7 @@ impl Format<'_> {
         Ok(())
     }
 
-    fn count(&mut self, default: usize) -> Result<usize> {
+    fn parse_count(&mut self, default: usize) -> Result<usize> {
         let (digits, rest) =
             self.rest.split_at(self.rest.iter().take_while(|byte| byte.is_ascii_digit()).count());
         self.rest = rest;

@@ -81,7 +81,7 @@ impl Matcher<'_> {
         self.steps += steps;
         if self.steps > STEPS_PER_CHECK {
             self.steps = 0;
-            scope::with(|scope| scope.host.check()).or_else(fail)?;
+            scope::with_current(|scope| scope.host.check()).or_else(fail)?;
         }
         Ok(())
     }
@@ -128,7 +128,7 @@ impl Matcher<'_> {
                     self.charge_steps(class.len())?;
                     match rest {
                         [kind @ (b'?' | b'*' | b'+' | b'-'), rest @ ..] => {
-                            return self.repeat(at, class, *kind, rest);
+                            return self.match_repetition(at, class, *kind, rest);
                         }
                         _ => (ahead.first().filter(|byte| matches_class(class, **byte)).map(|_| 1), rest),
                     }
@@ -141,7 +141,7 @@ impl Matcher<'_> {
 
     /// Matches a character class with a quantifier (`?`, `*`, `+` or `-`), followed by the rest of the
     /// pattern.
-    fn repeat(&mut self, at: usize, class: &[u8], kind: u8, rest: &[u8]) -> Result<Option<usize>> {
+    fn match_repetition(&mut self, at: usize, class: &[u8], kind: u8, rest: &[u8]) -> Result<Option<usize>> {
         let mut end = at;
         loop {
             if kind == b'-'
@@ -264,7 +264,7 @@ fn matches_named_class(letter: u8, byte: u8) -> bool {
 }
 
 /// Returns the value of a capture in the string `subject`.
-fn value(state: &mut State, subject: Val, capture: &Capture) -> Result<Val> {
+fn capture_value(state: &mut State, subject: Val, capture: &Capture) -> Result<Val> {
     match capture {
         Capture::Open(_) => fail("unfinished capture"),
         Capture::Position(at) => Ok(number(at + 1)),
@@ -276,9 +276,9 @@ fn value(state: &mut State, subject: Val, capture: &Capture) -> Result<Val> {
     }
 }
 
-fn push_all(state: &mut State, subject: Val, captures: &[Capture]) -> Result<u32> {
+fn push_captures(state: &mut State, subject: Val, captures: &[Capture]) -> Result<u32> {
     for capture in captures {
-        let value = value(state, subject, capture)?;
+        let value = capture_value(state, subject, capture)?;
         state.push(value);
     }
     Ok(captures.len() as u32)
@@ -306,9 +306,9 @@ fn search(state: &mut State, is_find: bool) -> Result<u32> {
         Some(found) if is_find => {
             state.push(number(found.whole.start + 1));
             state.push(number(found.whole.end));
-            Ok(2 + push_all(state, subject, &found.captures)?)
+            Ok(2 + push_captures(state, subject, &found.captures)?)
         }
-        Some(found) => push_all(state, subject, &found.results()),
+        Some(found) => push_captures(state, subject, &found.results()),
     }
 }
 
@@ -318,7 +318,7 @@ fn all_matches(state: &mut State) -> Result<u32> {
         let found = first_match(state.bytes(subject), state.bytes(pattern), from as usize, false)?;
         let Some(found) = found else { return Ok(0) };
         state.upvalues()[2] = number(found.whole.end + usize::from(found.whole.is_empty()));
-        push_all(state, subject, &found.results())
+        push_captures(state, subject, &found.results())
     };
     let upvalues = [state.string_argument(1)?, state.string_argument(2)?, number(0)];
     let next = state.function(next, &upvalues);
@@ -339,7 +339,7 @@ fn substitute(state: &mut State) -> Result<u32> {
         let (pattern, is_anchored) = strip_anchor(state.bytes(pattern));
         let Some(found) = first_match(state.bytes(subject), pattern, from, is_anchored)? else { break };
         out.extend_from_slice(&state.bytes(subject)[copied..found.whole.start]);
-        replace(state, subject, &found, with, &mut out)?;
+        append_replacement(state, subject, &found, with, &mut out)?;
         (copied, from) = (found.whole.end, found.whole.end + usize::from(found.whole.is_empty()));
         count += 1;
         if is_anchored {
@@ -353,10 +353,16 @@ fn substitute(state: &mut State) -> Result<u32> {
 }
 
 /// Appends the replacement for one match.
-fn replace(state: &mut State, subject: Val, found: &Match, with: Val, out: &mut Vec<u8>) -> Result<()> {
+fn append_replacement(
+    state: &mut State,
+    subject: Val,
+    found: &Match,
+    with: Val,
+    out: &mut Vec<u8>,
+) -> Result<()> {
     let (captures, whole) = (found.results(), Capture::Text(found.whole.clone()));
     let append = |state: &mut State, out: &mut Vec<u8>, piece: Val| {
-        let piece = if piece.is_truthy() { piece } else { value(state, subject, &whole)? };
+        let piece = if piece.is_truthy() { piece } else { capture_value(state, subject, &whole)? };
         match piece {
             Val::Str(_) => out.extend_from_slice(state.bytes(piece)),
             Val::Num(_) => out.extend_from_slice(piece.to_string().as_bytes()),
@@ -373,7 +379,7 @@ fn replace(state: &mut State, subject: Val, found: &Match, with: Val, out: &mut 
                     let Some(capture) = captures.get(usize::from(digit - b'1')) else {
                         return fail("invalid capture index");
                     };
-                    let piece = value(state, subject, capture)?;
+                    let piece = capture_value(state, subject, capture)?;
                     append(state, out, piece)?;
                 }
                 escaped => out.push(escaped.unwrap_or(byte)),
@@ -381,7 +387,8 @@ fn replace(state: &mut State, subject: Val, found: &Match, with: Val, out: &mut 
         }
         return heap::check_capacity(state, out.len());
     }
-    let values = captures.iter().map(|capture| value(state, subject, capture)).collect::<Result<Vec<_>>>()?;
+    let values =
+        captures.iter().map(|capture| capture_value(state, subject, capture)).collect::<Result<Vec<_>>>()?;
     let piece = match (with, values.first()) {
         (Val::Table(_), Some(key)) => state.gettable(with, *key)?,
         _ => state.call(with, &values)?,

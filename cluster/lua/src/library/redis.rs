@@ -112,7 +112,7 @@ fn encode(
 
 fn call(state: &mut State, raises: bool) -> Result<u32> {
     heap::reserve(state, 0)?;
-    let (reply, has_failed) = scope::with(|ScriptScope { host, run }| {
+    let (reply, has_failed) = scope::with_current(|ScriptScope { host, run }| {
         run.reply.clear();
         match encode(state, &mut run.command) {
             Ok(()) => host.call(&run.command, run.protocol, &mut run.reply),
@@ -124,7 +124,7 @@ fn call(state: &mut State, raises: bool) -> Result<u32> {
 }
 
 fn check_command(state: &mut State) -> Result<u32> {
-    match scope::with(|ScriptScope { host, run }| {
+    match scope::with_current(|ScriptScope { host, run }| {
         encode(state, &mut run.command).map(|()| host.is_allowed(&run.command))
     }) {
         Ok(Some(is_allowed)) => state.return_value(Val::Bool(is_allowed)),
@@ -170,7 +170,7 @@ fn set_protocol(state: &mut State) -> Result<u32> {
         Ok(3) => Protocol::Resp3,
         _ => return raise_error(state, "RESP version must be 2 or 3."),
     };
-    scope::with(|scope| scope.run.protocol = protocol);
+    scope::with_current(|scope| scope.run.protocol = protocol);
     Ok(0)
 }
 
@@ -214,7 +214,7 @@ fn register(state: &mut State) -> Result<u32> {
     });
     let (name, callback, description, flags) = registration.or_else(|message| raise_error(state, message))?;
     let function = Function::anchor(state, callback, false)?;
-    let added = scope::with(|scope| match &mut scope.run.registered {
+    let added = scope::with_current(|scope| match &mut scope.run.registered {
         None => Err("redis.register_function can only be called on FUNCTION LOAD command"),
         Some(all) if all.iter().any(|other| other.name.eq_ignore_ascii_case(&name)) => {
             Err("Function already exists in the library")
@@ -277,7 +277,7 @@ impl Registration {
                 }
                 ("flags", Val::Table(names)) => {
                     for (_, name) in state.entries(names).unwrap_or_default() {
-                        found.flags = found.flags.with(state.bytes(name)).ok_or("unknown flag given")?;
+                        found.flags = found.flags.with_flag(state.bytes(name)).ok_or("unknown flag given")?;
                     }
                 }
                 ("flags", _) => {

@@ -111,7 +111,7 @@ fn load(state: &mut State) -> Result<u32> {
 }
 
 fn load_source(state: &mut State, source: &[u8]) -> Result<u32> {
-    let compiled = scope::with(|scope| {
+    let compiled = scope::with_current(|scope| {
         scope.run.compiled += source.len();
         scope.run.compiled
     });
@@ -142,7 +142,7 @@ fn unpack(state: &mut State) -> Result<u32> {
 }
 
 /// Returns the range between two Lua string positions, which are 1-based or relative to the end.
-fn span(length: usize, first: i64, last: i64) -> std::ops::Range<usize> {
+fn string_range(length: usize, first: i64, last: i64) -> std::ops::Range<usize> {
     let absolute = |position: i64| if position < 0 { position + length as i64 + 1 } else { position };
     let end = absolute(last).clamp(0, length as i64) as usize;
     (absolute(first).max(1) as usize - 1).min(end)..end
@@ -152,7 +152,7 @@ fn span(length: usize, first: i64, last: i64) -> std::ops::Range<usize> {
 /// strings.
 fn sub(state: &mut State) -> Result<u32> {
     let text = state.string_argument(1)?;
-    let span = span(state.bytes(text).len(), state.check_integer(2)?, state.opt_integer(3, -1)?);
+    let span = string_range(state.bytes(text).len(), state.check_integer(2)?, state.opt_integer(3, -1)?);
     heap::reserve(state, span.len())?;
     let part = state.bytes(text)[span].to_vec();
     state.return_string(part)
@@ -160,7 +160,7 @@ fn sub(state: &mut State) -> Result<u32> {
 
 fn byte(state: &mut State) -> Result<u32> {
     let (text, first) = (state.string_argument(1)?, state.opt_integer(2, 1)?);
-    let span = span(state.bytes(text).len(), first, state.opt_integer(3, first)?);
+    let span = string_range(state.bytes(text).len(), first, state.opt_integer(3, first)?);
     if span.len() > RESULTS_MAX {
         return fail("stack overflow (string slice too long)");
     }

@@ -14,7 +14,9 @@ use tokio::io::AsyncReadExt as _;
 use tokio::sync::watch;
 
 use super::super::bus::Bus;
-use super::super::connection::{LinkCloseReason, READ_BYTES, WriteBuffer, reserve_read_space, write_timeout};
+use super::super::connection::{
+    LinkCloseReason, READ_BYTES, WriteBuffer, reserve_read_space, write_with_timeout,
+};
 use super::super::packet::{self, PacketError, PacketKind};
 use super::link_packet::{self, LinkPacket};
 
@@ -72,7 +74,7 @@ impl IncomingLink {
 }
 
 /// Takes over a connection whose first packet, at the front of `buffer`, identifies it as a message link.
-pub(in super::super) fn take_over(
+pub(in super::super) fn adopt_connection(
     bus: &Arc<Bus>,
     stream: TcpStream,
     buffer: BytesMut,
@@ -88,7 +90,7 @@ pub(in super::super) fn take_over(
 /// Validates the first packet and returns the peer's ID. The packet must come from a cluster member and be
 /// addressed to this node.
 fn validate_handshake(bus: &Bus, buffer: &[u8]) -> Result<NodeId, LinkCloseReason> {
-    let Some(frame) = packet::frame(buffer)? else { return Err(LinkCloseReason::Here) };
+    let Some(frame) = packet::decode_frame(buffer)? else { return Err(LinkCloseReason::Here) };
     let LinkPacket::Publisher(meant) = link_packet::read(frame)? else {
         return Err(PacketError::Link(frame.kind).into());
     };
@@ -106,7 +108,7 @@ async fn serve(bus: Arc<Bus>, peer: NodeId, stream: DetachedStream, mut buffer: 
     if let Err(error) = stream.set_nodelay(true) {
         tracing::debug!(%error, "no TCP_NODELAY");
     }
-    if let Ok(Some(greeting)) = packet::frame(&buffer).map(|frame| frame.map(|frame| frame.len())) {
+    if let Ok(Some(greeting)) = packet::decode_frame(&buffer).map(|frame| frame.map(|frame| frame.len())) {
         buffer.advance(greeting);
     }
     let link = Arc::new(IncomingLink::new(peer, time::now_ms()));
@@ -131,16 +133,16 @@ async fn serve(bus: Arc<Bus>, peer: NodeId, stream: DetachedStream, mut buffer: 
 /// Sends this node's full subscription interest set, followed by incremental updates.
 async fn write(bus: &Bus, mut writer: WriteHalf<'_>) -> LinkCloseReason {
     let interest = &bus.pubsub().interest;
-    let mut versions = interest.versions();
+    let mut versions = interest.watch_version();
     let mut told = None;
     let (mut packets, mut buffer): (Vec<Bytes>, _) = (Vec::new(), WriteBuffer::default());
     loop {
-        if let Some((version, update)) = interest.since(told) {
+        if let Some((version, update)) = interest.changes_since(told) {
             told = Some(version);
             bus.counters.record_sent(link_packet::kind(&update), 1);
-            packets.push(link_packet::interest(bus.my_id(), version, &update));
+            packets.push(link_packet::encode_interest(bus.my_id(), version, &update));
             let timeout = bus.messages.timeout();
-            if let Err(ended) = write_timeout(&mut writer, &mut packets, &mut buffer, timeout).await {
+            if let Err(ended) = write_with_timeout(&mut writer, &mut packets, &mut buffer, timeout).await {
                 return ended;
             }
         }
@@ -181,7 +183,7 @@ fn handle_packets(bus: &Bus, link: &IncomingLink, buffer: &[u8]) -> Result<usize
     let Some(_open) = link.open() else { return Err(LinkCloseReason::Here) };
     let mut taken = 0;
     loop {
-        let Some(frame) = packet::frame_with_limit(BUS_PACKET_BYTES_MAX, &buffer[taken..])? else {
+        let Some(frame) = packet::decode_frame_with_limit(BUS_PACKET_BYTES_MAX, &buffer[taken..])? else {
             return Ok(taken);
         };
         if frame.sender != link.peer {

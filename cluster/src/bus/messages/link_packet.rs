@@ -88,14 +88,14 @@ fn read_changes(reader: &mut PacketReader<'_>) -> Result<Vec<(InterestTopic, boo
 }
 
 /// Encodes the first packet of a link to `peer`.
-pub fn publisher(sender: NodeId, peer: NodeId) -> Bytes {
+pub fn encode_handshake(sender: NodeId, peer: NodeId) -> Bytes {
     let mut out = begin(sender, PacketKind::Publisher, NodeId::BYTES);
     out.extend_from_slice(peer.as_bytes());
     finish(out)
 }
 
 /// Encodes a published message. Returns `None` if it is larger than [`PUBLISHED_BYTES_MAX`].
-pub fn publish(sender: NodeId, channel: &[u8], payload: &[u8]) -> Option<Bytes> {
+pub fn encode_publish(sender: NodeId, channel: &[u8], payload: &[u8]) -> Option<Bytes> {
     if channel.len() + payload.len() > PUBLISHED_BYTES_MAX {
         return None;
     }
@@ -115,7 +115,7 @@ pub fn kind(update: &InterestUpdate) -> PacketKind {
 }
 
 /// Encodes a versioned update, either full or incremental, of this node's subscription interest set.
-pub fn interest(sender: NodeId, version: u64, update: &InterestUpdate) -> Bytes {
+pub fn encode_interest(sender: NodeId, version: u64, update: &InterestUpdate) -> Bytes {
     let out = match update {
         InterestUpdate::Full(topics) => {
             let mut out = begin(sender, kind(update), 9 + SlotSet::WIRE_BYTES);
@@ -145,7 +145,7 @@ pub fn interest(sender: NodeId, version: u64, update: &InterestUpdate) -> Bytes 
 }
 
 /// Encodes an acknowledgment of an interest version.
-pub fn interest_ack(sender: NodeId, version: u64) -> Bytes {
+pub fn encode_interest_ack(sender: NodeId, version: u64) -> Bytes {
     let mut out = begin(sender, PacketKind::InterestHeard, 8);
     out.extend_from_slice(&version.to_be_bytes());
     finish(out)

@@ -70,7 +70,11 @@ pub(super) fn dial_target(member: &Member) -> Option<(NodeId, SocketAddr)> {
 impl MessageLinks {
     /// Sets the peers to connect to, ordered by ID, and closes all other links. Returns the new links, which
     /// the caller must run.
-    pub(super) fn dial(&self, peers: &[(NodeId, SocketAddr)], now_unix_ms: u64) -> Vec<Arc<OutgoingLink>> {
+    pub(super) fn set_peers(
+        &self,
+        peers: &[(NodeId, SocketAddr)],
+        now_unix_ms: u64,
+    ) -> Vec<Arc<OutgoingLink>> {
         let same =
             |links: &[Arc<OutgoingLink>]| links.iter().map(|o| (o.peer, o.address)).eq(peers.iter().copied());
         if same(&self.outgoing.read()) {
@@ -108,12 +112,12 @@ impl MessageLinks {
         let slot = Slot::for_key(channel);
         let mut packet: Option<Bytes> = None;
         let mut sent = 0;
-        for link in self.outgoing.read().iter().filter(|link| link.interests.has(slot)) {
+        for link in self.outgoing.read().iter().filter(|link| link.interests.should_forward(slot)) {
             let packet = match &packet {
                 Some(packet) => packet.clone(),
-                None => {
-                    packet.insert(link_packet::publish(me, channel, payload).ok_or(MessageTooLong)?).clone()
-                }
+                None => packet
+                    .insert(link_packet::encode_publish(me, channel, payload).ok_or(MessageTooLong)?)
+                    .clone(),
             };
             match link.queue.push(packet) {
                 true => sent += 1,

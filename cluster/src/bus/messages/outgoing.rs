@@ -11,7 +11,7 @@ use tokio::io::AsyncReadExt as _;
 use tokio::sync::{Notify, watch};
 
 use super::super::bus::Bus;
-use super::super::connection::{LinkCloseReason, WriteBuffer, write_timeout};
+use super::super::connection::{LinkCloseReason, WriteBuffer, write_with_timeout};
 use super::super::packet::{self, PacketError, PacketKind};
 use super::super::queue::SendQueue;
 use super::link_packet::{self, LinkPacket};
@@ -141,11 +141,11 @@ async fn write(
     mut heard: watch::Receiver<Option<u64>>,
 ) -> LinkCloseReason {
     let mut buffer = WriteBuffer::default();
-    let mut packets: Vec<Bytes> = vec![link_packet::publisher(bus.my_id(), link.peer)];
+    let mut packets: Vec<Bytes> = vec![link_packet::encode_handshake(bus.my_id(), link.peer)];
     bus.counters.record_sent(PacketKind::Publisher, 1);
     loop {
         if let Err(ended) =
-            write_timeout(&mut writer, &mut packets, &mut buffer, bus.messages.timeout()).await
+            write_with_timeout(&mut writer, &mut packets, &mut buffer, bus.messages.timeout()).await
         {
             return ended;
         }
@@ -155,7 +155,7 @@ async fn write(
                 let version = *heard.borrow_and_update();
                 let (Ok(()), Some(version)) = (changed, version) else { return LinkCloseReason::Here };
                 bus.counters.record_sent(PacketKind::InterestHeard, 1);
-                packets.push(link_packet::interest_ack(bus.my_id(), version));
+                packets.push(link_packet::encode_interest_ack(bus.my_id(), version));
             }
             open = link.queue.take(&mut packets) => {
                 if !open {
@@ -195,7 +195,7 @@ async fn read(
 
 /// Handles the next packet. Returns the interest set version that it carries, and the packet length.
 fn handle_packet(bus: &Bus, link: &OutgoingLink, buffer: &[u8]) -> Result<Option<(u64, usize)>, PacketError> {
-    let Some(frame) = packet::frame(buffer)? else { return Ok(None) };
+    let Some(frame) = packet::decode_frame(buffer)? else { return Ok(None) };
     if frame.sender != link.peer {
         return Err(PacketError::Sender(frame.sender));
     }

@@ -34,7 +34,7 @@ impl PeerInterests {
     /// True if messages for channels in this slot must be forwarded, because the peer either may have a
     /// matching subscription or has not reported its subscriptions yet.
     #[inline]
-    pub fn has(&self, slot: Slot) -> bool {
+    pub fn should_forward(&self, slot: Slot) -> bool {
         let word = self.slots[slot.index() / 64].load(Ordering::Acquire);
         word & (1 << (slot.index() % 64)) != 0
             || self.patterns.load(Ordering::Acquire)
@@ -62,7 +62,7 @@ impl PeerInterests {
                 return Err(PacketError::Value("subscription changes sent before the initial list"));
             }
             InterestUpdate::Changes(changes) => {
-                changes.iter().for_each(|&(topic, wanted)| self.change(topic, wanted))
+                changes.iter().for_each(|&(topic, wanted)| self.set_interest(topic, wanted))
             }
         }
         Ok(())
@@ -79,7 +79,7 @@ impl PeerInterests {
         self.known.store(true, Ordering::Release);
     }
 
-    fn change(&self, topic: InterestTopic, wanted: bool) {
+    fn set_interest(&self, topic: InterestTopic, wanted: bool) {
         match topic {
             InterestTopic::Patterns => self.patterns.store(wanted, Ordering::Release),
             InterestTopic::Slot(slot) => {
@@ -104,7 +104,7 @@ mod tests {
     #[test]
     fn forwards_all_messages_until_peer_reports_its_subscriptions() {
         let interests = PeerInterests::default();
-        assert!(interests.has(slot(1)) && !interests.is_known());
+        assert!(interests.should_forward(slot(1)) && !interests.is_known());
         let slots = [slot(0), slot(9), slot(16_383)];
         interests
             .apply_update(&InterestUpdate::Full(Topics {
@@ -112,27 +112,31 @@ mod tests {
                 patterns: false,
             }))
             .unwrap();
-        assert!(Slot::all().all(|slot| interests.has(slot) == slots.contains(&slot)));
+        assert!(Slot::all().all(|slot| interests.should_forward(slot) == slots.contains(&slot)));
         interests
             .apply_update(&InterestUpdate::Changes(vec![
                 (InterestTopic::Slot(slot(9)), false),
                 (InterestTopic::Slot(slot(10)), true),
             ]))
             .unwrap();
-        assert!(!interests.has(slot(9)) && interests.has(slot(10)) && interests.has(slot(0)));
+        assert!(
+            !interests.should_forward(slot(9))
+                && interests.should_forward(slot(10))
+                && interests.should_forward(slot(0))
+        );
         interests.invalidate();
-        assert!(interests.has(slot(9)));
+        assert!(interests.should_forward(slot(9)));
     }
 
     #[test]
     fn pattern_subscriber_receives_everything() {
         let interests = PeerInterests::default();
         interests.apply_update(&InterestUpdate::Full(Topics::default())).unwrap();
-        assert!(!interests.has(slot(5)));
+        assert!(!interests.should_forward(slot(5)));
         interests.apply_update(&InterestUpdate::Changes(vec![(InterestTopic::Patterns, true)])).unwrap();
-        assert!(interests.has(slot(5)));
+        assert!(interests.should_forward(slot(5)));
         interests.apply_update(&InterestUpdate::Changes(vec![(InterestTopic::Patterns, false)])).unwrap();
-        assert!(!interests.has(slot(5)));
+        assert!(!interests.should_forward(slot(5)));
     }
 
     #[test]

@@ -35,7 +35,7 @@ fn update() -> impl Strategy<Value = InterestUpdate> {
 
 /// Decodes these bytes as exactly one packet.
 fn frame(bytes: &[u8]) -> PacketFrame<'_> {
-    let frame = packet::frame(bytes).unwrap().unwrap();
+    let frame = packet::decode_frame(bytes).unwrap().unwrap();
     assert_eq!(frame.len(), bytes.len());
     frame
 }
@@ -45,12 +45,12 @@ proptest! {
     fn packets_round_trip(
         sender in node_ids(), peer in node_ids(), channel: Vec<u8>, payload: Vec<u8>, version: u64, update in update(),
     ) {
-        let publish = link_packet::publish(sender, &channel, &payload).unwrap();
+        let publish = link_packet::encode_publish(sender, &channel, &payload).unwrap();
         let packets = [
-            (link_packet::publisher(sender, peer), LinkPacket::Publisher(peer)),
+            (link_packet::encode_handshake(sender, peer), LinkPacket::Publisher(peer)),
             (publish, LinkPacket::Publish { channel: &channel, payload: &payload }),
-            (link_packet::interest(sender, version, &update), LinkPacket::Interest(version, update.clone())),
-            (link_packet::interest_ack(sender, version), LinkPacket::Heard(version)),
+            (link_packet::encode_interest(sender, version, &update), LinkPacket::Interest(version, update.clone())),
+            (link_packet::encode_interest_ack(sender, version), LinkPacket::Heard(version)),
         ];
         for (bytes, packet) in packets {
             prop_assert_eq!(frame(&bytes).sender, sender);
@@ -68,7 +68,7 @@ proptest! {
                 prop_assert_eq!(channel.len() + payload.len() + 4, body.len());
             }
             Ok(LinkPacket::Interest(version, update)) => {
-                prop_assert_eq!(link_packet::interest(node_id(1), version, &update).len(), frame.len());
+                prop_assert_eq!(link_packet::encode_interest(node_id(1), version, &update).len(), frame.len());
             }
             Ok(LinkPacket::Publisher(_) | LinkPacket::Heard(_)) | Err(_) => {}
         }
@@ -93,9 +93,9 @@ fn rejects_invalid_fields_despite_valid_crc() {
 fn gossip_and_message_packets_are_not_interchangeable() {
     let fail = crate::bus::packet::encode(node_id(1), &Message::Fail(node_id(2)));
     assert_eq!(link_packet::read(frame(&fail)), Err(PacketError::Link(PacketKind::Fail)));
-    let published = link_packet::publish(node_id(1), b"c", b"m").unwrap();
+    let published = link_packet::encode_publish(node_id(1), b"c", b"m").unwrap();
     let mut buffer = bytes::BytesMut::from(&published[..]);
-    assert_eq!(packet::next(&mut buffer), Err(PacketError::Link(PacketKind::Publish)));
+    assert_eq!(packet::next_gossip_packet(&mut buffer), Err(PacketError::Link(PacketKind::Publish)));
 }
 
 fn address(port: u16) -> SocketAddr {
@@ -105,8 +105,8 @@ fn address(port: u16) -> SocketAddr {
 /// Creates links to nodes 1 to 3, none of which has reported its subscriptions yet.
 fn three_links() -> (MessageLinks, Vec<Arc<OutgoingLink>>, Counters) {
     let messages = MessageLinks::default();
-    let links =
-        messages.dial(&[(node_id(1), address(1)), (node_id(2), address(2)), (node_id(3), address(3))], 0);
+    let links = messages
+        .set_peers(&[(node_id(1), address(1)), (node_id(2), address(2)), (node_id(3), address(3))], 0);
     assert_eq!(links.len(), 3);
     (messages, links, Counters::default())
 }
@@ -156,9 +156,9 @@ fn slow_peer_does_not_affect_other_peers() {
 #[test]
 fn reconnects_only_to_the_peer_whose_address_changed() {
     let (messages, links, counters) = three_links();
-    let new = messages.dial(&[(node_id(1), address(1)), (node_id(2), address(7))], 0);
+    let new = messages.set_peers(&[(node_id(1), address(1)), (node_id(2), address(7))], 0);
     assert_eq!(new.iter().map(|link| link.peer).collect::<Vec<_>>(), [node_id(2)]);
-    assert!(messages.dial(&[(node_id(1), address(1)), (node_id(2), address(7))], 0).is_empty());
+    assert!(messages.set_peers(&[(node_id(1), address(1)), (node_id(2), address(7))], 0).is_empty());
     messages.publish(node_id(9), b"c", b"m", &counters).unwrap();
     assert!(links[0].queue.bytes() > 0 && new[0].queue.bytes() > 0);
     assert_eq!((links[1].queue.bytes(), links[2].queue.bytes()), (0, 0), "nobody sends it");

@@ -59,7 +59,7 @@ impl Area {
                 on_meridian.distance(self.centre) <= *half_height
                     && point.distance(on_meridian) <= *half_width
             }
-            GeoShape::Polygon(corners) => encloses(corners, point),
+            GeoShape::Polygon(corners) => polygon_contains(corners, point),
         };
         is_inside.then(|| self.centre.distance(point))
     }
@@ -192,7 +192,7 @@ pub(super) fn polygon_center(corners: &[Point]) -> Point {
 }
 
 /// Returns true if a ray cast east from the point crosses an odd number of edges.
-fn encloses(corners: &[Point], point: Point) -> bool {
+fn polygon_contains(corners: &[Point], point: Point) -> bool {
     let edges = corners.iter().cycle().skip(1).zip(corners);
     let crossed = edges.filter(|(from, to)| {
         let (east, north) = (to.longitude - from.longitude, to.latitude - from.latitude);

@@ -48,9 +48,9 @@ pub const COMMANDS: &[KeysCommand] = &[
 
 /// `GEOADD key [NX | XX] [CH] longitude latitude member…`: executed and logged as ZADD.
 fn geoadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    let is_option = |at: &usize| ["nx", "xx", "ch"].iter().any(|option| args.is(*at, option));
+    let is_option = |at: &usize| ["nx", "xx", "ch"].iter().any(|option| args.is_keyword(*at, option));
     let first = 2 + (2..args.len()).take_while(is_option).count();
-    let has = |option| (2..first).any(|at| args.is(at, option));
+    let has = |option| (2..first).any(|at| args.is_keyword(at, option));
     if !(args.len() - first).is_multiple_of(3) || has("nx") && has("xx") {
         return Err(CommandError::Syntax);
     }
@@ -124,8 +124,8 @@ fn parse_point(args: &Args<'_>, at: usize) -> Result<Point, CommandError> {
 /// Parses a unit and returns its length in meters.
 fn parse_unit(args: &Args<'_>, at: usize) -> Result<f64, CommandError> {
     let units = [("m", 1.0), ("km", 1_000.0), ("ft", 0.3048), ("mi", 1_609.34)];
-    let found = units.into_iter().find_map(|(name, metres)| args.is(at, name).then_some(metres));
-    found.ok_or(CommandError::text("ERR unsupported unit provided. please use M, KM, FT, MI"))
+    let found = units.into_iter().find_map(|(name, metres)| args.is_keyword(at, name).then_some(metres));
+    found.ok_or(CommandError::from_static("ERR unsupported unit provided. please use M, KM, FT, MI"))
 }
 
 /// Appends a distance with four decimal places, as a string even in RESP3.
@@ -140,7 +140,7 @@ fn reply_point(point: Point, reply: &mut Reply<'_>) {
     for degrees in [point.longitude, point.latitude] {
         let digits = format!("{degrees:.17}");
         let digits = digits.trim_end_matches('0').trim_end_matches('.');
-        if reply.resp3() {
+        if reply.is_resp3() {
             reply.encoded(format!(",{digits}\r\n").as_bytes());
         } else {
             reply.bulk(digits.as_bytes());

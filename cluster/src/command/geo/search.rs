@@ -104,7 +104,7 @@ pub(super) fn keys(args: &Args<'_>, first: usize, found: &mut dyn FnMut(usize)) 
     found(1);
     let (mut indices, mut destination) = (first..args.len(), None);
     while let Some(at) = indices.next() {
-        if args.is(at, "store") || args.is(at, "storedist") {
+        if args.is_keyword(at, "store") || args.is_keyword(at, "storedist") {
             destination = indices.next().or(destination);
         }
     }
@@ -117,7 +117,7 @@ fn search(
     reply: &mut Reply<'_>,
     form: SearchVariant,
 ) -> CommandResult {
-    context.count_lookups(true);
+    context.set_lookup_counting(true);
     let set = context.find::<SortedSet>(args.at(if form == SearchVariant::SearchStore { 2 } else { 1 }))?;
     let mut query = Query::parse(&args, form, set)?;
     let area = query.shape.take().map(|shape| Area { centre: query.centre, shape });
@@ -130,7 +130,7 @@ fn search(
     for (entry, distance) in found {
         members.insert(entry.member, if query.stores_distances { distance } else { entry.score });
     }
-    context.count_lookups(false);
+    context.set_lookup_counting(false);
     if !members.is_empty() || context.peek(key).is_some() {
         log_members(context, key, &members);
     }
@@ -191,7 +191,7 @@ impl<'a> Query<'a> {
         form: SearchVariant,
         set: Option<&SortedSet>,
     ) -> Result<usize, CommandError> {
-        let is = |word, arguments: usize| args.is(at, word) && at + arguments < args.len();
+        let is = |word, arguments: usize| args.is_keyword(at, word) && at + arguments < args.len();
         let may_store = matches!(form, SearchVariant::Radius { may_store: true, .. });
         match () {
             () if is("withdist", 0) => self.with_distance = true,
@@ -202,7 +202,7 @@ impl<'a> Query<'a> {
             () if is("storedist", 0) && form == SearchVariant::SearchStore => self.stores_distances = true,
             () if is("count", 1) => {
                 let count = usize::try_from(args.int(at + 1)?).ok().filter(|count| *count > 0);
-                self.count = Some(count.ok_or(CommandError::text("ERR COUNT must be > 0"))?);
+                self.count = Some(count.ok_or(CommandError::from_static("ERR COUNT must be > 0"))?);
                 return Ok(1);
             }
             () if may_store && (is("store", 1) || is("storedist", 1)) => {
@@ -222,7 +222,7 @@ impl<'a> Query<'a> {
         at: usize,
         set: Option<&SortedSet>,
     ) -> Result<usize, CommandError> {
-        let is = |word, arguments: usize| args.is(at, word) && at + arguments < args.len();
+        let is = |word, arguments: usize| args.is_keyword(at, word) && at + arguments < args.len();
         match (self.origin, &self.shape) {
             (None | Some(Origin::Member), _) if is("frommember", 1) => {
                 (self.origin, self.centre) =
@@ -248,9 +248,9 @@ impl<'a> Query<'a> {
 
     /// Parses `radius unit`.
     fn parse_circle(&mut self, args: &Args<'_>, at: usize) -> CommandResult {
-        let radius = args.float(at).map_err(|_| CommandError::text("ERR need numeric radius"))?;
+        let radius = args.float(at).map_err(|_| CommandError::from_static("ERR need numeric radius"))?;
         if radius < 0.0 {
-            return Err(CommandError::text("ERR radius cannot be negative"));
+            return Err(CommandError::from_static("ERR radius cannot be negative"));
         }
         self.unit_m = parse_unit(args, at + 1)?;
         self.shape = Some(GeoShape::Circle { radius: radius * self.unit_m });
@@ -259,10 +259,10 @@ impl<'a> Query<'a> {
 
     /// Parses `width height unit`.
     fn parse_box(&mut self, args: &Args<'_>, at: usize) -> CommandResult {
-        let width = args.float(at).map_err(|_| CommandError::text("ERR need numeric width"))?;
-        let height = args.float(at + 1).map_err(|_| CommandError::text("ERR need numeric height"))?;
+        let width = args.float(at).map_err(|_| CommandError::from_static("ERR need numeric width"))?;
+        let height = args.float(at + 1).map_err(|_| CommandError::from_static("ERR need numeric height"))?;
         if width < 0.0 || height < 0.0 {
-            return Err(CommandError::text("ERR height or width cannot be negative"));
+            return Err(CommandError::from_static("ERR height or width cannot be negative"));
         }
         self.unit_m = parse_unit(args, at + 2)?;
         let [half_width, half_height] = [width, height].map(|length| length * self.unit_m / 2.0);
@@ -272,11 +272,11 @@ impl<'a> Query<'a> {
 
     /// Parses `count longitude latitude…`. Returns the number of arguments consumed.
     fn parse_polygon(&mut self, args: &Args<'_>, at: usize) -> Result<usize, CommandError> {
-        let count = args.int(at).map_err(|_| CommandError::text("ERR invalid number of vertices"))?;
+        let count = args.int(at).map_err(|_| CommandError::from_static("ERR invalid number of vertices"))?;
         let count =
             usize::try_from(count).ok().filter(|count| (3..=(args.len() - at - 1) / 2).contains(count));
-        let count =
-            count.ok_or(CommandError::text("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices"))?;
+        let count = count
+            .ok_or(CommandError::from_static("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices"))?;
         let corners =
             (0..count).map(|corner| parse_point(args, at + 1 + 2 * corner)).collect::<Result<Vec<_>, _>>()?;
         (self.origin, self.centre) = (Some(Origin::Polygon), polygon_center(&corners));
@@ -312,7 +312,7 @@ impl<'a> Query<'a> {
     fn run<'s>(&self, set: &'s SortedSet, area: &Area) -> Vec<(SortedSetEntry<'s>, f64)> {
         let candidates = area.score_ranges().into_iter().flat_map(|scores| {
             let (min, max) = (scores.start as f64, scores.end as f64);
-            set.ranks(ScoreRange { min, min_exclusive: false, max, max_exclusive: true }.ranks(set))
+            set.range_by_rank(ScoreRange { min, min_exclusive: false, max, max_exclusive: true }.ranks(set))
         });
         let inside = candidates.filter_map(|entry| {
             Some((entry, area.distance_if_inside(Point::from_score(entry.score))? / self.unit_m))
@@ -352,5 +352,5 @@ impl<'a> Query<'a> {
 /// Returns the position of the center member, or an arbitrary point if the key is missing.
 fn center_from_member(set: Option<&SortedSet>, member: &[u8]) -> Result<Point, CommandError> {
     let found = if set.is_some() { member_position(set, member) } else { Some(Point::default()) };
-    found.ok_or(CommandError::text("ERR could not decode requested zset member"))
+    found.ok_or(CommandError::from_static("ERR could not decode requested zset member"))
 }

@@ -116,7 +116,7 @@ fn expire(
 ) -> CommandResult {
     let (key, now_ms) = (args.at(1), context.now_ms());
     let mut conditions = Conditions::default();
-    let fields = field_list::with_options(&args, 3, 1, |indices| conditions.add(&args, indices))?;
+    let fields = field_list::parse_with_options(&args, 3, 1, |indices| conditions.add(&args, indices))?;
     let deadline = parse_expiry((form, 2), &args, now_ms, command)?;
     let change = ExpiryChange::at(deadline, now_ms);
     let (mut hash, mut changed) = (context.find_mut::<Hash>(key)?, Vec::new());
@@ -138,7 +138,7 @@ fn expire(
 
 /// `HPERSIST key FIELDS count field…`
 pub(super) fn hpersist(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    let fields = field_list::without_options(&args, WRONG_COUNT)?;
+    let fields = field_list::parse_without_options(&args, WRONG_COUNT)?;
     let (mut hash, mut changed) = (context.find_mut::<Hash>(args.at(1))?, Vec::new());
     reply.array(fields.len());
     for name in fields.map(|at| args.at(at)) {
@@ -183,7 +183,7 @@ fn reply_expiries(
     reply: &mut Reply<'_>,
     form: fn(u64, u64) -> u64,
 ) -> CommandResult {
-    let fields = field_list::without_options(&args, CommandError::Syntax)?;
+    let fields = field_list::parse_without_options(&args, CommandError::Syntax)?;
     let now_ms = context.now_ms();
     let hash = context.hash(args.at(1))?;
     reply.array(fields.len());
@@ -201,8 +201,9 @@ fn reply_expiries(
 pub(super) fn hgetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let (key, now_ms) = (args.at(1), context.now_ms());
     let mut options = ExpiryOptions::default();
-    let fields = field_list::with_options(&args, 2, 1, |indices| options.add(&args, indices, &["persist"]))?;
-    context.count_lookups(true);
+    let fields =
+        field_list::parse_with_options(&args, 2, 1, |indices| options.add(&args, indices, &["persist"]))?;
+    context.set_lookup_counting(true);
     context.hash(key)?;
     let change = match options.expiry {
         Some(Expiry::Time(form, at)) => {
@@ -231,7 +232,7 @@ pub(super) fn hsetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
     const FLAGS: &[&str] = &["nx", "xx", "fnx", "fxx", "keepttl"];
     let (key, now_ms) = (args.at(1), context.now_ms());
     let mut options = ExpiryOptions::default();
-    let fields = field_list::with_options(&args, 2, 2, |indices| options.add(&args, indices, FLAGS))?;
+    let fields = field_list::parse_with_options(&args, 2, 2, |indices| options.add(&args, indices, FLAGS))?;
     let words: Vec<&[u8]> = fields.map(|at| args.at(at)).collect();
     let (pairs, _) = words.as_chunks::<2>();
     let old = context.hash(key)?;

@@ -8,7 +8,7 @@ mod expire;
 mod field_list;
 
 use super::collection::{
-    Sample, ScanOptions, check_capacity, cursor, empty_scan_reply, random_index, scan_reply,
+    Sample, ScanOptions, check_capacity, empty_scan_reply, parse_cursor, random_index, scan_reply,
 };
 use super::flag::{DENY_OOM, FAST, READ, WRITE};
 use super::long_double::LongDouble;
@@ -140,7 +140,7 @@ fn hdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
 
 /// `HGETDEL key FIELDS count field…`
 fn hgetdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    let fields = field_list::without_options(&args, field_list::WRONG_COUNT)?;
+    let fields = field_list::parse_without_options(&args, field_list::WRONG_COUNT)?;
     let mut hash = context.find_mut::<Hash>(args.at(1))?;
     let mut removed = false;
     reply.array(fields.len());
@@ -175,14 +175,13 @@ fn hincrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     let increment = args.int(3)?;
     let hash = context.hash(args.at(1))?;
     let old = match hash.and_then(|hash| hash.get(args.at(2))) {
-        Some(value) => {
-            super::args::parse_int(value).ok_or(CommandError::text("ERR hash value is not an integer"))?
-        }
+        Some(value) => super::args::parse_int(value)
+            .ok_or(CommandError::from_static("ERR hash value is not an integer"))?,
         None => 0,
     };
     let new = old.checked_add(increment);
-    let new = new.ok_or(CommandError::text("ERR increment or decrement would overflow"))?;
-    set_one(context, args, new.to_string().as_bytes())?;
+    let new = new.ok_or(CommandError::from_static("ERR increment or decrement would overflow"))?;
+    set_field(context, args, new.to_string().as_bytes())?;
     reply.int(new);
     Ok(())
 }
@@ -190,13 +189,14 @@ fn hincrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
 fn hincrbyfloat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let increment = LongDouble::parse(args.at(3)).ok_or(CommandError::NotAFloat)?;
     if !increment.is_finite() {
-        return Err(CommandError::text("ERR value is NaN or Infinity"));
+        return Err(CommandError::from_static("ERR value is NaN or Infinity"));
     }
     let hash = context.hash(args.at(1))?;
     let old = LongDouble::parse(hash.and_then(|hash| hash.get(args.at(2))).unwrap_or(b"0"));
-    let old = old.ok_or(CommandError::text("ERR hash value is not a float"))?;
-    let new = old.sum(increment).ok_or(CommandError::text("ERR increment would produce NaN or Infinity"))?;
-    if set_one(context, args, new.as_bytes())? == NEVER {
+    let old = old.ok_or(CommandError::from_static("ERR hash value is not a float"))?;
+    let new =
+        old.sum(increment).ok_or(CommandError::from_static("ERR increment would produce NaN or Infinity"))?;
+    if set_field(context, args, new.as_bytes())? == NEVER {
         context.log_effect(&[b"HSET", args.at(1), args.at(2), new.as_bytes()]);
     } else {
         context.log_effect(&[b"HSETEX", args.at(1), b"KEEPTTL", b"FIELDS", b"1", args.at(2), new.as_bytes()]);
@@ -206,7 +206,7 @@ fn hincrbyfloat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
 }
 
 /// Sets the field named by argument 2. Preserves and returns its expiry.
-fn set_one(context: &mut KeyContext<'_>, args: Args<'_>, value: &[u8]) -> Result<u64, CommandError> {
+fn set_field(context: &mut KeyContext<'_>, args: Args<'_>, value: &[u8]) -> Result<u64, CommandError> {
     let hash: &mut Hash = context.find_or_create(args.at(1))?;
     check_capacity(hash.len(), 1)?;
     let deadline = hash.expiry(args.at(2));
@@ -219,7 +219,7 @@ fn set_one(context: &mut KeyContext<'_>, args: Args<'_>, value: &[u8]) -> Result
 }
 
 fn hscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    let cursor = cursor(args, 2)?;
+    let cursor = parse_cursor(args, 2)?;
     let Some(hash) = context.hash(args.at(1))? else {
         empty_scan_reply(reply);
         return Ok(());
@@ -242,12 +242,12 @@ fn hrandfield(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
     if args.len() == 2 {
         let hash = context.hash(args.at(1))?;
         let index = hash.and_then(|hash| random_index(hash.len()));
-        let field = hash.zip(index).and_then(|(hash, index)| hash.pick(&[index]).next());
+        let field = hash.zip(index).and_then(|(hash, index)| hash.fields_at(&[index]).next());
         reply.bulk_or_null(field.map(|(name, _)| name));
         return Ok(());
     }
     let sample = Sample::parse(args, 2)?;
-    let with_values = args.len() == 4 && args.is(3, "withvalues");
+    let with_values = args.len() == 4 && args.is_keyword(3, "withvalues");
     if args.len() > 4 || (args.len() == 4 && !with_values) {
         return Err(CommandError::Syntax);
     }
@@ -256,9 +256,9 @@ fn hrandfield(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
         return Ok(());
     };
     let indices = sample.indices(hash.len())?;
-    let pairs = with_values && reply.resp3();
+    let pairs = with_values && reply.is_resp3();
     reply.array(if with_values && !pairs { indices.len() * 2 } else { indices.len() });
-    for (name, value) in hash.pick(&indices) {
+    for (name, value) in hash.fields_at(&indices) {
         if pairs {
             reply.array(2);
         }

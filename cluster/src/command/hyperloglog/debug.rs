@@ -9,24 +9,24 @@ use crate::keyspace::entry::KeyExpiry;
 const CHECKPOINTS: [i64; 6] = [1, 10, 100, 1_000, 10_000, 100_000];
 
 pub(super) fn pfdebug(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    let value =
-        find(context, args.at(2))?.ok_or(CommandError::text("ERR The specified key does not exist"))?;
+    let value = find(context, args.at(2))?
+        .ok_or(CommandError::from_static("ERR The specified key does not exist"))?;
     let dense = format::is_dense(value);
-    if args.is(1, "encoding") {
+    if args.is_keyword(1, "encoding") {
         reply.simple(if dense { "dense" } else { "sparse" });
-    } else if args.is(1, "decode") {
+    } else if args.is_keyword(1, "decode") {
         if dense {
-            return Err(CommandError::text("ERR HLL encoding is not sparse"));
+            return Err(CommandError::from_static("ERR HLL encoding is not sparse"));
         }
         reply.bulk(describe(value)?.as_bytes());
-    } else if args.is(1, "todense") || args.is(1, "getreg") {
+    } else if args.is_keyword(1, "todense") || args.is_keyword(1, "getreg") {
         let mut value = value.to_vec();
         let ranks = format::ranks(&value)?;
         if !dense {
             format::make_dense(&mut value)?;
             context.set_string(args.at(2), &value, KeyExpiry::Keep);
         }
-        if args.is(1, "todense") {
+        if args.is_keyword(1, "todense") {
             reply.flag(!dense);
         } else {
             reply.array(ranks.len());
@@ -61,8 +61,8 @@ pub(super) fn pfselftest(_: &mut KeyContext<'_>, _: Args<'_>, reply: &mut Reply<
     for checkpoint in CHECKPOINTS {
         for element in added..checkpoint {
             let (register, rank) = register_and_rank(&element.to_le_bytes());
-            format::raise(&mut sparse, register, rank)?;
-            format::raise(&mut dense, register, rank)?;
+            format::update_register(&mut sparse, register, rank)?;
+            format::update_register(&mut dense, register, rank)?;
         }
         added = checkpoint;
         let ranks = format::ranks(&dense)?;

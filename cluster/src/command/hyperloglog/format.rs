@@ -26,7 +26,7 @@ pub(super) fn empty() -> Vec<u8> {
     value.resize(HEADER_BYTES, 0);
     value[FORM_AT] = SPARSE;
     invalidate(&mut value);
-    sparse::put(&mut value, 0, REGISTERS);
+    sparse::append_run(&mut value, 0, REGISTERS);
     value
 }
 
@@ -81,9 +81,9 @@ pub(super) fn merge_into(value: &[u8], ranks: &mut [u8]) -> Result<(), CommandEr
 
 /// Increases a register to at least `rank`. Returns true if the register changed. Fails if the value is
 /// corrupt.
-pub(super) fn raise(value: &mut Vec<u8>, register: usize, rank: u8) -> Result<bool, CommandError> {
+pub(super) fn update_register(value: &mut Vec<u8>, register: usize, rank: u8) -> Result<bool, CommandError> {
     if !is_dense(value) {
-        match sparse::raise(value, register, rank)? {
+        match sparse::update_register(value, register, rank)? {
             RegisterUpdateOutcome::Not => return Ok(false),
             RegisterUpdateOutcome::Done => {
                 invalidate(value);
@@ -92,11 +92,11 @@ pub(super) fn raise(value: &mut Vec<u8>, register: usize, rank: u8) -> Result<bo
             RegisterUpdateOutcome::NeedsDense => make_dense(value)?,
         }
     }
-    Ok(raise_dense(value, register, rank))
+    Ok(update_dense_register(value, register, rank))
 }
 
 /// Increases a dense register to at least `rank`. Returns true if the register changed.
-pub(super) fn raise_dense(value: &mut [u8], register: usize, rank: u8) -> bool {
+pub(super) fn update_dense_register(value: &mut [u8], register: usize, rank: u8) -> bool {
     let lower = set_if_higher(&mut value[HEADER_BYTES..], register, rank);
     if lower {
         invalidate(value);

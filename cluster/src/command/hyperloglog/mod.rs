@@ -38,13 +38,13 @@ pub const COMMANDS: &[KeysCommand] = &[
 /// Header size in bytes.
 const HEADER_BYTES: usize = 16;
 
-const CORRUPT: CommandError = CommandError::text("INVALIDOBJ Corrupted HLL object detected");
+const CORRUPT: CommandError = CommandError::from_static("INVALIDOBJ Corrupted HLL object detected");
 
 /// Returns a key's value after validating its header.
 fn find<'c>(context: &'c mut KeyContext<'_>, key: &[u8]) -> Result<Option<&'c [u8]>, CommandError> {
     match context.string(key)? {
         Some(value) if !format::is_valid(value) => {
-            Err(CommandError::text("WRONGTYPE Key is not a valid HyperLogLog string value."))
+            Err(CommandError::from_static("WRONGTYPE Key is not a valid HyperLogLog string value."))
         }
         value => Ok(value),
     }
@@ -54,7 +54,8 @@ fn pfadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
     let (key, observed) = (args.at(1), args.from(2).map(register_and_rank));
     let changed = match find(context, key)? {
         Some(value) if format::is_dense(value) => context.edit_string(key, 0, |value| {
-            let raised = observed.filter(|(register, rank)| format::raise_dense(value, *register, *rank));
+            let raised =
+                observed.filter(|(register, rank)| format::update_dense_register(value, *register, *rank));
             let changed = raised.count() > 0;
             (changed, changed)
         })?,
@@ -63,7 +64,7 @@ fn pfadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
             let mut changed = value.is_none();
             let mut value = value.map_or_else(format::empty, <[u8]>::to_vec);
             for (register, rank) in observed {
-                changed |= format::raise(&mut value, register, rank)?;
+                changed |= format::update_register(&mut value, register, rank)?;
             }
             if changed {
                 context.set_string(key, &value, KeyExpiry::Keep);
@@ -110,15 +111,15 @@ fn count(context: &mut KeyContext<'_>, key: &[u8]) -> Result<i64, CommandError> 
 }
 
 fn pfmerge(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    context.count_lookups(true);
+    context.set_lookup_counting(true);
     let (ranks, dense) = union(context, args)?;
-    context.count_lookups(false);
+    context.set_lookup_counting(false);
     let mut value = find(context, args.at(1))?.map_or_else(format::empty, <[u8]>::to_vec);
     if dense {
         format::make_dense(&mut value)?;
     }
     for (register, rank) in ranks.into_iter().enumerate().filter(|(_, rank)| *rank > 0) {
-        format::raise(&mut value, register, rank)?;
+        format::update_register(&mut value, register, rank)?;
     }
     format::invalidate(&mut value);
     // If the keys span several slots, this value is logged instead of the request.

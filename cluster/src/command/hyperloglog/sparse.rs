@@ -47,7 +47,7 @@ fn run_at(value: &[u8], at: usize) -> Option<RegisterRun> {
 }
 
 /// Appends a run, unless it is empty.
-pub(super) fn put(out: &mut Vec<u8>, rank: u8, registers: usize) {
+pub(super) fn append_run(out: &mut Vec<u8>, rank: u8, registers: usize) {
     let Some(less) = registers.checked_sub(1) else { return };
     match rank {
         0 if registers <= SHORT_RUN_MAX => out.push(less as u8),
@@ -82,7 +82,7 @@ pub(super) fn merge_into(value: &[u8], ranks: &mut [u8]) -> Result<(), CommandEr
     })
 }
 
-/// Outcome of [`raise`].
+/// Outcome of [`update_register`].
 pub(super) enum RegisterUpdateOutcome {
     /// The register was updated.
     Done,
@@ -94,7 +94,7 @@ pub(super) enum RegisterUpdateOutcome {
 }
 
 /// Raises a register to `rank` by splitting its run. Fails if the runs end before the register.
-pub(super) fn raise(
+pub(super) fn update_register(
     value: &mut Vec<u8>,
     register: usize,
     rank: u8,
@@ -114,9 +114,9 @@ pub(super) fn raise(
         return Ok(RegisterUpdateOutcome::Not);
     }
     let mut split = Vec::new();
-    put(&mut split, run.rank, register - first);
-    put(&mut split, rank, 1);
-    put(&mut split, run.rank, first + run.registers - register - 1);
+    append_run(&mut split, run.rank, register - first);
+    append_run(&mut split, rank, 1);
+    append_run(&mut split, run.rank, first + run.registers - register - 1);
     if split.len() > run.bytes && value.len() + split.len() - run.bytes > SPARSE_BYTES_MAX {
         return Ok(RegisterUpdateOutcome::NeedsDense);
     }

@@ -20,7 +20,7 @@ impl KeyContext<'_> {
     /// # Errors
     ///
     /// Fails if the argument is not an integer or the database does not exist.
-    pub fn database_at(&self, args: &Args<'_>, index: usize) -> Result<Database, CommandError> {
+    pub fn parse_database(&self, args: &Args<'_>, index: usize) -> Result<Database, CommandError> {
         Database::parse(args, index, self.clock.databases.into())
     }
 
@@ -56,7 +56,7 @@ impl KeyContext<'_> {
         for slot in partition.slots_in_use(index) {
             let entries = partition.take_database(slot, database);
             if !entries.is_empty() {
-                self.effects.slot_effect(slot, &[b"FLUSHDB", number.as_bytes()]);
+                self.effects.add_slot_effect(slot, &[b"FLUSHDB", number.as_bytes()]);
                 self.effects.flushed.push(slot);
                 self.effects.removed.push(Box::new(entries));
             }
@@ -82,7 +82,7 @@ impl KeyContext<'_> {
         let [first, second] = [one, other].map(|database| database.number().to_string());
         for slot in partition.slots_in_use(index) {
             if partition.swap_databases(slot, one, other) {
-                self.effects.slot_effect(slot, &[b"SWAPDB", first.as_bytes(), second.as_bytes()]);
+                self.effects.add_slot_effect(slot, &[b"SWAPDB", first.as_bytes(), second.as_bytes()]);
             }
         }
     }

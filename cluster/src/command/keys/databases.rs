@@ -14,9 +14,9 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 /// Fails if the destination database does not exist or is the same as the source database.
 pub fn move_key(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let from = args.at(1);
-    let to = context.database_at(&args, 2)?.stored_key(Database::split(from).1);
+    let to = context.parse_database(&args, 2)?.stored_key(Database::split(from).1);
     if from == &*to {
-        return Err(CommandError::text("ERR source and destination objects are the same"));
+        return Err(CommandError::from_static("ERR source and destination objects are the same"));
     }
     let moves = context.exists(from) && !context.exists(&to);
     if moves && let Some(entry) = context.take(from) {
@@ -34,14 +34,14 @@ pub fn move_key(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
 /// Fails if the node is in cluster mode or either database does not exist.
 pub fn swapdb(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if context.is_cluster() {
-        return Err(CommandError::text("ERR SWAPDB is not allowed in cluster mode"));
+        return Err(CommandError::from_static("ERR SWAPDB is not allowed in cluster mode"));
     }
     for (index, error) in [(1, "ERR invalid first DB index"), (2, "ERR invalid second DB index")] {
         if !args.int(index).is_ok_and(|number| i32::try_from(number).is_ok()) {
-            return Err(CommandError::text(error));
+            return Err(CommandError::from_static(error));
         }
     }
-    let (one, other) = (context.database_at(&args, 1)?, context.database_at(&args, 2)?);
+    let (one, other) = (context.parse_database(&args, 1)?, context.parse_database(&args, 2)?);
     if one != other {
         (0..PARTITIONS).for_each(|index| context.swap_databases(index, one, other));
     }

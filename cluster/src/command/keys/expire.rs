@@ -14,7 +14,7 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 ///
 /// Fails if the time is not an integer or is out of range, or if the options are unknown or conflicting.
 pub fn expire(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    set(context, &args, reply, ExpiryFormat::Seconds, "expire")
+    set_expiry(context, &args, reply, ExpiryFormat::Seconds, "expire")
 }
 
 /// `PEXPIRE key milliseconds [NX | XX | GT | LT]`
@@ -23,7 +23,7 @@ pub fn expire(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 ///
 /// Fails if the time is not an integer or is out of range, or if the options are unknown or conflicting.
 pub fn pexpire(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    set(context, &args, reply, ExpiryFormat::Millis, "pexpire")
+    set_expiry(context, &args, reply, ExpiryFormat::Millis, "pexpire")
 }
 
 /// `EXPIREAT key unix-seconds [NX | XX | GT | LT]`
@@ -32,7 +32,7 @@ pub fn pexpire(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
 ///
 /// Fails if the time is not an integer or is out of range, or if the options are unknown or conflicting.
 pub fn expireat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    set(context, &args, reply, ExpiryFormat::UnixSeconds, "expireat")
+    set_expiry(context, &args, reply, ExpiryFormat::UnixSeconds, "expireat")
 }
 
 /// `PEXPIREAT key unix-milliseconds [NX | XX | GT | LT]`
@@ -41,7 +41,7 @@ pub fn expireat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
 ///
 /// Fails if the time is not an integer or is out of range, or if the options are unknown or conflicting.
 pub fn pexpireat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    set(context, &args, reply, ExpiryFormat::UnixMillis, "pexpireat")
+    set_expiry(context, &args, reply, ExpiryFormat::UnixMillis, "pexpireat")
 }
 
 /// Conditions for the EXPIRE and HEXPIRE families.
@@ -58,10 +58,10 @@ impl Conditions {
     pub(crate) fn add(&mut self, args: &Args<'_>, indices: Range<usize>) -> Result {
         for index in indices {
             match () {
-                () if args.is(index, "nx") => self.none_yet = true,
-                () if args.is(index, "xx") => self.one_already = true,
-                () if args.is(index, "gt") => self.later = true,
-                () if args.is(index, "lt") => self.earlier = true,
+                () if args.is_keyword(index, "nx") => self.none_yet = true,
+                () if args.is_keyword(index, "xx") => self.one_already = true,
+                () if args.is_keyword(index, "gt") => self.later = true,
+                () if args.is_keyword(index, "lt") => self.earlier = true,
                 () => {
                     let word = String::from_utf8_lossy(args.at(index));
                     return Err(CommandError::owned(format!("ERR Unsupported option {word}")));
@@ -69,12 +69,14 @@ impl Conditions {
             }
         }
         if self.none_yet && (self.one_already || self.later || self.earlier) {
-            return Err(CommandError::text(
+            return Err(CommandError::from_static(
                 "ERR NX and XX, GT or LT options at the same time are not compatible",
             ));
         }
         if self.later && self.earlier {
-            return Err(CommandError::text("ERR GT and LT options at the same time are not compatible"));
+            return Err(CommandError::from_static(
+                "ERR GT and LT options at the same time are not compatible",
+            ));
         }
         Ok(())
     }
@@ -88,7 +90,7 @@ impl Conditions {
     }
 }
 
-fn set(
+fn set_expiry(
     context: &mut KeyContext<'_>,
     args: &Args<'_>,
     reply: &mut Reply<'_>,

@@ -11,7 +11,7 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 ///
 /// Returns [`CommandError::Syntax`] for any argument other than `ASYNC` or `SYNC`.
 pub fn flushall(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    check(&args)?;
+    check_flush_mode(&args)?;
     context.flush(None);
     reply.ok();
     Ok(())
@@ -23,14 +23,14 @@ pub fn flushall(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
 ///
 /// Returns [`CommandError::Syntax`] for any argument other than `ASYNC` or `SYNC`.
 pub fn flushdb(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    check(&args)?;
+    check_flush_mode(&args)?;
     context.flush(Some(context.database()));
     reply.ok();
     Ok(())
 }
 
-fn check(args: &Args<'_>) -> Result {
-    if args.len() > 2 || args.len() == 2 && !args.is(1, "async") && !args.is(1, "sync") {
+fn check_flush_mode(args: &Args<'_>) -> Result {
+    if args.len() > 2 || args.len() == 2 && !args.is_keyword(1, "async") && !args.is_keyword(1, "sync") {
         return Err(CommandError::Syntax);
     }
     Ok(())

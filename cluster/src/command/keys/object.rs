@@ -37,13 +37,13 @@ const HELP: &[&str] = &[
 /// Fails if the subcommand is unknown or has the wrong number of arguments. `FREQ` also fails unless the
 /// eviction policy is LFU, and `IDLETIME` fails if it is LFU or SIEVE.
 pub fn object(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    if args.is(1, "help") && args.len() == 2 {
+    if args.is_keyword(1, "help") && args.len() == 2 {
         reply.array(HELP.len());
         HELP.iter().for_each(|line| reply.simple(line));
         return Ok(());
     }
     let known = ["encoding", "freq", "idletime", "refcount"];
-    let Some(what) = known.into_iter().find(|name| args.is(1, name)) else {
+    let Some(what) = known.into_iter().find(|name| args.is_keyword(1, name)) else {
         return Err(CommandError::unknown_subcommand("object", args.at(1)));
     };
     if args.len() != 3 {
@@ -59,19 +59,19 @@ pub fn object(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
         ("refcount", _) => reply.int(1),
         ("freq", Some(lfu)) => reply.int(i64::from(lfu.frequency(entry.clock(), now_ms))),
         ("freq", None) => {
-            return Err(CommandError::text(
+            return Err(CommandError::from_static(
                 "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when \
                  switching between policies at runtime LRU and LFU data will take some time to adjust.",
             ));
         }
         _ if is_sieve => {
-            return Err(CommandError::text(
+            return Err(CommandError::from_static(
                 "ERR The SIEVE maxmemory policy is selected, idle time not tracked.",
             ));
         }
         (_, None) => reply.int(i64::from(crate::keyspace::clock::idle_s(entry.clock(), now_ms))),
         (_, Some(_)) => {
-            return Err(CommandError::text(
+            return Err(CommandError::from_static(
                 "ERR An LFU maxmemory policy is selected, idle time not tracked. Please note that when switching \
                  between policies at runtime LRU and LFU data will take some time to adjust.",
             ));

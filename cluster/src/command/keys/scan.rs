@@ -56,18 +56,18 @@ impl Filter<'_> {
 /// integer.
 pub fn scan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let cursor = std::str::from_utf8(args.at(1)).ok().and_then(|text| text.parse().ok());
-    let cursor: u64 = cursor.ok_or(CommandError::text("ERR invalid cursor"))?;
+    let cursor: u64 = cursor.ok_or(CommandError::from_static("ERR invalid cursor"))?;
     let database = context.database();
     let mut filter = Filter { database, pattern: None, type_name: None, now_ms: context.now_ms() };
     let mut count = COUNT_DEFAULT;
     for at in (2..args.len()).step_by(2) {
         if at + 1 == args.len() {
             return Err(CommandError::Syntax);
-        } else if args.is(at, "match") {
+        } else if args.is_keyword(at, "match") {
             filter.pattern = Some(args.at(at + 1)).filter(|pattern| *pattern != b"*");
-        } else if args.is(at, "type") {
+        } else if args.is_keyword(at, "type") {
             filter.type_name = Some(String::from_utf8_lossy(args.at(at + 1)).to_lowercase());
-        } else if args.is(at, "count") {
+        } else if args.is_keyword(at, "count") {
             count = usize::try_from(args.int(at + 1)?)
                 .ok()
                 .filter(|&count| count > 0)
@@ -77,7 +77,7 @@ pub fn scan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
         }
     }
     let mut found = Vec::new();
-    let next = walk(context, cursor, count, &mut |entry| {
+    let next = scan_entries(context, cursor, count, &mut |entry| {
         if filter.matches(entry) {
             found.push(entry.key().to_vec());
         }
@@ -91,7 +91,12 @@ pub fn scan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 
 /// Calls `visit` on each entry starting at the cursor, and stops after about `count` entries. Returns the
 /// next cursor, or 0 when the scan is complete.
-fn walk(context: &mut KeyContext<'_>, cursor: u64, count: usize, visit: &mut dyn FnMut(&KeyEntry)) -> u64 {
+fn scan_entries(
+    context: &mut KeyContext<'_>,
+    cursor: u64,
+    count: usize,
+    visit: &mut dyn FnMut(&KeyEntry),
+) -> u64 {
     let mut from = cursor & ((1 << ORDER_BITS) - 1);
     let mut number = cursor >> ORDER_BITS;
     let (database, mut left) = (context.database(), count.saturating_mul(FOREIGN_KEYS_PER_COUNT));

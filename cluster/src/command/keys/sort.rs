@@ -48,13 +48,13 @@ fn parse_options<'a>(args: &Args<'a>) -> impl Iterator<Item = SortOption<'a>> + 
     std::iter::from_fn(move || {
         let behind = args.len().checked_sub(at + 1)?;
         let (word, len) = match () {
-            () if args.is(at, "asc") => (SortOption::Descending(false), 1),
-            () if args.is(at, "desc") => (SortOption::Descending(true), 1),
-            () if args.is(at, "alpha") => (SortOption::Alpha, 1),
-            () if args.is(at, "limit") && behind >= 2 => (SortOption::Limit(at + 1), 3),
-            () if args.is(at, "by") && behind >= 1 => (SortOption::By(args.at(at + 1)), 2),
-            () if args.is(at, "get") && behind >= 1 => (SortOption::Get(args.at(at + 1)), 2),
-            () if args.is(at, "store") && behind >= 1 => (SortOption::Store(at + 1), 2),
+            () if args.is_keyword(at, "asc") => (SortOption::Descending(false), 1),
+            () if args.is_keyword(at, "desc") => (SortOption::Descending(true), 1),
+            () if args.is_keyword(at, "alpha") => (SortOption::Alpha, 1),
+            () if args.is_keyword(at, "limit") && behind >= 2 => (SortOption::Limit(at + 1), 3),
+            () if args.is_keyword(at, "by") && behind >= 1 => (SortOption::By(args.at(at + 1)), 2),
+            () if args.is_keyword(at, "get") && behind >= 1 => (SortOption::Get(args.at(at + 1)), 2),
+            () if args.is_keyword(at, "store") && behind >= 1 => (SortOption::Store(at + 1), 2),
             () => (SortOption::Unknown, 1),
         };
         at += len;
@@ -102,7 +102,7 @@ impl<'a> Query<'a> {
     /// Parses the options. In cluster mode, patterns can only refer to keys in `slot`.
     fn parse(args: &Args<'a>, may_store: bool, slot: Option<Slot>) -> Result<Query<'a>> {
         let check = |option: &str, pattern: &[u8]| match slot {
-            Some(slot) if slot_of_pattern(pattern) != Some(slot) => Err(CommandError::owned(format!(
+            Some(slot) if pattern_slot(pattern) != Some(slot) => Err(CommandError::owned(format!(
                 "ERR {option} option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots."
             ))),
             _ => Ok(()),
@@ -146,12 +146,12 @@ impl<'a> Query<'a> {
         let all: Vec<Vec<u8>> = if let Some(list) = List::of(value) {
             match (self.keeps_order, self.descending) {
                 (true, false) => return Ok(self.apply_limit(list.iter_from(0))),
-                (true, true) => return Ok(self.apply_limit(list.iter_back())),
+                (true, true) => return Ok(self.apply_limit(list.iter_rev())),
                 (false, _) => list.iter_from(0).map(<[u8]>::to_vec).collect(),
             }
         } else if let Some(set) = SortedSet::of(value) {
             let members = set.iter().map(|entry| entry.member);
-            let backwards = set.ranks_rev(0..set.len()).map(|entry| entry.member);
+            let backwards = set.range_by_rank_rev(0..set.len()).map(|entry| entry.member);
             match (self.keeps_order, self.descending) {
                 (true, false) => return Ok(self.apply_limit(members)),
                 (true, true) => return Ok(self.apply_limit(backwards)),
@@ -166,7 +166,9 @@ impl<'a> Query<'a> {
             set.iter().map(|member| member.to_vec()).collect()
         };
         let weights = all.iter().map(|element| match self.by {
-            Some(pattern) => look_up(context, Database::split(key).0, pattern, element).map(Cow::Owned),
+            Some(pattern) => {
+                resolve_pattern(context, Database::split(key).0, pattern, element).map(Cow::Owned)
+            }
             None => Some(Cow::Borrowed(&element[..])),
         });
         let weights = collect_within_limit(weights)?.into_iter();
@@ -176,7 +178,7 @@ impl<'a> Query<'a> {
             sorted.sort_by(|one, other| directed(one.0.cmp(&other.0)));
             return Ok(self.apply_limit(sorted.into_iter().map(|(_, element)| element)));
         }
-        let scores = weights.map(|weight| score(weight.as_deref().unwrap_or_default()));
+        let scores = weights.map(|weight| parse_score(weight.as_deref().unwrap_or_default()));
         let mut sorted =
             scores.zip(&all).map(|(score, element)| Ok((score?, element))).collect::<Result<Vec<_>>>()?;
         // Scores are never NaN. Ties are broken by element.
@@ -207,7 +209,7 @@ pub fn sort_ro(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
 fn run(context: &mut KeyContext<'_>, args: &Args<'_>, may_store: bool, reply: &mut Reply<'_>) -> Result {
     let key = args.at(1);
     let mut query = Query::parse(args, may_store, context.is_cluster().then(|| Slot::for_key(key)))?;
-    context.count_lookups(true);
+    context.set_lookup_counting(true);
     let elements = query.elements(context, key)?;
     if query.gets.is_empty() {
         query.gets.push(ITSELF);
@@ -215,7 +217,7 @@ fn run(context: &mut KeyContext<'_>, args: &Args<'_>, may_store: bool, reply: &m
     let pairs = elements.iter().flat_map(|element| query.gets.iter().map(move |pattern| (*pattern, element)));
     let values = pairs.map(|(pattern, element)| match pattern {
         ITSELF => Some(Cow::Borrowed(&element[..])),
-        _ => look_up(context, Database::split(key).0, pattern, element).map(Cow::Owned),
+        _ => resolve_pattern(context, Database::split(key).0, pattern, element).map(Cow::Owned),
     });
     let values = collect_within_limit(values)?;
     let Some(destination) = query.store else {
@@ -235,7 +237,7 @@ fn collect_within_limit<'a>(values: impl Iterator<Item = Value<'a>>) -> Result<V
     let mut bytes = 0;
     let counted = values.map(|value| {
         bytes += size_of::<Value<'_>>() + value.as_deref().map_or(0, <[u8]>::len);
-        if bytes > VALUES_BYTES_MAX { Err(CommandError::text(TOO_LARGE)) } else { Ok(value) }
+        if bytes > VALUES_BYTES_MAX { Err(CommandError::from_static(TOO_LARGE)) } else { Ok(value) }
     });
     counted.collect()
 }
@@ -260,7 +262,7 @@ fn store(context: &mut KeyContext<'_>, key: &[u8], values: &[Cow<'_, [u8]>]) {
 
 /// Resolves a pattern for an element. The element replaces the first `*`, and a following `->field` selects a
 /// hash field.
-fn look_up(
+fn resolve_pattern(
     context: &mut KeyContext<'_>,
     database: Database,
     pattern: &[u8],
@@ -279,13 +281,13 @@ fn look_up(
 }
 
 /// Parses a numeric sort key. An empty string is treated as 0.
-fn score(weight: &[u8]) -> Result<f64> {
+fn parse_score(weight: &[u8]) -> Result<f64> {
     let score = if weight.is_empty() { Some(0.0) } else { float::parse(weight.trim_ascii_start()) };
-    score.ok_or(CommandError::text("ERR One or more scores can't be converted into double"))
+    score.ok_or(CommandError::from_static("ERR One or more scores can't be converted into double"))
 }
 
 /// Returns the slot shared by all keys a pattern can refer to, if any.
-fn slot_of_pattern(pattern: &[u8]) -> Option<Slot> {
+fn pattern_slot(pattern: &[u8]) -> Option<Slot> {
     let Some(wild) = pattern.iter().position(|byte| b"*?[\\".contains(byte)) else {
         return Some(Slot::for_key(pattern));
     };

@@ -13,8 +13,9 @@ use crate::rdb;
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-const BAD_ENVELOPE: CommandError = CommandError::text("ERR DUMP payload version or checksum are wrong");
-const BAD_DATA: CommandError = CommandError::text("ERR Bad data format");
+const BAD_ENVELOPE: CommandError =
+    CommandError::from_static("ERR DUMP payload version or checksum are wrong");
+const BAD_DATA: CommandError = CommandError::from_static("ERR Bad data format");
 
 /// `RENAME key newkey`
 ///
@@ -22,7 +23,7 @@ const BAD_DATA: CommandError = CommandError::text("ERR Bad data format");
 ///
 /// Returns [`CommandError::NoSuchKey`] if the key does not exist.
 pub fn rename(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    move_to(context, &args, true)?;
+    rename_key(context, &args, true)?;
     reply.ok();
     Ok(())
 }
@@ -33,12 +34,12 @@ pub fn rename(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 ///
 /// Returns [`CommandError::NoSuchKey`] if the key does not exist.
 pub fn renamenx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let moved = move_to(context, &args, false)?;
+    let moved = rename_key(context, &args, false)?;
     reply.flag(moved);
     Ok(())
 }
 
-fn move_to(context: &mut KeyContext<'_>, args: &Args<'_>, replace: bool) -> Result<bool> {
+fn rename_key(context: &mut KeyContext<'_>, args: &Args<'_>, replace: bool) -> Result<bool> {
     let (from, to) = (args.at(1), args.at(2));
     if !context.exists(from) {
         return Err(CommandError::NoSuchKey);
@@ -64,10 +65,10 @@ pub fn copy(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
     let (from, (mut database, name)) = (args.at(1), Database::split(args.at(2)));
     let (mut at, mut replace) = (3, false);
     while at < args.len() {
-        if args.is(at, "replace") {
+        if args.is_keyword(at, "replace") {
             replace = true;
-        } else if args.is(at, "db") && at + 1 < args.len() {
-            database = context.database_at(&args, at + 1)?;
+        } else if args.is_keyword(at, "db") && at + 1 < args.len() {
+            database = context.parse_database(&args, at + 1)?;
             at += 1;
         } else {
             return Err(CommandError::Syntax);
@@ -76,9 +77,9 @@ pub fn copy(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
     }
     let to = &*database.stored_key(name);
     if from == to {
-        return Err(CommandError::text("ERR source and destination objects are the same"));
+        return Err(CommandError::from_static("ERR source and destination objects are the same"));
     }
-    context.count_lookups(true);
+    context.set_lookup_counting(true);
     let Some(entry) = context.entry(from) else {
         reply.flag(false);
         return Ok(());
@@ -86,7 +87,7 @@ pub fn copy(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
     let mut bytes = Vec::new();
     dump::dump(entry, &mut bytes);
     let deadline = entry.expiry();
-    context.count_lookups(false);
+    context.set_lookup_counting(false);
     if !replace && context.exists(to) {
         reply.flag(false);
         return Ok(());
@@ -101,7 +102,7 @@ pub fn copy(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 /// Returns true if a COPY targets a database other than the source's.
 pub(super) fn is_cross_database(args: &Args<'_>) -> bool {
     let own = Database::split(args.at(1)).0.number() as i64;
-    (3..args.len()).any(|at| args.is(at, "db") && args.int(at + 1).is_ok_and(|number| number != own))
+    (3..args.len()).any(|at| args.is_keyword(at, "db") && args.int(at + 1).is_ok_and(|number| number != own))
 }
 
 /// `DUMP key`: the payload is in Redis format ([`rdb`]).
@@ -126,16 +127,16 @@ pub fn restore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
     let (mut at, mut replace, mut absolute) = (4, false, false);
     let (mut idle_s, mut frequency) = (None, None);
     while at < args.len() {
-        if args.is(at, "replace") {
+        if args.is_keyword(at, "replace") {
             replace = true;
-        } else if args.is(at, "absttl") {
+        } else if args.is_keyword(at, "absttl") {
             absolute = true;
-        } else if args.is(at, "idletime") && at + 1 < args.len() && frequency.is_none() {
-            let bad = CommandError::text("ERR Invalid IDLETIME value, must be >= 0");
+        } else if args.is_keyword(at, "idletime") && at + 1 < args.len() && frequency.is_none() {
+            let bad = CommandError::from_static("ERR Invalid IDLETIME value, must be >= 0");
             idle_s = Some(u64::try_from(args.int(at + 1)?).map_err(|_| bad)?);
             at += 1;
-        } else if args.is(at, "freq") && at + 1 < args.len() && idle_s.is_none() {
-            let bad = CommandError::text("ERR Invalid FREQ value, must be >= 0 and <= 255");
+        } else if args.is_keyword(at, "freq") && at + 1 < args.len() && idle_s.is_none() {
+            let bad = CommandError::from_static("ERR Invalid FREQ value, must be >= 0 and <= 255");
             frequency = Some(u8::try_from(args.int(at + 1)?).map_err(|_| bad)?);
             at += 1;
         } else {
@@ -144,12 +145,12 @@ pub fn restore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
         at += 1;
     }
     if !replace && context.exists(key) {
-        return Err(CommandError::text("BUSYKEY Target key name already exists."));
+        return Err(CommandError::from_static("BUSYKEY Target key name already exists."));
     }
     let now = context.now_ms();
     let ttl = args.int(2)?;
     let deadline = match u64::try_from(ttl) {
-        Err(_) => return Err(CommandError::text("ERR Invalid TTL value, must be >= 0")),
+        Err(_) => return Err(CommandError::from_static("ERR Invalid TTL value, must be >= 0")),
         Ok(0) => NEVER,
         Ok(at) if absolute => at,
         Ok(_) => ExpiryFormat::Millis.parse_positive(&args, 2, now, "restore")?,
@@ -157,7 +158,7 @@ pub fn restore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
     // The eviction policy determines which of the two options applies.
     let clock = match (context.lfu(), idle_s, frequency) {
         (Some(lfu), _, Some(frequency)) => lfu.with_frequency(frequency, now),
-        (None, Some(idle_s), _) => clock::idle_since(idle_s, now),
+        (None, Some(idle_s), _) => clock::lru_from_idle_time(idle_s, now),
         _ => context.clock(),
     };
     // The log only contains dumps in our native format. A corrupt client payload must never be mistaken for a

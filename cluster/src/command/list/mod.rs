@@ -4,7 +4,7 @@
 
 mod transfer;
 
-use super::collection::{MUST_BE_POSITIVE, absolute_index, index_range, non_negative};
+use super::collection::{MUST_BE_POSITIVE, absolute_index, index_range, parse_non_negative};
 use super::flag::{BLOCKING, DENY_OOM, FAST, MOVABLE_KEYS, READ, WRITE};
 use super::spec::ONE_KEY;
 use super::{Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply};
@@ -99,7 +99,7 @@ fn pop(
     }
     let count = match args.get(2) {
         None => None,
-        Some(_) => Some(non_negative(args, 2, MUST_BE_POSITIVE)?),
+        Some(_) => Some(parse_non_negative(args, 2, MUST_BE_POSITIVE)?),
     };
     let Some(list) = context.find_mut::<List>(args.at(1))? else {
         if count.is_some() {
@@ -112,7 +112,7 @@ fn pop(
     match count {
         None => {
             reply.bulk_or_null(list.peek(end));
-            list.drop_at(end, 1);
+            list.drop_from_end(end, 1);
         }
         Some(0) => {
             reply.array(0);
@@ -130,9 +130,9 @@ fn pop_many(list: &mut List, end: ListEnd, count: usize, reply: &mut Reply<'_>) 
     reply.array(count);
     match end {
         ListEnd::Left => list.iter_from(0).take(count).for_each(|element| reply.bulk(element)),
-        ListEnd::Right => list.iter_back().take(count).for_each(|element| reply.bulk(element)),
+        ListEnd::Right => list.iter_rev().take(count).for_each(|element| reply.bulk(element)),
     }
-    list.drop_at(end, count);
+    list.drop_from_end(end, count);
 }
 
 fn lpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
@@ -183,8 +183,8 @@ fn lset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
 
 fn linsert(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let behind = match () {
-        () if args.is(2, "after") => 1,
-        () if args.is(2, "before") => 0,
+        () if args.is_keyword(2, "after") => 1,
+        () if args.is_keyword(2, "before") => 0,
         () => return Err(CommandError::Syntax),
     };
     let Some(list) = context.find_mut::<List>(args.at(1))? else {
@@ -209,7 +209,7 @@ fn lrem(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
         _ => usize::try_from(count.unsigned_abs()).unwrap_or(usize::MAX),
     };
     let list: Option<&mut List> = context.find_mut(args.at(1))?;
-    let removed = list.map_or(0, |list| list.remove_equal(args.at(3), limit, from));
+    let removed = list.map_or(0, |list| list.remove_matching(args.at(3), limit, from));
     if removed > 0 {
         context.mark_changed(args.at(1));
     }
@@ -221,8 +221,8 @@ fn ltrim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
     let (start, end) = (args.int(2)?, args.int(3)?);
     if let Some(list) = context.find_mut::<List>(args.at(1))? {
         let range = index_range(start, end, list.len());
-        list.drop_at(ListEnd::Right, list.len() - range.end);
-        list.drop_at(ListEnd::Left, range.start);
+        list.drop_from_end(ListEnd::Right, list.len() - range.end);
+        list.drop_from_end(ListEnd::Left, range.start);
         context.mark_changed(args.at(1));
     }
     reply.ok();
@@ -249,13 +249,14 @@ impl LposOptions {
                 return Err(CommandError::Syntax);
             }
             // 0 means no limit.
-            let size =
-                |text| non_negative(args, at + 1, text).map(|size| if size == 0 { usize::MAX } else { size });
-            if args.is(at, "rank") {
+            let size = |text| {
+                parse_non_negative(args, at + 1, text).map(|size| if size == 0 { usize::MAX } else { size })
+            };
+            if args.is_keyword(at, "rank") {
                 search.set_rank(args.int(at + 1)?)?;
-            } else if args.is(at, "count") {
+            } else if args.is_keyword(at, "count") {
                 search.count = Some(size("ERR COUNT can't be negative")?);
-            } else if args.is(at, "maxlen") {
+            } else if args.is_keyword(at, "maxlen") {
                 search.most = size("ERR MAXLEN can't be negative")?;
             } else {
                 return Err(CommandError::Syntax);
@@ -267,12 +268,12 @@ impl LposOptions {
 
     fn set_rank(&mut self, rank: i64) -> CommandResult {
         if rank == i64::MIN {
-            return Err(CommandError::text(
+            return Err(CommandError::from_static(
                 "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807",
             ));
         }
         if rank == 0 {
-            return Err(CommandError::text(
+            return Err(CommandError::from_static(
                 "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... \
                  or use negative to start from the end of the list",
             ));
@@ -309,7 +310,7 @@ fn lpos(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
         Some(list) if search.from == ListEnd::Left => search.matches(list.iter_from(0), args.at(2)),
         Some(list) => {
             let last = list.len() - 1;
-            search.matches(list.iter_back(), args.at(2)).into_iter().map(|index| last - index).collect()
+            search.matches(list.iter_rev(), args.at(2)).into_iter().map(|index| last - index).collect()
         }
     };
     if search.count.is_some() {

@@ -1,7 +1,7 @@
 //! Blocking and non-blocking commands that pop list elements or move them between lists.
 
 use super::pop_many;
-use crate::command::collection::{counted_keys, positive, timeout_ms};
+use crate::command::collection::{parse_numkeys, parse_positive, parse_timeout_ms};
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::List;
 use crate::keyspace::value::list::ListEnd;
@@ -11,20 +11,20 @@ type CommandResult = Result<(), CommandError>;
 
 fn parse_end(args: Args<'_>, at: usize) -> Result<ListEnd, CommandError> {
     match () {
-        () if args.is(at, "left") => Ok(ListEnd::Left),
-        () if args.is(at, "right") => Ok(ListEnd::Right),
+        () if args.is_keyword(at, "left") => Ok(ListEnd::Left),
+        () if args.is_keyword(at, "right") => Ok(ListEnd::Right),
         () => Err(CommandError::Syntax),
     }
 }
 
-const fn pop_name(end: ListEnd) -> &'static [u8] {
+const fn pop_command_name(end: ListEnd) -> &'static [u8] {
     match end {
         ListEnd::Left => b"LPOP",
         ListEnd::Right => b"RPOP",
     }
 }
 
-const fn push_name(end: ListEnd) -> &'static [u8] {
+const fn push_command_name(end: ListEnd) -> &'static [u8] {
     match end {
         ListEnd::Left => b"LPUSH",
         ListEnd::Right => b"RPUSH",
@@ -60,8 +60,8 @@ fn move_one(
     if context.slot_of(source) == context.slot_of(destination) {
         context.log_effect(&[b"LMOVE", source, destination, end_name(from), end_name(to)]);
     } else {
-        context.log_effect(&[pop_name(from), source]);
-        context.log_effect(&[push_name(to), destination, &element]);
+        context.log_effect(&[pop_command_name(from), source]);
+        context.log_effect(&[push_command_name(to), destination, &element]);
     }
     reply.bulk(&element);
     Ok(true)
@@ -106,7 +106,7 @@ fn move_or_block(
 
 pub(super) fn blmove(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let ends = (parse_end(args, 3)?, parse_end(args, 4)?);
-    move_or_block(context, args, ends, timeout_ms(args, 5)?, reply)
+    move_or_block(context, args, ends, parse_timeout_ms(args, 5)?, reply)
 }
 
 pub(super) fn brpoplpush(
@@ -114,11 +114,11 @@ pub(super) fn brpoplpush(
     args: Args<'_>,
     reply: &mut Reply<'_>,
 ) -> CommandResult {
-    move_or_block(context, args, (ListEnd::Right, ListEnd::Left), timeout_ms(args, 3)?, reply)
+    move_or_block(context, args, (ListEnd::Right, ListEnd::Left), parse_timeout_ms(args, 3)?, reply)
 }
 
 /// Pops up to `count` elements from the first non-empty list. Replies with its key and the elements.
-fn pop_first(
+fn pop_first_non_empty(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
     keys: Range<usize>,
@@ -138,11 +138,11 @@ fn pop_first(
             Some(count) => pop_many(list, from, count, reply),
             None => {
                 reply.bulk_or_null(list.peek(from));
-                list.drop_at(from, 1);
+                list.drop_from_end(from, 1);
             }
         }
         context.mark_changed(key);
-        context.log_effect(&[pop_name(from), key, taken.to_string().as_bytes()]);
+        context.log_effect(&[pop_command_name(from), key, taken.to_string().as_bytes()]);
         return Ok(true);
     }
     Ok(false)
@@ -156,7 +156,7 @@ fn pop_or_block(
     timeout: Option<u64>,
     reply: &mut Reply<'_>,
 ) -> CommandResult {
-    if pop_first(context, args, keys.clone(), what, reply)? {
+    if pop_first_non_empty(context, args, keys.clone(), what, reply)? {
         return Ok(());
     }
     if context.may_block() {
@@ -169,25 +169,25 @@ fn pop_or_block(
 
 pub(super) fn blpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let last = args.len() - 1;
-    pop_or_block(context, args, 1..last, (ListEnd::Left, None), timeout_ms(args, last)?, reply)
+    pop_or_block(context, args, 1..last, (ListEnd::Left, None), parse_timeout_ms(args, last)?, reply)
 }
 
 pub(super) fn brpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let last = args.len() - 1;
-    pop_or_block(context, args, 1..last, (ListEnd::Right, None), timeout_ms(args, last)?, reply)
+    pop_or_block(context, args, 1..last, (ListEnd::Right, None), parse_timeout_ms(args, last)?, reply)
 }
 
 /// Parses `numkeys key [key …] LEFT|RIGHT [COUNT count]` starting at argument `at`.
 fn parse_multi_pop(args: Args<'_>, at: usize) -> Result<(Range<usize>, ListEnd, usize), CommandError> {
-    let keys = counted_keys(args, at, CommandError::Syntax)?;
+    let keys = parse_numkeys(args, at, CommandError::Syntax)?;
     let from = parse_end(args, keys.end)?;
     let mut count = None;
     let mut option = keys.end + 1;
     while option < args.len() {
-        if count.is_some() || !args.is(option, "count") || option + 1 >= args.len() {
+        if count.is_some() || !args.is_keyword(option, "count") || option + 1 >= args.len() {
             return Err(CommandError::Syntax);
         }
-        count = Some(positive(args, option + 1, "ERR count should be greater than 0")?);
+        count = Some(parse_positive(args, option + 1, "ERR count should be greater than 0")?);
         option += 2;
     }
     Ok((keys, from, count.unwrap_or(1)))
@@ -195,7 +195,7 @@ fn parse_multi_pop(args: Args<'_>, at: usize) -> Result<(Range<usize>, ListEnd, 
 
 pub(super) fn lmpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let (keys, from, count) = parse_multi_pop(args, 1)?;
-    if !pop_first(context, args, keys, (from, Some(count)), reply)? {
+    if !pop_first_non_empty(context, args, keys, (from, Some(count)), reply)? {
         reply.null_array();
     }
     Ok(())
@@ -203,5 +203,5 @@ pub(super) fn lmpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Re
 
 pub(super) fn blmpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let (keys, from, count) = parse_multi_pop(args, 2)?;
-    pop_or_block(context, args, keys, (from, Some(count)), timeout_ms(args, 1)?, reply)
+    pop_or_block(context, args, keys, (from, Some(count)), parse_timeout_ms(args, 1)?, reply)
 }

@@ -137,7 +137,7 @@ pub(super) fn for_command(args: &Args<'_>, key: &[u8], left: Option<u64>) -> Vec
     let mut events: Vec<KeyspaceEvent> = find(CHANGES).into_iter().collect();
     let from_first = args.get(1) == Some(key);
     match name {
-        "set" if left.is_some_and(|deadline| deadline != NEVER) && !has_word(args, 3, "keepttl") => {
+        "set" if left.is_some_and(|deadline| deadline != NEVER) && !has_option(args, 3, "keepttl") => {
             events.push(KeyspaceEvent::DEADLINE);
         }
         "setex" | "psetex" => events.push(KeyspaceEvent::DEADLINE),
@@ -151,14 +151,16 @@ pub(super) fn for_command(args: &Args<'_>, key: &[u8], left: Option<u64>) -> Vec
         "move" => events.push(event(Class::Generic, "move_to")),
         "smove" => events.push(event(Class::Set, if from_first { "srem" } else { "sadd" })),
         "zadd" => {
-            events.push(event(Class::SortedSet, if has_word(args, 2, "incr") { "zincr" } else { "zadd" }))
+            events.push(event(Class::SortedSet, if has_option(args, 2, "incr") { "zincr" } else { "zadd" }))
         }
         "lmpop" | "blmpop" => {
-            events.push(event(Class::List, if has_word(args, 2, "left") { "lpop" } else { "rpop" }));
+            events.push(event(Class::List, if has_option(args, 2, "left") { "lpop" } else { "rpop" }));
         }
         "zmpop" | "bzmpop" => {
-            events
-                .push(event(Class::SortedSet, if has_word(args, 2, "min") { "zpopmin" } else { "zpopmax" }));
+            events.push(event(
+                Class::SortedSet,
+                if has_option(args, 2, "min") { "zpopmin" } else { "zpopmax" },
+            ));
         }
         "lmove" | "blmove" | "rpoplpush" | "brpoplpush" => add_move_events(args, key, &mut events),
         _ => {}
@@ -170,30 +172,31 @@ pub(super) fn for_command(args: &Args<'_>, key: &[u8], left: Option<u64>) -> Vec
 }
 
 /// Returns the key whose events redis-server publishes first, regardless of modification order.
-pub(super) fn published_first<'a>(args: &Args<'a>) -> Option<&'a [u8]> {
+pub(super) fn first_notified_key<'a>(args: &Args<'a>) -> Option<&'a [u8]> {
     let moves = ["lmove", "blmove", "rpoplpush", "brpoplpush"];
-    args.get(2).filter(|_| moves.iter().any(|name| args.is(0, name)))
+    args.get(2).filter(|_| moves.iter().any(|name| args.is_keyword(0, name)))
 }
 
 /// Returns the key for which a command publishes `new` before all other events.
-pub(super) fn created_first<'a>(args: &Args<'a>) -> Option<&'a [u8]> {
-    args.get(2).filter(|_| args.is(0, "rename") || args.is(0, "renamenx"))
+pub(super) fn first_created_key<'a>(args: &Args<'a>) -> Option<&'a [u8]> {
+    args.get(2).filter(|_| args.is_keyword(0, "rename") || args.is_keyword(0, "renamenx"))
 }
 
 /// Returns true if a command overwrites a key's entire value, so that the key counts as new.
 pub(super) fn replaces_value(args: &Args<'_>) -> bool {
-    ["copy", "restore", "restore-asking"].iter().any(|name| args.is(0, name))
+    ["copy", "restore", "restore-asking"].iter().any(|name| args.is_keyword(0, name))
 }
 
 /// Returns true if a command that changes a key twice publishes two events.
-pub(super) fn publishes_each_time(args: &Args<'_>) -> bool {
-    args.is(0, "mset") || args.is(0, "msetex") || args.is(0, "msetnx")
+pub(super) fn notifies_on_every_change(args: &Args<'_>) -> bool {
+    args.is_keyword(0, "mset") || args.is_keyword(0, "msetex") || args.is_keyword(0, "msetnx")
 }
 
 /// Adds the events for an element moved to another list, or to the other end of the same list.
 fn add_move_events(args: &Args<'_>, key: &[u8], events: &mut Vec<KeyspaceEvent>) {
-    let older = args.is(0, "rpoplpush") || args.is(0, "brpoplpush");
-    let (from_left, to_left) = if older { (false, true) } else { (args.is(3, "left"), args.is(4, "left")) };
+    let older = args.is_keyword(0, "rpoplpush") || args.is_keyword(0, "brpoplpush");
+    let (from_left, to_left) =
+        if older { (false, true) } else { (args.is_keyword(3, "left"), args.is_keyword(4, "left")) };
     if args.get(2) == Some(key) {
         events.push(event(Class::List, if to_left { "lpush" } else { "rpush" }));
     }
@@ -202,8 +205,8 @@ fn add_move_events(args: &Args<'_>, key: &[u8], events: &mut Vec<KeyspaceEvent>)
     }
 }
 
-fn has_word(args: &Args<'_>, from: usize, word: &str) -> bool {
-    (from..args.len()).any(|at| args.is(at, word))
+fn has_option(args: &Args<'_>, from: usize, word: &str) -> bool {
+    (from..args.len()).any(|at| args.is_keyword(at, word))
 }
 
 #[cfg(test)]

@@ -75,13 +75,13 @@ impl KeyspaceEvents {
         for (event, key) in self.0.drain(..) {
             let (database, name) = Database::split(&key);
             let (number, event) = (database.number(), event.name);
-            if classes.by_key() {
+            if classes.has_keyspace_events() {
                 pubsub.deliver(
                     &[format!("__keyspace@{number}__:").as_bytes(), name].concat(),
                     event.as_bytes(),
                 );
             }
-            if classes.by_event() {
+            if classes.has_keyevent_events() {
                 pubsub.deliver(format!("__keyevent@{number}__:{event}").as_bytes(), name);
             }
         }
@@ -98,10 +98,10 @@ pub(crate) fn record_events(
     args: &Args<'_>,
 ) {
     let mut touched = std::mem::take(&mut effects.touched).0;
-    if let Some(first) = events::published_first(args) {
+    if let Some(first) = events::first_notified_key(args) {
         touched.sort_by_key(|(_, key, _)| **key != *first);
     }
-    let created_first = events::created_first(args)
+    let created_first = events::first_created_key(args)
         .filter(|_| touched.iter().any(|(_, _, touch)| *touch == KeyEffect::Changed));
     if let Some(key) = created_first {
         effects.keyspace_events.add(classes, KeyspaceEvent::NEW, key);
@@ -116,7 +116,7 @@ pub(crate) fn record_events(
             KeyEffect::Created => {}
             KeyEffect::Missed => effects.keyspace_events.add(classes, KeyspaceEvent::MISSED, key),
             KeyEffect::Event(event) => effects.keyspace_events.add(classes, *event, key),
-            KeyEffect::Changed if published.contains(&**key) && !events::publishes_each_time(args) => {}
+            KeyEffect::Changed if published.contains(&**key) && !events::notifies_on_every_change(args) => {}
             KeyEffect::Changed => {
                 let is_new = events::replaces_value(args) || created.contains(&**key);
                 if is_new && created_first.is_none() && !published.contains(&**key) {

@@ -2,7 +2,7 @@
 //!
 //! Sets are read one at a time, so a single slot lock suffices and no set is borrowed twice.
 
-use crate::command::collection::{counted_keys, non_negative};
+use crate::command::collection::{parse_non_negative, parse_numkeys};
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::Set;
 use crate::keyspace::value::packed::Packed;
@@ -20,13 +20,13 @@ fn intersection(
 ) -> Result<Packed, CommandError> {
     let mut sizes = Vec::with_capacity(keys.len());
     let mut missing = false;
-    context.count_lookups(true);
+    context.set_lookup_counting(true);
     for at in keys {
         let size = context.find(args.at(at))?.map_or(0, Set::len);
         missing |= size == 0;
         sizes.push((size, at));
     }
-    context.count_lookups(false);
+    context.set_lookup_counting(false);
     if missing {
         return Ok(Packed::new());
     }
@@ -51,7 +51,7 @@ fn intersection(
 
 fn union(context: &mut KeyContext<'_>, args: Args<'_>, keys: Range<usize>) -> Result<Set, CommandError> {
     let mut all = Set::new();
-    context.count_lookups(true);
+    context.set_lookup_counting(true);
     for at in keys {
         for member in context.find::<Set>(args.at(at))?.iter().flat_map(|set| set.iter()) {
             all.add(&member);
@@ -65,11 +65,11 @@ fn union(context: &mut KeyContext<'_>, args: Args<'_>, keys: Range<usize>) -> Re
 /// encoding.
 fn difference(context: &mut KeyContext<'_>, args: Args<'_>, keys: Range<usize>) -> Result<Set, CommandError> {
     let mut sizes = Vec::with_capacity(keys.len());
-    context.count_lookups(true);
+    context.set_lookup_counting(true);
     for at in keys.clone() {
         sizes.extend(context.find(args.at(at))?.map(Set::len));
     }
-    context.count_lookups(false);
+    context.set_lookup_counting(false);
     let Some(first) = context.find::<Set>(args.at(keys.start))? else { return Ok(Set::new()) };
     let by_members = first.len() * sizes.len() / 2 <= sizes.iter().sum();
     let mut left = Packed::new();
@@ -135,21 +135,21 @@ pub(super) fn sintercard(
     args: Args<'_>,
     reply: &mut Reply<'_>,
 ) -> CommandResult {
-    let too_many = CommandError::text("ERR Number of keys can't be greater than number of args");
-    let keys = counted_keys(args, 1, too_many)?;
-    let limit = limit(args, keys.end)?;
+    let too_many = CommandError::from_static("ERR Number of keys can't be greater than number of args");
+    let keys = parse_numkeys(args, 1, too_many)?;
+    let limit = parse_limit(args, keys.end)?;
     reply.count(intersection(context, args, keys, limit)?.len());
     Ok(())
 }
 
 /// Parses `[LIMIT limit]` starting at argument `at`. 0 means no limit.
-pub(in crate::command) fn limit(args: Args<'_>, mut at: usize) -> Result<usize, CommandError> {
+pub(in crate::command) fn parse_limit(args: Args<'_>, mut at: usize) -> Result<usize, CommandError> {
     let mut limit = usize::MAX;
     while at < args.len() {
-        if !args.is(at, "limit") || at + 1 >= args.len() {
+        if !args.is_keyword(at, "limit") || at + 1 >= args.len() {
             return Err(CommandError::Syntax);
         }
-        limit = match non_negative(args, at + 1, "ERR LIMIT can't be negative")? {
+        limit = match parse_non_negative(args, at + 1, "ERR LIMIT can't be negative")? {
             0 => usize::MAX,
             limit => limit,
         };

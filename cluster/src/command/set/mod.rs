@@ -5,8 +5,8 @@
 pub(super) mod algebra;
 
 use super::collection::{
-    MUST_BE_POSITIVE, Sample, ScanOptions, check_capacity, cursor, empty_scan_reply, non_negative,
-    random_index, scan_reply,
+    MUST_BE_POSITIVE, Sample, ScanOptions, check_capacity, empty_scan_reply, parse_cursor,
+    parse_non_negative, random_index, scan_reply,
 };
 use super::flag::{DENY_OOM, FAST, MOVABLE_KEYS, READ, WRITE};
 use super::spec::{ALL_KEYS, ONE_KEY};
@@ -92,7 +92,7 @@ fn spop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
     }
     let count = match args.get(2) {
         None => None,
-        Some(_) => Some(non_negative(args, 2, MUST_BE_POSITIVE)?),
+        Some(_) => Some(parse_non_negative(args, 2, MUST_BE_POSITIVE)?),
     };
     let set: Option<&mut Set> = context.find_mut(args.at(1))?;
     let Some(set) = set.filter(|_| count != Some(0)) else {
@@ -171,7 +171,7 @@ fn smove(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
 }
 
 fn sscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    let cursor = cursor(args, 2)?;
+    let cursor = parse_cursor(args, 2)?;
     let Some(set) = context.find::<Set>(args.at(1))? else {
         empty_scan_reply(reply);
         return Ok(());

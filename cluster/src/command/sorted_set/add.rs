@@ -1,13 +1,13 @@
 //! ZADD and ZINCRBY.
 
-use super::{CommandResult, score_or_null};
+use super::{CommandResult, reply_score_or_null};
 use crate::command::collection::check_capacity;
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::SortedSet;
 use crate::keyspace::value::sorted_set::InsertOutcome;
 use shared::resp::double;
 
-const NOT_A_NUMBER: CommandError = CommandError::text("ERR resulting score is not a number (NaN)");
+const NOT_A_NUMBER: CommandError = CommandError::from_static("ERR resulting score is not a number (NaN)");
 
 /// ZADD options.
 #[derive(Debug, Clone, Copy, Default)]
@@ -27,12 +27,12 @@ impl Options {
         let mut at = 2;
         loop {
             let option = match () {
-                () if args.is(at, "nx") => &mut options.only_new,
-                () if args.is(at, "xx") => &mut options.only_there,
-                () if args.is(at, "gt") => &mut options.only_greater,
-                () if args.is(at, "lt") => &mut options.only_less,
-                () if args.is(at, "ch") => &mut options.count_changed,
-                () if args.is(at, "incr") => &mut options.increment,
+                () if args.is_keyword(at, "nx") => &mut options.only_new,
+                () if args.is_keyword(at, "xx") => &mut options.only_there,
+                () if args.is_keyword(at, "gt") => &mut options.only_greater,
+                () if args.is_keyword(at, "lt") => &mut options.only_less,
+                () if args.is_keyword(at, "ch") => &mut options.count_changed,
+                () if args.is_keyword(at, "incr") => &mut options.increment,
                 () => break,
             };
             *option = true;
@@ -56,7 +56,7 @@ impl Options {
             () if self.increment && words > 2 => "ERR INCR option supports a single increment-element pair",
             () => return Ok(()),
         };
-        Err(CommandError::text(fault))
+        Err(CommandError::from_static(fault))
     }
 
     /// Returns the new score of a member, or `None` if the options leave it unchanged.
@@ -82,7 +82,7 @@ pub(in crate::command) fn zadd(
     let (options, first) = Options::parse(args)?;
     if options.increment {
         let score = increment_score(context, options, (args.at(1), args.float(first)?, args.at(first + 1)))?;
-        score_or_null(score, reply);
+        reply_score_or_null(score, reply);
         return Ok(());
     }
     // Validate all scores before setting any.
@@ -122,7 +122,7 @@ pub(in crate::command) fn zadd(
 pub(super) fn zincrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let options = Options { increment: true, ..Options::default() };
     let score = increment_score(context, options, (args.at(1), args.float(2)?, args.at(3)))?;
-    score_or_null(score, reply);
+    reply_score_or_null(score, reply);
     Ok(())
 }
 

@@ -4,7 +4,7 @@
 
 use super::range::store;
 use super::{CommandResult, reply_members};
-use crate::command::set::algebra::limit;
+use crate::command::set::algebra::parse_limit;
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::sorted_set::SortedSetEntry;
 use crate::keyspace::value::{Set, SortedSet, Value};
@@ -73,20 +73,21 @@ impl Query {
         let mut at = keys.end;
         while at < args.len() {
             let left = args.len() - at - 1;
-            if operation != Operation::Difference && left >= keys.len() && args.is(at, "weights") {
-                let weight =
-                    |at| args.float(at).map_err(|_| CommandError::text("ERR weight value is not a float"));
+            if operation != Operation::Difference && left >= keys.len() && args.is_keyword(at, "weights") {
+                let weight = |at| {
+                    args.float(at).map_err(|_| CommandError::from_static("ERR weight value is not a float"))
+                };
                 query.weights = Some((at + 1..=at + keys.len()).map(weight).collect::<Result<_, _>>()?);
                 at += keys.len();
-            } else if operation != Operation::Difference && left >= 1 && args.is(at, "aggregate") {
+            } else if operation != Operation::Difference && left >= 1 && args.is_keyword(at, "aggregate") {
                 query.aggregate = match () {
-                    () if args.is(at + 1, "sum") => Aggregate::Sum,
-                    () if args.is(at + 1, "min") => Aggregate::Lowest,
-                    () if args.is(at + 1, "max") => Aggregate::Highest,
+                    () if args.is_keyword(at + 1, "sum") => Aggregate::Sum,
+                    () if args.is_keyword(at + 1, "min") => Aggregate::Lowest,
+                    () if args.is_keyword(at + 1, "max") => Aggregate::Highest,
                     () => return Err(CommandError::Syntax),
                 };
                 at += 1;
-            } else if !stores && args.is(at, "withscores") {
+            } else if !stores && args.is_keyword(at, "withscores") {
                 query.with_scores = true;
             } else {
                 return Err(CommandError::Syntax);
@@ -117,11 +118,11 @@ fn input_keys(
     if number > args.len() - first {
         return Err(CommandError::Syntax);
     }
-    context.count_lookups(true);
+    context.set_lookup_counting(true);
     for at in first..first + number {
         Input::find(context, args.at(at))?;
     }
-    context.count_lookups(false);
+    context.set_lookup_counting(false);
     Ok(first..first + number)
 }
 
@@ -315,7 +316,7 @@ pub(super) fn zintercard(
     reply: &mut Reply<'_>,
 ) -> CommandResult {
     let keys = input_keys(context, args, 1)?;
-    let limit = limit(args, keys.end)?;
+    let limit = parse_limit(args, keys.end)?;
     let query = Query { keys, weights: None, aggregate: Aggregate::Sum, with_scores: false };
     reply.count(compute(context, args, Operation::Intersection, &query)?.len().min(limit));
     Ok(())

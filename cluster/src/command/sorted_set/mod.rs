@@ -12,7 +12,7 @@ mod algebra;
 mod pop;
 pub(super) mod range;
 
-use super::collection::{Sample, ScanOptions, cursor, empty_scan_reply, random_index, scan_reply};
+use super::collection::{Sample, ScanOptions, empty_scan_reply, parse_cursor, random_index, scan_reply};
 use super::flag::{BLOCKING, DENY_OOM, FAST, MOVABLE_KEYS, READ, WRITE};
 use super::spec::ONE_KEY;
 use super::{Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply};
@@ -82,7 +82,7 @@ fn reply_members<'s>(
     with_scores: bool,
     reply: &mut Reply<'_>,
 ) {
-    let pairs = with_scores && reply.resp3();
+    let pairs = with_scores && reply.is_resp3();
     reply.array(if with_scores && !pairs { len * 2 } else { len });
     for entry in entries {
         if pairs {
@@ -107,7 +107,7 @@ fn zrem(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
     Ok(())
 }
 
-fn score_or_null(score: Option<f64>, reply: &mut Reply<'_>) {
+fn reply_score_or_null(score: Option<f64>, reply: &mut Reply<'_>) {
     match score {
         Some(score) => reply.double(score),
         None => reply.null(),
@@ -116,14 +116,14 @@ fn score_or_null(score: Option<f64>, reply: &mut Reply<'_>) {
 
 fn zscore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let set: Option<&SortedSet> = context.find(args.at(1))?;
-    score_or_null(set.and_then(|set| set.score(args.at(2))), reply);
+    reply_score_or_null(set.and_then(|set| set.score(args.at(2))), reply);
     Ok(())
 }
 
 fn zmscore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let set: Option<&SortedSet> = context.find(args.at(1))?;
     reply.array(args.len() - 2);
-    args.from(2).for_each(|member| score_or_null(set.and_then(|set| set.score(member)), reply));
+    args.from(2).for_each(|member| reply_score_or_null(set.and_then(|set| set.score(member)), reply));
     Ok(())
 }
 
@@ -134,7 +134,7 @@ fn zcard(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
 
 /// `ZRANK key member [WITHSCORE]`
 fn rank(context: &mut KeyContext<'_>, args: Args<'_>, reverse: bool, reply: &mut Reply<'_>) -> CommandResult {
-    let with_score = args.is(3, "withscore");
+    let with_score = args.is_keyword(3, "withscore");
     if args.len() != 3 + usize::from(with_score) {
         return Err(CommandError::Arity(if reverse { "zrevrank" } else { "zrank" }.into()));
     }
@@ -145,7 +145,7 @@ fn rank(context: &mut KeyContext<'_>, args: Args<'_>, reverse: bool, reply: &mut
         Some(rank) if with_score => {
             reply.array(2);
             reply.count(rank);
-            score_or_null(set.and_then(|set| set.score(args.at(2))), reply);
+            reply_score_or_null(set.and_then(|set| set.score(args.at(2))), reply);
         }
         Some(rank) => reply.count(rank),
         None if with_score => reply.null_array(),
@@ -171,7 +171,7 @@ fn zrandmember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
         return Ok(());
     }
     let sample = Sample::parse(args, 2)?;
-    let with_scores = args.len() == 4 && args.is(3, "withscores");
+    let with_scores = args.len() == 4 && args.is_keyword(3, "withscores");
     if args.len() > 4 || (args.len() == 4 && !with_scores) {
         return Err(CommandError::Syntax);
     }
@@ -186,7 +186,7 @@ fn zrandmember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
 }
 
 fn zscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    let cursor = cursor(args, 2)?;
+    let cursor = parse_cursor(args, 2)?;
     let Some(set) = context.find::<SortedSet>(args.at(1))? else {
         empty_scan_reply(reply);
         return Ok(());

@@ -1,7 +1,9 @@
 //! Blocking and non-blocking commands that pop a sorted set's lowest or highest members.
 
 use super::{CommandResult, reply_members};
-use crate::command::collection::{MUST_BE_POSITIVE, counted_keys, non_negative, positive, timeout_ms};
+use crate::command::collection::{
+    MUST_BE_POSITIVE, parse_non_negative, parse_numkeys, parse_positive, parse_timeout_ms,
+};
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::SortedSet;
 use crate::keyspace::value::packed::Packed;
@@ -40,8 +42,8 @@ fn pop_members(
     let count = count.min(len);
     let ranks = if extreme == PopEnd::Lowest { 0..count } else { len - count..len };
     let mut effect = Packed::new();
-    effect.extend(set.ranks(ranks.clone()).map(|entry| entry.member));
-    let mut entries: Vec<_> = set.ranks(ranks.clone()).collect();
+    effect.extend(set.range_by_rank(ranks.clone()).map(|entry| entry.member));
+    let mut entries: Vec<_> = set.range_by_rank(ranks.clone()).collect();
     if extreme == PopEnd::Highest {
         entries.reverse();
     }
@@ -86,7 +88,7 @@ fn pop(
     }
     let (count, form) = match args.get(2) {
         None => (1, ReplyFormat::Flat),
-        Some(_) => (non_negative(args, 2, MUST_BE_POSITIVE)?, ReplyFormat::Many),
+        Some(_) => (parse_non_negative(args, 2, MUST_BE_POSITIVE)?, ReplyFormat::Many),
     };
     if context.find::<SortedSet>(args.at(1))?.is_none() || count == 0 {
         reply.array(0);
@@ -104,7 +106,7 @@ pub(super) fn zpopmax(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut 
 }
 
 /// Pops members from the first non-empty key. Returns false if all are empty.
-fn pop_first(
+fn pop_first_non_empty(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
     keys: Range<usize>,
@@ -130,7 +132,7 @@ fn pop_or_block(
     (form, timeout): (ReplyFormat, Option<u64>),
     reply: &mut Reply<'_>,
 ) -> CommandResult {
-    if pop_first(context, args, keys.clone(), what, form, reply)? {
+    if pop_first_non_empty(context, args, keys.clone(), what, form, reply)? {
         return Ok(());
     }
     if context.may_block() {
@@ -148,7 +150,7 @@ fn blocking_pop(
     reply: &mut Reply<'_>,
 ) -> CommandResult {
     let last = args.len() - 1;
-    let timeout = timeout_ms(args, last)?;
+    let timeout = parse_timeout_ms(args, last)?;
     pop_or_block(context, args, 1..last, (extreme, 1), (ReplyFormat::WithKey, timeout), reply)
 }
 
@@ -162,19 +164,19 @@ pub(super) fn bzpopmax(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut
 
 /// Parses `numkeys key [key …] MIN|MAX [COUNT count]` starting at argument `at`.
 fn parse_multi_pop(args: Args<'_>, at: usize) -> Result<(Range<usize>, (PopEnd, usize)), CommandError> {
-    let keys = counted_keys(args, at, CommandError::Syntax)?;
+    let keys = parse_numkeys(args, at, CommandError::Syntax)?;
     let extreme = match () {
-        () if args.is(keys.end, "min") => PopEnd::Lowest,
-        () if args.is(keys.end, "max") => PopEnd::Highest,
+        () if args.is_keyword(keys.end, "min") => PopEnd::Lowest,
+        () if args.is_keyword(keys.end, "max") => PopEnd::Highest,
         () => return Err(CommandError::Syntax),
     };
     let mut count = None;
     let mut option = keys.end + 1;
     while option < args.len() {
-        if count.is_some() || !args.is(option, "count") || option + 1 >= args.len() {
+        if count.is_some() || !args.is_keyword(option, "count") || option + 1 >= args.len() {
             return Err(CommandError::Syntax);
         }
-        count = Some(positive(args, option + 1, "ERR count should be greater than 0")?);
+        count = Some(parse_positive(args, option + 1, "ERR count should be greater than 0")?);
         option += 2;
     }
     Ok((keys, (extreme, count.unwrap_or(1))))
@@ -182,7 +184,7 @@ fn parse_multi_pop(args: Args<'_>, at: usize) -> Result<(Range<usize>, (PopEnd, 
 
 pub(super) fn zmpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let (keys, what) = parse_multi_pop(args, 1)?;
-    if !pop_first(context, args, keys, what, ReplyFormat::KeyAndPairs, reply)? {
+    if !pop_first_non_empty(context, args, keys, what, ReplyFormat::KeyAndPairs, reply)? {
         reply.null_array();
     }
     Ok(())
@@ -190,5 +192,5 @@ pub(super) fn zmpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Re
 
 pub(super) fn bzmpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let (keys, what) = parse_multi_pop(args, 2)?;
-    pop_or_block(context, args, keys, what, (ReplyFormat::KeyAndPairs, timeout_ms(args, 1)?), reply)
+    pop_or_block(context, args, keys, what, (ReplyFormat::KeyAndPairs, parse_timeout_ms(args, 1)?), reply)
 }

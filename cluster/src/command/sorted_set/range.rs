@@ -59,16 +59,16 @@ impl<'a> Query<'a> {
         let (mut by, mut reverse, mut with_scores, mut limit) = (by, reverse, false, None);
         let mut at = first + 2;
         while at < args.len() {
-            if !stores && args.is(at, "withscores") {
+            if !stores && args.is_keyword(at, "withscores") {
                 with_scores = true;
-            } else if args.is(at, "limit") && at + 2 < args.len() {
+            } else if args.is_keyword(at, "limit") && at + 2 < args.len() {
                 limit = Some((args.int(at + 1)?, args.int(at + 2)?));
                 at += 2;
-            } else if reverse.is_none() && args.is(at, "rev") {
+            } else if reverse.is_none() && args.is_keyword(at, "rev") {
                 reverse = Some(true);
-            } else if by.is_none() && args.is(at, "bylex") {
+            } else if by.is_none() && args.is_keyword(at, "bylex") {
                 by = Some(RangeKind::Member);
-            } else if by.is_none() && args.is(at, "byscore") {
+            } else if by.is_none() && args.is_keyword(at, "byscore") {
                 by = Some(RangeKind::Score);
             } else {
                 return Err(CommandError::Syntax);
@@ -77,12 +77,12 @@ impl<'a> Query<'a> {
         }
         let (by, reverse) = (by.unwrap_or(RangeKind::Rank), reverse.unwrap_or(false));
         if by == RangeKind::Rank && limit.is_some_and(|(_, count)| count != -1) {
-            return Err(CommandError::text(
+            return Err(CommandError::from_static(
                 "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX",
             ));
         }
         if by == RangeKind::Member && with_scores {
-            return Err(CommandError::text(
+            return Err(CommandError::from_static(
                 "ERR syntax error, WITHSCORES not supported in combination with BYLEX",
             ));
         }
@@ -90,8 +90,8 @@ impl<'a> Query<'a> {
             if reverse && by != RangeKind::Rank { (first + 1, first) } else { (first, first + 1) };
         let bounds = match by {
             RangeKind::Rank => Bounds::Rank(args.int(low)?, args.int(high)?),
-            RangeKind::Score => Bounds::Score(score_range(args.at(low), args.at(high))?),
-            RangeKind::Member => Bounds::Member(lex_range(args.at(low), args.at(high))?),
+            RangeKind::Score => Bounds::Score(parse_score_range(args.at(low), args.at(high))?),
+            RangeKind::Member => Bounds::Member(parse_lex_range(args.at(low), args.at(high))?),
         };
         Ok(Query { bounds, reverse, with_scores, limit: limit.filter(|_| by != RangeKind::Rank) })
     }
@@ -111,18 +111,18 @@ impl<'a> Query<'a> {
 }
 
 /// Parses two score bounds. A leading `(` makes a bound exclusive.
-fn score_range(min: &[u8], max: &[u8]) -> Result<ScoreRange, CommandError> {
+fn parse_score_range(min: &[u8], max: &[u8]) -> Result<ScoreRange, CommandError> {
     let bound = |text: &[u8]| {
         let (text, exclusive) = text.strip_prefix(b"(").map_or((text, false), |rest| (rest, true));
         float::parse_bound(text).map(|score| (score, exclusive))
     };
-    let text = CommandError::text("ERR min or max is not a float");
+    let text = CommandError::from_static("ERR min or max is not a float");
     let ((min, min_exclusive), (max, max_exclusive)) = bound(min).zip(bound(max)).ok_or(text)?;
     Ok(ScoreRange { min, min_exclusive, max, max_exclusive })
 }
 
 /// Parses two lexicographic bounds: `-`, `+`, `[member` or `(member`.
-fn lex_range<'a>(min: &'a [u8], max: &'a [u8]) -> Result<LexRange<'a>, CommandError> {
+fn parse_lex_range<'a>(min: &'a [u8], max: &'a [u8]) -> Result<LexRange<'a>, CommandError> {
     let bound = |text: &'a [u8]| match text {
         b"-" => Some(LexBound::Lowest),
         b"+" => Some(LexBound::Highest),
@@ -130,7 +130,7 @@ fn lex_range<'a>(min: &'a [u8], max: &'a [u8]) -> Result<LexRange<'a>, CommandEr
         [b'(', member @ ..] => Some(LexBound::Excluded(member)),
         _ => None,
     };
-    let text = CommandError::text("ERR min or max not valid string range item");
+    let text = CommandError::from_static("ERR min or max not valid string range item");
     let (min, max) = bound(min).zip(bound(max)).ok_or(text)?;
     Ok(LexRange { min, max })
 }
@@ -148,9 +148,9 @@ fn reply_range(
     let ranks = query.ranks(set);
     let len = ranks.len();
     if query.reverse {
-        reply_members(set.ranks_rev(ranks), len, query.with_scores, reply);
+        reply_members(set.range_by_rank_rev(ranks), len, query.with_scores, reply);
     } else {
-        reply_members(set.ranks(ranks), len, query.with_scores, reply);
+        reply_members(set.range_by_rank(ranks), len, query.with_scores, reply);
     }
     Ok(())
 }
@@ -231,9 +231,9 @@ pub(super) fn zrangestore(
 ) -> CommandResult {
     let query = Query::parse(args, 3, (None, None), true)?;
     let mut found = SortedSet::new();
-    context.count_lookups(true);
+    context.set_lookup_counting(true);
     if let Some(set) = context.find::<SortedSet>(args.at(2))? {
-        for SortedSetEntry { member, score } in set.ranks(query.ranks(set)) {
+        for SortedSetEntry { member, score } in set.range_by_rank(query.ranks(set)) {
             found.insert(member, score);
         }
     }
@@ -269,7 +269,7 @@ fn count(
 }
 
 pub(super) fn zcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    count(context, args.at(1), Bounds::Score(score_range(args.at(2), args.at(3))?), reply)
+    count(context, args.at(1), Bounds::Score(parse_score_range(args.at(2), args.at(3))?), reply)
 }
 
 pub(super) fn zlexcount(
@@ -277,7 +277,7 @@ pub(super) fn zlexcount(
     args: Args<'_>,
     reply: &mut Reply<'_>,
 ) -> CommandResult {
-    count(context, args.at(1), Bounds::Member(lex_range(args.at(2), args.at(3))?), reply)
+    count(context, args.at(1), Bounds::Member(parse_lex_range(args.at(2), args.at(3))?), reply)
 }
 
 fn remove(
@@ -310,7 +310,7 @@ pub(super) fn zremrangebyscore(
     args: Args<'_>,
     reply: &mut Reply<'_>,
 ) -> CommandResult {
-    remove(context, args.at(1), Bounds::Score(score_range(args.at(2), args.at(3))?), reply)
+    remove(context, args.at(1), Bounds::Score(parse_score_range(args.at(2), args.at(3))?), reply)
 }
 
 pub(super) fn zremrangebylex(
@@ -318,5 +318,5 @@ pub(super) fn zremrangebylex(
     args: Args<'_>,
     reply: &mut Reply<'_>,
 ) -> CommandResult {
-    remove(context, args.at(1), Bounds::Member(lex_range(args.at(2), args.at(3))?), reply)
+    remove(context, args.at(1), Bounds::Member(parse_lex_range(args.at(2), args.at(3))?), reply)
 }

@@ -3,7 +3,7 @@
 //! Nondeterministic inputs (`*`, `~` and the clock) are resolved before logging, so the log records the new
 //! entry's actual ID and the length after trimming.
 
-use super::{CommandResult, INVALID_ID, id, reply_id};
+use super::{CommandResult, INVALID_ID, parse_id, reply_id};
 use crate::command::notify::KeyspaceEvent;
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::Stream;
@@ -61,9 +61,9 @@ impl Options {
             let more = args.len() - 1 - at;
             if adds && args.at(at) == b"*" {
                 options.id = Some(RequestedId::Next);
-            } else if more > 0 && (args.is(at, "maxlen") || args.is(at, "minid")) {
+            } else if more > 0 && (args.is_keyword(at, "maxlen") || args.is_keyword(at, "minid")) {
                 if options.trim.is_some() {
-                    return Err(CommandError::text(
+                    return Err(CommandError::from_static(
                         "ERR syntax error, MAXLEN and MINID options at the same time are not compatible",
                     ));
                 }
@@ -72,11 +72,11 @@ impl Options {
                 let keep = parse_threshold(args, at, at + 1 + usize::from(signed))?;
                 options.trim = Some(Trim { keep, approximate: sign == b"~", limit: 0 });
                 at += 1 + usize::from(signed);
-            } else if more > 0 && args.is(at, "limit") {
-                let text = CommandError::text("ERR The LIMIT argument must be >= 0.");
+            } else if more > 0 && args.is_keyword(at, "limit") {
+                let text = CommandError::from_static("ERR The LIMIT argument must be >= 0.");
                 limit = Some(u64::try_from(args.int(at + 1)?).map_err(|_| text)?);
                 at += 1;
-            } else if adds && args.is(at, "nomkstream") {
+            } else if adds && args.is_keyword(at, "nomkstream") {
                 options.only_there = true;
             } else if adds {
                 options.id = Some(parse_requested_id(args.at(at))?);
@@ -108,16 +108,18 @@ impl Options {
             }
             _ => return Ok(()),
         };
-        Err(CommandError::text(fault))
+        Err(CommandError::from_static(fault))
     }
 }
 
 fn parse_threshold(args: Args<'_>, option: usize, at: usize) -> Result<TrimStrategy, CommandError> {
-    if args.is(option, "minid") {
-        return id(args, at, 0).map(TrimStrategy::From);
+    if args.is_keyword(option, "minid") {
+        return parse_id(args, at, 0).map(TrimStrategy::From);
     }
     let count = u64::try_from(args.int(at)?);
-    count.map(TrimStrategy::Last).map_err(|_| CommandError::text("ERR The MAXLEN argument must be >= 0."))
+    count
+        .map(TrimStrategy::Last)
+        .map_err(|_| CommandError::from_static("ERR The MAXLEN argument must be >= 0."))
 }
 
 fn parse_requested_id(text: &[u8]) -> Result<RequestedId, CommandError> {
@@ -137,12 +139,12 @@ struct AddResult {
 
 impl Options {
     fn append(&self, stream: &mut Stream, args: Args<'_>, now_ms: u64) -> Result<AddResult, CommandError> {
-        let not_above = CommandError::text(
+        let not_above = CommandError::from_static(
             "ERR The ID specified in XADD is equal or smaller than the target stream top item",
         );
         let last = stream.last_id();
         if last == StreamId::MAX {
-            return Err(CommandError::text(
+            return Err(CommandError::from_static(
                 "ERR The stream has exhausted the last possible ID, unable to add more items",
             ));
         }
@@ -169,10 +171,10 @@ pub(super) fn xadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Rep
         return Err(CommandError::Arity("xadd".to_owned()));
     }
     if matches!(options.id, Some(RequestedId::This(StreamId::MIN))) {
-        return Err(CommandError::text("ERR The ID specified in XADD must be greater than 0-0"));
+        return Err(CommandError::from_static("ERR The ID specified in XADD must be greater than 0-0"));
     }
     if args.from(options.rest).map(<[u8]>::len).sum::<usize>() > STREAM_ENTRY_BYTES_MAX {
-        return Err(CommandError::text("ERR Elements are too large to be stored"));
+        return Err(CommandError::from_static("ERR Elements are too large to be stored"));
     }
     let (key, now_ms) = (args.at(1), context.now_ms());
     let added = match context.find_mut::<Stream>(key)? {
@@ -193,14 +195,14 @@ pub(super) fn xadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Rep
         }
     };
     context.signal_ready(key);
-    log(context, args, &options, &added);
+    log_xadd(context, args, &options, &added);
     reply_id(added.id, reply);
     Ok(())
 }
 
 /// Logs the new entry's ID and the length after trimming, or the original request if it already contains
 /// both.
-fn log(context: &mut KeyContext<'_>, args: Args<'_>, options: &Options, added: &AddResult) {
+fn log_xadd(context: &mut KeyContext<'_>, args: Args<'_>, options: &Options, added: &AddResult) {
     if options.trim.is_none() && matches!(options.id, Some(RequestedId::This(_))) {
         return;
     }

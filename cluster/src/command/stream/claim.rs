@@ -1,8 +1,8 @@
 //! XCLAIM and XAUTOCLAIM, which transfer ownership of pending entries to a consumer.
 
 use super::delivery::Delivery;
-use super::read::interval;
-use super::{CommandResult, find_group, id, reply_entries, reply_id};
+use super::read::parse_range;
+use super::{CommandResult, find_group, parse_id, reply_entries, reply_id};
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::StreamId;
@@ -40,16 +40,16 @@ impl Options {
             last_id: StreamId::MIN,
         };
         while at < args.len() {
-            let takes = |name: &str| args.is(at, name) && at + 1 < args.len();
+            let takes = |name: &str| args.is_keyword(at, name) && at + 1 < args.len();
             let number = |name: &str| {
                 let invalid =
                     |_| CommandError::owned(format!("ERR Invalid {name} option argument for XCLAIM"));
                 args.int(at + 1).map(|number| u64::try_from(number).ok()).map_err(invalid)
             };
             // An out-of-range timestamp is not an error, because the client's clock may be skewed.
-            if args.is(at, "force") {
+            if args.is_keyword(at, "force") {
                 options.forces = true;
-            } else if args.is(at, "justid") {
+            } else if args.is_keyword(at, "justid") {
                 options.only_ids = true;
             } else if takes("idle") {
                 options.delivered_ms =
@@ -64,7 +64,7 @@ impl Options {
                 options.deliveries = number("RETRYCOUNT")?;
                 at += 1;
             } else if takes("lastid") {
-                options.last_id = id(args, at + 1, 0)?;
+                options.last_id = parse_id(args, at + 1, 0)?;
                 at += 1;
             } else {
                 let word = String::from_utf8_lossy(args.at(at));
@@ -77,7 +77,7 @@ impl Options {
 }
 
 /// Parses the minimum idle time in milliseconds.
-fn idle_ms(args: Args<'_>, command: &str) -> Result<u64, CommandError> {
+fn parse_min_idle_ms(args: Args<'_>, command: &str) -> Result<u64, CommandError> {
     let invalid = |_| CommandError::owned(format!("ERR Invalid min-idle-time argument for {command}"));
     Ok(u64::try_from(args.int(4).map_err(invalid)?).unwrap_or(0))
 }
@@ -85,7 +85,7 @@ fn idle_ms(args: Args<'_>, command: &str) -> Result<u64, CommandError> {
 pub(super) fn xclaim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let now_ms = context.now_ms();
     let (stream, group) = find_group(context, args.at(1), args.at(2), "")?;
-    let idle_ms = idle_ms(args, "XCLAIM")?;
+    let idle_ms = parse_min_idle_ms(args, "XCLAIM")?;
     let ids: Vec<StreamId> = args.from(5).map_while(|word| StreamId::parse(word, 0)).collect();
     let options = Options::parse(args, 5 + ids.len(), now_ms)?;
     let seen_ms = now_ms.max(options.delivered_ms);
@@ -120,9 +120,9 @@ pub(super) fn xautoclaim(
     args: Args<'_>,
     reply: &mut Reply<'_>,
 ) -> CommandResult {
-    let idle_ms = idle_ms(args, "XAUTOCLAIM")?;
-    let (start, _) = interval(args.at(5), b"+")?;
-    let (most, only_ids) = autoclaim_options(args)?;
+    let idle_ms = parse_min_idle_ms(args, "XAUTOCLAIM")?;
+    let (start, _) = parse_range(args.at(5), b"+")?;
+    let (most, only_ids) = parse_autoclaim_options(args)?;
     let now_ms = context.now_ms();
     let (stream, group) = find_group(context, args.at(1), args.at(2), "")?;
     let mut delivery = Delivery::new([args.at(1), args.at(2), args.at(3)], group, now_ms);
@@ -146,16 +146,16 @@ pub(super) fn xautoclaim(
 }
 
 /// Parses `[COUNT count] [JUSTID]`.
-fn autoclaim_options(args: Args<'_>) -> Result<(usize, bool), CommandError> {
+fn parse_autoclaim_options(args: Args<'_>) -> Result<(usize, bool), CommandError> {
     let (mut most, mut only_ids) = (AUTOCLAIM_ENTRIES, false);
     let mut at = 6;
     while at < args.len() {
-        if args.is(at, "count") && at + 1 < args.len() {
+        if args.is_keyword(at, "count") && at + 1 < args.len() {
             at += 1;
             let count = args.int(at).ok().filter(|count| (1..=AUTOCLAIM_ENTRIES_MAX).contains(count));
             let count = count.and_then(|count| usize::try_from(count).ok());
-            most = count.ok_or(CommandError::text("ERR COUNT must be > 0"))?;
-        } else if args.is(at, "justid") {
+            most = count.ok_or(CommandError::from_static("ERR COUNT must be > 0"))?;
+        } else if args.is_keyword(at, "justid") {
             only_ids = true;
         } else {
             return Err(CommandError::Syntax);

@@ -11,7 +11,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{CommandResult, id};
+use super::{CommandResult, parse_id};
 use crate::command::notify::KeyspaceEvent;
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::Stream;
@@ -69,7 +69,7 @@ impl<'a> Delivery<'a> {
         if !self.apply(context)? {
             return Ok(());
         }
-        context.mark_changed_unwatched(self.key);
+        context.mark_group_changed(self.key);
         let text = |number: Option<u64>| number.map(|number| number.to_string()).unwrap_or_default();
         let head = [
             self.seen_ms.to_string(),
@@ -111,7 +111,8 @@ impl<'a> Delivery<'a> {
         };
         let stream = context.find_mut::<Stream>(self.key)?;
         let changed = stream.and_then(|stream| stream.modify_group(self.group, change));
-        let (moved, created) = changed.ok_or_else(|| super::no_key_or_group(self.key, self.group, ""))?;
+        let (moved, created) =
+            changed.ok_or_else(|| super::missing_key_or_group_error(self.key, self.group, ""))?;
         if created {
             context.add_event(self.key, KeyspaceEvent::stream("xgroup-createconsumer"));
         }
@@ -131,14 +132,14 @@ pub(super) fn xdelivered(
     reply: &mut Reply<'_>,
 ) -> CommandResult {
     let number = |at: usize| args.get(at).and_then(parse_decimal).ok_or(CommandError::NotAnInteger);
-    let entries = (HEAD_WORDS..args.len()).step_by(2).map(|at| Ok((id(args, at, 0)?, number(at + 1)?)));
+    let entries = (HEAD_WORDS..args.len()).step_by(2).map(|at| Ok((parse_id(args, at, 0)?, number(at + 1)?)));
     let delivery = Delivery {
         key: args.at(1),
         group: args.at(2),
         consumer: args.at(3),
         seen_ms: number(4)?,
         active_ms: parse_decimal(args.at(5)),
-        last_id: id(args, 6, 0)?,
+        last_id: parse_id(args, 6, 0)?,
         entries_read: parse_decimal(args.at(7)),
         delivered_ms: number(8)?,
         pending: entries.collect::<Result<_, CommandError>>()?,

@@ -1,8 +1,8 @@
 //! XGROUP: creates and removes groups and consumers.
 
 use super::delivery::Delivery;
-use super::read::bound;
-use super::{CommandResult, id, no_group, reply_help, wrong_options};
+use super::read::parse_bound;
+use super::{CommandResult, invalid_options_error, missing_group_error, parse_id, reply_help};
 use crate::command::notify::KeyspaceEvent;
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::Stream;
@@ -24,7 +24,7 @@ const HELP: &[&str] = &[
     "    Print this help.",
 ];
 
-const NO_KEY: CommandError = CommandError::text(
+const NO_KEY: CommandError = CommandError::from_static(
     "ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the \
      MKSTREAM option to create an empty stream automatically.",
 );
@@ -46,20 +46,22 @@ pub(super) fn xgroup(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
 }
 
 /// Parses the options after the ID. Returns whether MKSTREAM is set, and the ENTRIESREAD value.
-fn options(args: Args<'_>, creates: bool) -> Result<(bool, Option<u64>), CommandError> {
+fn parse_options(args: Args<'_>, creates: bool) -> Result<(bool, Option<u64>), CommandError> {
     let (mut makes_stream, mut entries_read) = (false, None);
     let mut at = 5;
     while at < args.len() {
-        if creates && args.is(at, "mkstream") {
+        if creates && args.is_keyword(at, "mkstream") {
             makes_stream = true;
-        } else if args.is(at, "entriesread") && at + 1 < args.len() {
+        } else if args.is_keyword(at, "entriesread") && at + 1 < args.len() {
             at += 1;
             entries_read = match args.int(at)? {
-                ..-1 => return Err(CommandError::text("ERR value for ENTRIESREAD must be positive or -1")),
+                ..-1 => {
+                    return Err(CommandError::from_static("ERR value for ENTRIESREAD must be positive or -1"));
+                }
                 count => u64::try_from(count).ok(),
             };
         } else {
-            return Err(wrong_options("XGROUP", args));
+            return Err(invalid_options_error("XGROUP", args));
         }
         at += 1;
     }
@@ -72,29 +74,33 @@ fn stream_with_group<'c>(
     args: Args<'_>,
 ) -> Result<&'c mut Stream, CommandError> {
     let stream = context.find_mut::<Stream>(args.at(2))?.ok_or(NO_KEY)?;
-    if stream.groups().contains_key(args.at(3)) { Ok(stream) } else { Err(no_group(args.at(2), args.at(3))) }
+    if stream.groups().contains_key(args.at(3)) {
+        Ok(stream)
+    } else {
+        Err(missing_group_error(args.at(2), args.at(3)))
+    }
 }
 
 /// Reports a change, logging the request verbatim.
 fn report_change(context: &mut KeyContext<'_>, args: Args<'_>, event: &'static str) {
-    context.mark_changed_unwatched(args.at(2));
+    context.mark_group_changed(args.at(2));
     context.add_event(args.at(2), KeyspaceEvent::stream(event));
 }
 
 fn create(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    let (makes_stream, entries_read) = options(args, true)?;
+    let (makes_stream, entries_read) = parse_options(args, true)?;
     let key = args.at(2);
     let last_id = context.find::<Stream>(key)?.map(Stream::last_id);
     if last_id.is_none() && !makes_stream {
         return Err(NO_KEY);
     }
     if args.len() > 8 {
-        return Err(wrong_options("XGROUP", args));
+        return Err(invalid_options_error("XGROUP", args));
     }
-    let after = if args.at(4) == b"$" { last_id.unwrap_or(StreamId::MIN) } else { id(args, 4, 0)? };
+    let after = if args.at(4) == b"$" { last_id.unwrap_or(StreamId::MIN) } else { parse_id(args, 4, 0)? };
     if !context.find_or_create::<Stream>(key)?.add_group(args.at(3), ConsumerGroup::new(after, entries_read))
     {
-        return Err(CommandError::text("BUSYGROUP Consumer Group name already exists"));
+        return Err(CommandError::from_static("BUSYGROUP Consumer Group name already exists"));
     }
     if last_id.is_none() {
         context.mark_changed(key);
@@ -105,15 +111,15 @@ fn create(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
 }
 
 fn set_id(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    let (_, entries_read) = options(args, false)?;
+    let (_, entries_read) = parse_options(args, false)?;
     let stream = stream_with_group(context, args)?;
     if args.len() > 7 {
-        return Err(wrong_options("XGROUP", args));
+        return Err(invalid_options_error("XGROUP", args));
     }
     let after = match args.at(4) {
         b"$" => stream.last_id(),
-        end @ (b"-" | b"+") => bound(end, 0)?.0,
-        _ => id(args, 4, 0)?,
+        end @ (b"-" | b"+") => parse_bound(end, 0)?.0,
+        _ => parse_id(args, 4, 0)?,
     };
     stream.modify_group(args.at(3), |group| (group.last_id, group.entries_read) = (after, entries_read));
     report_change(context, args, "xgroup-setid");

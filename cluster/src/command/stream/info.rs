@@ -1,7 +1,8 @@
 //! The XINFO command.
 
 use super::{
-    CommandResult, no_group, reply_entries, reply_entry, reply_help, reply_id, reply_number, wrong_options,
+    CommandResult, invalid_options_error, missing_group_error, reply_entries, reply_entry, reply_help,
+    reply_id, reply_number,
 };
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::Stream;
@@ -25,11 +26,11 @@ const HELP: &[&str] = &[
 pub(super) fn xinfo(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let (sub, words) = (args.at(1), args.len());
     match () {
-        () if args.is(1, "help") && words == 2 => reply_help(HELP, reply),
-        () if args.is(1, "stream") && words >= 3 => stream(context, args, reply),
-        () if args.is(1, "groups") && words == 3 => groups(context, args, reply),
-        () if args.is(1, "consumers") && words == 4 => consumers(context, args, reply),
-        () if ["stream", "groups", "consumers", "help"].iter().any(|name| args.is(1, name)) => {
+        () if args.is_keyword(1, "help") && words == 2 => reply_help(HELP, reply),
+        () if args.is_keyword(1, "stream") && words >= 3 => stream(context, args, reply),
+        () if args.is_keyword(1, "groups") && words == 3 => groups(context, args, reply),
+        () if args.is_keyword(1, "consumers") && words == 4 => consumers(context, args, reply),
+        () if ["stream", "groups", "consumers", "help"].iter().any(|name| args.is_keyword(1, name)) => {
             Err(CommandError::Arity(format!("xinfo|{}", String::from_utf8_lossy(sub).to_lowercase())))
         }
         () => Err(CommandError::unknown_subcommand("xinfo", sub)),
@@ -44,7 +45,7 @@ fn stream(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
     let stream = require_stream(context, args)?;
     let full = parse_full(args)?;
     reply.map(if full.is_some() { 9 } else { 10 });
-    let keys = stream.blocks() as u64;
+    let keys = stream.block_count() as u64;
     // Redis reports the number of radix tree nodes here. We use a ring of blocks instead, so report the block
     // count plus one for the head.
     for (name, value) in [("length", stream.len()), ("radix-tree-keys", keys), ("radix-tree-nodes", keys + 1)]
@@ -77,15 +78,15 @@ fn stream(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
             reply.bulk(b"groups");
             reply.count(stream.groups().len());
             reply.bulk(b"first-entry");
-            entry_or_null(stream.first(), reply);
+            reply_entry_or_null(stream.first(), reply);
             reply.bulk(b"last-entry");
-            entry_or_null(stream.last(), reply);
+            reply_entry_or_null(stream.last(), reply);
         }
     }
     Ok(())
 }
 
-fn entry_or_null(entry: Option<StreamEntry<'_>>, reply: &mut Reply<'_>) {
+fn reply_entry_or_null(entry: Option<StreamEntry<'_>>, reply: &mut Reply<'_>) {
     match entry {
         Some(entry) => reply_entry(entry, reply),
         None => reply.null(),
@@ -96,12 +97,12 @@ fn entry_or_null(entry: Option<StreamEntry<'_>>, reply: &mut Reply<'_>) {
 fn parse_full(args: Args<'_>) -> Result<Option<usize>, CommandError> {
     match args.len() {
         3 => Ok(None),
-        4 if args.is(3, "full") => Ok(Some(FULL_ENTRIES)),
-        6 if args.is(3, "full") && args.is(4, "count") => match args.int(5)? {
+        4 if args.is_keyword(3, "full") => Ok(Some(FULL_ENTRIES)),
+        6 if args.is_keyword(3, "full") && args.is_keyword(4, "count") => match args.int(5)? {
             0 => Ok(Some(usize::MAX)),
             count => Ok(Some(usize::try_from(count).unwrap_or(FULL_ENTRIES))),
         },
-        _ => Err(wrong_options("XINFO", args)),
+        _ => Err(invalid_options_error("XINFO", args)),
     }
 }
 
@@ -122,7 +123,7 @@ fn groups(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
 fn consumers(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let now_ms = context.now_ms();
     let group = require_stream(context, args)?.groups().get(args.at(3));
-    let group = group.ok_or_else(|| no_group(args.at(2), args.at(3)))?;
+    let group = group.ok_or_else(|| missing_group_error(args.at(2), args.at(3)))?;
     reply.array(group.consumers().len());
     for (name, consumer) in group.consumers() {
         begin_named_map(name, 4, reply);

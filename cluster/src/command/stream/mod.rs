@@ -62,14 +62,14 @@ pub(super) static DELIVERED: KeysCommand =
 /// subcommands share one command table entry.
 #[cold]
 pub fn is_oom_exempt(args: &Args<'_>) -> bool {
-    args.is(0, "xgroup") && !args.is(1, "create") && !args.is(1, "createconsumer")
+    args.is_keyword(0, "xgroup") && !args.is_keyword(1, "create") && !args.is_keyword(1, "createconsumer")
 }
 
 const INVALID_ID: CommandError =
-    CommandError::text("ERR Invalid stream ID specified as stream command argument");
+    CommandError::from_static("ERR Invalid stream ID specified as stream command argument");
 
 /// Parses the argument at `at` as an ID. `missing` is the default sequence number.
-fn id(args: Args<'_>, at: usize, missing: u64) -> Result<StreamId, CommandError> {
+fn parse_id(args: Args<'_>, at: usize, missing: u64) -> Result<StreamId, CommandError> {
     args.get(at).and_then(|text| StreamId::parse(text, missing)).ok_or(INVALID_ID)
 }
 
@@ -82,21 +82,21 @@ fn find_group<'c>(
     ending: &str,
 ) -> Result<(&'c Stream, &'c stream::ConsumerGroup), CommandError> {
     let found = context.find::<Stream>(key)?.and_then(|stream| Some((stream, stream.groups().get(name)?)));
-    found.ok_or_else(|| no_key_or_group(key, name, ending))
+    found.ok_or_else(|| missing_key_or_group_error(key, name, ending))
 }
 
-fn no_key_or_group(key: &[u8], group: &[u8], ending: &str) -> CommandError {
+fn missing_key_or_group_error(key: &[u8], group: &[u8], ending: &str) -> CommandError {
     let [key, group] = [Database::split(key).1, group].map(String::from_utf8_lossy);
     CommandError::owned(format!("NOGROUP No such key '{key}' or consumer group '{group}'{ending}"))
 }
 
-fn no_group(key: &[u8], group: &[u8]) -> CommandError {
+fn missing_group_error(key: &[u8], group: &[u8]) -> CommandError {
     let [key, group] = [Database::split(key).1, group].map(String::from_utf8_lossy);
     CommandError::owned(format!("NOGROUP No such consumer group '{group}' for key name '{key}'"))
 }
 
 /// Returns the error for unsupported subcommand options.
-fn wrong_options(container: &str, args: Args<'_>) -> CommandError {
+fn invalid_options_error(container: &str, args: Args<'_>) -> CommandError {
     let name = String::from_utf8_lossy(args.at(1));
     CommandError::owned(format!(
         "ERR unknown subcommand or wrong number of arguments for '{name}'. Try {container} HELP."
@@ -145,10 +145,10 @@ fn xdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
     if let Some(stream) = context.find_mut::<Stream>(args.at(1))? {
         // Validate all IDs before removing any entries.
         for at in 2..args.len() {
-            id(args, at, 0)?;
+            parse_id(args, at, 0)?;
         }
         for at in 2..args.len() {
-            removed += usize::from(stream.delete(id(args, at, 0)?));
+            removed += usize::from(stream.delete(parse_id(args, at, 0)?));
         }
     }
     if removed > 0 {
@@ -159,19 +159,19 @@ fn xdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
 }
 
 fn xsetid(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    let last_id = id(args, 2, 0)?;
+    let last_id = parse_id(args, 2, 0)?;
     let (mut entries_added, mut max_deleted) = (None, None);
     let mut at = 3;
     while at < args.len() {
         let more = at + 1 < args.len();
-        if more && args.is(at, "entriesadded") {
+        if more && args.is_keyword(at, "entriesadded") {
             let count = u64::try_from(args.int(at + 1)?);
             entries_added =
-                Some(count.map_err(|_| CommandError::text("ERR entries_added must be positive"))?);
-        } else if more && args.is(at, "maxdeletedid") {
-            let id = id(args, at + 1, 0)?;
+                Some(count.map_err(|_| CommandError::from_static("ERR entries_added must be positive"))?);
+        } else if more && args.is_keyword(at, "maxdeletedid") {
+            let id = parse_id(args, at + 1, 0)?;
             if last_id < id {
-                return Err(CommandError::text(
+                return Err(CommandError::from_static(
                     "ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id",
                 ));
             }
@@ -201,5 +201,5 @@ fn validate_metadata(stream: &Stream, last_id: StreamId, entries_added: Option<u
         }
         () => return Ok(()),
     };
-    Err(CommandError::text(fault))
+    Err(CommandError::from_static(fault))
 }

@@ -1,7 +1,7 @@
 //! XACK and XPENDING: delivered but unacknowledged entries.
 
-use super::read::interval;
-use super::{CommandResult, find_group, id, reply_id, reply_number};
+use super::read::parse_range;
+use super::{CommandResult, find_group, parse_id, reply_id, reply_number};
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::{ConsumerGroup, PendingEntry, StreamId};
@@ -9,13 +9,13 @@ use crate::keyspace::value::stream::{ConsumerGroup, PendingEntry, StreamId};
 pub(super) fn xack(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let acknowledge = |group: &mut ConsumerGroup| -> Result<usize, CommandError> {
         // Validate all IDs before acknowledging any entries.
-        let ids = (3..args.len()).map(|at| id(args, at, 0)).collect::<Result<Vec<_>, _>>()?;
+        let ids = (3..args.len()).map(|at| parse_id(args, at, 0)).collect::<Result<Vec<_>, _>>()?;
         Ok(ids.into_iter().filter(|id| group.acknowledge(*id)).count())
     };
     let stream = context.find_mut::<Stream>(args.at(1))?;
     let count = stream.and_then(|stream| stream.modify_group(args.at(2), acknowledge)).unwrap_or(Ok(0))?;
     if count > 0 {
-        context.mark_changed_unwatched(args.at(1));
+        context.mark_group_changed(args.at(1));
     }
     reply.count(count);
     Ok(())
@@ -23,18 +23,18 @@ pub(super) fn xack(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Rep
 
 pub(super) fn xpending(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     if args.len() == 3 {
-        summary(find_group(context, args.at(1), args.at(2), "")?.1, reply);
+        reply_summary(find_group(context, args.at(1), args.at(2), "")?.1, reply);
         return Ok(());
     }
     if !(6..=9).contains(&args.len()) {
         return Err(CommandError::Syntax);
     }
-    let (idle_ms, at) = if args.is(3, "idle") { (args.int(4)?, 5) } else { (0, 3) };
+    let (idle_ms, at) = if args.is_keyword(3, "idle") { (args.int(4)?, 5) } else { (0, 3) };
     if args.len() < at + 3 {
         return Err(CommandError::Syntax);
     }
     let most = usize::try_from(args.int(at + 2)?).unwrap_or(0);
-    let (start, end) = interval(args.at(at), args.at(at + 1))?;
+    let (start, end) = parse_range(args.at(at), args.at(at + 1))?;
     let (now_ms, idle_ms) = (context.now_ms(), u64::try_from(idle_ms).unwrap_or(0));
     let (_, group) = find_group(context, args.at(1), args.at(2), "")?;
     let idle = |pending: &PendingEntry| now_ms.saturating_sub(pending.delivered_ms);
@@ -60,7 +60,7 @@ pub(super) fn xpending(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut
 }
 
 /// Replies with the pending count, the lowest and highest IDs, and per-consumer counts.
-fn summary(group: &ConsumerGroup, reply: &mut Reply<'_>) {
+fn reply_summary(group: &ConsumerGroup, reply: &mut Reply<'_>) {
     reply.array(4);
     reply.count(group.pending().len());
     for end in [group.pending().first_key_value(), group.pending().last_key_value()] {

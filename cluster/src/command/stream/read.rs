@@ -2,13 +2,13 @@
 
 use std::ops::Range;
 
-use super::{CommandResult, INVALID_ID, id, reply_entries};
+use super::{CommandResult, INVALID_ID, parse_id, reply_entries};
 use crate::command::{Args, CommandError, KeyContext, OwnedRequest, Reply};
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::StreamId;
 
 /// Parses a range bound: an ID, `-` or `+`. Also returns whether a leading `(` makes it exclusive.
-pub(super) fn bound(text: &[u8], missing: u64) -> Result<(StreamId, bool), CommandError> {
+pub(super) fn parse_bound(text: &[u8], missing: u64) -> Result<(StreamId, bool), CommandError> {
     match text {
         b"-" => Ok((StreamId::MIN, false)),
         b"+" => Ok((StreamId::MAX, false)),
@@ -20,13 +20,13 @@ pub(super) fn bound(text: &[u8], missing: u64) -> Result<(StreamId, bool), Comma
 }
 
 /// Parses both range bounds. Returns the first and last IDs, inclusive.
-pub(super) fn interval(start: &[u8], end: &[u8]) -> Result<(StreamId, StreamId), CommandError> {
-    let (start, start_exclusive) = bound(start, 0)?;
+pub(super) fn parse_range(start: &[u8], end: &[u8]) -> Result<(StreamId, StreamId), CommandError> {
+    let (start, start_exclusive) = parse_bound(start, 0)?;
     let start = if start_exclusive { start.next() } else { Some(start) };
-    let start = start.ok_or(CommandError::text("ERR invalid start ID for the interval"))?;
-    let (end, end_exclusive) = bound(end, u64::MAX)?;
+    let start = start.ok_or(CommandError::from_static("ERR invalid start ID for the interval"))?;
+    let (end, end_exclusive) = parse_bound(end, u64::MAX)?;
     let end = if end_exclusive { end.previous() } else { Some(end) };
-    let end = end.ok_or(CommandError::text("ERR invalid end ID for the interval"))?;
+    let end = end.ok_or(CommandError::from_static("ERR invalid end ID for the interval"))?;
     Ok((start, end))
 }
 
@@ -37,11 +37,11 @@ fn range(
     reply: &mut Reply<'_>,
 ) -> CommandResult {
     let (low, high) = if reverse { (3, 2) } else { (2, 3) };
-    let (start, end) = interval(args.at(low), args.at(high))?;
+    let (start, end) = parse_range(args.at(low), args.at(high))?;
     let mut count = None;
     let mut at = 4;
     while at < args.len() {
-        if !args.is(at, "count") || at + 1 >= args.len() {
+        if !args.is_keyword(at, "count") || at + 1 >= args.len() {
             return Err(CommandError::Syntax);
         }
         count = Some(usize::try_from(args.int(at + 1)?).unwrap_or(0));
@@ -97,32 +97,32 @@ impl StreamReadQuery {
         let mut at = 1;
         while at < args.len() {
             let more = args.len() - 1 - at;
-            if more > 0 && args.is(at, "block") {
-                query.block = Some(timeout(args, at + 1)?);
+            if more > 0 && args.is_keyword(at, "block") {
+                query.block = Some(parse_timeout(args, at + 1)?);
                 at += 1;
-            } else if more > 0 && args.is(at, "count") {
+            } else if more > 0 && args.is_keyword(at, "count") {
                 query.count = usize::try_from(args.int(at + 1)?).unwrap_or(0);
                 at += 1;
-            } else if more > 0 && args.is(at, "streams") {
+            } else if more > 0 && args.is_keyword(at, "streams") {
                 query.first = at + 1;
                 if !more.is_multiple_of(2) {
-                    return Err(CommandError::text(
+                    return Err(CommandError::from_static(
                         "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.",
                     ));
                 }
                 query.streams = more / 2;
                 return Ok(query);
-            } else if in_group && more > 1 && args.is(at, "group") {
+            } else if in_group && more > 1 && args.is_keyword(at, "group") {
                 query.group = Some(at + 1);
                 at += 2;
-            } else if in_group && args.is(at, "noack") {
+            } else if in_group && args.is_keyword(at, "noack") {
                 query.acknowledges = false;
-            } else if more > 1 && args.is(at, "group") {
-                return Err(CommandError::text(
+            } else if more > 1 && args.is_keyword(at, "group") {
+                return Err(CommandError::from_static(
                     "ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.",
                 ));
-            } else if args.is(at, "noack") {
-                return Err(CommandError::text(
+            } else if args.is_keyword(at, "noack") {
+                return Err(CommandError::from_static(
                     "ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead.",
                 ));
             } else {
@@ -155,20 +155,22 @@ impl StreamReadQuery {
                 b"$" => last.unwrap_or(StreamId::MIN),
                 b"+" => last.and_then(StreamId::previous).unwrap_or(StreamId::MIN),
                 b">" => {
-                    return Err(CommandError::text(
+                    return Err(CommandError::from_static(
                         "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.",
                     ));
                 }
-                _ => id(args, at, 0)?,
+                _ => parse_id(args, at, 0)?,
             });
         }
         Ok(ids)
     }
 }
 
-fn timeout(args: Args<'_>, at: usize) -> Result<Option<u64>, CommandError> {
-    let ms = args.int(at).map_err(|_| CommandError::text("ERR timeout is not an integer or out of range"))?;
-    let ms = u64::try_from(ms).map_err(|_| CommandError::text("ERR timeout is negative"))?;
+fn parse_timeout(args: Args<'_>, at: usize) -> Result<Option<u64>, CommandError> {
+    let ms = args
+        .int(at)
+        .map_err(|_| CommandError::from_static("ERR timeout is not an integer or out of range"))?;
+    let ms = u64::try_from(ms).map_err(|_| CommandError::from_static("ERR timeout is negative"))?;
     Ok((ms > 0).then_some(ms))
 }
 
@@ -176,14 +178,14 @@ fn timeout(args: Args<'_>, at: usize) -> Result<Option<u64>, CommandError> {
 pub(super) fn keys(args: &Args<'_>, found: &mut dyn FnMut(usize)) {
     let mut at = 1;
     while at < args.len() {
-        if args.is(at, "streams") {
+        if args.is_keyword(at, "streams") {
             let streams = (args.len() - at - 1) / 2;
             return (at + 1..=at + streams).for_each(found);
         }
         // An option's value can be anything, even STREAMS.
         at += match () {
-            () if args.is(at, "group") => 3,
-            () if args.is(at, "block") || args.is(at, "count") => 2,
+            () if args.is_keyword(at, "group") => 3,
+            () if args.is_keyword(at, "block") || args.is_keyword(at, "count") => 2,
             () => 1,
         };
     }
@@ -203,12 +205,12 @@ pub(super) fn xread(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Re
     }
     if ready.is_empty() {
         match query.block {
-            Some(timeout) if context.may_block() => wait(context, args, &query, &ids, timeout),
+            Some(timeout) if context.may_block() => block_for_entries(context, args, &query, &ids, timeout),
             _ => reply.null_array(),
         }
         return Ok(());
     }
-    context.count_lookups(false);
+    context.set_lookup_counting(false);
     begin_streams_reply(ready.len(), reply);
     for (key, start) in ready {
         reply_stream_key(args.at(key), reply);
@@ -221,12 +223,12 @@ pub(super) fn xread(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Re
 
 /// Starts an XREAD or XREADGROUP reply. Must be followed by [`reply_stream_key`] and entries for each stream.
 pub(super) fn begin_streams_reply(streams: usize, reply: &mut Reply<'_>) {
-    if reply.resp3() { reply.map(streams) } else { reply.array(streams) }
+    if reply.is_resp3() { reply.map(streams) } else { reply.array(streams) }
 }
 
 /// Starts one stream's section of the reply.
 pub(super) fn reply_stream_key(key: &[u8], reply: &mut Reply<'_>) {
-    if !reply.resp3() {
+    if !reply.is_resp3() {
         reply.array(2);
     }
     reply.key(key);
@@ -234,7 +236,7 @@ pub(super) fn reply_stream_key(key: &[u8], reply: &mut Reply<'_>) {
 
 /// Blocks until new entries arrive. Each `$` is replaced with a concrete ID, because `$` refers to the last
 /// ID at the time the command was received.
-fn wait(
+fn block_for_entries(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
     query: &StreamReadQuery,

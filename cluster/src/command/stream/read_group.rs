@@ -4,7 +4,7 @@ use std::ops::Bound;
 
 use super::delivery::Delivery;
 use super::read::{StreamReadQuery, begin_streams_reply, reply_stream_key};
-use super::{CommandResult, find_group, id, reply_entries, reply_entry, reply_id};
+use super::{CommandResult, find_group, parse_id, reply_entries, reply_entry, reply_id};
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::{ConsumerGroup, StreamId};
@@ -31,7 +31,7 @@ impl ReadMode {
                  would just return an empty result set.",
                 char::from(sign)
             ))),
-            _ => id(args, at, 0).map(ReadMode::History),
+            _ => parse_id(args, at, 0).map(ReadMode::History),
         }
     }
 }
@@ -42,16 +42,16 @@ pub(super) fn xreadgroup(
     reply: &mut Reply<'_>,
 ) -> CommandResult {
     let query = StreamReadQuery::parse(args, true)?;
-    let at = query.group.ok_or(CommandError::text("ERR Missing GROUP option for XREADGROUP"))?;
+    let at = query.group.ok_or(CommandError::from_static("ERR Missing GROUP option for XREADGROUP"))?;
     let (name, consumer, now_ms) = (args.at(at), args.at(at + 1), context.now_ms());
     // Validate all streams before modifying any.
     let mut wishes = Vec::with_capacity(query.streams);
-    context.count_lookups(true);
+    context.set_lookup_counting(true);
     for key in query.keys() {
         find_group(context, args.at(key), name, IN_XREADGROUP)?;
         wishes.push((args.at(key), ReadMode::parse(args, key + query.streams)?));
     }
-    context.count_lookups(false);
+    context.set_lookup_counting(false);
     let mut found = Vec::new();
     for (key, wanted) in wishes {
         let (stream, group) = find_group(context, key, name, IN_XREADGROUP)?;

@@ -74,7 +74,7 @@ pub fn bitfield(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
 pub fn bitfield_ro(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let operations = parse(&args)?;
     if operations.iter().any(|operation| operation.change.is_some()) {
-        return Err(CommandError::text("ERR BITFIELD_RO only supports the GET subcommand"));
+        return Err(CommandError::from_static("ERR BITFIELD_RO only supports the GET subcommand"));
     }
     read(context, &args, &operations, reply)
 }
@@ -96,20 +96,20 @@ fn parse(args: &Args<'_>) -> Result<Vec<Operation>> {
     let (mut at, mut overflow) = (2, Overflow::Wrap);
     while at < args.len() {
         let behind = args.len() - at - 1;
-        if args.is(at, "overflow") && behind >= 1 {
+        if args.is_keyword(at, "overflow") && behind >= 1 {
             overflow = match () {
-                () if args.is(at + 1, "wrap") => Overflow::Wrap,
-                () if args.is(at + 1, "sat") => Overflow::Saturate,
-                () if args.is(at + 1, "fail") => Overflow::Fail,
-                () => return Err(CommandError::text("ERR Invalid OVERFLOW type specified")),
+                () if args.is_keyword(at + 1, "wrap") => Overflow::Wrap,
+                () if args.is_keyword(at + 1, "sat") => Overflow::Saturate,
+                () if args.is_keyword(at + 1, "fail") => Overflow::Fail,
+                () => return Err(CommandError::from_static("ERR Invalid OVERFLOW type specified")),
             };
             at += 2;
             continue;
         }
         let change: Option<fn(i64) -> Change> = match () {
-            () if args.is(at, "get") && behind >= 2 => None,
-            () if args.is(at, "set") && behind >= 3 => Some(Change::Set),
-            () if args.is(at, "incrby") && behind >= 3 => Some(Change::Add),
+            () if args.is_keyword(at, "get") && behind >= 2 => None,
+            () if args.is_keyword(at, "set") && behind >= 3 => Some(Change::Set),
+            () if args.is_keyword(at, "incrby") && behind >= 3 => Some(Change::Add),
             () => return Err(CommandError::Syntax),
         };
         let width = Width::parse(args.at(at + 1))?;
@@ -139,7 +139,7 @@ impl Width {
             let bits = crate::command::args::parse_int(bits).filter(|bits| (1..=most).contains(bits))?;
             Some(Width { signed, bits: bits as usize })
         });
-        width.ok_or(CommandError::text(
+        width.ok_or(CommandError::from_static(
             "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.",
         ))
     }

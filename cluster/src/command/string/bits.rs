@@ -2,7 +2,7 @@
 
 use shared::limits::BULK_BYTES_MAX;
 
-use super::range::{clamped_span, is_backwards};
+use super::range::{clamped_byte_range, is_inverted_range};
 use crate::command::args::parse_int;
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::entry::{KeyExpiry, NEVER};
@@ -17,7 +17,7 @@ fn offset(args: &Args<'_>) -> Result<usize> {
 pub(super) fn parse_bit_offset(word: &[u8], unit: usize) -> Result<usize> {
     let number = parse_int(word).and_then(|number| usize::try_from(number).ok());
     let fits = number.and_then(|number| number.checked_mul(unit)).filter(|bit| bit >> 3 < BULK_BYTES_MAX);
-    fits.ok_or(CommandError::text("ERR bit offset is not an integer or out of range"))
+    fits.ok_or(CommandError::from_static("ERR bit offset is not an integer or out of range"))
 }
 
 /// `SETBIT key offset value`
@@ -30,7 +30,7 @@ pub fn setbit(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
     let offset = offset(&args)?;
     let bit = match args.int(3) {
         Ok(bit @ (0 | 1)) => bit as u8,
-        _ => return Err(CommandError::text("ERR bit is not an integer or out of range")),
+        _ => return Err(CommandError::from_static("ERR bit is not an integer or out of range")),
     };
     let (byte, shift) = (offset >> 3, 7 - (offset & 7));
     let old = context.edit_string(args.at(1), byte + 1, |bytes| {
@@ -62,16 +62,16 @@ pub fn getbit(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 /// Fails if the operation is unknown, `NOT` is given more than one source key, or a source is not a string.
 pub fn bitop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let combine: Option<fn(u8, u8) -> u8> = match () {
-        () if args.is(1, "and") => Some(|a, b| a & b),
-        () if args.is(1, "or") => Some(|a, b| a | b),
-        () if args.is(1, "xor") => Some(|a, b| a ^ b),
-        () if args.is(1, "not") && args.len() == 4 => None,
-        () if args.is(1, "not") => {
-            return Err(CommandError::text("ERR BITOP NOT must be called with a single source key."));
+        () if args.is_keyword(1, "and") => Some(|a, b| a & b),
+        () if args.is_keyword(1, "or") => Some(|a, b| a | b),
+        () if args.is_keyword(1, "xor") => Some(|a, b| a ^ b),
+        () if args.is_keyword(1, "not") && args.len() == 4 => None,
+        () if args.is_keyword(1, "not") => {
+            return Err(CommandError::from_static("ERR BITOP NOT must be called with a single source key."));
         }
         () => return Err(CommandError::Syntax),
     };
-    context.count_lookups(true);
+    context.set_lookup_counting(true);
     let mut sources = Vec::with_capacity(args.len() - 3);
     for key in args.from(3) {
         sources.push(context.string(key)?.unwrap_or_default().to_vec());
@@ -95,11 +95,11 @@ pub fn bitop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
 }
 
 /// Returns true if the argument at `index` is BIT, and false if it is BYTE or missing.
-fn by_bit(args: &Args<'_>, index: usize) -> Result<bool> {
+fn is_bit_unit(args: &Args<'_>, index: usize) -> Result<bool> {
     match args.get(index) {
         None => Ok(false),
-        Some(_) if args.is(index, "bit") => Ok(true),
-        Some(_) if args.is(index, "byte") => Ok(false),
+        Some(_) if args.is_keyword(index, "bit") => Ok(true),
+        Some(_) if args.is_keyword(index, "byte") => Ok(false),
         Some(_) => Err(CommandError::Syntax),
     }
 }
@@ -107,9 +107,9 @@ fn by_bit(args: &Args<'_>, index: usize) -> Result<bool> {
 /// Returns the bit range from `start` to `end`, inclusive, in a string of `len` bytes.
 fn bit_range(start: i64, end: i64, by_bit: bool, len: usize) -> Option<std::ops::Range<usize>> {
     if by_bit {
-        return clamped_span(start, end, len * 8);
+        return clamped_byte_range(start, end, len * 8);
     }
-    clamped_span(start, end, len).map(|bytes| bytes.start * 8..bytes.end * 8)
+    clamped_byte_range(start, end, len).map(|bytes| bytes.start * 8..bytes.end * 8)
 }
 
 /// `BITCOUNT key [start [end [BYTE | BIT]]]`
@@ -128,19 +128,19 @@ pub fn bitcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
         2 => Some(0..value.len() * 8),
         3..=5 => {
             let (start, end) = (args.int(2)?, if args.len() > 3 { args.int(3)? } else { -1 });
-            if is_backwards(start, end) {
+            if is_inverted_range(start, end) {
                 None
             } else {
-                bit_range(start, end, by_bit(&args, 4)?, value.len())
+                bit_range(start, end, is_bit_unit(&args, 4)?, value.len())
             }
         }
         _ => return Err(CommandError::Syntax),
     };
-    reply.count(range.map_or(0, |range| count(value, range)));
+    reply.count(range.map_or(0, |range| count_set_bits(value, range)));
     Ok(())
 }
 
-fn count(value: &[u8], range: std::ops::Range<usize>) -> usize {
+fn count_set_bits(value: &[u8], range: std::ops::Range<usize>) -> usize {
     let (first, last) = (range.start >> 3, range.end.div_ceil(8));
     let whole: usize = value[first..last].iter().map(|byte| byte.count_ones() as usize).sum();
     let before = value.get(first).map_or(0, |byte| (byte & !(0xFF_u8 >> (range.start & 7))).count_ones());
@@ -158,7 +158,7 @@ fn count(value: &[u8], range: std::ops::Range<usize>) -> usize {
 pub fn bitpos(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bit = match args.int(2)? {
         bit @ (0 | 1) => bit == 1,
-        _ => return Err(CommandError::text("ERR The bit argument must be 1 or 0.")),
+        _ => return Err(CommandError::from_static("ERR The bit argument must be 1 or 0.")),
     };
     let Some(value) = context.string(args.at(1))? else {
         reply.int(if bit { -1 } else { 0 });
@@ -170,7 +170,7 @@ pub fn bitpos(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
     let range = if args.len() == 3 {
         bit_range(0, -1, false, value.len())
     } else {
-        let (start, by_bit) = (args.int(3)?, by_bit(&args, 5)?);
+        let (start, by_bit) = (args.int(3)?, is_bit_unit(&args, 5)?);
         bit_range(start, if args.len() > 4 { args.int(4)? } else { -1 }, by_bit, value.len())
     };
     let Some(range) = range else {
@@ -213,7 +213,7 @@ mod tests {
             for end in start + 1..=32 {
                 let range = start..end;
                 assert_eq!(
-                    count(&value, range.clone()),
+                    count_set_bits(&value, range.clone()),
                     range.clone().filter(|&at| bit(at)).count(),
                     "{range:?}"
                 );

@@ -25,31 +25,33 @@ impl<'a> Condition<'a> {
     /// Parses `IFEQ`, `IFNE`, `IFDEQ` or `IFDNE` at `at`, along with its operand.
     pub(super) fn parse(args: &Args<'a>, at: usize) -> Option<Condition<'a>> {
         let (by_digest, wants_equal) = match () {
-            () if args.is(at, "ifeq") => (false, true),
-            () if args.is(at, "ifne") => (false, false),
-            () if args.is(at, "ifdeq") => (true, true),
-            () if args.is(at, "ifdne") => (true, false),
+            () if args.is_keyword(at, "ifeq") => (false, true),
+            () if args.is_keyword(at, "ifne") => (false, false),
+            () if args.is_keyword(at, "ifdeq") => (true, true),
+            () if args.is_keyword(at, "ifdne") => (true, false),
             () => return None,
         };
         Some(Condition { operand: args.get(at + 1)?, by_digest, wants_equal })
     }
 
     /// Returns true if the value satisfies the condition. A missing key never compares equal to a value.
-    pub(super) fn holds(&self, value: Option<&[u8]>) -> Result<bool> {
+    pub(super) fn is_met(&self, value: Option<&[u8]>) -> Result<bool> {
         let is_equal = match value {
             None => false,
             Some(value) if !self.by_digest => value == self.operand,
             Some(value) if is_digest(self.operand) => {
-                digest_of(value).as_bytes().eq_ignore_ascii_case(self.operand)
+                value_digest(value).as_bytes().eq_ignore_ascii_case(self.operand)
             }
-            Some(_) => return Err(CommandError::text("ERR must be exactly 16 hexadecimal characters")),
+            Some(_) => {
+                return Err(CommandError::from_static("ERR must be exactly 16 hexadecimal characters"));
+            }
         };
         Ok(is_equal == self.wants_equal)
     }
 }
 
 /// Returns a value's digest as in Redis 8.4: its 64-bit XXH3 hash, in hex.
-pub fn digest_of(value: &[u8]) -> String {
+pub fn value_digest(value: &[u8]) -> String {
     format!("{:0DIGEST_DIGITS$x}", XxHash3_64::oneshot(value))
 }
 
@@ -64,7 +66,7 @@ pub fn is_digest(text: &[u8]) -> bool {
 ///
 /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
 pub fn digest(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let digest = context.string(args.at(1))?.map(digest_of);
+    let digest = context.string(args.at(1))?.map(value_digest);
     reply.bulk_or_null(digest.as_deref().map(str::as_bytes));
     Ok(())
 }
@@ -87,13 +89,15 @@ pub fn delifeq(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
 /// Fails if the condition is malformed, or if a condition is specified and the value is not a string.
 pub fn delex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     const INVALID: CommandError =
-        CommandError::text("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
+        CommandError::from_static("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
     const NO_STRING: CommandError =
-        CommandError::text("ERR Key should be of string type if conditions are specified");
+        CommandError::from_static("ERR Key should be of string type if conditions are specified");
     let key = args.at(1);
     let holds = match args.len() {
         2 => true,
-        4 => Condition::parse(&args, 2).ok_or(INVALID)?.holds(context.string(key).map_err(|_| NO_STRING)?)?,
+        4 => {
+            Condition::parse(&args, 2).ok_or(INVALID)?.is_met(context.string(key).map_err(|_| NO_STRING)?)?
+        }
         _ => return Err(CommandError::Arity("delex".into())),
     };
     reply.flag(holds && remove(context, key));

@@ -16,7 +16,7 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value. Also fails on a non-integer
 /// value or overflow.
 pub fn incr(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    add(context, args, reply, 1)
+    increment_by(context, args, reply, 1)
 }
 
 /// `DECR key`
@@ -26,7 +26,7 @@ pub fn incr(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value. Also fails on a non-integer
 /// value or overflow.
 pub fn decr(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    add(context, args, reply, -1)
+    increment_by(context, args, reply, -1)
 }
 
 /// `INCRBY key increment`
@@ -36,7 +36,7 @@ pub fn decr(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value. Also fails on a non-integer
 /// value or argument, or on overflow.
 pub fn incrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    add(context, args, reply, args.int(2)?)
+    increment_by(context, args, reply, args.int(2)?)
 }
 
 /// `DECRBY key decrement`
@@ -47,17 +47,17 @@ pub fn incrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 /// value or argument, or on overflow.
 pub fn decrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let decrement = args.int(2)?;
-    let negated = decrement.checked_neg().ok_or(CommandError::text("ERR decrement would overflow"))?;
-    add(context, args, reply, negated)
+    let negated = decrement.checked_neg().ok_or(CommandError::from_static("ERR decrement would overflow"))?;
+    increment_by(context, args, reply, negated)
 }
 
-fn add(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>, by: i64) -> Result {
+fn increment_by(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>, by: i64) -> Result {
     let new = context.replace_string(args.at(1), |old| {
         let old = old.map_or(Some(0), parse_int).ok_or(CommandError::NotAnInteger)?;
         let new = old.checked_add(by);
-        new.map(Digits::new).ok_or(CommandError::text("ERR increment or decrement would overflow"))
+        new.map(Digits::new).ok_or(CommandError::from_static("ERR increment or decrement would overflow"))
     })?;
-    reply.digits(&new);
+    reply.preformatted_int(&new);
     Ok(())
 }
 
@@ -71,7 +71,7 @@ pub fn incrbyfloat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Rep
     let key = args.at(1);
     let old = LongDouble::parse(context.string(key)?.unwrap_or(b"0"));
     let (old, more) = old.zip(LongDouble::parse(args.at(2))).ok_or(CommandError::NotAFloat)?;
-    let infinite = CommandError::text("ERR increment would produce NaN or Infinity");
+    let infinite = CommandError::from_static("ERR increment would produce NaN or Infinity");
     let new = old.sum(more).ok_or(infinite)?;
     context.set_string(key, new.as_bytes(), KeyExpiry::Keep);
     context.log_effect(&[b"SET", key, new.as_bytes(), b"KEEPTTL"]);

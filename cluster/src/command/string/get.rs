@@ -22,7 +22,7 @@ pub fn get(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
 ///
 /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
 pub fn getdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    context.count_lookups(true);
+    context.set_lookup_counting(true);
     reply.bulk_or_null(context.string(args.at(1))?);
     if context.remove(args.at(1)) {
         context.log_effect(&[b"DEL", args.at(1)]);
@@ -42,11 +42,11 @@ pub fn getex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
     let (form, persists) = match (args.len(), ExpiryFormat::from_option(&args, 2)) {
         (2, _) => (None, false),
         (4, Some(form)) => (Some(form), false),
-        _ if (2..args.len()).all(|index| args.is(index, "persist")) => (None, true),
+        _ if (2..args.len()).all(|index| args.is_keyword(index, "persist")) => (None, true),
         _ => return Err(CommandError::Syntax),
     };
     // The time is not checked if the key does not exist.
-    context.count_lookups(true);
+    context.set_lookup_counting(true);
     let Some(value) = context.string(key)? else {
         reply.null();
         return Ok(());
@@ -56,7 +56,7 @@ pub fn getex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
         None => persists.then_some(NEVER),
     };
     reply.bulk(value);
-    context.count_lookups(false);
+    context.set_lookup_counting(false);
     let before = context.expiry(key);
     match (at, before) {
         (None, _) | (_, None) | (Some(NEVER), Some(NEVER)) => {}

@@ -19,19 +19,19 @@ struct CommonRun {
 ///
 /// Fails if either value is not a string, the options are invalid, or the strings are too long to compare.
 pub fn lcs(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let not_strings = |_| CommandError::text("ERR The specified keys must contain string values");
+    let not_strings = |_| CommandError::from_static("ERR The specified keys must contain string values");
     let a = context.string(args.at(1)).map_err(not_strings)?.unwrap_or_default().to_vec();
     let b = context.string(args.at(2)).map_err(not_strings)?.unwrap_or_default();
     let (mut len_only, mut index, mut with_len, mut min) = (false, false, false, 0);
     let mut at = 3;
     while at < args.len() {
-        if args.is(at, "len") {
+        if args.is_keyword(at, "len") {
             len_only = true;
-        } else if args.is(at, "idx") {
+        } else if args.is_keyword(at, "idx") {
             index = true;
-        } else if args.is(at, "withmatchlen") {
+        } else if args.is_keyword(at, "withmatchlen") {
             with_len = true;
-        } else if args.is(at, "minmatchlen") && at + 1 < args.len() {
+        } else if args.is_keyword(at, "minmatchlen") && at + 1 < args.len() {
             min = usize::try_from(args.int(at + 1)?).unwrap_or(0);
             at += 1;
         } else {
@@ -40,10 +40,12 @@ pub fn lcs(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
         at += 1;
     }
     if len_only && index {
-        return Err(CommandError::text("ERR If you want both the length and indexes, please just use IDX."));
+        return Err(CommandError::from_static(
+            "ERR If you want both the length and indexes, please just use IDX.",
+        ));
     }
     if (a.len() + 1).saturating_mul(b.len() + 1) > CELLS_MAX {
-        return Err(CommandError::text("ERR String too long for LCS"));
+        return Err(CommandError::from_static("ERR String too long for LCS"));
     }
     let (text, runs) = longest_common_subsequence(&a, b);
     if index {

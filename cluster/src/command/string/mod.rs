@@ -24,7 +24,7 @@ use super::{CommandGroup, KeySpec, KeysCommand};
 /// Key positions for MSET: every second argument, starting with the first.
 const PAIRS: KeySpec = KeySpec::Span { first: 1, last: -1, step: 2 };
 /// A count followed by that many key-value pairs (MSETEX).
-const COUNTED_PAIRS: KeySpec = KeySpec::Found { find: multi_key::counted_keys, shown: 0 };
+const COUNTED_PAIRS: KeySpec = KeySpec::Found { find: multi_key::msetex_keys, shown: 0 };
 const TWO_KEYS: KeySpec = KeySpec::Span { first: 1, last: 2, step: 1 };
 /// Key positions for BITOP: every argument except the first.
 const BEHIND_FIRST: KeySpec = KeySpec::Span { first: 2, last: -1, step: 1 };

@@ -58,7 +58,8 @@ pub fn msetnx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 ///
 /// Fails if the count or time is invalid, or if the options are unknown or conflicting.
 pub fn msetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let end = end_of_pairs(&args).ok_or(CommandError::text("ERR invalid numkeys value or out of range"))?;
+    let end =
+        end_of_pairs(&args).ok_or(CommandError::from_static("ERR invalid numkeys value or out of range"))?;
     if end > args.len() {
         return Err(CommandError::Syntax);
     }
@@ -85,7 +86,7 @@ pub fn msetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 }
 
 /// Finds the keys of MSETEX.
-pub(super) fn counted_keys(args: &Args<'_>, found: &mut dyn FnMut(usize)) {
+pub(super) fn msetex_keys(args: &Args<'_>, found: &mut dyn FnMut(usize)) {
     (2..end_of_pairs(args).unwrap_or(0).min(args.len())).step_by(2).for_each(found);
 }
 

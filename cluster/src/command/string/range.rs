@@ -45,7 +45,7 @@ pub fn strlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 pub fn getrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (start, end) = (args.int(2)?, args.int(3)?);
     let value = context.string(args.at(1))?.unwrap_or_default();
-    reply.bulk(span(start, end, value.len()).map_or(&[], |range| &value[range]));
+    reply.bulk(byte_range(start, end, value.len()).map_or(&[], |range| &value[range]));
     Ok(())
 }
 
@@ -58,7 +58,7 @@ pub fn getrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
 pub fn setrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (key, value) = (args.at(1), args.at(3));
     let offset =
-        usize::try_from(args.int(2)?).map_err(|_| CommandError::text("ERR offset is out of range"))?;
+        usize::try_from(args.int(2)?).map_err(|_| CommandError::from_static("ERR offset is out of range"))?;
     let old = context.string_len(key)?.unwrap_or(0);
     if value.is_empty() {
         reply.count(old);
@@ -76,19 +76,19 @@ fn checked_len(old: usize, more: usize) -> Result<usize> {
 
 /// Returns the byte range from `start` to `end`, inclusive, or `None` if it is empty. Negative offsets count
 /// from the end.
-pub(super) fn span(start: i64, end: i64, len: usize) -> Option<std::ops::Range<usize>> {
-    if is_backwards(start, end) { None } else { clamped_span(start, end, len) }
+pub(super) fn byte_range(start: i64, end: i64, len: usize) -> Option<std::ops::Range<usize>> {
+    if is_inverted_range(start, end) { None } else { clamped_byte_range(start, end, len) }
 }
 
 /// Returns true if both offsets are negative and `start` is after `end`. Such a range is empty, even if both
 /// precede the start of the string.
-pub(super) fn is_backwards(start: i64, end: i64) -> bool {
+pub(super) fn is_inverted_range(start: i64, end: i64) -> bool {
     start < 0 && end < 0 && start > end
 }
 
-/// Like [`span`], but an offset that precedes the start of the string is clamped to the first byte, as in
+/// Like [`byte_range`], but an offset that precedes the start of the string is clamped to the first byte, as in
 /// BITPOS.
-pub(super) fn clamped_span(start: i64, end: i64, len: usize) -> Option<std::ops::Range<usize>> {
+pub(super) fn clamped_byte_range(start: i64, end: i64, len: usize) -> Option<std::ops::Range<usize>> {
     let size = i64::try_from(len).unwrap_or(i64::MAX);
     let absolute = |index: i64| if index < 0 { index.saturating_add(size).max(0) } else { index };
     let (start, end) = (absolute(start), absolute(end).min(size - 1));
@@ -112,7 +112,7 @@ mod tests {
             (-1, -2, 5, None),
             (i64::MIN, i64::MAX, 5, Some(0..5)),
         ] {
-            assert_eq!(span(start, end, len), expected, "{start} {end} of {len}");
+            assert_eq!(byte_range(start, end, len), expected, "{start} {end} of {len}");
         }
     }
 }

@@ -23,13 +23,13 @@ impl<'a> Options<'a> {
         let mut options = Options::default();
         let mut at = 3;
         while at < args.len() {
-            if args.is(at, "nx") && !options.only_old {
+            if args.is_keyword(at, "nx") && !options.only_old {
                 options.only_new = true;
-            } else if args.is(at, "xx") && !options.only_new {
+            } else if args.is_keyword(at, "xx") && !options.only_new {
                 options.only_old = true;
-            } else if args.is(at, "get") {
+            } else if args.is_keyword(at, "get") {
                 options.get = true;
-            } else if args.is(at, "keepttl") && options.time.is_none() {
+            } else if args.is_keyword(at, "keepttl") && options.time.is_none() {
                 options.keep = true;
             } else if let Some(form) = ExpiryFormat::from_option(args, at)
                 && !options.keep
@@ -73,12 +73,12 @@ pub fn set(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     let now = context.now_ms();
     let at = options.time.map(|(form, index)| form.parse_positive(&args, index, now, "set")).transpose()?;
     if options.get {
-        context.count_lookups(true);
+        context.set_lookup_counting(true);
         reply.bulk_or_null(context.string(key)?);
-        context.count_lookups(false);
+        context.set_lookup_counting(false);
     }
     let wanted = match options.condition {
-        Some(condition) => condition.holds(context.string(key)?)?,
+        Some(condition) => condition.is_met(context.string(key)?)?,
         None => !(options.only_new || options.only_old) || context.exists(key) == options.only_old,
     };
     if !wanted {
@@ -162,7 +162,7 @@ fn set_with_ttl(
 ///
 /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
 pub fn getset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    context.count_lookups(true);
+    context.set_lookup_counting(true);
     reply.bulk_or_null(context.string(args.at(1))?);
     store(context, args.at(1), args.at(2), KeyExpiry::At(NEVER));
     Ok(())

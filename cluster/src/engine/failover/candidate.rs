@@ -70,7 +70,7 @@ impl Engine {
         self.failover.opened
             && self.failover.log.whole
             && !self.failover.log.failed
-            && self.my_copy().is_some_and(held)
+            && self.my_copy_id().is_some_and(held)
     }
 
     /// Starts an election when due, retries vote requests, and gives up on timeout.
@@ -183,7 +183,7 @@ impl Engine {
             config_epoch: primary.config_epoch,
             in_sync: self.latest_in_sync_set().cloned(),
             manual: manual.is_some(),
-            resigned: manual.and_then(|manual| manual.resigned()).or(self.resigned_term()),
+            resigned: manual.and_then(|manual| manual.resigned_term()).or(self.resigned_term()),
         };
         for voter in self.voters() {
             self.send_to(voter, Message::VoteRequest(Box::new(request.clone())));
@@ -225,7 +225,8 @@ impl Engine {
         // Ignore votes from nodes that are no longer voters. Their successors may also vote, and are not
         // bound by leases that the former voters granted.
         let votes_of_voters = votes.iter().filter(|(voter, _)| voters.contains(voter));
-        let terms = |vote: &Vote| shard_votes::terms(vote.others.iter().map(|(id, shard)| (*id, shard)));
+        let terms =
+            |vote: &Vote| shard_votes::max_shard_terms(vote.others.iter().map(|(id, shard)| (*id, shard)));
         let known: Vec<(NodeId, ShardTerms)> =
             votes_of_voters.map(|(voter, vote)| (*voter, terms(vote))).collect();
         if self.compatible_voters(known.iter().map(|(voter, terms)| (*voter, terms))).len() < needed {

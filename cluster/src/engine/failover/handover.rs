@@ -39,7 +39,7 @@ impl ManualFailover {
     }
 
     /// The term in which the primary stepped down.
-    pub(super) fn resigned(&self) -> Option<Epoch> {
+    pub(super) fn resigned_term(&self) -> Option<Epoch> {
         if let HandoverPhase::Resigned(term) = self.step { Some(term) } else { None }
     }
 }
@@ -102,7 +102,7 @@ impl Engine {
             return Err(FailoverError::NotAReplica);
         }
         let primary = self.topology.my_primary().ok_or(FailoverError::NoPrimary)?;
-        if mode == FailoverMode::HandOver && !primary.is_linked() {
+        if mode == FailoverMode::HandOver && !primary.is_connected() {
             return Err(FailoverError::PrimaryDown);
         }
         if mode == FailoverMode::TakeOver {
@@ -148,7 +148,7 @@ impl Engine {
         let me = self.topology.my_id();
         let counts = |state: &PrimaryState| {
             state.term == log_term
-                && (state.committed.copies.contains(&copy) || state.required_copies(me).contains(&copy))
+                && (state.committed.copies.contains(&copy) || state.required_replicas(me).contains(&copy))
         };
         if self.is_active_primary() && self.topology.primary_state.as_ref().is_some_and(counts) {
             tracing::warn!(replica = %copy.node, "a replica is ahead of this primary; stepping down");
@@ -162,7 +162,7 @@ impl Engine {
         state.resigned = true;
         self.failover.resigned_at = now;
         self.drop_lease();
-        self.set_required_copies(None);
+        self.set_required_replicas(None);
         self.mark_changed();
     }
 
@@ -213,7 +213,7 @@ impl Engine {
 
     /// True if enough voters can be reached to elect a new primary.
     pub(super) fn is_majority_reachable(&self) -> bool {
-        let reachable = |voter: &NodeId| self.topology.member(*voter).is_some_and(Member::is_linked);
+        let reachable = |voter: &NodeId| self.topology.member(*voter).is_some_and(Member::is_connected);
         self.voters().into_iter().filter(reachable).count() >= self.topology.majority()
     }
 

@@ -95,16 +95,16 @@ impl Engine {
 
     /// True if this primary can no longer obtain leases or commit in-sync sets, because too many voters have
     /// cast or recorded a vote to replace it. If no candidate won, the shard needs a new election.
-    pub(super) fn is_overruled(&self) -> bool {
-        let (voters, needed) = (self.voters(), self.topology.size() / 2);
+    pub(super) fn is_rejected_by_voters(&self) -> bool {
+        let (voters, needed) = (self.voters(), self.topology.voter_count() / 2);
         let left = voters.iter().filter(|voter| !self.failover.overruled_by.contains(voter)).count();
         self.topology.me().is_voter() && left < needed
     }
 
     /// The time until which this primary can serve its slots without contacting the voters. `None` means
     /// indefinitely, because there are no voters.
-    pub fn leased_until(&self) -> Option<MonotonicTime> {
-        let needed = self.topology.size() / 2;
+    pub fn lease_expiry(&self) -> Option<MonotonicTime> {
+        let needed = self.topology.voter_count() / 2;
         if !self.topology.me().is_voter() || needed == 0 {
             return None;
         }
@@ -118,20 +118,20 @@ impl Engine {
     }
 
     /// True if this ping requests a lease for a term that has ended according to this voter.
-    pub(crate) fn has_overruled(&self, ping: &Heartbeat) -> bool {
+    pub(crate) fn is_stale_lease_request(&self, ping: &Heartbeat) -> bool {
         let least = self.topology.shard(ping.shard).map(|shard| shard.min_term()).unwrap_or_default();
         ping.lease_ms > 0 && ping.term < least
     }
 
     /// Decides whether to grant a lease to the primary that sent this ping. Returns the lease duration in
     /// milliseconds, or 0 if denied.
-    pub(crate) fn grant_promise(&mut self, sender: NodeId, ping: &Heartbeat, now: MonotonicTime) -> u64 {
+    pub(crate) fn grant_lease(&mut self, sender: NodeId, ping: &Heartbeat, now: MonotonicTime) -> u64 {
         let asked = ping.lease_ms.min(self.settings.node_timeout_ms);
         let is_primary = ping.primary.is_none() && ping.serving;
         if asked == 0 || !is_primary || !self.topology.me().is_voter() || ping.shard == self.my_shard() {
             return 0;
         }
-        if self.has_overruled(ping) {
+        if self.is_stale_lease_request(ping) {
             return 0;
         }
         let promise = self.failover.promises.entry(ping.shard).or_insert_with(|| Promise::none(ping.shard));
@@ -145,7 +145,7 @@ impl Engine {
 
     /// True if voting for this candidate would violate a lease. Leases held by a primary that has stepped
     /// down are ignored.
-    pub(super) fn has_promised_another(
+    pub(super) fn has_conflicting_lease(
         &self,
         shard: ShardId,
         candidate: NodeId,
@@ -158,19 +158,19 @@ impl Engine {
     }
 
     /// True if the given primary holds an unexpired lease from this node.
-    pub(crate) fn has_promised(&self, primary: NodeId, now: MonotonicTime) -> bool {
+    pub(crate) fn has_granted_lease(&self, primary: NodeId, now: MonotonicTime) -> bool {
         self.failover.promises.values().any(|promise| promise.to == primary && promise.until > now)
     }
 
     /// Temporarily stops granting leases for a shard during a manual failover.
-    pub(super) fn withhold_promises(&mut self, shard: ShardId, now: MonotonicTime) {
+    pub(super) fn suspend_lease_grants(&mut self, shard: ShardId, now: MonotonicTime) {
         let until = now.after(2 * self.settings.node_timeout_ms);
         let promise = self.failover.promises.entry(shard).or_insert_with(|| Promise::none(shard));
         promise.withheld_until = until;
     }
 
     /// Removes lease records for shards with no members.
-    pub(super) fn prune_promises(&mut self) {
+    pub(super) fn prune_leases(&mut self) {
         let topology = &self.topology;
         self.failover.promises.retain(|shard, _| topology.members().any(|member| member.shard == *shard));
     }

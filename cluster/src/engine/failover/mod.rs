@@ -174,7 +174,7 @@ impl Engine {
         // A member that keeps reporting new shards must not cause memory growth.
         if self.topology.shards().count().max(self.failover.promises.len()) > self.topology.len() {
             self.topology.prune_empty_shards();
-            self.prune_promises();
+            self.prune_leases();
         }
         self.renew_lease(now, rng);
         self.maintain_in_sync_set(now);
@@ -185,7 +185,7 @@ impl Engine {
     }
 
     /// True if this node keeps a log. Assumed true until the log is opened.
-    pub(crate) fn keeps_log(&self) -> bool {
+    pub(crate) fn is_log_enabled(&self) -> bool {
         !self.failover.opened || self.failover.log.store.is_some()
     }
 
@@ -215,7 +215,7 @@ impl Engine {
 
     /// The replicas that must persist a write before it counts as saved. `None` if no write can currently be
     /// saved.
-    pub fn required_copies(&self) -> Option<&BTreeSet<CopyId>> {
+    pub fn required_replicas(&self) -> Option<&BTreeSet<CopyId>> {
         self.failover.waited_for.as_ref()
     }
 
@@ -250,7 +250,7 @@ impl Engine {
 
     /// True if this replica follows the primary with the given ID and term. Acknowledging writes to any other
     /// primary could cause double counting.
-    pub fn follows(&self, primary: NodeId, term: Epoch) -> bool {
+    pub fn is_following(&self, primary: NodeId, term: Epoch) -> bool {
         let me = self.topology.me();
         me.primary == Some(primary) && term >= self.newest_term(me.shard)
     }
@@ -259,10 +259,10 @@ impl Engine {
     /// Either the term must be newer than the term in which this replica last synced, or the replica must be
     /// out of sync. Within a single term, a primary whose log is shorter than an in-sync replica's must have
     /// lost data.
-    pub fn may_replace(&self, term: Epoch) -> bool {
+    pub fn can_replace_data(&self, term: Epoch) -> bool {
         let recorded = self.topology.shard(self.my_shard()).and_then(|shard| shard.recorded.as_ref());
-        let in_sync =
-            recorded.is_some_and(|recorded| self.my_copy().is_some_and(|me| recorded.copies.contains(&me)));
+        let in_sync = recorded
+            .is_some_and(|recorded| self.my_copy_id().is_some_and(|me| recorded.copies.contains(&me)));
         !in_sync || self.topology.log_term.is_none_or(|of_log| term > of_log)
     }
 
@@ -280,7 +280,7 @@ impl Engine {
     }
 
     /// The [`CopyId`] that identifies this node and its store within the shard.
-    fn my_copy(&self) -> Option<CopyId> {
+    fn my_copy_id(&self) -> Option<CopyId> {
         self.failover.log.store.map(|store| CopyId { node: self.topology.my_id(), store })
     }
 

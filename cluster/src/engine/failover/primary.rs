@@ -53,7 +53,7 @@ impl Engine {
                     Some(PrimaryState::new(self.topology.me().term, me, store, BTreeSet::new()))
             }
             Some(state) if state.store == store => return,
-            Some(state) if is_alone && state.required_copies(me).is_empty() => {
+            Some(state) if is_alone && state.required_replicas(me).is_empty() => {
                 let mut next = PrimaryState::new(state.term, me, store, BTreeSet::new());
                 // No other node can be elected based on the old in-sync sets, so replace them with a new
                 // version.
@@ -78,7 +78,7 @@ impl Engine {
         if !self.is_active_primary() {
             self.failover.joining.clear();
             self.failover.absent.clear();
-            self.set_required_copies(None);
+            self.set_required_replicas(None);
             return;
         }
         if self.failover.log.failed
@@ -87,14 +87,14 @@ impl Engine {
             tracing::warn!("disk failure; waiting for a replica to take over");
             return self.resign(now);
         }
-        if self.is_overruled() && self.leased_until().is_some_and(|until| until <= now) {
+        if self.is_rejected_by_voters() && self.lease_expiry().is_some_and(|until| until <= now) {
             tracing::warn!("lost the majority for this term; a new election is required");
             return self.resign(now);
         }
         let waited_for = self.failover.waited_for.clone().unwrap_or_default();
         self.admit_replicas();
-        self.update_required_copies();
-        self.propose(&waited_for, now);
+        self.update_required_replicas();
+        self.propose_in_sync_set(&waited_for, now);
         self.send_in_sync_set();
     }
 
@@ -135,14 +135,14 @@ impl Engine {
         !linked && reachable && now.since(since) < self.sync_timeout_ms()
     }
 
-    fn update_required_copies(&mut self) {
+    fn update_required_replicas(&mut self) {
         let Some(state) = &self.topology.primary_state else { return };
-        let mut waited_for = state.required_copies(self.topology.my_id());
+        let mut waited_for = state.required_replicas(self.topology.my_id());
         waited_for.extend(&self.failover.joining);
-        self.set_required_copies(Some(waited_for));
+        self.set_required_replicas(Some(waited_for));
     }
 
-    pub(super) fn set_required_copies(&mut self, copies: Option<BTreeSet<CopyId>>) {
+    pub(super) fn set_required_replicas(&mut self, copies: Option<BTreeSet<CopyId>>) {
         if self.failover.waited_for != copies {
             self.failover.waited_for.clone_from(&copies);
             self.push_effect(Effect::WaitFor(copies));
@@ -154,8 +154,10 @@ impl Engine {
     ///
     /// `waited_for` lists the replicas whose acknowledgments were required when the log status was read.
     /// Other replicas do not qualify, because they may have missed a write saved since then.
-    fn propose(&mut self, waited_for: &BTreeSet<CopyId>, now: MonotonicTime) {
-        let (Some(state), Some(me)) = (self.topology.primary_state.clone(), self.my_copy()) else { return };
+    fn propose_in_sync_set(&mut self, waited_for: &BTreeSet<CopyId>, now: MonotonicTime) {
+        let (Some(state), Some(me)) = (self.topology.primary_state.clone(), self.my_copy_id()) else {
+            return;
+        };
         if state.pending.is_some() {
             return;
         }
@@ -178,7 +180,7 @@ impl Engine {
             state.pending = Some(set);
         }
         self.mark_changed();
-        self.update_required_copies();
+        self.update_required_replicas();
         self.commit_pending();
     }
 
@@ -226,7 +228,7 @@ impl Engine {
 
     /// Commits the pending set once a majority, counting this primary, has recorded it.
     fn commit_pending(&mut self) {
-        let needed = self.topology.size() / 2;
+        let needed = self.topology.voter_count() / 2;
         let Some(pending) = self.topology.primary_state.as_ref().and_then(|state| state.pending.as_ref())
         else {
             return;
@@ -245,6 +247,6 @@ impl Engine {
         state.inherited.clear();
         // If the primary restarts before this is on disk, it just waits for more replicas than necessary.
         self.mark_gossip_change();
-        self.update_required_copies();
+        self.update_required_replicas();
     }
 }

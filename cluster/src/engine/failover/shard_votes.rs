@@ -17,15 +17,15 @@ use crate::engine::message::{Heartbeat, Vote};
 use crate::topology::{Member, Shard, ShardId, ShardTerms};
 
 /// Each shard's highest possible term, omitting shards where no candidate received a vote.
-pub(super) fn terms<'s>(shards: impl Iterator<Item = (ShardId, &'s Shard)>) -> ShardTerms {
+pub(super) fn max_shard_terms<'s>(shards: impl Iterator<Item = (ShardId, &'s Shard)>) -> ShardTerms {
     let terms = shards.map(|(id, shard)| (id, shard.min_term()));
     terms.filter(|(_, term)| *term > Default::default()).collect()
 }
 
 impl Engine {
     /// The highest term that each shard could be in, according to this node's records.
-    pub(crate) fn terms(&self) -> ShardTerms {
-        terms(self.topology.shards())
+    pub(crate) fn max_shard_terms(&self) -> ShardTerms {
+        max_shard_terms(self.topology.shards())
     }
 
     /// Returns the voters whose replies can count toward the same quorum. Each reply includes the terms

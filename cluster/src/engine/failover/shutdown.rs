@@ -32,7 +32,7 @@ impl Engine {
             let state = self.topology.primary_state.as_ref();
             state.is_some_and(|state| state.committed.copies.iter().any(|copy| copy.node == replica.id))
         };
-        let replicas = self.topology.replicas(me.id).filter(|it| it.is_linked() && it.priority > 0);
+        let replicas = self.topology.replicas(me.id).filter(|it| it.is_connected() && it.priority > 0);
         let best = replicas.max_by_key(|it| (in_sync(it), Reverse(it.priority), it.offset));
         let Some(best) = best.filter(|_| me.is_voter() && self.is_majority_reachable()).map(|it| it.id)
         else {

@@ -82,7 +82,7 @@ impl Engine {
         self.end_candidacy();
         self.drop_lease();
         self.failover.owns_log = false;
-        self.set_required_copies(None);
+        self.set_required_replicas(None);
         self.mark_changed();
     }
 

@@ -13,17 +13,18 @@ impl Engine {
     /// Records a primary's in-sync set. Ignores sets that predate this node's last vote for the shard or the
     /// election of a newer primary, because the set reported with a vote must remain accurate.
     pub(crate) fn handle_in_sync_set(&mut self, sender: NodeId, shard: ShardId, set: &InSyncSet) {
-        self.record(shard, set);
+        self.record_in_sync_set(shard, set);
         let answer = self.topology.shard(shard).and_then(|shard| shard.recorded.as_ref());
         if let Some(recorded) =
             answer.filter(|recorded| recorded.term == set.term && recorded.version >= set.version)
         {
-            let recorded = InSyncAck { term: recorded.term, version: recorded.version, terms: self.terms() };
+            let recorded =
+                InSyncAck { term: recorded.term, version: recorded.version, terms: self.max_shard_terms() };
             self.send_to(sender, Message::Recorded(shard, recorded));
         }
     }
 
-    pub(super) fn record(&mut self, id: ShardId, set: &InSyncSet) {
+    pub(super) fn record_in_sync_set(&mut self, id: ShardId, set: &InSyncSet) {
         if !self.topology.members().any(|member| member.shard == id)
             || set.term > self.topology.highest_epoch()
         {
@@ -52,12 +53,12 @@ impl Engine {
             self.mark_gossip_change();
         }
         if let Some(set) = &request.in_sync {
-            self.record(request.shard, set);
+            self.record_in_sync_set(request.shard, set);
         }
         if !self.has_voted(candidate, request) {
             if let Err(why) = self.may_vote(candidate, request, now) {
                 tracing::info!(%candidate, epoch = %request.epoch, why, "vote denied");
-                self.correct_candidate(candidate, request);
+                self.update_stale_candidate(candidate, request);
                 return;
             }
             self.topology.shard_mut(request.shard).votes.insert(candidate, request.epoch);
@@ -97,7 +98,7 @@ impl Engine {
 
     /// Sends the latest in-sync set to a candidate that does not have it, in case the original message from
     /// its primary was lost.
-    fn correct_candidate(&mut self, candidate: NodeId, request: &VoteRequest) {
+    fn update_stale_candidate(&mut self, candidate: NodeId, request: &VoteRequest) {
         let recorded = self.topology.shard(request.shard).and_then(|shard| shard.recorded.clone());
         let is_news =
             |recorded: &InSyncSet| request.in_sync.as_ref().is_none_or(|known| recorded.is_newer_than(known));
@@ -155,9 +156,9 @@ impl Engine {
         if request.slots.iter().any(newer_owner) {
             return Err("a slot has a newer owner");
         }
-        if self.has_promised_another(request.shard, candidate, request.resigned, now) {
+        if self.has_conflicting_lease(request.shard, candidate, request.resigned, now) {
             if request.manual {
-                self.withhold_promises(request.shard, now);
+                self.suspend_lease_grants(request.shard, now);
             }
             return Err("this node has an outstanding promise to another node");
         }

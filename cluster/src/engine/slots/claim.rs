@@ -9,7 +9,7 @@
 //!    ([`Message::ClaimAnswer`]) once all electable nodes in its shard have persisted the release. The
 //!    migration is now irreversible: that shard's primary accepts the claim in any epoch and rejects all
 //!    other changes to the slot.
-//! 4. The new owner claims the slot ([`Engine::complete`]). Until the old owner receives the claim, it keeps
+//! 4. The new owner claims the slot ([`Engine::complete_transfer`]). Until the old owner receives the claim, it keeps
 //!    redirecting clients.
 //!
 //! If the old owner still has keys in the slot, it declines, and the migration continues. An administrator
@@ -105,12 +105,12 @@ impl Engine {
     }
 
     /// True if a claim is awaiting the old owner's reply.
-    pub fn awaits_claim_reply(&self, id: TransferId) -> bool {
+    pub fn is_awaiting_claim_reply(&self, id: TransferId) -> bool {
         self.check_can_claim(id).is_err()
     }
 
     /// The pending claim on a slot.
-    pub(crate) fn claim_of(&self, slot: Slot) -> Option<TransferId> {
+    pub(crate) fn pending_claim(&self, slot: Slot) -> Option<TransferId> {
         let claims = self.topology.transfers.iter();
         let mut claims = claims.filter(|(_, transfer)| transfer.side == TransferRole::Claiming);
         claims.find(|(_, transfer)| transfer.slots.contains(slot)).map(|(id, _)| *id)
@@ -122,7 +122,7 @@ impl Engine {
     }
 
     /// True if this node or its migration target is about to claim a manually migrated slot.
-    pub fn awaits_claims(&self) -> bool {
+    pub fn is_awaiting_claims(&self) -> bool {
         let moves = &self.topology.moves;
         let leaves = |slot: &Slot| moves.migrating.contains_key(slot);
         !moves.let_go.is_empty()
@@ -147,7 +147,9 @@ impl Engine {
             return;
         }
         match self.topology.owner(request.slot) {
-            Some(owner) if owner.id == self.topology.my_id() && self.migrates_to(request.slot, sender) => {
+            Some(owner)
+                if owner.id == self.topology.my_id() && self.is_migrating_to(request.slot, sender) =>
+            {
                 self.push_effect(Effect::AskedToClaim(sender, request));
             }
             // All the slot's keys are here, and clients are writing to them.
@@ -168,7 +170,7 @@ impl Engine {
     }
 
     /// True if one of our slots is migrating to `to` or another node in its shard.
-    pub(crate) fn migrates_to(&self, slot: Slot, to: NodeId) -> bool {
+    pub(crate) fn is_migrating_to(&self, slot: Slot, to: NodeId) -> bool {
         let shard = |id: NodeId| self.topology.member(id).map(|member| member.shard);
         let target = self.topology.moves.migrating.get(&slot).and_then(|target| shard(*target));
         target.is_some_and(|target| target != self.topology.me().shard && shard(to) == Some(target))
@@ -180,7 +182,7 @@ impl Engine {
     /// Fails if the slot still has keys on this node or is not migrating to the given node.
     pub fn release_slot(&mut self, slot: Slot, to: NodeId, keys: SlotKeys) -> Result<(), ClusterAdminError> {
         self.ensure_primary()?;
-        if !self.migrates_to(slot, to) {
+        if !self.is_migrating_to(slot, to) {
             return Err(ClusterAdminError::NotMigrating(slot.number()));
         }
         self.transfers.leaving.remove(&slot);
@@ -210,7 +212,7 @@ impl Engine {
     /// shard have recorded the release.
     pub fn send_claim_reply(&mut self, to: NodeId, request: ClaimRequest, may: bool) {
         let has_let_go =
-            || self.migrates_to(request.slot, to) && self.topology.moves.let_go.contains(&request.slot);
+            || self.is_migrating_to(request.slot, to) && self.topology.moves.let_go.contains(&request.slot);
         if self.may_serve() && (!may || has_let_go()) {
             self.send_to(to, Message::ClaimAnswer(request.id, may));
         }
@@ -218,7 +220,7 @@ impl Engine {
 
     /// Advances the timeout of each slot awaiting a claim request by one tick. The request normally arrives
     /// quickly or not at all.
-    pub(crate) fn expire_leaving_slots(&mut self) {
+    pub(crate) fn expire_outgoing_slots(&mut self) {
         self.transfers.leaving.retain(|_, ticks| {
             *ticks += 1;
             *ticks < LEAVING_TICKS

@@ -5,7 +5,7 @@
 //!    new config epoch. All electable nodes in its shard persist the handoff before the target is notified.
 //! 2. The target accepts ([`Engine::accept_slots`]). Before it serves the slots, all electable nodes in its
 //!    shard persist both this decision and all of the slots' data.
-//! 3. The target completes the transfer ([`Engine::complete`]), serving and claiming the slots. The source
+//! 3. The target completes the transfer ([`Engine::complete_transfer`]), serving and claiming the slots. The source
 //!    receives the claim and deletes the keys.
 //!
 //! After step 1, only the target's shard can determine who owns the slots. If the source gets no response, it
@@ -150,7 +150,7 @@ impl Engine {
         self.check_can_hand_off(&slots, to)?;
         let shard =
             self.topology.member(to).map(|member| member.shard).ok_or(ClusterAdminError::TransferOver)?;
-        let epoch = self.take_new_epoch();
+        let epoch = self.assign_new_epoch();
         self.topology.transfers.insert(id, Transfer { side: TransferRole::Giving, shard, epoch, slots });
         self.transfers.driven.insert(id);
         Ok(epoch)
@@ -171,7 +171,7 @@ impl Engine {
         let shard =
             self.topology.member(from).map(|member| member.shard).ok_or(ClusterAdminError::TransferOver)?;
         self.topology.current_epoch = self.topology.current_epoch.max(Epoch(given.0.min(EPOCH_MAX)));
-        let epoch = self.take_new_epoch();
+        let epoch = self.assign_new_epoch();
         self.topology.transfers.insert(id, Transfer { side: TransferRole::Taking, shard, epoch, slots });
         self.transfers.driven.insert(id);
         Ok(())
@@ -183,7 +183,7 @@ impl Engine {
     /// # Errors
     /// Fails if this node is no longer a primary or already owns the slots, or if the old owner has not
     /// released them yet.
-    pub fn complete(&mut self, id: TransferId) -> Result<Epoch, ClusterAdminError> {
+    pub fn complete_transfer(&mut self, id: TransferId) -> Result<Epoch, ClusterAdminError> {
         self.take_ownership(id)?;
         Ok(self.broadcast_claim())
     }
@@ -329,14 +329,14 @@ impl Engine {
         // Reply only if this primary cannot have been superseded, and every possible successor has the same
         // state.
         let settled = self.in_sync_summary().is_some_and(|(_, copies)| copies > 0);
-        let leased = self.leased_until().is_none_or(|until| until > now);
+        let leased = self.lease_expiry().is_none_or(|until| until > now);
         let side = self.topology.transfers.get(&query.id).map(|transfer| transfer.side);
         let Some(shard) = self.topology.member(sender).map(|member| member.shard) else { return };
         if !self.may_serve() || !settled || !leased || side.is_some_and(TransferRole::is_open) {
             return;
         }
         if side == Some(TransferRole::Taken) {
-            let claimed = |slot: &Slot| !self.topology.is_disclaimed(*slot);
+            let claimed = |slot: &Slot| !self.topology.is_claim_withdrawn(*slot);
             let elsewhere = |owner: &&Member| owner.shard != shard;
             let owner = query
                 .slots
@@ -368,7 +368,7 @@ impl Engine {
         }
         tracing::warn!(transfer = %id, "the other shard did not claim the slots; resuming ownership");
         self.topology.transfers.remove(&id);
-        self.take_new_epoch();
+        self.assign_new_epoch();
     }
 
     /// Handles a slot and transfer update from this replica's primary.
@@ -382,7 +382,7 @@ impl Engine {
         self.notify_slots_lost(outcome.lost);
         self.topology.transfers = told.transfers;
         self.topology.primary_moves = told.moves;
-        self.topology.disclaim(primary, &told.slots);
+        self.topology.update_claimed_slots(primary, &told.slots);
         // This change is persisted before the replica acknowledges any later record.
         self.mark_changed();
     }

@@ -16,7 +16,7 @@ fn three_primaries(seed: u64) -> Network {
     network.distribute_slots_among(3);
     network.meet(0, 1);
     network.meet(0, 2);
-    assert!(network.run_until(20_000, |n| n.all_up() && is_leased(n, FIRST)), "seed {seed}");
+    assert!(network.run_until(20_000, |n| n.all_up() && has_lease(n, FIRST)), "seed {seed}");
     network
 }
 
@@ -25,9 +25,9 @@ fn known_ip(network: &Network, node: usize) -> Option<IpAddr> {
     network.engines[node].topology().member(network.id(FIRST))?.address?.ip
 }
 
-fn is_leased(network: &Network, node: usize) -> bool {
+fn has_lease(network: &Network, node: usize) -> bool {
     let now = MonotonicTime::from_ms(network.now);
-    network.engines[node].leased_until().is_some_and(|until| until > now)
+    network.engines[node].lease_expiry().is_some_and(|until| until > now)
 }
 
 fn address(node: usize) -> Option<IpAddr> {
@@ -39,11 +39,11 @@ fn rejects_duplicate_of_live_node() {
     for seed in 0..20 {
         let mut network = three_primaries(seed);
         let before = [network.ownership_view(1), network.ownership_view(2)];
-        network.copy(FIRST, DUPLICATE);
+        network.start_clone(FIRST, DUPLICATE);
         for _ in 0..100 {
             network.run(100);
-            assert!(!is_leased(&network, DUPLICATE), "seed {seed}");
-            assert!(is_leased(&network, FIRST), "seed {seed}");
+            assert!(!has_lease(&network, DUPLICATE), "seed {seed}");
+            assert!(has_lease(&network, FIRST), "seed {seed}");
         }
         assert_eq!([network.ownership_view(1), network.ownership_view(2)], before, "seed {seed}");
         assert!(!network.engines[DUPLICATE].is_up() && network.engines[FIRST].is_up(), "seed {seed}");
@@ -55,13 +55,13 @@ fn relocated_node_is_accepted_once_old_address_times_out() {
     let mut network = three_primaries(1);
     network.silent[FIRST] = true;
     network.cut_links(FIRST);
-    network.copy(FIRST, DUPLICATE);
+    network.start_clone(FIRST, DUPLICATE);
     let moved = |n: &Network| (1..3).all(|node| known_ip(n, node) == address(DUPLICATE));
-    assert!(network.run_until(5_000, |n| moved(n) && is_leased(n, DUPLICATE)));
+    assert!(network.run_until(5_000, |n| moved(n) && has_lease(n, DUPLICATE)));
     // The old process resumes and finds its ID taken.
     network.silent[FIRST] = false;
     for _ in 0..50 {
         network.run(100);
-        assert!(moved(&network) && is_leased(&network, DUPLICATE) && !is_leased(&network, FIRST));
+        assert!(moved(&network) && has_lease(&network, DUPLICATE) && !has_lease(&network, FIRST));
     }
 }

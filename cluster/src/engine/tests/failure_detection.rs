@@ -81,7 +81,7 @@ fn link_is_reset_on_pong_timeout_despite_incoming_traffic() {
     network.run(4 * TIMEOUT_MS);
     assert!(asked_on(&network, 1) != old[0] && asked_on(&network, 2) != old[1]);
     let now = crate::topology::MonotonicTime::from_ms(network.now);
-    assert!(network.engines[0].leased_until().is_some_and(|until| until > now), "it may answer again");
+    assert!(network.engines[0].lease_expiry().is_some_and(|until| until > now), "it may answer again");
 }
 
 #[test]

@@ -49,7 +49,7 @@ impl MessageForger {
         Slot::all().filter(|slot| slot.index().is_multiple_of(modulus)).collect()
     }
 
-    fn rumor(&mut self) -> GossipEntry {
+    fn gossip_entry(&mut self) -> GossipEntry {
         let health = [GossipedHealth::Reachable, GossipedHealth::Suspected, GossipedHealth::Failed];
         let address = (self.rng.below(4) > 0).then(|| self.address());
         GossipEntry { node: self.node_id(), address, health: health[self.rng.below(3) as usize] }
@@ -76,7 +76,7 @@ impl MessageForger {
             run: RunId(self.rng.below(3)),
             up: true,
             slots: self.slots(),
-            rumors: (0..self.rng.below(20)).map(|_| self.rumor()).collect(),
+            rumors: (0..self.rng.below(20)).map(|_| self.gossip_entry()).collect(),
         }
     }
 

@@ -48,7 +48,7 @@ fn claim(network: &mut Network, slot: Slot, node: usize) -> Result<(), ClusterAd
 fn complete(network: &mut Network, node: usize) -> Result<(), ClusterAdminError> {
     let mut claimed = Ok(());
     for try_number in 0..400 {
-        claimed = network.execute(node, |engine, _, _| engine.complete(claim_id())).map(drop);
+        claimed = network.execute(node, |engine, _, _| engine.complete_transfer(claim_id())).map(drop);
         if !matches!(claimed, Err(ClusterAdminError::NotLetGo(_))) {
             break;
         }
@@ -149,13 +149,13 @@ fn released_slot_keeps_its_owner_until_claimed() {
             engine.claim_imported(claim_id(), slot).unwrap();
             engine.send_claim_request(claim_id());
         });
-        assert!(network.run_until(1_000, |n| !n.engines[1].awaits_claim_reply(claim_id())));
+        assert!(network.run_until(1_000, |n| !n.engines[1].is_awaiting_claim_reply(claim_id())));
         // The old owner bumps its epoch for an unrelated reason, and the change has not reached the new owner
         // yet.
         network.silent[1] = true;
-        network.execute(0, |engine, _, _| engine.take_new_epoch());
+        network.execute(0, |engine, _, _| engine.assign_new_epoch());
         complete(&mut network, 1).unwrap();
-        network.execute(0, |engine, _, _| engine.take_new_epoch());
+        network.execute(0, |engine, _, _| engine.assign_new_epoch());
         if restarts {
             network.restart(0);
         }
@@ -184,7 +184,7 @@ fn other_changes_to_a_released_slot_are_rejected() {
             (Ok(()), Ok(()))
         );
         assert_eq!(engine.topology().moves, before);
-        assert!(engine.awaits_claims());
+        assert!(engine.is_awaiting_claims());
     });
     // Simulate keys reappearing after a crash.
     network.execute(0, |engine, _, _| {
@@ -197,7 +197,7 @@ fn other_changes_to_a_released_slot_are_rejected() {
     });
     // The new owner has failed permanently.
     network.execute(0, |engine, now, _| engine.forget(to, now)).unwrap();
-    assert!(!network.engines[0].awaits_claims());
+    assert!(!network.engines[0].is_awaiting_claims());
     network.execute(0, |engine, _, _| engine.set_slot_stable(slot)).unwrap();
 }
 
@@ -209,11 +209,11 @@ fn claim_is_irreversible_once_slot_is_released() {
         engine.claim_imported(claim_id(), slot).unwrap();
         engine.send_claim_request(claim_id());
     });
-    assert!(network.run_until(1_000, |n| !n.engines[1].awaits_claim_reply(claim_id())));
+    assert!(network.run_until(1_000, |n| !n.engines[1].is_awaiting_claim_reply(claim_id())));
     network.execute(1, |engine, _, _| engine.cancel_claim(claim_id()));
     assert_eq!(network.engines[1].unfinished_transfers(), [claim_id()]);
     // The claim also survives a restart of the new owner, which then retries.
-    network.execute(1, |engine, _, _| engine.take_new_epoch());
+    network.execute(1, |engine, _, _| engine.assign_new_epoch());
     network.restart(1);
     assert!(
         network.run_until(10_000, |n| n.engines[1].unfinished_transfers() == [claim_id()] && n.all_agree())
@@ -247,11 +247,11 @@ fn claim_survives_concurrent_epoch_bumps_by_old_owner() {
         engine.claim_imported(claim_id(), slot).unwrap();
         engine.send_claim_request(claim_id());
     });
-    assert!(network.run_until(1_000, |n| !n.engines[1].awaits_claim_reply(claim_id())));
+    assert!(network.run_until(1_000, |n| !n.engines[1].is_awaiting_claim_reply(claim_id())));
     network.blocked.extend([(1, 0), (2, 0)]);
-    network.execute(1, |engine, _, _| engine.complete(claim_id())).unwrap();
+    network.execute(1, |engine, _, _| engine.complete_transfer(claim_id())).unwrap();
     for _ in 0..10 {
-        network.execute(0, |engine, _, _| engine.take_new_epoch());
+        network.execute(0, |engine, _, _| engine.assign_new_epoch());
         network.run(100);
         assert_eq!(owner(&network, 1, slot), to);
     }
@@ -264,7 +264,7 @@ fn claim_survives_concurrent_epoch_bumps_by_old_owner() {
 fn claim_propagates_immediately_after_epoch_bump() {
     let (mut network, slot) = cluster_with_migration(16);
     let to = network.id(1);
-    network.execute(1, |engine, _, _| engine.take_new_epoch());
+    network.execute(1, |engine, _, _| engine.assign_new_epoch());
     network.run(3_000);
     claim(&mut network, slot, 1).unwrap();
     // Run long enough to deliver one message, but not long enough to trigger a ping.

@@ -168,7 +168,7 @@ impl Network {
         let now = MonotonicTime::from_ms(self.now);
         let answer = order(&mut self.engines[node], now, &mut self.rng);
         let effects = self.engines[node].effects(now);
-        self.perform(node, effects);
+        self.apply_effects(node, effects);
         answer
     }
 
@@ -179,23 +179,23 @@ impl Network {
         if !DurableState::from_engine(&self.engines[node]).is_covered_by(&before) {
             assert_eq!(effects.first(), Some(&Effect::Save), "what changed is on disk before it is said");
         }
-        self.perform(node, effects);
+        self.apply_effects(node, effects);
     }
 
     /// Restarts a node from its `nodes.conf`, breaking its links.
     pub(crate) fn restart(&mut self, node: usize) {
         self.cut_links(node);
-        self.copy(node, node);
+        self.start_clone(node, node);
     }
 
     /// Starts a process on a copy of a node's disk.
-    pub(crate) fn copy(&mut self, node: usize, to: usize) {
+    pub(crate) fn start_clone(&mut self, node: usize, to: usize) {
         let (topology, log) = (self.saved[node].clone(), self.logs[node].clone());
         let run = RunId(self.rng.next_u64());
         self.engines[to] = engine(topology, log, run, MonotonicTime::from_ms(self.now));
         self.silent[to] = false;
         let effects = self.engines[to].effects(MonotonicTime::from_ms(self.now));
-        self.perform(to, effects);
+        self.apply_effects(to, effects);
     }
 
     /// Breaks all of a node's links.
@@ -301,7 +301,7 @@ impl Network {
         }
     }
 
-    fn perform(&mut self, node: usize, effects: Vec<Effect>) {
+    fn apply_effects(&mut self, node: usize, effects: Vec<Effect>) {
         for effect in effects {
             if let Some(traffic) = &mut self.traffic {
                 traffic.count(self.engines[node].topology().my_id(), &effect, self.now);

@@ -96,7 +96,7 @@ impl<R: Record> DenseTable<R> {
         let same = |entry: &IndexEntry| {
             entry.hash == hash && records.get(entry.at as usize).is_some_and(|r| r.key() == key)
         };
-        self.index.find(widen(hash), same).map(|entry| entry.at as usize)
+        self.index.find(widen_hash(hash), same).map(|entry| entry.at as usize)
     }
 
     /// Returns the record with this key.
@@ -122,7 +122,7 @@ impl<R: Record> DenseTable<R> {
         let Ok(at) = u32::try_from(self.records.len()) else { return };
         self.heap_bytes += record.heap_bytes();
         self.records.push(record);
-        self.index.insert_unique(widen(hash), IndexEntry { hash, at }, |entry| widen(entry.hash));
+        self.index.insert_unique(widen_hash(hash), IndexEntry { hash, at }, |entry| widen_hash(entry.hash));
     }
 
     /// Replaces a record with one that has the same key. Returns the old one.
@@ -146,12 +146,12 @@ impl<R: Record> DenseTable<R> {
         let same = |entry: &IndexEntry| {
             entry.hash == hash && records.get(entry.at as usize).is_some_and(|r| r.key() == key)
         };
-        let (found, _) = self.index.find_entry(widen(hash), same).ok()?.remove();
+        let (found, _) = self.index.find_entry(widen_hash(hash), same).ok()?.remove();
         let at = found.at as usize;
         let last = (self.records.len() - 1) as u32;
         if found.at != last {
             let moved = self.hash(self.records.last()?.key());
-            if let Some(of_last) = self.index.find_mut(widen(moved), |other| other.at == last) {
+            if let Some(of_last) = self.index.find_mut(widen_hash(moved), |other| other.at == last) {
                 of_last.at = found.at;
             }
         }
@@ -175,7 +175,7 @@ impl<R: Record> DenseTable<R> {
         let (len, capacity) = (self.records.len(), self.records.capacity());
         if capacity >= SHRINK_MIN && len < capacity / 4 {
             self.records.shrink_to(len * 2);
-            self.index.shrink_to(len * 2, |entry| widen(entry.hash));
+            self.index.shrink_to(len * 2, |entry| widen_hash(entry.hash));
         }
     }
 
@@ -189,7 +189,7 @@ impl<R: Record> DenseTable<R> {
 
 /// The table derives the bucket from the low bits and the tag from the high bits, so the hash must cover
 /// both.
-const fn widen(hash: u32) -> u64 {
+const fn widen_hash(hash: u32) -> u64 {
     (hash as u64) << 32 | hash as u64
 }
 

@@ -473,7 +473,7 @@ mod tests {
                 prop_assert_eq!(&found, &model);
                 let live = super::super::LiveHash::new(&hash, time);
                 prop_assert_eq!(live.len(), model.values().filter(|deadline| **deadline >= time).count());
-                prop_assert!(live.pick(&(0..live.len()).collect::<Vec<_>>()).eq(live.iter()));
+                prop_assert!(live.fields_at(&(0..live.len()).collect::<Vec<_>>()).eq(live.iter()));
             }
         }
 

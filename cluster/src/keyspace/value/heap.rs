@@ -27,7 +27,7 @@ pub const fn vec_allocation_size<T>(capacity: usize) -> usize {
 }
 
 /// Returns the allocation size if `Holder` boxes `T`, or 0 if it stores `T` inline.
-pub const fn boxed<T, Holder>() -> usize {
+pub const fn boxed_allocation_size<T, Holder>() -> usize {
     if size_of::<Holder>() < size_of::<T>() { allocation_size(size_of::<T>()) } else { 0 }
 }
 

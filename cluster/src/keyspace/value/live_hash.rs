@@ -52,7 +52,7 @@ impl<'h> LiveHash<'h> {
     }
 
     /// Returns the fields at `indices` in [`LiveHash::iter`] order.
-    pub fn pick(self, indices: &[usize]) -> impl Iterator<Item = (&'h [u8], &'h [u8])> {
+    pub fn fields_at(self, indices: &[usize]) -> impl Iterator<Item = (&'h [u8], &'h [u8])> {
         // Read a packed hash in one pass; use random access for an indexed one.
         let all: Option<Vec<_>> =
             (self.hash.is_packed() && indices.len() > 1).then(|| self.hash.iter().collect());

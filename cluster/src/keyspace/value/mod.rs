@@ -90,7 +90,7 @@ macro_rules! types {
 
             /// Returns the memory usage in bytes, excluding the enum itself. O(1).
             pub fn memory_bytes(&self) -> usize {
-                match self { $(Value::$type(value) => heap::boxed::<$type, $holder>() + value.memory_bytes(),)* }
+                match self { $(Value::$type(value) => heap::boxed_allocation_size::<$type, $holder>() + value.memory_bytes(),)* }
             }
 
             /// Returns the OBJECT ENCODING name.

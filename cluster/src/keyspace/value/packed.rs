@@ -49,8 +49,8 @@ impl<const TWO_WAY: bool> PackedStrings<TWO_WAY> {
     }
 
     /// Returns the encoded size of a string of `length` bytes.
-    pub const fn entry_bytes_of(length: usize) -> usize {
-        varint_len(length as u64) + length + Self::back_bytes(length)
+    pub const fn encoded_len(length: usize) -> usize {
+        varint_len(length as u64) + length + Self::length_suffix_size(length)
     }
 
     /// Returns the allocation size in bytes.
@@ -60,7 +60,7 @@ impl<const TWO_WAY: bool> PackedStrings<TWO_WAY> {
 
     /// Appends an entry.
     pub fn push_back(&mut self, entry: &[u8]) {
-        reserve(&mut self.bytes, Self::entry_bytes_of(entry.len()));
+        reserve(&mut self.bytes, Self::encoded_len(entry.len()));
         Self::put_entry(&mut self.bytes, entry);
         self.len += 1;
     }
@@ -81,7 +81,7 @@ impl<const TWO_WAY: bool> PackedStrings<TWO_WAY> {
         let mut begin = at.0;
         let length = varint_at(&self.bytes, &mut begin)? as usize;
         let end = begin + length;
-        let next = end + Self::back_bytes(length);
+        let next = end + Self::length_suffix_size(length);
         Some((self.bytes.get(begin..end)?, Position(next)))
     }
 
@@ -90,7 +90,7 @@ impl<const TWO_WAY: bool> PackedStrings<TWO_WAY> {
         if at.0 <= self.start {
             return None;
         }
-        let length = back_length(&self.bytes[self.start..at.0])?;
+        let length = decode_length_suffix(&self.bytes[self.start..at.0])?;
         let end = at.0.checked_sub(varint_len(length as u64))?;
         let begin = end.checked_sub(length)?;
         let own = begin.checked_sub(varint_len(length as u64))?;
@@ -200,7 +200,7 @@ impl<const TWO_WAY: bool> PackedStrings<TWO_WAY> {
     }
 
     /// Returns the size of the length suffix for a string of `length` bytes.
-    const fn back_bytes(length: usize) -> usize {
+    const fn length_suffix_size(length: usize) -> usize {
         if TWO_WAY { varint_len(length as u64) } else { 0 }
     }
 
@@ -215,7 +215,7 @@ impl<const TWO_WAY: bool> PackedStrings<TWO_WAY> {
     }
 
     fn splice(&mut self, begin: usize, end: usize, entry: &[u8]) {
-        let mut encoded = Vec::with_capacity(Self::entry_bytes_of(entry.len()));
+        let mut encoded = Vec::with_capacity(Self::encoded_len(entry.len()));
         Self::put_entry(&mut encoded, entry);
         reserve(&mut self.bytes, encoded.len().saturating_sub(end - begin));
         self.bytes.splice(begin..end, encoded);
@@ -235,7 +235,7 @@ impl<const TWO_WAY: bool> PackedStrings<TWO_WAY> {
 impl Packed {
     /// Prepends an entry.
     pub fn push_front(&mut self, entry: &[u8]) {
-        let size = Self::entry_bytes_of(entry.len());
+        let size = Self::encoded_len(entry.len());
         if self.start < size {
             self.widen_gap(size);
         }
@@ -345,7 +345,7 @@ impl DoubleEndedIterator for PackedIter<'_> {
 }
 
 /// Decodes the length suffix at the end of `bytes`.
-fn back_length(bytes: &[u8]) -> Option<usize> {
+fn decode_length_suffix(bytes: &[u8]) -> Option<usize> {
     let mut reversed = [0; VARINT_BYTES_MAX];
     let mut count = 0;
     for (to, from) in reversed.iter_mut().zip(bytes.iter().rev()) {

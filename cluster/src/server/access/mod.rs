@@ -61,7 +61,7 @@ pub fn check(
 /// the commands that the script calls.
 pub(super) fn check_forwarded(session: &Session, spec: &CommandSpec) -> Result<(), CommandError> {
     if session.rights.is_some() && spec.group == CommandGroup::Scripting {
-        return Err(CommandError::text(
+        return Err(CommandError::from_static(
             "NOPERM cluster-proxy: scripts from users with restricted permissions are not forwarded. Send \
              the script to the owner of its keys",
         ));
@@ -71,7 +71,7 @@ pub(super) fn check_forwarded(session: &Session, spec: &CommandSpec) -> Result<(
 
 #[cold]
 fn deny(node: &Node, session: &Session, user: &AclUser, denial: Denial, context: Context) -> CommandError {
-    let error = error(&denial, context);
+    let error = denial_error(&denial, context);
     let context = match context {
         Context::TopLevel if session.transaction.is_none() => "toplevel",
         Context::TopLevel | Context::Multi => "multi",
@@ -79,12 +79,12 @@ fn deny(node: &Node, session: &Session, user: &AclUser, denial: Denial, context:
     };
     let refusal =
         DeniedAttempt { denied: denial.denied, context, object: denial.object, user: user.name().to_vec() };
-    record(node, list::format_line(node, &session.client, time::now_ms()), refusal);
+    record_denial(node, list::format_line(node, &session.client, time::now_ms()), refusal);
     error
 }
 
 /// Returns the error for a denial, worded as in Redis 7.0.
-fn error(denial: &Denial, context: Context) -> CommandError {
+fn denial_error(denial: &Denial, context: Context) -> CommandError {
     if let Some(option) = denial.sort_option {
         return CommandError::owned(format!(
             "ERR {option} option of SORT denied due to insufficient ACL permissions."
@@ -118,7 +118,7 @@ fn error(denial: &Denial, context: Context) -> CommandError {
 }
 
 /// Records a denial in `ACL LOG`. `client` describes the connection.
-pub(super) fn record(node: &Node, client: String, refusal: DeniedAttempt) {
+pub(super) fn record_denial(node: &Node, client: String, refusal: DeniedAttempt) {
     node.users.log.add(refusal, client.trim_end().to_owned(), time::now_ms(), node.config().acllog_len_max);
 }
 
@@ -184,7 +184,7 @@ pub(super) fn record_blocked_request(session: &Session, found: ResolvedCommand, 
 
 /// Applies an ACL change made by this session to all connections. Returns true if this session's own
 /// connection must be closed. Closing it is left to the caller so that the reply is still sent.
-pub fn enforce(node: &Node, session: &mut Session) -> bool {
+pub fn enforce_acl_change(node: &Node, session: &mut Session) -> bool {
     load_permissions(node, session);
     close_revoked(node, Some(session.client.id));
     is_revoked(&node.users.all(&node.keyspace.globals), &session.client)
@@ -210,8 +210,8 @@ fn is_revoked(users: &UserTable, client: &ClientInfo) -> bool {
             .any(|selector| selector.allows_channel(name, scope == SubscriptionKind::Pattern))
     };
     let subscriber = client.subscriber.lock().upgrade();
-    let keeps_all = subscriber.is_none_or(|subscriber| subscriber.all(may_listen))
-        && (!client.monitors.load(Ordering::Relaxed) || requirements::has_command(user, "monitor"))
+    let keeps_all = subscriber.is_none_or(|subscriber| subscriber.all_subscriptions_match(may_listen))
+        && (!client.monitors.load(Ordering::Relaxed) || requirements::allows_command(user, "monitor"))
         && client.may_wait.lock().as_ref().is_none_or(|may_wait| may_wait(user));
     !keeps_all
 }
@@ -219,7 +219,7 @@ fn is_revoked(users: &UserTable, client: &ClientInfo) -> bool {
 /// Logs a warning for each user that is overridden by a stored ACL change, if the user is defined in the
 /// config or an ACL file is in use. An operator may have edited either file and expect the edit to take
 /// effect.
-pub fn warn_of_overrides(node: &Node) {
+pub fn warn_about_overrides(node: &Node) {
     let is_expected = |name: &&Vec<u8>| node.config().aclfile.is_some() || node.users.is_configured(name);
     for name in node.users.overridden_names(&node.keyspace.globals).iter().filter(is_expected) {
         let user = name.escape_ascii();

@@ -37,16 +37,16 @@ pub struct Denial {
 }
 
 /// Returns the catalog index of a request's subcommand, falling back to its command.
-pub fn command(found: ResolvedCommand, args: &Args<'_>) -> Option<usize> {
+pub fn command_index(found: ResolvedCommand, args: &Args<'_>) -> Option<usize> {
     let name = found.spec.name.as_bytes();
     let (command, members) =
         PLACES.get(found.index)?.get_or_init(|| (CATALOG.find(name), CATALOG.subcommands(name)));
-    let is_named = |member: &usize| args.is(1, &CATALOG.0[*member].0[name.len() + 1..]);
+    let is_named = |member: &usize| args.is_keyword(1, &CATALOG.0[*member].0[name.len() + 1..]);
     members.clone().find(is_named).or(*command)
 }
 
 /// Returns true if the user can run the named command on at least some keys.
-pub fn has_command(user: &AclUser, name: &str) -> bool {
+pub fn allows_command(user: &AclUser, name: &str) -> bool {
     let allows = |command| user.selectors().iter().any(|selector| selector.allows_command(command, None));
     CATALOG.find(name.as_bytes()).is_some_and(allows)
 }
@@ -67,7 +67,7 @@ pub fn check(
         return Ok(());
     }
     let denial = |denied, object: &[u8]| Denial { denied, object: object.to_vec(), sort_option: None };
-    let Some(command) = command(found, args) else {
+    let Some(command) = command_index(found, args) else {
         return Err(denial(DenialReason::Command, found.spec.name.as_bytes()));
     };
     let needs = AccessRequest { spec: found.spec, facts: &metadata::all()[command], args };
@@ -104,7 +104,7 @@ struct AccessRequest<'n> {
 impl AccessRequest<'_> {
     /// Returns 0 if access to the current database is denied.
     fn denied_database(&self, selector: &Selector, database: Database) -> Option<usize> {
-        if selector.has_all_databases() {
+        if selector.allows_all_databases() {
             return None;
         }
         let args = self.args;
@@ -114,7 +114,7 @@ impl AccessRequest<'_> {
             "swapdb" => return (1..3).find(is_denied),
             "flushall" | "cluster|flushslot" => return Some(0),
             "move" => (2..3).find(is_denied),
-            "copy" => (4..args.len()).filter(|at| args.is(at - 1, "db")).find(is_denied),
+            "copy" => (4..args.len()).filter(|at| args.is_keyword(at - 1, "db")).find(is_denied),
             _ => None,
         };
         let has_keys = !self.facts.keys.is_empty() && !self.spec.has(flag::CHANNEL_KEYS);
@@ -124,7 +124,7 @@ impl AccessRequest<'_> {
     }
 
     fn denied_key(&self, selector: &Selector) -> Option<usize> {
-        if selector.has_all_keys(Access::BOTH) || self.spec.has(flag::CHANNEL_KEYS) {
+        if selector.allows_all_keys(Access::BOTH) || self.spec.has(flag::CHANNEL_KEYS) {
             return None;
         }
         let args = self.args;
@@ -143,17 +143,18 @@ impl AccessRequest<'_> {
         // The handler rejects requests that declare more keys than they contain.
         if self.spec.keys.has_all_keys(args) {
             self.spec.keys.for_each_key(args, &mut |at| {
-                if denied.is_none() && !selector.allows_key(args.at(at), self.access(at)) {
+                if denied.is_none() && !selector.allows_key(args.at(at), self.required_access(at)) {
                     denied = Some(at);
                 }
             });
         }
-        denied
-            .or_else(|| self.sort_patterns().map(|(at, _)| at).find(|_| !selector.has_all_keys(Access::READ)))
+        denied.or_else(|| {
+            self.sort_patterns().map(|(at, _)| at).find(|_| !selector.allows_all_keys(Access::READ))
+        })
     }
 
     /// Returns the access required for the key at `at`.
-    fn access(&self, at: usize) -> Access {
+    fn required_access(&self, at: usize) -> Access {
         let writes = |flags: &[&str]| flags.iter().any(|flag| ["insert", "update", "delete"].contains(flag));
         // HGETEX's metadata marks its key as read-only, although it can remove fields.
         let hides_write =
@@ -168,8 +169,8 @@ impl AccessRequest<'_> {
     fn sort_patterns(&self) -> impl Iterator<Item = (usize, &'static str)> {
         let end = if matches!(self.spec.name, "sort" | "sort_ro") { self.args.len() } else { 0 };
         (3..end).filter(|at| self.args.at(*at).contains(&b'*')).filter_map(|at| match () {
-            () if self.args.is(at - 1, "by") => Some((at, "BY")),
-            () if self.args.is(at - 1, "get") => Some((at, "GET")),
+            () if self.args.is_keyword(at - 1, "by") => Some((at, "BY")),
+            () if self.args.is_keyword(at - 1, "get") => Some((at, "GET")),
             () => None,
         })
     }

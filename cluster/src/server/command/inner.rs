@@ -48,7 +48,7 @@ pub fn run_instrumented<'c>(
     run: impl FnOnce(&mut SessionContext<'c>, &mut Reply<'_>) -> Result<(), CommandError>,
 ) {
     let (node, began) = (context.node, Instant::now());
-    let is_shown_late = node.monitors.any() && monitor::is_reported_after_run(found);
+    let is_shown_late = node.monitors.is_active() && monitor::is_reported_after_run(found);
     if !is_shown_late {
         monitor::feed(node, context.session, found, &args, caller);
     }
@@ -56,7 +56,7 @@ pub fn run_instrumented<'c>(
         reply.discard();
         reply.error(&error);
         node.stats.record_error(&error);
-        node.stats.record_failed_call(found.row(&args));
+        node.stats.record_failed_call(found.stats_row(&args));
     }
     if is_shown_late {
         monitor::feed(node, context.session, found, &args, caller);

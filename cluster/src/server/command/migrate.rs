@@ -36,9 +36,9 @@ pub const COMMANDS: &[CommandEntry] = &[CommandEntry {
 /// Finds the keys: argument 3, or the arguments after KEYS.
 fn keys(args: &Args<'_>, found: &mut dyn FnMut(usize)) {
     let mut at = 6;
-    while at < args.len() && !args.is(at, "keys") {
+    while at < args.len() && !args.is_keyword(at, "keys") {
         // The username or password could itself be KEYS.
-        at += 1 + usize::from(args.is(at, "auth")) + 2 * usize::from(args.is(at, "auth2"));
+        at += 1 + usize::from(args.is_keyword(at, "auth")) + 2 * usize::from(args.is_keyword(at, "auth2"));
     }
     if at < args.len() && args.at(3).is_empty() { (at + 1..args.len()).for_each(found) } else { found(3) }
 }
@@ -72,19 +72,19 @@ fn parse(context: &SessionContext<'_>, args: &Args<'_>) -> Result<Migration> {
     let mut at = 6;
     while at < args.len() {
         let behind = args.len() - at - 1;
-        if args.is(at, "copy") {
+        if args.is_keyword(at, "copy") {
             copy = true;
-        } else if args.is(at, "replace") {
+        } else if args.is_keyword(at, "replace") {
             replace = true;
-        } else if args.is(at, "auth") && behind >= 1 {
+        } else if args.is_keyword(at, "auth") && behind >= 1 {
             auth = Some(vec![args.at(at + 1).to_vec()]);
             at += 1;
-        } else if args.is(at, "auth2") && behind >= 2 {
+        } else if args.is_keyword(at, "auth2") && behind >= 2 {
             auth = Some(vec![args.at(at + 1).to_vec(), args.at(at + 2).to_vec()]);
             at += 2;
-        } else if args.is(at, "keys") {
+        } else if args.is_keyword(at, "keys") {
             if !args.at(3).is_empty() {
-                return Err(CommandError::text(
+                return Err(CommandError::from_static(
                     "ERR When using MIGRATE KEYS option, the key argument must be set to the empty string",
                 ));
             }

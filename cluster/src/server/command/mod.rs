@@ -62,7 +62,7 @@ impl ResolvedCommand {
     /// Returns the statistics row for a request's subcommand, or [`ResolvedCommand::index`] if there is no
     /// subcommand.
     #[inline]
-    pub fn row(&self, args: &Args<'_>) -> usize {
+    pub fn stats_row(&self, args: &Args<'_>) -> usize {
         let member = self
             .first_member
             .and_then(|first| Some(usize::from(first) + metadata::find_subcommand(self.spec.name, args)?.0));

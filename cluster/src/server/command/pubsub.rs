@@ -207,12 +207,12 @@ fn subscribe_generic(
     subscription.set_protocol(session.protocol);
     for name in args.from(1) {
         let count = subscription.subscribe(scope, name);
-        confirm(reply, kind, Some(name), count);
+        reply_confirmation(reply, kind, Some(name), count);
     }
     // Sharded messages are published on this node, so the subscription does not need to be advertised to
     // other nodes.
     if let (Some(bus), SubscriptionKind::Channel | SubscriptionKind::Pattern) = (&context.node.bus, scope) {
-        session.new_subscriptions = bus.unconfirmed_interest();
+        session.new_subscriptions = bus.unacked_interest_version();
     }
 }
 
@@ -253,15 +253,15 @@ fn unsubscribe_generic(
         context.session.client.outbox.take().iter().for_each(|message| reply.encoded(message));
     }
     if confirmed.is_empty() {
-        let count = context.session.subscription.as_ref().map_or(0, |s| s.confirmed_count(scope));
-        confirm(reply, kind, None, count);
+        let count = context.session.subscription.as_ref().map_or(0, |s| s.reported_count(scope));
+        reply_confirmation(reply, kind, None, count);
     }
     for (name, count) in confirmed {
-        confirm(reply, kind, Some(&name), count);
+        reply_confirmation(reply, kind, Some(&name), count);
     }
 }
 
-fn confirm(reply: &mut Reply<'_>, kind: &str, name: Option<&[u8]>, count: usize) {
+fn reply_confirmation(reply: &mut Reply<'_>, kind: &str, name: Option<&[u8]>, count: usize) {
     reply.push(3);
     reply.bulk(kind.as_bytes());
     reply.bulk_or_null(name);
@@ -303,7 +303,7 @@ fn write_active_channels(
     if args.len() > 3 {
         return Err(subcommand::syntax_error("pubsub", args.at(1)));
     }
-    let names = context.node.pubsub.active(scope, args.get(2));
+    let names = context.node.pubsub.active_channels(scope, args.get(2));
     reply.array(names.len());
     names.iter().for_each(|name| reply.bulk(name));
     Ok(())
@@ -334,6 +334,6 @@ fn write_subscriber_counts(
 }
 
 fn numpat(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    reply.count(context.node.pubsub.patterns());
+    reply.count(context.node.pubsub.pattern_count());
     Ok(())
 }

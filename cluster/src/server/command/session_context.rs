@@ -57,16 +57,16 @@ impl<'c> SessionContext<'c> {
     ///
     /// # Errors
     ///
-    /// See [`commit::change_global`].
-    pub fn change_global(
+    /// See [`commit::update_global`].
+    pub fn update_global(
         &mut self,
         global: Global,
         change: impl FnOnce(&[u8]) -> Result<Vec<u8>, CommandError>,
     ) -> Result<(), CommandError> {
         let mut own = PendingEffects::default();
-        commit::change_global(self.node, self.effects.as_deref_mut().unwrap_or(&mut own), global, change)?;
+        commit::update_global(self.node, self.effects.as_deref_mut().unwrap_or(&mut own), global, change)?;
         if let Some(appended) = own.appended {
-            self.session.record_write(appended.generation, self.node.replication.promotions());
+            self.session.record_write(appended.generation, self.node.replication.promotion_count());
         }
         Ok(())
     }

@@ -27,14 +27,14 @@ pub fn run(
     args: Args<'_>,
     reply: &mut Reply<'_>,
 ) -> Result<(), CommandError> {
-    if args.is(1, "help") {
+    if args.is_keyword(1, "help") {
         if args.len() != 2 {
             return Err(CommandError::Arity(format!("{family}|help")));
         }
         help(family, members, reply);
         return Ok(());
     }
-    let Some(member) = members.iter().find(|member| args.is(1, member.name)) else {
+    let Some(member) = members.iter().find(|member| args.is_keyword(1, member.name)) else {
         return Err(CommandError::unknown_subcommand(family, args.at(1)));
     };
     let words = usize::from(member.arity.unsigned_abs());

@@ -39,7 +39,7 @@ fn commands() -> impl Iterator<Item = (&'static CommandSpec, Handler)> {
     on_keys.chain(GROUPS.iter().copied().flatten().map(|command| (&command.spec, command.handler)))
 }
 
-/// Returns all command and subcommand names, in [`ResolvedCommand::row`] order.
+/// Returns all command and subcommand names, in [`ResolvedCommand::stats_row`] order.
 pub fn row_names() -> impl ExactSizeIterator<Item = &'static str> {
     ROW_NAMES.iter().copied()
 }

@@ -48,7 +48,7 @@ pub const COMMANDS: &[CommandEntry] = &[
 
 fn multi(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if context.session.transaction.is_some() {
-        return Err(CommandError::text("ERR MULTI calls can not be nested"));
+        return Err(CommandError::from_static("ERR MULTI calls can not be nested"));
     }
     context.session.transaction = Some(Transaction::default());
     reply.ok();
@@ -57,7 +57,7 @@ fn multi(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -
 
 fn discard(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if context.session.transaction.take().is_none() {
-        return Err(CommandError::text("ERR DISCARD without MULTI"));
+        return Err(CommandError::from_static("ERR DISCARD without MULTI"));
     }
     context.session.watch.clear(&context.node.keyspace);
     reply.ok();
@@ -66,7 +66,7 @@ fn discard(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>)
 
 fn watch(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if context.session.transaction.is_some() {
-        return Err(CommandError::text("ERR WATCH inside MULTI is not allowed"));
+        return Err(CommandError::from_static("ERR WATCH inside MULTI is not allowed"));
     }
     let Watch { flag, keys, .. } = &mut context.session.watch;
     for name in args.from(1) {
@@ -90,7 +90,7 @@ fn unwatch(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>)
 
 fn exec(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let transaction =
-        context.session.transaction.take().ok_or(CommandError::text("ERR EXEC without MULTI"))?;
+        context.session.transaction.take().ok_or(CommandError::from_static("ERR EXEC without MULTI"))?;
     let mut watch = std::mem::take(&mut context.session.watch);
     let result = run(context, &transaction, &watch, reply);
     if let Err(CommandError::InTransfer(_)) = result {
@@ -115,7 +115,7 @@ fn run(
     reply: &mut Reply<'_>,
 ) -> Result {
     if transaction.failed {
-        return Err(CommandError::text("EXECABORT Transaction discarded because of previous errors."));
+        return Err(CommandError::from_static("EXECABORT Transaction discarded because of previous errors."));
     }
     let route = route(context, transaction, watch)?;
     let has_room = check_state(context, transaction).map_err(abort_error)?;
@@ -129,7 +129,7 @@ fn run(
         )));
     }
     let Some(effects) = context.effects.take() else {
-        return Err(CommandError::text("ERR EXEC inside EXEC"));
+        return Err(CommandError::from_static("ERR EXEC inside EXEC"));
     };
     let mut changed = false;
     let stored = stored_requests(context, transaction);
@@ -148,7 +148,7 @@ fn run(
             if let Err(error) = access::check(context.node, context.session, found, &args, Context::Multi) {
                 one.error(&error);
                 context.node.stats.record_error(&error);
-                context.node.stats.record_rejected_call(found.row(&args));
+                context.node.stats.record_rejected_call(found.stats_row(&args));
                 continue;
             }
             inner::run_instrumented(context, (found, args), Caller::Client, &mut one, |context, one| {

@@ -31,7 +31,7 @@ use crate::slot_migration::import::{self, Offer};
 use crate::topology::view::Ownership;
 
 /// Runs a task to completion, unless the client is killed first.
-async fn unless_killed<T>(client: &ClientInfo, task: impl Future<Output = T>) -> Option<T> {
+async fn run_unless_killed<T>(client: &ClientInfo, task: impl Future<Output = T>) -> Option<T> {
     let mut nothing = Vec::new();
     let killed = poll_fn(|cx| match client.outbox.poll_take(cx, &mut nothing, 0) {
         OutboxPoll::Closed => Poll::Ready(()),
@@ -63,7 +63,8 @@ impl Connection {
             self.forward(*forwarded, own).await?;
             // The wait may have been long, so check the lease.
             if barriers.is_empty() {
-                barriers.extend(promotions.and_then(|promotions| barrier::lease(&self.node, promotions)));
+                barriers
+                    .extend(promotions.and_then(|promotions| barrier::lease_barrier(&self.node, promotions)));
             }
         }
         self.wait_for_barriers(barriers).await?;
@@ -90,11 +91,11 @@ impl Connection {
                 Ok(())
             }
             BlockReason::Dedicated(request) => self.run_dedicated(*request).await,
-            BlockReason::ReplicaLink(replica) => self.feed(*replica).await,
-            BlockReason::SlotImport(offer) => self.import(*offer).await,
+            BlockReason::ReplicaLink(replica) => self.serve_replica(*replica).await,
+            BlockReason::SlotImport(offer) => self.serve_slot_import(*offer).await,
             BlockReason::SlotTransfer(slot, until) => {
                 let node = Arc::clone(&self.node);
-                let mut changes = node.view.changes();
+                let mut changes = node.view.watch_changes();
                 let settled = async {
                     slot_migration::wait_for_in_flight_keys(&node, slot).await;
                     while node.view.owner(slot) == Ownership::InTransfer && changes.changed().await.is_ok() {}
@@ -155,23 +156,23 @@ impl Connection {
     }
 
     /// Uses the connection as a replication link until the connection closes.
-    async fn feed(&mut self, replica: ReplicaState) -> Result<(), CloseReason> {
+    async fn serve_replica(&mut self, replica: ReplicaState) -> Result<(), CloseReason> {
         poll_fn(|cx| self.poll_flush(cx)).await?;
         self.session.client.is_replica.store(true, Ordering::Relaxed);
         let peer = self.session.client.peer;
         let feeding = feed::serve(&self.node, self.stream.tcp().ok_or(CloseReason::Gone)?, peer, replica);
-        if let Some(Err(error)) = unless_killed(&self.session.client, feeding).await {
+        if let Some(Err(error)) = run_unless_killed(&self.session.client, feeding).await {
             tracing::info!(replica = %peer, %error, "the link to a replica was closed");
         }
         Err(CloseReason::Gone)
     }
 
     /// Uses the connection to import slots until the connection closes.
-    async fn import(&mut self, offer: Offer) -> Result<(), CloseReason> {
+    async fn serve_slot_import(&mut self, offer: Offer) -> Result<(), CloseReason> {
         poll_fn(|cx| self.poll_flush(cx)).await?;
         let stream = self.stream.tcp().ok_or(CloseReason::Gone)?;
         let importing = import::serve(&self.node, stream, std::mem::take(&mut self.input), offer);
-        let _ended = unless_killed(&self.session.client, importing).await;
+        let _ended = run_unless_killed(&self.session.client, importing).await;
         Err(CloseReason::Gone)
     }
 
@@ -233,7 +234,7 @@ impl Connection {
         };
         match wake {
             Some(WakeReason::Served { reply, generation }) => {
-                let mut dependencies = ReplyDependencies::new(node.replication.promotions());
+                let mut dependencies = ReplyDependencies::new(node.replication.promotion_count());
                 dependencies.keys = true;
                 if let Some(generation) = generation {
                     self.session.record_write(generation, dependencies.promotions);
@@ -243,7 +244,7 @@ impl Connection {
                     );
                 }
                 if reply.starts_with(b"-") {
-                    self.count_failed(&wait);
+                    self.record_failed_call(&wait);
                 }
                 self.reply(&reply);
                 let consistency = self.session.consistency;
@@ -251,9 +252,9 @@ impl Connection {
                 self.wait_for_barriers(dependencies.barriers(&node, consistency, None)).await?;
             }
             Some(WakeReason::Removed) if commit::is_stream_deleted(&node, &wait) => {
-                let error = CommandError::text("UNBLOCKED the stream key no longer exists");
+                let error = CommandError::from_static("UNBLOCKED the stream key no longer exists");
                 node.stats.record_error(&error);
-                self.count_failed(&wait);
+                self.record_failed_call(&wait);
                 let mut reply = Vec::new();
                 write::error(&mut reply, &error.to_string());
                 self.reply(&reply);
@@ -279,7 +280,7 @@ impl Connection {
     }
 
     /// Records a failed call for the blocked command.
-    fn count_failed(&self, wait: &KeyWait) {
+    fn record_failed_call(&self, wait: &KeyWait) {
         if let Some(found) = table::find(Args::new(&wait.client.request, &wait.client.words, &[]).at(0)) {
             self.node.stats.record_failed_call(found.index);
         }

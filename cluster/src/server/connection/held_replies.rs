@@ -54,7 +54,7 @@ impl Connection {
         }
         self.unsent = None;
         // Check now, since the process may have been suspended after the commands ran.
-        Poll::Ready(Ok(barrier::lease(&self.node, self.session.promotions)))
+        Poll::Ready(Ok(barrier::lease_barrier(&self.node, self.session.promotions)))
     }
 }
 
@@ -87,7 +87,7 @@ impl HeldReplies {
                     tracing::warn!(
                         "the disk is stalled; sending replies before the log is written and replicated"
                     );
-                    sent.give_up(self.generation.number());
+                    sent.stop_waiting_up_to(self.generation.number());
                 }
             }
         }

@@ -26,7 +26,7 @@ impl Connection {
         let ran = task::spawn_blocking(move || {
             let (mut batch, mut scratch) = (RequestBatch::new(&node_there, time::now_ms()), Scratch::new());
             batch.is_held_back = false;
-            let (bytes, blocked_on) = match batch.next(&input, &mut session, &mut scratch) {
+            let (bytes, blocked_on) = match batch.run_next(&input, &mut session, &mut scratch) {
                 DispatchResult::Ran { bytes } => (bytes, None),
                 DispatchResult::Blocked { bytes, on } => (bytes, Some(on)),
                 DispatchResult::Incomplete { .. } | DispatchResult::Close | DispatchResult::Later => {

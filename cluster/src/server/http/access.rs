@@ -15,7 +15,7 @@ use crate::acl::log::{DenialReason, DeniedAttempt};
 use crate::acl::user::DEFAULT;
 use crate::config::Config;
 use crate::node::Node;
-use crate::server::access::{self, requirements::has_command};
+use crate::server::access::{self, requirements::allows_command};
 use crate::server::command::connection::auth::constant_time_eq;
 use crate::server::connection::is_denied_by_protected_mode;
 
@@ -64,7 +64,7 @@ pub(super) fn authenticated_user(node: &Node, headers: &HeaderMap, peer: SocketA
         // password.
         let user = named.map(|(name, _)| name).filter(|name| access::user(node, name).is_some());
         let (object, user) = (b"HTTP".to_vec(), user.unwrap_or(DEFAULT).to_vec());
-        access::record(
+        access::record_denial(
             node,
             format!("addr={peer}"),
             DeniedAttempt { denied: DenialReason::Auth, context: "toplevel", object, user },
@@ -75,7 +75,7 @@ pub(super) fn authenticated_user(node: &Node, headers: &HeaderMap, peer: SocketA
 
 /// Rejects a request if the user is not allowed to run the command that corresponds to the request path.
 pub(super) fn check_command(exchange: &RequestContext, name: &str) -> Result<()> {
-    if access::user(&exchange.node, &exchange.user).is_some_and(|user| has_command(&user, name)) {
+    if access::user(&exchange.node, &exchange.user).is_some_and(|user| allows_command(&user, name)) {
         return Ok(());
     }
     forbid(&format!("This endpoint requires permission to run the command '{name}'."))

@@ -91,7 +91,7 @@ pub(super) fn response(status: StatusCode, media_type: &'static str, body: impl 
 }
 
 /// Creates a response without a body.
-pub(super) fn empty(status: StatusCode) -> Response {
+pub(super) fn empty_response(status: StatusCode) -> Response {
     let mut response = Response::default();
     *response.status_mut() = status;
     response

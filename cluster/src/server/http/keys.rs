@@ -10,8 +10,8 @@ use hyper::body::{Body, Incoming};
 use hyper::header::{ETAG, HeaderName, HeaderValue, IF_MATCH, IF_NONE_MATCH};
 use shared::limits::NODE_HTTP_VALUE_BYTES_MAX;
 
-use super::exchange::{HttpError, QueryParams, RequestContext, Response, Result, empty, response};
-use crate::command::string::condition::{digest_of, is_digest};
+use super::exchange::{HttpError, QueryParams, RequestContext, Response, Result, empty_response, response};
+use crate::command::string::condition::{is_digest, value_digest};
 
 /// The value of `If-Match` or `If-None-Match`.
 enum Tags<'h> {
@@ -59,12 +59,12 @@ pub(super) async fn get(exchange: &RequestContext, query: &QueryParams, key: &[u
     let (wanted, known) =
         (Tags::from_header(exchange, &IF_MATCH)?, Tags::from_header(exchange, &IF_NONE_MATCH)?);
     let value = exchange.run(query, &[b"GET", key]).await?.into_bytes().ok_or_else(not_found)?;
-    let digest = digest_of(&value);
+    let digest = value_digest(&value);
     if wanted.is_some_and(|wanted| !wanted.matches(&digest)) {
         return Err(precondition_failed());
     }
     if known.is_some_and(|known| known.matches(&digest)) {
-        return Ok(with_etag(empty(StatusCode::NOT_MODIFIED), &digest));
+        return Ok(with_etag(empty_response(StatusCode::NOT_MODIFIED), &digest));
     }
     Ok(with_etag(response(StatusCode::OK, "application/octet-stream", value), &digest))
 }
@@ -92,7 +92,7 @@ pub(super) async fn put(exchange: &RequestContext, query: &QueryParams, key: &[u
     if exchange.run(query, &words).await?.is_null() {
         return Err(precondition_failed());
     }
-    Ok(with_etag(empty(StatusCode::NO_CONTENT), &digest_of(value)))
+    Ok(with_etag(empty_response(StatusCode::NO_CONTENT), &value_digest(value)))
 }
 
 /// Deletes a key.
@@ -106,7 +106,7 @@ pub(super) async fn delete(exchange: &RequestContext, query: &QueryParams, key: 
         words.extend([b"IFDEQ", single_digest(digests)?.ok_or_else(precondition_failed)?]);
     }
     match exchange.run(query, &words).await?.as_int() {
-        Some(1) => Ok(empty(StatusCode::NO_CONTENT)),
+        Some(1) => Ok(empty_response(StatusCode::NO_CONTENT)),
         _ if wanted.is_some() => Err(precondition_failed()),
         _ => Err(not_found()),
     }

@@ -38,11 +38,19 @@ impl fmt::Debug for NodeMetrics {
 impl Collector for NodeMetrics {
     fn encode(&self, encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let mut out = MetricWriter(encoder);
-        [process, keys, disk, requests, replication].iter().try_for_each(|part| part(&self.0, &mut out))
+        [
+            write_process_metrics,
+            write_key_metrics,
+            write_disk_metrics,
+            write_request_metrics,
+            write_replication_metrics,
+        ]
+        .iter()
+        .try_for_each(|part| part(&self.0, &mut out))
     }
 }
 
-fn process(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
+fn write_process_metrics(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
     let (user_s, system_s) = system::cpu_seconds();
     out.gauge("start_time_seconds", "Process start time, in Unix seconds.", node.started_ms / 1_000)?;
     out.write_metric("cpu_seconds", "CPU time used by the process.", &ConstCounter::new(user_s + system_s))?;
@@ -50,14 +58,14 @@ fn process(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
     if let Some(files) = system::open_files() {
         out.gauge("open_files", "Open files and sockets.", files)?;
     }
-    if let Some(files) = system::open_files_max() {
+    if let Some(files) = system::open_file_limit() {
         out.gauge("open_files_max", "Maximum number of open files and sockets.", files)?;
     }
     Ok(())
 }
 
-fn keys(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
-    let expiring: usize = node.keyspace.stats().map(|stats| stats.volatile()).sum();
+fn write_key_metrics(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
+    let expiring: usize = node.keyspace.stats().map(|stats| stats.volatile_key_count()).sum();
     let (lookups, [.., evicted]) = (node.stats.lookups(&node.keyspace), node.stats.totals());
     out.gauge(
         "memory_used_bytes",
@@ -73,7 +81,7 @@ fn keys(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
     out.counter("evicted_keys", "Keys evicted due to the maxmemory limit.", evicted)
 }
 
-fn disk(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
+fn write_disk_metrics(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
     if let Some((free, size)) = system::disk_space(&node.config().dir) {
         out.gauge("disk_free_bytes", "Free space on the data directory's file system.", free)?;
         out.gauge("disk_size_bytes", "Size of the data directory's file system.", size)?;
@@ -86,7 +94,7 @@ fn disk(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
     out.gauge("log_failed", "1 if the log is damaged or cannot be written.", failed.into())
 }
 
-fn requests(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
+fn write_request_metrics(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
     let (stats, [_, refused, ..]) = (&node.stats, node.stats.totals());
     out.gauge("clients", "Connected clients.", node.clients.len() as u64)?;
     out.gauge("clients_max", "The maxclients setting.", node.config().maxclients as u64)?;
@@ -109,7 +117,7 @@ fn requests(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
     out.histogram("http_duration_seconds", "HTTP response time, including all waits.", &stats.http.durations)
 }
 
-fn replication(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
+fn write_replication_metrics(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
     let replication = &node.replication;
     out.gauge("primary", "1 on a primary, 0 on a replica.", (!replication.is_replica()).into())?;
     if let Some(bus) = &node.bus {
@@ -137,7 +145,7 @@ fn replication(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
     // A reconnecting replica may briefly have two links. Avoid duplicate labels.
     feeds.sort_by_key(|feed| (feed.address, feed.lag_s()));
     feeds.dedup_by_key(|feed| feed.address);
-    let offset: u64 = node.log.store().map_or(0, |store| store.ends().iter().sum());
+    let offset: u64 = node.log.store().map_or(0, |store| store.end_offsets().iter().sum());
     out.gauge("replicas", "Connected replicas.", feeds.len() as u64)?;
     let lags =
         feeds.iter().map(|feed| (feed.address.to_string(), gauge(offset.saturating_sub(feed.offset()))));

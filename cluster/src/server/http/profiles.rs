@@ -27,8 +27,8 @@ const NOT_UNWOUND: [&str; 4] = ["libc", "libgcc", "pthread", "vdso"];
 pub(super) async fn handle(exchange: &RequestContext, name: &str) -> Result {
     let profile = match name {
         "" => return Ok(response(StatusCode::OK, TEXT, "profile?seconds=30\nheap\n")),
-        "profile" => cpu(exchange).await?,
-        "heap" => task::spawn_blocking(heap).await.map_err(profiling_error)??,
+        "profile" => cpu_profile(exchange).await?,
+        "heap" => task::spawn_blocking(heap_profile).await.map_err(profiling_error)??,
         _ => {
             return Err(HttpError::new(
                 StatusCode::NOT_FOUND,
@@ -39,7 +39,7 @@ pub(super) async fn handle(exchange: &RequestContext, name: &str) -> Result {
     Ok(response(StatusCode::OK, "application/octet-stream", profile))
 }
 
-async fn cpu(exchange: &RequestContext) -> Result<Vec<u8>> {
+async fn cpu_profile(exchange: &RequestContext) -> Result<Vec<u8>> {
     let seconds = match exchange.query(&["seconds"])?.get("seconds") {
         Some(text) => String::from_utf8_lossy(text).parse().unwrap_or_default(),
         None => SECONDS_DEFAULT,
@@ -65,7 +65,7 @@ async fn cpu(exchange: &RequestContext) -> Result<Vec<u8>> {
     task::spawn_blocking(encode).await.map_err(profiling_error)?
 }
 
-fn heap() -> Result<Vec<u8>> {
+fn heap_profile() -> Result<Vec<u8>> {
     let off = || HttpError::new(StatusCode::CONFLICT, "Start the node with _RJEM_MALLOC_CONF=prof:true.");
     jemalloc_pprof::PROF_CTL.as_ref().ok_or_else(off)?.blocking_lock().dump_pprof().map_err(profiling_error)
 }

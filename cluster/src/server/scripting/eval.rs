@@ -21,15 +21,17 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// The error for an unknown SHA-1.
 pub(super) const NO_SCRIPT: CommandError =
-    CommandError::text("NOSCRIPT No matching script. Please use EVAL.");
+    CommandError::from_static("NOSCRIPT No matching script. Please use EVAL.");
 
 /// Runs a script or function in its own transaction.
 pub(super) fn eval(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let found = table::find(args.at(0)).ok_or(CommandError::Syntax)?;
     let (node, config, spec) = (context.node, context.config, found.spec);
     let has_room = spec.has(flag::READ) || context.evict_if_needed();
-    let effects =
-        context.effects.take().ok_or(CommandError::text("ERR Scripts are not allowed in this context"))?;
+    let effects = context
+        .effects
+        .take()
+        .ok_or(CommandError::from_static("ERR Scripts are not allowed in this context"))?;
     let is_alone = context.session.slow_script.is_some();
     let route = match declared_slot(context, spec, &args) {
         Some(slot) if !is_alone => Route::Slot(slot),
@@ -78,10 +80,10 @@ pub fn run(
     if found.spec.name.starts_with("fcall") {
         return with_libraries(node, |libraries| {
             let unknown =
-                || libraries.failure.clone().unwrap_or(CommandError::text("ERR Function not found"));
+                || libraries.failure.clone().unwrap_or(CommandError::from_static("ERR Function not found"));
             let found = libraries.find(args.at(1)).ok_or_else(unknown)?;
             let (function, flags, name) = (found.function, Some(found.flags), found.name.clone());
-            let keys = key_count(&args, CommandError::text("ERR Bad number of keys provided"))?;
+            let keys = key_count(&args, CommandError::from_static("ERR Bad number of keys provided"))?;
             start(&mut libraries.interpreter, Code { function, name: &name, flags, keys })
         });
     }
@@ -124,7 +126,12 @@ pub(super) fn load(node: &Node, source: &[u8], stays: bool, now_ms: u64) -> Resu
 }
 
 /// Rewrites EVALSHA as EVAL if the script is cached here, since the forwarding target may not have it.
-pub fn with_source(node: &Node, spec: &CommandSpec, args: &Args<'_>, now_ms: u64) -> Option<OwnedRequest> {
+pub fn rewrite_as_eval(
+    node: &Node,
+    spec: &CommandSpec,
+    args: &Args<'_>,
+    now_ms: u64,
+) -> Option<OwnedRequest> {
     let name: &[u8] = match spec.name {
         "evalsha" => b"EVAL",
         "evalsha_ro" => b"EVAL_RO",
@@ -160,8 +167,8 @@ struct Code<'c> {
 fn key_count(args: &Args<'_>, malformed: CommandError) -> Result<usize> {
     match usize::try_from(args.int(2).map_err(|_| malformed)?) {
         Ok(keys) if keys <= args.len() - 3 => Ok(keys),
-        Ok(_) => Err(CommandError::text("ERR Number of keys can't be greater than number of args")),
-        Err(_) => Err(CommandError::text("ERR Number of keys can't be negative")),
+        Ok(_) => Err(CommandError::from_static("ERR Number of keys can't be greater than number of args")),
+        Err(_) => Err(CommandError::from_static("ERR Number of keys can't be negative")),
     }
 }
 
@@ -181,13 +188,17 @@ fn check_flags(
 ) -> Result {
     let SessionContext { node, config, .. } = context;
     if flags.has(ScriptFlags::NO_CLUSTER) && config.cluster_enabled {
-        return Err(CommandError::text("ERR Can not run script on cluster, 'no-cluster' flag is set."));
+        return Err(CommandError::from_static(
+            "ERR Can not run script on cluster, 'no-cluster' flag is set.",
+        ));
     }
     if flags.has(ScriptFlags::NO_WRITES) {
         return Ok(());
     }
     if spec.has(flag::READ) {
-        return Err(CommandError::text("ERR Can not execute a script with write flag using *_ro command."));
+        return Err(CommandError::from_static(
+            "ERR Can not execute a script with write flag using *_ro command.",
+        ));
     }
     node.check_write(config)?;
     if !has_room && !flags.has(ScriptFlags::ALLOW_OOM) {
@@ -211,7 +222,7 @@ fn call(
     context.clock.database = database;
     let mut host = ScriptHost {
         slot: declared_slot(context, spec, &args)
-            .or(running.only_slot().filter(|_| context.config.cluster_enabled)),
+            .or(running.single_slot().filter(|_| context.config.cluster_enabled)),
         is_alone: slow.is_some(),
         timer: Timer::new(name, spec.name.starts_with("fcall").then_some(args), slow, place.is_whole_request),
         request: (spec, args),
@@ -234,7 +245,7 @@ fn call(
     } else if let Err(failure) = result {
         let (error, stats) = (CommandError::owned(failure.text), &context.node.stats);
         reply.error(&error);
-        stats.record_failed_call(found.row(&args));
+        stats.record_failed_call(found.stats_row(&args));
         if !failure.is_of_command {
             stats.record_error(&error);
         }

@@ -59,7 +59,7 @@ fn add(
             return Err(error(exists(&twice)));
         }
     }
-    context.change_global(Global::Functions, |stored| {
+    context.update_global(Global::Functions, |stored| {
         let mut kept = Vec::new();
         for source in libraries::split(stored).filter(|_| policy != Policy::Flush) {
             match header::library_name(source).ok().filter(|name| names.contains(name)) {
@@ -77,7 +77,7 @@ fn add(
 
 fn load(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (last, source) = (args.len() - 1, args.at(args.len() - 1));
-    if let Some(unknown) = (2..last).find(|index| !args.is(*index, "replace")) {
+    if let Some(unknown) = (2..last).find(|index| !args.is_keyword(*index, "replace")) {
         return Err(error(format!("Unknown option given: {}", String::from_utf8_lossy(args.at(unknown)))));
     }
     let policy = if last > 2 { Policy::Replace } else { Policy::Append };
@@ -90,9 +90,9 @@ fn restore(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'
     let policy = match args.len() {
         5.. => return Err(subcommand::syntax_error("function", args.at(1))),
         3 => Policy::Append,
-        _ if args.is(3, "append") => Policy::Append,
-        _ if args.is(3, "replace") => Policy::Replace,
-        _ if args.is(3, "flush") => Policy::Flush,
+        _ if args.is_keyword(3, "append") => Policy::Append,
+        _ if args.is_keyword(3, "replace") => Policy::Replace,
+        _ if args.is_keyword(3, "flush") => Policy::Flush,
         _ => {
             return Err(error(
                 "Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.".into(),
@@ -113,7 +113,7 @@ fn dump(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) ->
 }
 
 fn delete(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    context.change_global(Global::Functions, |stored| {
+    context.update_global(Global::Functions, |stored| {
         let (gone, kept): (Vec<_>, Vec<_>) =
             libraries::split(stored).partition(|source| libraries::name(source) == Some(args.at(2)));
         if gone.is_empty() { Err(error("Library not found".into())) } else { Ok(libraries::join(&kept)) }
@@ -126,10 +126,10 @@ fn flush(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
     if args.len() > 3 {
         return Err(subcommand::syntax_error("function", args.at(1)));
     }
-    if args.len() == 3 && !args.is(2, "sync") && !args.is(2, "async") {
+    if args.len() == 3 && !args.is_keyword(2, "sync") && !args.is_keyword(2, "async") {
         return Err(error("FUNCTION FLUSH only supports SYNC|ASYNC option".into()));
     }
-    context.change_global(Global::Functions, |_| Ok(Vec::new())).map(|()| reply.ok())
+    context.update_global(Global::Functions, |_| Ok(Vec::new())).map(|()| reply.ok())
 }
 
 fn kill(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -182,7 +182,7 @@ fn describe(library: &Library, with_code: bool, reply: &mut Reply<'_>) {
 fn stats(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply.map(2);
     reply.bulk(b"running_script");
-    let slow = context.node.scripts.slow();
+    let slow = context.node.scripts.oldest_slow_script();
     match slow.as_ref().and_then(|script| Some((script, script.call.as_ref()?))) {
         Some((script, call)) => {
             reply.map(3);

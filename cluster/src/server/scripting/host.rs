@@ -15,10 +15,10 @@ use crate::server::command::{Handler, ResolvedCommand, SessionContext, inner, me
 use crate::server::monitor::Caller;
 
 const NOT_LOCAL: CommandError =
-    CommandError::text("ERR Script attempted to access a non local key in a cluster node");
+    CommandError::from_static("ERR Script attempted to access a non local key in a cluster node");
 
 const OTHER_SLOT: CommandError =
-    CommandError::text("ERR Script attempted to access keys that do not hash to the same slot");
+    CommandError::from_static("ERR Script attempted to access keys that do not hash to the same slot");
 
 /// A running script's view of the node.
 pub(super) struct ScriptHost<'h, 'c, 't> {
@@ -41,12 +41,12 @@ impl rustidocs_lua::ScriptHost for ScriptHost<'_, '_, '_> {
     fn call(&mut self, command: &ScriptCommand, protocol: Protocol, out: &mut Vec<u8>) {
         let args = Args::new(&command.request, &command.words, &command.request);
         let (node, mut reply) = (self.context.node, Reply::new(out, protocol));
-        let found =
-            table::find(args.at(0)).ok_or(CommandError::text("ERR Unknown Redis command called from script"));
+        let found = table::find(args.at(0))
+            .ok_or(CommandError::from_static("ERR Unknown Redis command called from script"));
         let admitted = found.and_then(|found| {
             self.admit(found, &args)
                 .map(|()| found)
-                .inspect_err(|_| node.stats.record_rejected_call(found.row(&args)))
+                .inspect_err(|_| node.stats.record_rejected_call(found.stats_row(&args)))
         });
         match admitted {
             Ok(found) => inner::run_instrumented(
@@ -87,17 +87,21 @@ impl ScriptHost<'_, '_, '_> {
     fn admit(&mut self, found: ResolvedCommand, args: &Args<'_>) -> Result<(), CommandError> {
         let (node, config, spec) = (self.context.node, self.context.config, found.spec);
         if !spec.accepts_arity(args.len()) {
-            return Err(CommandError::text("ERR Wrong number of args calling Redis command from script"));
+            return Err(CommandError::from_static(
+                "ERR Wrong number of args calling Redis command from script",
+            ));
         }
         let is_session = matches!(found.handler, Handler::Session(_));
         if self.timer.is_aborted() || is_session && !self.may_call(spec, args) {
-            return Err(CommandError::text("ERR This Redis command is not allowed from script"));
+            return Err(CommandError::from_static("ERR This Redis command is not allowed from script"));
         }
         access::check(node, self.context.session, found, args, Context::Lua)?;
         let writes = spec.has(flag::WRITE);
         let acts = writes || matches!(spec.name, "publish" | "spublish");
         if self.is_read_only && acts {
-            return Err(CommandError::text("ERR Write commands are not allowed from read-only scripts."));
+            return Err(CommandError::from_static(
+                "ERR Write commands are not allowed from read-only scripts.",
+            ));
         }
         let route = self.route(spec, args)?;
         self.running.lock_route(&route);
@@ -120,7 +124,7 @@ impl ScriptHost<'_, '_, '_> {
                 self.timer.check(node, config).map_err(CommandError::owned)?;
             }
             self.timer.mark_write();
-            self.running.remove_expired();
+            self.running.enable_expiration();
         } else if acts {
             self.timer.mark_side_effect();
         }
@@ -129,7 +133,7 @@ impl ScriptHost<'_, '_, '_> {
 
     /// Returns true if a connection or server command is allowed in scripts.
     fn may_call(&self, spec: &CommandSpec, args: &Args<'_>) -> bool {
-        if spec.name == "debug" && args.is(1, "protocol") {
+        if spec.name == "debug" && args.is_keyword(1, "protocol") {
             return self.context.node.scripts.may_debug.load(Ordering::Relaxed);
         }
         let is_barred = spec.flags & (flag::NO_MULTI | flag::SCRIPT | flag::ADMIN) != 0
@@ -156,7 +160,9 @@ impl ScriptHost<'_, '_, '_> {
         match route {
             Route::Slot(slot) if config.cluster_enabled => self.slot = Some(slot),
             Route::All | Route::OneByOne
-                if self.running.only_slot().is_some() || config.cluster_proxy || session.always_forwards =>
+                if self.running.single_slot().is_some()
+                    || config.cluster_proxy
+                    || session.always_forwards =>
             {
                 return Err(CommandError::owned(format!(
                     "ERR '{}' operates on all keys of a node. In cluster mode, it is only allowed \
@@ -176,7 +182,7 @@ impl ScriptHost<'_, '_, '_> {
         spec: &CommandSpec,
         args: &Args<'_>,
     ) -> Result<(), CommandError> {
-        if !self.context.node.view.is_mine(slot) && !self.is_alone && self.are_declared(spec, args) {
+        if !self.context.node.view.serves_slot(slot) && !self.is_alone && self.are_keys_declared(spec, args) {
             return Ok(());
         }
         let stored = self.context.session.database.stored_request(spec, args);
@@ -188,7 +194,7 @@ impl ScriptHost<'_, '_, '_> {
     /// Returns true if the request declared all of a command's keys, which were checked before the script
     /// started.
     #[cold]
-    fn are_declared(&self, spec: &CommandSpec, args: &Args<'_>) -> bool {
+    fn are_keys_declared(&self, spec: &CommandSpec, args: &Args<'_>) -> bool {
         let ((script, request), mut declared) = (self.request, Vec::new());
         script.keys.for_each_key(&request, &mut |index| declared.push(request.at(index)));
         let mut are_declared = self.context.session.database == self.context.clock.database;
@@ -202,7 +208,7 @@ fn non_local_error(error: CommandError) -> CommandError {
     match error {
         CommandError::CrossSlot => OTHER_SLOT,
         CommandError::Text(text) if text.starts_with("CLUSTERDOWN") => {
-            CommandError::text("ERR Script attempted to access a key while the cluster is down")
+            CommandError::from_static("ERR Script attempted to access a key while the cluster is down")
         }
         _ => NOT_LOCAL,
     }

@@ -18,7 +18,12 @@ use super::command::{CommandEntry, Handler, SessionHandler};
 use crate::command::flag::{READ, SCRIPT, STALE};
 use crate::command::{CommandGroup, KeySpec};
 
-const fn call(name: &'static str, flags: u32, since: &'static str, summary: &'static str) -> CommandEntry {
+const fn eval_command(
+    name: &'static str,
+    flags: u32,
+    since: &'static str,
+    summary: &'static str,
+) -> CommandEntry {
     const KEYS: KeySpec = KeySpec::Counted { count: 2, destination: 0 };
     CommandEntry {
         spec: CommandGroup::Scripting.spec(name, -3, flags | SCRIPT, KEYS, since, summary),
@@ -41,12 +46,12 @@ const fn container_command(
 /// This module's commands.
 #[rustfmt::skip]
 pub const COMMANDS: &[CommandEntry] = &[
-    call("eval", 0, "2.6.0", "Runs a Lua script."),
-    call("eval_ro", READ, "7.0.0", "Runs a read-only Lua script."),
-    call("evalsha", 0, "2.6.0", "Runs a cached script by its SHA-1."),
-    call("evalsha_ro", READ, "7.0.0", "Runs a cached read-only script by its SHA-1."),
-    call("fcall", 0, "7.0.0", "Calls a function."),
-    call("fcall_ro", READ, "7.0.0", "Calls a read-only function."),
+    eval_command("eval", 0, "2.6.0", "Runs a Lua script."),
+    eval_command("eval_ro", READ, "7.0.0", "Runs a read-only Lua script."),
+    eval_command("evalsha", 0, "2.6.0", "Runs a cached script by its SHA-1."),
+    eval_command("evalsha_ro", READ, "7.0.0", "Runs a cached read-only script by its SHA-1."),
+    eval_command("fcall", 0, "7.0.0", "Calls a function."),
+    eval_command("fcall_ro", READ, "7.0.0", "Calls a read-only function."),
     container_command("script", "2.6.0", "Manages scripts.", script::script),
     container_command("function", "7.0.0", "Manages function libraries.", function::function),
 ];

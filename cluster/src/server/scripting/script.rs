@@ -28,8 +28,8 @@ fn exists(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 }
 
 fn flush(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    if args.len() > 3 || args.len() == 3 && !args.is(2, "sync") && !args.is(2, "async") {
-        return Err(CommandError::text("ERR SCRIPT FLUSH only support SYNC|ASYNC option"));
+    if args.len() > 3 || args.len() == 3 && !args.is_keyword(2, "sync") && !args.is_keyword(2, "async") {
+        return Err(CommandError::from_static("ERR SCRIPT FLUSH only support SYNC|ASYNC option"));
     }
     context.node.scripts.flush();
     reply.ok();

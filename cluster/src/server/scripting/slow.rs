@@ -94,7 +94,7 @@ impl<'t> Timer<'t> {
     pub(super) fn check(&mut self, node: &Arc<Node>, config: &Config) -> Result<(), String> {
         let now = Instant::now();
         let began = *self.began.get_or_insert(now);
-        if self.ended.is_none() && (self.slow.is_some() || now - began >= SLOW.min(busy_after(config))) {
+        if self.ended.is_none() && (self.slow.is_some() || now - began >= SLOW.min(busy_threshold(config))) {
             self.ended = self.abort_reason(node, began);
         }
         self.ended.clone().map_or(Ok(()), Err)
@@ -134,7 +134,7 @@ impl<'t> Timer<'t> {
 }
 
 /// The delay before other clients get BUSY. A setting of 0 disables this.
-fn busy_after(config: &Config) -> Duration {
+fn busy_threshold(config: &Config) -> Duration {
     if config.busy_reply_ms == 0 { TIME_MAX } else { Duration::from_millis(config.busy_reply_ms) }
 }
 
@@ -161,8 +161,8 @@ pub fn blocked_until(
         return Ok(None);
     }
     // The script may have finished since the batch started. If so, the request runs in a new batch.
-    let Some(script) = node.scripts.slow() else { return Ok(Some(Instant::now())) };
-    let until = script.began + busy_after(config);
+    let Some(script) = node.scripts.oldest_slow_script() else { return Ok(Some(Instant::now())) };
+    let until = script.began + busy_threshold(config);
     if Instant::now() < until { Ok(Some(until)) } else { Err(busy_error(&script)) }
 }
 
@@ -172,8 +172,10 @@ pub fn blocked_until(
 ///
 /// Fails if no slow script of the given kind is running, or if the script has already performed a write.
 pub(super) fn kill(node: &Node, is_function: bool) -> Result<(), CommandError> {
-    let script =
-        node.scripts.slow().ok_or(CommandError::text("NOTBUSY No scripts in execution right now."))?;
+    let script = node
+        .scripts
+        .oldest_slow_script()
+        .ok_or(CommandError::from_static("NOTBUSY No scripts in execution right now."))?;
     if script.has_written.load(Ordering::SeqCst) {
         return Err(CommandError::owned(format!(
             "UNKILLABLE Sorry the script already executed write commands against the dataset. It will be \

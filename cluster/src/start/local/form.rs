@@ -23,12 +23,12 @@ const MEET_AGAIN_MS: u64 = 2_000;
 
 /// Forms the cluster and reports success once the cluster state is `ok` on every node. The nodes listed after
 /// the primaries are assigned to them as replicas, round-robin.
-pub async fn form(nodes: &[RunningNode], primaries: usize) {
+pub async fn form_cluster(nodes: &[RunningNode], primaries: usize) {
     let buses: Vec<Arc<Bus>> = nodes.iter().filter_map(|running| running.node().bus.clone()).collect();
     if let Err(why) = assign_slots(&buses[..primaries.min(buses.len())]) {
         return tracing::error!(why, "cannot create the cluster: failed to write nodes.conf");
     }
-    let ip = nodes.first().map_or(IpAddr::V4(Ipv4Addr::LOCALHOST), ip_of);
+    let ip = nodes.first().map_or(IpAddr::V4(Ipv4Addr::LOCALHOST), node_ip);
     let mut meet_at = Instant::now();
     while !is_formed(&buses) {
         if Instant::now() >= meet_at {
@@ -114,7 +114,7 @@ fn is_formed(buses: &[Arc<Bus>]) -> bool {
 }
 
 /// The IP that local nodes use to reach each other: their first listen address.
-fn ip_of(running: &RunningNode) -> IpAddr {
+fn node_ip(running: &RunningNode) -> IpAddr {
     let config = running.node().config();
     let listened = config.bind.iter().find_map(|host| host.trim_start_matches('-').parse::<IpAddr>().ok());
     listened.filter(|ip| !ip.is_unspecified()).unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST))

@@ -38,7 +38,7 @@ pub(super) fn render(topology: &Topology) -> String {
             let _ = write!(text, "{}{candidate}:{epoch}", if at == 0 { " votes " } else { "," });
         }
         if let Some(InSyncSet { term, version, copies }) = &shard.recorded {
-            let _ = write!(text, " inSync {term} {version} {}", render_copies(copies));
+            let _ = write!(text, " inSync {term} {version} {}", render_copy_ids(copies));
         }
         text.push('\n');
     }
@@ -53,13 +53,13 @@ pub(super) fn render(topology: &Topology) -> String {
             text,
             "office term {} store {store} inForce {version} {}",
             state.term,
-            render_copies(copies)
+            render_copy_ids(copies)
         );
         if let Some(InSyncSet { version, copies, .. }) = &state.pending {
-            let _ = write!(text, " proposed {version} {}", render_copies(copies));
+            let _ = write!(text, " proposed {version} {}", render_copy_ids(copies));
         }
         if !state.inherited.is_empty() {
-            let _ = write!(text, " inherited {}", render_copies(&state.inherited));
+            let _ = write!(text, " inherited {}", render_copy_ids(&state.inherited));
         }
         if state.resigned {
             text.push_str(" resigned");
@@ -69,7 +69,7 @@ pub(super) fn render(topology: &Topology) -> String {
     text
 }
 
-fn render_copies(copies: &BTreeSet<CopyId>) -> String {
+fn render_copy_ids(copies: &BTreeSet<CopyId>) -> String {
     if copies.is_empty() {
         return "-".to_owned();
     }
@@ -94,7 +94,7 @@ pub fn render_transfers(transfers: &Transfers, moves: &SlotMoves) -> String {
 ///
 /// # Errors
 /// Fails if the tokens are not in the format written by [`render_transfers`].
-pub fn parse_moves(words: &[&str]) -> Result<SlotMoves, &'static str> {
+pub fn parse_migrations(words: &[&str]) -> Result<SlotMoves, &'static str> {
     let mut moves = SlotMoves::default();
     words.iter().try_for_each(|word| moves.read(word))?;
     if moves.importing.is_empty() {
@@ -168,7 +168,7 @@ pub(super) fn parse_primary_state(words: &[&str]) -> Result<PrimaryState, &'stat
                 rest
             }
             ["inherited", copies, rest @ ..] => {
-                state.inherited = parse_list(copies)?;
+                state.inherited = parse_copy_ids(copies)?;
                 rest
             }
             ["resigned", rest @ ..] => {
@@ -182,10 +182,10 @@ pub(super) fn parse_primary_state(words: &[&str]) -> Result<PrimaryState, &'stat
 
 fn parse_in_sync_set(term: Epoch, version: &str, copies: &str) -> Result<InSyncSet, &'static str> {
     let version = version.parse().map_err(|_| "invalid in-sync set version")?;
-    Ok(InSyncSet { term, version, copies: parse_list(copies)? })
+    Ok(InSyncSet { term, version, copies: parse_copy_ids(copies)? })
 }
 
-fn parse_list(words: &str) -> Result<BTreeSet<CopyId>, &'static str> {
+fn parse_copy_ids(words: &str) -> Result<BTreeSet<CopyId>, &'static str> {
     if words == "-" {
         return Ok(BTreeSet::new());
     }

@@ -143,7 +143,7 @@ impl NodesConf {
     }
 
     /// Writes `text` without syncing. The write survives a process crash. It also survives a machine crash
-    /// once the record returned by [`NodesConf::unsynced`] has been synced.
+    /// once the record returned by [`NodesConf::unsynced_record`] has been synced.
     ///
     /// # Errors
     /// Fails on an I/O error. The old contents remain valid.
@@ -152,7 +152,7 @@ impl NodesConf {
     }
 
     /// The last record, if it is not known to be synced.
-    pub fn unsynced(&self) -> Option<UnsyncedRecord> {
+    pub fn unsynced_record(&self) -> Option<UnsyncedRecord> {
         let end = self.end.as_ref().filter(|_| self.durable < self.texts)?;
         Some(UnsyncedRecord { journal: Arc::clone(&end.journal), text: self.texts })
     }
@@ -270,12 +270,12 @@ pub fn load(path: &Path) -> Result<Option<Topology>, LoadError> {
     if text.is_empty() {
         return Ok(None);
     }
-    let (text, base) = split_base(&text);
+    let (text, base) = split_journal_number(&text);
     let bytes = match base {
         Some(_) => read_journal(&journal_path(path))?,
         None => Vec::new(),
     };
-    let newest = journal::last(&bytes, base.unwrap_or_default())
+    let newest = journal::last_record(&bytes, base.unwrap_or_default())
         .map_err(|CorruptRecord(offset)| LoadError::Journal { path: journal_path(path), offset })?;
     parse(newest.unwrap_or(text))
         .map(Some)
@@ -284,7 +284,7 @@ pub fn load(path: &Path) -> Result<Option<Topology>, LoadError> {
 
 /// Splits off the last line, returning the preceding text and the journal number. Redis files and truncated
 /// files have no number.
-fn split_base(text: &str) -> (&str, Option<u64>) {
+fn split_journal_number(text: &str) -> (&str, Option<u64>) {
     let begin = text.trim_end_matches('\n').rfind('\n').map_or(0, |end| end + 1);
     let number = text[begin..].trim_end().strip_prefix(BASE).and_then(|word| word.strip_prefix(' '));
     match number.and_then(|word| u64::from_str_radix(word, 16).ok()) {
@@ -370,7 +370,7 @@ mod tests {
 
     /// Returns file contents with the given current epoch, which is much higher than the epochs of the three
     /// test nodes.
-    fn text(epoch: u64) -> String {
+    fn contents_with_epoch(epoch: u64) -> String {
         let mut topology = three_nodes();
         topology.current_epoch = Epoch(epoch);
         render(&topology, WallClock { started_unix_ms: 0 })
@@ -382,7 +382,7 @@ mod tests {
         assert!(load(&folder.file()).unwrap().is_none());
         let mut conf = NodesConf::new(folder.file());
         for epoch in 100..400 {
-            conf.save(&text(epoch)).unwrap();
+            conf.save(&contents_with_epoch(epoch)).unwrap();
             assert_eq!(folder.epoch(), epoch);
         }
         let itself = fs::read_to_string(folder.file()).unwrap();
@@ -393,11 +393,11 @@ mod tests {
     fn checkpoint_writes_main_file() {
         let folder = TestDir::new("checkpoint");
         let mut conf = NodesConf::new(folder.file());
-        conf.save(&text(100)).unwrap();
+        conf.save(&contents_with_epoch(100)).unwrap();
         assert!(conf.is_checkpointed());
-        conf.save(&text(101)).unwrap();
+        conf.save(&contents_with_epoch(101)).unwrap();
         assert!(!conf.is_checkpointed());
-        conf.checkpoint(&text(102)).unwrap();
+        conf.checkpoint(&contents_with_epoch(102)).unwrap();
         assert!(conf.is_checkpointed());
         assert!(fs::read_to_string(folder.file()).unwrap().contains("currentEpoch 102 "));
         assert_eq!(folder.epoch(), 102);
@@ -407,40 +407,40 @@ mod tests {
     fn saved_config_survives_crashes() {
         let folder = TestDir::new("unsynced");
         let mut conf = NodesConf::new(folder.file());
-        conf.save(&text(100)).unwrap();
-        assert!(conf.unsynced().is_none());
-        conf.write(&text(101)).unwrap();
+        conf.save(&contents_with_epoch(100)).unwrap();
+        assert!(conf.unsynced_record().is_none());
+        conf.write(&contents_with_epoch(101)).unwrap();
         assert_eq!((folder.epoch(), conf.written_versions() - conf.durable_versions()), (101, 1));
-        let unsynced = conf.unsynced().unwrap();
+        let unsynced = conf.unsynced_record().unwrap();
         unsynced.sync().unwrap();
         conf.mark_synced(&unsynced);
-        assert!(conf.unsynced().is_none() && conf.durable_versions() == conf.written_versions());
+        assert!(conf.unsynced_record().is_none() && conf.durable_versions() == conf.written_versions());
         // A save also syncs all earlier writes.
-        conf.write(&text(102)).unwrap();
-        conf.save(&text(103)).unwrap();
-        assert!(conf.unsynced().is_none() && conf.durable_versions() == conf.written_versions());
+        conf.write(&contents_with_epoch(102)).unwrap();
+        conf.save(&contents_with_epoch(103)).unwrap();
+        assert!(conf.unsynced_record().is_none() && conf.durable_versions() == conf.written_versions());
         // Replacing the file also makes all earlier writes durable, and a stale sync does not undo that.
-        conf.write(&text(104)).unwrap();
-        let unsynced = conf.unsynced().unwrap();
-        conf.checkpoint(&text(104)).unwrap();
+        conf.write(&contents_with_epoch(104)).unwrap();
+        let unsynced = conf.unsynced_record().unwrap();
+        conf.checkpoint(&contents_with_epoch(104)).unwrap();
         conf.mark_synced(&unsynced);
-        assert!(conf.unsynced().is_none() && conf.durable_versions() == conf.written_versions());
+        assert!(conf.unsynced_record().is_none() && conf.durable_versions() == conf.written_versions());
     }
 
     #[test]
     fn never_appends_after_unsynced_record() {
         let folder = TestDir::new("behind");
         let mut conf = NodesConf::new(folder.file());
-        conf.save(&text(100)).unwrap();
+        conf.save(&contents_with_epoch(100)).unwrap();
         for way in [NodesConf::save, NodesConf::write] {
-            conf.write(&text(101)).unwrap();
+            conf.write(&contents_with_epoch(101)).unwrap();
             let before = fs::read(folder.journal()).unwrap();
             // Another caller's fsync fails.
-            *conf.unsynced().unwrap().journal.synced.lock() = SyncState::Failed;
-            way(&mut conf, &text(102)).unwrap();
+            *conf.unsynced_record().unwrap().journal.synced.lock() = SyncState::Failed;
+            way(&mut conf, &contents_with_epoch(102)).unwrap();
             assert!(fs::read_to_string(folder.file()).unwrap().contains("currentEpoch 102 "));
             assert_ne!(fs::read(folder.journal()).unwrap(), before, "the journal is a new one");
-            assert!(conf.unsynced().is_none());
+            assert!(conf.unsynced_record().is_none());
         }
     }
 
@@ -448,17 +448,17 @@ mod tests {
     fn records_from_before_checkpoint_are_ignored() {
         let folder = TestDir::new("replaced");
         let mut conf = NodesConf::new(folder.file());
-        conf.save(&text(100)).unwrap();
-        conf.save(&text(200)).unwrap();
+        conf.save(&contents_with_epoch(100)).unwrap();
+        conf.save(&contents_with_epoch(200)).unwrap();
         let old = fs::read(folder.journal()).unwrap();
         // A crash right after the replacement leaves the journal as it was.
-        conf.checkpoint(&text(150)).unwrap();
+        conf.checkpoint(&contents_with_epoch(150)).unwrap();
         assert_eq!(fs::read(folder.journal()).unwrap(), old);
         assert_eq!(folder.epoch(), 150);
         // An operator deletes the file to reset the node, but leaves the journal.
         fs::remove_file(folder.file()).unwrap();
         assert!(load(&folder.file()).unwrap().is_none());
-        NodesConf::new(folder.file()).save(&text(101)).unwrap();
+        NodesConf::new(folder.file()).save(&contents_with_epoch(101)).unwrap();
         fs::write(folder.journal(), old).unwrap();
         assert_eq!(folder.epoch(), 101);
     }
@@ -468,7 +468,7 @@ mod tests {
         let folder = TestDir::new("torn");
         let mut conf = NodesConf::new(folder.file());
         for epoch in 100..104 {
-            conf.save(&text(epoch)).unwrap();
+            conf.save(&contents_with_epoch(epoch)).unwrap();
         }
         let whole = fs::read(folder.journal()).unwrap();
         let record = whole[1..].windows(8).position(|bytes| bytes == b"nodeconf").unwrap() + 1;
@@ -489,7 +489,7 @@ mod tests {
         fs::create_dir(folder.journal()).unwrap();
         let mut conf = NodesConf::new(folder.file());
         for epoch in 100..103 {
-            conf.save(&text(epoch)).unwrap();
+            conf.save(&contents_with_epoch(epoch)).unwrap();
             assert!(fs::read_to_string(folder.file()).unwrap().contains(&format!("currentEpoch {epoch} ")));
         }
     }
@@ -497,7 +497,7 @@ mod tests {
     #[test]
     fn loads_redis_file_without_journal_number() {
         let folder = TestDir::new("redis");
-        fs::write(folder.file(), text(100)).unwrap();
+        fs::write(folder.file(), contents_with_epoch(100)).unwrap();
         assert_eq!(folder.epoch(), 100);
     }
 

@@ -61,7 +61,7 @@ pub fn encode(position: RecordPosition, text: &str) -> Option<Vec<u8>> {
 ///
 /// # Errors
 /// Returns the byte offset of the corrupt record if any record but the last is corrupt.
-pub fn last(journal: &[u8], base: u64) -> Result<Option<&str>, CorruptRecord> {
+pub fn last_record(journal: &[u8], base: u64) -> Result<Option<&str>, CorruptRecord> {
     let (mut last, mut at, mut number) = (None, 0, 0);
     while let Some((text, bytes)) =
         decode(&journal[at..], |position| position == RecordPosition { base, number })
@@ -127,31 +127,31 @@ mod tests {
 
     #[test]
     fn empty_journal_has_no_records() {
-        assert_eq!(last(&[], BASE_NUMBER), Ok(None));
-        assert_eq!(last(&[0; 3 * SECTOR_BYTES], BASE_NUMBER), Ok(None));
+        assert_eq!(last_record(&[], BASE_NUMBER), Ok(None));
+        assert_eq!(last_record(&[0; 3 * SECTOR_BYTES], BASE_NUMBER), Ok(None));
     }
 
     #[test]
     fn records_with_a_different_journal_number_are_ignored() {
         let mut bytes = journal(&["old".into(), "older".into(), "oldest".into()]);
-        assert_eq!(last(&bytes, BASE_NUMBER + 1), Ok(None));
+        assert_eq!(last_record(&bytes, BASE_NUMBER + 1), Ok(None));
         let new = encode(RecordPosition { base: BASE_NUMBER + 1, number: 0 }, "new").unwrap();
         bytes[..new.len()].copy_from_slice(&new);
-        assert_eq!(last(&bytes, BASE_NUMBER + 1), Ok(Some("new")));
+        assert_eq!(last_record(&bytes, BASE_NUMBER + 1), Ok(Some("new")));
     }
 
     #[test]
     fn gap_between_records_is_reported_as_corruption() {
         let mut bytes = journal(&["one".into(), "two".into(), "three".into()]);
         bytes[SECTOR_BYTES..2 * SECTOR_BYTES].fill(0);
-        assert_eq!(last(&bytes, BASE_NUMBER), Err(CorruptRecord(SECTOR_BYTES)));
+        assert_eq!(last_record(&bytes, BASE_NUMBER), Err(CorruptRecord(SECTOR_BYTES)));
     }
 
     proptest! {
         #[test]
         fn last_record_wins(texts in texts(1)) {
             let bytes = journal(&texts);
-            prop_assert_eq!(last(&bytes, BASE_NUMBER), Ok(texts.last().map(String::as_str)));
+            prop_assert_eq!(last_record(&bytes, BASE_NUMBER), Ok(texts.last().map(String::as_str)));
         }
 
         #[test]
@@ -163,7 +163,7 @@ mod tests {
             let cut = whole + torn.index(end - whole);
             bytes[cut..end].iter_mut().for_each(|byte| *byte = !*byte);
             let before = texts.len().checked_sub(2).map(|last| texts[last].as_str());
-            prop_assert_eq!(last(&bytes, BASE_NUMBER), Ok(before));
+            prop_assert_eq!(last_record(&bytes, BASE_NUMBER), Ok(before));
         }
 
         #[test]
@@ -181,7 +181,7 @@ mod tests {
             let hit = place.index(texts.len() - 1);
             let at = ends[hit] + place.index(HEAD_BYTES + texts[hit].len());
             bytes[at] ^= 1_u8 << bit;
-            prop_assert_eq!(last(&bytes, BASE_NUMBER), Err(CorruptRecord(ends[hit])));
+            prop_assert_eq!(last_record(&bytes, BASE_NUMBER), Err(CorruptRecord(ends[hit])));
         }
 
         #[test]
@@ -197,7 +197,7 @@ mod tests {
                     head[LENGTH].copy_from_slice(&length.to_le_bytes());
                 }
             }
-            let _read = last(&bytes, BASE_NUMBER);
+            let _read = last_record(&bytes, BASE_NUMBER);
         }
     }
 }

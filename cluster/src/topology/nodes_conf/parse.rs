@@ -67,7 +67,7 @@ pub fn parse(text: &str) -> Result<Topology, ParseNodesConfError> {
                     return Err(at_line("duplicate transfer, or too many transfers"));
                 }
             }
-            ["moves", words @ ..] => moves = extensions::parse_moves(words).map_err(at_line)?,
+            ["moves", words @ ..] => moves = extensions::parse_migrations(words).map_err(at_line)?,
             ["office", words @ ..] => {
                 if state.replace(extensions::parse_primary_state(words).map_err(at_line)?).is_some() {
                     return Err(at_line("duplicate primary state line"));
@@ -78,7 +78,7 @@ pub fn parse(text: &str) -> Result<Topology, ParseNodesConfError> {
         }
     }
     let (current_epoch, last_vote_epoch) = epochs.ok_or(ParseNodesConfError::Whole("missing vars line"))?;
-    let mut topology = assemble(nodes)?;
+    let mut topology = build_topology(nodes)?;
     topology.last_vote_epoch = last_vote_epoch;
     topology.current_epoch = current_epoch;
     topology.current_epoch = topology.highest_epoch();
@@ -94,7 +94,7 @@ pub fn parse(text: &str) -> Result<Topology, ParseNodesConfError> {
     Ok(topology)
 }
 
-fn assemble(nodes: Vec<ParsedNode>) -> Result<Topology, ParseNodesConfError> {
+fn build_topology(nodes: Vec<ParsedNode>) -> Result<Topology, ParseNodesConfError> {
     if nodes.len() > CLUSTER_NODES_MAX {
         return Err(ParseNodesConfError::Whole("too many nodes in the cluster"));
     }
@@ -254,7 +254,7 @@ vars currentEpoch 3 lastVoteEpoch 0
     fn parses_redis_file() {
         let topology = parse(OF_REDIS).unwrap();
         assert_eq!(topology.me().slots().ranges(), vec![0..=5460]);
-        assert_eq!((topology.len(), topology.size(), topology.current_epoch), (3, 3, Epoch(3)));
+        assert_eq!((topology.len(), topology.voter_count(), topology.current_epoch), (3, 3, Epoch(3)));
         assert_eq!(topology.unassigned().ranges(), vec![10_921..=10_921]);
         let suspect = topology.members().find(|m| m.address.is_none()).unwrap();
         assert_eq!((suspect.health, suspect.config_epoch), (Health::Suspected, Epoch(2)));
@@ -294,7 +294,7 @@ vars currentEpoch 3 lastVoteEpoch 0
         let topology = parse(&OF_REDIS.replacen("vars", line, 1)).unwrap();
         let replicas: Vec<_> = topology.replicas(topology.my_id()).map(|m| m.id.to_string()).collect();
         assert_eq!(replicas, ["07c37dfeb235213a872192d90877d0cd55635b91"]);
-        assert_eq!((topology.len(), topology.size()), (4, 3));
+        assert_eq!((topology.len(), topology.voter_count()), (4, 3));
         let text = render(&topology, CLOCK);
         assert_eq!(render(&parse(&text).unwrap(), CLOCK), text);
         assert!(text.contains("41004@51004,,shard-id=35937b1015e794f960f6be191a41f5e16e4ef87a slave 35937b1015e794f960f6be191a41f5e16e4ef87a "), "{text}");

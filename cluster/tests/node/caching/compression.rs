@@ -15,7 +15,7 @@ const COMMANDS: &str = "SET K V|SET K V|SET K V GET|SET K V KEEPTTL|SET K V EXAT
     |LCS K K LEN|DIGEST K|SET K V IFEQ V|DELIFEQ K V|DUMP K|COPY K K REPLACE|RENAME K K|PERSIST K\
     |EXPIREAT K 4000000000|OBJECT ENCODING K|DEBUG DIGEST";
 
-fn usage(client: &mut RawClient, key: &str) -> usize {
+fn memory_usage(client: &mut RawClient, key: &str) -> usize {
     client.cmd(&format!("MEMORY USAGE {key}"))[1..].parse().unwrap()
 }
 
@@ -54,20 +54,22 @@ fn large_values_stay_compressed_after_restart() {
     let replica = TestServer::start(&["--appendonly", "yes", "--replicaof", "127.0.0.1", &primary]);
     let (mut client, long) = (server.connect(), "flight ".repeat(10_000));
     client.call_all(&[["SET", "base", &long], ["SET", "short", &long[..199]]]);
-    assert!(usage(&mut client, "base") < 1_000 && usage(&mut client, "short") > 199);
+    assert!(memory_usage(&mut client, "base") < 1_000 && memory_usage(&mut client, "short") > 199);
     // `used_memory` includes log data that is not yet written.
-    assert!(server.number("memory", "used_memory_dataset") < 2_000);
+    assert!(server.info_number("memory", "used_memory_dataset") < 2_000);
     wait::until("the replica has it", || replica.connect().call(&["GET", "base"]).text == long.as_bytes());
-    assert!(usage(&mut replica.connect(), "base") >= long.len());
+    assert!(memory_usage(&mut replica.connect(), "base") >= long.len());
 
     client.cmd("BGREWRITEAOF");
-    wait::until("it is in a base", || server.number("persistence", "aof_base_size") >= long.len() as u64);
+    wait::until("it is in a base", || {
+        server.info_number("persistence", "aof_base_size") >= long.len() as u64
+    });
     client.call_all(&[&["SET", "log", &long][..], &["WAITAOF", "1", "0", "0"]]);
     server.node.kill();
     server.node.start();
     let mut client = server.connect();
     for key in ["base", "log"] {
-        assert!(usage(&mut client, key) < 1_000, "{key}");
+        assert!(memory_usage(&mut client, key) < 1_000, "{key}");
         assert!(client.call(&["GET", key]).text == long.as_bytes(), "{key}");
     }
 }

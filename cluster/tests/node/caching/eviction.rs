@@ -52,7 +52,7 @@ fn noeviction_rejects_writes_instead_of_evicting() {
     assert_eq!(client.cmd("MULTI"), "+OK");
     assert_eq!(client.cmd("SET other v"), oom);
     assert_eq!(client.cmd("EXEC"), "-EXECABORT Transaction discarded because of previous errors.");
-    assert_eq!(server.number("stats", "evicted_keys"), 0);
+    assert_eq!(server.info_number("stats", "evicted_keys"), 0);
     for number in 0..2_000 {
         assert_eq!(client.cmd(&format!("DEL k{number}")), ":1");
     }
@@ -74,9 +74,9 @@ fn eviction_keeps_memory_near_limit_without_rejecting_writes() {
         let mut client = server.connect();
         let more: &[&str] = if policy.starts_with("volatile") { &["EX", "10000"] } else { &[] };
         assert_eq!(fill(&mut client, "k", 20_000, more), 0, "{policy}");
-        let used = server.number("memory", "used_memory");
+        let used = server.info_number("memory", "used_memory");
         assert!((1_000_000..2_300_000).contains(&used), "{policy}: {used} bytes");
-        let (size, evicted) = (client.cmd("DBSIZE"), server.number("stats", "evicted_keys"));
+        let (size, evicted) = (client.cmd("DBSIZE"), server.info_number("stats", "evicted_keys"));
         assert_eq!(size, format!(":{}", 20_000 - evicted), "{policy}");
         assert!(evicted > 8_000, "{policy}: {evicted}");
     }
@@ -187,10 +187,10 @@ fn lowering_maxmemory_evicts_keys_immediately() {
     let mut client = server.connect();
     fill(&mut client, "k", 5_000, &[]);
     assert_eq!(client.cmd("CONFIG SET maxmemory 500000"), "+OK");
-    assert!(server.number("stats", "evicted_keys") > 0);
+    assert!(server.info_number("stats", "evicted_keys") > 0);
     rustidocs_runtime::testing::wait::until("there is room", || {
         client.cmd("SET k0 v");
-        server.number("memory", "used_memory") < 600_000
+        server.info_number("memory", "used_memory") < 600_000
     });
     let size = client.cmd("DBSIZE");
     assert_eq!(client.cmd("WAITAOF 1 0 0"), "*[:1, :0]");

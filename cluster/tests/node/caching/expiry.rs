@@ -41,7 +41,7 @@ fn expired_key_is_reclaimed_regardless_of_how_ttl_was_set() {
     assert_eq!(client.cmd("SET over w PX 50"), "+OK");
     assert_eq!(client.cmd("SET k w PX 50"), "+OK");
     wait_for_size(&mut client, 0);
-    assert_eq!(server.number("stats", "expired_keys"), 14);
+    assert_eq!(server.info_number("stats", "expired_keys"), 14);
 }
 
 #[test]

@@ -5,7 +5,7 @@ use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::wait;
 use shared::slot::Slot;
 
-use crate::clustering::proxy::{raw, tag_at, with_replicas};
+use crate::clustering::proxy::{cluster_with_replicas, raw_client, tag_in_shard};
 use crate::connections::http::Http;
 use crate::resharding::manual::id;
 use crate::support::raw::RawClient;
@@ -54,13 +54,13 @@ fn deletes_only_matching_keys() {
 
 #[test]
 fn cluster_wide_invalidation_survives_primary_crash() {
-    let mut cluster = with_replicas();
-    let mut client = raw(cluster.node(3));
+    let mut cluster = cluster_with_replicas();
+    let mut client = raw_client(cluster.node(3));
     fill(&mut client, "old:", 1_000);
     fill(&mut client, "new:", 10);
     assert_eq!(client.cmd("WAITAOF 1 1 0"), "*[:1, :1]");
     // Without the pause, the second shard could finish before its primary is killed.
-    assert_eq!(raw(cluster.node(1)).cmd("CLIENT PAUSE 60000 WRITE"), "+OK");
+    assert_eq!(raw_client(cluster.node(1)).cmd("CLIENT PAUSE 60000 WRITE"), "+OK");
     let id = start(&mut client, "old:*");
     wait_for_status(&mut client, &id, "$running");
     cluster.node_mut(1).kill();
@@ -74,10 +74,10 @@ fn cluster_wide_invalidation_survives_primary_crash() {
 #[test]
 fn invalidates_every_key_in_migrating_slot() {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &["--appendonly", "no"]);
-    let tag = tag_at(&cluster, 2);
+    let tag = tag_in_shard(&cluster, 2);
     let (slot, port) = (Slot::for_key(tag.as_bytes()), cluster.node(0).port());
-    let [source_id, target_id] = [2, 0].map(|node| id(&mut cluster.node(node).wire()));
-    let [mut source, mut target, mut client] = [2, 0, 1].map(|node| raw(cluster.node(node)));
+    let [source_id, target_id] = [2, 0].map(|node| id(&mut cluster.node(node).connect()));
+    let [mut source, mut target, mut client] = [2, 0, 1].map(|node| raw_client(cluster.node(node)));
     fill(&mut source, &format!("{{{tag}}}"), 2);
     assert_eq!(target.cmd(&format!("CLUSTER SETSLOT {slot} IMPORTING {source_id}")), "+OK");
     assert_eq!(source.cmd(&format!("CLUSTER SETSLOT {slot} MIGRATING {target_id}")), "+OK");

@@ -4,7 +4,7 @@ use rustidocs_runtime::client::{Client, Command, NearCache};
 use rustidocs_runtime::testing::{TestDir, TestNode, wait};
 use rustidocs_runtime::time::{Duration, timeout};
 
-use crate::clustering::proxy::tag_at;
+use crate::clustering::proxy::tag_in_shard;
 use crate::support::server::TestServer;
 
 fn run(url: &str, test: impl AsyncFnOnce(Client, NearCache)) {
@@ -35,7 +35,7 @@ async fn warm(cache: &NearCache, key: &str) {
 #[test]
 fn cached_values_are_never_stale_after_sync() {
     let (folder, ours) = (TestDir::new("near"), TestServer::start(&["--io-threads", "2"]));
-    let redis = TestNode::redis(folder.path(), &[]);
+    let redis = TestNode::start_redis(folder.path(), &[]);
     for node in [&ours.node, &redis] {
         run(&node.url(), async |client, cache| {
             assert_eq!(get(&cache, "k").await, "missing");
@@ -47,10 +47,10 @@ fn cached_values_are_never_stale_after_sync() {
             }
             warm(&cache, "k").await;
             // This blocks the only thread, so the push is still in the socket when `sync` begins.
-            node.wire().call(&["FLUSHALL"]);
+            node.connect().call(&["FLUSHALL"]);
             cache.sync().await;
             assert_eq!(get(&cache, "k").await, "missing");
-            node.wire().call(&["RPUSH", "list", "a"]);
+            node.connect().call(&["RPUSH", "list", "a"]);
             assert!(cache.get("list").await.unwrap_err().to_string().starts_with("WRONGTYPE"));
         });
     }
@@ -81,8 +81,8 @@ fn cache_is_bypassed_when_node_is_unreachable() {
 
 #[test]
 fn cache_keeps_working_after_failover() {
-    let mut cluster = crate::clustering::proxy::with_replicas();
-    let key = tag_at(&cluster, 1);
+    let mut cluster = crate::clustering::proxy::cluster_with_replicas();
+    let key = tag_in_shard(&cluster, 1);
     run(&cluster.url(), async |client, cache| {
         set(&client, &key, "old").await;
         warm(&cache, &key).await;

@@ -5,7 +5,7 @@ use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::wait;
 use shared::slot::Slot;
 
-use crate::clustering::proxy::{OPTIONS, raw, tag_at};
+use crate::clustering::proxy::{OPTIONS, raw_client, tag_in_shard};
 use crate::commands::databases::check;
 use crate::conformance::scripts::assert_matches_redis;
 use crate::replication::{primary, replica_of, wait_in_sync};
@@ -56,7 +56,7 @@ fn push_messages_match_redis() {
 fn expired_evicted_and_modified_keys_are_invalidated() {
     let server = TestServer::start(&["--maxmemory-policy", "allkeys-random"]);
     let (mut client, mut other) = (tracking_client(server.node.port()), server.connect());
-    assert_eq!(server.number("clients", "tracking_clients"), 1);
+    assert_eq!(server.info_number("clients", "tracking_clients"), 1);
     client.call_all(&[&["SET", "k", "v", "PX", "200"][..], &["GET", "k"]]);
     assert_invalidated(&mut client, "k");
     client.cmd("GET k");
@@ -139,7 +139,7 @@ fn noloop_suppresses_invalidations_only_for_own_writes() {
     other.cmd("SET k w");
     assert_invalidated(&mut client, "k");
     other.send_line("BLMOVE from to LEFT LEFT 0");
-    wait::until("it waits", || server.number("clients", "blocked_clients") == 1);
+    wait::until("it waits", || server.info_number("clients", "blocked_clients") == 1);
     assert_eq!(client.cmd("LPUSH from x"), ":1");
     assert_invalidated(&mut client, "to");
 }
@@ -160,9 +160,9 @@ fn subscriber_receives_redirected_invalidations() {
         lines.iter().for_each(|line| drop(client.cmd(line)));
         assert_eq!(format!("{:?}", subscriber.read()), format!("*[$message, $__redis__:invalidate, {keys}]"));
     }
-    wait::until("the table has shrunk", || server.number("stats", "tracking_total_keys") == 2);
+    wait::until("the table has shrunk", || server.info_number("stats", "tracking_total_keys") == 2);
     assert_eq!(client.cmd(&format!("CLIENT KILL ID {}", &id[1..])), ":1");
-    wait::until("the subscriber is gone", || server.number("clients", "pubsub_clients") == 0);
+    wait::until("the subscriber is gone", || server.info_number("clients", "pubsub_clients") == 0);
     client.cmd("SET {t}b v");
     assert_eq!(format!("{:?}", client.read()), format!(">[$tracking-redir-broken, {id}]"));
     assert!(client.cmd("CLIENT TRACKINGINFO").contains("broken_redirect"));
@@ -196,12 +196,15 @@ fn reset_disables_tracking() {
 #[test]
 fn losing_a_slot_invalidates_its_keys() {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &OPTIONS);
-    let key = tag_at(&cluster, 0);
+    let key = tag_in_shard(&cluster, 0);
     let mut client = tracking_client(cluster.node(0).port());
     assert_eq!(client.cmd(&format!("GET {key}")), "_");
-    let (slot, target) = (Slot::for_key(key.as_bytes()), id(&mut cluster.node(1).wire()));
+    let (slot, target) = (Slot::for_key(key.as_bytes()), id(&mut cluster.node(1).connect()));
     for node in [1, 0] {
-        assert_eq!(raw(cluster.node(node)).cmd(&format!("CLUSTER SETSLOT {slot} NODE {target}")), "+OK");
+        assert_eq!(
+            raw_client(cluster.node(node)).cmd(&format!("CLUSTER SETSLOT {slot} NODE {target}")),
+            "+OK"
+        );
     }
     assert_invalidated(&mut client, &key);
     assert!(client.cmd(&format!("GET {key}")).starts_with("-MOVED"));

@@ -36,7 +36,7 @@ fn without_times(nodes: &str) -> Vec<String> {
 #[test]
 fn invalid_data_on_cluster_bus_has_no_effect() {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &[]);
-    let mut wire = cluster.node(0).wire();
+    let mut wire = cluster.node(0).connect();
     let picture = |wire: &mut rustidocs_runtime::testing::wire::BlockingConnection| {
         without_times(wire.call(&["CLUSTER", "NODES"]).as_str().unwrap())
     };
@@ -58,11 +58,11 @@ fn invalid_data_on_cluster_bus_has_no_effect() {
         send_to_bus(port, &bytes);
     }
     assert_eq!(picture(&mut wire), before);
-    cluster.wait_ok();
+    cluster.wait_until_healthy();
 }
 
 fn id(cluster: &Cluster, node: usize) -> NodeId {
-    let id = cluster.node(node).wire().call(&["CLUSTER", "MYID"]);
+    let id = cluster.node(node).connect().call(&["CLUSTER", "MYID"]);
     id.as_str().unwrap().parse().unwrap()
 }
 
@@ -73,27 +73,31 @@ fn link_with_invalid_handshake_cannot_publish() {
     let mut listener = crate::support::raw::RawClient::connect(port, false);
     assert_eq!(listener.cmd("SUBSCRIBE c"), "*[$subscribe, $c, :1]");
     let [me, member, stranger] = [id(&cluster, 0), id(&cluster, 1), NodeId::from_bytes([7; NodeId::BYTES])];
-    let publish = |sender| link_packet::publish(sender, b"c", b"forged").unwrap();
+    let publish = |sender| link_packet::encode_publish(sender, b"c", b"forged").unwrap();
     let fail = packet::encode(member, &Message::Fail(id(&cluster, 2)));
-    let mut broken = link_packet::publisher(member, me).to_vec();
+    let mut broken = link_packet::encode_handshake(member, me).to_vec();
     broken[12] ^= 1;
     for packets in [
         // The cases are a missing handshake, an unknown node, a member addressing the wrong node, and corrupt
         // bytes.
         vec![publish(member)],
-        vec![link_packet::publisher(stranger, me), publish(stranger)],
-        vec![link_packet::publisher(member, stranger), publish(member)],
+        vec![link_packet::encode_handshake(stranger, me), publish(stranger)],
+        vec![link_packet::encode_handshake(member, stranger), publish(member)],
         vec![broken.into(), publish(member)],
         // Another node sending on a member's link; members sending a packet that is not allowed there.
-        vec![link_packet::publisher(member, me), publish(stranger)],
-        vec![link_packet::publisher(member, me), fail.clone(), publish(member)],
-        vec![link_packet::publisher(member, me), link_packet::publisher(member, me), publish(member)],
+        vec![link_packet::encode_handshake(member, me), publish(stranger)],
+        vec![link_packet::encode_handshake(member, me), fail.clone(), publish(member)],
+        vec![
+            link_packet::encode_handshake(member, me),
+            link_packet::encode_handshake(member, me),
+            publish(member),
+        ],
         // Gossip first, and then messages.
         vec![fail.clone(), publish(member)],
     ] {
         send_to_bus(port, &packets.concat());
     }
-    cluster.node(1).wire().call(&["PUBLISH", "c", "true"]);
+    cluster.node(1).connect().call(&["PUBLISH", "c", "true"]);
     assert_eq!(format!("{:?}", listener.read()), "*[$message, $c, $true]");
-    cluster.wait_ok();
+    cluster.wait_until_healthy();
 }

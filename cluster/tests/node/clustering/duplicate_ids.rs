@@ -13,8 +13,8 @@ const WATCHED: Duration = Duration::from_secs(4);
 const BETWEEN: Duration = Duration::from_millis(20);
 
 /// A node's `CLUSTER NODES` line as seen by another node, without ping times.
-fn line(cluster: &Cluster, at: usize, id: &str) -> Vec<String> {
-    let nodes = cluster.node(at).wire().call(&["CLUSTER", "NODES"]);
+fn cluster_nodes_line(cluster: &Cluster, at: usize, id: &str) -> Vec<String> {
+    let nodes = cluster.node(at).connect().call(&["CLUSTER", "NODES"]);
     let nodes = nodes.as_str().expect("CLUSTER NODES");
     let line = nodes.lines().find(|line| line.starts_with(id)).expect("it knows the node");
     let told = line.split(' ').enumerate().filter(|(place, _)| ![4, 5].contains(place));
@@ -26,42 +26,42 @@ fn log_contains(cluster: &Cluster, node: usize, what: &str) -> bool {
 }
 
 fn my_id(cluster: &Cluster, node: usize) -> String {
-    cluster.node(node).wire().call(&["CLUSTER", "MYID"]).as_str().expect("an id").to_owned()
+    cluster.node(node).connect().call(&["CLUSTER", "MYID"]).as_str().expect("an id").to_owned()
 }
 
 #[test]
 fn cloned_primary_does_not_affect_the_cluster() {
-    let mut cluster = Cluster::ours(3, 1);
+    let mut cluster = Cluster::start_rustidocs(3, 1);
     let id = my_id(&cluster, 0);
     let key = (0..).map(|n| format!("key{n}")).find(|key| Slot::for_key(key.as_bytes()).index() < 5_000);
     let key = key.expect("a key of the first node");
-    assert!(cluster.node(0).wire().call(&["SET", &key, "before"]).is_ok());
-    let before: Vec<_> = (1..6).map(|at| line(&cluster, at, &id)).collect();
-    let duplicate = cluster.add_copy(0);
+    assert!(cluster.node(0).connect().call(&["SET", &key, "before"]).is_ok());
+    let before: Vec<_> = (1..6).map(|at| cluster_nodes_line(&cluster, at, &id)).collect();
+    let duplicate = cluster.add_cloned_node(0);
     let end = Instant::now() + WATCHED;
     while Instant::now() < end {
-        let answer = cluster.node(duplicate).wire().call(&["SET", &key, "duplicate"]);
+        let answer = cluster.node(duplicate).connect().call(&["SET", &key, "duplicate"]);
         assert_eq!(
             answer.as_error().map(|error| error.code().to_owned()).as_deref(),
             Some("CLUSTERDOWN"),
             "{answer}"
         );
-        assert!(cluster.node(0).wire().call(&["SET", &key, "true"]).is_ok(), "the true one goes on");
+        assert!(cluster.node(0).connect().call(&["SET", &key, "true"]).is_ok(), "the true one goes on");
         std::thread::sleep(BETWEEN);
     }
-    assert_eq!((1..6).map(|at| line(&cluster, at, &id)).collect::<Vec<_>>(), before);
+    assert_eq!((1..6).map(|at| cluster_nodes_line(&cluster, at, &id)).collect::<Vec<_>>(), before);
     assert!((1..6).all(|at| log_contains(&cluster, at, "duplicate node ID")));
 }
 
 #[test]
 fn cloned_replica_does_not_count_toward_quorum() {
-    let mut cluster = Cluster::ours(3, 1);
+    let mut cluster = Cluster::start_rustidocs(3, 1);
     let id = my_id(&cluster, 3);
-    let before: Vec<_> = (0..3).map(|at| line(&cluster, at, &id)).collect();
-    let duplicate = cluster.add_copy(3);
+    let before: Vec<_> = (0..3).map(|at| cluster_nodes_line(&cluster, at, &id)).collect();
+    let duplicate = cluster.add_cloned_node(3);
     wait::until("its link is refused", || log_contains(&cluster, duplicate, "already used by another node"));
     let link = |node: usize| {
-        let info = cluster.node(node).wire().call(&["INFO", "replication"]);
+        let info = cluster.node(node).connect().call(&["INFO", "replication"]);
         info.as_str().is_some_and(|info| info.contains("master_link_status:up"))
     };
     let end = Instant::now() + WATCHED;
@@ -69,5 +69,5 @@ fn cloned_replica_does_not_count_toward_quorum() {
         assert!(link(3) && !link(duplicate), "one of them is linked");
         std::thread::sleep(BETWEEN);
     }
-    assert_eq!((0..3).map(|at| line(&cluster, at, &id)).collect::<Vec<_>>(), before);
+    assert_eq!((0..3).map(|at| cluster_nodes_line(&cluster, at, &id)).collect::<Vec<_>>(), before);
 }

@@ -30,7 +30,7 @@ fn address_replies(cluster: &Cluster) -> Vec<String> {
     for text in &mut told {
         // Replace ids first, because an id may contain a port's digits.
         for node in cluster.nodes() {
-            let id = node.wire().call(&["CLUSTER", "MYID"]);
+            let id = node.connect().call(&["CLUSTER", "MYID"]);
             *text = text.replace(id.as_str().unwrap(), "ID");
         }
         for node in cluster.nodes() {
@@ -51,7 +51,7 @@ fn hostnames_and_preferred_endpoints_match_redis() {
         let mut client = RawClient::connect(cluster.node(2).port(), false);
         assert_eq!(client.call(&["CONFIG", "SET", "cluster-announce-hostname", ""]).text, b"OK");
         wait::until("the first one has heard that", || {
-            let nodes = cluster.node(0).wire().call(&["CLUSTER", "NODES"]);
+            let nodes = cluster.node(0).connect().call(&["CLUSTER", "NODES"]);
             nodes.as_str().is_some_and(|nodes| nodes.matches("node.example").count() == 2)
         });
         address_replies(&cluster)
@@ -62,12 +62,12 @@ fn hostnames_and_preferred_endpoints_match_redis() {
 
 #[test]
 fn address_is_announced_until_setting_is_cleared() {
-    let mut cluster = Cluster::ours(2, 0);
+    let mut cluster = Cluster::start_rustidocs(2, 0);
     let mut first = RawClient::connect(cluster.node(0).port(), false);
     let shown = |cluster: &Cluster, index: usize, address: &str| {
         let port = cluster.node(0).port();
         wait::until(address, || {
-            let nodes = cluster.node(index).wire().call(&["CLUSTER", "NODES"]);
+            let nodes = cluster.node(index).connect().call(&["CLUSTER", "NODES"]);
             nodes.as_str().is_some_and(|nodes| nodes.contains(&format!(" {address}:{port}@")))
         });
     };
@@ -94,7 +94,7 @@ fn address_is_announced_until_setting_is_cleared() {
 
 #[test]
 fn bus_port_is_announced() {
-    let cluster = Cluster::ours(2, 0);
+    let cluster = Cluster::start_rustidocs(2, 0);
     let port = cluster.node(0).port() + 10_000;
     let mut client = RawClient::connect(cluster.node(0).port(), false);
     assert_eq!(client.cmd("CONFIG SET cluster-announce-bus-port 1"), "+OK");

@@ -23,18 +23,18 @@ const NODE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Number of in-flight writes per client.
 const PIPELINE: usize = 64;
 
-fn raw(node: &TestNode) -> RawClient {
+fn raw_client(node: &TestNode) -> RawClient {
     RawClient::connect(node.port(), false)
 }
 
 fn replication_field(node: &TestNode, name: &str) -> String {
-    let info = String::from_utf8(raw(node).call(&["INFO", "replication"]).text).unwrap();
+    let info = String::from_utf8(raw_client(node).call(&["INFO", "replication"]).text).unwrap();
     info.lines().find_map(|line| line.strip_prefix(name).map(str::to_owned)).unwrap_or_default()
 }
 
 /// Starts a cluster of three shards, each with a primary and an in-sync replica.
 fn synced_cluster() -> Cluster {
-    let cluster = Cluster::ours(3, 1);
+    let cluster = Cluster::start_rustidocs(3, 1);
     for primary in 0..3 {
         wait::until("its replica is in sync", || {
             replication_field(cluster.node(primary), "in_sync_copies:") == "2"
@@ -44,24 +44,24 @@ fn synced_cluster() -> Cluster {
 }
 
 /// Sets a key on the node that owns it and waits until the write is saved.
-fn save(client: &mut RawClient, key: &str, value: &str) {
+fn set_durably(client: &mut RawClient, key: &str, value: &str) {
     assert_eq!(client.call(&["SET", key, value]).text, b"OK");
     assert_eq!(client.cmd("WAITAOF 1 0 5000").split(',').next(), Some("*[:1"));
 }
 
 /// A key in this primary's shard.
-fn key_at(cluster: &Cluster, owner: usize) -> String {
+fn key_in_shard(cluster: &Cluster, owner: usize) -> String {
     (0..).map(|number| format!("key:{number}")).find(|key| cluster.owner_of(key) == owner).unwrap()
 }
 
 #[test]
 fn failover_preserves_committed_writes() {
     let mut cluster = synced_cluster();
-    let key = key_at(&cluster, 0);
-    save(&mut raw(cluster.node(0)), &format!("{{{key}}}:saved"), "saved");
+    let key = key_in_shard(&cluster, 0);
+    set_durably(&mut raw_client(cluster.node(0)), &format!("{{{key}}}:saved"), "saved");
     cluster.node_mut(0).kill();
     let killed = Instant::now();
-    let mut replica = raw(cluster.node(3));
+    let mut replica = raw_client(cluster.node(3));
     wait::until("it takes over", || replica.call(&["SET", &key, "after"]).text == b"OK");
     println!("writes again after {:?}", killed.elapsed());
     assert_eq!(replication_field(cluster.node(3), "role:"), "master");
@@ -70,8 +70,8 @@ fn failover_preserves_committed_writes() {
     cluster.node_mut(0).start();
     wait::until("the old primary follows", || replication_field(cluster.node(0), "role:") == "slave");
     wait::until("it is in sync", || replication_field(cluster.node(3), "in_sync_copies:") == "2");
-    cluster.wait_ok();
-    let mut old = raw(cluster.node(0));
+    cluster.wait_until_healthy();
+    let mut old = raw_client(cluster.node(0));
     assert_eq!(old.cmd("READONLY"), "+OK");
     wait::until("both are the same", || contents(&mut old) == contents(&mut replica));
     assert_eq!(old.cmd(&format!("GET {{{key}}}:saved")), "$saved");
@@ -83,18 +83,18 @@ fn failover_preserves_committed_writes() {
 #[test]
 fn resumed_primary_needs_a_majority_to_acknowledge_writes() {
     let cluster = synced_cluster();
-    let key = key_at(&cluster, 1);
-    let mut client = raw(cluster.node(1));
-    save(&mut client, &key, "before");
+    let key = key_in_shard(&cluster, 1);
+    let mut client = raw_client(cluster.node(1));
+    set_durably(&mut client, &key, "before");
     let process = cluster.node(1).process().unwrap();
-    let mut reader = raw(cluster.node(1));
+    let mut reader = raw_client(cluster.node(1));
     assert_eq!(reader.cmd("CLIENT CONSISTENCY QUORUM"), "+OK");
     assert_eq!(reader.cmd(&format!("GET {key}")), "$before");
     process.pause();
     // These requests queue up in the paused primary's socket.
     client.send(&["SET", &key, "while it slept"]);
     reader.send(&["GET", &key]);
-    let mut replica = raw(cluster.node(4));
+    let mut replica = raw_client(cluster.node(4));
     wait::until("the replica takes over", || replica.call(&["SET", &key, "after"]).text == b"OK");
     process.resume();
     // The old primary may discover the new primary before reading these requests, in which case it rejects
@@ -105,7 +105,7 @@ fn resumed_primary_needs_a_majority_to_acknowledge_writes() {
         "what it did when it woke is not answered: {told:?}"
     );
     wait::until("it follows", || replication_field(cluster.node(1), "role:") == "slave");
-    let mut old = raw(cluster.node(1));
+    let mut old = raw_client(cluster.node(1));
     assert_eq!(old.cmd("READONLY"), "+OK");
     wait::until("what it did is given up", || old.cmd(&format!("GET {key}")) == "$after");
 }
@@ -183,7 +183,7 @@ fn acknowledged_writes_survive_when_primary_freezes() {
             clients.iter().all(|client| client.is_finished())
         });
     });
-    let mut client = raw(new);
+    let mut client = raw_client(new);
     for (key, answers) in keys.iter().zip(&answers) {
         let answered = answers.load(Ordering::Relaxed);
         wait::until("its slots are served", || client.call(&["GET", key]).kind == '$');
@@ -195,9 +195,9 @@ fn acknowledged_writes_survive_when_primary_freezes() {
 #[test]
 fn stalled_replica_does_not_delay_replies() {
     let cluster = synced_cluster();
-    let key = key_at(&cluster, 0);
-    let mut client = raw(cluster.node(0));
-    save(&mut client, &key, "before");
+    let key = key_in_shard(&cluster, 0);
+    let mut client = raw_client(cluster.node(0));
+    set_durably(&mut client, &key, "before");
     let replica = cluster.node(3).process().unwrap();
     replica.pause();
     // More than the link's socket buffers can hold.
@@ -207,13 +207,13 @@ fn stalled_replica_does_not_delay_replies() {
     }
     replica.resume();
     assert_eq!(client.cmd("WAIT 1 20000"), ":1");
-    cluster.wait_ok();
+    cluster.wait_until_healthy();
 }
 
 #[test]
 fn handover_causes_no_errors_or_data_loss() {
     let cluster = synced_cluster();
-    let key = key_at(&cluster, 2);
+    let key = key_in_shard(&cluster, 2);
     let ports = [cluster.node(2).port(), cluster.node(5).port()];
     let (stop, counter) = (AtomicBool::new(false), key.clone());
     let written = std::thread::scope(|scope| {
@@ -231,9 +231,9 @@ fn handover_causes_no_errors_or_data_loss() {
             }
             written
         });
-        wait::until("it writes", || raw(cluster.node(2)).cmd(&format!("EXISTS {key}")) == ":1");
+        wait::until("it writes", || raw_client(cluster.node(2)).cmd(&format!("EXISTS {key}")) == ":1");
         let began = Instant::now();
-        assert_eq!(raw(cluster.node(5)).cmd("CLUSTER FAILOVER"), "+OK");
+        assert_eq!(raw_client(cluster.node(5)).cmd("CLUSTER FAILOVER"), "+OK");
         wait::until("the replica is primary", || replication_field(cluster.node(5), "role:") == "master");
         println!("handed over in {:?}", began.elapsed());
         assert!(began.elapsed() < Duration::from_secs(4));
@@ -241,13 +241,13 @@ fn handover_causes_no_errors_or_data_loss() {
         drop(stops);
         writer.join().unwrap()
     });
-    assert_eq!(raw(cluster.node(5)).cmd(&format!("GET {key}")), format!("${written}"));
+    assert_eq!(raw_client(cluster.node(5)).cmd(&format!("GET {key}")), format!("${written}"));
 }
 
 #[test]
 fn primary_hands_over_to_replica_before_shutdown() {
     let mut cluster = long_timeout_cluster();
-    let key = key_at(&cluster, 0);
+    let key = key_in_shard(&cluster, 0);
     let ports = [cluster.node(0).port(), cluster.node(3).port()];
     let writer = thread::spawn({
         let key = key.clone();
@@ -269,22 +269,24 @@ fn primary_hands_over_to_replica_before_shutdown() {
             pause
         }
     });
-    wait::until("it writes", || raw(cluster.node(0)).cmd(&format!("EXISTS {key}")) == ":1");
+    wait::until("it writes", || raw_client(cluster.node(0)).cmd(&format!("EXISTS {key}")) == ":1");
     cluster.node_mut(0).terminate();
     assert_eq!(replication_field(cluster.node(3), "role:"), "master");
     // This time includes the first node timeout after startup, during which nodes do not vote.
     println!("writes paused for {:?}", writer.join().unwrap());
     let ended = Instant::now();
-    wait::until("it counts as failed", || raw(cluster.node(3)).cmd("CLUSTER NODES").contains("slave,fail "));
+    wait::until("it counts as failed", || {
+        raw_client(cluster.node(3)).cmd("CLUSTER NODES").contains("slave,fail ")
+    });
     assert!(ended.elapsed() < 2 * NODE_TIMEOUT, "that took the node timeout of this cluster");
-    save(&mut raw(cluster.node(3)), &key, "after");
+    set_durably(&mut raw_client(cluster.node(3)), &key, "after");
 }
 
 #[test]
 fn consistency_level_controls_how_many_replicas_must_ack() {
     let cluster = long_timeout_cluster();
-    let key = key_at(&cluster, 0);
-    let mut client = raw(cluster.node(0));
+    let key = key_in_shard(&cluster, 0);
+    let mut client = raw_client(cluster.node(0));
     assert_eq!(client.cmd("CLIENT CONSISTENCY SOME"), "-ERR CLIENT CONSISTENCY must be ONE, QUORUM or ALL");
     // The only replica is stopped. No write is confirmed until the replica has left the in-sync set.
     let process = cluster.node(3).process().unwrap();
@@ -317,7 +319,7 @@ fn consistency_level_controls_how_many_replicas_must_ack() {
     client.send(&["SET", &key, "all"]);
     assert_eq!(format!("{:?}", client.read()), "+QUEUED");
     assert_eq!(client.cmd("EXEC"), "*[+OK]");
-    let mut reader = raw(cluster.node(3));
+    let mut reader = raw_client(cluster.node(3));
     assert_eq!(reader.cmd("READONLY"), "+OK");
     assert_eq!(reader.cmd(&format!("GET {key}")), "$all");
     assert_eq!(reader.cmd("CLIENT CONSISTENCY QUORUM"), "+OK");
@@ -327,7 +329,7 @@ fn consistency_level_controls_how_many_replicas_must_ack() {
     assert_eq!(client.cmd("CLIENT CONSISTENCY ALL"), "+OK");
     process.pause();
     wait::until("the set is the primary alone", || {
-        let mut other = raw(cluster.node(0));
+        let mut other = raw_client(cluster.node(0));
         other.cmd(&format!("SET {key} other"));
         other.cmd("WAITAOF 1 0 100");
         replication_field(cluster.node(0), "in_sync_copies:") == "1"
@@ -370,17 +372,17 @@ fn counting_proxy(to: u16) -> (u16, Arc<[AtomicU64; 2]>) {
 fn quorum_write_takes_one_round_trip_to_replica() {
     const WRITES: u64 = 300;
     let mut cluster = synced_cluster();
-    let key = key_at(&cluster, 0);
+    let key = key_in_shard(&cluster, 0);
     let (port, counts) = counting_proxy(cluster.node(0).port());
-    assert_eq!(raw(cluster.node(0)).cmd(&format!("CONFIG SET cluster-announce-port {port}")), "+OK");
+    assert_eq!(raw_client(cluster.node(0)).cmd(&format!("CONFIG SET cluster-announce-port {port}")), "+OK");
     wait::until("it is known where it is", || {
-        let nodes = raw(cluster.node(3)).call(&["CLUSTER", "NODES"]).text;
+        let nodes = raw_client(cluster.node(3)).call(&["CLUSTER", "NODES"]).text;
         String::from_utf8(nodes).unwrap().contains(&format!("127.0.0.1:{port}@"))
     });
     cluster.node_mut(3).kill();
     cluster.node_mut(3).start();
     let said = || [&counts[0], &counts[1]].map(|count| count.load(Ordering::Relaxed));
-    let mut client = raw(cluster.node(0));
+    let mut client = raw_client(cluster.node(0));
     assert_eq!(client.cmd("CLIENT CONSISTENCY QUORUM"), "+OK");
     wait::until("it is linked and in sync", || {
         said()[0] > 0 && replication_field(cluster.node(0), "in_sync_copies:") == "2"
@@ -405,11 +407,12 @@ fn quorum_write_takes_one_round_trip_to_replica() {
 
 #[test]
 fn consistency_all_waits_for_out_of_sync_replica() {
-    let cluster = Cluster::ours(3, 2);
+    let cluster = Cluster::start_rustidocs(3, 2);
     let in_sync = |copies: &str| replication_field(cluster.node(0), "in_sync_copies:") == copies;
     wait::until("all three are in sync", || in_sync("3"));
-    let key = key_at(&cluster, 0);
-    let text = |node: &TestNode, words: &[&str]| String::from_utf8(raw(node).call(words).text).unwrap();
+    let key = key_in_shard(&cluster, 0);
+    let text =
+        |node: &TestNode, words: &[&str]| String::from_utf8(raw_client(node).call(words).text).unwrap();
     let id = text(cluster.node(0), &["CLUSTER", "MYID"]);
     let follows = |node: &&TestNode| {
         let nodes = text(node, &["CLUSTER", "NODES"]);
@@ -418,13 +421,13 @@ fn consistency_all_waits_for_out_of_sync_replica() {
     let replicas: Vec<&TestNode> = cluster.nodes()[3..].iter().filter(follows).collect();
     assert_eq!(replicas.len(), 2);
     let level = |level: &str| {
-        let mut client = raw(cluster.node(0));
+        let mut client = raw_client(cluster.node(0));
         assert_eq!(client.cmd(&format!("CLIENT CONSISTENCY {level}")), "+OK");
         client
     };
     let on_all = |value: &str| {
         for replica in &replicas {
-            let mut reader = raw(replica);
+            let mut reader = raw_client(replica);
             assert_eq!(reader.cmd("READONLY"), "+OK");
             assert_eq!(reader.cmd(&format!("GET {key}")), format!("${value}"), "as soon as it was answered");
         }
@@ -455,8 +458,8 @@ fn consistency_all_waits_for_out_of_sync_replica() {
 fn primary_restores_corrupt_range_from_replica() {
     let mut cluster = synced_cluster();
     let primary = cluster.owner_of("{t}");
-    let mut client = raw(cluster.node(primary));
-    (0..5).for_each(|number| save(&mut client, &format!("{{t}}{number}"), "a saved value"));
+    let mut client = raw_client(cluster.node(primary));
+    (0..5).for_each(|number| set_durably(&mut client, &format!("{{t}}{number}"), "a saved value"));
     let wanted = contents(&mut client);
     cluster.node_mut(primary).kill();
     let manifest = cluster.node(primary).dir().join("appendonlydir/range-15/manifest");
@@ -467,7 +470,7 @@ fn primary_restores_corrupt_range_from_replica() {
     wait::until("it follows its replica", || {
         replication_field(cluster.node(primary), "master_link_status:") == "up"
     });
-    let mut client = raw(cluster.node(primary));
+    let mut client = raw_client(cluster.node(primary));
     client.cmd("READONLY");
     wait::until("it has all again", || client.cmd("DBSIZE") == ":5");
     assert_eq!(contents(&mut client), wanted);

@@ -5,17 +5,17 @@ use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::wait;
 
 fn reply_text(cluster: &Cluster, node: usize, words: &[&str]) -> String {
-    let answer = cluster.node(node).wire().call(words);
+    let answer = cluster.node(node).connect().call(words);
     answer.as_error().map(|e| e.as_str().to_owned()).unwrap_or_default()
 }
 
 #[test]
 fn killed_node_is_marked_as_failed_until_it_restarts() {
     let mut cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &[]);
-    let id = cluster.node(2).wire().call(&["CLUSTER", "MYID"]).as_str().unwrap().to_owned();
+    let id = cluster.node(2).connect().call(&["CLUSTER", "MYID"]).as_str().unwrap().to_owned();
     cluster.node_mut(2).kill();
     for node in 0..2 {
-        let mut wire = cluster.node(node).wire();
+        let mut wire = cluster.node(node).connect();
         wait::until("the others say FAIL", || {
             let nodes = wire.call(&["CLUSTER", "NODES"]);
             nodes
@@ -26,9 +26,9 @@ fn killed_node_is_marked_as_failed_until_it_restarts() {
         assert_eq!(reply_text(&cluster, node, &["GET", "{06S}"]), "CLUSTERDOWN The cluster is down");
     }
     cluster.node_mut(2).start();
-    cluster.wait_ok();
+    cluster.wait_until_healthy();
     assert_eq!(
-        cluster.node(2).wire().call(&["CLUSTER", "MYID"]).as_str(),
+        cluster.node(2).connect().call(&["CLUSTER", "MYID"]).as_str(),
         Some(&*id),
         "nodes.conf keeps the name"
     );
@@ -40,12 +40,12 @@ fn killed_node_is_marked_as_failed_until_it_restarts() {
 fn node_rejects_writes_after_being_paused_past_the_timeout() {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &[]);
     cluster.node(1).process().unwrap().pause();
-    let mut wire = cluster.node(0).wire();
+    let mut wire = cluster.node(0).connect();
     wait::until("the cluster is down", || {
         wire.call(&["CLUSTER", "INFO"]).as_str().is_some_and(|info| info.contains("cluster_state:fail"))
     });
     cluster.node(1).process().unwrap().resume();
-    cluster.wait_ok();
+    cluster.wait_until_healthy();
 }
 
 #[test]
@@ -53,7 +53,7 @@ fn remaining_nodes_keep_serving_when_full_coverage_is_not_required() {
     let mut cluster =
         Cluster::with_options(ServerBinary::Ours, 3, 0, &["--cluster-require-full-coverage", "no"]);
     cluster.node_mut(2).kill();
-    let mut wire = cluster.node(0).wire();
+    let mut wire = cluster.node(0).connect();
     wait::until("the others say FAIL", || {
         wire.call(&["CLUSTER", "INFO"]).as_str().is_some_and(|info| info.contains("cluster_slots_fail:5462"))
     });

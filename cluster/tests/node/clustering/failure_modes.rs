@@ -14,12 +14,12 @@ use rustidocs_runtime::testing::wait;
 use crate::support::load::StopGuard;
 use crate::support::raw::RawClient;
 
-fn raw(node: &TestNode) -> RawClient {
+fn raw_client(node: &TestNode) -> RawClient {
     RawClient::connect(node.port(), false)
 }
 
 fn replication_field(node: &TestNode, name: &str) -> String {
-    let info = String::from_utf8(raw(node).call(&["INFO", "replication"]).text).unwrap();
+    let info = String::from_utf8(raw_client(node).call(&["INFO", "replication"]).text).unwrap();
     info.lines().find_map(|line| line.strip_prefix(name).map(str::to_owned)).unwrap_or_default()
 }
 
@@ -29,7 +29,7 @@ pub(crate) fn wait_in_sync(node: &TestNode) {
 
 /// Starts a cluster of three shards, each with a primary and an in-sync replica.
 fn cluster() -> Cluster {
-    let cluster = Cluster::ours(3, 1);
+    let cluster = Cluster::start_rustidocs(3, 1);
     cluster.nodes()[..3].iter().for_each(wait_in_sync);
     cluster
 }
@@ -49,8 +49,8 @@ fn tag(cluster: &Cluster) -> String {
 }
 
 /// Sets `count` keys sequentially and waits until they are saved.
-fn save(node: &TestNode, tag: &str, count: usize) {
-    let mut client = raw(node);
+fn write_keys_durably(node: &TestNode, tag: &str, count: usize) {
+    let mut client = raw_client(node);
     for number in 0..count {
         assert_eq!(client.cmd(&format!("SET {{{tag}}}:{number} {number}")), "+OK");
     }
@@ -58,8 +58,8 @@ fn save(node: &TestNode, tag: &str, count: usize) {
 }
 
 /// Checks that all saved keys exist.
-fn check(node: &TestNode, tag: &str, count: usize) {
-    let mut client = raw(node);
+fn assert_keys_exist(node: &TestNode, tag: &str, count: usize) {
+    let mut client = raw_client(node);
     for number in 0..count {
         wait::until("it serves", || client.cmd(&format!("GET {{{tag}}}:{number}")) == format!("${number}"));
     }
@@ -69,7 +69,7 @@ fn check(node: &TestNode, tag: &str, count: usize) {
 fn primary_with_wiped_directory_is_replaced_and_resynced() {
     let mut cluster = cluster();
     let tag = tag(&cluster);
-    save(cluster.node(0), &tag, 100);
+    write_keys_durably(cluster.node(0), &tag, 100);
     cluster.node_mut(0).kill();
     // The node still has its id, but nothing else.
     let dir = cluster.node(0).dir().to_owned();
@@ -80,14 +80,14 @@ fn primary_with_wiped_directory_is_replaced_and_resynced() {
     wait::until("the replica is the primary", || replication_field(cluster.node(3), "role:") == "master");
     wait::until("it follows", || replication_field(cluster.node(0), "role:") == "slave");
     wait_in_sync(cluster.node(3));
-    check(cluster.node(3), &tag, 100);
+    assert_keys_exist(cluster.node(3), &tag, 100);
     assert_eq!(
-        raw(cluster.node(3)).cmd("CLUSTER FAILOVER"),
+        raw_client(cluster.node(3)).cmd("CLUSTER FAILOVER"),
         "-ERR You should send CLUSTER FAILOVER to a replica"
     );
-    assert_eq!(raw(cluster.node(0)).cmd("CLUSTER FAILOVER"), "+OK");
+    assert_eq!(raw_client(cluster.node(0)).cmd("CLUSTER FAILOVER"), "+OK");
     wait::until("it is primary again", || replication_field(cluster.node(0), "role:") == "master");
-    check(cluster.node(0), &tag, 100);
+    assert_keys_exist(cluster.node(0), &tag, 100);
 }
 
 #[test]
@@ -96,7 +96,7 @@ fn full_disk_triggers_failover_without_data_loss() {
     const FULL_BYTES: u64 = 64 * 1024;
     let mut cluster = cluster();
     let tag = tag(&cluster);
-    let mut client = raw(cluster.node(0));
+    let mut client = raw_client(cluster.node(0));
     // Once it has been replaced, the primary closes the connection instead of replying.
     let mut replies = |request: &str, expected: &str| {
         client.send_bytes(format!("{request}\r\n").as_bytes())
@@ -114,7 +114,7 @@ fn full_disk_triggers_failover_without_data_loss() {
     assert!(saved > 0, "nothing was saved before the disk was full");
     println!("{saved} writes were saved before the disk was full");
     wait::until("the replica takes over", || replication_field(cluster.node(3), "role:") == "master");
-    let mut client = raw(cluster.node(3));
+    let mut client = raw_client(cluster.node(3));
     for number in 0..saved {
         wait::until("it serves", || client.cmd(&format!("STRLEN {{{tag}}}:{number}")) == ":1000");
     }
@@ -130,13 +130,13 @@ fn spare_replica_migrates_to_orphaned_primary() {
     let mut cluster = cluster();
     let replica = cluster.add_unjoined_node(ServerBinary::Ours);
     let first = cluster.node(0).port();
-    assert_eq!(raw(cluster.node(replica)).cmd(&format!("CLUSTER MEET 127.0.0.1 {first}")), "+OK");
-    let id = String::from_utf8(raw(cluster.node(0)).call(&["CLUSTER", "MYID"]).text).unwrap();
+    assert_eq!(raw_client(cluster.node(replica)).cmd(&format!("CLUSTER MEET 127.0.0.1 {first}")), "+OK");
+    let id = String::from_utf8(raw_client(cluster.node(0)).call(&["CLUSTER", "MYID"]).text).unwrap();
     wait::until("it follows the first primary", || {
-        raw(cluster.node(replica)).cmd(&format!("CLUSTER REPLICATE {id}")) == "+OK"
+        raw_client(cluster.node(replica)).cmd(&format!("CLUSTER REPLICATE {id}")) == "+OK"
     });
     wait::until("that one has two in sync", || replication_field(cluster.node(0), "in_sync_copies:") == "3");
-    cluster.wait_ok();
+    cluster.wait_until_healthy();
     // The second primary has no replica now.
     cluster.node_mut(4).kill();
     let orphan = cluster.node(1).port().to_string();
@@ -155,12 +155,12 @@ fn spare_replica_migrates_to_orphaned_primary() {
 fn forced_failover_replaces_unresponsive_primary() {
     let cluster = cluster();
     let tag = tag(&cluster);
-    save(cluster.node(0), &tag, 50);
+    write_keys_durably(cluster.node(0), &tag, 50);
     let process = cluster.node(0).process().unwrap();
     process.pause();
-    assert_eq!(raw(cluster.node(3)).cmd("CLUSTER FAILOVER FORCE"), "+OK");
+    assert_eq!(raw_client(cluster.node(3)).cmd("CLUSTER FAILOVER FORCE"), "+OK");
     wait::until("it is primary", || replication_field(cluster.node(3), "role:") == "master");
-    check(cluster.node(3), &tag, 50);
+    assert_keys_exist(cluster.node(3), &tag, 50);
     process.resume();
     wait::until("the old one follows", || replication_field(cluster.node(0), "role:") == "slave");
     wait_in_sync(cluster.node(3));
@@ -170,16 +170,16 @@ fn forced_failover_replaces_unresponsive_primary() {
 fn takeover_promotes_replica_without_majority() {
     let mut cluster = cluster();
     let tag = tag(&cluster);
-    save(cluster.node(0), &tag, 50);
+    write_keys_durably(cluster.node(0), &tag, 50);
     for gone in [0, 1, 2] {
         cluster.node_mut(gone).kill();
     }
-    assert_eq!(raw(cluster.node(3)).cmd("CLUSTER FAILOVER TAKEOVER"), "+OK");
+    assert_eq!(raw_client(cluster.node(3)).cmd("CLUSTER FAILOVER TAKEOVER"), "+OK");
     wait::until("it is primary", || replication_field(cluster.node(3), "role:") == "master");
     for other in [4, 5] {
-        assert_eq!(raw(cluster.node(other)).cmd("CLUSTER FAILOVER TAKEOVER"), "+OK");
+        assert_eq!(raw_client(cluster.node(other)).cmd("CLUSTER FAILOVER TAKEOVER"), "+OK");
     }
-    check(cluster.node(3), &tag, 50);
+    assert_keys_exist(cluster.node(3), &tag, 50);
     for gone in [0, 1, 2] {
         cluster.node_mut(gone).start();
     }
@@ -187,7 +187,7 @@ fn takeover_promotes_replica_without_majority() {
         (0..3).all(|old| replication_field(cluster.node(old), "role:") == "slave")
     });
     cluster.nodes()[3..].iter().for_each(wait_in_sync);
-    check(cluster.node(3), &tag, 50);
+    assert_keys_exist(cluster.node(3), &tag, 50);
 }
 
 #[test]
@@ -238,7 +238,7 @@ fn stalled_replica_recovers_writes_from_its_socket_buffers() {
     const STALL: Duration = Duration::from_millis(500);
     let mut cluster = long_timeout_cluster();
     let tag = tag(&cluster);
-    let mut client = raw(cluster.node(0));
+    let mut client = raw_client(cluster.node(0));
     assert_eq!(client.cmd(&format!("SET {{{tag}}}:first 1")), "+OK");
     cluster.node(3).process().unwrap().pause();
     let value = "x".repeat(50);
@@ -249,7 +249,7 @@ fn stalled_replica_recovers_writes_from_its_socket_buffers() {
     cluster.node_mut(0).kill();
     cluster.node(3).process().unwrap().resume();
     wait::until("the replica takes over", || replication_field(cluster.node(3), "role:") == "master");
-    let mut client = raw(cluster.node(3));
+    let mut client = raw_client(cluster.node(3));
     wait::until("it serves", || client.cmd(&format!("GET {{{tag}}}:first")) == "$1");
     for number in 0..WRITES {
         assert_eq!(client.cmd(&format!("GET {{{tag}}}:{number}")), format!("${value}"), "write {number}");
@@ -313,7 +313,7 @@ fn quorum_writes_survive_failover_to_a_stalled_replica() {
     let saved: i64 = saver.join().unwrap();
     let answered: i64 = writer.join().unwrap();
     wait::until("the replica takes over", || replication_field(cluster.node(3), "role:") == "master");
-    let mut client = raw(cluster.node(3));
+    let mut client = raw_client(cluster.node(3));
     let mut there = 0;
     wait::until("it serves", || {
         let said = client.cmd(&format!("GET {{{tag}}}"));

@@ -10,7 +10,7 @@ use rustidocs_runtime::testing::{ports, wait};
 
 fn three_nodes() -> Cluster {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &[]);
-    cluster.nodes().iter().for_each(wait_linked);
+    cluster.nodes().iter().for_each(wait_for_message_links);
     cluster
 }
 
@@ -22,15 +22,15 @@ fn info_number(wire: &mut BlockingConnection, asked: &[&str], name: &str) -> u64
 }
 
 /// Waits until a node in a three-node cluster has exchanged subscription state with both peers.
-fn wait_linked(node: &TestNode) {
-    let mut wire = node.wire();
+fn wait_for_message_links(node: &TestNode) {
+    let mut wire = node.connect();
     for name in ["cluster_message_links_to", "cluster_message_links_from"] {
         wait::until("message links stand", || info_number(&mut wire, &["INFO", "cluster"], name) == 2);
     }
 }
 
 fn publish_count(node: &TestNode, way: &str) -> u64 {
-    info_number(&mut node.wire(), &["CLUSTER", "INFO"], &format!("cluster_stats_messages_publish_{way}"))
+    info_number(&mut node.connect(), &["CLUSTER", "INFO"], &format!("cluster_stats_messages_publish_{way}"))
 }
 
 fn read_strings(wire: &mut BlockingConnection) -> Vec<String> {
@@ -41,9 +41,9 @@ fn read_strings(wire: &mut BlockingConnection) -> Vec<String> {
 #[test]
 fn no_messages_are_sent_to_nodes_without_subscribers() {
     let cluster = three_nodes();
-    let mut listener = cluster.node(1).wire();
+    let mut listener = cluster.node(1).connect();
     listener.call(&["SUBSCRIBE", "c"]);
-    let mut publisher = cluster.node(0).wire();
+    let mut publisher = cluster.node(0).connect();
     for number in 0..100 {
         publisher.call(&["PUBLISH", "c", &number.to_string()]);
         publisher.call(&["PUBLISH", "nobody", "listens"]);
@@ -59,8 +59,8 @@ fn no_messages_are_sent_to_nodes_without_subscribers() {
 #[test]
 fn node_with_a_pattern_subscription_receives_messages_on_all_channels() {
     let cluster = three_nodes();
-    let mut publisher = cluster.node(0).wire();
-    let mut listener = cluster.node(2).wire();
+    let mut publisher = cluster.node(0).connect();
+    let mut listener = cluster.node(2).connect();
     listener.call(&["PSUBSCRIBE", "n?ws"]);
     publisher.call(&["PUBLISH", "news", "m"]);
     assert_eq!(read_strings(&mut listener), ["pmessage", "n?ws", "news", "m"]);
@@ -77,8 +77,8 @@ fn node_with_a_pattern_subscription_receives_messages_on_all_channels() {
 #[test]
 fn confirmed_subscriber_receives_messages_from_any_node() {
     let cluster = three_nodes();
-    let mut publishers: Vec<BlockingConnection> = cluster.nodes().iter().map(|node| node.wire()).collect();
-    let mut listeners: Vec<BlockingConnection> = cluster.nodes().iter().map(|node| node.wire()).collect();
+    let mut publishers: Vec<BlockingConnection> = cluster.nodes().iter().map(|node| node.connect()).collect();
+    let mut listeners: Vec<BlockingConnection> = cluster.nodes().iter().map(|node| node.connect()).collect();
     for round in 0..600 {
         let channel = format!("channel {round}");
         let (listener, publisher) = (round % 3, (round + 1 + round / 3 % 2) % 3);
@@ -96,10 +96,10 @@ fn confirmed_subscriber_receives_messages_from_any_node() {
 #[test]
 fn subscriptions_are_confirmed_in_order() {
     let cluster = three_nodes();
-    let mut publisher = cluster.node(1).wire();
+    let mut publisher = cluster.node(1).connect();
     for round in 0..300 {
         let channel = format!("channel {round}");
-        let (mut first, mut second) = (cluster.node(0).wire(), cluster.node(0).wire());
+        let (mut first, mut second) = (cluster.node(0).connect(), cluster.node(0).connect());
         first.send(&["SUBSCRIBE", &channel]);
         second.call(&["SUBSCRIBE", &channel]);
         publisher.send(&["PUBLISH", &channel, "m"]);
@@ -111,21 +111,21 @@ fn subscriptions_are_confirmed_in_order() {
 fn restarted_node_sends_and_receives_messages_immediately() {
     // The node restarts before any peer marks it as PFAIL.
     let mut cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &["--cluster-node-timeout", "20000"]);
-    cluster.nodes().iter().for_each(wait_linked);
+    cluster.nodes().iter().for_each(wait_for_message_links);
     for _ in 0..3 {
         cluster.node_mut(1).kill();
         cluster.node_mut(1).start();
         for (listening, publishing) in [(1, 0), (1, 2), (0, 1), (2, 1)] {
-            let mut listener = cluster.node(listening).wire();
+            let mut listener = cluster.node(listening).connect();
             listener.call(&["SUBSCRIBE", "c"]);
-            cluster.node(publishing).wire().call(&["PUBLISH", "c", "m"]);
+            cluster.node(publishing).connect().call(&["PUBLISH", "c", "m"]);
             assert_eq!(
                 read_strings(&mut listener),
                 ["message", "c", "m"],
                 "from {publishing} to {listening}"
             );
         }
-        cluster.nodes().iter().for_each(wait_linked);
+        cluster.nodes().iter().for_each(wait_for_message_links);
     }
 }
 
@@ -133,13 +133,13 @@ fn restarted_node_sends_and_receives_messages_immediately() {
 fn frozen_node_delays_subscriptions_only_briefly() {
     let cluster = three_nodes();
     cluster.node(2).process().unwrap().pause();
-    let mut listener = cluster.node(0).wire();
+    let mut listener = cluster.node(0).connect();
     listener.call(&["SUBSCRIBE", "c"]);
-    cluster.node(1).wire().call(&["PUBLISH", "c", "m"]);
+    cluster.node(1).connect().call(&["PUBLISH", "c", "m"]);
     assert_eq!(read_strings(&mut listener), ["message", "c", "m"]);
     cluster.node(2).process().unwrap().resume();
-    wait_linked(cluster.node(2));
-    let mut publisher = cluster.node(2).wire();
+    wait_for_message_links(cluster.node(2));
+    let mut publisher = cluster.node(2).connect();
     publisher.call(&["PUBLISH", "c", "awake"]);
     assert_eq!(read_strings(&mut listener), ["message", "c", "awake"]);
 }
@@ -164,7 +164,7 @@ fn pubsub_backlog_does_not_cause_pfail() {
     let nodes = local::start(&local::LocalArgs::parse(args.map(str::to_owned).into_iter()).unwrap().settings)
         .unwrap();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(form::form(&nodes, 3));
+    runtime.block_on(form::form_cluster(&nodes, 3));
     let mut listener = BlockingConnection::connect(port + 1);
     listener.call(&["SUBSCRIBE", "c"]);
 

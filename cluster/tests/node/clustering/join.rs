@@ -5,23 +5,23 @@ use rustidocs_runtime::testing::{Cluster, TestNode, wait};
 
 #[test]
 fn joining_moves_only_the_keys_assigned_to_the_new_node() {
-    let cluster = Cluster::ours(2, 0);
+    let cluster = Cluster::start_rustidocs(2, 0);
     let keys = |node: &TestNode| {
-        let keys = node.wire().call(&["KEYS", "*"]);
+        let keys = node.connect().call(&["KEYS", "*"]);
         keys.elements().unwrap().iter().map(|key| key.as_str().unwrap().to_owned()).collect::<Vec<_>>()
     };
-    for mut wire in cluster.nodes().iter().map(TestNode::wire) {
+    for mut wire in cluster.nodes().iter().map(TestNode::connect) {
         // Each node rejects keys it does not own.
         (0..600).for_each(|number| drop(wire.call(&["SET", &format!("key:{number}"), "x"])));
     }
     let before: Vec<_> = cluster.nodes().iter().map(keys).collect();
     let library = "#!lua name=l\nredis.register_function('one', function() return 1 end)";
-    cluster.node(0).wire().call(&["FUNCTION", "LOAD", library]);
-    cluster.node(0).wire().call(&["ACL", "SETUSER", "ana", "on", ">secret", "+get", "(+fcall ~a:*)"]);
+    cluster.node(0).connect().call(&["FUNCTION", "LOAD", library]);
+    cluster.node(0).connect().call(&["ACL", "SETUSER", "ana", "on", ">secret", "+get", "(+fcall ~a:*)"]);
     let seed = format!("localhost:{}", cluster.node(0).port());
     let new = TestNode::start_in(ServerBinary::Ours, cluster.dir().path(), &["--join", &seed]);
     wait::until("it has joined", || new.process().unwrap().log().contains("finished rebalancing slots"));
-    let mut ana = new.wire();
+    let mut ana = new.connect();
     assert!(ana.call(&["AUTH", "ana", "secret"]).is_ok());
     assert_eq!(ana.call(&["FCALL", "one", "0"]).as_int(), Some(1));
     let moved = keys(&new);
@@ -29,7 +29,7 @@ fn joining_moves_only_the_keys_assigned_to_the_new_node() {
     for (node, mut had) in cluster.nodes().iter().zip(before) {
         had.retain(|key| !moved.contains(key));
         wait::until("it has kept the rest", || {
-            node.wire().call(&["DBSIZE"]).as_int() == Some(had.len() as i64)
+            node.connect().call(&["DBSIZE"]).as_int() == Some(had.len() as i64)
         });
         assert!(keys(node).iter().all(|key| had.contains(key)));
     }

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::wait;
 
-use crate::clustering::proxy::raw;
+use crate::clustering::proxy::raw_client;
 use crate::support::raw::RawClient;
 
 /// Scans from a cursor to the end, and follows MOVED like a cluster client.
 fn scan(cluster: &Cluster, cursor: &str, options: &str) -> Vec<String> {
-    let (mut client, mut cursor, mut keys) = (raw(cluster.node(0)), cursor.to_owned(), Vec::new());
+    let (mut client, mut cursor, mut keys) = (raw_client(cluster.node(0)), cursor.to_owned(), Vec::new());
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     loop {
         let reply =
@@ -32,18 +32,18 @@ fn scan(cluster: &Cluster, cursor: &str, options: &str) -> Vec<String> {
 
 #[test]
 fn keys_are_scanned_counted_and_flushed_by_slot() {
-    let mut cluster = Cluster::ours(2, 1);
+    let mut cluster = Cluster::start_rustidocs(2, 1);
     // `{b}` hashes to slot 3300, on the first node.
     let keys: BTreeSet<_> = (0..300).flat_map(|n| [format!("key{n}"), format!("{{b}}{n}")]).collect();
     let requests: Vec<_> = keys.iter().map(|key| ["SET", key, "v"]).collect();
-    (0..2).for_each(|node| drop(raw(cluster.node(node)).call_all(&requests)));
+    (0..2).for_each(|node| drop(raw_client(cluster.node(node)).call_all(&requests)));
     assert_eq!(scan(&cluster, "0", ""), Vec::from_iter(keys.clone()));
     assert_eq!(scan(&cluster, "0", "MATCH key29? COUNT 50 TYPE string").len(), 10);
     assert_eq!(scan(&cluster, "0", "TYPE list").len(), 0);
     assert_eq!(scan(&cluster, "0", "SLOT 3300").len(), 300);
     assert_eq!(scan(&cluster, "1-{b}-400000000000", "SLOT 3300").len(), 300, "a cursor of another process");
 
-    let mut client = raw(cluster.node(0));
+    let mut client = raw_client(cluster.node(0));
     for (line, due) in [
         ("CLUSTERSCAN {b}", "-ERR Invalid cursor"),
         ("CLUSTERSCAN 1-{b}-0 SLOT 5", "-ERR Cursor slot mismatch"),
@@ -59,10 +59,10 @@ fn keys_are_scanned_counted_and_flushed_by_slot() {
     }
     assert_eq!(scan(&cluster, "0", "").len(), 300);
     let left = client.cmd("DBSIZE");
-    let mut replica = raw(cluster.node(2));
+    let mut replica = raw_client(cluster.node(2));
     wait::until("the replica has it", || replica.cmd("DBSIZE") == left);
     assert!(replica.cmd("CLUSTER FLUSHSLOT 1").starts_with("-READONLY"));
     cluster.node_mut(0).kill();
     cluster.node_mut(0).start();
-    wait::until("it has its keys", || raw(cluster.node(0)).cmd("DBSIZE") == left);
+    wait::until("it has its keys", || raw_client(cluster.node(0)).cmd("DBSIZE") == left);
 }

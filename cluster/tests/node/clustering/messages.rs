@@ -27,7 +27,7 @@ fn error(value: &Value) -> &str {
 #[test]
 fn published_message_reaches_subscribers_on_all_nodes() {
     let cluster = three_nodes();
-    let mut listeners: Vec<BlockingConnection> = cluster.nodes().iter().map(|node| node.wire()).collect();
+    let mut listeners: Vec<BlockingConnection> = cluster.nodes().iter().map(|node| node.connect()).collect();
     for listener in &mut listeners {
         assert_eq!(to_strings(listener.call(&["SUBSCRIBE", "news"])), ["subscribe", "news", "1"]);
         assert_eq!(to_strings(listener.call(&["PSUBSCRIBE", "n?ws"])), ["psubscribe", "n?ws", "2"]);
@@ -35,7 +35,7 @@ fn published_message_reaches_subscribers_on_all_nodes() {
     for (index, node) in cluster.nodes().iter().enumerate() {
         let message = format!("from {index}");
         // The reply counts only the receiving node's subscribers, as in Redis Cluster.
-        assert_eq!(node.wire().call(&["PUBLISH", "news", &message]).as_int(), Some(2));
+        assert_eq!(node.connect().call(&["PUBLISH", "news", &message]).as_int(), Some(2));
         for listener in &mut listeners {
             assert_eq!(next_message(listener), ["message", "news", &message]);
             assert_eq!(next_message(listener), ["pmessage", "n?ws", "news", &message]);
@@ -46,9 +46,9 @@ fn published_message_reaches_subscribers_on_all_nodes() {
 #[test]
 fn messages_from_one_publisher_arrive_in_order_across_nodes() {
     let cluster = three_nodes();
-    let mut listener = cluster.node(1).wire();
+    let mut listener = cluster.node(1).connect();
     listener.call(&["SUBSCRIBE", "c"]);
-    let mut publisher = cluster.node(0).wire();
+    let mut publisher = cluster.node(0).connect();
     for number in 0..2_000 {
         publisher.send(&["PUBLISH", "c", &number.to_string()]);
     }
@@ -60,10 +60,10 @@ fn messages_from_one_publisher_arrive_in_order_across_nodes() {
 #[test]
 fn bus_delivers_messages_up_to_the_size_limit() {
     let cluster = three_nodes();
-    let mut listener = cluster.node(2).wire();
+    let mut listener = cluster.node(2).connect();
     listener.call(&["SUBSCRIBE", "c"]);
     let long = "x".repeat(5 << 20);
-    let mut publisher = cluster.node(0).wire();
+    let mut publisher = cluster.node(0).connect();
     assert_eq!(publisher.call(&["PUBLISH", "c", &long]).as_int(), Some(0));
     assert_eq!(next_message(&mut listener)[2].len(), long.len());
     let too_long = vec![b'x'; 64 << 20];
@@ -77,28 +77,28 @@ fn sharded_channels_are_served_by_the_slot_owner() {
     let owner = cluster.owner_of("doc:{notes}");
     let elsewhere = (owner + 1) % 3;
     for command in ["SSUBSCRIBE", "SUNSUBSCRIBE"] {
-        let answer = cluster.node(elsewhere).wire().call(&[command, "doc:{notes}"]);
+        let answer = cluster.node(elsewhere).connect().call(&[command, "doc:{notes}"]);
         assert_eq!(error(&answer), format!("MOVED 9643 {}", cluster.node(owner).address()));
     }
-    let answer = cluster.node(elsewhere).wire().call(&["SPUBLISH", "doc:{notes}", "m"]);
+    let answer = cluster.node(elsewhere).connect().call(&["SPUBLISH", "doc:{notes}", "m"]);
     assert!(error(&answer).starts_with("MOVED 9643 "));
-    let mut listener = cluster.node(owner).wire();
+    let mut listener = cluster.node(owner).connect();
     let crossing = listener.call(&["SSUBSCRIBE", "a", "b"]);
     assert_eq!(error(&crossing), "CROSSSLOT Keys in request don't hash to the same slot");
     assert_eq!(to_strings(listener.call(&["SSUBSCRIBE", "doc:{notes}"])), ["ssubscribe", "doc:{notes}", "1"]);
-    assert_eq!(cluster.node(owner).wire().call(&["SPUBLISH", "doc:{notes}", "m"]).as_int(), Some(1));
+    assert_eq!(cluster.node(owner).connect().call(&["SPUBLISH", "doc:{notes}", "m"]).as_int(), Some(1));
     assert_eq!(next_message(&mut listener), ["smessage", "doc:{notes}", "m"]);
     // PUBLISH and SPUBLISH use separate channels.
-    assert_eq!(cluster.node(owner).wire().call(&["PUBLISH", "doc:{notes}", "m"]).as_int(), Some(0));
+    assert_eq!(cluster.node(owner).connect().call(&["PUBLISH", "doc:{notes}", "m"]).as_int(), Some(0));
 }
 
 #[test]
 fn subscribers_are_notified_when_slot_moves_to_another_node() {
     let cluster = three_nodes();
     let owner = cluster.owner_of("doc:{notes}");
-    let mut listener = cluster.node(owner).wire();
+    let mut listener = cluster.node(owner).connect();
     listener.call(&["SSUBSCRIBE", "doc:{notes}"]);
-    assert!(cluster.node(owner).wire().call(&["CLUSTER", "DELSLOTS", "9643"]).is_ok());
+    assert!(cluster.node(owner).connect().call(&["CLUSTER", "DELSLOTS", "9643"]).is_ok());
     assert_eq!(next_message(&mut listener), ["sunsubscribe", "doc:{notes}", "0"]);
     // The client has no subscriptions left, so it can run any command again.
     assert!(!listener.call(&["CLUSTER", "MYID"]).is_null());
@@ -107,7 +107,7 @@ fn subscribers_are_notified_when_slot_moves_to_another_node() {
 #[test]
 fn resp2_subscriber_is_restricted_until_it_unsubscribes() {
     let cluster = three_nodes();
-    let mut wire = cluster.node(0).wire();
+    let mut wire = cluster.node(0).connect();
     wire.call(&["SUBSCRIBE", "a"]);
     let refused = "ERR Can't execute 'get': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context";
     let key = (0..).map(|n| format!("k{n}")).find(|key| cluster.owner_of(key) == 0).unwrap();
@@ -115,7 +115,7 @@ fn resp2_subscriber_is_restricted_until_it_unsubscribes() {
     assert_eq!(to_strings(wire.call(&["PING"])), ["pong", ""]);
     assert_eq!(to_strings(wire.call(&["UNSUBSCRIBE"])), ["unsubscribe", "a", "0"]);
     assert!(wire.call(&["GET", &key]).is_null());
-    let mut resp3 = cluster.node(0).wire().resp3();
+    let mut resp3 = cluster.node(0).connect().use_resp3();
     resp3.call(&["SUBSCRIBE", "a"]);
     assert!(resp3.call(&["GET", &key]).is_null(), "RESP3 tells pushes from answers");
 }
@@ -123,10 +123,10 @@ fn resp2_subscriber_is_restricted_until_it_unsubscribes() {
 #[test]
 fn pubsub_command_reports_local_subscribers() {
     let cluster = three_nodes();
-    let mut listener = cluster.node(0).wire();
+    let mut listener = cluster.node(0).connect();
     listener.call(&["SUBSCRIBE", "a"]);
     listener.call(&["PSUBSCRIBE", "x*"]);
-    let mut wire = cluster.node(0).wire();
+    let mut wire = cluster.node(0).connect();
     assert_eq!(to_strings(wire.call(&["PUBSUB", "CHANNELS"])), ["a"]);
     assert_eq!(to_strings(wire.call(&["PUBSUB", "NUMSUB", "a", "b"])), ["a", "1", "b", "0"]);
     assert_eq!(wire.call(&["PUBSUB", "NUMPAT"]).as_int(), Some(1));
@@ -146,10 +146,10 @@ fn stalled_subscriber_is_disconnected_without_affecting_others() {
         0,
         &["--client-output-buffer-limit", "pubsub", "1mb", "0", "0"],
     );
-    let (mut deaf, mut good) = (cluster.node(0).wire(), cluster.node(0).wire());
+    let (mut deaf, mut good) = (cluster.node(0).connect(), cluster.node(0).connect());
     deaf.call(&["SUBSCRIBE", "c"]);
     good.call(&["SUBSCRIBE", "c"]);
-    let mut publisher = cluster.node(0).wire();
+    let mut publisher = cluster.node(0).connect();
     let message = "x".repeat(100_000);
     wait::until("the one that does not read is gone", || {
         let listeners = publisher.call(&["PUBLISH", "c", &message]).as_int();
@@ -162,9 +162,9 @@ fn stalled_subscriber_is_disconnected_without_affecting_others() {
 fn message_published_in_transaction_arrives_after_its_writes() {
     let cluster = three_nodes();
     let owner = cluster.owner_of("doc:{notes}");
-    let mut listener = cluster.node(owner).wire();
+    let mut listener = cluster.node(owner).connect();
     listener.call(&["SSUBSCRIBE", "doc:{notes}"]);
-    let (mut writer, mut reader) = (cluster.node(owner).wire(), cluster.node(owner).wire());
+    let (mut writer, mut reader) = (cluster.node(owner).connect(), cluster.node(owner).connect());
     for number in 0..200 {
         for words in
             [&["MULTI"][..], &["SPUBLISH", "doc:{notes}", "m"], &["RPUSH", "doc:{notes}:log", "u"], &["EXEC"]]

@@ -12,7 +12,7 @@ fn every_node_redirects_to_key_owner() {
     let cluster = three_nodes();
     let owner = cluster.owner_of("foo");
     for (index, node) in cluster.nodes().iter().enumerate() {
-        let answer = node.wire().call(&["SET", "foo", "bar"]);
+        let answer = node.connect().call(&["SET", "foo", "bar"]);
         if index == owner {
             assert!(answer.is_ok(), "{answer}");
         } else {
@@ -20,7 +20,7 @@ fn every_node_redirects_to_key_owner() {
             assert_eq!(answer.as_error().map(|e| e.as_str().to_owned()), Some(moved));
         }
     }
-    let mut wire = cluster.node(owner).wire();
+    let mut wire = cluster.node(owner).connect();
     assert_eq!(wire.call(&["CLUSTER", "COUNTKEYSINSLOT", "12182"]).as_int(), Some(1));
     let keys = wire.call(&["CLUSTER", "GETKEYSINSLOT", "12182", "10"]).into_elements().unwrap();
     assert_eq!(keys.iter().filter_map(|key| key.as_str()).collect::<Vec<_>>(), ["foo"]);
@@ -29,7 +29,7 @@ fn every_node_redirects_to_key_owner() {
 #[test]
 fn transaction_cannot_mix_cluster_and_key_commands() {
     let cluster = three_nodes();
-    let mut wire = cluster.node(cluster.owner_of("foo")).wire();
+    let mut wire = cluster.node(cluster.owner_of("foo")).connect();
     let mut run = |requests: &[&[&str]]| {
         assert!(wire.call(&["MULTI"]).is_ok());
         requests.iter().for_each(|words| assert_eq!(wire.call(words).as_str(), Some("QUEUED")));
@@ -46,7 +46,7 @@ fn transaction_cannot_mix_cluster_and_key_commands() {
 #[test]
 fn cross_slot_commands_are_rejected() {
     let cluster = three_nodes();
-    let answer = cluster.node(0).wire().call(&["DEL", "a", "b"]);
+    let answer = cluster.node(0).connect().call(&["DEL", "a", "b"]);
     assert_eq!(answer.as_error().map(|e| e.code().to_owned()).as_deref(), Some("CROSSSLOT"));
 }
 
@@ -56,7 +56,7 @@ fn single_node_requires_full_slot_coverage() {
     let options = ["--cluster-enabled", "yes", "--cluster-node-timeout", "1000"];
     let node =
         rustidocs_runtime::testing::node::TestNode::start_in(ServerBinary::Ours, folder.path(), &options);
-    let mut wire = node.wire();
+    let mut wire = node.connect();
     let mut said =
         |words: &[&str]| wire.call(words).as_error().map(|e| e.as_str().to_owned()).unwrap_or_default();
     assert_eq!(said(&["GET", "foo"]), "CLUSTERDOWN Hash slot not served");
@@ -73,7 +73,7 @@ fn single_node_requires_full_slot_coverage() {
 #[test]
 fn cluster_command_errors_match_redis() {
     let cluster = three_nodes();
-    let mut wire = cluster.node(0).wire();
+    let mut wire = cluster.node(0).connect();
     for (words, said) in [
         ("CLUSTER FOO", "ERR unknown subcommand 'FOO'. Try CLUSTER HELP."),
         ("CLUSTER ADDSLOTS", "ERR wrong number of arguments for 'cluster|addslots' command"),

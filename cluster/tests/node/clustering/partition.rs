@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use rustidocs_runtime::testing::machines::{MultiHostCluster, RemoteServer, isolated};
+use rustidocs_runtime::testing::machines::{MultiHostCluster, RemoteServer, run_isolated};
 use rustidocs_runtime::testing::wait;
 use shared::slot::Slot;
 
@@ -18,13 +18,13 @@ fn tag() -> String {
     (0..).map(|n| format!("t{n}")).find(|tag| Slot::for_key(tag.as_bytes()).number() < 5_461).unwrap()
 }
 
-fn raw(node: &RemoteServer) -> RawClient {
+fn raw_client(node: &RemoteServer) -> RawClient {
     RawClient::connect_to(node.test_address)
 }
 
 /// Opens a connection that uses QUORUM consistency.
 fn quorum_client(node: &RemoteServer) -> RawClient {
-    let mut raw = raw(node);
+    let mut raw = raw_client(node);
     assert_eq!(raw.cmd("CLIENT CONSISTENCY QUORUM"), "+OK");
     raw
 }
@@ -45,17 +45,17 @@ fn write(client: &mut RawClient, name: &str, most: usize) -> Vec<String> {
 
 /// Waits until a replica has become the first shard's primary and is serving requests.
 fn wait_for_promotion(node: &RemoteServer) {
-    wait::until("the majority elects", || node.replication("role:") == "master");
-    wait::until("the new primary serves", || raw(node).cmd(&format!("EXISTS {}", tag())) == ":0");
+    wait::until("the majority elects", || node.replication_field("role:") == "master");
+    wait::until("the new primary serves", || raw_client(node).cmd(&format!("EXISTS {}", tag())) == ":0");
 }
 
 /// Checks that after the partition, the primary and its replica both have all acknowledged writes, and the
 /// first shard has only one primary.
-fn check(spread: &MultiHostCluster, primary: usize, replica: usize, answered: &[String]) {
-    spread.wait_in_sync();
-    assert_eq!(spread.nodes[primary].replication("role:"), "master");
-    assert_eq!(spread.nodes[replica].replication("role:"), "slave");
-    let (mut first, mut second) = (quorum_client(&spread.nodes[primary]), raw(&spread.nodes[replica]));
+fn check_after_partition(spread: &MultiHostCluster, primary: usize, replica: usize, answered: &[String]) {
+    spread.wait_until_synced();
+    assert_eq!(spread.nodes[primary].replication_field("role:"), "master");
+    assert_eq!(spread.nodes[replica].replication_field("role:"), "slave");
+    let (mut first, mut second) = (quorum_client(&spread.nodes[primary]), raw_client(&spread.nodes[replica]));
     assert_eq!(second.cmd("READONLY"), "+OK");
     for key in answered {
         assert_eq!(first.cmd(&format!("GET {key}")), format!("${key}"));
@@ -72,12 +72,13 @@ fn last_accepted_write(connection: &mut RawClient, cut: Instant) -> Duration {
 
 #[test]
 fn isolated_primary_stops_serving_while_majority_stays_available() {
-    isolated(|| {
+    run_isolated(|| {
         let spread = MultiHostCluster::new(NODE_TIMEOUT_MS);
         let [old, new] = [&spread.nodes[0], &spread.nodes[3]];
         let mut answered = write(&mut quorum_client(old), "before", 200);
         assert_eq!(answered.len(), 200);
-        let (mut at_quorum, mut at_one, mut reader) = (quorum_client(old), raw(old), quorum_client(old));
+        let (mut at_quorum, mut at_one, mut reader) =
+            (quorum_client(old), raw_client(old), quorum_client(old));
         let read = format!("{{{}}}:read", tag());
         assert_eq!(reader.cmd(&format!("SET {read} old")), "+OK");
         spread.machines.disconnect(0);
@@ -100,19 +101,19 @@ fn isolated_primary_stops_serving_while_majority_stays_available() {
         let told = if reader.is_silent_for(SILENCE) { None } else { reader.try_read() };
         assert!(told.as_ref().is_none_or(|told| told.kind == '-'), "{told:?}");
         wait::until("the minority says that it is down", || {
-            let info = raw(old).call(&["CLUSTER", "INFO"]).text;
+            let info = raw_client(old).call(&["CLUSTER", "INFO"]).text;
             String::from_utf8_lossy(&info).contains("cluster_state:fail")
         });
-        let said = raw(old).cmd(&format!("SET {{{}}}:x y", tag()));
+        let said = raw_client(old).cmd(&format!("SET {{{}}}:x y", tag()));
         assert!(said.starts_with("-CLUSTERDOWN"), "{said}");
         spread.machines.reconnect(0);
-        check(&spread, 3, 0, &answered);
+        check_after_partition(&spread, 3, 0, &answered);
     });
 }
 
 #[test]
 fn primary_is_replaced_when_its_outgoing_traffic_is_blocked() {
-    isolated(|| {
+    run_isolated(|| {
         let spread = MultiHostCluster::new(NODE_TIMEOUT_MS);
         let [old, new] = [&spread.nodes[0], &spread.nodes[3]];
         let mut answered = write(&mut quorum_client(old), "before", 50);
@@ -120,7 +121,7 @@ fn primary_is_replaced_when_its_outgoing_traffic_is_blocked() {
         spread.machines.block_traffic(0, 1);
         spread.machines.block_traffic(0, 2);
         let cut = Instant::now();
-        let mut at_one = raw(old);
+        let mut at_one = raw_client(old);
         let last_one = last_accepted_write(&mut at_one, cut);
         println!("mute: the last at ONE after {last_one:?}");
         assert!(last_one < Duration::from_millis(NODE_TIMEOUT_MS), "it answered alone for {last_one:?}");
@@ -130,13 +131,13 @@ fn primary_is_replaced_when_its_outgoing_traffic_is_blocked() {
         answered.extend(majority);
         spread.machines.unblock_traffic(0, 1);
         spread.machines.unblock_traffic(0, 2);
-        check(&spread, 3, 0, &answered);
+        check_after_partition(&spread, 3, 0, &answered);
     });
 }
 
 #[test]
 fn partition_between_primary_and_replica_does_not_cause_failover() {
-    isolated(|| {
+    run_isolated(|| {
         let spread = MultiHostCluster::new(NODE_TIMEOUT_MS);
         let old = &spread.nodes[0];
         let mut answered = write(&mut quorum_client(old), "before", 50);
@@ -155,6 +156,6 @@ fn partition_between_primary_and_replica_does_not_cause_failover() {
         answered.extend(again);
         spread.machines.unblock_traffic(0, 2);
         spread.machines.unblock_traffic(2, 0);
-        check(&spread, 0, 3, &answered);
+        check_after_partition(&spread, 0, 3, &answered);
     });
 }

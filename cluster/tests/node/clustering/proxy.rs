@@ -10,24 +10,24 @@ use crate::support::raw::{RawClient, RawFrame};
 
 pub(crate) const OPTIONS: [&str; 4] = ["--appendonly", "yes", "--cluster-proxy", "yes"];
 
-pub(crate) fn raw(node: &TestNode) -> RawClient {
+pub(crate) fn raw_client(node: &TestNode) -> RawClient {
     RawClient::connect(node.port(), false)
 }
 
 /// Returns a hash tag that maps to the given primary's shard.
-pub(crate) fn tag_at(cluster: &Cluster, owner: usize) -> String {
+pub(crate) fn tag_in_shard(cluster: &Cluster, owner: usize) -> String {
     (0..).map(|number| format!("t{number}")).find(|tag| cluster.owner_of(tag) == owner).unwrap()
 }
 
 /// The value of an INFO field; empty if it is missing.
 pub(crate) fn info(node: &TestNode, name: &str) -> String {
-    let info = String::from_utf8(raw(node).call(&["INFO", "everything"]).text).unwrap();
+    let info = String::from_utf8(raw_client(node).call(&["INFO", "everything"]).text).unwrap();
     let value = info.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':').map(str::to_owned));
     value.unwrap_or_default()
 }
 
 /// Starts three primaries, each with an in-sync replica.
-pub(crate) fn with_replicas() -> Cluster {
+pub(crate) fn cluster_with_replicas() -> Cluster {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 1, &OPTIONS);
     for primary in 0..3 {
         wait::until("its replica is in sync", || info(cluster.node(primary), "in_sync_copies") == "2");
@@ -47,8 +47,8 @@ fn run_script(client: &mut RawClient, tag: &str, script: &[&str]) -> Vec<RawFram
 
 #[test]
 fn any_node_can_serve_single_slot_commands() {
-    let cluster = with_replicas();
-    let tag = tag_at(&cluster, 1);
+    let cluster = cluster_with_replicas();
+    let tag = tag_in_shard(&cluster, 1);
     let script = [
         "SET {t}a 1 EX 100",
         "GET {t}a",
@@ -126,9 +126,9 @@ fn any_node_can_serve_single_slot_commands() {
 
 #[test]
 fn multi_slot_commands_are_split_and_merged() {
-    let cluster = with_replicas();
+    let cluster = cluster_with_replicas();
     for index in [0, 2, 5] {
-        let mut client = raw(cluster.node(index));
+        let mut client = raw_client(cluster.node(index));
         for (line, answer) in [
             ("MSET a 1 b 2 c 3 d 4 e 5 a 6", "+OK"),
             ("MGET a b none c d a e other", "*[$6, $2, $null, $3, $4, $6, $5, $null]"),
@@ -146,10 +146,10 @@ fn multi_slot_commands_are_split_and_merged() {
         }
     }
     // If one part fails, its error is returned. The other parts still run.
-    let mut client = raw(cluster.node(0));
-    let (here, there) = (tag_at(&cluster, 0), tag_at(&cluster, 1));
+    let mut client = raw_client(cluster.node(0));
+    let (here, there) = (tag_in_shard(&cluster, 0), tag_in_shard(&cluster, 1));
     assert_eq!(client.cmd(&format!("SET {{{there}}}full 1")), "+OK");
-    assert_eq!(raw(cluster.node(1)).cmd("CONFIG SET maxmemory 1"), "+OK");
+    assert_eq!(raw_client(cluster.node(1)).cmd("CONFIG SET maxmemory 1"), "+OK");
     let answer = client.cmd(&format!("MSET {there} 1 {here} 1"));
     assert!(answer.starts_with("-OOM"), "{answer}");
     assert_eq!(client.cmd(&format!("MGET {there} {here}")), "*[$null, $1]");
@@ -158,8 +158,8 @@ fn multi_slot_commands_are_split_and_merged() {
 #[test]
 fn clients_are_redirected_when_proxy_is_off() {
     let cluster = primaries();
-    let tag = tag_at(&cluster, 1);
-    let mut client = raw(cluster.node(0));
+    let tag = tag_in_shard(&cluster, 1);
+    let mut client = raw_client(cluster.node(0));
     assert_eq!(client.cmd(&format!("SET {tag} 1")), "+OK");
     assert_eq!(client.cmd("CONFIG SET cluster-proxy no"), "+OK");
     assert!(client.cmd(&format!("GET {tag}")).starts_with("-MOVED "));
@@ -174,8 +174,8 @@ fn clients_are_redirected_when_proxy_is_off() {
 #[test]
 fn forwarded_requests_are_not_forwarded_again() {
     let cluster = primaries();
-    let tag = tag_at(&cluster, 1);
-    let mut client = raw(cluster.node(0));
+    let tag = tag_in_shard(&cluster, 1);
+    let mut client = raw_client(cluster.node(0));
     assert_eq!(client.call(&["CLIENT", "PROXY", "SHARED"]).kind, '$');
     assert!(client.cmd(&format!("SET {tag} 1")).starts_with("-MOVED "));
     assert_eq!(client.cmd("MGET a b"), "-CROSSSLOT Keys in request don't hash to the same slot");
@@ -187,11 +187,11 @@ fn forwarded_requests_are_not_forwarded_again() {
 #[test]
 fn requests_to_a_slot_fail_after_a_rejection_until_proxy_resumes() {
     let cluster = primaries();
-    let (here, there) = (tag_at(&cluster, 0), tag_at(&cluster, 1));
-    let slot = raw(cluster.node(0)).call(&["CLUSTER", "KEYSLOT", &here]).text;
+    let (here, there) = (tag_in_shard(&cluster, 0), tag_in_shard(&cluster, 1));
+    let slot = raw_client(cluster.node(0)).call(&["CLUSTER", "KEYSLOT", &here]).text;
     let slot = String::from_utf8(slot).unwrap();
-    let id = String::from_utf8(raw(cluster.node(1)).call(&["CLUSTER", "MYID"]).text).unwrap();
-    let (mut node, mut link) = (raw(cluster.node(0)), raw(cluster.node(0)));
+    let id = String::from_utf8(raw_client(cluster.node(1)).call(&["CLUSTER", "MYID"]).text).unwrap();
+    let (mut node, mut link) = (raw_client(cluster.node(0)), raw_client(cluster.node(0)));
     assert_eq!(link.call(&["CLIENT", "PROXY", "SHARED"]).kind, '$');
     assert_eq!(node.cmd(&format!("CLUSTER SETSLOT {slot} MIGRATING {id}")), "+OK");
     assert!(link.cmd(&format!("SET {here} 1")).starts_with("-ASK "));
@@ -205,8 +205,8 @@ fn requests_to_a_slot_fail_after_a_rejection_until_proxy_resumes() {
 #[test]
 fn blocked_client_does_not_stall_others_and_can_be_unblocked() {
     let cluster = primaries();
-    let tag = tag_at(&cluster, 1);
-    let (mut waits, mut other) = (raw(cluster.node(0)), raw(cluster.node(0)));
+    let tag = tag_in_shard(&cluster, 1);
+    let (mut waits, mut other) = (raw_client(cluster.node(0)), raw_client(cluster.node(0)));
     let id = String::from_utf8(waits.call(&["CLIENT", "ID"]).text).unwrap();
     for (how, answer) in [("TIMEOUT", "*null[]"), ("ERROR", "-UNBLOCKED client unblocked via CLIENT UNBLOCK")]
     {
@@ -218,7 +218,7 @@ fn blocked_client_does_not_stall_others_and_can_be_unblocked() {
     }
     waits.send_line(&format!("BLMOVE {{{tag}}}queue {{{tag}}}done LEFT RIGHT 0"));
     wait::until("it waits at the owner", || info(cluster.node(1), "blocked_clients") == "1");
-    assert_eq!(raw(cluster.node(2)).cmd(&format!("RPUSH {{{tag}}}queue x")), ":1");
+    assert_eq!(raw_client(cluster.node(2)).cmd(&format!("RPUSH {{{tag}}}queue x")), ":1");
     assert_eq!(format!("{:?}", waits.read()), "$x");
     // If the client closes its connection, the owner also stops waiting.
     waits.send_line(&format!("BLPOP {{{tag}}}queue 0"));
@@ -232,8 +232,8 @@ fn blocked_client_does_not_stall_others_and_can_be_unblocked() {
 #[test]
 fn watched_keys_must_share_one_slot_on_any_node() {
     let cluster = primaries();
-    let (here, there) = (tag_at(&cluster, 0), tag_at(&cluster, 1));
-    let (mut client, mut other) = (raw(cluster.node(0)), raw(cluster.node(2)));
+    let (here, there) = (tag_in_shard(&cluster, 0), tag_in_shard(&cluster, 1));
+    let (mut client, mut other) = (raw_client(cluster.node(0)), raw_client(cluster.node(2)));
     let crosses = "-CROSSSLOT Keys in request don't hash to the same slot";
     assert_eq!(client.cmd(&format!("WATCH {there}")), "+OK");
     assert_eq!(client.cmd(&format!("WATCH {here}")), crosses);
@@ -258,8 +258,8 @@ fn watched_keys_must_share_one_slot_on_any_node() {
 #[test]
 fn forwarded_transaction_cannot_change_remote_connection_state() {
     let cluster = primaries();
-    let tag = tag_at(&cluster, 1);
-    let (mut client, mut other) = (raw(cluster.node(0)), raw(cluster.node(0)));
+    let tag = tag_in_shard(&cluster, 1);
+    let (mut client, mut other) = (raw_client(cluster.node(0)), raw_client(cluster.node(0)));
     for line in ["CLIENT REPLY OFF", "HELLO 3", "SUBSCRIBE c", "CLIENT PROXY RESUME", "READONLY", "WAIT 0 0"]
     {
         for (line, answer) in [("MULTI", "+OK"), (&*format!("INCR {tag}"), "+QUEUED"), (line, "+QUEUED")] {
@@ -278,27 +278,27 @@ fn forwarded_transaction_cannot_change_remote_connection_state() {
 #[test]
 fn pausing_the_slot_owner_blocks_writes_but_not_reads() {
     let cluster = primaries();
-    let tag = tag_at(&cluster, 1);
-    let (mut writer, mut reader) = (raw(cluster.node(0)), raw(cluster.node(0)));
+    let tag = tag_in_shard(&cluster, 1);
+    let (mut writer, mut reader) = (raw_client(cluster.node(0)), raw_client(cluster.node(0)));
     assert_eq!(writer.cmd(&format!("SET {tag} 1")), "+OK");
-    assert_eq!(raw(cluster.node(1)).cmd("CLIENT PAUSE 20000 WRITE"), "+OK");
+    assert_eq!(raw_client(cluster.node(1)).cmd("CLIENT PAUSE 20000 WRITE"), "+OK");
     writer.send_line(&format!("SET {tag} 2"));
     for _ in 0..2 {
         // Other clients can read, including one that shares the first client's connection.
         assert_eq!(reader.cmd(&format!("GET {tag}")), "$1");
-        reader = raw(cluster.node(0));
+        reader = raw_client(cluster.node(0));
     }
     assert!(writer.is_silent_for(Duration::from_millis(50)));
-    assert_eq!(raw(cluster.node(1)).cmd("CLIENT UNPAUSE"), "+OK");
+    assert_eq!(raw_client(cluster.node(1)).cmd("CLIENT UNPAUSE"), "+OK");
     assert_eq!(format!("{:?}", writer.read()), "+OK");
 }
 
 #[test]
 fn wait_and_waitaof_are_forwarded_to_nodes_that_own_the_written_keys() {
-    let cluster = with_replicas();
-    let (here, there) = (tag_at(&cluster, 0), tag_at(&cluster, 1));
+    let cluster = cluster_with_replicas();
+    let (here, there) = (tag_in_shard(&cluster, 0), tag_in_shard(&cluster, 1));
     for index in [0, 3, 5] {
-        let mut client = raw(cluster.node(index));
+        let mut client = raw_client(cluster.node(index));
         assert_eq!(client.cmd(&format!("SET {there} 1")), "+OK");
         assert_eq!(client.cmd("WAITAOF 1 1 10000"), "*[:1, :1]", "through node {index}");
         assert_eq!(client.cmd(&format!("SET {here} 1")), "+OK");
@@ -307,7 +307,7 @@ fn wait_and_waitaof_are_forwarded_to_nodes_that_own_the_written_keys() {
     }
     // WAIT and WAITAOF do not count a stalled replica.
     cluster.node(4).process().unwrap().pause();
-    let mut client = raw(cluster.node(0));
+    let mut client = raw_client(cluster.node(0));
     assert_eq!(client.cmd(&format!("MSET {there} 2 {here} 2")), "+OK");
     assert_eq!(client.cmd("WAITAOF 0 1 100"), "*[:0, :0]");
     assert_eq!(client.cmd("WAIT 1 100"), ":0");
@@ -317,12 +317,12 @@ fn wait_and_waitaof_are_forwarded_to_nodes_that_own_the_written_keys() {
 #[test]
 fn restarted_owner_cannot_confirm_earlier_writes() {
     let mut cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &OPTIONS);
-    let tag = tag_at(&cluster, 1);
-    let mut client = raw(cluster.node(0));
+    let tag = tag_in_shard(&cluster, 1);
+    let mut client = raw_client(cluster.node(0));
     assert_eq!(client.cmd(&format!("SET {tag} 1")), "+OK");
     cluster.node_mut(1).kill();
     cluster.node_mut(1).start();
-    cluster.wait_ok();
+    cluster.wait_until_healthy();
     wait::until("it is reached again", || client.cmd(&format!("GET {tag}")).starts_with('$'));
     let answer = client.cmd("WAITAOF 1 0 1000");
     assert!(answer.starts_with("-ERR ") && answer.contains("is unknown"), "{answer}");
@@ -334,8 +334,8 @@ fn restarted_owner_cannot_confirm_earlier_writes() {
 #[test]
 fn honors_client_reply_mode() {
     let cluster = primaries();
-    let (here, there) = (tag_at(&cluster, 0), tag_at(&cluster, 1));
-    let mut client = raw(cluster.node(0));
+    let (here, there) = (tag_in_shard(&cluster, 0), tag_in_shard(&cluster, 1));
+    let mut client = raw_client(cluster.node(0));
     client.send_bytes(
         format!(
             "CLIENT REPLY OFF\r\nINCR {there}\r\nINCR {here}\r\nMGET {here} {there}\r\nBLPOP {{{there}}}none 0.01\r\n\
@@ -350,9 +350,9 @@ fn honors_client_reply_mode() {
 
 #[test]
 fn consistency_level_applies_to_forwarded_requests() {
-    let cluster = with_replicas();
-    let tag = tag_at(&cluster, 1);
-    let mut client = raw(cluster.node(0));
+    let cluster = cluster_with_replicas();
+    let tag = tag_in_shard(&cluster, 1);
+    let mut client = raw_client(cluster.node(0));
     assert_eq!(client.cmd("CLIENT CONSISTENCY ALL"), "+OK");
     assert_eq!(client.cmd(&format!("SET {tag} 1")), "+OK");
     // The replica has the write. A new connection can verify this, because nothing else was written to that
@@ -362,7 +362,7 @@ fn consistency_level_applies_to_forwarded_requests() {
     client.send_line(&format!("SET {tag} 2"));
     assert!(client.is_silent_for(Duration::from_millis(300)), "the replica cannot hold it");
     // Other clients do not wait, because they use another connection.
-    wait::until("another client reads it", || raw(cluster.node(0)).cmd(&format!("GET {tag}")) == "$2");
+    wait::until("another client reads it", || raw_client(cluster.node(0)).cmd(&format!("GET {tag}")) == "$2");
     cluster.node(4).process().unwrap().resume();
     assert_eq!(format!("{:?}", client.read()), "+OK");
 }
@@ -370,8 +370,8 @@ fn consistency_level_applies_to_forwarded_requests() {
 #[test]
 fn subscribers_are_redirected_but_publishers_are_not() {
     let cluster = primaries();
-    let tag = tag_at(&cluster, 1);
-    let (mut client, mut listener) = (raw(cluster.node(0)), raw(cluster.node(1)));
+    let tag = tag_in_shard(&cluster, 1);
+    let (mut client, mut listener) = (raw_client(cluster.node(0)), raw_client(cluster.node(1)));
     assert!(client.cmd(&format!("SSUBSCRIBE {tag}")).starts_with("-MOVED "));
     assert_eq!(listener.cmd(&format!("SSUBSCRIBE {tag}")), format!("*[$ssubscribe, ${tag}, :1]"));
     assert_eq!(client.cmd(&format!("SPUBLISH {tag} hello")), ":1");
@@ -389,7 +389,7 @@ fn nodes_authenticate_to_each_other() {
     };
     let nodes = [start(&without), start(&[])];
     let mut clients = [0, 1].map(|index: usize| {
-        let mut client = raw(&nodes[index]);
+        let mut client = raw_client(&nodes[index]);
         assert_eq!(client.cmd("AUTH secret"), "+OK");
         client
     });
@@ -407,7 +407,7 @@ fn nodes_authenticate_to_each_other() {
     assert_eq!(clients[0].cmd("SET foo 1"), "+OK");
     let refused = clients[1].cmd("SET bar 1");
     assert!(refused.contains("masterauth must be set"), "{refused}");
-    let mut stranger = raw(&nodes[0]);
+    let mut stranger = raw_client(&nodes[0]);
     assert_eq!(stranger.cmd("GET foo"), "-NOAUTH Authentication required.");
     assert_eq!(stranger.cmd("MGET foo bar"), "-NOAUTH Authentication required.");
 }
@@ -415,7 +415,7 @@ fn nodes_authenticate_to_each_other() {
 #[test]
 fn merges_large_replies_and_pipelines_correctly() {
     let cluster = primaries();
-    let mut client = raw(cluster.node(0));
+    let mut client = raw_client(cluster.node(0));
     let value = "x".repeat(300_000);
     let keys: Vec<String> = (0..60).map(|number| format!("long:{number}")).collect();
     for key in &keys {
@@ -439,8 +439,8 @@ fn merges_large_replies_and_pipelines_correctly() {
 #[test]
 fn frozen_node_delays_only_requests_forwarded_to_it() {
     let cluster = primaries();
-    let tags = [0, 1, 2].map(|owner| tag_at(&cluster, owner));
-    let (mut stuck, mut other) = (raw(cluster.node(0)), raw(cluster.node(0)));
+    let tags = [0, 1, 2].map(|owner| tag_in_shard(&cluster, owner));
+    let (mut stuck, mut other) = (raw_client(cluster.node(0)), raw_client(cluster.node(0)));
     assert_eq!(stuck.cmd(&format!("SET {} 1", tags[1])), "+OK");
     cluster.node(1).process().unwrap().pause();
     stuck.send_line(&format!("SET {} 2", tags[1]));
@@ -458,7 +458,7 @@ fn frozen_node_delays_only_requests_forwarded_to_it() {
     assert!(answer.starts_with("-ERR cluster-proxy: the outcome is unknown"), "{answer}");
     assert!(since.elapsed() < Duration::from_secs(15), "{:?}", since.elapsed());
     cluster.node(1).process().unwrap().resume();
-    cluster.wait_ok();
+    cluster.wait_until_healthy();
     wait::until("it is reached again", || stuck.cmd(&format!("INCR {}", tags[1])).starts_with(':'));
 }
 
@@ -466,8 +466,8 @@ fn frozen_node_delays_only_requests_forwarded_to_it() {
 fn keyspace_commands_are_rejected_if_they_would_skip_other_nodes() {
     let lines = ["DBSIZE", "KEYS *", "SCAN 0", "RANDOMKEY", "FLUSHDB", "FLUSHALL ASYNC"];
     let cluster = primaries();
-    let mut client = raw(cluster.node(0));
-    client.cmd(&format!("MSET {} 1 {} 1", tag_at(&cluster, 0), tag_at(&cluster, 1)));
+    let mut client = raw_client(cluster.node(0));
+    client.cmd(&format!("MSET {} 1 {} 1", tag_in_shard(&cluster, 0), tag_in_shard(&cluster, 1)));
     for line in lines {
         assert!(client.cmd(line).contains("would apply only to this node"), "{line}");
         client.cmd("MULTI");
@@ -478,6 +478,6 @@ fn keyspace_commands_are_rejected_if_they_would_skip_other_nodes() {
     assert_eq!(client.cmd("DBSIZE"), ":1");
     let alone = Cluster::with_options(ServerBinary::Ours, 1, 0, &OPTIONS);
     for line in lines {
-        assert!(!raw(alone.node(0)).cmd(line).starts_with('-'), "{line}");
+        assert!(!raw_client(alone.node(0)).cmd(line).starts_with('-'), "{line}");
     }
 }

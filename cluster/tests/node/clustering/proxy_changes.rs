@@ -11,7 +11,7 @@ use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::wait;
 use shared::slot::Slot;
 
-use crate::clustering::proxy::{OPTIONS, raw, tag_at, with_replicas};
+use crate::clustering::proxy::{OPTIONS, cluster_with_replicas, raw_client, tag_in_shard};
 use crate::support::load::StopGuard;
 use crate::support::raw::RawClient;
 
@@ -95,10 +95,10 @@ fn seed() -> u64 {
 
 #[test]
 fn proxied_pipelines_behave_like_a_single_node() {
-    let cluster = with_replicas();
+    let cluster = cluster_with_replicas();
     let mut rng = Rng::from_seed(seed());
     let tags: Vec<String> = (0..9).map(|number| format!("tag{number}")).collect();
-    let mut clients: Vec<RawClient> = cluster.nodes().iter().map(raw).collect();
+    let mut clients: Vec<RawClient> = cluster.nodes().iter().map(raw_client).collect();
     let mut model = Model::default();
     for _ in 0..300 {
         pipeline(&mut rng, &mut clients, &tags, &mut model);
@@ -107,7 +107,7 @@ fn proxied_pipelines_behave_like_a_single_node() {
 
 /// Moves a slot from one node to another, key by key, as redis-cli does.
 fn move_slot(cluster: &Cluster, slot: Slot, from: usize, to: usize) {
-    let mut nodes: Vec<RawClient> = cluster.nodes().iter().map(raw).collect();
+    let mut nodes: Vec<RawClient> = cluster.nodes().iter().map(raw_client).collect();
     let id = |node: &mut RawClient| String::from_utf8(node.call(&["CLUSTER", "MYID"]).text).unwrap();
     let (from_id, to_id) = (id(&mut nodes[from]), id(&mut nodes[to]));
     let port = cluster.node(to).port().to_string();
@@ -127,7 +127,7 @@ fn move_slot(cluster: &Cluster, slot: Slot, from: usize, to: usize) {
 #[test]
 fn slot_migration_under_load_is_transparent_to_clients() {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &OPTIONS);
-    let tags: Vec<String> = (0..3).map(|owner| tag_at(&cluster, owner)).collect();
+    let tags: Vec<String> = (0..3).map(|owner| tag_in_shard(&cluster, owner)).collect();
     under_load(&cluster, &tags, |more_load| {
         for round in 0..4 {
             // All tags but one are in slots that move.
@@ -152,7 +152,7 @@ fn under_load(cluster: &Cluster, tags: &[String], work: impl FnOnce(&dyn Fn())) 
             let over = &over;
             scope.spawn(move || {
                 let mut rng = Rng::from_seed(seed + client);
-                let mut clients: Vec<RawClient> = cluster.nodes().iter().map(raw).collect();
+                let mut clients: Vec<RawClient> = cluster.nodes().iter().map(raw_client).collect();
                 let mut model = Model::default();
                 while !over.load(Ordering::Relaxed) {
                     isolated_pipeline(&mut rng, &mut clients, tags, client, &mut model);
@@ -204,14 +204,15 @@ fn isolated_pipeline(
 #[test]
 fn slot_transfer_under_load_is_transparent_to_clients() {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &OPTIONS);
-    let tags: Vec<String> = (0..3).map(|owner| tag_at(&cluster, owner)).collect();
+    let tags: Vec<String> = (0..3).map(|owner| tag_in_shard(&cluster, owner)).collect();
     let slots: Vec<Slot> = tags.iter().map(|tag| Slot::for_key(tag.as_bytes())).collect();
     under_load(&cluster, &tags, |more_load| {
         for round in 0..4 {
             for (first, slot) in slots.iter().enumerate().take(2) {
                 let (from, to) = ((first + round) % 3, (first + round + 1) % 3);
-                let id = String::from_utf8(raw(cluster.node(to)).call(&["CLUSTER", "MYID"]).text).unwrap();
-                let mut node = raw(cluster.node(from));
+                let id =
+                    String::from_utf8(raw_client(cluster.node(to)).call(&["CLUSTER", "MYID"]).text).unwrap();
+                let mut node = raw_client(cluster.node(from));
                 more_load();
                 let order = format!("CLUSTER MIGRATESLOTS SLOTSRANGE {slot} {slot} NODE {id}");
                 wait::until("the slot may move", || node.cmd(&order) == "+OK");
@@ -225,7 +226,7 @@ fn slot_transfer_under_load_is_transparent_to_clients() {
 
 /// The port of a slot's owner, according to one node.
 fn owner(cluster: &Cluster, asked: usize, slot: Slot) -> u16 {
-    let slots = raw(cluster.node(asked)).call(&["CLUSTER", "SLOTS"]);
+    let slots = raw_client(cluster.node(asked)).call(&["CLUSTER", "SLOTS"]);
     let number = |frame: &crate::support::raw::RawFrame| -> u16 {
         String::from_utf8_lossy(&frame.text).parse().unwrap()
     };
@@ -238,10 +239,10 @@ fn owner(cluster: &Cluster, asked: usize, slot: Slot) -> u16 {
 #[test]
 fn blocking_commands_and_watches_work_across_slot_migration() {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &OPTIONS);
-    let tag = tag_at(&cluster, 1);
+    let tag = tag_in_shard(&cluster, 1);
     let slot = Slot::for_key(tag.as_bytes());
     let (mut waits, mut watches, mut other) =
-        (raw(cluster.node(0)), raw(cluster.node(0)), raw(cluster.node(2)));
+        (raw_client(cluster.node(0)), raw_client(cluster.node(0)), raw_client(cluster.node(2)));
     waits.send_line(&format!("BLPOP {{{tag}}}queue 0"));
     wait::until("it waits at the owner", || {
         crate::clustering::proxy::info(cluster.node(1), "blocked_clients") == "1"
@@ -302,9 +303,9 @@ fn increment_loop(client: &mut RawClient, key: &str, over: &AtomicBool) -> Incre
 
 #[test]
 fn writes_continue_without_duplicates_when_owner_is_killed() {
-    let mut cluster = with_replicas();
-    let keys: Vec<String> = (0..3).map(|owner| tag_at(&cluster, owner)).collect();
-    let mut clients: Vec<RawClient> = (0..3).map(|_| raw(cluster.node(0))).collect();
+    let mut cluster = cluster_with_replicas();
+    let keys: Vec<String> = (0..3).map(|owner| tag_in_shard(&cluster, owner)).collect();
+    let mut clients: Vec<RawClient> = (0..3).map(|_| raw_client(cluster.node(0))).collect();
     let over = AtomicBool::new(false);
     let counted: Vec<IncrementCounts> = thread::scope(|scope| {
         let counting: Vec<_> = clients
@@ -313,7 +314,7 @@ fn writes_continue_without_duplicates_when_owner_is_killed() {
             .map(|(client, key)| scope.spawn(|| increment_loop(client, key, &over)))
             .collect();
         let _stops = StopGuard(&over);
-        let mut watcher = raw(cluster.node(2));
+        let mut watcher = raw_client(cluster.node(2));
         wait::until("it counts", || {
             watcher.cmd(&format!("GET {}", keys[1]))[1..].parse::<u64>().is_ok_and(|count| count > 50)
         });
@@ -324,9 +325,9 @@ fn writes_continue_without_duplicates_when_owner_is_killed() {
         over.store(true, Ordering::Relaxed);
         counting.into_iter().map(|counting| counting.join().unwrap()).collect()
     });
-    cluster.wait_ok();
+    cluster.wait_until_healthy();
     for (key, IncrementCounts { done, unknown, slowest }) in keys.iter().zip(counted) {
-        let answer = raw(cluster.node(2)).cmd(&format!("GET {key}"));
+        let answer = raw_client(cluster.node(2)).cmd(&format!("GET {key}"));
         let value: i64 = answer[1..].parse().unwrap();
         println!("{key}: {done} done, {unknown} unknown, {value} in the end, slowest {slowest:?}");
         assert!(value <= done + unknown, "done twice: {value} of {done} and {unknown}");

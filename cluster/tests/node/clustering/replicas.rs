@@ -10,12 +10,12 @@ use shared::slot::Slot;
 use crate::support::contents::contents;
 use crate::support::raw::RawClient;
 
-fn raw(node: &TestNode) -> RawClient {
+fn raw_client(node: &TestNode) -> RawClient {
     RawClient::connect(node.port(), false)
 }
 
 fn id(node: &TestNode) -> String {
-    String::from_utf8(raw(node).call(&["CLUSTER", "MYID"]).text).unwrap()
+    String::from_utf8(raw_client(node).call(&["CLUSTER", "MYID"]).text).unwrap()
 }
 
 /// Sets `count` keys across the cluster, each on its slot's primary.
@@ -23,14 +23,15 @@ fn fill(cluster: &Cluster, name: &str, count: usize) {
     for number in 0..count {
         let key = format!("{name}:{number}");
         let owner = cluster.node(cluster.owner_of(&key));
-        assert_eq!(raw(owner).call(&["SET", &key, name]).text, b"OK");
+        assert_eq!(raw_client(owner).call(&["SET", &key, name]).text, b"OK");
     }
 }
 
 /// Checks that each replica matches its primary. Replicas are listed after the primaries, in the same order.
 fn assert_replicas_match(cluster: &Cluster, primaries: usize) {
     for index in 0..primaries {
-        let (mut primary, mut replica) = (raw(cluster.node(index)), raw(cluster.node(primaries + index)));
+        let (mut primary, mut replica) =
+            (raw_client(cluster.node(index)), raw_client(cluster.node(primaries + index)));
         assert_eq!(replica.cmd("READONLY"), "+OK");
         let mut held = None;
         wait::until("the replica has everything", || {
@@ -43,12 +44,12 @@ fn assert_replicas_match(cluster: &Cluster, primaries: usize) {
 
 #[test]
 fn replicas_mirror_primaries_and_serve_readonly_clients() {
-    let cluster = Cluster::ours(3, 1);
+    let cluster = Cluster::start_rustidocs(3, 1);
     fill(&cluster, "key", 60);
     assert_replicas_match(&cluster, 3);
     let owner = cluster.owner_of("key:1");
     let (port, slot) = (cluster.node(owner).port(), Slot::for_key(b"key:1"));
-    let mut reader = raw(cluster.node(3 + owner));
+    let mut reader = raw_client(cluster.node(3 + owner));
     let moved = format!("-MOVED {slot} 127.0.0.1:{port}");
     assert_eq!(reader.cmd("GET key:1"), moved);
     assert_eq!(reader.cmd("READONLY"), "+OK");
@@ -60,17 +61,17 @@ fn replicas_mirror_primaries_and_serve_readonly_clients() {
     assert_eq!(reader.cmd("READWRITE"), "+OK");
     assert_eq!(reader.cmd("GET key:1"), moved);
     // WAIT and WAITAOF count the replicas.
-    let mut writer = raw(cluster.node(owner));
+    let mut writer = raw_client(cluster.node(owner));
     writer.cmd("SET key:1 y");
     assert_eq!(writer.cmd("WAITAOF 1 1 10000"), "*[:1, :1]");
 }
 
 #[test]
 fn replica_assignments_propagate_and_survive_restarts() {
-    let mut cluster = Cluster::ours(2, 2);
+    let mut cluster = Cluster::start_rustidocs(2, 2);
     let [first, second] = [id(cluster.node(0)), id(cluster.node(1))];
     for node in cluster.nodes() {
-        let mut client = raw(node);
+        let mut client = raw_client(node);
         wait::until("all know who follows whom", || {
             let replicas =
                 |of: &str, client: &mut RawClient| client.call(&["CLUSTER", "REPLICAS", of]).items.len();
@@ -84,24 +85,24 @@ fn replica_assignments_propagate_and_survive_restarts() {
         let copies: Vec<_> = shards.iter().map(|shard| shard.items[3].items.len()).collect();
         assert_eq!(copies, [3, 3]);
     }
-    let shard = raw(cluster.node(2)).call(&["CLUSTER", "MYSHARDID"]).text;
+    let shard = raw_client(cluster.node(2)).call(&["CLUSTER", "MYSHARDID"]).text;
     assert_eq!(shard, first.as_bytes());
     fill(&cluster, "before", 20);
     for index in [2, 0] {
         cluster.node_mut(index).kill();
         cluster.node_mut(index).start();
-        cluster.wait_ok();
+        cluster.wait_until_healthy();
         fill(&cluster, &format!("after{index}"), 20);
     }
     for replica in 2..4 {
         wait::until("the link stands", || {
-            let info = raw(cluster.node(replica)).call(&["INFO", "replication"]).text;
+            let info = raw_client(cluster.node(replica)).call(&["INFO", "replication"]).text;
             let info = String::from_utf8(info).unwrap();
             info.contains("role:slave") && info.contains("master_link_status:up")
         });
         // The restarted node also reports its primary.
         let port = cluster.node(replica % 2).port();
-        let mut client = raw(cluster.node(replica));
+        let mut client = raw_client(cluster.node(replica));
         let info = String::from_utf8(client.call(&["INFO", "replication"]).text).unwrap();
         assert!(info.contains(&format!("master_host:127.0.0.1\r\nmaster_port:{port}\r\n")), "{info}");
         assert!(client.cmd("ROLE").starts_with(&format!("*[$slave, $127.0.0.1, :{port}, ")));
@@ -111,14 +112,14 @@ fn replica_assignments_propagate_and_survive_restarts() {
 
 #[test]
 fn replicating_from_invalid_primary_is_rejected() {
-    let cluster = Cluster::ours(2, 1);
+    let cluster = Cluster::start_rustidocs(2, 1);
     let ids: Vec<String> = cluster.nodes().iter().map(id).collect();
     let unknown = "0".repeat(40);
     let refused = |node: usize, words: &[&str]| {
-        let before = raw(cluster.node(node)).cmd("ROLE");
-        let answer = format!("{:?}", raw(cluster.node(node)).call(words));
+        let before = raw_client(cluster.node(node)).cmd("ROLE");
+        let answer = format!("{:?}", raw_client(cluster.node(node)).call(words));
         let role = |role: &str| role.split(',').take(3).collect::<Vec<_>>().join(",");
-        assert_eq!(role(&raw(cluster.node(node)).cmd("ROLE")), role(&before));
+        assert_eq!(role(&raw_client(cluster.node(node)).cmd("ROLE")), role(&before));
         answer
     };
     let replicate = |id| ["CLUSTER", "REPLICATE", id];
@@ -138,10 +139,11 @@ fn replicating_from_invalid_primary_is_rejected() {
     assert_eq!(refused(0, &setslot), "-ERR Target node is not a master");
     // A node can switch primaries, and a replica can leave. It then discards its old primary's data.
     fill(&cluster, "key", 20);
-    let mut client = raw(cluster.node(2));
+    let mut client = raw_client(cluster.node(2));
     assert_eq!(client.call(&replicate(&ids[1])).text, b"OK");
     let field = |node: usize, name: &str| {
-        let info = String::from_utf8(raw(cluster.node(node)).call(&["INFO", "replication"]).text).unwrap();
+        let info =
+            String::from_utf8(raw_client(cluster.node(node)).call(&["INFO", "replication"]).text).unwrap();
         info.lines().find_map(|line| line.strip_prefix(name).map(str::to_owned)).unwrap_or_default()
     };
     wait::until("it follows the other one", || {
@@ -152,7 +154,9 @@ fn replicating_from_invalid_primary_is_rejected() {
     });
     client.cmd("READONLY");
     // The keys become visible once the replica has received the list of slots that its new primary owns.
-    wait::until("it shows the same keys", || contents(&mut client) == contents(&mut raw(cluster.node(1))));
+    wait::until("it shows the same keys", || {
+        contents(&mut client) == contents(&mut raw_client(cluster.node(1)))
+    });
     assert_eq!(client.cmd("CLUSTER RESET"), "+OK");
     assert_eq!((client.cmd("DBSIZE"), client.cmd("KEYS *")), (":0".into(), "*[]".into()));
     assert!(client.cmd("ROLE").starts_with("*[$master, "));
@@ -166,7 +170,7 @@ fn redis_cli_creates_replicated_cluster_with_default_settings() {
         (0..6).map(|_| TestNode::start_in(ServerBinary::Ours, folder.path(), &options)).collect();
     let addresses: Vec<String> = nodes.iter().map(TestNode::address).collect();
     let cli = |args: &[&str]| {
-        let ran = Command::new(binary::installed("redis-cli")).args(args).output().unwrap();
+        let ran = Command::new(binary::installed_binary("redis-cli")).args(args).output().unwrap();
         let text = String::from_utf8_lossy(&ran.stdout).into_owned() + &String::from_utf8_lossy(&ran.stderr);
         assert!(ran.status.success(), "redis-cli {args:?}: {text}");
         text
@@ -178,7 +182,7 @@ fn redis_cli_creates_replicated_cluster_with_default_settings() {
     assert!(created.contains("[OK] All 16384 slots covered."), "{created}");
     wait::until("every primary has its replica in sync", || {
         let online = nodes.iter().filter(|node| {
-            let info = raw(node).call(&["INFO", "replication"]).text;
+            let info = raw_client(node).call(&["INFO", "replication"]).text;
             String::from_utf8_lossy(&info).contains("state=online")
         });
         online.count() == 3
@@ -198,12 +202,12 @@ fn replication_without_the_log_returns_an_error() {
             TestNode::start_in(ServerBinary::Ours, folder.path(), &options)
         })
         .into();
-    let [without, with] = [0, 1].map(|index| nodes[index].wire().call(&["CLUSTER", "MYID"]));
+    let [without, with] = [0, 1].map(|index| nodes[index].connect().call(&["CLUSTER", "MYID"]));
     let port = nodes[0].port().to_string();
-    assert!(nodes[1].wire().call(&["CLUSTER", "MEET", "127.0.0.1", &port]).is_ok());
+    assert!(nodes[1].connect().call(&["CLUSTER", "MEET", "127.0.0.1", &port]).is_ok());
     let refused = |index: usize, primary: &str, why: &str| {
         wait::until(why, || {
-            let answer = nodes[index].wire().call(&["CLUSTER", "REPLICATE", primary]);
+            let answer = nodes[index].connect().call(&["CLUSTER", "REPLICATE", primary]);
             answer.as_error().is_some_and(|error| error.to_string().contains(why))
         });
     };

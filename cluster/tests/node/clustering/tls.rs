@@ -10,52 +10,52 @@ use rustidocs_runtime::testing::{
 
 fn query(node: &TestNode, line: &str) -> String {
     let words: Vec<&str> = line.split(' ').collect();
-    let answer = node.wire().call(&words);
+    let answer = node.connect().call(&words);
     answer.as_str().map_or_else(|| answer.to_string(), str::to_owned)
 }
 
 /// A client's complete output.
-fn output_of(client: &mut Command) -> String {
+fn client_output(client: &mut Command) -> String {
     let ran = client.output().unwrap();
     String::from_utf8_lossy(&ran.stdout).into_owned() + &String::from_utf8_lossy(&ran.stderr)
 }
 
 /// Runs redis-cli over TLS, with a certificate issued by the CA.
 fn redis_cli(certificates: &Certificates, args: &[&str]) -> String {
-    let ([certificate, key], authority) = (certificates.issue("client"), certificates.authority());
+    let ([certificate, key], authority) = (certificates.issue("client"), certificates.ca_certificate());
     let files = ["--tls", "--cacert", &authority, "--cert", &certificate, "--key", &key];
-    output_of(Command::new(binary::installed("redis-cli")).args(files).args(args))
+    client_output(Command::new(binary::installed_binary("redis-cli")).args(files).args(args))
 }
 
 #[test]
 fn failover_over_tls_preserves_committed_writes() {
     let folder = TestDir::new("authority");
     let certificates = Certificates::new(folder.path(), "ours");
-    let mut cluster = Cluster::encrypted(3, 1, &certificates);
+    let mut cluster = Cluster::start_with_tls(3, 1, &certificates);
     let in_sync = |node: &TestNode| query(node, "INFO replication").contains("in_sync_copies:2");
     wait::until("its replica is in sync", || in_sync(cluster.node(0)));
     let key = (0..).map(|n| format!("key:{n}")).find(|key| cluster.owner_of(key) == 0).unwrap();
-    let mut owner = cluster.node(0).wire();
+    let mut owner = cluster.node(0).connect();
     assert!(owner.call(&["SET", &key, "saved"]).is_ok());
     let copies = owner.call(&["WAITAOF", "1", "1", "10000"]);
     assert_eq!(copies.elements().unwrap()[1].as_int(), Some(1), "{copies}");
 
     // Pub/sub messages are also delivered between nodes.
-    let mut reader = cluster.node(1).wire();
+    let mut reader = cluster.node(1).connect();
     reader.call(&["SUBSCRIBE", "news"]);
     let news = vec![b'x'; 1_000_000];
-    cluster.node(2).wire().call(&[&b"PUBLISH"[..], b"news", &news]);
+    cluster.node(2).connect().call(&[&b"PUBLISH"[..], b"news", &news]);
     assert_eq!(reader.read().elements().unwrap()[2].as_bytes(), Some(&news[..]));
 
     cluster.node_mut(0).kill();
     let set =
         |wire: &mut BlockingConnection| wire.call(&["SET", &format!("{{{key}}}:after"), "after"]).is_ok();
-    let mut replica = cluster.node(3).wire();
+    let mut replica = cluster.node(3).connect();
     wait::until("the replica takes over", || set(&mut replica));
     assert_eq!(replica.call(&["GET", &key]).as_str(), Some("saved"));
     cluster.node_mut(0).start();
     wait::until("the old primary follows", || in_sync(cluster.node(3)));
-    cluster.wait_ok();
+    cluster.wait_until_healthy();
 
     // Slots move over encrypted connections, too.
     let to = query(cluster.node(1), "CLUSTER MYID");
@@ -69,9 +69,9 @@ fn failover_over_tls_preserves_committed_writes() {
 fn node_with_untrusted_certificate_cannot_join() {
     let folder = TestDir::new("authority");
     let certificates = Certificates::new(folder.path(), "ours");
-    let cluster = Cluster::encrypted(1, 0, &certificates);
+    let cluster = Cluster::start_with_tls(1, 0, &certificates);
     let others = Certificates::new(folder.path(), "others");
-    let ([certificate, key], authority) = (certificates.issue("stranger"), certificates.authority());
+    let ([certificate, key], authority) = (certificates.issue("stranger"), certificates.ca_certificate());
     let [shown, shown_key] = others.issue("stranger");
     let files = ["--tls-cert-file", &certificate, "--tls-key-file", &key, "--tls-ca-cert-file", &authority];
     let shown = ["--tls-client-cert-file", &shown, "--tls-client-key-file", &shown_key];
@@ -101,7 +101,7 @@ fn restart_with(cluster: &mut Cluster, index: usize, options: &[&str]) {
 /// Runs `command` on keys in every slot range and checks that they exist.
 fn check_keys(cluster: &Cluster, command: &str) {
     for key in (0..50).map(|number| format!("key:{number}")) {
-        let mut owner = cluster.node(cluster.owner_of(&key)).wire();
+        let mut owner = cluster.node(cluster.owner_of(&key)).connect();
         match command {
             "SET" => assert!(owner.call(&["SET", &key, &key]).is_ok()),
             _ => assert_eq!(owner.call(&["GET", &key]).as_str(), Some(&*key)),
@@ -113,15 +113,16 @@ fn check_keys(cluster: &Cluster, command: &str) {
 fn supports_rolling_upgrade_to_tls() {
     let folder = TestDir::new("authority");
     let certificates = Certificates::new(folder.path(), "ours");
-    let ([certificate, key], authority) = (certificates.issue_without_host("node"), certificates.authority());
-    let mut cluster = Cluster::ours(2, 1);
+    let ([certificate, key], authority) =
+        (certificates.issue_without_host("node"), certificates.ca_certificate());
+    let mut cluster = Cluster::start_rustidocs(2, 1);
     check_keys(&cluster, "SET");
     let files = ["--tls-cert-file", &certificate, "--tls-key-file", &key, "--tls-ca-cert-file", &authority];
     let first = [&["--tls-port", TLS_PORT][..], &files].concat();
     for options in [&first[..], &["--tls-cluster", "yes", "--tls-replication", "yes"]] {
         for index in 0..cluster.nodes().len() {
             restart_with(&mut cluster, index, options);
-            cluster.wait_ok();
+            cluster.wait_until_healthy();
             let replicates = |node: &TestNode| {
                 let info = query(node, "INFO replication");
                 info.contains("role:master") || info.contains("master_link_status:up")
@@ -141,14 +142,15 @@ fn changing_client_facing_certificates_does_not_break_cluster() {
     let folder = TestDir::new("authority");
     let certificates = Certificates::new(folder.path(), "ours");
     // This certificate cannot be used between nodes, since the connecting node acts as a TLS client.
-    let ([certificate, key], authority) = (certificates.issue_for_servers("node"), certificates.authority());
-    let mut cluster = Cluster::ours(3, 0);
+    let ([certificate, key], authority) =
+        (certificates.issue_server_only("node"), certificates.ca_certificate());
+    let mut cluster = Cluster::start_rustidocs(3, 0);
     check_keys(&cluster, "SET");
     let files = ["--tls-cert-file", &certificate, "--tls-key-file", &key, "--tls-ca-cert-file", &authority];
     let options = [&["--tls-port", TLS_PORT][..], &files].concat();
     (0..3).for_each(|index| cluster.node_mut(index).terminate());
     (0..3).for_each(|index| restart_with(&mut cluster, index, &options));
-    cluster.wait_ok();
+    cluster.wait_until_healthy();
     check_keys(&cluster, "GET");
 }
 
@@ -156,8 +158,9 @@ fn changing_client_facing_certificates_does_not_break_cluster() {
 fn nodes_reconnect_after_switching_to_tls_simultaneously() {
     let folder = TestDir::new("authority");
     let certificates = Certificates::new(folder.path(), "ours");
-    let ([certificate, key], authority) = (certificates.issue_without_host("node"), certificates.authority());
-    let mut cluster = Cluster::ours(3, 0);
+    let ([certificate, key], authority) =
+        (certificates.issue_without_host("node"), certificates.ca_certificate());
+    let mut cluster = Cluster::start_rustidocs(3, 0);
     check_keys(&cluster, "SET");
     let files = ["--tls-cert-file", &certificate, "--tls-key-file", &key, "--tls-ca-cert-file", &authority];
     let options = [&["--tls-port", TLS_PORT, "--tls-cluster", "yes"][..], &files].concat();
@@ -165,7 +168,7 @@ fn nodes_reconnect_after_switching_to_tls_simultaneously() {
     (0..3).for_each(|index| restart_with(&mut cluster, index, &options));
     // A node that restarts before reaching its peers still finds them.
     (0..3).for_each(|index| restart_with(&mut cluster, index, &[]));
-    cluster.wait_ok();
+    cluster.wait_until_healthy();
     check_keys(&cluster, "GET");
 }
 
@@ -186,20 +189,20 @@ print("all well")
 fn advertised_ports_match_client_connection_type() {
     let folder = TestDir::new("authority");
     let certificates = Certificates::new(folder.path(), "ours");
-    let cluster = Cluster::encrypted(3, 0, &certificates);
+    let cluster = Cluster::start_with_tls(3, 0, &certificates);
     let port = cluster.node(0).tls_port().to_string();
     for key in ["foo", "bar", "hello"] {
         assert_eq!(redis_cli(&certificates, &["-c", "-p", &port, "SET", key, key]), "OK\n");
     }
     let [certificate, key] = certificates.issue("python");
-    let files = [&certificates.authority(), &certificate, &key];
-    let python = output_of(Command::new("/usr/bin/python3").args(["-c", ROUND, &port]).args(files));
+    let files = [&certificates.ca_certificate(), &certificate, &key];
+    let python = client_output(Command::new("/usr/bin/python3").args(["-c", ROUND, &port]).args(files));
     assert!(python.contains("all well"), "{python}");
     for command in [&["CLUSTER", "SLOTS"][..], &["CLUSTER", "NODES"], &["GET", "foo"]] {
         let encrypted = redis_cli(&certificates, &[&["-p", &port], command].concat());
         let plain_port = cluster.node(0).port().to_string();
-        let mut cli = Command::new(binary::installed("redis-cli"));
-        let plain = output_of(cli.args(["-p", &plain_port]).args(command));
+        let mut cli = Command::new(binary::installed_binary("redis-cli"));
+        let plain = client_output(cli.args(["-p", &plain_port]).args(command));
         let owner = cluster.node(cluster.owner_of("foo"));
         let (port, tls_port) = (owner.port().to_string(), owner.tls_port().to_string());
         // A node id or ping time may contain a port's digits.
@@ -208,12 +211,12 @@ fn advertised_ports_match_client_connection_type() {
         assert!(has(&encrypted, &tls_port) && !has(&encrypted, &port), "{tls_port}: {encrypted}");
         assert!(has(&plain, &port) && !has(&plain, &tls_port), "{port}: {plain}");
     }
-    let announced = cluster.node(2).wire().call(&["CONFIG", "SET", "cluster-announce-tls-port", "7777"]);
+    let announced = cluster.node(2).connect().call(&["CONFIG", "SET", "cluster-announce-tls-port", "7777"]);
     assert!(announced.is_ok(), "{announced}");
     wait::until("the other port is told", || {
         redis_cli(&certificates, &["-p", &port, "CLUSTER", "NODES"]).contains("127.0.0.1:7777@")
     });
-    assert!(cluster.node(2).wire().call(&["CONFIG", "SET", "cluster-announce-tls-port", "0"]).is_ok());
+    assert!(cluster.node(2).connect().call(&["CONFIG", "SET", "cluster-announce-tls-port", "0"]).is_ok());
     wait::until("and the real one again", || {
         !redis_cli(&certificates, &["-p", &port, "CLUSTER", "NODES"]).contains("127.0.0.1:7777@")
     });

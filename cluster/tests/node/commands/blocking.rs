@@ -15,7 +15,7 @@ fn blocked_client(server: &TestServer, words: &[&str]) -> RawClient {
 }
 
 fn blocked_count(server: &TestServer) -> u64 {
-    server.number("clients", "blocked_clients")
+    server.info_number("clients", "blocked_clients")
 }
 
 fn read_strings(raw: &mut RawClient) -> Vec<String> {

@@ -82,10 +82,10 @@ fn replies_match_golden_file() {
 /// Debian's redis-server does not support these commands.
 #[test]
 fn compat_golden_file_is_up_to_date() {
-    let program = binary::other_server().expect("run this with `cargo xtask test --other-servers`");
+    let program = binary::other_server_binary().expect("run this with `cargo xtask test --other-servers`");
     let server = TestServer::start(&[]);
     let folder = TestDir::new("conditions");
-    let other = TestNode::redis(folder.path(), &[]);
+    let other = TestNode::start_redis(folder.path(), &[]);
     let (mut ours, mut other) = (server.connect(), RawClient::connect(other.port(), false));
     if program.ends_with("valkey-server") {
         return check(&mut other, "V");

@@ -9,7 +9,7 @@ use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::{TestDir, TestNode, binary, wait};
 use shared::slot::Slot;
 
-use crate::clustering::proxy::{self, info, raw, tag_at};
+use crate::clustering::proxy::{self, info, raw_client, tag_in_shard};
 use crate::commands::databases::check;
 use crate::conformance::scripts::assert_matches_redis;
 use crate::conformance::templates::{Generator, groups};
@@ -72,7 +72,7 @@ fn compare_random_commands(valkey: bool) {
     let mut left_out = vec!["radix-tree-keys", "radix-tree-nodes"];
     left_out.extend(["entries-read", "lag", "inactive", "active-time"].iter().filter(|_| !valkey));
     let (folder, seed) = (TestDir::new("groups"), seed());
-    let (server, other) = (TestServer::start(&[]), TestNode::redis(folder.path(), &[]));
+    let (server, other) = (TestServer::start(&[]), TestNode::start_redis(folder.path(), &[]));
     let (mut generator, mut differences) = (Generator::new(seed, groups::TEMPLATES), BTreeMap::new());
     for round in 0..if valkey { 60 } else { 10 } {
         let mut clients = [&server.node, &other].map(|node| RawClient::connect(node.port(), round % 2 == 1));
@@ -152,10 +152,10 @@ fn deliveries_are_logged_but_empty_polls_are_not() {
     client.cmd("XREADGROUP GROUP g c STREAMS s >");
     assert!(memory(&mut client) > empty + 2_500 * 64);
     assert_eq!(client.cmd("WAITAOF 1 0 0"), SAVED);
-    let logged = server.number("replication", "master_repl_offset");
+    let logged = server.info_number("replication", "master_repl_offset");
     assert_eq!(client.cmd("XREADGROUP GROUP g c STREAMS s >"), "*null[]");
     assert_eq!(client.cmd("WAITAOF 1 0 0"), SAVED);
-    assert_eq!(server.number("replication", "master_repl_offset"), logged);
+    assert_eq!(server.info_number("replication", "master_repl_offset"), logged);
     let before = state(&mut client, "s");
     client = kill_and_start(&mut server);
     assert_eq!(state(&mut client, "s"), before);
@@ -196,9 +196,9 @@ fn reports_group_lag_and_last_entry() {
 fn foreign_aof_import_preserves_consumer_groups() {
     let folder = TestDir::new("groups-file");
     let options = "--appendonly yes --aof-use-rdb-preamble no --enable-debug-command yes";
-    let other = TestNode::redis(folder.path(), &options.split(' ').collect::<Vec<_>>());
+    let other = TestNode::start_redis(folder.path(), &options.split(' ').collect::<Vec<_>>());
     let (server, mut generator) = (TestServer::start(&[]), Generator::new(seed(), groups::TEMPLATES));
-    let (mut ours, mut theirs) = (server.connect(), raw(&other));
+    let (mut ours, mut theirs) = (server.connect(), raw_client(&other));
     let files = String::from_utf8(theirs.call(&["CONFIG", "GET", "dir"]).items.remove(1).text).unwrap();
     for rewrites in [false, true] {
         theirs.call_all(&std::iter::repeat_with(|| generator.command()).take(600).collect::<Vec<_>>());
@@ -229,7 +229,7 @@ fn foreign_aof_import_preserves_consumer_groups() {
                 let full = client.call(&["XINFO", "STREAM", key, "FULL", "COUNT", "0"]);
                 let mut groups = full.items.into_iter().last().unwrap();
                 // Redis 7.0 does not create a consumer when a deleted entry is claimed.
-                for group in groups.items.iter_mut().filter(|_| binary::other_server().is_none()) {
+                for group in groups.items.iter_mut().filter(|_| binary::other_server_binary().is_none()) {
                     let has_entries = |consumer: &RawFrame| !consumer.items.last().unwrap().items.is_empty();
                     group.items.last_mut().unwrap().items.retain(has_entries);
                 }
@@ -276,7 +276,7 @@ fn groups_are_scoped_to_their_database() {
 
 /// Returns a client that is blocked on this request, once the node has `count` blocked clients in total.
 fn blocked_client(node: &TestNode, count: usize, line: &str) -> RawClient {
-    let mut client = raw(node);
+    let mut client = raw_client(node);
     client.send_line(line);
     wait::until("the client waits", || info(node, "blocked_clients") == count.to_string());
     client
@@ -370,21 +370,21 @@ fn group_changes_emit_events_without_aborting_transactions() {
 #[test]
 fn proxied_consumer_stays_blocked_while_slot_moves() {
     let cluster = Cluster::with_options(ServerBinary::Ours, 2, 0, &proxy::OPTIONS);
-    let (key, from, to) = (tag_at(&cluster, 0), cluster.node(0), cluster.node(1));
-    let mut client = raw(to);
+    let (key, from, to) = (tag_in_shard(&cluster, 0), cluster.node(0), cluster.node(1));
+    let mut client = raw_client(to);
     for line in
         ["XGROUP CREATE K streams $ MKSTREAM", "XADD K 1 u v", "XREADGROUP GROUP streams c STREAMS K >"]
     {
         let reply = client.cmd(&line.replace(" K ", &format!(" {key} ")));
         assert!(!reply.starts_with('-'), "{line}: {reply}");
     }
-    let mut consumer = raw(to);
+    let mut consumer = raw_client(to);
     consumer.send_line(&format!("XREADGROUP GROUP streams c BLOCK 0 STREAMS {key} >"));
     wait::until("the owner has the consumer", || info(from, "blocked_clients") == "1");
     let before = state(&mut client, &key);
     let (slot, id) = (Slot::for_key(key.as_bytes()), client.cmd("CLUSTER MYID"));
     assert_eq!(
-        raw(from).cmd(&format!("CLUSTER MIGRATESLOTS SLOTSRANGE {slot} {slot} NODE {}", &id[1..])),
+        raw_client(from).cmd(&format!("CLUSTER MIGRATESLOTS SLOTSRANGE {slot} {slot} NODE {}", &id[1..])),
         "+OK"
     );
     wait::until("the slot has moved", || info(from, "blocked_clients") == "0");

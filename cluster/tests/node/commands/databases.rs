@@ -7,7 +7,7 @@ use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::wait;
 use shared::slot::Slot;
 
-use crate::clustering::proxy::{raw, tag_at};
+use crate::clustering::proxy::{raw_client, tag_in_shard};
 use crate::conformance::scripts::assert_matches_redis;
 use crate::conformance::templates::{Generator, collections, strings};
 use crate::replication::{primary, replica_of, rewrite, wait_in_sync};
@@ -120,7 +120,7 @@ fn watches_and_blocking_commands_are_scoped_to_their_database() {
         for change in ["MOVE l 1", "COPY l l DB 1", "SWAPDB 0 1"] {
             other.cmd("FLUSHALL");
             waiter.send_line(request);
-            wait::until("it waits", || server.number("clients", "blocked_clients") == 1);
+            wait::until("it waits", || server.info_number("clients", "blocked_clients") == 1);
             other.cmd("RPUSH l x");
             other.cmd(change);
             assert_eq!(format!("{:?}", waiter.read()), "*[$l, $x]", "{request}, {change}");
@@ -201,10 +201,10 @@ fn cluster_mode_supports_the_configured_number_of_databases() {
 fn proxy_and_slot_migration_preserve_database() {
     let options = ["--appendonly", "yes", "--cluster-proxy", "yes", "--cluster-databases", "3"];
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &options);
-    let key = tag_at(&cluster, 1);
+    let key = tag_in_shard(&cluster, 1);
     let slot = Slot::for_key(key.as_bytes());
-    let [mut proxy, mut owner, mut target] = [0, 1, 2].map(|node| raw(cluster.node(node)));
-    let [owner_id, target_id] = [1, 2].map(|node| id(&mut cluster.node(node).wire()));
+    let [mut proxy, mut owner, mut target] = [0, 1, 2].map(|node| raw_client(cluster.node(node)));
+    let [owner_id, target_id] = [1, 2].map(|node| id(&mut cluster.node(node).connect()));
     check(
         &mut proxy,
         &format!(

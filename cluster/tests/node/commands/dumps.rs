@@ -33,7 +33,7 @@ fn samples() -> Vec<(Vec<String>, &'static str)> {
     ]
 }
 
-fn raw(node: &TestNode) -> RawClient {
+fn raw_client(node: &TestNode) -> RawClient {
     RawClient::connect(node.port(), false)
 }
 
@@ -49,7 +49,7 @@ fn dump_and_restore_round_trip_every_type_across_nodes() {
     let folder = TestDir::new("dumps");
     let nodes =
         [0, 1].map(|_| TestNode::start_in(ServerBinary::Ours, folder.path(), &["--appendonly", "yes"]));
-    let [mut here, mut there] = [raw(&nodes[0]), raw(&nodes[1])];
+    let [mut here, mut there] = [raw_client(&nodes[0]), raw_client(&nodes[1])];
     for (makes, reads) in samples() {
         here.cmd("DEL key");
         for line in &makes {
@@ -79,7 +79,7 @@ fn dump_and_restore_round_trip_every_type_across_nodes() {
 fn restore_sets_ttl_and_does_not_overwrite() {
     let folder = TestDir::new("dumps");
     let node = TestNode::start_in(ServerBinary::Ours, folder.path(), &[]);
-    let mut client = raw(&node);
+    let mut client = raw_client(&node);
     client.cmd("SET key value");
     let dump = client.call(&["DUMP", "key"]).text;
     assert_eq!(client.cmd("DUMP nobody"), "$null");

@@ -10,7 +10,7 @@ use rustidocs_runtime::testing::{TestDir, TestNode, binary, wait};
 use crate::conformance::templates::{Generator, geo, valkey};
 use crate::durability::recovery::kill_and_start;
 use crate::replication::{primary, replica_of, rewrite, wait_in_sync};
-use crate::resharding::manual::{id, tag_below};
+use crate::resharding::manual::{id, tag_with_slot_below};
 use crate::support::contents::contents;
 use crate::support::raw::{RawClient, RawFrame};
 use crate::support::server::TestServer;
@@ -125,10 +125,10 @@ fn replies_match_golden_file() {
 /// Debian's redis-server does not support these commands.
 #[test]
 fn compat_golden_file_is_up_to_date() {
-    let program = binary::other_server().expect("run this with `cargo xtask test --other-servers`");
+    let program = binary::other_server_binary().expect("run this with `cargo xtask test --other-servers`");
     let server = TestServer::start(&[]);
     let folder = TestDir::new("fields");
-    let other = TestNode::redis(folder.path(), &[]);
+    let other = TestNode::start_redis(folder.path(), &[]);
     if !program.ends_with("valkey-server") {
         return check(&mut RawClient::connect(other.port(), false), "R");
     }
@@ -142,7 +142,7 @@ fn compat_golden_file_is_up_to_date() {
     let (mut generator, mut differences) = (Generator::new(seed, valkey::TEMPLATES), BTreeMap::new());
     for number in 0..6_000 {
         // Valkey and Redis 7.0 return different errors for some mangled commands.
-        let words = generator.unmangled();
+        let words = generator.well_formed_command();
         let [ours, theirs] = sides.each_mut().map(|(client, listener)| {
             let reply = client.call(&words);
             (reply, events(client, listener), (number % 200 == 0).then(|| contents_with_expiry(client)))
@@ -175,7 +175,7 @@ fn fields_expire_regardless_of_how_ttl_was_set() {
     );
     let many: String = (0..3_000).map(|number| format!(" f{number} v")).collect();
     client.cmd(&format!("HSETEX large PX 20 FIELDS 3000 {many}"));
-    wait::until("the fields are given back", || server.number("stats", "expired_fields") == 3_009);
+    wait::until("the fields are given back", || server.info_number("stats", "expired_fields") == 3_009);
     assert_eq!(client.cmd("DBSIZE"), ":2");
     assert_eq!(client.cmd("HMGET stays a b c d e"), "*[$1, $9, $3, $null, $null]");
     let mut heard = events(&mut client, &mut listener);
@@ -232,9 +232,9 @@ fn replica_hides_expired_fields_and_deletes_them_once_promoted() {
     let mut client = replica.connect();
     wait::until("the last field is overdue", || client.cmd("HGET h b") == "$null");
     (0..10).for_each(|question| assert_expired_fields_hidden(&mut client, question));
-    assert_eq!((client.cmd("DBSIZE"), replica.number("stats", "expired_fields")), (":2".into(), 0));
+    assert_eq!((client.cmd("DBSIZE"), replica.info_number("stats", "expired_fields")), (":2".into(), 0));
     assert_eq!(client.cmd("REPLICAOF NO ONE"), "+OK");
-    wait::until("the fields are given back", || replica.number("stats", "expired_fields") == 3);
+    wait::until("the fields are given back", || replica.info_number("stats", "expired_fields") == 3);
     assert_eq!(client.cmd("DBSIZE"), ":1");
 }
 
@@ -267,10 +267,10 @@ fn random_commands_are_replicated_and_persisted() {
 
 #[test]
 fn field_expiry_is_preserved_when_a_slot_or_key_moves() {
-    let cluster = Cluster::ours(2, 0);
+    let cluster = Cluster::start_rustidocs(2, 0);
     let [mut from, mut to] = [0, 1].map(|index| RawClient::connect(cluster.node(index).port(), false));
-    let [from_id, to_id] = [0, 1].map(|index| id(&mut cluster.node(index).wire()));
-    let (tag, slot) = tag_below(5_000);
+    let [from_id, to_id] = [0, 1].map(|index| id(&mut cluster.node(index).connect()));
+    let (tag, slot) = tag_with_slot_below(5_000);
     let told = format!("HPEXPIRETIME {tag} FIELDS 2 a b");
     send_all(&mut from, &format!("HSET {tag} a 1; HSETEX {tag} PXAT 4000000000400 FIELDS 1 b 2"));
     from.cmd(&format!("HSETEX {{{tag}}}soon PX 300 FIELDS 1 a 1"));

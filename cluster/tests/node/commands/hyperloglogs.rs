@@ -12,7 +12,7 @@ use crate::support::server::TestServer;
 #[test]
 fn bytes_and_estimates_match_redis_as_value_grows() {
     let folder = TestDir::new("hyperloglogs");
-    let (server, other) = (TestServer::start(&[]), TestNode::redis(folder.path(), &[]));
+    let (server, other) = (TestServer::start(&[]), TestNode::start_redis(folder.path(), &[]));
     let mut clients = [server.connect(), RawClient::connect(other.port(), false)];
     let seed = random_u64();
     println!("seed {seed}");

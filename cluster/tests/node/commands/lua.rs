@@ -6,7 +6,7 @@ use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::{TestDir, TestNode, wait};
 use shared::slot::Slot;
 
-use crate::clustering::proxy::{self, raw, tag_at};
+use crate::clustering::proxy::{self, raw_client, tag_in_shard};
 use crate::conformance::templates::{Generator, collections, strings};
 use crate::replication::{assert_same_data, primary, replica_of, rewrite, wait_in_sync};
 use crate::support::contents::contents;
@@ -28,7 +28,7 @@ fn eval(client: &mut RawClient, script: &str, words: &str) -> String {
 }
 
 #[track_caller]
-fn assert_starts(reply: &str, start: &str) {
+fn assert_starts_with(reply: &str, start: &str) {
     assert!(reply.starts_with(start), "{reply}");
 }
 
@@ -73,7 +73,7 @@ return {bit.tohex(bit.bxor(255, 15)), redis.sha1hex(''), string.format('%5.2f', 
 #[test]
 fn replies_match_redis() {
     let folder = TestDir::new("lua");
-    let (server, redis) = (TestServer::start(&[]), TestNode::redis(folder.path(), &[]));
+    let (server, redis) = (TestServer::start(&[]), TestNode::start_redis(folder.path(), &[]));
     for resp3 in [false, true] {
         let mut clients = [server.node.port(), redis.port()].map(|port| RawClient::connect(port, resp3));
         let mut compare = |words: &[&str]| {
@@ -141,9 +141,12 @@ fn cjson_settings_are_reset_between_scripts() {
 #[test]
 fn protocol_samples_match_redis_even_in_scripts() {
     let (folder, options) = (TestDir::new("lua-samples"), ["--enable-debug-command", "yes"]);
-    let (server, redis) = (TestServer::start(&options), TestNode::redis(folder.path(), &options));
+    let (server, redis) = (TestServer::start(&options), TestNode::start_redis(folder.path(), &options));
     let script = "redis.setresp(3) return redis.call('debug', 'protocol', ARGV[1])";
-    assert_starts(&eval(&mut server.connect(), script, "0 null"), "-ERR This Redis command is not allowed");
+    assert_starts_with(
+        &eval(&mut server.connect(), script, "0 null"),
+        "-ERR This Redis command is not allowed",
+    );
     for resp3 in [false, true] {
         let mut clients = [server.node.port(), redis.port()].map(|port| RawClient::connect(port, resp3));
         for client in &mut clients {
@@ -163,7 +166,7 @@ fn write_pause_blocks_only_scripts_that_may_write() {
     reader.call(&["FUNCTION", "LOAD", LIBRARY]);
     assert_eq!(reader.cmd("CLIENT PAUSE 600000 WRITE"), "+OK");
     writer.send_line("FCALL add 1 n 1");
-    wait::until("the writer waits", || server.number("clients", "blocked_clients") == 1);
+    wait::until("the writer waits", || server.info_number("clients", "blocked_clients") == 1);
     let script = "#!lua flags=no-writes\nreturn redis.call('exists', 'n')";
     assert_eq!(eval(&mut reader, script, "0"), ":0");
     assert_eq!(
@@ -203,8 +206,8 @@ fn script_writes_and_functions_are_replicated_and_persisted() {
     wait_in_sync(&server, &replica);
     assert_same_data(&server, &replica);
     assert_eq!(replica.connect().cmd("FCALL_RO read 1 counter"), "$5");
-    assert_starts(&replica.connect().cmd("FCALL add 1 counter 1"), "-READONLY");
-    assert_starts(&eval(&mut replica.connect(), CALL, "0 del counter"), "-READONLY");
+    assert_starts_with(&replica.connect().cmd("FCALL add 1 counter 1"), "-READONLY");
+    assert_starts_with(&eval(&mut replica.connect(), CALL, "0 del counter"), "-READONLY");
     client.cmd("WAITAOF 1 0 0");
     let before = contents(&mut client);
     server.node.kill();
@@ -250,9 +253,9 @@ fn infinite_loop_can_be_killed_on_single_worker_node() {
     {
         runner.send(&[words[0], words[1], "1", "k"]);
         wait::until("the node is busy", || other.cmd("GET k").starts_with("-BUSY"));
-        assert_starts(&server.connect().cmd(&format!("{wrong} KILL")), "-BUSY");
+        assert_starts_with(&server.connect().cmd(&format!("{wrong} KILL")), "-BUSY");
         assert_eq!(other.cmd(&format!("{kill} KILL")), "+OK");
-        assert_starts(&format!("{:?}", runner.read()), "-ERR Script killed by user");
+        assert_starts_with(&format!("{:?}", runner.read()), "-ERR Script killed by user");
         assert_eq!([runner.cmd("GET k"), other.cmd("GET k")], ["$v", "$v"]);
     }
 }
@@ -302,7 +305,7 @@ fn script_runs_with_the_permissions_of_its_caller() {
     guest.cmd("AUTH guest secret");
     guest.cmd("CLIENT TRACKING ON");
     for refused in ["0 get other", "0 del mine:a", "0 publish channel m"] {
-        assert_starts(&eval(&mut guest, CALL, refused), "-ERR The user executing the script");
+        assert_starts_with(&eval(&mut guest, CALL, refused), "-ERR The user executing the script");
     }
     let asks = "return {redis.acl_check_cmd('get', 'mine:a'), redis.acl_check_cmd('get', 'other') or 0}";
     assert_eq!(eval(&mut guest, asks, "0"), "*[:1, :0]");
@@ -314,8 +317,8 @@ fn script_runs_with_the_permissions_of_its_caller() {
 #[test]
 fn script_is_limited_to_one_slot_in_cluster_mode() {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &proxy::OPTIONS);
-    let (here, there) = (tag_at(&cluster, 1), tag_at(&cluster, 2));
-    let [mut proxy, mut owner] = [0, 1].map(|node| raw(cluster.node(node)));
+    let (here, there) = (tag_in_shard(&cluster, 1), tag_in_shard(&cluster, 2));
+    let [mut proxy, mut owner] = [0, 1].map(|node| raw_client(cluster.node(node)));
     let sha = String::from_utf8(proxy.call(&["SCRIPT", "LOAD", CALL]).text).unwrap();
     assert_eq!(proxy.cmd(&format!("EVALSHA {sha} 1 {here} incr {{{here}}}undeclared")), ":1");
     owner.cmd("SCRIPT FLUSH");
@@ -330,13 +333,13 @@ fn script_is_limited_to_one_slot_in_cluster_mode() {
         (format!("2 {here} {there} ping"), "-CROSSSLOT"),
         (format!("1 {here} flushall"), "-ERR 'flushall' operates on all keys"),
     ] {
-        assert_starts(&eval(&mut owner, CALL, &words), error);
+        assert_starts_with(&eval(&mut owner, CALL, &words), error);
     }
     // The slot migrates key by key, so a missing key may be on the target.
-    let (slot, target) = (Slot::for_key(here.as_bytes()), raw(cluster.node(2)).cmd("CLUSTER MYID"));
+    let (slot, target) = (Slot::for_key(here.as_bytes()), raw_client(cluster.node(2)).cmd("CLUSTER MYID"));
     assert_eq!(owner.cmd(&format!("CLUSTER SETSLOT {slot} MIGRATING {}", &target[1..])), "+OK");
     let moved = eval(&mut owner, CALL, &format!("1 {here} set {{{here}}}new x"));
-    assert_starts(&moved, "-ERR Script attempted to access a non local key");
+    assert_starts_with(&moved, "-ERR Script attempted to access a non local key");
     let again = "redis.call('del', KEYS[1]) return redis.call('incr', KEYS[1])";
     assert_eq!(eval(&mut owner, again, &format!("1 {here}")), ":1");
 }

@@ -58,7 +58,7 @@ fn command_metadata(client: &mut RawClient) -> BTreeMap<String, (String, String)
 #[test]
 fn command_metadata_matches_redis() {
     let folder = TestDir::new("table");
-    let (server, redis) = (TestServer::start(&[]), TestNode::redis(folder.path(), &[]));
+    let (server, redis) = (TestServer::start(&[]), TestNode::start_redis(folder.path(), &[]));
     let ours = command_metadata(&mut RawClient::connect(server.node.port(), true));
     let redis = command_metadata(&mut RawClient::connect(redis.port(), true));
     let both = ours.iter().filter_map(|(name, ours)| Some((name, ours, redis.get(name)?)));
@@ -137,7 +137,7 @@ fn key_access_flags_match_redis() {
 #[test]
 fn arity_errors_match_redis() {
     let folder = TestDir::new("arity");
-    let (server, redis) = (TestServer::start(&[]), TestNode::redis(folder.path(), &[]));
+    let (server, redis) = (TestServer::start(&[]), TestNode::start_redis(folder.path(), &[]));
     let (mut ours, mut redis) = (server.connect(), RawClient::connect(redis.port(), false));
     let known = arities(&mut redis);
     for (name, arity) in arities(&mut ours) {

@@ -48,7 +48,7 @@ fn info_fields(port: u16) -> BTreeSet<String> {
 }
 
 /// Renders a table of features grouped by reason, with one row per reason.
-fn by_reason<'n>(heads: [&str; 2], names: impl Iterator<Item = (String, &'n str)>) -> String {
+fn table_by_reason<'n>(heads: [&str; 2], names: impl Iterator<Item = (String, &'n str)>) -> String {
     let mut rows: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     names.for_each(|(name, reason)| rows.entry(reason).or_default().push(format!("`{name}`")));
     let mut rows: Vec<_> =
@@ -58,7 +58,7 @@ fn by_reason<'n>(heads: [&str; 2], names: impl Iterator<Item = (String, &'n str)
 }
 
 /// Returns the names of the Valkey features that the node does not support.
-fn missing(valkey: &Names, has: impl Fn(&str) -> bool) -> Vec<(String, &'static str)> {
+fn missing_features(valkey: &Names, has: impl Fn(&str) -> bool) -> Vec<(String, &'static str)> {
     let missing = valkey.iter().filter(|(name, _)| !has(name));
     missing
         .map(|(name, why)| ((*name).to_owned(), if why.is_empty() { "not implemented yet" } else { why }))
@@ -71,7 +71,7 @@ fn commands() -> String {
         countable_commands(&table::row_names().map(str::to_owned).collect::<Vec<_>>()),
     );
     let shown = |name: &str| name.replace('|', " ").to_uppercase();
-    let missing = missing(&valkey, |name| ours.contains(name));
+    let missing = missing_features(&valkey, |name| ours.contains(name));
     let groups = ours.iter().map(|name| {
         let group = table::find(name.split('|').next().unwrap().as_bytes()).unwrap().spec.group.name();
         (shown(name), if valkey.contains_key(name.as_str()) { group } else { "not in Valkey" })
@@ -80,16 +80,19 @@ fn commands() -> String {
         "\n## Commands\n\nA node has {} of the {} commands and subcommands of Valkey 9.1. `HELP` is not counted.\n\n{}\n{}",
         valkey.len() - missing.len(),
         valkey.len(),
-        by_reason(["missing", "reason"], missing.iter().map(|(name, why)| (shown(name), *why))),
-        by_reason(["present", "group"], groups),
+        table_by_reason(["missing", "reason"], missing.iter().map(|(name, why)| (shown(name), *why))),
+        table_by_reason(["present", "group"], groups),
     )
 }
 
 fn settings() -> String {
-    let unknown = missing(&valkey_section("settings"), |name| names::index(name).is_some());
+    let unknown = missing_features(&valkey_section("settings"), |name| names::index(name).is_some());
     assert!(unknown.is_empty(), "{unknown:?}");
     let table = |head: &str, reason: fn(SupportLevel) -> Option<&'static str>| {
-        by_reason([head, "reason"], ROWS.iter().filter_map(|row| Some((row.0.to_owned(), reason(row.4)?))))
+        table_by_reason(
+            [head, "reason"],
+            ROWS.iter().filter_map(|row| Some((row.0.to_owned(), reason(row.4)?))),
+        )
     };
     format!(
         "\n## Settings\n\nA node recognizes every Valkey 9.1 setting. Any setting not listed here is supported.\n\n{}\n{}\n{}",
@@ -114,12 +117,12 @@ fn settings() -> String {
 fn info() -> String {
     let (valkey, server) = (valkey_section("info"), primary());
     let ours = info_fields(server.node.port());
-    let missing = missing(&valkey, |name| ours.contains(name));
+    let missing = missing_features(&valkey, |name| ours.contains(name));
     format!(
         "\n## INFO fields\n\nA primary has {} of the {} fields of Valkey 9.1. Fields that would always be 0 are omitted.\n\n{}",
         valkey.len() - missing.len(),
         valkey.len(),
-        by_reason(["missing", "reason"], missing.into_iter()),
+        table_by_reason(["missing", "reason"], missing.into_iter()),
     )
 }
 
@@ -137,7 +140,7 @@ fn compatibility_page_lists_every_missing_valkey_feature() {
 fn compat_valkey_feature_list_is_up_to_date() {
     assert!(is_valkey(), "run this with `cargo xtask test --other-servers`");
     let folder = TestDir::new("compatibility");
-    let valkey = TestNode::redis(folder.path(), &[]);
+    let valkey = TestNode::start_redis(folder.path(), &[]);
     let words = |request: &[&str], step: usize| {
         let items = RawClient::connect(valkey.port(), false).call(request).items;
         items.into_iter().step_by(step).map(|item| String::from_utf8(item.text).unwrap()).collect::<Vec<_>>()

@@ -99,7 +99,7 @@ impl ClientPair {
             return Ok(());
         }
         let slack = TIMES.iter().find(|(time, _)| *time == name).map_or(0, |(_, slack)| *slack);
-        if equivalent(&ours, &redis) || within_slack(&ours, &redis, slack) {
+        if equivalent(&ours, &redis) || is_within_tolerance(&ours, &redis, slack) {
             return Ok(());
         }
         Err(describe_mismatch(words, &ours, &redis))
@@ -221,7 +221,7 @@ fn equivalent(a: &RawFrame, b: &RawFrame) -> bool {
 }
 
 /// Returns true if both replies are times or durations that differ by at most `slack`.
-fn within_slack(a: &RawFrame, b: &RawFrame, slack: i64) -> bool {
+fn is_within_tolerance(a: &RawFrame, b: &RawFrame, slack: i64) -> bool {
     let number = |frame: &RawFrame| std::str::from_utf8(&frame.text).ok()?.parse::<i64>().ok();
     let Some((first, second)) = number(a).zip(number(b)) else { return false };
     a.kind == ':' && b.kind == ':' && first.min(second) > 0 && first.abs_diff(second) <= slack.unsigned_abs()
@@ -256,7 +256,7 @@ fn zdiffstore_result_encoding_matches_redis() {
 
 fn pair(folder: &TestDir, resp3: bool) -> (TestNode, TestNode, ClientPair) {
     let ours = TestNode::start_in(ServerBinary::Ours, folder.path(), &["--appendonly", "no"]);
-    let redis = TestNode::redis(folder.path(), &[]);
+    let redis = TestNode::start_redis(folder.path(), &[]);
     let pair = ClientPair {
         ours: RawClient::connect(ours.port(), resp3),
         redis: RawClient::connect(redis.port(), resp3),

@@ -39,7 +39,7 @@ pub(crate) fn assert_each_matches_redis(options: &[&str], scripts: &[String]) {
 
 /// Returns each line of the script together with its reply.
 fn replies(node: &TestNode, script: &str) -> Vec<String> {
-    node.wire().call(&["FLUSHALL"]);
+    node.connect().call(&["FLUSHALL"]);
     let mut clients = BTreeMap::new();
     let lines = script.lines().map(str::trim).filter(|line| !line.is_empty());
     lines

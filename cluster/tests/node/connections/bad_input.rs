@@ -65,7 +65,7 @@ fn slow_reader_neither_exhausts_memory_nor_starves_others() {
     let mut before = 0;
     wait::until("it waits", || {
         node.assert_bystander_unaffected();
-        let resident = node.server.number("memory", "used_memory_rss");
+        let resident = node.server.info_number("memory", "used_memory_rss");
         let grows = resident > before;
         before = resident;
         !grows

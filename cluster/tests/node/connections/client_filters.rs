@@ -101,8 +101,9 @@ fn replies_match_golden_file() {
 fn compat_valkey_golden_file_is_up_to_date() {
     assert!(is_valkey(), "run this with `cargo xtask test --other-servers`");
     let folder = TestDir::new("filters");
-    let primary = TestNode::redis(folder.path(), &[]);
+    let primary = TestNode::start_redis(folder.path(), &[]);
     check_filters(primary.port());
-    let replica = TestNode::redis(folder.path(), &["--replicaof", "127.0.0.1", &primary.port().to_string()]);
+    let replica =
+        TestNode::start_redis(folder.path(), &["--replicaof", "127.0.0.1", &primary.port().to_string()]);
     check_redirects(primary.port(), replica.port());
 }

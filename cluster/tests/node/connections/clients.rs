@@ -192,17 +192,17 @@ fn client_kill_disconnects_only_the_target_client() {
     waiting.send_line("BLPOP nothing 0");
     let mut listening = server.connect();
     listening.cmd("SUBSCRIBE c");
-    wait::until("one waits", || server.number("clients", "blocked_clients") == 1);
+    wait::until("one waits", || server.info_number("clients", "blocked_clients") == 1);
     assert_eq!(killer.cmd("CLIENT KILL TYPE pubsub"), ":1");
     assert!(listening.try_read().is_none());
     assert_eq!(killer.cmd("CLIENT KILL ADDR 1.2.3.4:5 SKIPME no"), ":0");
     assert_eq!(killer.cmd(&format!("CLIENT KILL ADDR {} TYPE normal", waiting.address())), ":1");
     assert!(waiting.try_read().is_none());
-    wait::until("none waits", || server.number("clients", "blocked_clients") == 0);
+    wait::until("none waits", || server.info_number("clients", "blocked_clients") == 0);
     assert_eq!(killer.cmd("PING"), "+PONG");
     assert_eq!(killer.cmd(&format!("CLIENT KILL {}", killer.address())), "+OK");
     assert!(killer.try_read().is_none(), "who kills itself is answered first");
-    wait::until("only who asks is there", || server.number("clients", "connected_clients") == 1);
+    wait::until("only who asks is there", || server.info_number("clients", "connected_clients") == 1);
 }
 
 #[test]
@@ -251,7 +251,7 @@ fn client_unblock_causes_a_timeout_or_error_reply() {
         let id = client.cmd("CLIENT ID")[1..].to_owned();
         assert_eq!(operator.cmd(&format!("CLIENT UNBLOCK {id}{how}")), ":0", "it does not wait yet");
         client.send_line("BLPOP nothing 0");
-        wait::until("it waits", || server.number("clients", "blocked_clients") == 1);
+        wait::until("it waits", || server.info_number("clients", "blocked_clients") == 1);
         assert_eq!(operator.cmd(&format!("CLIENT UNBLOCK {id}{how}")), ":1");
         assert_eq!(format!("{:?}", client.read()), said);
         assert_eq!(client.cmd("PING"), "+PONG");

@@ -6,7 +6,7 @@ use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::{Certificates, TestDir, TestNode, ports, wait};
 
-use crate::clustering::proxy::{info, raw, tag_at};
+use crate::clustering::proxy::{info, raw_client, tag_in_shard};
 use crate::support::server::TestServer;
 
 /// The ETag of the value `a`.
@@ -34,7 +34,7 @@ impl Http {
     }
 
     /// Restarts a node with an HTTP port.
-    fn add_to(node: &mut TestNode) -> Http {
+    fn enable_on_node(node: &mut TestNode) -> Http {
         let port = ports::free_port().to_string();
         node.terminate();
         node.add_options(&["--http-port", &port]);
@@ -187,7 +187,7 @@ fn cross_site_requests_are_rejected_if_node_has_no_password() {
 fn tls_settings_also_apply_to_http() {
     let folder = TestDir::new("https");
     let certificates = Certificates::new(folder.path(), "ours");
-    let ([certificate, key], authority) = (certificates.issue("node"), certificates.authority());
+    let ([certificate, key], authority) = (certificates.issue("node"), certificates.ca_certificate());
     let port = ports::free_port().to_string();
     let files = ["--tls-cert-file", &certificate, "--tls-key-file", &key, "--tls-ca-cert-file", &authority];
     let (_server, plain) = Http::start(&[&["--tls-port", &port], &files[..]].concat());
@@ -200,9 +200,9 @@ fn tls_settings_also_apply_to_http() {
 #[test]
 fn new_node_serves_all_keys_at_requested_consistency() {
     let mut cluster = crate::replication::consistency::long_timeout_cluster(&[]);
-    let keys = [0, 1, 2].map(|owner| tag_at(&cluster, owner));
+    let keys = [0, 1, 2].map(|owner| tag_in_shard(&cluster, owner));
     let new = cluster.add_unjoined_node(ServerBinary::Ours);
-    let http = Http::add_to(cluster.node_mut(new));
+    let http = Http::enable_on_node(cluster.node_mut(new));
     assert_eq!(http.expect(503, "GET /healthz", &[]).body, "The cluster is down.\n");
     http.expect(200, "GET /livez", &[]);
     http.expect(503, "GET /keys/k", &[]);
@@ -211,11 +211,11 @@ fn new_node_serves_all_keys_at_requested_consistency() {
     for (owner, key) in keys.iter().enumerate() {
         http.expect(204, &format!("PUT /keys/{key}"), &["-d", "a"]);
         http.expect(204, &format!("PUT /keys/{key}"), &["-d", "b", "-H", &format!("If-Match: {TAG_OF_A}")]);
-        assert_eq!(raw(cluster.node(owner)).cmd(&format!("GET {key}")), "$b");
+        assert_eq!(raw_client(cluster.node(owner)).cmd(&format!("GET {key}")), "$b");
         assert_eq!(http.expect(200, &format!("GET /keys/{key}"), &[]).body, "b");
     }
     // RESP clients are still redirected to the owner.
-    assert!(raw(cluster.node(new)).cmd("GET k").starts_with("-MOVED"));
+    assert!(raw_client(cluster.node(new)).cmd("GET k").starts_with("-MOVED"));
 
     let (key, replica) = (&keys[0], cluster.node(3).process().unwrap());
     replica.pause();
@@ -228,10 +228,10 @@ fn new_node_serves_all_keys_at_requested_consistency() {
 #[test]
 fn write_is_not_acknowledged_if_slot_owner_has_crashed() {
     let mut cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &["--appendonly", "yes"]);
-    let key = tag_at(&cluster, 1);
-    let http = Http::add_to(cluster.node_mut(0));
+    let key = tag_in_shard(&cluster, 1);
+    let http = Http::enable_on_node(cluster.node_mut(0));
     wait::until("it forwards", || http.request(&format!("PUT /keys/{key}"), &[]).status == 204);
-    assert_eq!(raw(cluster.node(1)).cmd("CLIENT PAUSE 20000 WRITE"), "+OK");
+    assert_eq!(raw_client(cluster.node(1)).cmd("CLIENT PAUSE 20000 WRITE"), "+OK");
     let forwarded = info(cluster.node(0), "proxy_forwarded_requests");
     std::thread::scope(|scope| {
         let request = scope.spawn(|| http.request(&format!("PUT /keys/{key}"), &[]));

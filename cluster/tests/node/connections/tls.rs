@@ -19,7 +19,7 @@ impl TlsNode {
         let folder = TestDir::new("tls");
         let certificates = Certificates::new(folder.path(), "ours");
         let [certificate, key] = certificates.issue("node");
-        let (port, authority) = (ports::free_port().to_string(), certificates.authority());
+        let (port, authority) = (ports::free_port().to_string(), certificates.ca_certificate());
         let tls = ["--appendonly", "no", "--tls-port", &port, "--tls-ca-cert-file", &authority];
         let files = ["--tls-cert-file", &certificate, "--tls-key-file", &key];
         let node =
@@ -29,14 +29,14 @@ impl TlsNode {
 
     /// Runs redis-cli over TLS. `files` are redis-cli options.
     fn redis_cli(&self, files: &[&str], command: &[&str]) -> Output {
-        let mut cli = Command::new(binary::installed("redis-cli"));
+        let mut cli = Command::new(binary::installed_binary("redis-cli"));
         cli.args(["--tls", "-p", &self.port]).args(files).args(command).output().unwrap()
     }
 
     /// Runs redis-cli with a certificate from the node's CA.
-    fn as_client(&self, command: &[&str]) -> Output {
+    fn redis_cli_with_cert(&self, command: &[&str]) -> Output {
         let [certificate, key] = self.certificates.issue("client");
-        let authority = self.certificates.authority();
+        let authority = self.certificates.ca_certificate();
         self.redis_cli(&["--cacert", &authority, "--cert", &certificate, "--key", &key], command)
     }
 
@@ -76,11 +76,15 @@ print("all well")
 #[test]
 fn redis_cli_and_redis_py_connect_over_tls() {
     let encrypted = TlsNode::start(&[]);
-    assert_eq!(output_text(&encrypted.as_client(&["SET", "k", "v"])), "OK\n");
-    assert_eq!(encrypted.node.wire().call(&["GET", "k"]).as_str(), Some("v"), "the plain port is open too");
+    assert_eq!(output_text(&encrypted.redis_cli_with_cert(&["SET", "k", "v"])), "OK\n");
+    assert_eq!(
+        encrypted.node.connect().call(&["GET", "k"]).as_str(),
+        Some("v"),
+        "the plain port is open too"
+    );
     let [certificate, key] = encrypted.certificates.issue("python");
     let mut python = Command::new("/usr/bin/python3");
-    python.args(["-c", ROUND, &encrypted.port, &encrypted.certificates.authority(), &certificate, &key]);
+    python.args(["-c", ROUND, &encrypted.port, &encrypted.certificates.ca_certificate(), &certificate, &key]);
     let ran = output_text(&python.output().unwrap());
     assert!(ran.contains("all well"), "{ran}");
 }
@@ -88,7 +92,7 @@ fn redis_cli_and_redis_py_connect_over_tls() {
 #[test]
 fn client_without_valid_certificate_gets_clear_error() {
     let encrypted = TlsNode::start(&[]);
-    let authority = encrypted.certificates.authority();
+    let authority = encrypted.certificates.ca_certificate();
     let without = encrypted.redis_cli(&["--cacert", &authority], &["SET", "k", "v"]);
     assert!(!output_text(&without).contains("OK") && !without.status.success(), "{}", output_text(&without));
     encrypted.assert_logged("peer sent no certificates");
@@ -101,39 +105,43 @@ fn client_without_valid_certificate_gets_clear_error() {
     encrypted.assert_logged("invalid peer certificate: UnknownIssuer");
 
     let [certificate, key] = encrypted.certificates.issue("client");
-    let files = ["--cacert", &others.authority(), "--cert", &certificate, "--key", &key];
+    let files = ["--cacert", &others.ca_certificate(), "--cert", &certificate, "--key", &key];
     let wary = encrypted.redis_cli(&files, &["SET", "k", "v"]);
     assert!(output_text(&wary).contains("certificate verify failed"), "{}", output_text(&wary));
 
     // A plaintext client receives no valid-looking reply on this port.
-    let plain =
-        Command::new(binary::installed("redis-cli")).args(["-p", &encrypted.port, "SET", "k", "v"]).output();
+    let plain = Command::new(binary::installed_binary("redis-cli"))
+        .args(["-p", &encrypted.port, "SET", "k", "v"])
+        .output();
     assert!(!output_text(&plain.unwrap()).contains("OK"));
-    assert!(encrypted.node.wire().call(&["GET", "k"]).is_null(), "nobody has changed anything");
+    assert!(encrypted.node.connect().call(&["GET", "k"]).is_null(), "nobody has changed anything");
 }
 
 #[test]
 fn client_certificates_can_be_optional_or_ignored() {
     let encrypted = TlsNode::start(&["--tls-auth-clients", "optional", "--tls-protocols", "TLSv1.2"]);
-    let authority = encrypted.certificates.authority();
+    let authority = encrypted.certificates.ca_certificate();
     assert_eq!(output_text(&encrypted.redis_cli(&["--cacert", &authority], &["PING"])), "PONG\n");
     let [certificate, key] = Certificates::new(encrypted.folder.path(), "others").issue("stranger");
     let files = ["--cacert", &authority, "--cert", &certificate, "--key", &key];
     assert!(!output_text(&encrypted.redis_cli(&files, &["PING"])).contains("PONG"));
-    assert_eq!(encrypted.node.wire().call(&["CONFIG", "SET", "tls-auth-clients", "no"]).as_str(), Some("OK"));
+    assert_eq!(
+        encrypted.node.connect().call(&["CONFIG", "SET", "tls-auth-clients", "no"]).as_str(),
+        Some("OK")
+    );
     assert_eq!(output_text(&encrypted.redis_cli(&files, &["PING"])), "PONG\n");
 }
 
 #[test]
 fn certificate_is_reloaded_without_restart() {
     let encrypted = TlsNode::start(&["--tls-auth-clients", "no"]);
-    let (old, path) = (encrypted.certificates.authority(), encrypted.certificates.path("node.crt"));
+    let (old, path) = (encrypted.certificates.ca_certificate(), encrypted.certificates.path("node.crt"));
     let pings =
         |authority: &str| output_text(&encrypted.redis_cli(&["--cacert", authority], &["PING"])) == "PONG\n";
     assert!(pings(&old));
 
     // The files hold a new certificate, and CONFIG SET sets the same paths again.
-    let mut wire = encrypted.node.wire();
+    let mut wire = encrypted.node.connect();
     let renew = |others: &Certificates| {
         let [certificate, key] = others.issue("node");
         fs::copy(key, encrypted.certificates.path("node.key")).unwrap();
@@ -142,12 +150,12 @@ fn certificate_is_reloaded_without_restart() {
     let second = Certificates::new(encrypted.folder.path(), "second");
     renew(&second);
     assert_eq!(wire.call(&["CONFIG", "SET", "tls-cert-file", &path]).as_str(), Some("OK"));
-    assert!(pings(&second.authority()) && !pings(&old));
+    assert!(pings(&second.ca_certificate()) && !pings(&old));
 
     // The node also reloads the new files automatically, without any command.
     let third = Certificates::new(encrypted.folder.path(), "third");
     renew(&third);
-    wait::until("the new certificate is used", || pings(&third.authority()));
+    wait::until("the new certificate is used", || pings(&third.ca_certificate()));
 
     // Unusable files are rejected and have no effect.
     fs::write(encrypted.certificates.path("broken.crt"), "no certificate").unwrap();
@@ -156,7 +164,7 @@ fn certificate_is_reloaded_without_restart() {
         assert!(refused.as_error().is_some_and(|error| error.to_string().contains(why)), "{refused}");
     }
     assert_eq!(wire.call(&["CONFIG", "GET", "tls-cert-file"]).elements().unwrap()[1].as_str(), Some(&*path));
-    assert!(pings(&third.authority()));
+    assert!(pings(&third.ca_certificate()));
 }
 
 #[test]
@@ -169,9 +177,9 @@ fn port_0_allows_only_tls_connections() {
     let files = ["--tls-cert-file", &certificate, "--tls-key-file", &key];
     let program = binary::workspace_binary(binary::NODE);
     let mut process = Process::spawn(&program, &[&options[..], &files].concat(), &folder.path().join("log"));
-    let authority = certificates.authority();
+    let authority = certificates.ca_certificate();
     let cli = |command: &[&str]| {
-        let mut cli = Command::new(binary::installed("redis-cli"));
+        let mut cli = Command::new(binary::installed_binary("redis-cli"));
         output_text(&cli.args(["--tls", "-p", &port, "--cacert", &authority]).args(command).output().unwrap())
     };
     process.wait_ready(|| cli(&["PING"]) == "PONG\n");
@@ -183,7 +191,7 @@ impl TlsNode {
     /// Starts another node with certificates from the same CA, but no TLS port.
     fn start_other(&self, options: &[&str]) -> TestNode {
         let ([certificate, key], authority) =
-            (self.certificates.issue("other"), self.certificates.authority());
+            (self.certificates.issue("other"), self.certificates.ca_certificate());
         let files =
             ["--tls-cert-file", &certificate, "--tls-key-file", &key, "--tls-ca-cert-file", &authority];
         TestNode::start_in(ServerBinary::Ours, self.folder.path(), &[&files[..], options].concat())
@@ -194,11 +202,11 @@ impl TlsNode {
 fn migrate_honors_tls_cluster_setting_in_standalone_mode() {
     let encrypted = TlsNode::start(&[]);
     let source = encrypted.start_other(&["--tls-cluster", "yes"]);
-    let mut wire = source.wire();
+    let mut wire = source.connect();
     assert!(wire.call(&["SET", "k", "v"]).is_ok());
     let migrated = wire.call(&["MIGRATE", "127.0.0.1", &encrypted.port, "k", "0", "5000"]);
     assert!(migrated.is_ok(), "{migrated}");
-    assert_eq!(encrypted.node.wire().call(&["GET", "k"]).as_str(), Some("v"));
+    assert_eq!(encrypted.node.connect().call(&["GET", "k"]).as_str(), Some("v"));
 }
 
 #[test]
@@ -206,9 +214,9 @@ fn enabling_tls_replication_closes_plaintext_link() {
     let encrypted = TlsNode::start(&["--appendonly", "yes"]);
     let port = encrypted.node.port().to_string();
     let replica = encrypted.start_other(&["--appendonly", "yes", "--replicaof", "127.0.0.1", &port]);
-    let mut wire = replica.wire();
+    let mut wire = replica.connect();
     let link = |is: &str| {
-        let info = replica.wire().call(&["INFO", "replication"]);
+        let info = replica.connect().call(&["INFO", "replication"]);
         info.as_str().is_some_and(|info| info.contains(&format!("master_link_status:{is}")))
     };
     wait::until("the link stands", || link("up"));

@@ -6,13 +6,13 @@ use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::{TestDir, TestNode, wait};
 
-use crate::clustering::proxy::{info, raw};
+use crate::clustering::proxy::{info, raw_client};
 use crate::connections::users::expect;
 use crate::replication::{assert_same_data, primary, replica_of, rewrite};
 
 #[track_caller]
 fn assert_users(node: &TestNode, names: &str) {
-    wait::until(names, || raw(node).cmd("ACL USERS") == names);
+    wait::until(names, || raw_client(node).cmd("ACL USERS") == names);
 }
 
 #[test]
@@ -71,7 +71,7 @@ fn replica_receives_users_through_log_and_full_sync() {
 #[test]
 fn users_survive_slot_migration_and_failover() {
     let mut cluster = Cluster::with_options(ServerBinary::Ours, 2, 1, &["--appendonly", "yes"]);
-    let (mut first, mut second) = (raw(cluster.node(0)), raw(cluster.node(1)));
+    let (mut first, mut second) = (raw_client(cluster.node(0)), raw_client(cluster.node(1)));
     expect(&mut first, "ACL SETUSER ana");
     expect(&mut second, "ACL SETUSER ben");
     first.call(&["SET", "", "1"]);
@@ -84,12 +84,12 @@ fn users_survive_slot_migration_and_failover() {
     expect(&mut first, "ACL SETUSER cleo");
     let all = "*[$ana, $cleo, $default]";
     let heir = wait::until_some("a replica has them", || {
-        (2..4).find(|at| raw(cluster.node(*at)).cmd("ACL USERS") == all)
+        (2..4).find(|at| raw_client(cluster.node(*at)).cmd("ACL USERS") == all)
     });
     cluster.node_mut(0).kill();
-    expect(&mut raw(cluster.node(heir)), "CLUSTER FAILOVER TAKEOVER");
+    expect(&mut raw_client(cluster.node(heir)), "CLUSTER FAILOVER TAKEOVER");
     wait::until("it is a primary", || info(cluster.node(heir), "role") == "master");
-    wait::until("it takes changes", || raw(cluster.node(heir)).cmd("ACL DELUSER ana") == ":1");
+    wait::until("it takes changes", || raw_client(cluster.node(heir)).cmd("ACL DELUSER ana") == ":1");
     cluster.node_mut(0).start();
     assert_users(cluster.node(0), "*[$cleo, $default]");
 }

@@ -7,7 +7,7 @@ use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::{TestDir, cases, wait};
 
-use crate::clustering::proxy::{OPTIONS, raw, tag_at};
+use crate::clustering::proxy::{OPTIONS, raw_client, tag_in_shard};
 use crate::conformance::scripts::assert_matches_redis;
 use crate::connections::http::Http;
 use crate::support::raw::RawClient;
@@ -197,7 +197,7 @@ fn monitors_and_blocked_clients_disconnect_only_if_access_is_revoked() {
         expect(client, "AUTH ana any");
         client.send(&["BLPOP", key, "0"]);
     }
-    wait::until("both wait", || server.number("clients", "blocked_clients") == 2);
+    wait::until("both wait", || server.info_number("clients", "blocked_clients") == 2);
     expect(&mut monitor, "AUTH ana any\nMONITOR");
     expect(&mut admin, "ACL SETUSER ana resetkeys ~a -monitor");
     assert!(loses.try_read().is_none());
@@ -241,7 +241,7 @@ fn acl_log_groups_identical_denials_and_has_a_size_limit() {
          ACL LOG 1 → $count, :2, $reason, $key, $context, $toplevel, $object, $k,",
     );
     assert_eq!(server.connect().call(&["ACL", "LOG"]).items.len(), 2);
-    assert_eq!(server.number("stats", "acl_access_denied_key"), 2);
+    assert_eq!(server.info_number("stats", "acl_access_denied_key"), 2);
 }
 
 #[test]
@@ -336,8 +336,8 @@ fn http_requests_run_with_user_permissions() {
 #[test]
 fn forwarding_does_not_escalate_permissions() {
     let cluster = Cluster::with_options(ServerBinary::Ours, 2, 0, &OPTIONS);
-    let (mut admin, mut ana) = (raw(cluster.node(0)), raw(cluster.node(0)));
-    let there = |script: &str| script.replace('_', &format!("{{{}}}", tag_at(&cluster, 1)));
+    let (mut admin, mut ana) = (raw_client(cluster.node(0)), raw_client(cluster.node(0)));
+    let there = |script: &str| script.replace('_', &format!("{{{}}}", tag_in_shard(&cluster, 1)));
     expect(&mut admin, "ACL SETUSER ana on nopass +@all ~a*");
     let script = "AUTH ana any\nSET a_ 1\nSET b_ 1 → -NOPERM\nMSET a 1 b_ 1 → -NOPERM\nBLPOP b_ 0 → -NOPERM\n\
         WATCH b_ → -NOPERM\nMULTI\nINCR a_ → +QUEUED";
@@ -352,10 +352,10 @@ fn nodes_authenticate_as_dedicated_user_when_default_user_is_disabled() {
     let login = ["--masteruser", "node", "--masterauth", "secret"];
     let user = ["--user", "node", "on", ">secret", "~*", "&*", "+@all"];
     let cluster = Cluster::with_options(ServerBinary::Ours, 2, 0, &[&OPTIONS[..], &login, &user].concat());
-    let key = format!("a{{{}}}", tag_at(&cluster, 1));
+    let key = format!("a{{{}}}", tag_in_shard(&cluster, 1));
     for node in cluster.nodes() {
-        expect(&mut raw(node), "ACL SETUSER ana on >a +@string ~a*\nACL SETUSER default off");
+        expect(&mut raw_client(node), "ACL SETUSER ana on >a +@string ~a*\nACL SETUSER default off");
     }
     let script = format!("GET {key} → -NOAUTH\nAUTH ana a\nSET {key} 1\nGET {key} → $1");
-    expect(&mut raw(cluster.node(0)), &script);
+    expect(&mut raw_client(cluster.node(0)), &script);
 }

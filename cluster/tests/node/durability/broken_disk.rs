@@ -9,7 +9,7 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 
-use crate::durability::recovery::{SAVED, kill_and_start, log_of};
+use crate::durability::recovery::{SAVED, kill_and_start, log_file_for_key};
 use crate::support::server::TestServer;
 
 /// A key in a different range from all `{t}` keys.
@@ -27,8 +27,8 @@ fn start_on_device(device: &str, fsync: &str) -> TestServer {
     client.cmd(&format!("SET {ELSEWHERE} kept"));
     assert_eq!(client.cmd("WAITAOF 1 0 0"), SAVED);
     server.node.terminate();
-    let log = log_of(&server, "{t}");
-    assert_ne!(log, log_of(&server, ELSEWHERE));
+    let log = log_file_for_key(&server, "{t}");
+    assert_ne!(log, log_file_for_key(&server, ELSEWHERE));
     fs::remove_file(&log).unwrap();
     symlink(device, &log).unwrap();
     server.node.start();
@@ -41,7 +41,7 @@ fn disk_errors_are_reported_to_the_client() {
         [("/dev/full", "cannot write: No space left on device"), ("/dev/null", "cannot fsync: ")]
     {
         let mut server = start_on_device(device, "everysec");
-        let log = log_of(&server, "{t}");
+        let log = log_file_for_key(&server, "{t}");
         let (mut client, mut other) = (server.connect(), server.connect());
         client.cmd(&format!("SET {ELSEWHERE}2 kept"));
         assert_eq!(client.cmd("WAITAOF 1 0 0"), SAVED, "the other ranges are well");
@@ -98,7 +98,7 @@ fn failed_rewrite_does_not_affect_other_operations() {
         let mut server = start("everysec");
         let mut client = server.connect();
         assert_eq!(client.cmd("SET {t} 1"), "+OK");
-        let in_the_way = log_of(&server, "{t}").with_file_name(name);
+        let in_the_way = log_file_for_key(&server, "{t}").with_file_name(name);
         fs::create_dir(&in_the_way).unwrap();
         rewrite(&server);
         assert_eq!(server.info("persistence", "aof_last_bgrewrite_status"), "err", "{name}");
@@ -125,7 +125,7 @@ fn manifest_write_failure_stops_writes_without_data_loss() {
     let mut client = server.connect();
     assert_eq!(client.cmd("SET {t} 1"), "+OK");
     assert_eq!(client.cmd("WAITAOF 1 0 0"), SAVED);
-    let manifest = log_of(&server, "{t}").with_file_name("manifest");
+    let manifest = log_file_for_key(&server, "{t}").with_file_name("manifest");
     let old = fs::read(&manifest).unwrap();
     fs::remove_file(&manifest).unwrap();
     fs::create_dir(&manifest).unwrap();

@@ -82,9 +82,9 @@ fn only_the_changed_data_is_logged() {
         ("DEL other more", 200),
         ("FLUSHALL", 700),
     ] {
-        let before = server.number("replication", "master_repl_offset");
+        let before = server.info_number("replication", "master_repl_offset");
         send_all(&mut client, lines);
-        let bytes = server.number("replication", "master_repl_offset") - before;
+        let bytes = server.info_number("replication", "master_repl_offset") - before;
         println!("{bytes} bytes: {lines}");
         assert!((1..=bytes_max).contains(&bytes), "{lines}: {bytes} bytes");
     }
@@ -130,7 +130,7 @@ fn write_missing_from_one_log_is_discarded_entirely() {
         let (before, durable) = (contents(&mut client), length());
         send_all(&mut client, lines);
         wait::until("it is written", || {
-            length() > durable && server.number("persistence", "aof_pending_bytes") == 0
+            length() > durable && server.info_number("persistence", "aof_pending_bytes") == 0
         });
         server.node.kill();
         OpenOptions::new().write(true).open(&log).unwrap().set_len(durable).unwrap();
@@ -155,11 +155,11 @@ fn with_transfers(primary: &TestServer, meanwhile: impl FnOnce()) {
 
 /// Repeatedly checks the sum on a replica until the replica has caught up with the primary.
 fn read_until_caught_up(primary: &TestServer, replica: &TestServer) {
-    let (goal, mut reader) = (primary.number("replication", "master_repl_offset"), replica.connect());
+    let (goal, mut reader) = (primary.info_number("replication", "master_repl_offset"), replica.connect());
     wait::until("the replica has caught up", || {
         let sums: Vec<_> = (0..200).map(|_| sum(&mut reader)).collect();
         assert!(sums.iter().flatten().all(|sum| *sum == 0), "{sums:?}");
-        sums[199].is_some() && replica.number("replication", "slave_repl_offset") >= goal
+        sums[199].is_some() && replica.info_number("replication", "slave_repl_offset") >= goal
     });
 }
 
@@ -183,7 +183,7 @@ fn reads_on_a_replica_never_see_a_partial_transaction() {
         }
     });
     assert_same_data(&primary, &replica);
-    assert_eq!(replica.number("replication", "range_digests_differed"), 0);
+    assert_eq!(replica.info_number("replication", "range_digests_differed"), 0);
 }
 
 #[test]

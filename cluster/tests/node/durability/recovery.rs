@@ -204,7 +204,7 @@ fn write_until_disconnected(port: u16, writer: usize, first: u64, killed: &Atomi
 }
 
 /// The log file of the range that holds a key.
-pub(crate) fn log_of(server: &TestServer, key: &str) -> PathBuf {
+pub(crate) fn log_file_for_key(server: &TestServer, key: &str) -> PathBuf {
     let range = Slot::for_key(key.as_bytes()).range();
     let folder = server.node.dir().join(format!("appendonlydir/range-{range:02}"));
     let logs = fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().path());
@@ -230,11 +230,11 @@ fn startup_error_with(server: &TestServer, options: &[&str]) -> String {
 
 /// Returns a node that was killed after writing records one at a time to the log for `{t}`. The log can still
 /// be repaired from the node's journal.
-fn with_records() -> (TestServer, PathBuf) {
+fn killed_node_with_records() -> (TestServer, PathBuf) {
     // Nothing is synced until a client waits for durability, and even then only the journal is synced.
     let mut server = TestServer::start(&["--appendonly", "yes", "--appendfsync", "no"]);
     let mut client = server.connect();
-    let log = log_of(&server, "{t}0");
+    let log = log_file_for_key(&server, "{t}0");
     for number in 0..20 {
         let value = format!("value-{number}-of-twenty");
         client.cmd(&format!("SET {{t}}{number} {value}"));
@@ -278,7 +278,7 @@ fn run_offline(task: &str, server: &TestServer) -> (bool, String) {
 
 #[test]
 fn corrupt_range_does_not_block_healthy_ranges() {
-    let (mut server, log) = with_records();
+    let (mut server, log) = killed_node_with_records();
     let mut bytes = fs::read(&log).unwrap();
     let (before, at) = (offset_of(&bytes, "value-8-of-twenty"), offset_of(&bytes, "value-9-of-twenty"));
     bytes[at] ^= 1;
@@ -312,7 +312,7 @@ fn journal_restores_log_data_lost_in_power_failure() {
     let before_the_last = |whole: &[u8]| whole[..offset_of(whole, "value-19-of-twenty")].to_vec();
     let and_zeros = |whole: &[u8]| [&whole[..offset_of(whole, "value-9-of-twenty")], &[0; 7]].concat();
     for left in [none, before_the_last, and_zeros] {
-        let (mut server, log) = with_records();
+        let (mut server, log) = killed_node_with_records();
         let whole = fs::read(&log).unwrap();
         fs::write(&log, left(&whole)).unwrap();
         server.node.start();
@@ -324,7 +324,7 @@ fn journal_restores_log_data_lost_in_power_failure() {
 
 #[test]
 fn incomplete_last_record_is_truncated_and_reported() {
-    let (mut server, log) = with_records();
+    let (mut server, log) = killed_node_with_records();
     remove_journal(&server);
     let whole = fs::read(&log).unwrap();
     // Only part of this record reached the disk.
@@ -343,7 +343,7 @@ fn incomplete_last_record_is_truncated_and_reported() {
 
 #[test]
 fn unrecognized_log_file_is_rejected_and_left_untouched() {
-    let (mut server, log) = with_records();
+    let (mut server, log) = killed_node_with_records();
     remove_journal(&server);
     let whole = fs::read(&log).unwrap();
     let letter = b"This is fifty-five bytes of a letter to somebody else.\n";
@@ -366,7 +366,7 @@ fn unrecognized_log_file_is_rejected_and_left_untouched() {
 
 #[test]
 fn errors_identify_missing_file_and_corrupt_manifest() {
-    let (mut server, log) = with_records();
+    let (mut server, log) = killed_node_with_records();
     let whole = fs::read(&log).unwrap();
     remove_journal(&server);
     fs::remove_file(&log).unwrap();
@@ -413,7 +413,7 @@ fn two_processes_cannot_run_as_same_cluster_node() {
 
 #[test]
 fn incomplete_last_record_is_kept_when_truncation_is_disabled() {
-    let (server, log) = with_records();
+    let (server, log) = killed_node_with_records();
     remove_journal(&server);
     let whole = fs::read(&log).unwrap();
     let torn = &whole[..whole.len() - 3];
@@ -433,7 +433,7 @@ fn sigterm_and_shutdown_flush_everything_and_exit_cleanly() {
         let mut client = server.connect();
         let mut waiting = server.connect();
         waiting.send_line("BLPOP nothing 0");
-        wait::until("one waits", || server.number("clients", "blocked_clients") == 1);
+        wait::until("one waits", || server.info_number("clients", "blocked_clients") == 1);
         for number in 0..2_000 {
             client.send_line(&format!("SET {round}-{number} v"));
         }

@@ -11,7 +11,7 @@ use rustidocs_runtime::testing::{TestDir, TestNode, binary, wait};
 use crate::replication::{primary, replica_of, wait_in_sync};
 use crate::support::raw::RawClient;
 use crate::support::redis_data::{
-    EXPIRING_FIELDS, assert_same, describe_keys, fill, has_expiring_fields, is_valkey, run,
+    EXPIRING_FIELDS, assert_same, describe_keys, fill, is_valkey, run, supports_field_expiry,
 };
 use crate::support::server::TestServer;
 
@@ -44,14 +44,14 @@ fn assert_startup_fails(dir: &Path, options: &[&str], words: &[&str]) {
 /// Fetches a snapshot from a port with `redis-cli --rdb`, into `dump.rdb` in `dir`.
 pub(crate) fn snapshot(port: u16, dir: &Path) -> Vec<u8> {
     let mut command = Command::new("timeout");
-    command.arg("20").arg(binary::installed("redis-cli")).args(["-p", &port.to_string(), "--rdb"]);
+    command.arg("20").arg(binary::installed_binary("redis-cli")).args(["-p", &port.to_string(), "--rdb"]);
     let ended = command.arg(dir.join("dump.rdb")).output().unwrap();
     assert!(ended.status.success(), "{ended:?}");
     fs::read(dir.join("dump.rdb")).unwrap()
 }
 
 /// Starts a node, with its log enabled, in the data directory of a redis-server.
-fn in_place_of(redis: &TestNode, options: &[&str]) -> TestServer {
+fn start_in_redis_dir(redis: &TestNode, options: &[&str]) -> TestServer {
     TestServer::start(&[&["--appendonly", "yes", "--dir", redis.dir().to_str().unwrap()], options].concat())
 }
 
@@ -71,10 +71,10 @@ fn redis_files_are_imported_once_and_left_untouched() {
         (&["--appendonly", "yes"], &["--aof-use-rdb-preamble", "no"]),
     ] {
         let folder = TestDir::new("redis");
-        let mut redis = TestNode::redis(folder.path(), &[options, theirs_only].concat());
+        let mut redis = TestNode::start_redis(folder.path(), &[options, theirs_only].concat());
         let mut theirs = RawClient::connect(redis.port(), false);
         fill(&mut theirs);
-        if has_expiring_fields(&mut theirs) {
+        if supports_field_expiry(&mut theirs) {
             run(&mut theirs, EXPIRING_FIELDS);
         }
         // A base file in command format cannot represent a pending entry that was deleted. Redis loses that
@@ -89,7 +89,7 @@ fn redis_files_are_imported_once_and_left_untouched() {
         redis.terminate();
         let files: Vec<_> =
             list_recursively(redis.dir()).into_iter().map(|path| (fs::read(&path).ok(), path)).collect();
-        let mut server = in_place_of(&redis, options);
+        let mut server = start_in_redis_dir(&redis, options);
         server.node.kill();
         server.node.start();
         assert_same(&describe_keys(&mut server.connect()), &before);
@@ -174,14 +174,16 @@ fn corruption_and_unsupported_features_abort_import() {
 #[test]
 fn cluster_node_claims_slots_of_imported_keys() {
     let folder = TestDir::new("redis");
-    let mut redis =
-        TestNode::redis(folder.path(), &["--cluster-enabled", "yes", "--cluster-config-file", "theirs.conf"]);
+    let mut redis = TestNode::start_redis(
+        folder.path(),
+        &["--cluster-enabled", "yes", "--cluster-config-file", "theirs.conf"],
+    );
     let mut theirs = RawClient::connect(redis.port(), false);
     run(&mut theirs, "CLUSTER ADDSLOTSRANGE 0 16383");
     wait::until("the cluster is up", || theirs.cmd("SET foo 1") == "+OK");
     run(&mut theirs, "SAVE");
     redis.terminate();
-    let server = in_place_of(&redis, &["--cluster-enabled", "yes"]);
+    let server = start_in_redis_dir(&redis, &["--cluster-enabled", "yes"]);
     run(&mut server.connect(), "CLUSTER ADDSLOTSRANGE 0 12181 12183 16383");
     wait::until("the key is served", || server.connect().cmd("GET foo") == "$1");
 }
@@ -190,7 +192,7 @@ fn cluster_node_claims_slots_of_imported_keys() {
 fn redis_loads_point_in_time_snapshot() {
     let folder = TestDir::new("redis");
     let (mut redis, server) =
-        (TestNode::redis(folder.path(), &[]), TestServer::start(&["--io-threads", "2"]));
+        (TestNode::start_redis(folder.path(), &[]), TestServer::start(&["--io-threads", "2"]));
     let mut ours = server.connect();
     fill(&mut ours);
     if is_valkey() {

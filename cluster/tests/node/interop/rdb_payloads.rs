@@ -6,7 +6,7 @@ use rustidocs_runtime::testing::{TestDir, TestNode};
 
 use crate::support::raw::RawClient;
 use crate::support::redis_data::{
-    EXPIRING_FIELDS, assert_same, describe_keys, fill, has_expiring_fields, is_valkey, run,
+    EXPIRING_FIELDS, assert_same, describe_keys, fill, is_valkey, run, supports_field_expiry,
 };
 use crate::support::server::TestServer;
 
@@ -80,8 +80,10 @@ fn migrate(from: &mut RawClient, port: u16) {
 #[test]
 fn keys_can_be_migrated_from_redis_and_back() {
     let folder = TestDir::new("payloads");
-    let redis =
-        TestNode::redis(folder.path(), &["--list-compress-depth", "1", "--sanitize-dump-payload", "yes"]);
+    let redis = TestNode::start_redis(
+        folder.path(),
+        &["--list-compress-depth", "1", "--sanitize-dump-payload", "yes"],
+    );
     let (mut server, mut theirs) =
         (TestServer::start(&["--appendonly", "yes"]), RawClient::connect(redis.port(), false));
     fill(&mut theirs);
@@ -108,9 +110,9 @@ fn keys_can_be_migrated_from_redis_and_back() {
 #[test]
 fn migration_never_drops_field_expiry() {
     let folder = TestDir::new("payloads");
-    let (redis, server) = (TestNode::redis(folder.path(), &[]), TestServer::start(&[]));
+    let (redis, server) = (TestNode::start_redis(folder.path(), &[]), TestServer::start(&[]));
     let (mut ours, mut theirs) = (server.connect(), RawClient::connect(redis.port(), false));
-    let source = if has_expiring_fields(&mut theirs) { &mut theirs } else { &mut ours };
+    let source = if supports_field_expiry(&mut theirs) { &mut theirs } else { &mut ours };
     run(source, &format!("HSET hash field7 {} field9 1 stays 1 | {EXPIRING_FIELDS}", "x".repeat(100)));
     let before = describe_keys(source);
     for key in ["few", "hash"] {
@@ -131,7 +133,7 @@ fn migration_never_drops_field_expiry() {
 #[test]
 fn nonportable_stream_is_exported_in_valkey_format() {
     let folder = TestDir::new("payloads");
-    let (redis, server) = (TestNode::redis(folder.path(), &[]), TestServer::start(&[]));
+    let (redis, server) = (TestNode::start_redis(folder.path(), &[]), TestServer::start(&[]));
     let (mut ours, mut theirs) = (server.connect(), RawClient::connect(redis.port(), false));
     run(&mut theirs, &format!("XADD odd 1-1 f {} g 1", "y".repeat(16_378)));
     let before = describe_keys(&mut theirs);
@@ -146,7 +148,7 @@ fn nonportable_stream_is_exported_in_valkey_format() {
 fn reads_older_and_newer_encodings() {
     let folder = TestDir::new("payloads");
     let (redis, server) =
-        (TestNode::redis(folder.path(), &["--sanitize-dump-payload", "yes"]), TestServer::start(&[]));
+        (TestNode::start_redis(folder.path(), &["--sanitize-dump-payload", "yes"]), TestServer::start(&[]));
     let mut clients = [server.connect(), RawClient::connect(redis.port(), false)];
     for (version, body, columns) in rows(FORMS) {
         for client in &mut clients[..if version <= 10 { 2 } else { 1 }] {
@@ -185,7 +187,7 @@ fn restore_accepts_native_payloads_and_distinguishes_them_from_rdb() {
 #[test]
 fn mutated_payloads_are_rejected_or_round_trip() {
     let folder = TestDir::new("payloads");
-    let redis = TestNode::redis(folder.path(), &[]);
+    let redis = TestNode::start_redis(folder.path(), &[]);
     let mut theirs = RawClient::connect(redis.port(), false);
     fill(&mut theirs);
     let keys = theirs.call(&["KEYS", "*"]).items;

@@ -9,7 +9,7 @@ use rustidocs_runtime::testing::{binary, wait};
 
 /// Runs redis-cli, which must succeed. Returns its output.
 fn redis_cli(args: &[&str]) -> String {
-    let ran = Command::new(binary::installed("redis-cli")).args(args).output().unwrap();
+    let ran = Command::new(binary::installed_binary("redis-cli")).args(args).output().unwrap();
     let text = String::from_utf8_lossy(&ran.stdout).into_owned() + &String::from_utf8_lossy(&ran.stderr);
     assert!(ran.status.success(), "redis-cli {args:?}: {text}");
     text
@@ -27,7 +27,7 @@ fn redis_cli_can_create_check_and_query_a_cluster() {
     assert!(created.contains("[OK] All 16384 slots covered."), "{created}");
     wait::until("every node is ok", || {
         nodes.iter().all(|node| {
-            let info = node.wire().call(&["CLUSTER", "INFO"]);
+            let info = node.connect().call(&["CLUSTER", "INFO"]);
             info.as_str().is_some_and(|info| info.contains("cluster_state:ok"))
         })
     });
@@ -53,7 +53,7 @@ fn redis_cli_follows_redirects_in_cluster_mode() {
 
 #[test]
 fn redis_cli_finds_every_key_through_proxy_without_cluster_mode() {
-    let cluster = crate::clustering::proxy::with_replicas();
+    let cluster = crate::clustering::proxy::cluster_with_replicas();
     for index in [0, 1, 5] {
         let port = cluster.node(index).port().to_string();
         for key in ["foo", "bar", "hello"] {

@@ -88,7 +88,7 @@ print("all well")
 
 #[test]
 fn passes_smoke_test_without_cluster_mode() {
-    let cluster = crate::clustering::proxy::with_replicas();
+    let cluster = crate::clustering::proxy::cluster_with_replicas();
     for (first, other) in [(0, 1), (3, 2)] {
         let ports = [first, other].map(|index: usize| cluster.node(index).port().to_string());
         let ran = Command::new("/usr/bin/python3").args(["-c", PLAIN]).args(&ports).output().unwrap();

@@ -9,13 +9,13 @@ use crate::conformance::templates::{Generator, collections, strings};
 use crate::replication::{assert_same_data, primary, replica_of};
 use crate::support::raw::RawClient;
 use crate::support::redis_data::{
-    EXPIRING_FIELDS, assert_same, describe_keys, fill, has_expiring_fields, run,
+    EXPIRING_FIELDS, assert_same, describe_keys, fill, run, supports_field_expiry,
 };
 use crate::support::server::TestServer;
 
 /// Starts a redis-server that sends its snapshot without delay.
 fn start_source(folder: &TestDir, options: &[&str]) -> (TestNode, RawClient) {
-    let redis = TestNode::redis(folder.path(), options);
+    let redis = TestNode::start_redis(folder.path(), options);
     let client = RawClient::connect(redis.port(), false);
     (redis, client)
 }
@@ -37,7 +37,7 @@ fn wait_for_catch_up(theirs: &mut RawClient, server: &TestServer) {
 }
 
 /// Returns false for requests that would flush all keys or block.
-fn is_load(words: &[Vec<u8>]) -> bool {
+fn is_safe_for_workload(words: &[Vec<u8>]) -> bool {
     let name = words[0].to_ascii_lowercase();
     // Newer servers truncate the LSET index to 32 bits. Our node rejects that index and stops replicating.
     let is_cut = name == b"lset" && words.get(2).is_some_and(|index| index.len() > 9);
@@ -52,7 +52,7 @@ fn node_replicates_from_redis_and_takes_over_under_load() {
     let ((redis, mut theirs), mut server) =
         (start_source(&folder, &["--repl-backlog-size", "64mb"]), primary());
     fill(&mut theirs);
-    if has_expiring_fields(&mut theirs) {
+    if supports_field_expiry(&mut theirs) {
         run(&mut theirs, EXPIRING_FIELDS);
     }
     run(&mut server.connect(), "SET replaced 1");
@@ -78,7 +78,8 @@ fn node_replicates_from_redis_and_takes_over_under_load() {
         let mut generators = [strings::TEMPLATES, collections::TEMPLATES].map(|it| Generator::new(seed, it));
         while !operator.is_finished() {
             for generator in &mut generators {
-                let commands = std::iter::repeat_with(|| generator.command()).filter(|words| is_load(words));
+                let commands = std::iter::repeat_with(|| generator.command())
+                    .filter(|words| is_safe_for_workload(words));
                 client.call_all(&commands.take(20).collect::<Vec<_>>());
             }
             run(
@@ -98,7 +99,7 @@ fn node_replicates_from_redis_and_takes_over_under_load() {
     );
     let payload = theirs.call(&["DUMP", "scores"]).text;
     theirs.call(&[&b"RESTORE"[..], b"restored", b"9000000", &payload]);
-    if has_expiring_fields(&mut theirs) {
+    if supports_field_expiry(&mut theirs) {
         run(
             &mut theirs,
             "HSETEX few EX 9000 FIELDS 1 q 1 | HINCRBYFLOAT few q 1.5 | HINCRBY few q2 1 | HGETDEL few FIELDS 1 c

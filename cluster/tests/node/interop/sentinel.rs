@@ -21,14 +21,15 @@ fn sentinel_promotes_replica_and_demotes_old_primary() {
         Process::spawn(&binary::workspace_binary(binary::NODE), &[&replica_file], &folder.path().join("log"))
     };
     let mut replica = start_replica();
-    primary.wire().call(&["SET", "key", "kept"]);
-    wait::until("the replica has it", || primary.wire().call(&["WAIT", "1", "100"]).as_int() == Some(1));
+    primary.connect().call(&["SET", "key", "kept"]);
+    wait::until("the replica has it", || primary.connect().call(&["WAIT", "1", "100"]).as_int() == Some(1));
 
     let rules =
         format!("sentinel monitor ours 127.0.0.1 {port} 1\nsentinel down-after-milliseconds ours 500\n");
     let words =
         [file("sentinel", format!("port {sentinel_port}\nbind 127.0.0.1\n{rules}")), "--sentinel".into()];
-    let sentinel = Process::spawn(&binary::installed("redis-server"), &words, &folder.path().join("watch"));
+    let sentinel =
+        Process::spawn(&binary::installed_binary("redis-server"), &words, &folder.path().join("watch"));
     let say =
         |port, words: &[&str]| Some(BlockingConnection::try_connect(port)?.try_call(words)?.to_string());
     let says = |port, words: &[&str], part: &str| say(port, words).is_some_and(|said| said.contains(part));
@@ -47,7 +48,7 @@ fn sentinel_promotes_replica_and_demotes_old_primary() {
     wait::until("it is still the primary", || says(replica_port, &["APPEND", "key", "!"], "6"));
     // Send the commands directly, since Sentinel would wait 8 seconds before sending them.
     primary.start();
-    let mut old = primary.wire();
+    let mut old = primary.connect();
     old.call(&["MULTI"]);
     old.call(&["SLAVEOF", "127.0.0.1", &replica_port.to_string()]);
     old.call(&["EXEC"]);

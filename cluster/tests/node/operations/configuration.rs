@@ -113,7 +113,7 @@ fn node_without_persistence_reports_that_it_cannot_save() {
 #[test]
 fn every_redis_setting_is_accepted_and_readable() {
     let folder = TestDir::new("names");
-    let redis = rustidocs_runtime::testing::TestNode::redis(folder.path(), &[]);
+    let redis = rustidocs_runtime::testing::TestNode::start_redis(folder.path(), &[]);
     let mut names: Vec<_> =
         get(&mut RawClient::connect(redis.port(), false), &["*"]).into_iter().map(|(name, _)| name).collect();
     names.sort();

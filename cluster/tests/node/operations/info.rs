@@ -20,7 +20,7 @@ fn traffic_counters_include_disconnected_clients() {
     for field in ["total_commands_processed:3", "total_net_input_bytes:37", "total_net_output_bytes:17"] {
         assert!(stats.contains(&format!("{field}\\r")), "{field} in {stats}");
     }
-    wait::until("there is a rate", || server.number("stats", "instantaneous_ops_per_sec") > 0);
+    wait::until("there is a rate", || server.info_number("stats", "instantaneous_ops_per_sec") > 0);
 }
 
 #[test]
@@ -29,13 +29,16 @@ fn memory_stats_include_peak_usage_and_client_buffers() {
     let mut client = server.connect();
     let value = "v".repeat(100_000);
     client.call_all(&[&["WATCH", "a", "b"][..], &["MULTI"], &["SET", "k", &value]]);
-    assert!(server.number("memory", "mem_clients_normal") > 100_000);
-    assert_eq!(["watching_clients", "total_watched_keys"].map(|it| server.number("clients", it)), [1, 2]);
+    assert!(server.info_number("memory", "mem_clients_normal") > 100_000);
+    assert_eq!(
+        ["watching_clients", "total_watched_keys"].map(|it| server.info_number("clients", it)),
+        [1, 2]
+    );
     client.cmd("EXEC");
-    assert!(server.number("memory", "used_memory_dataset") > 100_000);
+    assert!(server.info_number("memory", "used_memory_dataset") > 100_000);
     client.cmd("DEL k");
-    assert!(server.number("memory", "used_memory") < 1_000);
-    assert!(server.number("memory", "used_memory_peak") > 100_000);
+    assert!(server.info_number("memory", "used_memory") < 1_000);
+    assert!(server.info_number("memory", "used_memory_peak") > 100_000);
 }
 
 #[test]
@@ -49,13 +52,13 @@ fn keys_do_not_expire_during_a_pause() {
         &["EXEC"],
     ]);
     writer.send_line("SET other v");
-    wait::until("it waits", || server.number("clients", "blocked_clients") == 1);
+    wait::until("it waits", || server.info_number("clients", "blocked_clients") == 1);
     wait::until("the key is hidden", || client.cmd("GET k") == "$null");
     assert_eq!(server.info("clients", "paused_actions"), "write");
-    assert_eq!(server.number("stats", "expired_keys"), 0);
+    assert_eq!(server.info_number("stats", "expired_keys"), 0);
     client.cmd("CLIENT UNPAUSE");
     assert_eq!(writer.read().text, b"OK");
-    wait::until("the key is removed", || server.number("stats", "expired_keys") == 1);
+    wait::until("the key is removed", || server.info_number("stats", "expired_keys") == 1);
 }
 
 #[test]
@@ -64,14 +67,17 @@ fn replication_stats_are_tracked_separately() {
     let mut client = primary.connect();
     client.cmd("SET k v");
     rewrite(&primary);
-    assert!(primary.number("persistence", "aof_rewrites") > 0);
+    assert!(primary.info_number("persistence", "aof_rewrites") > 0);
     let replica = replica_of(&primary);
     wait_in_sync(&primary, &replica);
     client.call(&["SET", "k", &"v".repeat(10_000)]);
     wait_in_sync(&primary, &replica);
-    assert_eq!(primary.number("stats", "sync_full") + primary.number("stats", "sync_partial_ok"), 1);
-    assert!(primary.number("stats", "total_net_repl_output_bytes") > 10_000);
-    assert!(replica.number("stats", "total_net_repl_input_bytes") > 10_000);
+    assert_eq!(
+        primary.info_number("stats", "sync_full") + primary.info_number("stats", "sync_partial_ok"),
+        1
+    );
+    assert!(primary.info_number("stats", "total_net_repl_output_bytes") > 10_000);
+    assert!(replica.info_number("stats", "total_net_repl_input_bytes") > 10_000);
     assert_ne!(primary.info("server", "run_id"), replica.info("server", "run_id"));
     assert!(client.cmd("CLIENT LIST TYPE replica").contains(" flags=S "));
     assert!(!client.cmd("CLIENT LIST TYPE normal").contains(" flags=S "));

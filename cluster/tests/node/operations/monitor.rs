@@ -67,7 +67,7 @@ fn long_request_is_truncated_and_stalled_monitor_is_disconnected() {
     for _ in 0..100 {
         assert_eq!(client.call(&[&b"SET"[..], b"k", &value]).text, b"OK");
         if client.cmd("CLIENT LIST FLAGS O") == "$" {
-            return assert_eq!(server.number("stats", "client_output_buffer_limit_disconnections"), 1);
+            return assert_eq!(server.info_number("stats", "client_output_buffer_limit_disconnections"), 1);
         }
     }
     panic!("the monitor is still connected");

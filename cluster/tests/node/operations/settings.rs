@@ -435,6 +435,6 @@ fn log_is_rewritten_when_it_reaches_the_growth_threshold() {
         server
     };
     let server = grown("100");
-    wait::until("the log is short again", || server.number("persistence", "aof_current_size") < 100_000);
-    assert!(grown("0").number("persistence", "aof_current_size") > 300_000);
+    wait::until("the log is short again", || server.info_number("persistence", "aof_current_size") < 100_000);
+    assert!(grown("0").info_number("persistence", "aof_current_size") > 300_000);
 }

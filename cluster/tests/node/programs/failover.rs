@@ -95,5 +95,5 @@ pub(super) fn run(queue: JobQueue, server: ServerBinary, stall: Duration) -> Job
 }
 
 fn replication_info(cluster: &Cluster, node: usize) -> String {
-    cluster.node(node).wire().call(&["INFO", "replication"]).as_str().unwrap_or_default().to_owned()
+    cluster.node(node).connect().call(&["INFO", "replication"]).as_str().unwrap_or_default().to_owned()
 }

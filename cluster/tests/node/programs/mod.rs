@@ -19,7 +19,7 @@ use rustidocs_runtime::testing::{Cluster, TestDir, TestNode, binary};
 use client::ClientProcess;
 
 fn server() -> ServerBinary {
-    if binary::other_server().is_some() { ServerBinary::Redis } else { ServerBinary::Ours }
+    if binary::other_server_binary().is_some() { ServerBinary::Redis } else { ServerBinary::Ours }
 }
 
 /// Runs a job on a standalone node. `job` is the name of the script, optionally followed by a space and a

@@ -65,7 +65,7 @@ fn write_and_undo(client: &mut RawClient) {
 /// Returns the number of ranges that received data, the number of ranges that already matched, and the number
 /// of slots received.
 fn sync_counts(replica: &TestServer) -> (u64, u64, u64) {
-    let number = |name| replica.number("replication", name);
+    let number = |name| replica.info_number("replication", name);
     (ranges_received(replica), number("ranges_equal"), number("slots_received"))
 }
 
@@ -208,18 +208,18 @@ fn writes_during_digest_comparison_are_neither_lost_nor_duplicated() {
     assert!(slots < (WRITERS * RANGES) as u64, "no slot was the same while it was written");
 }
 
-fn raw(node: &TestNode) -> RawClient {
+fn raw_client(node: &TestNode) -> RawClient {
     RawClient::connect(node.port(), false)
 }
 
 fn info_field(node: &TestNode, name: &str) -> String {
-    let info = String::from_utf8(raw(node).call(&["INFO", "replication"]).text).unwrap();
+    let info = String::from_utf8(raw_client(node).call(&["INFO", "replication"]).text).unwrap();
     info.lines()
         .find_map(|line| line.strip_prefix(name)?.strip_prefix(':').map(str::to_owned))
         .unwrap_or_default()
 }
 
-fn number(node: &TestNode, name: &str) -> u64 {
+fn info_number(node: &TestNode, name: &str) -> u64 {
     info_field(node, name).parse().unwrap_or_default()
 }
 
@@ -260,8 +260,8 @@ fn quorum_writes_survive_replica_crash_during_catch_up() {
     let mine = |key: &String| Slot::for_key(key.as_bytes()).index() < 5_461;
     let keys: Vec<String> = (0..).map(|n| format!("k{n}")).filter(mine).take(3_000).collect();
     let lines: Vec<String> = keys.iter().map(|key| format!("SET {key} {}", "v".repeat(300))).collect();
-    send_all(&mut raw(cluster.node(0)), &lines);
-    assert_eq!(raw(cluster.node(0)).cmd("WAITAOF 1 1 10000"), "*[:1, :1]");
+    send_all(&mut raw_client(cluster.node(0)), &lines);
+    assert_eq!(raw_client(cluster.node(0)).cmd("WAITAOF 1 1 10000"), "*[:1, :1]");
     let (stop, port) = (AtomicBool::new(false), cluster.node(0).port());
     let answered = thread::scope(|scope| {
         let stops = StopGuard(&stop);
@@ -276,8 +276,8 @@ fn quorum_writes_survive_replica_crash_during_catch_up() {
                 .iter()
                 .flat_map(|key| [format!("APPEND {key} x"), format!("SETRANGE {key} 300 x")])
                 .collect();
-            send_all(&mut raw(cluster.node(0)), &lines);
-            let mut client = raw(cluster.node(0));
+            send_all(&mut raw_client(cluster.node(0)), &lines);
+            let mut client = raw_client(cluster.node(0));
             client.cmd("BGREWRITEAOF");
             wait::until("the log is rewritten", || {
                 let info = String::from_utf8(client.call(&["INFO", "persistence"]).text).unwrap();
@@ -288,7 +288,7 @@ fn quorum_writes_survive_replica_crash_during_catch_up() {
             // ranges.
             wait::until("some ranges have come", || {
                 let replica = cluster.node(3);
-                let ranges = number(replica, "ranges_received") + number(replica, "ranges_equal");
+                let ranges = info_number(replica, "ranges_received") + info_number(replica, "ranges_equal");
                 info_field(replica, "master_sync_in_progress") == "1" && ranges >= kill
                     || info_field(cluster.node(0), "in_sync_copies") == "2"
             });
@@ -299,10 +299,10 @@ fn quorum_writes_survive_replica_crash_during_catch_up() {
         drop(stops);
         writer.join().unwrap()
     });
-    let before = contents(&mut raw(cluster.node(0)));
+    let before = contents(&mut raw_client(cluster.node(0)));
     cluster.node_mut(0).kill();
     wait::until("the replica takes over", || info_field(cluster.node(3), "role") == "master");
-    let mut client = raw(cluster.node(3));
+    let mut client = raw_client(cluster.node(3));
     wait::until("it serves", || client.cmd(&format!("EXISTS {}", keys[0])) == ":1");
     let after = contents(&mut client);
     for (key, value) in &before {
@@ -328,10 +328,10 @@ fn simulate_crash_during_sync(node: &Path, range: usize) {
 #[test]
 fn replica_that_crashed_mid_sync_is_not_promoted() {
     const LOOKED_AT: Duration = Duration::from_secs(4);
-    let mut cluster = Cluster::ours(3, 1);
+    let mut cluster = Cluster::start_rustidocs(3, 1);
     wait_both_in_sync(cluster.node(0));
     let key = (0..).map(|n| format!("k{n}")).find(|key| Slot::for_key(key.as_bytes()).range() == 2).unwrap();
-    let mut client = raw(cluster.node(0));
+    let mut client = raw_client(cluster.node(0));
     assert_eq!(client.cmd(&format!("SET {key} saved")), "+OK");
     assert_eq!(client.cmd("WAITAOF 1 1 10000"), "*[:1, :1]");
     // The primary and the replica are both in the in-sync set.
@@ -346,9 +346,9 @@ fn replica_that_crashed_mid_sync_is_not_promoted() {
     }
     cluster.node_mut(0).start();
     wait_both_in_sync(cluster.node(0));
-    let mut client = raw(cluster.node(0));
+    let mut client = raw_client(cluster.node(0));
     wait::until("it serves", || client.cmd(&format!("GET {key}")) == "$saved");
-    let mut reader = raw(cluster.node(3));
+    let mut reader = raw_client(cluster.node(3));
     reader.cmd("READONLY");
     wait::until("the replica serves", || reader.cmd(&format!("GET {key}")) == "$saved");
 }

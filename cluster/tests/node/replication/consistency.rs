@@ -7,7 +7,7 @@ use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::wait;
 
-use crate::clustering::proxy::{info, raw, tag_at};
+use crate::clustering::proxy::{info, raw_client, tag_in_shard};
 use crate::support::raw::RawClient;
 use crate::support::server::TestServer;
 
@@ -18,7 +18,7 @@ pub(crate) fn long_timeout_cluster(options: &[&str]) -> Cluster {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 1, &options);
     wait::until("the replica is in sync", || info(cluster.node(0), "in_sync_copies") == "2");
     for node in cluster.nodes() {
-        assert_eq!(raw(node).cmd("CONFIG SET cluster-node-timeout 60000"), "+OK");
+        assert_eq!(raw_client(node).cmd("CONFIG SET cluster-node-timeout 60000"), "+OK");
     }
     cluster
 }
@@ -26,7 +26,7 @@ pub(crate) fn long_timeout_cluster(options: &[&str]) -> Cluster {
 /// Checks whether the first shard's primary waits for its replica before replying to a write.
 #[track_caller]
 fn check(cluster: &Cluster, client: &mut RawClient, waits: bool) {
-    let (key, replica) = (tag_at(cluster, 0), cluster.node(3).process().unwrap());
+    let (key, replica) = (tag_in_shard(cluster, 0), cluster.node(3).process().unwrap());
     replica.pause();
     client.send(&["SET", &key, "v"]);
     if waits {
@@ -40,10 +40,10 @@ fn check(cluster: &Cluster, client: &mut RawClient, waits: bool) {
 #[test]
 fn configured_consistency_applies_unless_client_overrides_it() {
     let cluster = long_timeout_cluster(&["--cluster-proxy", "yes"]);
-    let mut client = raw(cluster.node(0));
+    let mut client = raw_client(cluster.node(0));
     check(&cluster, &mut client, false);
     for level in ["all", "quorum"] {
-        assert_eq!(raw(cluster.node(0)).cmd(&format!("CONFIG SET consistency {level}")), "+OK");
+        assert_eq!(raw_client(cluster.node(0)).cmd(&format!("CONFIG SET consistency {level}")), "+OK");
         check(&cluster, &mut client, true);
     }
     assert_eq!(client.cmd("CLIENT CONSISTENCY ONE"), "+OK");
@@ -52,7 +52,7 @@ fn configured_consistency_applies_unless_client_overrides_it() {
     check(&cluster, &mut client, true);
 
     // The setting comes from the node that the client is connected to, not from the node that owns the key.
-    let mut client = raw(cluster.node(1));
+    let mut client = raw_client(cluster.node(1));
     check(&cluster, &mut client, false);
     assert_eq!(client.cmd("CONFIG SET consistency quorum"), "+OK");
     check(&cluster, &mut client, true);

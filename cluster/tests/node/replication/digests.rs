@@ -26,8 +26,8 @@ fn replica_of(primary: &TestServer) -> TestServer {
     TestServer::start(&["--appendonly", "yes", "--replicaof", "127.0.0.1", &port])
 }
 
-fn number(server: &TestServer, field: &str) -> u64 {
-    server.number("replication", field)
+fn info_number(server: &TestServer, field: &str) -> u64 {
+    server.info_number("replication", field)
 }
 
 /// Waits until the replica has completed the given number of additional comparison rounds over all slots.
@@ -35,7 +35,7 @@ fn number(server: &TestServer, field: &str) -> u64 {
 /// After each step, the primary sleeps 100 times as long as the step took. A round can therefore take much
 /// longer on a busy machine, so each quarter of a round has its own timeout.
 fn wait_for_rounds(replica: &TestServer, rounds: u64) {
-    let checked = || number(replica, "range_digests_checked");
+    let checked = || info_number(replica, "range_digests_checked");
     let before = checked();
     for slots in (1..=4 * rounds).map(|quarters| quarters * SLOTS as u64 / 4) {
         wait::until(&format!("{slots} more slots are compared"), || checked() >= before + slots);
@@ -45,7 +45,7 @@ fn wait_for_rounds(replica: &TestServer, rounds: u64) {
 /// Fills memory until more keys are evicted. This takes only a few round trips, so it is rarely interrupted
 /// by a FLUSHALL.
 fn fill_until_evicted(primary: &TestServer) {
-    let evicted = || primary.number("stats", "evicted_keys");
+    let evicted = || primary.info_number("stats", "evicted_keys");
     let (before, value) = (evicted(), "x".repeat(4_000));
     let (mut client, mut keys) = (primary.connect(), 0..);
     wait::until("keys are evicted", || {
@@ -56,7 +56,7 @@ fn fill_until_evicted(primary: &TestServer) {
 }
 
 /// Replaces a byte sequence in a range's log with another of the same length, keeping the record valid.
-fn alter(node: &Path, key: &[u8], old: &[u8], new: &[u8]) {
+fn tamper_with_log(node: &Path, key: &[u8], old: &[u8], new: &[u8]) {
     assert_eq!(old.len(), new.len());
     let range = node.join(format!("appendonlydir/range-{:02}", Slot::for_key(key).range()));
     let logs = fs::read_dir(&range).unwrap().map(|entry| entry.unwrap().path());
@@ -82,14 +82,20 @@ fn alter(node: &Path, key: &[u8], old: &[u8], new: &[u8]) {
 }
 
 /// Tampers with an in-sync replica's log and waits until the replica matches its primary again.
-fn alter_until_repaired(primary: &TestServer, replica: &mut TestServer, key: &[u8], old: &[u8], new: &[u8]) {
+fn tamper_and_wait_for_repair(
+    primary: &TestServer,
+    replica: &mut TestServer,
+    key: &[u8],
+    old: &[u8],
+    new: &[u8],
+) {
     assert_same_data(primary, replica);
     wait_for_rounds(replica, 1);
-    assert_eq!(number(replica, "range_digests_differed"), 0);
+    assert_eq!(info_number(replica, "range_digests_differed"), 0);
     replica.node.terminate();
-    alter(replica.node.dir(), key, old, new);
+    tamper_with_log(replica.node.dir(), key, old, new);
     replica.node.start();
-    wait::until("the range is repaired", || number(replica, "ranges_repaired") == 1);
+    wait::until("the range is repaired", || info_number(replica, "ranges_repaired") == 1);
     assert_same_data(primary, replica);
 }
 
@@ -103,16 +109,19 @@ fn divergent_value_is_detected_and_its_range_resynced() {
         client.cmd(&format!("HSET hash:{number} f {number}"));
     }
     client.cmd("SET altered right");
-    alter_until_repaired(&primary, &mut replica, b"altered", b"right", b"wrong");
+    tamper_and_wait_for_repair(&primary, &mut replica, b"altered", b"right", b"wrong");
     assert_eq!(replica.connect().cmd("GET altered"), "$right");
     // Only this range was received, and there are no more differences.
     let (differed, received) =
-        (number(&replica, "range_digests_differed"), number(&replica, "ranges_received"));
+        (info_number(&replica, "range_digests_differed"), info_number(&replica, "ranges_received"));
     assert_eq!((differed, received), (1, 1));
     wait_for_rounds(&replica, 2);
-    assert_eq!((number(&replica, "range_digests_differed"), number(&replica, "ranges_repaired")), (1, 1));
-    assert!(number(&primary, "range_digests_sent") > 2 * SLOTS as u64);
-    assert_eq!(number(&primary, "range_digests_checked"), 0);
+    assert_eq!(
+        (info_number(&replica, "range_digests_differed"), info_number(&replica, "ranges_repaired")),
+        (1, 1)
+    );
+    assert!(info_number(&primary, "range_digests_sent") > 2 * SLOTS as u64);
+    assert_eq!(info_number(&primary, "range_digests_checked"), 0);
     // The repair is persisted too.
     assert_eq!(client.cmd("SET last 1"), "+OK");
     assert_eq!(client.cmd("WAITAOF 1 1 10000"), "*[:1, :1]");
@@ -137,9 +146,12 @@ fn renamed_key_is_detected_in_large_slot() {
         client.read();
     }
     client.cmd("SET {many}right value");
-    alter_until_repaired(&primary, &mut replica, b"{many}", b"{many}right", b"{many}wrong");
+    tamper_and_wait_for_repair(&primary, &mut replica, b"{many}", b"{many}right", b"{many}wrong");
     wait_for_rounds(&replica, 1);
-    assert_eq!((number(&replica, "range_digests_differed"), number(&replica, "ranges_received")), (1, 1));
+    assert_eq!(
+        (info_number(&replica, "range_digests_differed"), info_number(&replica, "ranges_received")),
+        (1, 1)
+    );
 }
 
 #[test]
@@ -148,10 +160,10 @@ fn digest_comparison_can_be_enabled_at_runtime() {
     let replica = replica_of(&primary);
     primary.connect().cmd("SET a 1");
     assert_same_data(&primary, &replica);
-    assert_eq!(number(&primary, "range_digests_sent"), 0);
+    assert_eq!(info_number(&primary, "range_digests_sent"), 0);
     assert_eq!(primary.connect().cmd("CONFIG SET repl-digest-period 1"), "+OK");
     wait_for_rounds(&replica, 1);
-    assert_eq!(number(&replica, "range_digests_differed"), 0);
+    assert_eq!(info_number(&replica, "range_digests_differed"), 0);
 }
 
 #[test]
@@ -212,12 +224,12 @@ fn digest_comparison_has_no_false_positives_under_mixed_load() {
             fill_until_evicted(&primary);
             wait_for_rounds(&replica, 1);
         }
-        wait::until("keys have expired", || primary.number("stats", "expired_keys") > 0);
+        wait::until("keys have expired", || primary.info_number("stats", "expired_keys") > 0);
     });
     // A key that expires between the two comparisons would be missing on one node.
     wait::until("what was to die soon is gone", || primary.connect().cmd("KEYS short:*") == "*[]");
     assert_same_data(&primary, &replica);
     wait_for_rounds(&replica, 1);
-    let differed = number(&replica, "range_digests_differed");
-    assert_eq!((differed, number(&replica, "ranges_repaired")), (0, 0), "seed {seed}");
+    let differed = info_number(&replica, "range_digests_differed");
+    assert_eq!((differed, info_number(&replica, "ranges_repaired")), (0, 0), "seed {seed}");
 }

@@ -13,7 +13,7 @@ fn frame(kind: u8, bytes: &[u8]) -> Vec<u8> {
 }
 
 /// Makes a node replicate from a fake primary run by the test, and returns the replication connection.
-fn link_of(replica: &TestServer) -> (std::net::TcpStream, std::net::TcpListener) {
+fn attach_to_fake_primary(replica: &TestServer) -> (std::net::TcpStream, std::net::TcpListener) {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let mut client = replica.connect();
     client.send_line(&format!("REPLICAOF 127.0.0.1 {}", listener.local_addr().unwrap().port()));
@@ -39,7 +39,7 @@ fn invalid_data_from_primary_has_no_effect() {
     let mut client = server.connect();
     client.cmd("SET kept 1");
     for (said, trouble) in nonsense {
-        let (mut link, _listener) = link_of(&server);
+        let (mut link, _listener) = attach_to_fake_primary(&server);
         std::io::Write::write_all(&mut link, &said).unwrap();
         wait::until("it says what is wrong", || {
             server.info("replication", "master_link_trouble").contains(trouble)
@@ -88,7 +88,7 @@ fn records_before_a_mismatch_are_still_applied() {
         frame(6, &[1; 16]),
     ];
     let mut server = primary();
-    let (mut link, listener) = link_of(&server);
+    let (mut link, listener) = attach_to_fake_primary(&server);
     std::io::Write::write_all(&mut link, &said.concat()).unwrap();
     wait::until("it says what is wrong", || {
         server.info("replication", "master_link_trouble").contains("range 2")
@@ -121,9 +121,9 @@ fn misbehaving_replica_is_disconnected_without_affecting_others() {
             format!("{:?}", bad.call(&["REPLSYNC", "7", "1", &history, &zeros, "-", "-", "-1", "0"])),
             "+SYNC - 0"
         );
-        wait::until("it is fed", || primary.number("replication", "connected_slaves") == 2);
+        wait::until("it is fed", || primary.info_number("replication", "connected_slaves") == 2);
         bad.send_bytes(said);
-        wait::until("it is hung up on", || primary.number("replication", "connected_slaves") == 1);
+        wait::until("it is hung up on", || primary.info_number("replication", "connected_slaves") == 1);
     }
     primary.connect().cmd("SET a 1");
     assert_same_data(&primary, &good);

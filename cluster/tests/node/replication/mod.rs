@@ -38,8 +38,8 @@ pub(crate) fn wait_in_sync(primary: &TestServer, replica: &TestServer) {
     wait::until("the replica has everything", || {
         replica.info("replication", "master_link_status") == "up"
             && replica.info("replication", "master_sync_in_progress") == "0"
-            && replica.number("replication", "slave_repl_offset")
-                == primary.number("replication", "master_repl_offset")
+            && replica.info_number("replication", "slave_repl_offset")
+                == primary.info_number("replication", "master_repl_offset")
     });
 }
 
@@ -69,7 +69,7 @@ pub(crate) fn rewrite(server: &TestServer) {
 }
 
 pub(crate) fn ranges_received(replica: &TestServer) -> u64 {
-    replica.number("replication", "ranges_received")
+    replica.info_number("replication", "ranges_received")
 }
 
 #[test]
@@ -173,9 +173,11 @@ fn replica_offset_counts_only_applied_writes() {
     let slow = ["SETBIT {t}bits 2000000 1"].into_iter().chain(["BITOP NOT {t}bits {t}bits"; 30]);
     let lines = slow.chain(["SET {t}last 1"]);
     writer.call_all(&lines.map(|line| line.split(' ').collect::<Vec<_>>()).collect::<Vec<_>>());
-    let offset = primary.number("replication", "master_repl_offset");
+    let offset = primary.info_number("replication", "master_repl_offset");
     process.resume();
-    wait::until("the offsets are equal", || replica.number("replication", "slave_repl_offset") == offset);
+    wait::until("the offsets are equal", || {
+        replica.info_number("replication", "slave_repl_offset") == offset
+    });
     assert_eq!(reader.cmd("GET {t}last"), "$1");
 }
 
@@ -230,7 +232,7 @@ fn replica_rejects_writes_and_reports_its_role() {
     assert!(role.starts_with(&format!("*[$slave, $127.0.0.1, :{port}, $connected, :")), "{role}");
     let role = client.cmd("ROLE");
     assert!(role.contains(&format!("*[$127.0.0.1, ${}, ", replica.node.port())), "{role}");
-    assert_eq!(primary.number("replication", "connected_slaves"), 1);
+    assert_eq!(primary.info_number("replication", "connected_slaves"), 1);
     assert!(primary.info("replication", "slave0").contains("state=online"));
     assert_eq!(primary.info("replication", "master_replid"), replica.info("replication", "master_replid"));
 }
@@ -257,7 +259,7 @@ fn wait_and_waitaof_count_replica_acknowledgments() {
     assert_eq!(client.cmd("SET a 4"), "-NOREPLICAS Not enough good replicas to write.");
     client.cmd("CONFIG SET min-replicas-to-write 2");
     assert_eq!(client.cmd("SET a 4"), "+OK");
-    assert_eq!(primary.number("replication", "min_slaves_good_slaves"), 2);
+    assert_eq!(primary.info_number("replication", "min_slaves_good_slaves"), 2);
     stopped.pause();
     client.cmd("CONFIG SET min-replicas-max-lag 1");
     wait::until("one has been silent for too long", || client.cmd("SET a 5").starts_with("-NOREPLICAS"));
@@ -280,7 +282,7 @@ fn info_has_all_redis_replication_fields() {
         let port = primary.port().to_string();
         let replica = node(&["--replicaof", "127.0.0.1", &port]);
         let section = |node: &TestNode| {
-            let info = node.wire().call(&["INFO", "replication"]);
+            let info = node.connect().call(&["INFO", "replication"]);
             let lines =
                 info.as_str().unwrap().lines().filter_map(|line| Some(line.split_once(':')?.0.to_owned()));
             lines.collect::<BTreeSet<String>>()
@@ -432,7 +434,7 @@ fn partially_synced_range_never_counts_as_complete() {
                 broken += usize::from(client.cmd(&format!("CLIENT KILL ID {id}")) == ":1");
             }
         }
-        broken >= 3 || replica.number("replication", "ranges_received") >= 12
+        broken >= 3 || replica.info_number("replication", "ranges_received") >= 12
     });
     println!("broken {broken} times");
     assert!(broken > 0);

@@ -10,7 +10,7 @@ use rustidocs_runtime::testing::{BlockingConnection, wait};
 use shared::slot::Slot;
 
 /// Returns a hash tag and its slot number, which is less than `bound`.
-pub(crate) fn tag_below(bound: u16) -> (String, u16) {
+pub(crate) fn tag_with_slot_below(bound: u16) -> (String, u16) {
     let tags = (0..).map(|number| format!("t{number}"));
     let mut found = tags.map(|tag| (Slot::for_key(tag.as_bytes()).number(), tag));
     let (slot, tag) = found.find(|(slot, _)| *slot < bound).expect("a tag of every slot");
@@ -36,7 +36,7 @@ struct Transcript<'c> {
 
 impl<'c> Transcript<'c> {
     fn begin(cluster: &'c Cluster) -> Transcript<'c> {
-        let mut wires: Vec<BlockingConnection> = cluster.nodes().iter().map(|node| node.wire()).collect();
+        let mut wires: Vec<BlockingConnection> = cluster.nodes().iter().map(|node| node.connect()).collect();
         let ids = wires.iter_mut().map(id).collect();
         Transcript { cluster, wires, ids, said: Vec::new() }
     }
@@ -72,9 +72,9 @@ impl<'c> Transcript<'c> {
 fn migrate_slot_manually(program: ServerBinary) -> Vec<String> {
     let cluster = Cluster::with_options(program, 3, 0, &["--appendonly", "yes"]);
     let mut talk = Transcript::begin(&cluster);
-    let (tag, slot) = tag_below(5_000);
+    let (tag, slot) = tag_with_slot_below(5_000);
     let line = |line: &str| line.replace("{t}", &format!("{{{tag}}}")).replace('#', &slot.to_string());
-    let mut waiting = cluster.node(0).wire();
+    let mut waiting = cluster.node(0).connect();
     waiting.send(&["BLPOP", &line("{t}queue"), "0"]);
     for (node, words) in [
         // These commands are invalid.
@@ -186,31 +186,31 @@ fn replies_during_slot_migration_match_redis() {
 
 #[test]
 fn migration_state_survives_crash() {
-    let mut cluster = Cluster::ours(3, 0);
-    let ids: Vec<String> = cluster.nodes().iter().map(|node| id(&mut node.wire())).collect();
-    let (tag, slot) = tag_below(5_000);
+    let mut cluster = Cluster::start_rustidocs(3, 0);
+    let ids: Vec<String> = cluster.nodes().iter().map(|node| id(&mut node.connect())).collect();
+    let (tag, slot) = tag_with_slot_below(5_000);
     let (key, slot) = (format!("{{{tag}}}a"), slot.to_string());
     for (node, state, other) in [(1, "IMPORTING", &ids[0]), (0, "MIGRATING", &ids[1])] {
-        assert!(cluster.node(node).wire().call(&["CLUSTER", "SETSLOT", &slot, state, other]).is_ok());
+        assert!(cluster.node(node).connect().call(&["CLUSTER", "SETSLOT", &slot, state, other]).is_ok());
         // Kill the node immediately. The command it acknowledged must not be lost.
         cluster.node_mut(node).kill();
         cluster.node_mut(node).start();
     }
-    cluster.wait_ok();
-    let asked = cluster.node(0).wire().call(&["GET", &key]).to_string();
+    cluster.wait_until_healthy();
+    let asked = cluster.node(0).connect().call(&["GET", &key]).to_string();
     assert!(asked.contains(&format!("ASK {slot} {}", cluster.node(1).address())), "{asked}");
-    let mut target = cluster.node(1).wire();
+    let mut target = cluster.node(1).connect();
     assert!(target.call(&["ASKING"]).is_ok() && target.call(&["GET", &key]).is_null());
 }
 
 #[test]
 fn power_loss_rolls_back_unsynced_migration() {
     const FILES: [&str; 2] = ["nodes.conf", "nodes.conf.journal"];
-    let mut cluster = Cluster::ours(3, 0);
-    let ids: Vec<String> = cluster.nodes().iter().map(|node| id(&mut node.wire())).collect();
-    let (tag, slot) = tag_below(5_000);
+    let mut cluster = Cluster::start_rustidocs(3, 0);
+    let ids: Vec<String> = cluster.nodes().iter().map(|node| id(&mut node.connect())).collect();
+    let (tag, slot) = tag_with_slot_below(5_000);
     let (key, slot) = (format!("{{{tag}}}a"), slot.to_string());
-    let mut source = cluster.node(0).wire();
+    let mut source = cluster.node(0).connect();
     assert!(source.call(&["SET", &key, "1"]).is_ok());
     // A node without replicas may lose the last writes acknowledged before a SIGKILL. That is not under test,
     // so save the key first.
@@ -218,13 +218,13 @@ fn power_loss_rolls_back_unsynced_migration() {
     assert_eq!(kept.elements().and_then(|counts| counts.first()?.as_int()), Some(1), "{kept}");
     let begin = |cluster: &Cluster| {
         for (node, state, other) in [(1, "IMPORTING", &ids[0]), (0, "MIGRATING", &ids[1])] {
-            assert!(cluster.node(node).wire().call(&["CLUSTER", "SETSLOT", &slot, state, other]).is_ok());
+            assert!(cluster.node(node).connect().call(&["CLUSTER", "SETSLOT", &slot, state, other]).is_ok());
         }
     };
     // The disk state before the commands. Only this survives the crash.
     let old: Vec<_> = [0, 1]
         .map(|node| {
-            assert!(cluster.node(node).wire().call(&["CLUSTER", "SAVECONFIG"]).is_ok());
+            assert!(cluster.node(node).connect().call(&["CLUSTER", "SAVECONFIG"]).is_ok());
             FILES.map(|file| std::fs::read(cluster.node(node).dir().join(file)).unwrap())
         })
         .into();
@@ -238,8 +238,8 @@ fn power_loss_rolls_back_unsynced_migration() {
     for node in [0, 1] {
         cluster.node_mut(node).start();
     }
-    cluster.wait_ok();
-    let (mut source, mut target) = (cluster.node(0).wire(), cluster.node(1).wire());
+    cluster.wait_until_healthy();
+    let (mut source, mut target) = (cluster.node(0).connect(), cluster.node(1).connect());
     let answer = source.call(&["GET", &key]);
     assert_eq!(answer.as_str(), Some("1"), "{answer}");
     assert!(source.call(&["GET", &format!("{{{tag}}}none")]).is_null(), "nobody is sent after it");
@@ -255,10 +255,10 @@ fn power_loss_rolls_back_unsynced_migration() {
 
 /// Starts migrating a slot that contains a single key from the first node to the second.
 fn start_migration(cluster: Cluster) -> (Cluster, String) {
-    let ids: Vec<String> = cluster.nodes().iter().map(|node| id(&mut node.wire())).collect();
-    let (tag, slot) = tag_below(5_000);
+    let ids: Vec<String> = cluster.nodes().iter().map(|node| id(&mut node.connect())).collect();
+    let (tag, slot) = tag_with_slot_below(5_000);
     let (key, slot) = (format!("{{{tag}}}a"), slot.to_string());
-    let (mut source, mut target) = (cluster.node(0).wire(), cluster.node(1).wire());
+    let (mut source, mut target) = (cluster.node(0).connect(), cluster.node(1).connect());
     assert!(source.call(&["SET", &key, "1"]).is_ok());
     assert!(target.call(&["CLUSTER", "SETSLOT", &slot, "IMPORTING", &ids[0]]).is_ok());
     assert!(source.call(&["CLUSTER", "SETSLOT", &slot, "MIGRATING", &ids[1]]).is_ok());
@@ -271,19 +271,19 @@ fn request_waits_for_key_that_is_being_migrated() {
     let port = cluster.node(1).port().to_string();
     let target = cluster.node(1).process().expect("it runs");
     target.pause();
-    let (mut migrating, mut wanting) = (cluster.node(0).wire(), cluster.node(0).wire());
+    let (mut migrating, mut wanting) = (cluster.node(0).connect(), cluster.node(0).connect());
     // The next steps must all happen before this timeout.
     migrating.send(&["MIGRATE", "127.0.0.1", &port, &key, "0", "3000"]);
     let slot = Slot::for_key(key.as_bytes()).to_string();
     wait::until("the key is on its way", || {
-        cluster.node(0).wire().call(&["CLUSTER", "COUNTKEYSINSLOT", &slot]).as_int() == Some(0)
+        cluster.node(0).connect().call(&["CLUSTER", "COUNTKEYSINSLOT", &slot]).as_int() == Some(0)
     });
     wanting.send(&["APPEND", &key, "2"]);
-    let mut queueing = cluster.node(0).wire();
+    let mut queueing = cluster.node(0).connect();
     assert!(queueing.call(&["MULTI"]).is_ok());
     queueing.send(&["STRLEN", &key]);
     // Other clients do not have to wait.
-    let mut other = cluster.node(0).wire();
+    let mut other = cluster.node(0).connect();
     assert!(other.call(&["PING"]).as_str() == Some("PONG"));
     let failed = migrating.read();
     assert!(failed.as_error().is_some_and(|error| error.code() == "IOERR"), "{failed}");
@@ -298,22 +298,22 @@ fn request_waits_for_key_that_is_being_migrated() {
     assert!(moved.is_ok(), "{moved}");
     let asked = wanting.call(&["GET", &key]);
     assert!(asked.as_error().is_some_and(|error| error.code() == "ASK"), "{asked}");
-    let mut there = cluster.node(1).wire();
+    let mut there = cluster.node(1).connect();
     assert!(there.call(&["ASKING"]).is_ok());
     assert_eq!(there.call(&["GET", &key]).as_str(), Some("12"));
 }
 
 #[test]
 fn migrated_key_survives_crash_of_either_node() {
-    let (mut cluster, key) = start_migration(Cluster::ours(3, 0));
+    let (mut cluster, key) = start_migration(Cluster::start_rustidocs(3, 0));
     let port = cluster.node(1).port().to_string();
-    assert!(cluster.node(0).wire().call(&["MIGRATE", "127.0.0.1", &port, &key, "0", "5000"]).is_ok());
+    assert!(cluster.node(0).connect().call(&["MIGRATE", "127.0.0.1", &port, &key, "0", "5000"]).is_ok());
     for node in [1, 0] {
         cluster.node_mut(node).kill();
         cluster.node_mut(node).start();
     }
-    cluster.wait_ok();
-    let (mut here, mut there) = (cluster.node(0).wire(), cluster.node(1).wire());
+    cluster.wait_until_healthy();
+    let (mut here, mut there) = (cluster.node(0).connect(), cluster.node(1).connect());
     // The key may still have been in flight.
     let asked = here.call(&["GET", &key]);
     if asked.as_error().is_some_and(|error| error.code() == "ASK") {
@@ -342,11 +342,11 @@ fn fake_target(listener: &TcpListener, kept: &str, allowed: impl FnOnce()) {
 
 #[test]
 fn key_stays_in_flight_until_target_confirms_durability() {
-    let (cluster, key) = start_migration(Cluster::ours(3, 0));
+    let (cluster, key) = start_migration(Cluster::start_rustidocs(3, 0));
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port().to_string();
     let slot = Slot::for_key(key.as_bytes()).to_string();
-    let (mut source, mut target) = (cluster.node(0).wire(), cluster.node(1).wire());
+    let (mut source, mut target) = (cluster.node(0).connect(), cluster.node(1).connect());
     let to_id = id(&mut target);
     for (kept, goes) in [("-ERR the store no longer accepts writes", false), ("*2\r\n:1\r\n:0", true)] {
         std::thread::scope(|scope| {
@@ -363,7 +363,7 @@ fn key_stays_in_flight_until_target_confirms_durability() {
             // The new owner claims the slot only after the old one has released it.
             assert!(target.call(&["CLUSTER", "SETSLOT", &slot, "NODE", &to_id]).is_ok());
             assert!(source.call(&["CLUSTER", "SETSLOT", &slot, "NODE", &to_id]).is_ok());
-            let mut wanting = cluster.node(0).wire();
+            let mut wanting = cluster.node(0).connect();
             wanting.send(&["GET", &key]);
             wait::until("it waits", || {
                 source.call(&["CLIENT", "LIST"]).as_str().is_some_and(|clients| clients.contains("cmd=get "))
@@ -382,9 +382,9 @@ fn key_stays_in_flight_until_target_confirms_durability() {
 
 #[test]
 fn key_stays_on_source_if_target_cannot_confirm_durability() {
-    let cluster = Cluster::ours(3, 0);
-    let (tag, _) = tag_below(5_000);
-    let mut source = cluster.node(0).wire();
+    let cluster = Cluster::start_rustidocs(3, 0);
+    let (tag, _) = tag_with_slot_below(5_000);
+    let mut source = cluster.node(0).connect();
     assert!(source.call(&["SET", &tag, "1"]).is_ok());
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port().to_string();
@@ -408,7 +408,7 @@ fn next_command_waits_when_too_many_slot_claims_are_pending() {
     // One more than the maximum number of concurrent claims (slot_migration/claims).
     let slots: Vec<String> = (0..33).map(|slot: u16| slot.to_string()).collect();
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &PATIENT);
-    let (mut source, mut target) = (cluster.node(0).wire(), cluster.node(1).wire());
+    let (mut source, mut target) = (cluster.node(0).connect(), cluster.node(1).connect());
     let (from_id, to_id) = (id(&mut source), id(&mut target));
     for slot in &slots {
         assert!(target.call(&["CLUSTER", "SETSLOT", slot, "IMPORTING", &from_id]).is_ok());
@@ -416,7 +416,7 @@ fn next_command_waits_when_too_many_slot_claims_are_pending() {
     }
     let owner = cluster.node(0).process().expect("it runs");
     owner.pause();
-    let mut ordering = cluster.node(1).wire();
+    let mut ordering = cluster.node(1).connect();
     slots.iter().for_each(|slot| ordering.send(&["CLUSTER", "SETSLOT", slot, "NODE", &to_id]));
     slots.iter().skip(1).for_each(|_| assert!(ordering.read().is_ok()));
     // Unlike the slots about to be claimed, the last slot does not block clients yet.

@@ -17,7 +17,8 @@ use crate::resharding::manual::id;
 
 /// Runs `redis-cli --cluster …`. Returns whether it succeeded, and its output.
 fn redis_cli(words: &[&str]) -> (bool, String) {
-    let ran = Process::new(binary::installed("redis-cli")).arg("--cluster").args(words).output().unwrap();
+    let ran =
+        Process::new(binary::installed_binary("redis-cli")).arg("--cluster").args(words).output().unwrap();
     let text = String::from_utf8_lossy(&ran.stdout) + String::from_utf8_lossy(&ran.stderr);
     (ran.status.success(), text.into_owned())
 }
@@ -35,42 +36,42 @@ fn wait_for_agreement(address: &str) {
 #[test]
 fn redis_cli_can_reshard_and_remove_a_node() {
     const SLOTS_MOVED: &str = "40";
-    let mut cluster = Cluster::ours(3, 0);
+    let mut cluster = Cluster::start_rustidocs(3, 0);
     let keys: Vec<String> = (0..4_000).map(|number| format!("key:{number}")).collect();
     let keys = keys.iter().filter(|key| Slot::for_key(key.as_bytes()).number() < 100);
     for key in keys.clone() {
-        assert!(cluster.node(0).wire().call(&["SET", key, key]).is_ok());
+        assert!(cluster.node(0).connect().call(&["SET", key, key]).is_ok());
     }
     let new = cluster.add_primary(ServerBinary::Ours);
-    let (address, home_id) = (cluster.node(1).address(), id(&mut cluster.node(0).wire()));
-    let new_id = id(&mut cluster.node(new).wire());
+    let (address, home_id) = (cluster.node(1).address(), id(&mut cluster.node(0).connect()));
+    let new_id = id(&mut cluster.node(new).connect());
     let reshard = |from: &str, to: &str| {
         let sides = ["--cluster-from", from, "--cluster-to", to, "--cluster-slots", SLOTS_MOVED];
         run(&[&["reshard", &address, "--cluster-yes"][..], &sides].concat());
         wait_for_agreement(&address);
     };
     reshard(&home_id, &new_id);
-    let moved = cluster.node(new).wire().call(&["DBSIZE"]).as_int().unwrap_or_default();
+    let moved = cluster.node(new).connect().call(&["DBSIZE"]).as_int().unwrap_or_default();
     assert!(moved > 0 && moved < keys.clone().count() as i64, "{moved}");
 
     // A slot migration was started but never finished.
     let slot = Slot::for_key(b"key:7");
     let (from, to) = (cluster.owner_of("key:7"), 1);
-    let (from_id, to_id) = (id(&mut cluster.node(from).wire()), id(&mut cluster.node(to).wire()));
+    let (from_id, to_id) = (id(&mut cluster.node(from).connect()), id(&mut cluster.node(to).connect()));
     let slot = slot.to_string();
-    assert!(cluster.node(to).wire().call(&["CLUSTER", "SETSLOT", &slot, "IMPORTING", &from_id]).is_ok());
-    assert!(cluster.node(from).wire().call(&["CLUSTER", "SETSLOT", &slot, "MIGRATING", &to_id]).is_ok());
+    assert!(cluster.node(to).connect().call(&["CLUSTER", "SETSLOT", &slot, "IMPORTING", &from_id]).is_ok());
+    assert!(cluster.node(from).connect().call(&["CLUSTER", "SETSLOT", &slot, "MIGRATING", &to_id]).is_ok());
     assert!(!redis_cli(&["check", &address]).0, "a slot is open");
     run(&["fix", &address]);
     wait_for_agreement(&address);
 
     // The new node gives back its slots, and leaves.
     reshard(&new_id, &home_id);
-    assert_eq!(cluster.node(new).wire().call(&["DBSIZE"]).as_int(), Some(0));
+    assert_eq!(cluster.node(new).connect().call(&["DBSIZE"]).as_int(), Some(0));
     run(&["del-node", &address, &new_id]);
     wait_for_agreement(&address);
     for key in keys {
-        let value = cluster.node(cluster.owner_of(key)).wire().call(&["GET", key]);
+        let value = cluster.node(cluster.owner_of(key)).connect().call(&["GET", key]);
         assert_eq!(value.as_str(), Some(key.as_str()));
     }
 }
@@ -86,12 +87,12 @@ struct InterruptedMigration {
 
 impl InterruptedMigration {
     fn new(replicas: usize) -> InterruptedMigration {
-        let cluster = Cluster::ours(3, replicas);
+        let cluster = Cluster::start_rustidocs(3, replicas);
         let slot = Slot::for_key(b"key:7").to_string();
         let keys = ["{key:7}gone", "{key:7}gone too", "{key:7}here"].map(str::to_owned);
         let from = cluster.owner_of(&keys[0]);
         let to = (from + 1) % 3;
-        let (mut source, mut target) = (cluster.node(from).wire(), cluster.node(to).wire());
+        let (mut source, mut target) = (cluster.node(from).connect(), cluster.node(to).connect());
         let (source_id, target_id) = (id(&mut source), id(&mut target));
         assert!(keys.iter().all(|key| source.call(&["SET", key, key]).is_ok()));
         assert!(target.call(&["CLUSTER", "SETSLOT", &slot, "IMPORTING", &source_id]).is_ok());
@@ -109,7 +110,7 @@ impl InterruptedMigration {
 fn fix(cluster: &Cluster, keys: &[String]) {
     let address = cluster.node(0).address();
     wait::until("redis-cli has mended it", || {
-        let mut fixing = Process::new(binary::installed("redis-cli"));
+        let mut fixing = Process::new(binary::installed_binary("redis-cli"));
         fixing.args(["--cluster", "fix", &address]).stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut fixing = fixing.spawn().unwrap();
         // redis-cli prompts before assigning uncovered slots: once each for slots with no keys, keys on one
@@ -121,7 +122,7 @@ fn fix(cluster: &Cluster, keys: &[String]) {
     });
     wait_for_agreement(&address);
     for key in keys {
-        let value = cluster.node(cluster.owner_of(key)).wire().call(&["GET", key]);
+        let value = cluster.node(cluster.owner_of(key)).connect().call(&["GET", key]);
         assert_eq!(value.as_str(), Some(key.as_str()));
     }
 }
@@ -136,7 +137,7 @@ fn redis_cli_fixes_migration_interrupted_between_keys() {
 #[test]
 fn redis_cli_fixes_migration_that_left_key_on_both_nodes() {
     let InterruptedMigration { cluster, keys, from, to, .. } = InterruptedMigration::new(0);
-    let (mut source, port) = (cluster.node(from).wire(), cluster.node(to).port().to_string());
+    let (mut source, port) = (cluster.node(from).connect(), cluster.node(to).port().to_string());
     assert_eq!(source.call(&["PEXPIRE", &keys[2], "1000000"]).as_int(), Some(1));
     assert!(source.call(&["MIGRATE", "127.0.0.1", &port, &keys[2], "0", "5000", "COPY"]).is_ok());
     fix(&cluster, &keys);
@@ -146,7 +147,7 @@ fn redis_cli_fixes_migration_that_left_key_on_both_nodes() {
 #[test]
 fn redis_cli_moves_keys_back_after_aborted_migration() {
     let InterruptedMigration { cluster, slot, keys, from, .. } = InterruptedMigration::new(0);
-    assert!(cluster.node(from).wire().call(&["CLUSTER", "SETSLOT", &slot, "STABLE"]).is_ok());
+    assert!(cluster.node(from).connect().call(&["CLUSTER", "SETSLOT", &slot, "STABLE"]).is_ok());
     fix(&cluster, &keys);
     assert_eq!(cluster.owner_of(&keys[0]), from);
 }
@@ -157,11 +158,11 @@ fn redis_cli_fixes_migration_after_target_failover() {
     wait_in_sync(cluster.node(to));
     cluster.node_mut(to).kill();
     wait::until("its replica is elected", || {
-        let role = cluster.node(to + 3).wire().call(&["ROLE"]);
+        let role = cluster.node(to + 3).connect().call(&["ROLE"]);
         role.elements().is_some_and(|role| role[0].as_str() == Some("master"))
     });
     cluster.node_mut(to).start();
-    cluster.wait_ok();
+    cluster.wait_until_healthy();
     fix(&cluster, &keys);
 }
 
@@ -170,10 +171,10 @@ fn redis_cli_assigns_uncovered_slots_to_nodes_that_store_their_keys() {
     let InterruptedMigration { cluster, slot, keys, .. } = InterruptedMigration::new(0);
     let [free, held] = [b"key:8", b"key:9"].map(|key| Slot::for_key(key).to_string());
     let owner = cluster.owner_of("key:9");
-    assert!(cluster.node(owner).wire().call(&["SET", "key:9", "key:9"]).is_ok());
+    assert!(cluster.node(owner).connect().call(&["SET", "key:9", "key:9"]).is_ok());
     for node in cluster.nodes() {
         // One slot has no keys, the second has keys on one node, and the third has keys on two nodes.
-        assert!(node.wire().call(&["CLUSTER", "DELSLOTS", &free, &held, &slot]).is_ok());
+        assert!(node.connect().call(&["CLUSTER", "DELSLOTS", &free, &held, &slot]).is_ok());
     }
     assert!(!redis_cli(&["check", &cluster.node(0).address()]).0, "slots have no owner");
     fix(&cluster, &[&keys[..], &["key:9".to_owned()]].concat());
@@ -185,26 +186,26 @@ fn redis_cli_can_add_a_shard_and_rebalance() {
     // redis-cli moves slots one by one, and an even distribution would move 4,096 of them.
     const LESS: (&str, i64) = ("0.05", 271);
     let (weight, share) = cases(LESS, ("1", 4_096));
-    let mut cluster = Cluster::ours(3, 0);
+    let mut cluster = Cluster::start_rustidocs(3, 0);
     // Each primary gives up its lowest-numbered slots, which contain these keys.
     let early = |key: &String| Slot::for_key(key.as_bytes()).index() % 5_461 < 60;
     let keys: Vec<String> = (0..).map(|number| format!("key:{number}")).filter(early).take(100).collect();
     for key in &keys {
-        assert!(cluster.node(cluster.owner_of(key)).wire().call(&["SET", key, key]).is_ok());
+        assert!(cluster.node(cluster.owner_of(key)).connect().call(&["SET", key, key]).is_ok());
     }
     let (new, replica) =
         (cluster.add_unjoined_node(ServerBinary::Ours), cluster.add_unjoined_node(ServerBinary::Ours));
     let [first, added, follower] = [0, new, replica].map(|node| cluster.node(node).address());
     run(&["add-node", &added, &first]);
     wait_for_agreement(&first);
-    let new_id = id(&mut cluster.node(new).wire());
+    let new_id = id(&mut cluster.node(new).connect());
     run(&["add-node", &follower, &first, "--cluster-slave", "--cluster-master-id", &new_id]);
-    cluster.wait_ok();
+    cluster.wait_until_healthy();
     let weight = format!("{new_id}={weight}");
     run(&["rebalance", &first, "--cluster-use-empty-masters", "--cluster-weight", &weight]);
     wait_for_agreement(&first);
     let slots = |node: usize| {
-        let all = cluster.node(0).wire().call(&["CLUSTER", "SLOTS"]).into_elements().unwrap();
+        let all = cluster.node(0).connect().call(&["CLUSTER", "SLOTS"]).into_elements().unwrap();
         let port = i64::from(cluster.node(node).port());
         let mine = all.iter().filter_map(|range| match range.elements()? {
             [from, to, owner, ..] if owner.elements()?[1].as_int() == Some(port) => {
@@ -219,10 +220,10 @@ fn redis_cli_can_add_a_shard_and_rebalance() {
         assert!(slots(old).abs_diff((16_384 - share) / 3) <= 2, "{}", slots(old));
     }
     for key in &keys {
-        let value = cluster.node(cluster.owner_of(key)).wire().call(&["GET", key]);
+        let value = cluster.node(cluster.owner_of(key)).connect().call(&["GET", key]);
         assert_eq!(value.as_str(), Some(key.as_str()));
     }
-    let keys_of = |node: usize| cluster.node(node).wire().call(&["DBSIZE"]).as_int();
+    let keys_of = |node: usize| cluster.node(node).connect().call(&["DBSIZE"]).as_int();
     wait::until("the replica holds what its primary does", || {
         keys_of(new).is_some_and(|keys| keys > 0) && keys_of(replica) == keys_of(new)
     });
@@ -269,7 +270,7 @@ impl Writers {
 #[tokio::test]
 async fn redis_cli_reshards_without_losing_or_duplicating_writes() {
     const SLOTS_MOVED: u16 = 60;
-    let mut cluster = Cluster::ours(3, 0);
+    let mut cluster = Cluster::start_rustidocs(3, 0);
     let new = cluster.add_primary(ServerBinary::Ours);
     let keys: Vec<String> = (0..)
         .map(|number| format!("key:{number}"))
@@ -278,11 +279,11 @@ async fn redis_cli_reshards_without_losing_or_duplicating_writes() {
         .collect();
     let client = Client::connect_url(&cluster.url()).await.expect("a client");
     let writers = Writers::start(&client, &keys, 8);
-    let (from, to) = (id(&mut cluster.node(0).wire()), id(&mut cluster.node(new).wire()));
+    let (from, to) = (id(&mut cluster.node(0).connect()), id(&mut cluster.node(new).connect()));
     let address = cluster.node(1).address();
     let moved = tokio::task::spawn_blocking(move || {
         let count = SLOTS_MOVED.to_string();
-        let mut reshard = Process::new(binary::installed("redis-cli"));
+        let mut reshard = Process::new(binary::installed_binary("redis-cli"));
         reshard.args(["--cluster", "reshard", &address, "--cluster-from", &from, "--cluster-to", &to]);
         reshard.args(["--cluster-slots", &count, "--cluster-yes"]).output()
     });
@@ -291,12 +292,12 @@ async fn redis_cli_reshards_without_losing_or_duplicating_writes() {
     assert!(moved.status.success(), "{text}");
     let written = writers.stop().await;
     assert!(written.values().all(|count| *count > 1), "they wrote all the time: {written:?}");
-    let mut owner = cluster.node(new).wire();
+    let mut owner = cluster.node(new).connect();
     for (key, count) in &written {
         let value = owner.call(&["GET", key]);
         assert_eq!(value.as_str(), Some(count.to_string().as_str()), "{key}");
     }
     wait::until("the old owner has none of them", || {
-        cluster.node(0).wire().call(&["DBSIZE"]).as_int() == Some(0)
+        cluster.node(0).connect().call(&["DBSIZE"]).as_int() == Some(0)
     });
 }

@@ -4,22 +4,22 @@ use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::{BlockingConnection, wait};
 
 use crate::clustering::failure_modes::long_timeout_cluster;
-use crate::resharding::manual::{id, tag_below};
+use crate::resharding::manual::{id, tag_with_slot_below};
 
 /// Returns true if the primary's shard has the given number of in-sync nodes.
-fn in_sync(cluster: &Cluster, node: usize, copies: usize) -> bool {
-    let info = cluster.node(node).wire().call(&["INFO", "replication"]);
+fn has_in_sync_count(cluster: &Cluster, node: usize, copies: usize) -> bool {
+    let info = cluster.node(node).connect().call(&["INFO", "replication"]);
     info.as_str().is_some_and(|info| info.contains(&format!("in_sync_copies:{copies}\r\n")))
 }
 
 /// Starts three primaries with one replica each, and begins migrating a slot from the first to the second.
 /// Also returns the slot and a key in it.
 fn migrating_cluster() -> (Cluster, String, String) {
-    let cluster = Cluster::ours(3, 1);
-    wait::until("all are in sync", || (0..3).all(|node| in_sync(&cluster, node, 2)));
-    let (tag, slot) = tag_below(5_000);
+    let cluster = Cluster::start_rustidocs(3, 1);
+    wait::until("all are in sync", || (0..3).all(|node| has_in_sync_count(&cluster, node, 2)));
+    let (tag, slot) = tag_with_slot_below(5_000);
     let slot = slot.to_string();
-    let (mut source, mut target) = (cluster.node(0).wire(), cluster.node(1).wire());
+    let (mut source, mut target) = (cluster.node(0).connect(), cluster.node(1).connect());
     assert!(source.call(&["SET", &tag, "old"]).is_ok());
     let (from_id, to_id) = (id(&mut source), id(&mut target));
     assert!(target.call(&["CLUSTER", "SETSLOT", &slot, "IMPORTING", &from_id]).is_ok());
@@ -31,38 +31,39 @@ fn migrating_cluster() -> (Cluster, String, String) {
 fn migrated_cluster() -> (Cluster, String) {
     let (cluster, slot, key) = migrating_cluster();
     let port = cluster.node(1).port().to_string();
-    assert!(cluster.node(0).wire().call(&["MIGRATE", "127.0.0.1", &port, &key, "0", "5000"]).is_ok());
+    assert!(cluster.node(0).connect().call(&["MIGRATE", "127.0.0.1", &port, &key, "0", "5000"]).is_ok());
     (cluster, slot)
 }
 
 /// Returns true if node `at` reports that `owner` owns the slot.
-fn owns(cluster: &Cluster, at: usize, owner: &str, slot: &str) -> bool {
-    let nodes = cluster.node(at).wire().call(&["CLUSTER", "NODES"]);
+fn owns_slot(cluster: &Cluster, at: usize, owner: &str, slot: &str) -> bool {
+    let nodes = cluster.node(at).connect().call(&["CLUSTER", "NODES"]);
     let owns = |line: &str| line.starts_with(owner) && line.split(' ').any(|word| word == slot);
     nodes.as_str().is_some_and(|nodes| nodes.lines().any(owns))
 }
 
 /// Waits until `observer` lists `promoted` as a primary and is serving requests again.
 fn wait_for_promotion(cluster: &Cluster, observer: usize, promoted: usize) {
-    let (promoted, mut observer) = (id(&mut cluster.node(promoted).wire()), cluster.node(observer).wire());
+    let (promoted, mut observer) =
+        (id(&mut cluster.node(promoted).connect()), cluster.node(observer).connect());
     wait::until("the election result has spread", || {
         let nodes = observer.call(&["CLUSTER", "NODES"]);
         nodes.as_str().unwrap().lines().any(|line| line.starts_with(&promoted) && line.contains(" master "))
     });
-    cluster.wait_ok();
+    cluster.wait_until_healthy();
 }
 
 #[test]
 fn promoted_replica_of_source_redirects_requests_for_migrated_keys() {
     let mut cluster = long_timeout_cluster();
-    let (tag, slot) = tag_below(5_000);
+    let (tag, slot) = tag_with_slot_below(5_000);
     let (slot, gone, stays) = (slot.to_string(), format!("{{{tag}}}gone"), format!("{{{tag}}}stays"));
     let (from, to) = (cluster.owner_of(&gone), 1);
     let replica = from + 3;
-    let (from_id, to_id) = (id(&mut cluster.node(from).wire()), id(&mut cluster.node(to).wire()));
-    let mut source = cluster.node(from).wire();
+    let (from_id, to_id) = (id(&mut cluster.node(from).connect()), id(&mut cluster.node(to).connect()));
+    let mut source = cluster.node(from).connect();
     assert!(source.call(&["SET", &gone, "saved"]).is_ok() && source.call(&["SET", &stays, "1"]).is_ok());
-    assert!(cluster.node(to).wire().call(&["CLUSTER", "SETSLOT", &slot, "IMPORTING", &from_id]).is_ok());
+    assert!(cluster.node(to).connect().call(&["CLUSTER", "SETSLOT", &slot, "IMPORTING", &from_id]).is_ok());
     assert!(source.call(&["CLUSTER", "SETSLOT", &slot, "MIGRATING", &to_id]).is_ok());
     let port = cluster.node(to).port().to_string();
     assert!(source.call(&["MIGRATE", "127.0.0.1", &port, &gone, "0", "5000"]).is_ok());
@@ -76,20 +77,20 @@ fn promoted_replica_of_source_redirects_requests_for_migrated_keys() {
     is_sent_on(&mut source);
     cluster.node_mut(from).kill();
 
-    let mut elected = cluster.node(replica).wire();
+    let mut elected = cluster.node(replica).connect();
     wait::until("its replica takes over", || elected.call(&["SET", &stays, "2"]).is_ok());
     is_sent_on(&mut elected);
     // The redirect also survives a restart: the old primary rejoins as a replica, receives the migration
     // state, and is promoted again.
     cluster.node_mut(from).start();
-    wait::until("the old primary follows", || in_sync(&cluster, replica, 2));
+    wait::until("the old primary follows", || has_in_sync_count(&cluster, replica, 2));
     cluster.node_mut(replica).kill();
-    let mut elected = cluster.node(from).wire();
+    let mut elected = cluster.node(from).connect();
     wait::until("it takes over again", || elected.call(&["SET", &stays, "3"]).is_ok());
     is_sent_on(&mut elected);
     // The target replies CLUSTERDOWN until it has learned of the election.
     wait_for_promotion(&cluster, to, from);
-    let mut there = cluster.node(to).wire();
+    let mut there = cluster.node(to).connect();
     assert!(there.call(&["ASKING"]).is_ok());
     assert_eq!(there.call(&["GET", &gone]).as_str(), Some("saved"));
 }
@@ -97,7 +98,7 @@ fn promoted_replica_of_source_redirects_requests_for_migrated_keys() {
 #[test]
 fn redirect_waits_until_key_deletion_is_replicated() {
     let (cluster, slot, key) = migrating_cluster();
-    let mut source = cluster.node(0).wire();
+    let mut source = cluster.node(0).connect();
     let asks = |answer: shared::resp::Value| answer.as_error().is_some_and(|error| error.code() == "ASK");
     assert!(asks(source.call(&["GET", &format!("{{{key}}}none")])), "all copies know what there is to know");
     let replica = cluster.node(3).process().expect("it runs");
@@ -106,7 +107,7 @@ fn redirect_waits_until_key_deletion_is_replicated() {
     // has written the key on the target.
     assert_eq!(source.call(&["DEL", &key]).as_int(), Some(1), "slot {slot}");
     assert!(asks(source.call(&["RPUSH", &key, "new"])));
-    assert!(in_sync(&cluster, 0, 1), "it was not waited for, and could be elected");
+    assert!(has_in_sync_count(&cluster, 0, 1), "it was not waited for, and could be elected");
     replica.resume();
 }
 
@@ -115,26 +116,29 @@ fn slot_claim_waits_for_electable_replicas_of_source_and_target() {
     // Test with the new owner's replica paused, then with the old owner's.
     for (primary, replica) in [(1, 4), (0, 3)] {
         let (cluster, slot) = migrated_cluster();
-        let mut target = cluster.node(1).wire();
+        let mut target = cluster.node(1).connect();
         let to_id = id(&mut target);
         // Once this returns, the key migration has reached all replicas, so later messages are only about the
         // slot claim.
-        let asked = cluster.node(0).wire().call(&["GET", &tag_below(5_000).0]);
+        let asked = cluster.node(0).connect().call(&["GET", &tag_with_slot_below(5_000).0]);
         assert!(asked.as_error().is_some_and(|error| error.code() == "ASK"), "{asked}");
         let paused = cluster.node(replica).process().expect("it runs");
         paused.pause();
         assert!(target.call(&["CLUSTER", "SETSLOT", &slot, "NODE", &to_id]).is_ok());
-        wait::until("the old owner hears of it", || owns(&cluster, 0, &to_id, &slot));
-        assert!(in_sync(&cluster, primary, 1), "node {replica} was not waited for, and could be elected");
+        wait::until("the old owner hears of it", || owns_slot(&cluster, 0, &to_id, &slot));
+        assert!(
+            has_in_sync_count(&cluster, primary, 1),
+            "node {replica} was not waited for, and could be elected"
+        );
         paused.resume();
-        wait::until("it knows the slot", || owns(&cluster, replica, &to_id, &slot));
+        wait::until("it knows the slot", || owns_slot(&cluster, replica, &to_id, &slot));
     }
 }
 
 #[test]
 fn slot_cannot_be_claimed_while_source_still_has_keys() {
     let (cluster, slot, key) = migrating_cluster();
-    let (mut source, mut target) = (cluster.node(0).wire(), cluster.node(1).wire());
+    let (mut source, mut target) = (cluster.node(0).connect(), cluster.node(1).connect());
     let to_id = id(&mut target);
     assert!(target.call(&["CLUSTER", "SETSLOT", &slot, "NODE", &to_id]).is_ok());
     // This command returns after the old owner has been queried.
@@ -152,10 +156,10 @@ fn slot_cannot_be_claimed_while_source_still_has_keys() {
 #[test]
 fn released_slot_stays_released_after_crash_or_failover() {
     let (mut cluster, slot) = migrated_cluster();
-    let to_id = id(&mut cluster.node(1).wire());
-    let mut source = cluster.node(0).wire();
+    let to_id = id(&mut cluster.node(1).connect());
+    let mut source = cluster.node(0).connect();
     // This command blocks until the key has reached the target.
-    let asked = source.call(&["GET", &tag_below(5_000).0]);
+    let asked = source.call(&["GET", &tag_with_slot_below(5_000).0]);
     assert!(asked.as_error().is_some_and(|error| error.code() == "ASK"), "{asked}");
     assert!(source.call(&["CLUSTER", "SETSLOT", &slot, "NODE", &to_id]).is_ok());
     let stays =
@@ -163,40 +167,40 @@ fn released_slot_stays_released_after_crash_or_failover() {
     let refused = stays(&mut source);
     assert!(refused.starts_with(&format!("ERR Slot {slot} was handed over to node {to_id}")), "{refused}");
     // This command blocks until the key's migration has been replicated.
-    let asked = source.call(&["GET", &format!("{{{}}}none", tag_below(5_000).0)]);
+    let asked = source.call(&["GET", &format!("{{{}}}none", tag_with_slot_below(5_000).0)]);
     assert!(asked.as_error().is_some_and(|error| error.code() == "ASK"), "{asked}");
     wait::until("it is in nodes.conf", || {
         let conf = std::fs::read_to_string(cluster.node(0).dir().join("nodes.conf")).unwrap();
         conf.contains(&format!("[{slot}->>-{to_id}]"))
     });
     cluster.node_mut(0).kill();
-    let mut elected = cluster.node(3).wire();
+    let mut elected = cluster.node(3).connect();
     wait::until("its replica takes over", || stays(&mut elected) == refused);
     wait_for_promotion(&cluster, 1, 3);
-    let mut target = cluster.node(1).wire();
+    let mut target = cluster.node(1).connect();
     assert!(target.call(&["CLUSTER", "SETSLOT", &slot, "NODE", &to_id]).is_ok());
-    wait::until("who was elected accepts the claim", || owns(&cluster, 3, &to_id, &slot));
+    wait::until("who was elected accepts the claim", || owns_slot(&cluster, 3, &to_id, &slot));
 }
 
 #[test]
 fn promoted_replica_inherits_pending_slot_claim() {
     let (mut cluster, slot) = migrated_cluster();
-    let mut target = cluster.node(1).wire();
+    let mut target = cluster.node(1).connect();
     let to_id = id(&mut target);
     target.send(&["CLUSTER", "SETSLOT", &slot, "NODE", &to_id]);
     // Wait until the source reports the target as the slot's owner.
-    wait::until("the old owner hears of it", || owns(&cluster, 0, &to_id, &slot));
+    wait::until("the old owner hears of it", || owns_slot(&cluster, 0, &to_id, &slot));
     cluster.node_mut(1).kill();
-    let successor = id(&mut cluster.node(4).wire());
+    let successor = id(&mut cluster.node(4).connect());
     wait::until("its replica has the slot", || {
-        owns(&cluster, 0, &successor, &slot) && owns(&cluster, 2, &successor, &slot)
+        owns_slot(&cluster, 0, &successor, &slot) && owns_slot(&cluster, 2, &successor, &slot)
     });
 }
 
 #[test]
 fn slot_cannot_be_migrated_manually_during_streamed_migration() {
-    let cluster = Cluster::ours(2, 0);
-    let (mut source, mut target) = (cluster.node(0).wire(), cluster.node(1).wire());
+    let cluster = Cluster::start_rustidocs(2, 0);
+    let (mut source, mut target) = (cluster.node(0).connect(), cluster.node(1).connect());
     let (from_id, to_id) = (id(&mut source), id(&mut target));
     // The new owner is unresponsive, so the migration stays unfinished.
     cluster.node(1).process().expect("it runs").pause();
@@ -208,6 +212,6 @@ fn slot_cannot_be_migrated_manually_during_streamed_migration() {
     }
     assert!(source.call(&["CLUSTER", "SETSLOT", "10", "MIGRATING", &to_id]).is_ok());
     cluster.node(1).process().expect("it runs").resume();
-    wait::until("slot migration completed", || owns(&cluster, 0, &to_id, "0-9"));
+    wait::until("slot migration completed", || owns_slot(&cluster, 0, &to_id, "0-9"));
     assert!(target.call(&["CLUSTER", "SETSLOT", "10", "IMPORTING", &from_id]).is_ok());
 }

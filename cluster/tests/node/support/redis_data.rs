@@ -54,17 +54,17 @@ pub(crate) fn fill(client: &mut RawClient) {
 
 /// Returns true if the reference server is Valkey.
 pub(crate) fn is_valkey() -> bool {
-    binary::other_server().is_some_and(|program| program.ends_with("valkey-server"))
+    binary::other_server_binary().is_some_and(|program| program.ends_with("valkey-server"))
 }
 
 /// Returns true if a server supports field expiry.
-pub(crate) fn has_expiring_fields(client: &mut RawClient) -> bool {
+pub(crate) fn supports_field_expiry(client: &mut RawClient) -> bool {
     client.call(&["HPEXPIRETIME", "none", "FIELDS", "1", "f"]).kind != '-'
 }
 
 /// Returns each key's full observable state, in a server-independent format.
 pub(crate) fn describe_keys(client: &mut RawClient) -> BTreeMap<String, String> {
-    let (mut all, has_expiring_fields) = (BTreeMap::new(), has_expiring_fields(client));
+    let (mut all, has_expiring_fields) = (BTreeMap::new(), supports_field_expiry(client));
     for database in DATABASES {
         // Cluster mode supports only the first database.
         if client.call(&["SELECT", database]).kind == '-' {
@@ -78,7 +78,9 @@ pub(crate) fn describe_keys(client: &mut RawClient) -> BTreeMap<String, String> 
                     let score: f64 = String::from_utf8_lossy(&pair[1].text).parse().unwrap();
                     told += &format!("{:?} {}", pair[0], score + 0.0);
                 }),
-                b"stream" => told += &format!("{:?} {:?} {}", replies[2], replies[3], groups(client, &key)),
+                b"stream" => {
+                    told += &format!("{:?} {:?} {}", replies[2], replies[3], describe_groups(client, &key))
+                }
                 _ => told += &format!("{:?}", replies[2]),
             }
             if replies[0].text == b"hash" && has_expiring_fields {
@@ -96,7 +98,7 @@ pub(crate) fn describe_keys(client: &mut RawClient) -> BTreeMap<String, String> 
 }
 
 /// Describes a stream's groups: their positions, consumers and pending entries.
-fn groups(client: &mut RawClient, key: &[u8]) -> String {
+fn describe_groups(client: &mut RawClient, key: &[u8]) -> String {
     let mut told = String::new();
     for group in client.call(&[b"XINFO", &b"GROUPS"[..], key]).items {
         let pending = client.call(&[&b"XPENDING"[..], key, &group.items[1].text, b"-", b"+", b"10000"]).items;

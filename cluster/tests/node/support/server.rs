@@ -35,7 +35,7 @@ impl TestServer {
     }
 
     /// The value of a numeric INFO field.
-    pub(crate) fn number(&self, section: &str, field: &str) -> u64 {
+    pub(crate) fn info_number(&self, section: &str, field: &str) -> u64 {
         self.info(section, field).parse().expect("a number")
     }
 }

@@ -19,7 +19,7 @@ use shared::names::DocumentId;
 use shared::protocol::{Message, StateVector};
 use tokio::sync::mpsc;
 
-use super::control::hold_until_deleted;
+use super::control::keep_open_until_deleted;
 use super::{CONNECTION_QUEUE_MAX, ConnectionError, DocumentConnection};
 use crate::session::limits::{CONNECT_DEADLINE, PING_WAIT, RESUME_DEADLINE, SYNC_DEADLINE};
 use crate::session::notice::to_sentence;
@@ -71,7 +71,7 @@ pub async fn connect(
         let why = tokio::select! {
             biased;
             why = connection.run(content, subscription, from_room) => why,
-            () = hold_until_deleted(&client, &document) => {
+            () = keep_open_until_deleted(&client, &document) => {
                 let _ = connection.forward(RoomInboundMessage::Deleted).await;
                 "the document was deleted"
             }
@@ -143,7 +143,7 @@ impl ClusterLink {
                     self.saved = number;
                     self.forward(RoomInboundMessage::Saved(number)).await
                 }
-                events = channel.batch(EVENTS_MAX) => self.handle_events(events, &mut channel).await,
+                events = channel.next_batch(EVENTS_MAX) => self.handle_events(events, &mut channel).await,
                 message = from_room.recv(), if self.publishing.len() < PUBLISHING_MAX => match message {
                     Some(message) => self.handle(message).await,
                     None => Err("the document was closed"),

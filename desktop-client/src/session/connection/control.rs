@@ -15,7 +15,7 @@ use crate::session::limits::HOLD_REPEAT;
 
 /// Requests that a service keep the document open, and repeats the request periodically in case a service
 /// starts later. Returns when the document is deleted.
-pub(super) async fn hold_until_deleted(client: &Client, document: &DocumentId) {
+pub(super) async fn keep_open_until_deleted(client: &Client, document: &DocumentId) {
     let mut repeats = interval(HOLD_REPEAT);
     repeats.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut control = None;
@@ -31,7 +31,7 @@ pub(super) async fn hold_until_deleted(client: &Client, document: &DocumentId) {
                 if client.call(deleted).await.is_ok_and(|answer| answer.as_int() == Some(1)) {
                     return;
                 }
-                let publish = Command::new("PUBLISH").arg(CONTROL_CHANNEL).arg(request(document, random_u64()));
+                let publish = Command::new("PUBLISH").arg(CONTROL_CHANNEL).arg(keep_open_request(document, random_u64()));
                 if let Err(error) = client.call(publish).await {
                     tracing::info!(%error, "failed to send the save request");
                 }
@@ -65,7 +65,7 @@ fn is_deletion_of(payload: &[u8], document: &DocumentId) -> bool {
 
 /// Builds the request to keep the document open. The reply is ignored because editing also works without a
 /// service.
-fn request(document: &DocumentId, number: u64) -> String {
+fn keep_open_request(document: &DocumentId, number: u64) -> String {
     let id = format!("{number:016x}");
     json!({ "reply": format!("{CONTROL_CHANNEL}:answer:{id}"), "id": id, "op": "open", "document": document.as_str() })
         .to_string()
@@ -78,7 +78,7 @@ mod tests {
     #[test]
     fn request_is_well_formed_for_any_document_name() {
         let document: DocumentId = "Ana's\"plan\"".parse().unwrap();
-        let request: Value = serde_json::from_str(&request(&document, 7)).unwrap();
+        let request: Value = serde_json::from_str(&keep_open_request(&document, 7)).unwrap();
         assert_eq!(request["op"], "open");
         assert_eq!(request["document"], "Ana's\"plan\"");
         assert_eq!(request["id"], "0000000000000007");
@@ -90,7 +90,7 @@ mod tests {
         let [plan, other]: [DocumentId; 2] = ["Ana's\"plan\"", "other"].map(|id| id.parse().unwrap());
         assert!(is_deletion_of(deletion_message(&plan).as_bytes(), &plan));
         assert!(!is_deletion_of(deletion_message(&other).as_bytes(), &plan));
-        assert!(!is_deletion_of(request(&plan, 7).as_bytes(), &plan));
+        assert!(!is_deletion_of(keep_open_request(&plan, 7).as_bytes(), &plan));
         assert!(!is_deletion_of(b"deleted", &plan));
     }
 }

@@ -378,7 +378,8 @@ mod tests {
         let (ignored, all) = (ClientCertificates::Ignored, Versions::default());
         let tls = ServerTls::new(&identity, &ignored, &all, &["http/1.1"]).unwrap();
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        let ours = Encryption { authorities: Some(certificates.authority().into()), ..Encryption::default() };
+        let ours =
+            Encryption { authorities: Some(certificates.ca_certificate().into()), ..Encryption::default() };
         for (encryption, is_believed) in [(ours, true), (Encryption::default(), false)] {
             let connection = runtime.block_on(async {
                 let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

@@ -110,7 +110,7 @@ impl Journal {
     /// # Errors
     ///
     /// Fails if the file handle cannot be duplicated.
-    pub fn take_unsynced(&mut self) -> io::Result<Option<File>> {
+    pub fn take_unsynced_file(&mut self) -> io::Result<Option<File>> {
         if !std::mem::take(&mut self.unsynced) || self.bytes == self.header_bytes {
             return Ok(None);
         }
@@ -183,8 +183,8 @@ mod tests {
         for _ in 0..3 {
             journal.append(pending.push(Bytes::from_static(b"update"))).unwrap();
         }
-        assert!(journal.take_unsynced().unwrap().is_some());
-        assert!(journal.take_unsynced().unwrap().is_none());
+        assert!(journal.take_unsynced_file().unwrap().is_some());
+        assert!(journal.take_unsynced_file().unwrap().is_none());
         pending.mark_saved_through(2);
         journal.mark_saved(2, &pending).unwrap();
         assert_eq!(contents(&path).edits.iter().map(|edit| edit.last).collect::<Vec<_>>(), [3]);

@@ -102,11 +102,11 @@ impl StateDir {
     }
 
     /// Documents with orphaned edits, and their kinds. Sorted by id and limited to [`LEFTOVER_ROOMS_MAX`].
-    pub fn documents_with_orphans(&self) -> Vec<(DocumentId, String)> {
+    pub fn documents_with_orphaned_edits(&self) -> Vec<(DocumentId, String)> {
         let Ok(entries) = fs::read_dir(&self.root) else { return Vec::new() };
         let mut found: Vec<(DocumentId, String)> = entries
             .flatten()
-            .flat_map(|entry| orphans_in(&entry.path()).unwrap_or_default())
+            .flat_map(|entry| lock_orphaned_journals(&entry.path()).unwrap_or_default())
             .filter(|leftover| !leftover.contents.edits.is_empty())
             .filter_map(|leftover| leftover.contents.header)
             .filter(|header| header.server == self.server)
@@ -119,18 +119,18 @@ impl StateDir {
     }
 
     /// A document's local copy, as one Yjs v1 update. Lets the app show the document offline.
-    pub fn read_copy(&self, document: &DocumentId, kind: DocumentKind) -> Option<Vec<u8>> {
-        fs::read(self.copy_path(document, kind)).ok()
+    pub fn read_local_copy(&self, document: &DocumentId, kind: DocumentKind) -> Option<Vec<u8>> {
+        fs::read(self.local_copy_path(document, kind)).ok()
     }
 
     /// Returns true if the document is available offline.
-    pub fn has_copy(&self, document: &DocumentId, kind: DocumentKind) -> bool {
-        fs::metadata(self.copy_path(document, kind)).is_ok()
+    pub fn has_local_copy(&self, document: &DocumentId, kind: DocumentKind) -> bool {
+        fs::metadata(self.local_copy_path(document, kind)).is_ok()
     }
 
     /// Returns the path of the file that records a document's modification time at its last background
     /// download.
-    pub(in crate::session) fn downloaded_path(&self, document: &DocumentId) -> PathBuf {
+    pub(in crate::session) fn download_marker_path(&self, document: &DocumentId) -> PathBuf {
         self.document_dir(document).join("downloaded")
     }
 
@@ -141,12 +141,17 @@ impl StateDir {
     ///
     /// Fails if the directory cannot be created, or if the copy cannot be written or renamed. In that case,
     /// the old copy is preserved.
-    pub fn write_copy(&self, document: &DocumentId, kind: DocumentKind, state: &[u8]) -> io::Result<()> {
+    pub fn write_local_copy(
+        &self,
+        document: &DocumentId,
+        kind: DocumentKind,
+        state: &[u8],
+    ) -> io::Result<()> {
         let folder = self.create_document_dir(document)?;
         let beside = folder.join(format!("{:016x}.{COPY}", random_u64()));
         fs::write(&beside, state)?;
         fs::make_private(&beside)?;
-        fs::rename(&beside, self.copy_path(document, kind))
+        fs::rename(&beside, self.local_copy_path(document, kind))
     }
 
     /// Removes a deleted document's files, except for journals that are locked by other windows.
@@ -159,7 +164,8 @@ impl StateDir {
         for leftover in self.orphaned_journals(document)? {
             leftover.remove()?;
         }
-        let copies = [DocumentKind::Text, DocumentKind::Sheet].map(|kind| self.copy_path(document, kind));
+        let copies =
+            [DocumentKind::Text, DocumentKind::Sheet].map(|kind| self.local_copy_path(document, kind));
         for path in copies.into_iter().chain([self.threads_path(document)]) {
             match fs::remove_file(path) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
@@ -170,7 +176,7 @@ impl StateDir {
     }
 
     /// Removes all local copies. Journals are kept, because their edits exist nowhere else.
-    pub(in crate::session) fn remove_copies(&self) {
+    pub(in crate::session) fn remove_local_copies(&self) {
         for document in fs::read_dir(&self.root).into_iter().flatten().flatten() {
             let _ = fs::remove_file(document.path().join(THREADS));
             for kind in [DocumentKind::Text, DocumentKind::Sheet] {
@@ -191,12 +197,12 @@ impl StateDir {
         self.document_dir(document).join(THREADS)
     }
 
-    fn copy_path(&self, document: &DocumentId, kind: DocumentKind) -> PathBuf {
+    fn local_copy_path(&self, document: &DocumentId, kind: DocumentKind) -> PathBuf {
         self.document_dir(document).join(format!("{}.{COPY}", kind.as_str()))
     }
 
     fn orphaned_journals(&self, document: &DocumentId) -> io::Result<Vec<OrphanedJournal>> {
-        orphans_in(&self.document_dir(document))
+        lock_orphaned_journals(&self.document_dir(document))
     }
 
     /// Creates a document's directory with owner-only permissions.
@@ -215,7 +221,7 @@ impl StateDir {
 
 /// Locks and returns the journals in a document's directory that are not in use by any window, sorted by file
 /// name.
-fn orphans_in(folder: &Path) -> io::Result<Vec<OrphanedJournal>> {
+fn lock_orphaned_journals(folder: &Path) -> io::Result<Vec<OrphanedJournal>> {
     let entries = match fs::read_dir(folder) {
         Ok(entries) => entries,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
@@ -227,10 +233,10 @@ fn orphans_in(folder: &Path) -> io::Result<Vec<OrphanedJournal>> {
         .filter(|path| path.extension().is_some_and(|extension| extension == JOURNAL))
         .collect();
     paths.sort();
-    Ok(paths.into_iter().filter_map(open_orphan).collect())
+    Ok(paths.into_iter().filter_map(open_orphaned_journal).collect())
 }
 
-fn open_orphan(path: PathBuf) -> Option<OrphanedJournal> {
+fn open_orphaned_journal(path: PathBuf) -> Option<OrphanedJournal> {
     let file = File::open(&path).ok()?;
     file.try_lock().ok()?;
     // The window that owned the journal may have replaced or removed the file after we opened it but before
@@ -281,15 +287,15 @@ mod tests {
         }
         let mut other = PendingEdits::default();
         let (living, taken) = folder.open(&id("notes"), "text", &mut other).unwrap();
-        assert!(taken.is_empty() && folder.documents_with_orphans().is_empty());
+        assert!(taken.is_empty() && folder.documents_with_orphaned_edits().is_empty());
         drop(journal);
-        assert_eq!(folder.documents_with_orphans(), [(id("notes"), "text".to_owned())]);
+        assert_eq!(folder.documents_with_orphaned_edits(), [(id("notes"), "text".to_owned())]);
 
         let mut next = PendingEdits::default();
         let (_journal, taken) = folder.open(&id("notes"), "text", &mut next).unwrap();
         assert_eq!(taken.iter().map(|edit| &edit.update[..]).collect::<Vec<_>>(), [b"one", b"two"]);
         assert_eq!(next.edit_count(), 2);
-        assert!(folder.documents_with_orphans().is_empty(), "they are ours now");
+        assert!(folder.documents_with_orphaned_edits().is_empty(), "they are ours now");
         living.close().unwrap();
     }
 
@@ -300,7 +306,7 @@ mod tests {
         fs::create_dir_all(state.path().join("rustidocs")).unwrap();
         let folder = StateDir::new(state.path(), "ws://127.0.0.1:8080");
         let _journal = folder.open(&id("notes"), "text", &mut PendingEdits::default()).unwrap();
-        folder.write_copy(&id("notes"), DocumentKind::Text, b"words").unwrap();
+        folder.write_local_copy(&id("notes"), DocumentKind::Text, b"words").unwrap();
         let mut paths =
             vec![state.path().join("rustidocs"), folder.root.clone(), folder.document_dir(&id("notes"))];
         paths.extend(fs::read_dir(&paths[2]).unwrap().map(|entry| entry.unwrap().path()));
@@ -321,27 +327,27 @@ mod tests {
         let (journal, taken) = folder.open(&id("plan"), "sheet", &mut sheet).unwrap();
         assert!(taken.is_empty() && sheet.is_empty());
         journal.close().unwrap();
-        assert_eq!(folder.documents_with_orphans(), [(id("plan"), "text".to_owned())]);
+        assert_eq!(folder.documents_with_orphaned_edits(), [(id("plan"), "text".to_owned())]);
         let mut text = PendingEdits::default();
         let (_journal, taken) = folder.open(&id("plan"), "text", &mut text).unwrap();
         assert_eq!(taken.iter().map(|edit| &edit.update[..]).collect::<Vec<_>>(), [b"words"]);
 
-        folder.write_copy(&id("plan"), DocumentKind::Text, b"words").unwrap();
-        assert_eq!(folder.read_copy(&id("plan"), DocumentKind::Sheet), None);
+        folder.write_local_copy(&id("plan"), DocumentKind::Text, b"words").unwrap();
+        assert_eq!(folder.read_local_copy(&id("plan"), DocumentKind::Sheet), None);
     }
 
     #[test]
     fn state_is_stored_separately_per_server_and_document() {
         let state = TempDir::new();
         let (a, b) = (StateDir::new(state.path(), "ws://a"), StateDir::new(state.path(), "ws://b"));
-        a.write_copy(&id("notes"), DocumentKind::Text, b"state").unwrap();
-        assert_eq!(a.read_copy(&id("notes"), DocumentKind::Text).as_deref(), Some(&b"state"[..]));
-        assert_eq!(b.read_copy(&id("notes"), DocumentKind::Text), None);
-        assert_eq!(a.read_copy(&id("Notes"), DocumentKind::Text), None);
+        a.write_local_copy(&id("notes"), DocumentKind::Text, b"state").unwrap();
+        assert_eq!(a.read_local_copy(&id("notes"), DocumentKind::Text).as_deref(), Some(&b"state"[..]));
+        assert_eq!(b.read_local_copy(&id("notes"), DocumentKind::Text), None);
+        assert_eq!(a.read_local_copy(&id("Notes"), DocumentKind::Text), None);
         let long = "é".repeat(100);
-        a.write_copy(&id(&long), DocumentKind::Text, b"long").unwrap();
-        assert_eq!(a.read_copy(&id(&long), DocumentKind::Text).as_deref(), Some(&b"long"[..]));
+        a.write_local_copy(&id(&long), DocumentKind::Text, b"long").unwrap();
+        assert_eq!(a.read_local_copy(&id(&long), DocumentKind::Text).as_deref(), Some(&b"long"[..]));
         a.remove_document(&id("notes")).unwrap();
-        assert_eq!(a.read_copy(&id("notes"), DocumentKind::Text), None);
+        assert_eq!(a.read_local_copy(&id("notes"), DocumentKind::Text), None);
     }
 }

@@ -63,12 +63,12 @@ impl SheetReplica {
     }
 
     /// Returns true if the document has had no local edits or remote updates.
-    pub fn is_untouched(&self) -> bool {
+    pub fn is_unmodified(&self) -> bool {
         self.untouched
     }
 
     /// Marks the document as edited.
-    pub fn touch(&mut self) {
+    pub fn mark_modified(&mut self) {
         self.untouched = false;
     }
 

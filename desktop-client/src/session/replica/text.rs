@@ -33,7 +33,7 @@ pub struct TextReplica {
     /// The displayed text of a document stored in another editor's format. Shown instead of the text in
     /// `content`.
     elsewhere: Option<VisibleText>,
-    /// Value of `Document::non_text_blocks` at the last check.
+    /// Value of `Document::non_text_block_count` at the last check.
     others: usize,
     /// The latest remote change or undo, as a tuple of the previous text, the deltas and the cause.
     unrepaired: Option<(VisibleText, Vec<Delta>, ChangeCause)>,
@@ -146,7 +146,7 @@ impl TextReplica {
             return Ok(steps);
         }
         let shown = before.unwrap_or(letters);
-        Ok(ViewChange::from_delta(delta::between(&shown, &self.text().to_string())))
+        Ok(ViewChange::from_delta(delta::diff(&shown, &self.text().to_string())))
     }
 
     fn apply_to_content(&mut self, updates: &[Bytes]) -> Result<Vec<ViewChange>, CorruptReplicaError> {
@@ -154,7 +154,7 @@ impl TextReplica {
         let mut updates = updates;
         let mut steps = Vec::new();
         if let Some((first, rest)) = updates.split_first()
-            && self.is_untouched()
+            && self.is_unmodified()
             && let Ok(loaded) = TextDocument::load(self.document.document().client(), first)
         {
             // This is a full document, so it may exceed the message size limit. There is also no need to
@@ -186,7 +186,7 @@ impl TextReplica {
     /// Checks whether the document is stored in another editor's format. Only needed after edits outside
     /// `content`, or if it is already read-only.
     fn detect_foreign_format(&mut self) -> Result<(), CorruptReplicaError> {
-        let others = self.document.document().non_text_blocks();
+        let others = self.document.document().non_text_block_count();
         if self.is_read_only() || others != self.others {
             self.others = others;
             self.elsewhere = self
@@ -247,7 +247,7 @@ impl TextReplica {
     }
 
     /// Encodes a selection, given in characters, so that peers can track it through their own edits.
-    pub fn caret(&self, anchor: usize, head: usize) -> Option<Caret> {
+    pub fn encode_selection(&self, anchor: usize, head: usize) -> Option<Caret> {
         if self.is_read_only() {
             return None;
         }
@@ -259,7 +259,7 @@ impl TextReplica {
     }
 
     /// Resolves a peer's selection to its current anchor and head, as character offsets.
-    pub fn resolve(&self, caret: &Caret) -> Option<(usize, usize)> {
+    pub fn resolve_selection(&self, caret: &Caret) -> Option<(usize, usize)> {
         if self.is_read_only() {
             return None;
         }
@@ -270,7 +270,7 @@ impl TextReplica {
         Some((position(&caret.anchor)?, position(&caret.head)?))
     }
 
-    fn is_untouched(&self) -> bool {
+    fn is_unmodified(&self) -> bool {
         let document = self.document.document();
         document.state_vector().is_empty() && document.pending_updates().next().is_none()
     }

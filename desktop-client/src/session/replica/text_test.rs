@@ -88,10 +88,10 @@ fn caret_tracks_remote_edits_even_between_emoji() {
     let (mut ana, mut ben) = (Window::new(1), Window::new(2));
     ana.insert(0, "one 😀 two");
     ben.receive(&ana.sent);
-    let caret = ben.replica.caret(6, 9).unwrap();
-    assert_eq!(ana.replica.resolve(&caret), Some((6, 9)));
+    let caret = ben.replica.encode_selection(6, 9).unwrap();
+    assert_eq!(ana.replica.resolve_selection(&caret), Some((6, 9)));
     ana.insert(0, "😀😀 ");
-    assert_eq!(ana.replica.resolve(&caret), Some((9, 12)));
+    assert_eq!(ana.replica.resolve_selection(&caret), Some((9, 12)));
 }
 
 #[test]
@@ -109,12 +109,12 @@ fn invalid_remote_positions_are_handled_safely() {
         Value::Null,
     ] {
         let caret = Caret { anchor: hostile.clone(), head: hostile.clone() };
-        assert_eq!(ana.replica.resolve(&caret), None, "{hostile}");
+        assert_eq!(ana.replica.resolve_selection(&caret), None, "{hostile}");
     }
     let javascript =
         serde_json::json!({"type": null, "tname": null, "item": {"client": 1, "clock": 2}, "assoc": 0});
     let caret = Caret { anchor: javascript.clone(), head: javascript };
-    assert_eq!(ana.replica.resolve(&caret), Some((2, 2)));
+    assert_eq!(ana.replica.resolve_selection(&caret), Some((2, 2)));
 }
 
 #[test]
@@ -213,7 +213,7 @@ fn document_from_another_editor_is_read_only() {
     assert_eq!(ana.text(), "Plan\nBuy milk\nDone.");
     assert!(ana.replica.is_read_only());
     assert_eq!(ana.replica.splice(0, 0, "typed"), Ok(None), "nothing is put beside it");
-    assert!(ana.replica.caret(0, 1).is_none() && !ana.replica.can_undo());
+    assert!(ana.replica.encode_selection(0, 1).is_none() && !ana.replica.can_undo());
 
     // Another editor's content arrives while a user is typing here. Both are shown.
     let mut ben = Window::new(2);

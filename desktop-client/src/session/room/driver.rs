@@ -92,14 +92,14 @@ pub struct RoomContext {
 
 impl RoomContext {
     /// Replaces a document's local copy. On failure, logs the error and returns false.
-    pub(in crate::session) fn store_copy(
+    pub(in crate::session) fn store_local_copy(
         &self,
         document: &DocumentId,
         kind: DocumentKind,
         state: &[u8],
     ) -> bool {
-        let is_new = !self.folder.has_copy(document, kind);
-        if let Err(error) = self.folder.write_copy(document, kind, state) {
+        let is_new = !self.folder.has_local_copy(document, kind);
+        if let Err(error) = self.folder.write_local_copy(document, kind, state) {
             tracing::warn!(%error, "failed to store a local copy of the document");
             return false;
         }
@@ -153,8 +153,8 @@ enum Event {
 impl Driver {
     /// Opens the room from the document's local files.
     pub fn new(opening: RoomOptions, context: RoomContext, commands: mpsc::Receiver<RoomCommand>) -> Driver {
-        let mut room = Room::new(opening.kind, opening.client, random_client(), &context.person);
-        let copy = context.folder.read_copy(&opening.document, opening.kind);
+        let mut room = Room::new(opening.kind, opening.client, random_client_id(), &context.person);
+        let copy = context.folder.read_local_copy(&opening.document, opening.kind);
         let opened = context.folder.open(&opening.document, opening.kind.as_str(), room.pending_mut());
         let (journal, left) = match opened {
             Ok((journal, left)) => (Some(journal), left),
@@ -422,19 +422,19 @@ impl Driver {
         self.room.tick(self.now_ms());
         if self.sync_at.is_some_and(|at| at <= now) {
             self.sync_at = None;
-            if let Some(Ok(Some(file))) = self.journal.as_mut().map(Journal::take_unsynced) {
+            if let Some(Ok(Some(file))) = self.journal.as_mut().map(Journal::take_unsynced_file) {
                 task::spawn_blocking(move || file.sync_data());
             }
         }
         if self.copy_at.is_some_and(|at| at <= now) {
             self.copy_at = None;
-            self.write_copy();
+            self.write_local_copy();
         }
     }
 
-    fn write_copy(&self) {
+    fn write_local_copy(&self) {
         if let Some(state) = self.room.state() {
-            self.context.store_copy(&self.opening.document, self.opening.kind, &state);
+            self.context.store_local_copy(&self.opening.document, self.opening.kind, &state);
         }
     }
 
@@ -451,7 +451,7 @@ impl Driver {
         if let Some(at) = self.room.next_message_at_ms().filter(|_| self.to_server.is_some()) {
             wake = wake.min(self.instant_at(at.max(self.now_ms())));
         }
-        if let Some(at) = self.room.status_at_ms(self.now_ms()) {
+        if let Some(at) = self.room.next_status_change_ms(self.now_ms()) {
             wake = wake.min(self.instant_at(at));
         }
         [self.sync_at, self.copy_at].into_iter().flatten().fold(wake, Instant::min)
@@ -555,7 +555,7 @@ async fn try_connect(
 }
 
 /// Generates a Yjs client ID from 53 random bits, which makes collisions extremely unlikely.
-pub fn random_client() -> ClientId {
+pub fn random_client_id() -> ClientId {
     random_u64() % FIRST_RESERVED_CLIENT
 }
 

@@ -254,11 +254,11 @@ impl Room {
     /// When the next outgoing message is due: 0 for immediately, `None` if there is nothing to send.
     pub fn next_message_at_ms(&self) -> Option<u64> {
         let connected = self.connected.as_ref()?;
-        let has_edit = self.can_write() && self.pending.after(connected.sent).next().is_some();
+        let has_edit = self.can_write() && self.pending.edits_after(connected.sent).next().is_some();
         if !connected.asked || !connected.answers.is_empty() || has_edit {
             return Some(0);
         }
-        self.presence.due_ms()
+        self.presence.next_message_at_ms()
     }
 
     /// The next outgoing message.
@@ -275,7 +275,7 @@ impl Room {
         if let Some(answer) = connected.answers.pop_front() {
             return Some(RoomOutboundMessage::Answer(answer));
         }
-        let edit = self.pending.after(connected.sent).next().filter(|_| may_write)?;
+        let edit = self.pending.edits_after(connected.sent).next().filter(|_| may_write)?;
         connected.sent = edit.last;
         Some(RoomOutboundMessage::Update { number: edit.last, update: edit.update.clone() })
     }
@@ -340,8 +340,8 @@ impl Room {
     }
 
     /// Returns the time at which [`Room::status`] will next change, assuming no other event occurs.
-    pub fn status_at_ms(&self, now_ms: u64) -> Option<u64> {
-        self.saving.changes_at_ms(!self.pending.is_empty(), now_ms)
+    pub fn next_status_change_ms(&self, now_ms: u64) -> Option<u64> {
+        self.saving.next_change_ms(!self.pending.is_empty(), now_ms)
     }
 
     /// The full document state, for the local copy; `None` if it is incomplete or corrupt.
@@ -377,7 +377,7 @@ impl Room {
         // The server's first request comes on connect, when the pending edits are already in flight. It sends
         // another if an update could not be applied.
         let is_first = !std::mem::replace(&mut connected.questioned, true);
-        if is_first && !self.lacks_more_than_pending(known) {
+        if is_first && !self.peer_is_missing_saved_edits(known) {
             return;
         }
         // The peer assumes that a reply is complete, which is not the case while the room's document has
@@ -393,7 +393,7 @@ impl Room {
         }
     }
 
-    fn lacks_more_than_pending(&self, known: &StateVector) -> bool {
+    fn peer_is_missing_saved_edits(&self, known: &StateVector) -> bool {
         let facts: Vec<_> = self.pending.iter().filter_map(|edit| validate(&edit.update).ok()).collect();
         self.document.state_vector().iter().any(|(client, clock)| {
             let from = known.clock(client);

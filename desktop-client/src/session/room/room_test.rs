@@ -40,7 +40,7 @@ fn drain_messages(room: &mut Room, now_ms: u64) -> Vec<RoomOutboundMessage> {
     .collect()
 }
 
-fn numbers(messages: &[RoomOutboundMessage]) -> Vec<u64> {
+fn sequence_numbers(messages: &[RoomOutboundMessage]) -> Vec<u64> {
     messages
         .iter()
         .filter_map(|message| {
@@ -61,17 +61,17 @@ fn new_connection_sends_the_initial_sync_messages() {
         matches!(first[0], RoomOutboundMessage::Ask(_))
             && matches!(first[1], RoomOutboundMessage::Presence(_))
     );
-    assert_eq!(numbers(&first), [2], "merged into one");
+    assert_eq!(sequence_numbers(&first), [2], "merged into one");
     assert_eq!(room.status(NOW_MS).label(), "2 unsaved changes");
     room.on_message(RoomInboundMessage::Synced, 0);
     assert_eq!(room.status(NOW_MS).label(), "Saving…");
-    let late = room.status_at_ms(NOW_MS).unwrap();
+    let late = room.next_status_change_ms(NOW_MS).unwrap();
     assert_eq!(room.status(late).label(), "2 unsaved changes");
     assert_eq!(room.on_message(RoomInboundMessage::Saved(1), 0), None, "half of it is nothing");
     assert_eq!(room.status(late).label(), "2 unsaved changes");
     assert_eq!(room.on_message(RoomInboundMessage::Saved(2), 0), Some(2));
     assert_eq!(room.status(0).label(), "Saving…", "the next letter may follow");
-    assert_eq!(room.status(room.status_at_ms(0).unwrap()).label(), "All changes saved");
+    assert_eq!(room.status(room.next_status_change_ms(0).unwrap()).label(), "All changes saved");
     assert_eq!(room.status(NOW_MS).label(), "All changes saved");
 }
 
@@ -81,13 +81,13 @@ fn edits_sent_on_lost_connection_are_resent() {
     room.on_connect(Access::without_auth());
     room.on_message(RoomInboundMessage::Synced, 0);
     room.apply_local_edit(ana.type_text(0, "a"), 0).unwrap();
-    assert_eq!(numbers(&drain_messages(&mut room, 0)), [1]);
-    assert_eq!(numbers(&drain_messages(&mut room, 0)), [] as [u64; 0]);
+    assert_eq!(sequence_numbers(&drain_messages(&mut room, 0)), [1]);
+    assert_eq!(sequence_numbers(&drain_messages(&mut room, 0)), [] as [u64; 0]);
     room.on_disconnect(1);
     assert_eq!(room.status(NOW_MS).connection, ConnectionStatus::Offline);
     room.apply_local_edit(ana.type_text(1, "b"), 0).unwrap();
     room.on_connect(Access::without_auth());
-    assert_eq!(numbers(&drain_messages(&mut room, 2)), [2]);
+    assert_eq!(sequence_numbers(&drain_messages(&mut room, 2)), [2]);
 }
 
 #[test]
@@ -107,7 +107,7 @@ fn edits_stay_queued_until_write_access_is_restored() {
     room.on_message(RoomInboundMessage::Synced, 0);
     assert_eq!((room.status(NOW_MS).unsaved, room.status(NOW_MS).can_write()), (1, false));
     room.on_message(RoomInboundMessage::Access(writer.clone()), 0);
-    assert_eq!(numbers(&drain_messages(&mut room, 0)), [1]);
+    assert_eq!(sequence_numbers(&drain_messages(&mut room, 0)), [1]);
 
     // Access is revoked before the edit is saved.
     room.on_message(RoomInboundMessage::Barred("this link was revoked: ask for a new one".into()), 0);
@@ -117,7 +117,7 @@ fn edits_stay_queued_until_write_access_is_restored() {
     assert_eq!(status.trouble.as_deref(), Some("This link was revoked: ask for a new one."));
     assert_eq!((status.unsaved, status.can_write()), (1, false));
     room.on_connect(writer);
-    assert_eq!(numbers(&drain_messages(&mut room, 2)), [1]);
+    assert_eq!(sequence_numbers(&drain_messages(&mut room, 2)), [1]);
     assert_eq!(room.status(NOW_MS).trouble, None);
 }
 

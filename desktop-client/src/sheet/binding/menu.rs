@@ -25,7 +25,7 @@ const ACTIONS: &[(&str, ActionFn)] = &[
     ("cut", |binding| binding.copy(true)),
     ("copy", |binding| binding.copy(false)),
     ("paste", |binding| binding.paste()),
-    ("clear", |binding| binding.run_on_all(|range| Operation::Clear { range })),
+    ("clear", |binding| binding.run_on_selected_ranges(|range| Operation::Clear { range })),
     ("chart", |binding| binding.insert_chart()),
     ("goToChart", |binding| binding.focus_first_chart()),
     ("insertRows", |binding| binding.insert(Axis::Row)),
@@ -41,8 +41,8 @@ const ACTIONS: &[(&str, ActionFn)] = &[
     ("deleteNotes", |binding| binding.run(Operation::DeleteNotes { range: binding.range_ref() })),
     ("dropdown", |binding| binding.prompt_choices()),
     ("openLink", |binding| binding.active_link().iter().for_each(|link| binding.follow_link(link))),
-    ("removeLink", |binding| binding.tool_event(ToolEvent::Format(StyleChange::Link(None)))),
-    ("names", |binding| binding.parts.bar.names().popup()),
+    ("removeLink", |binding| binding.handle_tool_event(ToolEvent::Format(StyleChange::Link(None)))),
+    ("names", |binding| binding.parts.bar.names_button().popup()),
     ("width", Binding::prompt_width),
 ];
 
@@ -56,7 +56,7 @@ impl Binding {
     pub(super) fn open_menu(self: &Rc<Self>, part: GridPart, x: f64, y: f64) {
         let grid = &self.parts.grid;
         grid.insert_action_group(GROUP, Some(&self.actions()));
-        let model = controls::menu("cellMenu", GROUP, &|condition| self.holds(condition, part));
+        let model = controls::menu("cellMenu", GROUP, &|condition| self.evaluate_condition(condition, part));
         let menu = gtk::PopoverMenu::from_model(Some(&model));
         menu.add_css_class("long-menu");
         menu.set_has_arrow(false);
@@ -87,8 +87,8 @@ impl Binding {
     }
 
     /// Evaluates a condition from `controls.tsv`.
-    fn holds(&self, condition: &str, part: GridPart) -> bool {
-        let is_whole = |axis| self.parts.grid.read(|model| model.is_whole(axis));
+    fn evaluate_condition(&self, condition: &str, part: GridPart) -> bool {
+        let is_whole = |axis| self.parts.grid.read(|model| model.is_full_line_selection(axis));
         let rows = is_whole(Axis::Row) || matches!(part, GridPart::Row(_) | GridPart::RowBorder(_));
         let cols = is_whole(Axis::Col) || matches!(part, GridPart::Column(_) | GridPart::ColumnBorder(_));
         match condition {

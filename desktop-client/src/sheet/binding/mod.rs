@@ -36,7 +36,7 @@ use crate::session::collaborator::Peer;
 use crate::session::outgoing::OutgoingEdits;
 use crate::session::replica::sheet::apply;
 use crate::session::replica::{CorruptReplicaError, SheetReplica};
-use crate::ui::accessible::named;
+use crate::ui::accessible::with_accessible_name;
 
 mod data;
 mod display;
@@ -93,7 +93,7 @@ impl SheetWidgets {
         let bar = FormulaBar::new(&text);
         let editor = CellEditor::new(&text, bar.content());
         SheetWidgets {
-            grid: named(tr("Sheet")),
+            grid: with_accessible_name(tr("Sheet")),
             bar,
             editor,
             tabs: Tabs::new(),
@@ -200,8 +200,8 @@ impl Binding {
         if self.defer_updates(updates) {
             return;
         }
-        let (updates, is_untouched) = (updates.to_vec(), self.replica.borrow().is_untouched());
-        self.replica.borrow_mut().touch();
+        let (updates, is_untouched) = (updates.to_vec(), self.replica.borrow().is_unmodified());
+        self.replica.borrow_mut().mark_modified();
         self.is_opening.set(is_untouched);
         let selected = self.anchor_selection().filter(|_| !is_untouched);
         let viewport = self.anchor_viewport().filter(|_| !is_untouched);
@@ -235,9 +235,9 @@ impl Binding {
             self.values.replace(evaluator.values());
         }
         self.clear_matches();
-        self.fill(true);
+        self.load_cells(true);
         self.show_charts();
-        self.describe();
+        self.update_accessible_description();
         self.update_toolbar();
         (self.report)(BindingEvent::Changed);
     }
@@ -255,7 +255,7 @@ impl Binding {
         }
         self.parts.bar.content().set_editable(editable);
         self.parts.tools.widget().set_sensitive(editable);
-        self.show_target();
+        self.update_formula_bar();
         self.show_dropdown_indicator();
         self.parts.conflicts.set_editable(editable);
     }

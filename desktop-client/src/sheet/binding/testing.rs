@@ -89,7 +89,7 @@ impl SheetFixture {
 
     /// Sends a grid event as Ana.
     pub(super) fn emit(&self, event: GridEvent) {
-        self.binding.grid_event(event);
+        self.binding.handle_grid_event(event);
     }
 
     /// Simulates Ana selecting cells.
@@ -122,7 +122,7 @@ impl SheetFixture {
         if !self.binding.parts.editor.is_editing() {
             self.emit(GridEvent::Edit(Some(String::new())));
         }
-        self.binding.focus_typing();
+        self.binding.focus_editor_or_grid();
         let entry = self.binding.focused_entry();
         for letter in text.chars() {
             let mut caret = entry.position();
@@ -133,7 +133,7 @@ impl SheetFixture {
 
     /// Simulates Ana clicking cells. Returns true if a reference to them was inserted into her formula.
     pub(super) fn point_at(&self, from: &str, to: &str) -> bool {
-        self.binding.point(range(from, to))
+        self.binding.insert_reference(range(from, to))
     }
 
     /// Clicks a button in the conflict bar, which must list exactly one conflict.
@@ -166,7 +166,7 @@ impl SheetFixture {
 
     /// Simulates Ben typing into a cell.
     pub(super) fn remote_type_into(&mut self, cell: &str, text: &str) {
-        self.remote_edit(|document, sheet| document.type_into(sheet, at(cell), text));
+        self.remote_edit(|document, sheet| document.enter_input(sheet, at(cell), text));
     }
 
     /// Delivers Ben's edits to Ana.
@@ -203,7 +203,7 @@ impl SheetFixture {
     }
 
     /// The text in the formula bar.
-    pub(super) fn bar(&self) -> String {
+    pub(super) fn formula_bar_text(&self) -> String {
         self.binding.parts.text.text().into()
     }
 

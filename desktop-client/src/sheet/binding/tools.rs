@@ -27,7 +27,7 @@ impl Binding {
         self.parts.tools.connect_event(move |event| {
             if let Some(binding) = binding.upgrade() {
                 binding.focus();
-                binding.tool_event(event);
+                binding.handle_tool_event(event);
             }
         });
     }
@@ -44,7 +44,7 @@ impl Binding {
     }
 
     /// Runs an operation on each selected range.
-    pub(super) fn run_on_all(self: &Rc<Self>, operation: impl Fn(RangeRef) -> Operation) {
+    pub(super) fn run_on_selected_ranges(self: &Rc<Self>, operation: impl Fn(RangeRef) -> Operation) {
         for range in self.extra_ranges().into_iter().chain([self.range_ref()]) {
             self.run(operation(range));
         }
@@ -89,7 +89,7 @@ impl Binding {
             (Rc::clone(self), dialogs::prompt(&window, words, link.as_deref().unwrap_or("https://")));
         relm4::spawn_local(async move {
             if let Some(link) = answer.await {
-                binding.tool_event(ToolEvent::Format(StyleChange::Link(
+                binding.handle_tool_event(ToolEvent::Format(StyleChange::Link(
                     Some(link).filter(|link| !link.is_empty()),
                 )));
             }
@@ -140,26 +140,32 @@ impl Binding {
         entries.unwrap_or_default()
     }
 
-    pub(super) fn tool_event(self: &Rc<Self>, event: ToolEvent) {
+    pub(super) fn handle_tool_event(self: &Rc<Self>, event: ToolEvent) {
         self.end_typing();
         match event {
-            ToolEvent::Toggle(FontStyle::Bold) => self.run_on_all(|range| Operation::Bold { range }),
-            ToolEvent::Toggle(FontStyle::Italic) => self.run_on_all(|range| Operation::Italic { range }),
+            ToolEvent::Toggle(FontStyle::Bold) => {
+                self.run_on_selected_ranges(|range| Operation::Bold { range })
+            }
+            ToolEvent::Toggle(FontStyle::Italic) => {
+                self.run_on_selected_ranges(|range| Operation::Italic { range })
+            }
             ToolEvent::Toggle(FontStyle::Underline) => {
-                self.run_on_all(|range| Operation::Underline { range })
+                self.run_on_selected_ranges(|range| Operation::Underline { range })
             }
-            ToolEvent::Toggle(FontStyle::Strike) => self.run_on_all(|range| Operation::Strike { range }),
+            ToolEvent::Toggle(FontStyle::Strike) => {
+                self.run_on_selected_ranges(|range| Operation::Strike { range })
+            }
             ToolEvent::Format(change) => {
-                self.run_on_all(|range| Operation::Format { range, change: change.clone() })
+                self.run_on_selected_ranges(|range| Operation::Format { range, change: change.clone() })
             }
-            ToolEvent::Sort(down) => self.sort_by_active(down),
+            ToolEvent::Sort(down) => self.sort_by_active_column(down),
             ToolEvent::Filter => self.toggle_filter(),
             ToolEvent::Freeze => self.run(Operation::FreezePanes { at: self.selection().active.into() }),
             ToolEvent::Chart => self.insert_chart(),
             ToolEvent::Table => self.run(Operation::MakeTable { range: self.range_ref() }),
             ToolEvent::AskLink => self.prompt_link(),
             ToolEvent::Sheet(sheet, change) => {
-                self.run_then(&sheet, Operation::ChangeSheet { change }, |_| {})
+                self.run_with_callback(&sheet, Operation::ChangeSheet { change }, |_| {})
             }
             ToolEvent::More => {
                 self.open_menu(GridPart::Cell(self.selection().active), self.parts.grid.width().into(), 0.0)
@@ -175,10 +181,10 @@ impl Binding {
     /// Merges the selected cells, or unmerges the active cell.
     fn merge(self: &Rc<Self>) {
         let (range, active) = (self.range(), self.selection().active);
-        if self.with_sheet(|_, sheet| sheet.merged().at(active).is_some()) == Some(true) {
+        if self.with_sheet(|_, sheet| sheet.merged_ranges().at(active).is_some()) == Some(true) {
             return self.run(Operation::Unmerge { range: range.into() });
         }
-        if range.cells() < 2 {
+        if range.cell_count() < 2 {
             return (self.report)(BindingEvent::Message(tr("Select the cells you want to merge.").into()));
         }
         self.run(Operation::Merge { range: range.into() });

@@ -49,7 +49,7 @@ impl GridFrame<'_> {
     ) {
         let merges = self.merges(rows, cols);
         let first = |range: &CellRange| Position { row: range.first_row, col: range.first_col };
-        let seen = self.model.rows.unhidden(rows.clone());
+        let seen = self.model.rows.unhidden_indexes(rows.clone());
         let single = seen.flat_map(|row| cols.clone().map(move |col| Position { row, col }));
         let single = single
             .map(CellRange::cell)

@@ -115,7 +115,7 @@ pub(super) fn event_for_key(grid: &Grid, key: Key, modifiers: ModifierType) -> O
         is_held(ModifierType::SHIFT_MASK),
     );
     let step = |axis, forward| Some(GridEvent::Dimension(DimensionEvent::Step { axis, forward }));
-    let is_whole = |axis| grid.read(|model| model.is_whole(axis));
+    let is_whole = |axis| grid.read(|model| model.is_full_line_selection(axis));
     let active = grid.read(|model| model.selection.active);
     match key {
         _ if alt && control => None,
@@ -143,10 +143,11 @@ pub(super) fn event_for_key(grid: &Grid, key: Key, modifiers: ModifierType) -> O
 }
 
 /// Returns the context menu target for the Menu key: either the selected rows or columns, or a cell.
-pub(super) fn menu_part(grid: &Grid) -> GridPart {
+pub(super) fn context_menu_target(grid: &Grid) -> GridPart {
     grid.read(|model| {
         let Selection { active, .. } = model.selection;
-        match (model.is_whole(sheet::Axis::Row), model.is_whole(sheet::Axis::Col)) {
+        match (model.is_full_line_selection(sheet::Axis::Row), model.is_full_line_selection(sheet::Axis::Col))
+        {
             (true, false) => GridPart::Row(active.row),
             (false, true) => GridPart::Column(active.col),
             _ => GridPart::Cell(active),
@@ -156,7 +157,7 @@ pub(super) fn menu_part(grid: &Grid) -> GridPart {
 
 impl Model {
     /// Returns true if whole rows or columns are selected.
-    pub(in crate::sheet) fn is_whole(&self, axis: sheet::Axis) -> bool {
+    pub(in crate::sheet) fn is_full_line_selection(&self, axis: sheet::Axis) -> bool {
         let across = if axis == sheet::Axis::Row { self.selection.cols() } else { self.selection.rows() };
         let other = if axis == sheet::Axis::Row { &self.cols } else { &self.rows };
         *across.start() == 0 && across.end() + 1 == other.count()
@@ -178,8 +179,8 @@ impl Model {
 
     /// Returns true if the given point is on the fill handle. There is no handle when entire rows or columns
     /// are selected.
-    pub(super) fn handle_at(&self, x: f64, y: f64, scroll: (f64, f64)) -> bool {
-        if self.is_whole(sheet::Axis::Row) || self.is_whole(sheet::Axis::Col) {
+    pub(super) fn is_on_fill_handle(&self, x: f64, y: f64, scroll: (f64, f64)) -> bool {
+        if self.is_full_line_selection(sheet::Axis::Row) || self.is_full_line_selection(sheet::Axis::Col) {
             return false;
         }
         // For merged cells, use the bottom-right corner.
@@ -189,8 +190,8 @@ impl Model {
             // Frozen rows or columns cover the cell.
             return false;
         }
-        let right = self.cols.offset(col + 1) - self.scroll_of(sheet::Axis::Col, col, scroll.0);
-        let bottom = self.rows.offset(row + 1) - self.scroll_of(sheet::Axis::Row, row, scroll.1);
+        let right = self.cols.offset(col + 1) - self.scroll_offset_for(sheet::Axis::Col, col, scroll.0);
+        let bottom = self.rows.offset(row + 1) - self.scroll_offset_for(sheet::Axis::Row, row, scroll.1);
         let (right, bottom) = (right + self.header_width(), bottom + HEADER_HEIGHT);
         (x - right).abs() <= HANDLE_REACH && (y - bottom).abs() <= HANDLE_REACH
     }
@@ -217,7 +218,7 @@ impl Model {
     }
 
     /// The insertion index for rows or columns dropped at a point.
-    pub(super) fn drop_at(&self, axis: sheet::Axis, inside: (f64, f64)) -> Option<usize> {
+    pub(super) fn drop_index_at(&self, axis: sheet::Axis, inside: (f64, f64)) -> Option<usize> {
         let pixels = if axis == sheet::Axis::Row { inside.1 } else { inside.0 };
         let lines = self.axis(axis);
         let line = lines.index_at(pixels.max(0.0))?;
@@ -258,7 +259,7 @@ pub(super) fn cursor(grid: &Grid, x: f64, y: f64) -> Option<&'static str> {
         if model.button_at(x, y, scroll).is_some() || model.group_button_at(x, y, scroll).is_some() {
             Some("pointer")
         } else {
-            model.handle_at(x, y, scroll).then_some("crosshair")
+            model.is_on_fill_handle(x, y, scroll).then_some("crosshair")
         }
     })
 }

@@ -176,7 +176,8 @@ impl GridFrame<'_> {
     fn draw_handles(&self, snapshot: &gtk::Snapshot, colors: &Colors) {
         const SIZE: f64 = 7.0;
         let model = self.model;
-        if !model.is_whole(sheet::Axis::Row) && !model.is_whole(sheet::Axis::Col) {
+        if !model.is_full_line_selection(sheet::Axis::Row) && !model.is_full_line_selection(sheet::Axis::Col)
+        {
             let (x, y, width, height) = self.selection_rect(&model.selection);
             let (right, bottom) = (x + width - 5.0, y + height - 5.0);
             fill(snapshot, &colors.base, right - 1.0, bottom - 1.0, SIZE + 2.0, SIZE + 2.0);
@@ -212,7 +213,7 @@ impl GridFrame<'_> {
         rows: &Range<usize>,
         cols: &Range<usize>,
     ) {
-        for row in self.model.rows.unhidden(rows.clone()) {
+        for row in self.model.rows.unhidden_indexes(rows.clone()) {
             for col in cols.clone() {
                 let shown = self.model.cells.get(&Position { row, col });
                 let (x, width, height) = (self.x(col), self.model.cols.size(col), self.model.rows.size(row));
@@ -240,7 +241,7 @@ impl GridFrame<'_> {
             (cols, &(cols.start.saturating_sub(RUN_COLS)..(cols.end + RUN_COLS).min(model.cols.count())));
         let merges = self.merges(rows, cols);
         let is_merged = |at: Position| merges.iter().any(|range| range.contains((at.row, at.col)));
-        for row in model.rows.unhidden(rows.clone()) {
+        for row in model.rows.unhidden_indexes(rows.clone()) {
             let (y, height) = (self.y(row), model.rows.size(row));
             // The nearest text on either side of the pane may overflow into it.
             let has_text = |col: &usize| {
@@ -369,7 +370,7 @@ impl GridFrame<'_> {
         for col in cols.clone() {
             fill(snapshot, &colors.line, self.x(col + 1) - 1.0, 0.0, 1.0, bottom);
         }
-        for row in self.model.rows.unhidden(rows.clone()) {
+        for row in self.model.rows.unhidden_indexes(rows.clone()) {
             fill(snapshot, &colors.line, 0.0, self.y(row + 1) - 1.0, right, 1.0);
         }
     }
@@ -446,8 +447,8 @@ impl GridFrame<'_> {
             let selection = peer.selection.clamped(model.size());
             let first = selection.top_left();
             self.scroll = (
-                model.scroll_of(sheet::Axis::Col, first.col, scroll.0),
-                model.scroll_of(sheet::Axis::Row, first.row, scroll.1),
+                model.scroll_offset_for(sheet::Axis::Col, first.col, scroll.0),
+                model.scroll_offset_for(sheet::Axis::Row, first.row, scroll.1),
             );
             let ((left, top), (x, y, width, height)) =
                 (model.pane_start(first), self.selection_rect(&selection));
@@ -509,7 +510,7 @@ impl GridFrame<'_> {
         let chosen = blend(&colors.header, &colors.accent, 0.25);
         snapshot.push_clip(&rectangle(0.0, pane.start, left, pane.length));
         fill(snapshot, &colors.header, 0.0, pane.start, left, pane.length);
-        for row in model.rows.unhidden(pane.lines.clone()) {
+        for row in model.rows.unhidden_indexes(pane.lines.clone()) {
             let (y, height) = (self.y(row), model.rows.size(row));
             let inside = (selected.first_row..=selected.last_row).contains(&row);
             if inside {

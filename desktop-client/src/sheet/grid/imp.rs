@@ -221,11 +221,11 @@ impl Grid {
         let now = self.viewport();
         if *self.seen.borrow() != now {
             self.seen.replace(now);
-            self.report(GridEvent::Viewport);
+            self.emit(GridEvent::Viewport);
         }
     }
 
-    pub(super) fn report(&self, event: GridEvent) {
+    pub(super) fn emit(&self, event: GridEvent) {
         if let Some(on_event) = self.on_event.borrow().as_ref() {
             on_event(&self.obj(), event);
         }
@@ -249,7 +249,7 @@ impl Grid {
         if changed {
             self.obj().queue_draw();
             let selection = self.model.borrow().selection;
-            self.report(GridEvent::Selected(selection));
+            self.emit(GridEvent::Selected(selection));
         }
     }
 
@@ -259,7 +259,7 @@ impl Grid {
             (
                 (model.cols.offset(at.col), model.cols.offset(at.col + 1)),
                 (model.rows.offset(at.row), model.rows.offset(at.row + 1)),
-                model.fixed_size(),
+                model.frozen_size(),
                 (at.col < model.marks.fixed.col, at.row < model.marks.fixed.row),
             )
         };
@@ -280,7 +280,7 @@ impl Grid {
         }
     }
 
-    pub(super) fn follow_shift(&self, axis: sheet::Axis, pixels: f64) {
+    pub(super) fn adjust_scroll_for_shift(&self, axis: sheet::Axis, pixels: f64) {
         let adjustment = if axis == sheet::Axis::Row { &self.vertical } else { &self.horizontal };
         let Some(adjustment) = adjustment.borrow().clone().filter(|it| it.value() > 0.0) else { return };
         adjustment.set_upper(adjustment.upper() + pixels.max(0.0));
@@ -293,8 +293,8 @@ impl Grid {
         let range = model.merges.at(at).unwrap_or(CellRange::cell(at));
         let (left, top) = (model.cols.offset(range.first_col), model.rows.offset(range.first_row));
         (
-            model.header_width() + left - model.scroll_of(sheet::Axis::Col, range.first_col, x),
-            HEADER_HEIGHT + top - model.scroll_of(sheet::Axis::Row, range.first_row, y),
+            model.header_width() + left - model.scroll_offset_for(sheet::Axis::Col, range.first_col, x),
+            HEADER_HEIGHT + top - model.scroll_offset_for(sheet::Axis::Row, range.first_row, y),
             model.cols.offset(range.last_col + 1) - left,
             model.rows.offset(range.last_row + 1) - top,
         )

@@ -77,7 +77,7 @@ pub(super) fn attach(grid: &Grid) {
                 && !shift
                 && !matches!(*grid.imp().drag.borrow(), Drag::Point(_) | Drag::Fill)
             {
-                keep_selected(&grid, adds.then_some(before), part(&grid, x, y));
+                handle_ctrl_click(&grid, adds.then_some(before), part(&grid, x, y));
             }
         }
     ));
@@ -151,7 +151,7 @@ fn part(grid: &Grid, x: f64, y: f64) -> Option<GridPart> {
 }
 
 /// Returns the selection that results from clicking a part of the grid: a cell, or entire rows or columns.
-fn selection_of(model: &Model, part: GridPart) -> Option<Selection> {
+fn selection_for_part(model: &Model, part: GridPart) -> Option<Selection> {
     let last = Position { row: model.rows.count().checked_sub(1)?, col: model.cols.count().checked_sub(1)? };
     Some(match part {
         GridPart::Cell(at) => Selection::cell(model.merges.anchor_cell(at)),
@@ -168,27 +168,27 @@ fn selection_of(model: &Model, part: GridPart) -> Option<Selection> {
 
 fn on_click(grid: &Grid, button: u32, count: i32, shift: bool, x: f64, y: f64) {
     let part = part(grid, x, y);
-    let chosen = part.and_then(|part| grid.read(|model| selection_of(model, part)));
+    let chosen = part.and_then(|part| grid.read(|model| selection_for_part(model, part)));
     let current = grid.read(|model| model.selection);
     if let Some(chosen) = chosen.filter(|_| button == gtk::gdk::BUTTON_PRIMARY) {
         let from = grid
             .read(|model| model.pointed)
             .filter(|_| shift)
             .map_or(chosen.active, |pointed| pointed.active);
-        if try_point(grid, Selection { active: from, extent: chosen.extent }) {
+        if try_insert_reference(grid, Selection { active: from, extent: chosen.extent }) {
             grid.imp().drag.replace(Drag::Point(from));
             return;
         }
     }
     grid.grab_focus();
-    if button == gtk::gdk::BUTTON_PRIMARY && grid.is_at_arrow(x, y) {
-        return grid.imp().report(GridEvent::Choose);
+    if button == gtk::gdk::BUTTON_PRIMARY && grid.is_on_dropdown_arrow(x, y) {
+        return grid.imp().emit(GridEvent::Choose);
     }
     let scroll = grid.imp().scroll();
     let group = grid.read(|model| model.group_button_at(x, y, scroll));
     if let Some(event) = group.filter(|_| button == gtk::gdk::BUTTON_PRIMARY) {
         grid.imp().drag.replace(Drag::None);
-        return grid.imp().report(GridEvent::Dimension(event));
+        return grid.imp().emit(GridEvent::Dimension(event));
     }
     if button == gtk::gdk::BUTTON_PRIMARY && try_grab_handle(grid, part, count, shift, x, y) {
         return;
@@ -198,10 +198,10 @@ fn on_click(grid: &Grid, button: u32, count: i32, shift: bool, x: f64, y: f64) {
         if !current.contains(chosen.active) {
             select_without_scrolling(grid, chosen);
         }
-        grid.imp().report(GridEvent::Menu(part, x, y));
+        grid.imp().emit(GridEvent::Menu(part, x, y));
     } else if button == gtk::gdk::BUTTON_PRIMARY {
         if count == 2 && matches!(part, GridPart::Cell(_)) {
-            grid.imp().report(GridEvent::Edit(None));
+            grid.imp().emit(GridEvent::Edit(None));
         } else if shift {
             select_without_scrolling(grid, Selection { active: current.active, extent: chosen.extent });
         } else {
@@ -212,7 +212,7 @@ fn on_click(grid: &Grid, button: u32, count: i32, shift: bool, x: f64, y: f64) {
 
 /// Handles Ctrl+click. Opens the cell's link if it has one, and otherwise keeps the ranges in `before`
 /// selected.
-fn keep_selected(grid: &Grid, before: Option<(Vec<Selection>, Selection)>, part: Option<GridPart>) {
+fn handle_ctrl_click(grid: &Grid, before: Option<(Vec<Selection>, Selection)>, part: Option<GridPart>) {
     let link = grid.read(|model| {
         if let Some(GridPart::Cell(at)) = part {
             model.cells.get(&model.merges.anchor_cell(at))?.link.clone()
@@ -221,7 +221,7 @@ fn keep_selected(grid: &Grid, before: Option<(Vec<Selection>, Selection)>, part:
         }
     });
     let more = match (before, link) {
-        (Some(_), Some(link)) => return grid.imp().report(GridEvent::Follow(link)),
+        (Some(_), Some(link)) => return grid.imp().emit(GridEvent::Follow(link)),
         (Some((more, last)), None) => more.into_iter().chain([last]).take(RANGES_MAX).collect(),
         (None, _) => Vec::new(),
     };
@@ -239,9 +239,15 @@ fn try_grab_handle(grid: &Grid, part: Option<GridPart>, count: i32, shift: bool,
         }
         Some(header @ (GridPart::Column(_) | GridPart::Row(_))) if count == 1 && !shift => {
             let is_selected = grid.read(|model| match header {
-                _ if model.is_whole(Axis::Col) == model.is_whole(Axis::Row) => false,
-                GridPart::Column(col) => model.is_whole(Axis::Col) && model.selection.cols().contains(&col),
-                GridPart::Row(row) => model.is_whole(Axis::Row) && model.selection.rows().contains(&row),
+                _ if model.is_full_line_selection(Axis::Col) == model.is_full_line_selection(Axis::Row) => {
+                    false
+                }
+                GridPart::Column(col) => {
+                    model.is_full_line_selection(Axis::Col) && model.selection.cols().contains(&col)
+                }
+                GridPart::Row(row) => {
+                    model.is_full_line_selection(Axis::Row) && model.selection.rows().contains(&row)
+                }
                 _ => false,
             });
             grid.imp().drag.replace(if is_selected { Drag::Move(header) } else { Drag::Dimension(header) });
@@ -249,7 +255,7 @@ fn try_grab_handle(grid: &Grid, part: Option<GridPart>, count: i32, shift: bool,
         }
         Some(GridPart::Cell(_)) => match grid.read(|model| model.button_at(x, y, scroll)) {
             Some(col) => DimensionEvent::OpenFilter(col),
-            None if !grid.read(|model| model.handle_at(x, y, scroll)) => return false,
+            None if !grid.read(|model| model.is_on_fill_handle(x, y, scroll)) => return false,
             None if count == 2 => DimensionEvent::FillDown,
             None => {
                 grid.imp().drag.replace(Drag::Fill);
@@ -259,7 +265,7 @@ fn try_grab_handle(grid: &Grid, part: Option<GridPart>, count: i32, shift: bool,
         _ => return false,
     };
     grid.imp().drag.replace(Drag::None);
-    grid.imp().report(GridEvent::Dimension(event));
+    grid.imp().emit(GridEvent::Dimension(event));
     true
 }
 
@@ -273,18 +279,18 @@ fn end_drag(grid: &Grid, copies: bool) {
         (Drag::Move(_), _, Some((axis, to))) => DimensionEvent::MoveTo(axis, to),
         (Drag::Move(header), _, None) => {
             // Treat this as a click rather than a drag.
-            if let Some(selection) = grid.read(|model| selection_of(model, header)) {
+            if let Some(selection) = grid.read(|model| selection_for_part(model, header)) {
                 select_without_scrolling(grid, selection);
             }
             return;
         }
         _ => return,
     };
-    grid.imp().report(GridEvent::Dimension(event));
+    grid.imp().emit(GridEvent::Dimension(event));
 }
 
 /// Tries to insert a reference to these cells into the formula being typed. Returns true on success.
-fn try_point(grid: &Grid, at: Selection) -> bool {
+fn try_insert_reference(grid: &Grid, at: Selection) -> bool {
     grid.imp().point.borrow().as_ref().is_some_and(|take| take(at))
 }
 
@@ -295,7 +301,7 @@ fn select_without_scrolling(grid: &Grid, selection: Selection) {
     let changed = grid.read(|model| model.selection != selection);
     if changed {
         grid.update(|model| (model.selection, model.tabbed) = (selection, None));
-        grid.imp().report(GridEvent::Selected(selection));
+        grid.imp().emit(GridEvent::Selected(selection));
     }
 }
 
@@ -328,7 +334,7 @@ fn on_drag(grid: &Grid, x: f64, y: f64, dx: f64, dy: f64) {
         Drag::Move(header) => {
             let axis = if matches!(header, GridPart::Row(_)) { Axis::Row } else { Axis::Col };
             let scroll = grid.imp().scroll();
-            let to = grid.read(|model| model.drop_at(axis, model.to_sheet_coords(x, y, scroll)));
+            let to = grid.read(|model| model.drop_index_at(axis, model.to_sheet_coords(x, y, scroll)));
             if dx.abs().max(dy.abs()) > DRAG_MIN {
                 grid.preview(None, to.map(|to| (axis, to)));
             }
@@ -344,7 +350,7 @@ fn on_drag(grid: &Grid, x: f64, y: f64, dx: f64, dy: f64) {
                     }
                     _ => header,
                 };
-                (selection_of(model, header), selection_of(model, to))
+                (selection_for_part(model, header), selection_for_part(model, to))
             });
             if let (Some(from), Some(to)) = (from, to) {
                 select_without_scrolling(grid, Selection { active: from.active, extent: to.extent });
@@ -361,12 +367,12 @@ fn on_drag(grid: &Grid, x: f64, y: f64, dx: f64, dy: f64) {
             if let Some(GridPart::Cell(extent)) = part(grid, x, y)
                 && pointed != Some(Selection { active, extent })
             {
-                try_point(grid, Selection { active, extent });
+                try_insert_reference(grid, Selection { active, extent });
             }
         }
         Drag::Resize(border, size) => {
             let by = if matches!(border, GridPart::ColumnBorder(_)) { dx } else { dy };
-            grid.imp().report(GridEvent::Resize(border, (size + by).max(LINE_MIN)));
+            grid.imp().emit(GridEvent::Resize(border, (size + by).max(LINE_MIN)));
         }
     }
 }
@@ -375,7 +381,7 @@ fn on_drag(grid: &Grid, x: f64, y: f64, dx: f64, dy: f64) {
 fn handle_format_key(grid: &Grid, key: Key, code: u32, modifiers: ModifierType) -> bool {
     let locale = grid.read(|model| model.locale);
     let event = ToolEvent::from_key(key, code, modifiers, &locale);
-    event.map(|event| grid.imp().report(GridEvent::Tool(event))).is_some()
+    event.map(|event| grid.imp().emit(GridEvent::Tool(event))).is_some()
 }
 
 /// Handles a key press. Returns false if the key was not handled.
@@ -383,18 +389,18 @@ fn handle_key(grid: &Grid, key: Key, modifiers: ModifierType) -> bool {
     let control = modifiers.contains(ModifierType::CONTROL_MASK);
     let shift = modifiers.contains(ModifierType::SHIFT_MASK);
     if let Some(event) = decorations::event_for_key(grid, key, modifiers) {
-        grid.imp().report(event);
+        grid.imp().emit(event);
         return true;
     }
     if modifiers.contains(ModifierType::ALT_MASK) {
         let is_note = control && matches!(key, Key::c | Key::C);
         if is_note {
-            grid.imp().report(GridEvent::Note);
+            grid.imp().emit(GridEvent::Note);
         }
         return is_note;
     }
     if let Some(direction) = arrow(key).filter(|_| control) {
-        grid.imp().report(GridEvent::Jump { direction, extend: shift });
+        grid.imp().emit(GridEvent::Jump { direction, extend: shift });
         return true;
     }
     if let Some(way) = step(key, control, shift) {
@@ -408,8 +414,8 @@ fn handle_key(grid: &Grid, key: Key, modifiers: ModifierType) -> bool {
     let event = match (key, control) {
         (Key::End, _) => GridEvent::End { last_row: control, extend: shift },
         (Key::F2, false) => GridEvent::Edit(None),
-        (Key::Menu, _) => menu(grid),
-        (Key::F10, false) if shift => menu(grid),
+        (Key::Menu, _) => open_context_menu(grid),
+        (Key::F10, false) if shift => open_context_menu(grid),
         (Key::Delete | Key::BackSpace, false) => GridEvent::Clear,
         (Key::c | Key::C, true) => GridEvent::Copy { cut: false },
         (Key::x | Key::X, true) => GridEvent::Copy { cut: true },
@@ -431,14 +437,14 @@ fn handle_key(grid: &Grid, key: Key, modifiers: ModifierType) -> bool {
         }
         _ => return false,
     };
-    grid.imp().report(event);
+    grid.imp().emit(event);
     true
 }
 
 /// Opens the cell editor and forwards the current key event to it, because input methods only work in an
 /// entry widget.
 fn pass_to_editor(grid: &Grid, keys: &gtk::EventControllerKey) -> bool {
-    grid.imp().report(GridEvent::Edit(Some(String::new())));
+    grid.imp().emit(GridEvent::Edit(Some(String::new())));
     if let Some(entry) = grid.root().and_then(|root| root.focus()).filter(|focus| focus.is::<gtk::Text>()) {
         keys.forward(&entry);
     }
@@ -460,8 +466,8 @@ fn expand_selection(model: &Model, key: Key, control: bool) -> Selection {
 
 /// Opens the context menu for the selected rows or columns, or for the active cell. The cell menu appears at
 /// the bottom corner of the cell.
-fn menu(grid: &Grid) -> GridEvent {
-    let (at, part) = (grid.read(|model| model.selection.active), decorations::menu_part(grid));
+fn open_context_menu(grid: &Grid) -> GridEvent {
+    let (at, part) = (grid.read(|model| model.selection.active), decorations::context_menu_target(grid));
     if part == GridPart::Cell(at) {
         grid.reveal(at);
     }

@@ -8,7 +8,7 @@ use rustidocs_sheet as sheet;
 use super::super::model::HEADER_HEIGHT;
 use super::*;
 use crate::sheet::axis::Axis;
-use crate::ui::testing::on_display;
+use crate::ui::testing::run_on_display;
 
 /// A grid of 50 × 10 cells, and a list that collects its events.
 fn grid() -> (Grid, Rc<RefCell<Vec<GridEvent>>>) {
@@ -24,7 +24,7 @@ fn grid() -> (Grid, Rc<RefCell<Vec<GridEvent>>>) {
 
 #[test]
 fn key_bindings_follow_spreadsheet_conventions() {
-    on_display(|| {
+    run_on_display(|| {
         let (grid, said) = grid();
         let (none, control, shift) =
             (ModifierType::empty(), ModifierType::CONTROL_MASK, ModifierType::SHIFT_MASK);
@@ -78,7 +78,7 @@ fn key_bindings_follow_spreadsheet_conventions() {
 
 #[test]
 fn navigation_matches_shared_fixtures() {
-    on_display(|| {
+    run_on_display(|| {
         let cases = include_str!("../../../../shared/sheet/src/grid/navigation.tsv");
         for line in cases.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
             let [merged, hidden, start, keys, expected] = line.split('\t').collect::<Vec<_>>()[..] else {
@@ -127,7 +127,7 @@ fn press(grid: &Grid, chord: &str) {
 
 #[test]
 fn mouse_can_select_and_resize_cells() {
-    on_display(|| {
+    run_on_display(|| {
         let (grid, said) = grid();
         let header = grid.read(Model::header_width);
         let (x, y) = (header + 96.0 + 10.0, HEADER_HEIGHT + 2.0 * 26.0 + 5.0);

@@ -123,7 +123,7 @@ impl Grid {
 
     /// Passes every click or drag on cells to `take` first. If `take` returns true, the event was consumed by
     /// the formula being typed and the grid ignores it.
-    pub fn connect_point(&self, take: impl Fn(Selection) -> bool + 'static) {
+    pub fn connect_reference_pick(&self, take: impl Fn(Selection) -> bool + 'static) {
         self.imp().point.replace(Some(Box::new(take)));
     }
 
@@ -154,8 +154,8 @@ impl Grid {
 
     /// Adjusts the scroll position to compensate for shifted rows or columns, unless the grid is scrolled to
     /// the start of the sheet.
-    pub fn follow_shift(&self, axis: rustidocs_sheet::Axis, pixels: f64) {
-        self.imp().follow_shift(axis, pixels);
+    pub fn adjust_scroll_for_shift(&self, axis: rustidocs_sheet::Axis, pixels: f64) {
+        self.imp().adjust_scroll_for_shift(axis, pixels);
     }
 
     /// Selects cells and scrolls the moving end of the selection into view.
@@ -186,7 +186,7 @@ impl Grid {
     }
 
     /// Returns true if this point is on the active cell's drop-down arrow.
-    fn is_at_arrow(&self, x: f64, y: f64) -> bool {
+    fn is_on_dropdown_arrow(&self, x: f64, y: f64) -> bool {
         let active = self.read(|model| model.selection.active);
         let (left, top, width, height) = self.cell_area(active);
         let (from, to) = (left + width - ARROW_WIDTH, left + width);
@@ -209,7 +209,7 @@ impl Grid {
     }
 
     /// Moves a selection past hidden rows or columns.
-    pub fn visible_from(&self, selection: Selection, direction: Direction, extend: bool) -> Selection {
+    pub fn skip_hidden(&self, selection: Selection, direction: Direction, extend: bool) -> Selection {
         self.read(|model| input::skip_hidden(model, selection, direction, extend))
     }
 

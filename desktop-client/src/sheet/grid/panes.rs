@@ -40,52 +40,52 @@ impl Model {
         self.marks.fixed = Position { row: fits(&self.rows, row, height), col: fits(&self.cols, col, width) };
     }
 
-    fn fixed(&self, axis: sheet::Axis) -> usize {
+    fn frozen_count(&self, axis: sheet::Axis) -> usize {
         if axis == sheet::Axis::Row { self.marks.fixed.row } else { self.marks.fixed.col }
     }
 
     /// Width of the frozen columns and height of the frozen rows, in pixels.
-    pub(super) fn fixed_size(&self) -> (f64, f64) {
+    pub(super) fn frozen_size(&self) -> (f64, f64) {
         (self.cols.offset(self.marks.fixed.col), self.rows.offset(self.marks.fixed.row))
     }
 
     /// The first visible point (x, y) of a cell's pane, in pixels.
     pub(super) fn pane_start(&self, at: Position) -> (f64, f64) {
-        let (fixed, size) = (self.marks.fixed, self.fixed_size());
+        let (fixed, size) = (self.marks.fixed, self.frozen_size());
         let left = if at.col < fixed.col { 0.0 } else { size.0 };
         let top = if at.row < fixed.row { 0.0 } else { size.1 };
         (self.header_width() + left, HEADER_HEIGHT + top)
     }
 
     /// The scroll position that applies to a row or column.
-    pub(super) fn scroll_of(&self, axis: sheet::Axis, line: usize, scroll: f64) -> f64 {
-        if line < self.fixed(axis) { 0.0 } else { scroll }
+    pub(super) fn scroll_offset_for(&self, axis: sheet::Axis, line: usize, scroll: f64) -> f64 {
+        if line < self.frozen_count(axis) { 0.0 } else { scroll }
     }
 
     /// Converts a widget point to an (x, y) offset from the first cell, in pixels.
     pub(super) fn to_sheet_coords(&self, x: f64, y: f64, scroll: (f64, f64)) -> (f64, f64) {
         let (x, y) = (x - self.header_width(), y - HEADER_HEIGHT);
-        let fixed = self.fixed_size();
+        let fixed = self.frozen_size();
         (if x < fixed.0 { x } else { x + scroll.0 }, if y < fixed.1 { y } else { y + scroll.1 })
     }
 
     /// Returns `line`, or the last frozen row or column if `line` is scrolled out of view behind the frozen
     /// pane.
     pub(super) fn visible_border(&self, axis: sheet::Axis, line: usize, scroll: f64) -> usize {
-        let (fixed, lines) = (self.fixed(axis), self.axis(axis));
+        let (fixed, lines) = (self.frozen_count(axis), self.axis(axis));
         let is_hidden = fixed > 0 && line >= fixed && lines.offset(line + 1) <= lines.offset(fixed) + scroll;
         if is_hidden { fixed - 1 } else { line }
     }
 
     /// The unfrozen rows or columns visible in a cell area of this length.
     pub(super) fn scrolled_range(&self, axis: sheet::Axis, scroll: f64, room: f64) -> Range<usize> {
-        let fixed = self.axis(axis).offset(self.fixed(axis));
+        let fixed = self.axis(axis).offset(self.frozen_count(axis));
         self.axis(axis).visible(scroll + fixed, (room - fixed).max(0.0))
     }
 
     /// Returns the panes along an axis. `start` is the offset of the cell area, and `room` is its length.
     pub(super) fn panes(&self, axis: sheet::Axis, scroll: f64, start: f64, room: f64) -> Vec<Pane> {
-        let count = self.fixed(axis);
+        let count = self.frozen_count(axis);
         let fixed = self.axis(axis).offset(count).min(room);
         let lines = self.scrolled_range(axis, scroll, room);
         let mut panes = vec![Pane { lines, scroll, start: start + fixed, length: room - fixed }];
@@ -125,6 +125,6 @@ mod tests {
         let seen: Vec<_> = panes.iter().map(|pane| (pane.lines.clone(), pane.start - left)).collect();
         assert_eq!(seen, [(5..12, 100.0), (0..2, 0.0)]);
         model.fit_frozen((120.0, 200.0));
-        assert_eq!(model.fixed_size(), (0.0, 20.0), "the window is too narrow");
+        assert_eq!(model.frozen_size(), (0.0, 20.0), "the window is too narrow");
     }
 }

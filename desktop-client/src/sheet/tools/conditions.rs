@@ -12,7 +12,7 @@ use rustidocs_sheet::{CellRange, Position, Sheet, Workbook};
 use super::menus::color;
 use super::toggle;
 use crate::i18n::tr;
-use crate::ui::accessible::{icon_button, named};
+use crate::ui::accessible::{icon_button, with_accessible_name};
 use crate::ui::adaptive::ellipsize_dropdown;
 use crate::ui::icons::swatch;
 
@@ -54,7 +54,7 @@ pub fn rule_items(workbook: &Workbook, sheet: &Sheet) -> Vec<RuleItem> {
         id: stored.id.to_string(),
         words: format!(
             "{}: {} {}",
-            span(stored.range),
+            format_range(stored.range),
             name(stored.rule.test).to_lowercase(),
             stored.display_values(workbook, sheet).join(" and ")
         ),
@@ -84,7 +84,7 @@ pub fn open(
         .transient_for(window)
         .modal(true)
         .heading(tr("Conditional formatting"))
-        .body(tr!("New rules apply to the selected range: {cells}.", cells = span(range)))
+        .body(tr!("New rules apply to the selected range: {cells}.", cells = format_range(range)))
         .extra_child(&content)
         .close_response("close")
         .build();
@@ -96,11 +96,11 @@ pub fn open(
 
 fn form(dialog: &Rc<Dialog>) -> gtk::Box {
     let tests = gtk::StringList::new(&Test::ALL.map(name));
-    let test: gtk::DropDown = named(tr("Condition"));
+    let test: gtk::DropDown = with_accessible_name(tr("Condition"));
     test.set_model(Some(&tests));
     ellipsize_dropdown(&test);
     let values = [tr("Value"), tr("Second value")].map(|name| {
-        let entry: gtk::Entry = named(name);
+        let entry: gtk::Entry = with_accessible_name(name);
         entry.set_placeholder_text(Some(name));
         entry.set_hexpand(true);
         entry.set_max_width_chars(8);
@@ -206,7 +206,7 @@ fn name(test: Test) -> &'static str {
     }
 }
 
-fn span(range: CellRange) -> String {
+fn format_range(range: CellRange) -> String {
     let first = Position { row: range.first_row, col: range.first_col }.name();
     let last = Position { row: range.last_row, col: range.last_col }.name();
     if first == last { first } else { format!("{first}:{last}") }

@@ -6,7 +6,7 @@ use relm4::{adw, gtk};
 use rustidocs_sheet::{Locale, format};
 
 use crate::i18n::tr;
-use crate::ui::accessible::named;
+use crate::ui::accessible::with_accessible_name;
 use crate::ui::dialogs::confirm_on_return;
 
 /// Maximum format code length, in characters.
@@ -20,7 +20,7 @@ pub fn show_dialog(
     locale: Locale,
     done: impl Fn(String) + 'static,
 ) {
-    let entry: gtk::Entry = named(tr("Number format"));
+    let entry: gtk::Entry = with_accessible_name(tr("Number format"));
     entry.set_text(code);
     confirm_on_return(&entry);
     entry.set_max_width_chars(32);

@@ -11,7 +11,7 @@ use rustidocs_sheet::{BorderSides, StyleChange};
 use super::{ToolEvent, Toolbar, toggle};
 use crate::i18n::tr;
 use crate::sheet::strokes::stroke;
-use crate::ui::accessible::named;
+use crate::ui::accessible::with_accessible_name;
 use crate::ui::icons::{drawing_area, icon, paint, swatch};
 
 /// Number of color swatches per row.
@@ -38,7 +38,7 @@ impl Toolbar {
     pub(super) fn list(&self, entries: impl IntoIterator<Item = (String, ToolEvent)>) -> gtk::ScrolledWindow {
         let list = gtk::Box::new(gtk::Orientation::Vertical, 0);
         for (words, event) in entries {
-            let button: gtk::Button = named(&words);
+            let button: gtk::Button = with_accessible_name(&words);
             button.set_child(Some(&gtk::Label::builder().label(words).xalign(0.0).build()));
             button.add_css_class("flat");
             self.connect_choice(&button, event);
@@ -70,7 +70,7 @@ impl Toolbar {
         let list = gtk::Box::new(gtk::Orientation::Vertical, 0);
         let (chosen, locale) = (self.0.shown.borrow().choice, self.0.locale.get());
         let add = |label: &str, example: &str, event: ToolEvent| {
-            let button: gtk::Button = named(&format!("{label} {example}"));
+            let button: gtk::Button = with_accessible_name(&format!("{label} {example}"));
             let row = gtk::Box::new(gtk::Orientation::Horizontal, 24);
             row.append(&gtk::Label::builder().label(label).hexpand(true).xalign(0.0).build());
             row.append(&gtk::Label::builder().label(example).css_classes(["dim-label", "numeric"]).build());
@@ -99,13 +99,13 @@ impl Toolbar {
         change: fn(Option<String>) -> StyleChange,
     ) -> gtk::Widget {
         let grid = gtk::Grid::new();
-        let usual: gtk::Button = named(none);
+        let usual: gtk::Button = with_accessible_name(none);
         usual.set_label(none);
         usual.add_css_class("flat");
         self.connect_choice(&usual, ToolEvent::Format(change(None)));
         grid.attach(&usual, 0, 0, COLORS_IN_ROW, 1);
         for (place, shade) in (0..).zip(palette()) {
-            let button: gtk::Button = named(tr(shade.name));
+            let button: gtk::Button = with_accessible_name(tr(shade.name));
             button.set_tooltip_text(Some(tr(shade.name)));
             button.set_child(Some(&swatch(color(of(&shade)))));
             button.add_css_class("flat");
@@ -130,7 +130,7 @@ impl Toolbar {
             (tr("Right border"), "rightBorder", BorderSides::Right),
         ];
         for (place, (name, sign, sides)) in (0..).zip(sides) {
-            let button: gtk::Button = named(name);
+            let button: gtk::Button = with_accessible_name(name);
             button.set_tooltip_text(Some(name));
             button.set_child(Some(&icon(sign)));
             button.add_css_class("flat");
@@ -152,7 +152,7 @@ impl Toolbar {
             (tr("Double line"), BorderLine::Double),
         ];
         let lines = lines.map(|(name, line)| (name, sample(line), Border { line, color: None }));
-        list.append(&self.line_choices(
+        list.append(&self.border_style_buttons(
             3,
             lines.into(),
             |border, chosen| border.line = chosen.line,
@@ -164,7 +164,7 @@ impl Toolbar {
             std::iter::once((tr("Text color"), gdk::RGBA::new(0.5, 0.5, 0.5, 1.0), None)).chain(shades);
         let colors =
             colors.map(|(name, shown, color)| (name, swatch(shown), Border { color, ..Border::default() }));
-        list.append(&self.line_choices(
+        list.append(&self.border_style_buttons(
             COLORS_IN_ROW,
             colors.collect(),
             |border, chosen| border.color.clone_from(&chosen.color),
@@ -175,7 +175,7 @@ impl Toolbar {
 
     /// Creates radio buttons for one border style property. The choice takes effect the next time a border is
     /// applied.
-    fn line_choices(
+    fn border_style_buttons(
         &self,
         columns: i32,
         choices: Vec<(&str, gtk::DrawingArea, Border)>,

@@ -18,7 +18,7 @@ use rustidocs_sheet::style::{Align, Border, USUAL_SIZE};
 use rustidocs_sheet::{Locale, SheetChange, SheetId, StyleChange};
 
 use crate::i18n::tr;
-use crate::ui::accessible::named;
+use crate::ui::accessible::with_accessible_name;
 use crate::ui::controls::{self, Control};
 use crate::ui::icons::{ColorIcon, icon};
 
@@ -235,7 +235,7 @@ impl Toolbar {
         parts.shown.replace(tools);
     }
 
-    fn report(&self, event: ToolEvent) {
+    fn emit(&self, event: ToolEvent) {
         if let Some(on_event) = self.0.on_event.borrow().as_ref() {
             on_event(event);
         }
@@ -252,7 +252,7 @@ impl Toolbar {
             if let Some(parts) = parts.upgrade()
                 && let Some(event) = event(&parts)
             {
-                Toolbar(parts).report(event);
+                Toolbar(parts).emit(event);
             }
         });
     }
@@ -315,7 +315,7 @@ fn is_pressed(id: &str, state: &ToolbarState) -> Option<bool> {
 
 /// A toggle button whose name is also its tooltip. Clicking it does not move keyboard focus.
 fn toggle(name: &str) -> gtk::ToggleButton {
-    let button: gtk::ToggleButton = named(name);
+    let button: gtk::ToggleButton = with_accessible_name(name);
     button.set_focus_on_click(false);
     button.set_tooltip_text(Some(name));
     button

@@ -48,7 +48,8 @@ impl Styler<'_> {
                     let start = edges.start + CELL_PADDING + grid.aligns[column].left_padding(free) as i32;
                     lowest = lowest.max(y);
                     if index != real {
-                        let (chars, layout) = (self.passage.chars(line), self.line_layout(line, is_header));
+                        let (chars, layout) =
+                            (self.passage.to_char_range(line), self.line_layout(line, is_header));
                         let line =
                             CellLine { chars, edges: edges.clone(), x: start, y: y + ROW_PADDING, layout };
                         self.ornaments.push(Decoration::CellLine(line));
@@ -71,7 +72,7 @@ impl Styler<'_> {
                     if is_header {
                         self.add(TagStyle::Bold, line);
                     }
-                    real_lines.push(self.passage.chars(line));
+                    real_lines.push(self.passage.to_char_range(line));
                 }
             }
             cells
@@ -81,7 +82,7 @@ impl Styler<'_> {
         }
         self.add(TagStyle::Hidden, &(read..whole.end));
         let starts = grid.rows.iter().filter_map(|cells| cells.first());
-        let rows = starts.map(|(pipe, _)| self.passage.char(*pipe)).collect();
+        let rows = starts.map(|(pipe, _)| self.passage.to_char_offset(*pipe)).collect();
         self.ornaments.push(Decoration::Grid { rows, edges, cells: contents });
     }
 

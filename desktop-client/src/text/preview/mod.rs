@@ -113,7 +113,7 @@ impl Preview {
         let events = gtk::EventControllerLegacy::new();
         events.set_propagation_phase(gtk::PropagationPhase::Capture);
         events.connect_event(move |_, event| {
-            with(&|preview| preview.watch_button(event));
+            with(&|preview| preview.track_mouse_button(event));
             glib::Propagation::Proceed
         });
         view.add_controller(events);
@@ -139,7 +139,7 @@ impl Preview {
         self.schedule_update();
     }
 
-    fn watch_button(self: &Rc<Self>, event: &gdk::Event) {
+    fn track_mouse_button(self: &Rc<Self>, event: &gdk::Event) {
         let is_held = match event.event_type() {
             gdk::EventType::ButtonPress => true,
             gdk::EventType::ButtonRelease => false,
@@ -157,7 +157,7 @@ impl Preview {
         let (x, y) = self.view.window_to_buffer_coords(gtk::TextWindowType::Widget, x as i32, y as i32);
         let task = task_at(&self.view.decorations().borrow(), self.view.upcast_ref(), x, y);
         if let Some((at, is_done)) = task.filter(|_| self.view.is_editable()) {
-            self.input.change([(at + 1..at + 2, if is_done { " " } else { "x" })]);
+            self.input.replace_ranges([(at + 1..at + 2, if is_done { " " } else { "x" })]);
             return true;
         }
         let heading = heading_at(&self.view.decorations().borrow(), self.view.upcast_ref(), x, y);
@@ -216,7 +216,7 @@ impl Preview {
         }
         let lines = view.height() / LINE_HEIGHT_MIN + MARGIN_LINES;
         let scene = ViewState {
-            chars: around(view.line_at_y(view.visible_rect().y()).0, MARGIN_LINES, lines),
+            chars: surrounding_range(view.line_at_y(view.visible_rect().y()).0, MARGIN_LINES, lines),
             carets: self.carets.get(),
             mode: self.mode.get(),
             width: view.width() - view.left_margin() - view.right_margin(),
@@ -234,11 +234,11 @@ impl Preview {
             // The caret has jumped and the view is about to scroll to it, which requires the final heights of
             // the lines around the caret.
             if old.is_some() && before != scene.carets && !scene.chars.contains(&caret.offset()) {
-                self.style(&scene, around(caret, lines, lines));
+                self.style(&scene, surrounding_range(caret, lines, lines));
             }
             view.decorations().replace(self.style(&scene, scene.chars.clone()));
             view.queue_draw();
-            self.figures.load_due();
+            self.figures.refresh_stale();
         }
         self.styled.replace(Some(scene));
     }
@@ -247,10 +247,10 @@ impl Preview {
     /// range.
     fn style(&self, scene: &ViewState, chars: Range<i32>) -> Vec<Decoration> {
         let passage = self.input.passage(&chars);
-        let wanted = passage.bytes(&chars);
+        let wanted = passage.to_byte_range(&chars);
         let carets = match scene.mode {
             PreviewMode::Rendered => [usize::MAX; 2],
-            _ => scene.carets.map(|at| passage.byte(at)),
+            _ => scene.carets.map(|at| passage.to_byte_offset(at)),
         };
         let mut spans = match scene.mode {
             PreviewMode::Plain => Vec::new(),
@@ -269,7 +269,7 @@ impl Preview {
         near().for_each(|span| styling.span(span, scene.width));
         styling.hanging_indents(near());
         if scene.mode.hides_markup() {
-            styling.figures(near(), scene.width);
+            styling.reserve_figure_space(near(), scene.width);
         }
         self.tags.set(chars, styling.looks);
         styling.ornaments
@@ -277,7 +277,7 @@ impl Preview {
 }
 
 /// The character range from `above` lines before a position to `below` lines after it.
-pub(super) fn around(place: gtk::TextIter, above: i32, below: i32) -> Range<i32> {
+pub(super) fn surrounding_range(place: gtk::TextIter, above: i32, below: i32) -> Range<i32> {
     let (mut start, mut end) = (place, place);
     start.backward_lines(above);
     end.forward_lines(below);
@@ -297,7 +297,7 @@ struct Styler<'a> {
 
 impl Styler<'_> {
     fn span(&mut self, span: &Span, width: i32) {
-        let chars = self.passage.chars(&span.range);
+        let chars = self.passage.to_char_range(&span.range);
         self.looks.extend(TagStyle::for_kind(&span.kind).iter().map(|look| (*look, chars.clone())));
         let at = chars.start;
         self.ornaments.push(match &span.kind {
@@ -313,7 +313,7 @@ impl Styler<'_> {
     }
 
     /// Makes room below each line for its figures.
-    fn figures<'s>(&mut self, near: impl Iterator<Item = &'s Span>, width: i32) {
+    fn reserve_figure_space<'s>(&mut self, near: impl Iterator<Item = &'s Span>, width: i32) {
         let mut lines: BTreeMap<usize, (usize, Vec<_>)> = BTreeMap::new();
         for Span { range, kind } in near {
             let subject = match kind {
@@ -327,7 +327,7 @@ impl Styler<'_> {
             drawings.push(self.preview.figures.drawing(subject, width));
         }
         for (start, (end, drawings)) in lines {
-            let (at, mut above) = (self.passage.char(start), 0.0);
+            let (at, mut above) = (self.passage.to_char_offset(start), 0.0);
             for drawing in drawings.into_iter().rev() {
                 above += drawing.height;
                 self.ornaments.push(Decoration::Figure { at, above, drawing });
@@ -376,7 +376,7 @@ impl Styler<'_> {
     }
 
     fn add(&mut self, look: TagStyle, bytes: &Range<usize>) {
-        self.looks.push((look, self.passage.chars(bytes)));
+        self.looks.push((look, self.passage.to_char_range(bytes)));
     }
 }
 

@@ -5,7 +5,7 @@ use rustidocs_document::DocumentKind;
 use super::*;
 use crate::session::replica::TextReplica;
 use crate::session::testing::handle;
-use crate::ui::testing::{on_display, settle, wait_for};
+use crate::ui::testing::{run_on_display, settle, wait_for};
 
 /// Shows a document with the caret at its start.
 fn show(text: &str, test: impl FnOnce(&Rc<Preview>, &gtk::TextBuffer)) {
@@ -34,7 +34,7 @@ fn rect_of(preview: &Preview, words: &str) -> gdk::Rectangle {
 #[test]
 fn visible_text_stays_in_place_when_lines_are_added_above() {
     let lines = "line\n".repeat(40);
-    on_display(|| {
+    run_on_display(|| {
         show(&format!("{lines}watched\n{lines}"), |preview, buffer| {
             let top = || rect_of(preview, "watched").y() - preview.view.visible_rect().y();
             preview.view.vadjustment().unwrap().set_value(f64::from(top() - 100));
@@ -50,7 +50,7 @@ fn visible_text_stays_in_place_when_lines_are_added_above() {
 #[test]
 fn markup_is_shown_only_at_the_caret() {
     let text = "é\n\n[link](https://example.org/a/long/address) end\n\n|a|b|\n|-|-|\n| **wide** cell |c|\n\n- [ ] tea";
-    on_display(|| {
+    run_on_display(|| {
         show(text, |preview, buffer| {
             let hidden = rect_of(preview, " end").x();
             assert!(hidden < 40, "{hidden}");
@@ -86,7 +86,7 @@ fn markup_is_shown_only_at_the_caret() {
 
 #[test]
 fn only_visible_text_is_styled() {
-    on_display(|| {
+    run_on_display(|| {
         show(&"# A *b*\n\n- `c`\n\n".repeat(500), |preview, buffer| {
             let is_styled = |line| !buffer.iter_at_line(line).unwrap().tags().is_empty();
             assert!(is_styled(4) && !is_styled(1_000));
@@ -105,7 +105,7 @@ fn only_visible_text_is_styled() {
 
 #[test]
 fn table_of_contents_tracks_headings() {
-    on_display(|| {
+    run_on_display(|| {
         show("a\n\n[TOC]\n\n# One\n\n## Two", |preview, buffer| {
             let entry = |number| {
                 let is_entry = |y: &i32| {
@@ -129,7 +129,7 @@ fn table_of_contents_tracks_headings() {
 
 #[test]
 fn long_cell_wraps_and_its_lines_are_clickable() {
-    on_display(|| {
+    run_on_display(|| {
         show(
             &format!("x\n\n|a|b|\n|-|-|\n|first {}last|c|\n|d|e|", "wörd ".repeat(40)),
             |preview, buffer| {

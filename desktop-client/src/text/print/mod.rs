@@ -70,7 +70,7 @@ fn operation(title: &str, text: TextExport, flow: Flow) -> gtk::PrintOperation {
     });
     operation.connect_paginate(move |operation, context| {
         let mut job = set.borrow_mut();
-        let is_done = job.typeset_more(context);
+        let is_done = job.typeset_next_blocks(context);
         if is_done {
             operation.set_n_pages(job.pages.len() as i32);
         }
@@ -87,7 +87,7 @@ fn operation(title: &str, text: TextExport, flow: Flow) -> gtk::PrintOperation {
 
 impl PrintJob {
     /// Typesets the next blocks. Returns true once pagination is complete.
-    fn typeset_more(&mut self, context: &gtk::PrintContext) -> bool {
+    fn typeset_next_blocks(&mut self, context: &gtk::PrintContext) -> bool {
         let [width, height] = [context.width(), context.height()].map(|all| (all - 2.0 * MARGIN).max(MARGIN));
         let setter = Typesetter { context: context.create_pango_context(), text: &self.text, width, height };
         let end = self.flow.blocks.len().min(self.done + BLOCKS_AT_ONCE);
@@ -96,7 +96,7 @@ impl PrintJob {
         if end < self.flow.blocks.len() {
             return false;
         }
-        setter.notes(&self.flow.notes, &mut self.strips);
+        setter.add_footnotes(&self.flow.notes, &mut self.strips);
         self.pages = paginate(&self.strips, height);
         true
     }
@@ -206,11 +206,11 @@ mod tests {
     use rustidocs_runtime::testing::{TestDir, binary};
 
     use super::*;
-    use crate::ui::testing::on_display;
+    use crate::ui::testing::run_on_display;
 
     #[test]
     fn printed_table_of_contents_has_page_numbers() {
-        on_display(|| {
+        run_on_display(|| {
             let rows: String = (1..=60).map(|row| format!("| row{row} | {row} |\n")).collect();
             let source =
                 format!("[TOC]\n\n# First\n\n3. three[^a]\n\n|a|b|\n|-|-|\n{rows}\n# Last\n\n[^a]: a note");
@@ -219,8 +219,11 @@ mod tests {
             let operation = operation("Plan", text, flow);
             operation.set_export_filename(&pdf);
             operation.run(gtk::PrintOperationAction::Export, gtk::Window::NONE).unwrap();
-            let read =
-                Command::new(binary::installed("pdftotext")).arg("-layout").arg(&pdf).arg("-").output();
+            let read = Command::new(binary::installed_binary("pdftotext"))
+                .arg("-layout")
+                .arg(&pdf)
+                .arg("-")
+                .output();
             let read = String::from_utf8(read.unwrap().stdout).unwrap();
             let pages: Vec<_> =
                 read.split('\x0c').map(|it| it.split_whitespace().collect::<Vec<_>>().join(" ")).collect();

@@ -103,7 +103,7 @@ impl Typesetter<'_> {
     }
 
     /// Adds the footnotes as a numbered list under a rule.
-    pub(super) fn notes(&self, notes: &[Vec<FlowBlock>], out: &mut Vec<Strip>) {
+    pub(super) fn add_footnotes(&self, notes: &[Vec<FlowBlock>], out: &mut Vec<Strip>) {
         if !notes.is_empty() {
             let marks = vec![rule(0.0, GAP, self.width / 3.0)];
             out.push(Strip { height: 2.0 * GAP, marks, keeps_next: true, ..Strip::default() });
@@ -129,7 +129,8 @@ impl Typesetter<'_> {
             _ => (0.0, 0.0),
         };
         let (x, width) = (indent + left, self.width - indent - left - right);
-        let mut strips = self.runs(runs, Column { x, width, alignment: Alignment::None, style: *style });
+        let mut strips =
+            self.typeset_runs(runs, Column { x, width, alignment: Alignment::None, style: *style });
         let last = strips.len() - 1;
         // Avoid widows and orphans.
         strips[0].keeps_next = last > 0;
@@ -205,7 +206,8 @@ impl Typesetter<'_> {
             let mut strips: Vec<Strip> = Vec::new();
             for (at, (runs, alignment)) in cells.iter().zip(alignments).enumerate() {
                 let (x, width) = (edges[at] + PADDING, (widths[at] - 2.0 * PADDING).max(1.0));
-                let lines = self.runs(runs, Column { x, width, alignment: *alignment, style: style(row) });
+                let lines =
+                    self.typeset_runs(runs, Column { x, width, alignment: *alignment, style: style(row) });
                 strips.resize_with(strips.len().max(lines.len()), Strip::default);
                 for (strip, mut line) in strips.iter_mut().zip(lines) {
                     strip.height = strip.height.max(line.height);
@@ -233,7 +235,7 @@ impl Typesetter<'_> {
     }
 
     /// Typesets text runs as one or more strips. Each image is placed in a separate strip.
-    fn runs(&self, runs: &[FlowRun], column: Column) -> Vec<Strip> {
+    fn typeset_runs(&self, runs: &[FlowRun], column: Column) -> Vec<Strip> {
         let mut strips = Vec::new();
         for part in runs.split_inclusive(|run| matches!(run.content, Inline::Picture { .. })) {
             let is_word = |run: &FlowRun| match &run.content {

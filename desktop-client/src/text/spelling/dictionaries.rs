@@ -32,7 +32,7 @@ impl Dictionaries {
                 true
             }
         };
-        let chosen = locales.iter().filter(is_new).filter_map(|locale| choose(&files, locale));
+        let chosen = locales.iter().filter(is_new).filter_map(|locale| find_dictionary(&files, locale));
         let read = |file: &PathBuf| {
             read(file).inspect_err(|error| tracing::warn!(error, ?file, "failed to load a dictionary")).ok()
         };
@@ -63,7 +63,7 @@ fn language(locale: &str) -> &str {
 }
 
 /// Finds the dictionary for a locale, falling back to the language's main region, then any region.
-fn choose<'a>(files: &'a [PathBuf], locale: &str) -> Option<&'a PathBuf> {
+fn find_dictionary<'a>(files: &'a [PathBuf], locale: &str) -> Option<&'a PathBuf> {
     let name = |file: &PathBuf| file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
     let wanted = language(locale);
     let main =

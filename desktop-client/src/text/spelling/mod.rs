@@ -18,7 +18,7 @@ use relm4::{adw, gtk};
 
 use super::input::BufferBinding;
 use super::preferences;
-use super::preview::around;
+use super::preview::surrounding_range;
 use super::tags::{TagStyle, Tags};
 use super::view::DocumentView;
 use crate::i18n::tr;
@@ -161,16 +161,16 @@ impl SpellChecker {
         glib::timeout_add_local_once(CHECK_WAIT, move || {
             if let Some(spelling) = weak.upgrade() {
                 spelling.is_planned.set(false);
-                spelling.mark();
+                spelling.mark_misspellings();
             }
         });
     }
 
     /// Marks the unknown words near the viewport, except the one being typed.
-    fn mark(&self) {
+    fn mark_misspellings(&self) {
         let screen = self.view.visible_rect();
         let [top, bottom] = [screen.y(), screen.y() + screen.height()].map(|y| self.view.line_at_y(y).0);
-        let chars = around(top, MARGIN_LINES, bottom.line() - top.line() + MARGIN_LINES);
+        let chars = surrounding_range(top, MARGIN_LINES, bottom.line() - top.line() + MARGIN_LINES);
         let caret = Some(self.caret().offset()).filter(|_| self.is_typing.get());
         let is_done = |word: &Range<i32>| caret.is_none_or(|at| at < word.start || word.end < at);
         let wrong = self.unknown_words(chars.clone()).into_iter().filter(is_done);
@@ -182,10 +182,10 @@ impl SpellChecker {
         let is_checked = self.is_prose.get() && self.view.is_editable();
         let Some(dictionaries) = DICTIONARIES.get().filter(|_| is_checked) else { return Vec::new() };
         let (passage, own) = (self.input.passage(&chars), self.own_words.borrow());
-        let found = words::words(&passage.source, passage.bytes(&chars));
+        let found = words::words(&passage.source, passage.to_byte_range(&chars));
         let is_unknown = |word: &str| dictionaries.is_misspelled(word) && !own.contains(&word.to_lowercase());
         (found.into_iter().filter(|word| is_unknown(&passage.source[word.clone()])))
-            .map(|word| passage.chars(&word))
+            .map(|word| passage.to_char_range(&word))
             .collect()
     }
 
@@ -196,7 +196,9 @@ impl SpellChecker {
         self.offered.take().inspect(|(_, mark)| buffer.delete_mark(mark));
         let Some((place, dictionaries)) = place.zip(DICTIONARIES.get()) else { return };
         let is_here = |word: &Range<i32>| (word.start..=word.end).contains(&place.offset());
-        let Some(chars) = self.unknown_words(around(place, 1, 1)).into_iter().find(is_here) else { return };
+        let Some(chars) = self.unknown_words(surrounding_range(place, 1, 1)).into_iter().find(is_here) else {
+            return;
+        };
         let [start, end] = [chars.start, chars.end].map(|at| buffer.iter_at_offset(at));
         let word = String::from(start.text(&end));
         let append = |label: &str, action, target: &str| {
@@ -217,7 +219,7 @@ impl SpellChecker {
         if self.view.is_editable()
             && self.input.text().slice(chars.start as usize..chars.end as usize) == word
         {
-            self.input.change([(chars, better)]);
+            self.input.replace_ranges([(chars, better)]);
         }
     }
 
@@ -227,7 +229,7 @@ impl SpellChecker {
         own.insert(word.to_lowercase());
         preferences::store(OWN_WORDS, own.iter().flat_map(|word| [word.as_str(), "\n"]).collect::<String>());
         self.own_words.borrow_mut().extend(own);
-        self.mark();
+        self.mark_misspellings();
     }
 
     fn caret(&self) -> gtk::TextIter {

@@ -17,7 +17,7 @@ const AROUND: [char; 6] = ['\'', '’', '.', ':', '-', '_'];
 pub(super) fn words(text: &str, part: Range<usize>) -> Vec<Range<usize>> {
     let mut code = spans(text, part.clone(), None);
     code.retain(|span| matches!(span.kind, SpanKind::Code | SpanKind::CodeBlock | SpanKind::Math));
-    let tokens = (text[part].split_whitespace().flat_map(without_addresses))
+    let tokens = (text[part].split_whitespace().flat_map(split_around_url))
         .flat_map(|chunk| {
             chunk.split(|it: char| !(it.is_alphanumeric() || is_accent(it) || JOINING.contains(it)))
         })
@@ -37,10 +37,10 @@ pub(super) fn words(text: &str, part: Range<usize>) -> Vec<Range<usize>> {
 }
 
 /// Returns the text before and after any URL in a chunk.
-fn without_addresses(chunk: &str) -> [&str; 2] {
+fn split_around_url(chunk: &str) -> [&str; 2] {
     if let Some((words, rest)) = chunk.split_once("](") {
         let rest = rest.rsplit_once(')').map_or("", |(_, rest)| rest);
-        return [without_addresses(words)[0], without_addresses(rest)[0]];
+        return [split_around_url(words)[0], split_around_url(rest)[0]];
     }
     [if chunk.contains("://") || chunk.contains("www.") { "" } else { chunk }, ""]
 }

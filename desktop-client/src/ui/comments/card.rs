@@ -14,8 +14,8 @@ use super::composer::Composer;
 use super::{Intent, IntentHandler};
 use crate::i18n::tr;
 use crate::session::comments::PendingCommand;
-use crate::ui::accessible::{menu_button, named};
-use crate::ui::panel::{format_date_time, name_of};
+use crate::ui::accessible::{menu_button, with_accessible_name};
+use crate::ui::panel::{author_display_name, format_date_time};
 
 /// The data shown on a thread's card.
 pub(super) struct Card {
@@ -122,7 +122,8 @@ impl Card {
     }
 
     fn parts(&self) -> Vec<Part> {
-        let (thread, mut composers, mut decisions) = (&self.thread, self.composers.clone(), self.decisions());
+        let (thread, mut composers, mut decisions) =
+            (&self.thread, self.composers.clone(), self.available_actions());
         let quote = Some(match &self.place {
             Some(CommentLocation::Cell { cell }) => format!("{cell}  {}", thread.anchor.quote()),
             _ => thread.anchor.quote().to_owned(),
@@ -136,12 +137,12 @@ impl Card {
         }
         for comment in &thread.comments {
             parts.push(Part::Byline(comment.clone()));
-            parts.push(match composers.iter().position(|it| it.edited() == Some(&comment.id)) {
+            parts.push(match composers.iter().position(|it| it.edited_comment_id() == Some(&comment.id)) {
                 Some(at) => Part::Composer(composers.remove(at).widget().clone()),
                 None => Part::Text { text: comment.text.clone(), is_selectable: self.is_active },
             });
             if !comment.mentions.is_empty() {
-                let names = comment.mentions.iter().map(name_of).collect::<Vec<_>>().join(", ");
+                let names = comment.mentions.iter().map(author_display_name).collect::<Vec<_>>().join(", ");
                 parts.push(Part::Note {
                     text: tr!("Mentions {names}", names),
                     classes: &["caption", "accent"],
@@ -172,7 +173,7 @@ impl Card {
         })
     }
 
-    fn decisions(&self) -> Vec<(&'static str, CommentAction)> {
+    fn available_actions(&self) -> Vec<(&'static str, CommentAction)> {
         let (mut buttons, thread) = (Vec::new(), || self.thread.id.clone());
         let mut add = |label, action| buttons.push((label, action));
         match (self.thread.state, self.thread.suggestion.is_some()) {
@@ -217,7 +218,7 @@ pub(super) fn rejected_card(unsent: &PendingCommand, act: &IntentHandler) -> gtk
 fn display_name(author: &Author) -> String {
     match (&author.link, &author.name) {
         (Some(_), Some(name)) => tr!("{name} (guest)", name),
-        _ => name_of(author).to_owned(),
+        _ => author_display_name(author).to_owned(),
     }
 }
 
@@ -269,7 +270,7 @@ fn quote_button(thread: &str, quote: &str, act: &IntentHandler) -> gtk::Button {
     let label = wrapping_label(&words, &[]);
     label.set_lines(2);
     label.set_ellipsize(pango::EllipsizeMode::End);
-    let button: gtk::Button = named(&tr!("Go to {words}", words));
+    let button: gtk::Button = with_accessible_name(&tr!("Go to {words}", words));
     button.set_child(Some(&label));
     button.set_hexpand(true);
     button.set_css_classes(&["flat", "comment-quote"]);

@@ -13,7 +13,7 @@ use super::card::{button, column, row, wrapping_label};
 use super::mentions::{Names, name_list};
 use super::{Intent, IntentHandler};
 use crate::i18n::tr;
-use crate::ui::accessible::named;
+use crate::ui::accessible::with_accessible_name;
 
 pub(super) struct Composer {
     /// A snapshot of the thread from when the user started writing. A new thread has no comments.
@@ -80,7 +80,7 @@ impl Composer {
     }
 
     /// The id of the comment being edited.
-    pub(super) fn edited(&self) -> Option<&String> {
+    pub(super) fn edited_comment_id(&self) -> Option<&String> {
         self.edited.as_ref().map(|it| &it.id)
     }
 
@@ -155,7 +155,7 @@ fn shortcuts(composer: Weak<Composer>, act: IntentHandler) -> gtk::EventControll
 
 /// Creates a multiline field that grows with its text.
 fn field(name: &str, text: &str) -> gtk::TextView {
-    let field: gtk::TextView = named(name);
+    let field: gtk::TextView = with_accessible_name(name);
     field.set_wrap_mode(gtk::WrapMode::WordChar);
     field.set_accepts_tab(false);
     field.add_css_class("comment-field");

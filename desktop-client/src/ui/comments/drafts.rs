@@ -22,7 +22,7 @@ impl Drafts {
     }
 
     /// Returns a document's composers.
-    pub(super) fn of(&self, document: &DocumentId) -> Vec<Rc<Composer>> {
+    pub(super) fn for_document(&self, document: &DocumentId) -> Vec<Rc<Composer>> {
         self.composers.borrow().iter().filter(|(id, _)| id == document).map(|(_, it)| Rc::clone(it)).collect()
     }
 
@@ -33,8 +33,10 @@ impl Drafts {
         thread: &Thread,
         edited: Option<&Comment>,
     ) -> Rc<Composer> {
-        let is_same = |it: &Rc<Composer>| it.thread.id == thread.id && it.edited() == edited.map(|it| &it.id);
-        self.of(document).into_iter().find(is_same).unwrap_or_else(|| {
+        let is_same = |it: &Rc<Composer>| {
+            it.thread.id == thread.id && it.edited_comment_id() == edited.map(|it| &it.id)
+        };
+        self.for_document(document).into_iter().find(is_same).unwrap_or_else(|| {
             let composer = Composer::new(thread.clone(), edited.cloned(), Rc::clone(&self.names), &self.act);
             self.composers.borrow_mut().push((document.clone(), Rc::clone(&composer)));
             composer

@@ -8,7 +8,7 @@ use relm4::gtk;
 use rustidocs_editor::comments::ThreadState;
 
 use super::card::{self, Card, CardView, button, column, row, wrapping_label};
-use super::margin::{Slot, stack};
+use super::margin::{Slot, stack_cards};
 use super::{CommentTarget, Intent, IntentHandler};
 use crate::i18n::tr;
 use crate::session::comments::PendingCommand;
@@ -123,7 +123,7 @@ impl ThreadListView {
         self.suggest.set_visible(is_text);
     }
 
-    pub(super) fn show_open(&self) {
+    pub(super) fn show_open_threads(&self) {
         self.filters[0].set_active(true);
     }
 
@@ -190,7 +190,7 @@ impl ThreadListView {
         };
         let slots: Vec<Slot> = shown.iter().map(slot).collect();
         let active = shown.iter().position(|it| active == Some(&it.id));
-        let tops = stack(&slots, active);
+        let tops = stack_cards(&slots, active);
         let first = tops.first().copied().unwrap_or(0);
         let (start, is_aligned) = (first.min(0), slots.iter().any(|it| it.line.is_some()));
         let mut bottom = start;

@@ -10,7 +10,7 @@ pub(super) struct Slot {
 
 /// Returns the y coordinate of each card. The `active` card is aligned with its line, and the other cards are
 /// shifted to avoid overlap.
-pub(super) fn stack(slots: &[Slot], active: Option<usize>) -> Vec<i32> {
+pub(super) fn stack_cards(slots: &[Slot], active: Option<usize>) -> Vec<i32> {
     let (mut tops, mut bottom) = (Vec::new(), None);
     for (index, slot) in slots.iter().enumerate() {
         let top = if active == Some(index) { slot.line.or(bottom) } else { slot.line.max(bottom) };
@@ -31,7 +31,7 @@ mod tests {
     #[test]
     fn comment_cards_are_positioned_around_active_card_without_overlap() {
         let slots = [Some(10), Some(20), Some(30), Some(400), None].map(|line| Slot { line, height: 100 });
-        assert_eq!(stack(&slots, None), [10, 110, 210, 400, 500]);
-        assert_eq!(stack(&slots, Some(1)), [-80, 20, 120, 400, 500]);
+        assert_eq!(stack_cards(&slots, None), [10, 110, 210, 400, 500]);
+        assert_eq!(stack_cards(&slots, Some(1)), [-80, 20, 120, 400, 500]);
     }
 }

@@ -10,7 +10,7 @@ use relm4::gtk;
 
 use super::card::wrapping_label;
 use crate::i18n::tr;
-use crate::ui::accessible::named;
+use crate::ui::accessible::with_accessible_name;
 
 const MATCHES_MAX: usize = 5;
 
@@ -19,7 +19,7 @@ pub(super) type Names = Rc<RefCell<BTreeSet<String>>>;
 
 /// Creates the list that suggests names while the user types in `field`.
 pub(super) fn name_list(field: &gtk::TextView, names: Names) -> gtk::ListBox {
-    let (list, buffer): (gtk::ListBox, _) = (named(tr("Mention someone")), field.buffer());
+    let (list, buffer): (gtk::ListBox, _) = (with_accessible_name(tr("Mention someone")), field.buffer());
     list.add_css_class("comment-names");
     list.set_can_focus(false);
     list.set_visible(false);

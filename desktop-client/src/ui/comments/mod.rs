@@ -22,7 +22,7 @@ use rustidocs_editor::comments::{
 use rustidocs_runtime::rng;
 use shared::names::DocumentId;
 
-use super::accessible::named;
+use super::accessible::with_accessible_name;
 use super::icons::{flat_button, icon};
 use crate::i18n::{tr, trn};
 use crate::session::changes::ChangeTopic;
@@ -160,7 +160,7 @@ impl Comments {
                 });
             });
             let (list, drafts) = (ThreadListView::new(&act), Drafts::new(&act));
-            let (panel, offer) = (list.widget(), offer_button(&act));
+            let (panel, offer) = (list.widget(), add_comment_button(&act));
             panel.set_width_request(WIDTH);
             panel.set_hexpand(false);
             panel.add_css_class("background");
@@ -175,7 +175,8 @@ impl Comments {
                 .locked(true)
                 .swipe_to_open(false)
                 .build();
-            let (button, count): (gtk::ToggleButton, _) = (named(tr("Comments")), gtk::Label::new(None));
+            let (button, count): (gtk::ToggleButton, _) =
+                (with_accessible_name(tr("Comments")), gtk::Label::new(None));
             let face = gtk::Box::new(gtk::Orientation::Horizontal, 4);
             face.set_halign(gtk::Align::Center);
             face.append(&icon(ICON));
@@ -290,7 +291,7 @@ impl Comments {
     }
 
     /// Records that the document or the selection has changed.
-    pub fn touch(self: &Rc<Self>) {
+    pub fn mark_changed(self: &Rc<Self>) {
         let this = Rc::downgrade(self);
         let timer = glib::timeout_add_local_once(CALM, move || {
             if let Some(this) = this.upgrade() {
@@ -331,7 +332,7 @@ impl Comments {
         let this = Rc::clone(self);
         relm4::spawn_local(async move {
             // If the member list cannot be loaded, the user can still type a name manually.
-            let Ok::<Vec<TeamMember>, _>(members) = store.api.field("/members", "members").await else {
+            let Ok::<Vec<TeamMember>, _>(members) = store.api.fetch_field("/members", "members").await else {
                 return;
             };
             let is_person = |it: &TeamMember| matches!(it.state, MemberState::Active | MemberState::Invited);
@@ -363,7 +364,7 @@ impl Comments {
                 Some(anchor) if anchor.quote().chars().count() > COMMENT_CHARS_MAX => too_long(),
                 Some(anchor) => {
                     self.flap.set_reveal_flap(true);
-                    self.list.show_open();
+                    self.list.show_open_threads();
                     self.drafts.retain(|it| it.action().is_some());
                     let suggestion = suggests.then(|| anchor.quote().to_owned());
                     let thread = new_thread(rng::random_u64().to_string(), anchor, suggestion);
@@ -420,9 +421,9 @@ impl Comments {
     fn threads(&self) -> Vec<Thread> {
         let (Some(open), Some(store)) = (&*self.open.borrow(), self.store()) else { return Vec::new() };
         let mut threads = open.threads.clone();
-        let unsent = store.unsent(&open.id);
+        let unsent = store.pending_commands(&open.id);
         unsent.iter().filter(|it| it.refusal.is_none()).for_each(|it| it.merge_into(&mut threads));
-        for draft in self.drafts.of(&open.id) {
+        for draft in self.drafts.for_document(&open.id) {
             if draft.is_in_use() && threads.iter().all(|it| it.id != draft.thread.id) {
                 threads.push(draft.thread.clone());
             }
@@ -433,7 +434,8 @@ impl Comments {
     fn draw(&self) {
         let threads = self.threads();
         let (Some(open), Some(store)) = (&mut *self.open.borrow_mut(), self.store()) else { return };
-        let drafts: Vec<_> = self.drafts.of(&open.id).into_iter().filter(|it| it.is_in_use()).collect();
+        let drafts: Vec<_> =
+            self.drafts.for_document(&open.id).into_iter().filter(|it| it.is_in_use()).collect();
         let is_marked = |thread: &Thread| {
             thread.state == ThreadState::Open || drafts.iter().any(|it| it.thread.id == thread.id)
         };
@@ -452,7 +454,7 @@ impl Comments {
             let by_members = threads.iter().flat_map(|it| &it.comments).filter(|it| it.author.id.is_some());
             self.drafts.names.replace(by_members.filter_map(|it| it.author.name.clone()).collect());
         }
-        self.status_bar.set_pending_comments(store.unsent(&open.id).len());
+        self.status_bar.set_pending_comments(store.pending_commands(&open.id).len());
         self.count.set_label(&count.to_string());
         self.count.set_visible(count > 0);
         self.count.set_css_classes(if marked.iter().any(|it| it.for_me) { &["accent"] } else { &[] });
@@ -465,7 +467,7 @@ impl Comments {
         if !self.flap.reveals_flap() {
             return;
         }
-        let (role, unsent) = (open.status.access.role, store.unsent(&open.id));
+        let (role, unsent) = (open.status.access.role, store.pending_commands(&open.id));
         let (refused, waiting): (Vec<_>, Vec<_>) = unsent.into_iter().partition(|it| it.refusal.is_some());
         let card = |thread: Thread| {
             let place = if is_marked(&thread) { places.next().flatten() } else { None };
@@ -474,8 +476,12 @@ impl Comments {
             if is_active && role >= AccessRole::Comment {
                 self.drafts.open(&open.id, &thread, None);
             }
-            let composers =
-                self.drafts.of(&open.id).into_iter().filter(|it| it.thread.id == thread.id).collect();
+            let composers = self
+                .drafts
+                .for_document(&open.id)
+                .into_iter()
+                .filter(|it| it.thread.id == thread.id)
+                .collect();
             Card { thread, place, is_waiting, is_active, role, composers }
         };
         self.list.update_buttons(role >= AccessRole::Comment, open.kind == DocumentKind::Text);
@@ -502,7 +508,7 @@ impl Comments {
     }
 }
 
-fn offer_button(act: &IntentHandler) -> gtk::Button {
+fn add_comment_button(act: &IntentHandler) -> gtk::Button {
     let button = flat_button(ICON, tr("Comment on selection"));
     button.set_css_classes(&["circular", "comment-offer"]);
     button.set_halign(gtk::Align::Start);

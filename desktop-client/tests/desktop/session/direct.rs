@@ -18,9 +18,9 @@ fn connect(backend: &Backend, user: &str, kind: &str, document: &str) -> Session
     client
 }
 
-fn wait_snapshot(backend: &Backend, document: &str, text: &str) {
+fn wait_for_snapshot(backend: &Backend, document: &str, text: &str) {
     let key = format!("doc:{{{document}}}");
-    let mut wire = backend.cluster.node(backend.cluster.owner_of(&key)).wire();
+    let mut wire = backend.cluster.node(backend.cluster.owner_of(&key)).connect();
     wait::until("GET returns the text", || wire.call(&["GET", &key]).as_str() == Some(text));
 }
 
@@ -32,22 +32,22 @@ fn editing_works_without_the_service() {
     ana.fill("A1", "6");
     ben.fill("B2", "=A1*7");
     for mut client in [ana, ben] {
-        client.wait_cell("A1", "6");
-        client.wait_cell("B2", "=A1*7");
+        client.wait_for_cell("A1", "6");
+        client.wait_for_cell("B2", "=A1*7");
         client.wait_saved();
     }
 
     let [mut ana, mut ben] = ["Ana", "Ben"].map(|user| connect(&backend, user, "text", "plan"));
     ana.wait_for("Ben is here", |ana| ana.reported.peers == ["Ben"]);
     ana.insert(0, "direct");
-    ben.wait_text("direct");
+    ben.wait_for_text("direct");
     ana.wait_saved();
 
     backend.service.start();
     let mut carla = SessionClient::text(&backend, "Carla", "plan");
-    carla.wait_text("direct");
+    carla.wait_for_text("direct");
     carla.insert(6, "!");
-    ana.wait_text("direct!");
+    ana.wait_for_text("direct!");
 }
 
 #[test]
@@ -71,7 +71,7 @@ fn direct_edits_are_saved_across_service_restarts() {
     ana.insert(0, "one\n");
     ana.wait_saved();
     let saved = Instant::now();
-    wait_snapshot(&backend, "plan", "one\n");
+    wait_for_snapshot(&backend, "plan", "one\n");
     assert!(saved.elapsed() < SNAPSHOT_WITHIN, "{:?}", saved.elapsed());
     drop(ana);
 
@@ -82,7 +82,7 @@ fn direct_edits_are_saved_across_service_restarts() {
     ana.insert(0, "two\n");
     ana.wait_saved();
     backend.service.start();
-    wait_snapshot(&backend, "later", "two\n");
+    wait_for_snapshot(&backend, "later", "two\n");
 }
 
 #[test]
@@ -93,7 +93,7 @@ fn unsaved_edits_are_kept_when_a_background_document_is_deleted() {
     ana.wait_saved();
     backend.service.kill();
     ana.insert(0, "draft");
-    ana.wait_label("5 unsaved changes");
+    ana.wait_for_label("5 unsaved changes");
     ana.session.as_mut().unwrap().open("other".parse().unwrap(), ana.handle.kind, true).unwrap();
     ben.session().request(DirectoryRequest::Delete(ben.handle.document.clone())).unwrap();
     ben.wait_for("the deletion", |ben| ben.reported.closed.is_some());
@@ -101,7 +101,7 @@ fn unsaved_edits_are_kept_when_a_background_document_is_deleted() {
     ana.wait_for("the warning", |ana| ana.reported.unsaved == ["notes"]);
     drop(ana);
     backend.service.kill();
-    SessionClient::text(&backend, "Ana", "notes").wait_text("draft");
+    SessionClient::text(&backend, "Ana", "notes").wait_for_text("draft");
     backend.service.start();
     SessionClient::text(&backend, "Ana", "other").wait_for("the warning at the next launch", |ana| {
         ana.reported.notices.iter().any(|notice| notice == "Your changes to “notes” couldn’t be saved.")

@@ -9,7 +9,7 @@ use crate::backend::{Backend, SECRET};
 
 #[test]
 fn read_only_user_receives_edits_but_cannot_write() {
-    let backend = Backend::with_links();
+    let backend = Backend::with_link_auth();
     let mut ana = SessionClient::open(
         &backend,
         "Ana",
@@ -18,15 +18,15 @@ fn read_only_user_receives_edits_but_cannot_write() {
     ana.wait_saved();
     let mut ben = SessionClient::open(&backend, "Ben", &[&backend.link("--document notes --role read")]);
     ben.wait_saved();
-    ben.wait_banner("You can view this document, but you can’t edit it.");
+    ben.wait_for_banner("You can view this document, but you can’t edit it.");
     assert!(!ben.reported.status.can_write());
     ana.insert(0, "for your eyes only");
-    ben.wait_text("for your eyes only");
+    ben.wait_for_text("for your eyes only");
 }
 
 #[test]
 fn expired_or_missing_token_shows_an_error() {
-    let backend = Backend::with_links();
+    let backend = Backend::with_link_auth();
     let expired = backend.link("--document notes --role write --expires 1s");
     let token = format!("Authorization: Bearer {}", expired.split_once('#').expect("a token").1);
     let list = format!("http://{}/documents", backend.service.address());
@@ -40,14 +40,14 @@ fn expired_or_missing_token_shows_an_error() {
         (without_token, "A token is required: open a link that was shared with you."),
     ] {
         let mut ana = SessionClient::open(&backend, "Ana", &[&link]);
-        ana.wait_banner(banner);
+        ana.wait_for_banner(banner);
         assert!(!ana.reported.status.can_write());
     }
 }
 
 #[test]
 fn https_link_requires_trusted_ca() {
-    let backend = Backend::with_links();
+    let backend = Backend::with_link_auth();
     let certificates = Certificates::new(backend.dir(), "ours");
     let [certificate, key] = certificates.issue("service");
     let (port, secret) = (ports::free_port(), backend.dir().join(SECRET).display().to_string());
@@ -65,11 +65,11 @@ fn https_link_requires_trusted_ca() {
     let (_, token) = link.split_once('#').expect("a token");
     let encrypted = format!("https://localhost:{port}/d/notes#{token}");
     let mut ana =
-        SessionClient::open(&backend, "Ana", &[&encrypted, "--tls-ca-cert", &certificates.authority()]);
+        SessionClient::open(&backend, "Ana", &[&encrypted, "--tls-ca-cert", &certificates.ca_certificate()]);
     ana.wait_saved();
     ana.insert(0, "encrypted");
-    SessionClient::open(&backend, "Ben", &[&link]).wait_text("encrypted");
-    SessionClient::open(&backend, "Carla", &[&encrypted]).wait_banner(&format!(
+    SessionClient::open(&backend, "Ben", &[&link]).wait_for_text("encrypted");
+    SessionClient::open(&backend, "Carla", &[&encrypted]).wait_for_banner(&format!(
         "localhost:{port} is not trusted: its certificate is signed by an unknown authority. \
          To trust your own certificate authority, start the app with --tls-ca-cert FILE."
     ));

@@ -90,7 +90,7 @@ impl SessionClient {
     /// Types into a cell.
     pub(crate) fn fill(&mut self, cell: &str, text: &str) {
         let at = Position::from_a1(cell).expect("an address");
-        let edit = self.spreadsheet.type_into(FIRST_SHEET, at, text).expect("an edit");
+        let edit = self.spreadsheet.enter_input(FIRST_SHEET, at, text).expect("an edit");
         self.send_edit(edit);
     }
 
@@ -115,26 +115,26 @@ impl SessionClient {
 
     #[track_caller]
     pub(crate) fn wait_saved(&mut self) {
-        self.wait_label("All changes saved");
+        self.wait_for_label("All changes saved");
     }
 
     #[track_caller]
-    fn wait_label(&mut self, label: &str) {
+    fn wait_for_label(&mut self, label: &str) {
         self.wait_for(label, |client| client.reported.status.label() == label);
     }
 
     #[track_caller]
-    fn wait_banner(&mut self, banner: &str) {
+    fn wait_for_banner(&mut self, banner: &str) {
         self.wait_for(banner, |client| client.reported.status.banner().as_deref() == Some(banner));
     }
 
     #[track_caller]
-    fn wait_text(&mut self, text: &str) {
+    fn wait_for_text(&mut self, text: &str) {
         self.wait_for(text, |client| client.text.text().to_string() == text);
     }
 
     #[track_caller]
-    fn wait_cell(&mut self, cell: &str, text: &str) {
+    fn wait_for_cell(&mut self, cell: &str, text: &str) {
         self.wait_for(&format!("{text} in {cell}"), |client| client.cell(cell) == text);
     }
 

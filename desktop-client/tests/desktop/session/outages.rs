@@ -16,17 +16,17 @@ fn offline_edits_are_merged_when_the_service_recovers() {
     let [mut ana, mut ben] = ["Ana", "Ben"].map(|user| SessionClient::text(&backend, user, "notes"));
     ana.wait_saved();
     ana.insert(0, "one");
-    ben.wait_text("one");
+    ben.wait_for_text("one");
     ana.wait_saved();
     backend.service.kill();
-    ana.wait_banner(OFFLINE);
-    ben.wait_banner(OFFLINE);
+    ana.wait_for_banner(OFFLINE);
+    ben.wait_for_banner(OFFLINE);
     ana.insert(3, " ana");
-    ana.wait_label("4 unsaved changes");
+    ana.wait_for_label("4 unsaved changes");
     ben.insert(0, "ben ");
     backend.service.start();
     for mut client in [ana, ben] {
-        client.wait_text("ben one ana");
+        client.wait_for_text("ben one ana");
         client.wait_saved();
         assert_eq!(client.reported.status.banner(), None);
     }
@@ -44,7 +44,7 @@ fn background_document_syncs_when_shown_again() {
     ben.insert(0, "missed");
     ben.wait_saved();
     session.show(&ana.handle).expect("the session runs");
-    ana.wait_text("missed");
+    ana.wait_for_text("missed");
 }
 
 #[test]
@@ -54,11 +54,11 @@ fn session_goes_offline_when_service_is_unresponsive() {
     ana.wait_saved();
     let service = backend.service.process().expect("the service runs");
     service.pause();
-    ana.wait_banner(OFFLINE);
+    ana.wait_for_banner(OFFLINE);
     ana.insert(0, "while it slept");
     service.resume();
     ana.wait_saved();
-    SessionClient::text(&backend, "Ben", "notes").wait_text("while it slept");
+    SessionClient::text(&backend, "Ben", "notes").wait_for_text("while it slept");
 }
 
 #[test]
@@ -68,20 +68,20 @@ fn unsaved_edits_survive_restart_and_sync_in_background() {
     ana.wait_saved();
     ana.insert(0, "saved ");
     // Until the edit has been sent, the status may be stale.
-    SessionClient::text(&backend, "Ben", "notes").wait_text("saved ");
+    SessionClient::text(&backend, "Ben", "notes").wait_for_text("saved ");
     ana.wait_saved();
     backend.service.kill();
-    ana.wait_banner(OFFLINE);
+    ana.wait_for_banner(OFFLINE);
     // A session started at this point finds the same files as it would after a crash.
-    SessionClient::text(&backend, "Ana", "notes").wait_text("saved ");
+    SessionClient::text(&backend, "Ana", "notes").wait_for_text("saved ");
     ana.insert(6, "unsaved");
-    ana.wait_label("7 unsaved changes");
+    ana.wait_for_label("7 unsaved changes");
     drop(ana);
-    SessionClient::text(&backend, "Ana", "notes").wait_label("7 unsaved changes");
+    SessionClient::text(&backend, "Ana", "notes").wait_for_label("7 unsaved changes");
 
     backend.service.start();
     let mut ana = SessionClient::text(&backend, "Ana", "other");
-    SessionClient::text(&backend, "Ben", "notes").wait_text("saved unsaved");
+    SessionClient::text(&backend, "Ben", "notes").wait_for_text("saved unsaved");
     ana.wait_saved();
 }
 
@@ -93,9 +93,9 @@ fn offline_text_is_not_merged_into_spreadsheet_with_same_id() {
     backend.service.kill();
     let mut ana = SessionClient::text(&backend, "Ana", "R&D");
     // Earlier versions let the user type here, and their journals may still exist.
-    ana.wait_label("Offline");
+    ana.wait_for_label("Offline");
     ana.insert(0, "words");
-    ana.wait_label("5 unsaved changes");
+    ana.wait_for_label("5 unsaved changes");
     backend.service.start();
     ana.wait_for("the real kind", |ana| ana.reported.reopen_as == Some(DocumentKind::Sheet));
     assert_eq!(ana.reported.notices, ["“R&D” is a spreadsheet. Your changes are saved on this computer."]);
@@ -115,10 +115,10 @@ fn offline_cell_edits_are_merged_after_a_restart() {
     let [mut ana, mut ben] = ["Ana", "Ben"].map(|user| SessionClient::sheet(&backend, user, "plan"));
     ana.wait_saved();
     ana.fill("A1", "1");
-    ben.wait_cell("A1", "1");
+    ben.wait_for_cell("A1", "1");
     backend.service.kill();
-    ana.wait_banner(OFFLINE);
-    ben.wait_banner(OFFLINE);
+    ana.wait_for_banner(OFFLINE);
+    ben.wait_for_banner(OFFLINE);
     ana.fill("C1", "ana");
     ben.fill("C1", "ben");
     ana.fill("B1", "=A1+10");
@@ -129,8 +129,8 @@ fn offline_cell_edits_are_merged_after_a_restart() {
     let mut ana = SessionClient::sheet(&backend, "Ana", "plan");
     for client in [&mut ana, &mut ben] {
         client.wait_saved();
-        client.wait_cell("B1", "=A1+10");
-        client.wait_cell("B2", "=A1+20");
+        client.wait_for_cell("B1", "=A1+10");
+        client.wait_for_cell("B2", "=A1+20");
     }
     let winner = ana.cell("C1");
     assert_eq!(ben.cell("C1"), winner);
@@ -156,11 +156,13 @@ fn only_starred_and_recent_documents_open_offline() {
     let server: ServerAddress = backend.url().parse().unwrap();
     let folder = StateDir::new(&backend.dir().join("state-Ana"), &server.to_string());
     SessionClient::text(&backend, "Ana", "notes").wait_for("the downloads", |_| {
-        ["starred", "recent"].iter().all(|id| folder.has_copy(&id.parse().unwrap(), DocumentKind::Sheet))
+        ["starred", "recent"]
+            .iter()
+            .all(|id| folder.has_local_copy(&id.parse().unwrap(), DocumentKind::Sheet))
     });
     backend.service.kill();
     for id in ["starred", "recent"] {
-        SessionClient::sheet(&backend, "Ana", id).wait_cell("A1", "data");
+        SessionClient::sheet(&backend, "Ana", id).wait_for_cell("A1", "data");
     }
 
     let mut ana = SessionClient::sheet(&backend, "Ana", "other");
@@ -177,9 +179,9 @@ fn offline_formula_conflict_is_reported_on_reopen() {
     let mut ana = SessionClient::sheet(&backend, "Ana", "budget");
     ana.wait_saved();
     backend.service.kill();
-    ana.wait_banner(OFFLINE);
+    ana.wait_for_banner(OFFLINE);
     ana.fill("A5", "=SUM(A1:A3)");
-    ana.wait_label("1 unsaved change");
+    ana.wait_for_label("1 unsaved change");
     drop(ana);
 
     backend.service.start();
@@ -192,7 +194,7 @@ fn offline_formula_conflict_is_reported_on_reopen() {
 
     // Ana's formula is synced in the background while she works on another document.
     let ana = SessionClient::text(&backend, "Ana", "other");
-    backend.wait_csv("budget", "Sheet1", "moved\n\"\"\n0");
+    backend.wait_for_csv("budget", "Sheet1", "moved\n\"\"\n0");
     drop(ana);
     SessionClient::sheet(&backend, "Ana", "budget")
         .wait_for("the conflict", |ana| ana.spreadsheet.conflicts(&Default::default()).total == 1);

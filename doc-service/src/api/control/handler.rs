@@ -27,7 +27,7 @@ pub async fn handle_request(replicas: &Replicas, message: ControlMessage) {
             return;
         }
         ControlMessage::Links(document) => {
-            return service.auth.links_changed(document.and_then(|id| id.parse().ok()).as_ref());
+            return service.auth.recheck_permissions(document.and_then(|id| id.parse().ok()).as_ref());
         }
         ControlMessage::Invalid { id, reply, why } => {
             if !try_claim(service, &id).await {
@@ -75,7 +75,7 @@ async fn execute(replicas: &Replicas, op: Op) -> Result<Value, Problem> {
     match op {
         Op::Open { document } => {
             let id = document_id(&document)?;
-            service.directory.hold(&id).await.map_err(CatalogError::rejected)?;
+            service.directory.keep_open(&id).await.map_err(CatalogError::rejected)?;
             let mut answer = document_info(service, &id).await?;
             answer["keys"] = json!({
                 "snapshot": id.snapshot_key(),
@@ -119,7 +119,7 @@ async fn execute(replicas: &Replicas, op: Op) -> Result<Value, Problem> {
 
 async fn document_info(service: &Service, id: &DocumentId) -> Result<Value, CatalogError> {
     let mut answer = json!(service.info(id).await?);
-    if let Some(clients) = service.directory.clients(id).await {
+    if let Some(clients) = service.directory.client_count(id).await {
         answer["clients"] = clients.into();
     }
     Ok(answer)

@@ -40,7 +40,7 @@ pub async fn serve(replicas: Arc<Replicas>, mut subscription: Subscription) {
             // Requests lost while disconnected receive no reply, so the client must retry. Notifications
             // about share link changes may have been lost too.
             SubscriptionEvent::Resumed => {
-                replicas.service().auth.links_changed(None);
+                replicas.service().auth.recheck_permissions(None);
                 replicas.service().catalog.webhooks.reload();
                 continue;
             }

@@ -33,7 +33,7 @@ impl FromRequestParts<Arc<Service>> for Caller {
 
     async fn from_request_parts(parts: &mut Parts, service: &Arc<Service>) -> Result<Caller, HttpError> {
         let ClientAddress(from) = ClientAddress::from_request_parts(parts, service).await?;
-        let claims = service.auth.authenticate(bearer(&parts.headers), from).await?;
+        let claims = service.auth.authenticate(bearer_token(&parts.headers), from).await?;
         if let Some(incoming) = parts.extensions.get::<Arc<InboundLimiter>>() {
             // Serve the request even if no slot for authenticated connections is available.
             let _ = incoming.admit(&claims);
@@ -67,7 +67,7 @@ pub(super) fn identify(request: &mut Request, is_own: bool) {
     }
     let has_token =
         request.uri().query().is_some_and(|query| query.split('&').any(|it| it.starts_with("token=")));
-    if has_token || bearer(headers).is_some() {
+    if has_token || bearer_token(headers).is_some() {
         return;
     }
     // Browsers send the origin with every mutating request.
@@ -82,7 +82,7 @@ pub(super) fn identify(request: &mut Request, is_own: bool) {
 }
 
 /// Returns the bearer token from the request headers.
-pub fn bearer(headers: &HeaderMap) -> Option<&str> {
+pub fn bearer_token(headers: &HeaderMap) -> Option<&str> {
     let (scheme, token) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
     scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
 }

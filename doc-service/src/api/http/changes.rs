@@ -29,7 +29,7 @@ use serde::Deserialize;
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 
 use super::HttpError;
-use super::caller::bearer;
+use super::caller::bearer_token;
 use super::websocket::accept;
 use crate::api::sockets::heartbeat::HeartbeatMode;
 use crate::api::sockets::incoming::InboundLimiter;
@@ -80,7 +80,7 @@ pub(super) async fn upgrade(
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> Result<Response, HttpError> {
     let Query(WatchQuery { document, content, token }) = query?;
-    let (is_content, token) = (content.is_some(), bearer(&headers).map(str::to_owned).or(token));
+    let (is_content, token) = (content.is_some(), bearer_token(&headers).map(str::to_owned).or(token));
     if is_content && document.is_some() {
         return Err(HttpError::bad_request("specify either document or content, not both"));
     }
@@ -147,7 +147,7 @@ impl Watcher {
             };
             let round = async {
                 sink.send(Message::text("changed")).await.map_err(|_| CloseReason::GoingAway)?;
-                HeartbeatMode::Wanted.during(sink, pin!(next_change)).await
+                HeartbeatMode::Wanted.run_with_heartbeats(sink, pin!(next_change)).await
             };
             timeout(2 * REFRESH_EVERY, round).await.map_err(|_| CloseReason::TooSlow)??;
         }

@@ -52,8 +52,8 @@ pub fn router(replicas: Arc<Replicas>) -> Router {
     let service = replicas.service().clone();
     let one = get(documents::export::read).patch(documents::rename).delete(documents::delete);
     Router::new()
-        .route("/", get(web_app::page))
-        .route("/d/{*id}", get(web_app::page))
+        .route("/", get(web_app::serve_app))
+        .route("/d/{*id}", get(web_app::serve_app))
         .route("/assets/{name}", get(web_app::asset))
         .route("/service-worker.js", get(web_app::service_worker))
         .route("/licences", get(web_app::licenses))
@@ -97,7 +97,7 @@ pub fn router(replicas: Arc<Replicas>) -> Router {
         .route("/healthz", get(operations::health::healthz))
         .route("/metrics", get(operations::health::metrics))
         .route("/cluster", get(operations::health::cluster))
-        .layer(middleware::from_fn_with_state(service.clone(), websocket::catch_misdirected))
+        .layer(middleware::from_fn_with_state(service.clone(), websocket::handle_misdirected_upgrade))
         .route("/ws/{*id}", get(websocket::upgrade))
         .route("/hocuspocus", get(websocket::hocuspocus))
         .route("/sheets/{*id}", get(sheets::upgrade).layer(Extension(replicas.clone())))
@@ -105,7 +105,7 @@ pub fn router(replicas: Arc<Replicas>) -> Router {
         .fallback(websocket::fallback)
         .method_not_allowed_fallback(unsupported_method)
         .layer(middleware::from_fn_with_state(replicas, documents::content::intercept))
-        .layer(middleware::from_fn_with_state(service.clone(), origin::guard))
+        .layer(middleware::from_fn_with_state(service.clone(), origin::check_origin))
         .layer(DefaultBodyLimit::max(HTTP_BODY_BYTES_MAX))
         .layer(middleware::from_fn_with_state(REQUEST_DEADLINE, enforce_timeout))
         .layer(middleware::map_response(web_app::add_security_headers))
@@ -114,8 +114,11 @@ pub fn router(replicas: Arc<Replicas>) -> Router {
 
 async fn enforce_timeout(State(deadline): State<Duration>, request: Request, next: Next) -> Response {
     let path = request.uri().path();
-    let deadline =
-        if path == "/files" || documents::content::is_content(path) { FILE_DEADLINE } else { deadline };
+    let deadline = if path == "/files" || documents::content::is_file_transfer_path(path) {
+        FILE_DEADLINE
+    } else {
+        deadline
+    };
     match timeout(deadline, next.run(request)).await {
         Ok(response) => response,
         Err(_) => HttpError::request_timeout("the request timed out").into_response(),

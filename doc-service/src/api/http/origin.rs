@@ -21,7 +21,7 @@ use crate::service::Service;
 const PREFLIGHT_KEPT_S: &str = "600";
 
 /// Middleware for all routes.
-pub async fn guard(State(service): State<Arc<Service>>, mut request: Request, next: Next) -> Response {
+pub async fn check_origin(State(service): State<Arc<Service>>, mut request: Request, next: Next) -> Response {
     let allowed_origins = &service.auth.allowed_origins;
     let headers = request.headers();
     let source = RequestSource {

@@ -13,7 +13,7 @@ use serde::Deserialize;
 use shared::limits::SHEET_MESSAGE_BYTES_MAX;
 
 use super::HttpError;
-use super::caller::bearer;
+use super::caller::bearer_token;
 use super::query::Switch;
 use super::websocket::{accept, document, reject_socket};
 use crate::api::sockets;
@@ -60,7 +60,7 @@ pub async fn upgrade(
             Ok(asked) => asked,
             Err(error) => return reject_socket(socket, replicas.service(), error).await,
         };
-        let token = bearer(&headers).or(query.token.as_deref());
+        let token = bearer_token(&headers).or(query.token.as_deref());
         let pulse = HeartbeatMode::from_flag(query.pulse == Switch::On);
         match sockets::socket::authorize(replicas.service(), &incoming, token, id).await {
             Ok(authorization) => {

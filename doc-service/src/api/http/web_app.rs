@@ -56,12 +56,13 @@ const GUARDS: [(HeaderName, HeaderValue); 4] = [
 ];
 
 /// Serves the web app. The app reads the URL to determine which document to open.
-pub async fn page(State(service): State<Arc<Service>>, uri: Uri, headers: HeaderMap) -> Response {
+pub async fn serve_app(State(service): State<Arc<Service>>, uri: Uri, headers: HeaderMap) -> Response {
     let Some(page) = files::PAGE else {
         return substitute_urls(NOT_BUILT, &headers, service.is_encrypted).into_response();
     };
     let nonce = nonce();
-    let headers = [(CACHE_CONTROL, "no-cache".to_owned()), (CONTENT_SECURITY_POLICY, policy(&nonce))];
+    let headers =
+        [(CACHE_CONTROL, "no-cache".to_owned()), (CONTENT_SECURITY_POLICY, content_security_policy(&nonce))];
     (headers, Html(page.replace("{NONCE}", &nonce).replace("{ROOT}", &relative_root(uri.path()))))
         .into_response()
 }
@@ -163,7 +164,7 @@ fn accepts_encoding(headers: &HeaderMap, encoding: &str) -> bool {
 }
 
 /// Returns the content security policy. The nonce is for styles that the text editor generates.
-fn policy(nonce: &str) -> String {
+fn content_security_policy(nonce: &str) -> String {
     format!(
         "default-src 'none'; script-src 'self'; style-src 'self' 'nonce-{nonce}'; img-src 'self' blob:; \
          connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
@@ -223,9 +224,11 @@ mod tests {
     async fn security_headers_do_not_override_existing_policy() {
         let bare = add_security_headers("text".into_response()).await;
         assert!(GUARDS.iter().all(|(name, value)| bare.headers()[name] == *value));
-        let own =
-            add_security_headers(([(CONTENT_SECURITY_POLICY, policy("x"))], "text").into_response()).await;
-        assert_eq!(own.headers()[CONTENT_SECURITY_POLICY], policy("x"));
+        let own = add_security_headers(
+            ([(CONTENT_SECURITY_POLICY, content_security_policy("x"))], "text").into_response(),
+        )
+        .await;
+        assert_eq!(own.headers()[CONTENT_SECURITY_POLICY], content_security_policy("x"));
         assert_ne!(nonce(), nonce());
     }
 }

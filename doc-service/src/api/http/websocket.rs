@@ -19,7 +19,7 @@ use serde::Deserialize;
 use shared::limits::LONG_MESSAGE_BYTES_MAX;
 use shared::names::DocumentId;
 
-use super::caller::{PROTOCOL, bearer};
+use super::caller::{PROTOCOL, bearer_token};
 use super::query::Switch;
 use super::{EmptyQuery, HttpError};
 use crate::api::sockets::heartbeat::HeartbeatMode;
@@ -81,7 +81,7 @@ pub async fn upgrade(
             access: query.access == Switch::On,
             pulse: HeartbeatMode::from_flag(query.pulse == Switch::On),
         };
-        match authorize(&service, &incoming, bearer(&headers).or(query.token.as_deref()), id).await {
+        match authorize(&service, &incoming, bearer_token(&headers).or(query.token.as_deref()), id).await {
             Ok(authorization) => socket::serve(socket, &incoming, service, authorization, wishes).await,
             Err(reason) => socket::reject(socket, &service, &reason).await,
         }
@@ -112,7 +112,7 @@ pub async fn hocuspocus(
 
 /// Handles WebSocket clients that reach an HTTP endpoint because their URL is missing `/ws` or a document
 /// name.
-pub async fn catch_misdirected(
+pub async fn handle_misdirected_upgrade(
     service: State<Arc<Service>>,
     incoming: Extension<Arc<InboundLimiter>>,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
@@ -164,7 +164,7 @@ pub(super) fn accept<F: Future<Output = ()> + Send + 'static>(
     let machine = task::MachineHandle::current();
     let serve = move |socket| {
         machine.run(async move {
-            incoming.begin_messages();
+            incoming.begin_websocket();
             tokio::select! {
                 biased;
                 () = serve(socket, Arc::clone(&incoming)) => {}

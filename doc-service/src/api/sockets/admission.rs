@@ -47,7 +47,7 @@ struct State {
     strangers: BTreeMap<IpAddr, BTreeMap<u64, watch::Sender<bool>>>,
     stranger_count: usize,
     admitted: usize,
-    /// Number of admitted connections by [holder](crate::auth::Claims::holder).
+    /// Number of admitted connections by [holder](crate::auth::Claims::user_key).
     persons: HashMap<String, usize>,
 }
 
@@ -92,7 +92,7 @@ impl Admission {
         if is_full {
             state.evict();
         }
-        let (network, number) = (network(peer), state.last + 1);
+        let (network, number) = (network_prefix(peer), state.last + 1);
         let (evict, evicted) = watch::channel(false);
         state.strangers.entry(network).or_default().insert(number, evict);
         (state.last, state.stranger_count) = (number, state.stranger_count + 1);
@@ -183,7 +183,7 @@ impl Drop for Ticket {
 
 /// Returns the network prefix that identifies a host. For IPv6 this is the /64, since a host can use any
 /// address within it.
-fn network(peer: IpAddr) -> IpAddr {
+fn network_prefix(peer: IpAddr) -> IpAddr {
     match peer.to_canonical() {
         IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
         address => address,

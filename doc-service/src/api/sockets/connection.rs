@@ -158,21 +158,21 @@ impl ConnectionState {
     }
 
     fn request(&self, frame: &Bytes) -> Result<Option<Output>, Rejection> {
-        let request = match Message::decode_long(frame) {
+        let request = match Message::decode_unbounded(frame) {
             Ok(Message::SyncStep1(vector)) => {
-                let known = StateVector::decode(vector).map_err(|bad| Rejection::client(&bad))?;
+                let known = StateVector::decode(vector).map_err(|bad| Rejection::client_error(&bad))?;
                 return Ok(Some(Output::Ask(RoomQuery::Missing(known))));
             }
             // A Yjs client includes all deletions in every sync reply, so they do not count as an edit.
             Ok(Message::SyncStep2(update)) if !self.permissions.write => {
-                let facts = validate(update).map_err(|bad| Rejection::client(&bad))?;
+                let facts = validate(update).map_err(|bad| Rejection::client_error(&bad))?;
                 if facts.is_empty() {
                     return Ok(None);
                 }
                 return Ok(Some(Output::Ask(RoomQuery::Echo(Bytes::copy_from_slice(update)))));
             }
             Ok(Message::SyncStep2(update) | Message::Update(update)) if update.len() > PIECE_BYTES => {
-                let is_answer = matches!(Message::decode_long(frame), Ok(Message::SyncStep2(_)));
+                let is_answer = matches!(Message::decode_unbounded(frame), Ok(Message::SyncStep2(_)));
                 self.check_permission()?;
                 return Ok(Some(Output::Cut { update: frame.slice_ref(update), is_answer }));
             }
@@ -205,13 +205,13 @@ impl ConnectionState {
             Err(InvalidMessage::Kind(kind)) => {
                 return Err(Rejection::Message(format!("unsupported message type {kind}")));
             }
-            Err(bad) => return Err(Rejection::client(&bad)),
+            Err(bad) => return Err(Rejection::client_error(&bad)),
         };
         Ok(Some(Output::Room(request)))
     }
 
     fn edit(&self, update: &[u8]) -> Result<Option<ValidatedEdit>, Rejection> {
-        let facts = validate(update).map_err(|bad| Rejection::client(&bad))?;
+        let facts = validate(update).map_err(|bad| Rejection::client_error(&bad))?;
         if facts.is_empty() {
             return Ok(None);
         }
@@ -240,7 +240,7 @@ enum Rejection {
 }
 
 impl Rejection {
-    fn client(why: &dyn std::error::Error) -> Rejection {
+    fn client_error(why: &dyn std::error::Error) -> Rejection {
         Rejection::Client(CloseReason::Refused(why.to_string()))
     }
 }

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use futures_util::SinkExt;
 use futures_util::stream::SplitSink;
 use rustidocs_runtime::time::timeout;
-use shared::protocol::heartbeat::{EVERY, PART_BYTES_MAX, PULSE, parts};
+use shared::protocol::heartbeat::{EVERY, PART_BYTES_MAX, PULSE, split_into_fragments};
 
 /// Whether a client requested heartbeats.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,7 +25,7 @@ impl HeartbeatMode {
     }
 
     /// Awaits `work`, sending heartbeats until it completes.
-    pub async fn during<F: Future>(
+    pub async fn run_with_heartbeats<F: Future>(
         self,
         sink: &mut SplitSink<WebSocket, Message>,
         mut work: Pin<&mut F>,
@@ -48,7 +48,7 @@ impl HeartbeatMode {
     ///
     /// # Errors
     /// Fails if the connection has closed.
-    pub async fn feed(
+    pub async fn write_chunked(
         self,
         sink: &mut SplitSink<WebSocket, Message>,
         message: Message,
@@ -59,7 +59,7 @@ impl HeartbeatMode {
             Message::Text(text) if is_long(text.len()) => (text.into(), Message::Text(Utf8Bytes::default())),
             whole => return sink.feed(whole).await,
         };
-        for part in parts(&bytes) {
+        for part in split_into_fragments(&bytes) {
             sink.feed(Message::Binary(part)).await?;
         }
         sink.feed(end).await

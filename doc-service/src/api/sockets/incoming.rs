@@ -127,7 +127,7 @@ impl InboundLimiter {
     /// # Errors
     /// Fails if no slot is available.
     pub fn admit(&self, claims: &Claims) -> Result<(), CloseReason> {
-        self.ticket.admit(claims.holder())
+        self.ticket.admit(claims.user_key())
     }
 
     /// Waits until the connection is evicted to make room for a newer one. Only unauthenticated connections
@@ -138,7 +138,7 @@ impl InboundLimiter {
 
     /// Marks the start of a WebSocket. It starts unauthenticated, regardless of earlier requests on the
     /// connection.
-    pub fn begin_messages(&self) {
+    pub fn begin_websocket(&self) {
         let until = self.received.load(Ordering::Relaxed) + STRANGER_BYTES_MAX as u64;
         self.stranger_until.store(until, Ordering::Relaxed);
         self.mark_handled();
@@ -150,7 +150,7 @@ impl InboundLimiter {
     /// Fails if no slot is available.
     pub fn admit_websocket(&self, authorization: &Authorization) -> Result<(), CloseReason> {
         self.add_grant(DocumentGrant {
-            holder: authorization.claims().holder(),
+            holder: authorization.claims().user_key(),
             role: authorization.changes(),
         })
     }
@@ -170,7 +170,7 @@ impl InboundLimiter {
     }
 
     /// Returns the number of received bytes.
-    pub fn received(&self) -> Arc<AtomicU64> {
+    pub fn bytes_received(&self) -> Arc<AtomicU64> {
         self.received.clone()
     }
 
@@ -224,7 +224,9 @@ impl InboundLimiter {
         loop {
             match state {
                 // The connection reads at least once per tick.
-                PermitState::Taken { place, since } if since.elapsed() >= time_allowed(unhandled, place) => {
+                PermitState::Taken { place, since }
+                    if since.elapsed() >= permit_timeout(unhandled, place) =>
+                {
                     *state = PermitState::None;
                     return refuse(CloseReason::SlowMessage);
                 }
@@ -255,7 +257,7 @@ impl DocumentGrant {
 }
 
 /// Returns how long a large message can hold its permit, given the bytes received so far.
-fn time_allowed(bytes: u64, place: &PoolPermit) -> Duration {
+fn permit_timeout(bytes: u64, place: &PoolPermit) -> Duration {
     if !place.is_contended() {
         return PERMIT_TIME_MAX;
     }
@@ -292,7 +294,7 @@ pub(super) mod tests {
                 InboundLimiter { places: places.clone(), ..unauthenticated() },
                 watch::Sender::new(AccessRole::Write),
             );
-            incoming.begin_messages();
+            incoming.begin_websocket();
             incoming
                 .add_grant(DocumentGrant { holder: Some(holder.to_owned()), role: role.subscribe() })
                 .unwrap();
@@ -374,7 +376,7 @@ pub(super) mod tests {
             Ok(true),
             "HTTP enforces its own limits"
         );
-        stranger.begin_messages();
+        stranger.begin_websocket();
         assert_eq!(receive(&stranger, &mut state, STRANGER_BYTES_MAX), Ok(true));
         stranger.mark_handled();
         assert!(matches!(receive(&stranger, &mut state, 1), Err(CloseReason::TooBig(..))));

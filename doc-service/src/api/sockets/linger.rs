@@ -51,7 +51,7 @@ impl LingeringSocket {
         context: &mut Context<'_>,
         work: impl FnOnce(Pin<&mut TcpStream>, &mut Context<'_>) -> Poll<io::Result<T>>,
     ) -> Poll<io::Result<T>> {
-        let done = self.as_mut().with(|stream| work(stream, context));
+        let done = self.as_mut().with_stream(|stream| work(stream, context));
         if done.is_ready() {
             self.stalled = None;
             return done;
@@ -60,7 +60,7 @@ impl LingeringSocket {
         stalled.as_mut().poll(context).map(|()| Err(io::ErrorKind::TimedOut.into()))
     }
 
-    fn with<T>(
+    fn with_stream<T>(
         self: Pin<&mut Self>,
         work: impl FnOnce(Pin<&mut TcpStream>) -> Poll<io::Result<T>>,
     ) -> Poll<io::Result<T>> {
@@ -81,7 +81,7 @@ impl AsyncRead for LingeringSocket {
         let LingeringSocket { incoming, permit, .. } = &mut *self;
         ready!(incoming.poll_permit(permit, context))?;
         let before = into.filled().len();
-        ready!(self.as_mut().with(|stream| stream.poll_read(context, into)))?;
+        ready!(self.as_mut().with_stream(|stream| stream.poll_read(context, into)))?;
         self.incoming.record_bytes(into.filled().len() - before);
         Poll::Ready(Ok(()))
     }
@@ -97,7 +97,7 @@ impl AsyncWrite for LingeringSocket {
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.with(|stream| stream.poll_shutdown(context))
+        self.with_stream(|stream| stream.poll_shutdown(context))
     }
 
     fn poll_write_vectored(

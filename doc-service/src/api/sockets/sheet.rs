@@ -52,9 +52,13 @@ pub async fn serve(
         Err(reason) => return close_gracefully(sink, stream, came_at, &reason).await,
     };
     let joined = pulse
-        .during(
+        .run_with_heartbeats(
             &mut sink,
-            pin!(replicas.registry.view(id, authorization.permissions(), authorization.claims().author())),
+            pin!(replicas.registry.add_viewer(
+                id,
+                authorization.permissions(),
+                authorization.claims().author()
+            )),
         )
         .await;
     let viewer = match joined {
@@ -176,13 +180,13 @@ async fn write(
                 _ = pings.tick() => None,
             }
         };
-        let message = match pulse.during(sink, pin!(next)).await {
+        let message = match pulse.run_with_heartbeats(sink, pin!(next)).await {
             Some(ViewWriterAction::Update(frame)) => Message::Text(frame.into()),
             Some(ViewWriterAction::Close(reason)) => return Some(reason),
             Some(ViewWriterAction::Nothing) => continue,
             None => Message::Ping(Bytes::new()),
         };
-        if pulse.feed(sink, message).await.is_err() || sink.flush().await.is_err() {
+        if pulse.write_chunked(sink, message).await.is_err() || sink.flush().await.is_err() {
             return None;
         }
     }

@@ -77,14 +77,14 @@ pub async fn serve(
     if wishes.access && sink.send(Message::Binary(access_message(&authorization))).await.is_err() {
         return;
     }
-    let outbox = Outbox::with_counter(incoming.received());
+    let outbox = Outbox::with_counter(incoming.bytes_received());
     let id = authorization.document();
     let permit = match service.auth.quotas.acquire(authorization.claims(), None) {
         Ok(permit) => permit,
         Err(reason) => return close_gracefully(sink, stream, came_at, &reason).await,
     };
     let joined = service.directory.join(id, outbox.clone(), wishes.saved);
-    let joined = wishes.pulse.during(&mut sink, pin!(joined)).await;
+    let joined = wishes.pulse.run_with_heartbeats(&mut sink, pin!(joined)).await;
     let member = match joined {
         Ok(member) => member,
         Err(reason) => return close_gracefully(sink, stream, came_at, &reason).await,
@@ -324,7 +324,7 @@ async fn write(
     pulse: HeartbeatMode,
 ) -> Option<CloseReason> {
     loop {
-        let frames = match pulse.during(sink, pin!(outbox.wait())).await {
+        let frames = match pulse.run_with_heartbeats(sink, pin!(outbox.wait())).await {
             WriterAction::Close(reason) => return Some(reason),
             WriterAction::Frames(frames) => frames,
         };
@@ -335,14 +335,14 @@ async fn write(
                 match frame {
                     OutboxFrame::Message(message) if message.len() > LONG_MESSAGE_BYTES_MIN => {
                         bytes += message.len() as u64;
-                        let pieces = pulse.during(sink, pin!(split_message(message))).await;
+                        let pieces = pulse.run_with_heartbeats(sink, pin!(split_message(message))).await;
                         for piece in pieces {
-                            pulse.feed(sink, Message::Binary(piece)).await?;
+                            pulse.write_chunked(sink, Message::Binary(piece)).await?;
                         }
                     }
                     OutboxFrame::Message(message) => {
                         bytes += message.len() as u64;
-                        pulse.feed(sink, Message::Binary(message)).await?;
+                        pulse.write_chunked(sink, Message::Binary(message)).await?;
                     }
                     OutboxFrame::Ping => sink.feed(Message::Ping(Bytes::new())).await?,
                 }
@@ -365,7 +365,7 @@ async fn write(
 /// Splits a large update into several messages. A y-websocket client reconnects after 30 s without a complete
 /// message, so it would never receive a large document over a slow connection.
 pub(super) async fn split_message(message: Bytes) -> Box<dyn Iterator<Item = Bytes> + Send> {
-    let (update, is_answer) = match protocol::Message::decode_long(&message) {
+    let (update, is_answer) = match protocol::Message::decode_unbounded(&message) {
         Ok(protocol::Message::SyncStep2(update)) => (message.slice_ref(update), true),
         Ok(protocol::Message::Update(update)) => (message.slice_ref(update), false),
         _ => return Box::new([message].into_iter()),

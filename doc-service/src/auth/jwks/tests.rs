@@ -135,7 +135,8 @@ async fn remote_jwks_requires_https_and_trusted_certificate() {
     let identity = Identity::read(certificate.as_ref(), key.as_ref()).unwrap();
     let tls = ServerTls::new(&identity, &ClientCertificates::Ignored, &Versions::default(), &[]).unwrap();
     let source = serve(Some(tls), http_response("200 OK", "keys")).await;
-    let trusting = Encryption { authorities: Some(certificates.authority().into()), ..Encryption::default() };
+    let trusting =
+        Encryption { authorities: Some(certificates.ca_certificate().into()), ..Encryption::default() };
     assert_eq!(source.read(&trusting).await.unwrap(), "keys");
     assert!(source.read(&Encryption::default()).await.is_err());
 }

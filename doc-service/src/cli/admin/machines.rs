@@ -119,7 +119,7 @@ async fn are_all_leaving(client: &ClientConfig, nodes: impl Iterator<Item = &Nod
 
 /// Waits until this machine is drained or detects that it was removed, then makes the remaining nodes forget
 /// it. `leave` also performs that last step, but may have been interrupted.
-pub(crate) async fn wait_until_left(machine: &LocalMachine, client: &Client) {
+pub(crate) async fn wait_until_removed(machine: &LocalMachine, client: &Client) {
     let (own, mut id) = (machine.client(), None);
     while !machine.has_left() {
         if let (None, Some(node)) = (&id, own.seeds.first()) {
@@ -198,7 +198,7 @@ async fn forget(client: &ClientConfig, name: &str) -> Result<(), Failure> {
     let deadline = Instant::now() + FORGET_MAX;
     let mut forgotten = BTreeSet::new();
     loop {
-        match forget_once(client, name, &mut forgotten).await {
+        match try_forget(client, name, &mut forgotten).await {
             Err(_) if Instant::now() < deadline => sleep(LOOK_EVERY).await,
             done => return done,
         }
@@ -206,7 +206,7 @@ async fn forget(client: &ClientConfig, name: &str) -> Result<(), Failure> {
 }
 
 /// `ids` accumulates the machine's node ids across attempts, because the next node queried may not list them.
-async fn forget_once(client: &ClientConfig, name: &str, ids: &mut BTreeSet<String>) -> Result<(), Failure> {
+async fn try_forget(client: &ClientConfig, name: &str, ids: &mut BTreeSet<String>) -> Result<(), Failure> {
     let (gone, others): (Vec<NodeStatus>, Vec<NodeStatus>) =
         cluster_status::nodes(client).await?.into_iter().partition(|node| node.machine == name);
     if gone.iter().any(|node| node.slots > 0) {

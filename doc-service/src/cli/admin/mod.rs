@@ -8,7 +8,7 @@ mod doctor;
 mod machines;
 mod probe;
 
-pub(crate) use machines::wait_until_left;
+pub(crate) use machines::wait_until_removed;
 
 use crate::config::AdminTask;
 use crate::runtime::fetch::Failure;

@@ -163,7 +163,7 @@ impl Restorer {
             let now = match meta.sharing.clone().filter(|_| now.sharing.is_none()) {
                 Some(sharing) => {
                     let shared = service.catalog.share(now, sharing).await?;
-                    service.auth.announce(Some(id)).await;
+                    service.auth.broadcast_permission_change(Some(id)).await;
                     shared
                 }
                 None => now,
@@ -184,7 +184,8 @@ impl Restorer {
                 .filter(|it| it.created == meta.created)
                 .map_or(&meta.sharing, |it| &it.sharing);
             let meta = Meta { sharing: sharing.clone(), ..meta.clone() };
-            let content = EncodedDocument { kind: meta.kind, weight: Size::of_entry(&update).weight, update };
+            let content =
+                EncodedDocument { kind: meta.kind, weight: Size::from_entry(&update).weight, update };
             // The object store may contain edits made after the backup. Leaving a gap in the history excludes
             // them from future versions.
             versions::create(service, &meta, content, LogId { ms: now_ms().max(self.time.0), sequence: 0 })
@@ -192,14 +193,14 @@ impl Restorer {
             // Deleting a document revoked its links.
             let was_deleted = found == MetaLookup::Deleted || !in_trash.is_empty();
             for link in links.iter().filter(|link| !was_deleted && !self.revoked.contains(&link.id)) {
-                service.client.call(links::set(&id.links_key(), link)).await?;
+                service.client.call(links::store_command(&id.links_key(), link)).await?;
             }
         }
         if let Some(name) = comments {
             let json = read(&mut self.zip, name)?;
             Comments::for_document(&service.client, id).import(&service.info(id).await?, &json).await?;
         }
-        versions::mark(
+        versions::create_version(
             service,
             id,
             &Marker { version: Some(VersionReason::Named), label: Some(self.time.1.clone()), ..marker },

@@ -17,7 +17,7 @@ use zip::write::SimpleFileOptions;
 
 use super::{ArchivedDocument, CONTENTS, ErrorCount, Manifest, OBJECTS, SECRET, VERSION};
 use crate::auth::Claims;
-use crate::auth::authorizer::now_s;
+use crate::auth::authorizer::now_secs;
 use crate::config::SECRET_FILE;
 use crate::replica::calls::call::Body;
 use crate::replica::calls::reads;
@@ -48,7 +48,7 @@ pub(super) async fn save(
     let created = File::create(&unfinished).map_err(|error| format!("{}: {error}", file.display()))?;
     let (mut archive, time) = (Archive { zip: ZipWriter::new(created), names: BTreeSet::new() }, now_ms());
     let mut documents = Vec::new();
-    for (number, id) in ids(service, faults).await?.iter().enumerate() {
+    for (number, id) in all_document_ids(service, faults).await?.iter().enumerate() {
         let read = match document(service, id, number + 1).await {
             // Deleted concurrently.
             Err(CatalogError::Unknown(_)) => continue,
@@ -102,7 +102,10 @@ fn audit_cursor(audit: &[AuditEntry]) -> Option<LogId> {
 }
 
 /// Finds the documents in all workspaces, including documents that have never been saved.
-async fn ids(service: &Service, faults: &mut ErrorCount) -> Result<BTreeSet<DocumentId>, Failure> {
+async fn all_document_ids(
+    service: &Service,
+    faults: &mut ErrorCount,
+) -> Result<BTreeSet<DocumentId>, Failure> {
     // The scan may miss a document whose slot is migrating, so also read the catalog.
     let listed = Catalog::new(service.client.clone()).ids(DEFAULT_WORKSPACE, 0, usize::MAX).await;
     let keys = faults
@@ -121,7 +124,7 @@ async fn document(
 ) -> Result<(ArchivedDocument, Vec<(String, Vec<u8>)>), CatalogError> {
     let (meta, content) = (service.info(id).await?, service.export(id, Ok).await?);
     let (state, links) =
-        (format!("documents/{number}/state.yjs"), service.auth.links.list(id, now_s()).await?);
+        (format!("documents/{number}/state.yjs"), service.auth.links.list(id, now_secs()).await?);
     let mut files = vec![(state.clone(), content.update.to_vec())];
     let threads = Comments::for_document(&service.client, id).export().await?;
     let comments = threads.is_some().then(|| format!("documents/{number}/comments.json"));

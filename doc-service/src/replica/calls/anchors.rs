@@ -3,18 +3,19 @@
 use axum::http::StatusCode;
 use rustidocs_document::TextDocument;
 use rustidocs_editor::comments::{CellAnchor, CommentAnchor, CommentLocation, Locator, TextAnchor};
-use rustidocs_editor::text::{TextCommand, TextTarget, apply_to_text, check_plain, find};
+use rustidocs_editor::text::{TextCommand, TextTarget, apply_to_text, check_plain_text, find};
 use rustidocs_sheet::{Position, Workbook};
 
 use super::{Problem, workbook};
 
 /// Creates an anchor for text that occurs exactly once.
 pub(super) fn for_text(document: &TextDocument, words: &str) -> Result<CommentAnchor, Problem> {
-    check_plain(document)?;
-    let places = find(document, words, true).map_err(|refusal| Problem::from(refusal).within("/find"))?;
+    check_plain_text(document)?;
+    let places =
+        find(document, words, true).map_err(|refusal| Problem::from(refusal).with_pointer("/find"))?;
     let [(at, length)] = places[..] else {
         let words = format!("the text was found {} times: use a more specific search", places.len());
-        return Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "ambiguous", words).within("/find"));
+        return Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "ambiguous", words).with_pointer("/find"));
     };
     let anchor = Locator::new(document).anchor(at..at + length);
     Ok(CommentAnchor::Text(anchor.ok_or_else(|| Problem::corrupt("failed to read the text"))?.into()))
@@ -24,8 +25,10 @@ pub(super) fn for_text(document: &TextDocument, words: &str) -> Result<CommentAn
 pub(super) fn for_cell(workbook: &Workbook, address: &str) -> Result<CommentAnchor, Problem> {
     let (sheet, range) = workbook::resolve_range(workbook, address)?;
     let anchor = CellAnchor::new(workbook, sheet, Position { row: range.first_row, col: range.first_col });
-    let anchor = anchor.filter(|_| range.cells() == 1);
-    anchor.map(CommentAnchor::Cell).ok_or_else(|| Problem::invalid("specify a single cell").within("/cell"))
+    let anchor = anchor.filter(|_| range.cell_count() == 1);
+    anchor
+        .map(CommentAnchor::Cell)
+        .ok_or_else(|| Problem::invalid("specify a single cell").with_pointer("/cell"))
 }
 
 pub(super) fn resolve_in_text(

@@ -35,7 +35,7 @@ pub struct ApiCall {
 pub struct CallOptions {
     /// The author identified by the token.
     pub author: Author,
-    /// The token's [holder](crate::auth::Claims::holder).
+    /// The token's [holder](crate::auth::Claims::user_key).
     pub holder: Option<String>,
     /// Locale for parsing and formatting numbers and dates.
     pub locale: Locale,
@@ -176,7 +176,7 @@ impl ApiCall {
     ///
     /// Fails if the [locale] is unknown.
     pub fn new(claims: &Claims, locale_name: Option<&str>, task: ApiTask) -> Result<ApiCall, Problem> {
-        let (author, holder, locale) = (claims.author(), claims.holder(), locale(locale_name)?);
+        let (author, holder, locale) = (claims.author(), claims.user_key(), locale(locale_name)?);
         Ok(ApiCall { task, options: CallOptions { author, holder, locale, ..CallOptions::default() } })
     }
 
@@ -317,7 +317,7 @@ impl Problem {
     }
 
     /// Sets the JSON pointer to the invalid part of the request, such as `/values`, or `/3` for a list entry.
-    pub fn within(self, part: &str) -> Problem {
+    pub fn with_pointer(self, part: &str) -> Problem {
         Problem { pointer: Some(format!("{part}{}", self.pointer.as_deref().unwrap_or_default())), ..self }
     }
 }
@@ -331,19 +331,21 @@ impl From<CommandRejection> for Problem {
             }
             CommandRejection::Rich(error) => {
                 let problem = Problem::new(StatusCode::UNPROCESSABLE_ENTITY, refusal.code(), error);
-                return problem.within(&error.pointer()).within("/content");
+                return problem.with_pointer(&error.pointer()).with_pointer("/content");
             }
             CommandRejection::Edit(EditError::NoSheet) => {
-                return Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "no_sheet", refusal).within("/sheet");
+                return Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "no_sheet", refusal)
+                    .with_pointer("/sheet");
             }
             CommandRejection::Value { at, reason } => {
-                return Problem::from(*reason.clone()).within(&format!("/values/{}/{}", at.row, at.col));
+                return Problem::from(*reason.clone())
+                    .with_pointer(&format!("/values/{}/{}", at.row, at.col));
             }
             CommandRejection::Edit(EditError::TooLarge) => StatusCode::PAYLOAD_TOO_LARGE,
             _ => StatusCode::UNPROCESSABLE_ENTITY,
         };
         let problem = Problem::new(status, refusal.code(), &refusal);
-        if refusal == CommandRejection::Overflow { problem.within("/values") } else { problem }
+        if refusal == CommandRejection::Overflow { problem.with_pointer("/values") } else { problem }
     }
 }
 

@@ -34,7 +34,7 @@ use crate::store::history::versions::{Marker, RevertedEdits};
 /// # Errors
 ///
 /// Fails if the document or version does not exist, or cannot be loaded right now.
-pub async fn changes(
+pub async fn diff_versions(
     service: &Service,
     claims: &Claims,
     id: &DocumentId,
@@ -58,7 +58,7 @@ pub async fn changes(
     // Only text documents need deleted content reconstructed from the history. Spreadsheets read it from the
     // earlier version.
     let traced = match before.is_some() && options.kind == DocumentKind::Text {
-        true => with_deleted(service, &timeline, stretch.clone(), after.clone()).await?,
+        true => load_with_deleted_content(service, &timeline, stretch.clone(), after.clone()).await?,
         false => after.update.clone(),
     };
     let held = (turn, service.memory.reserve_copy(2 * after.weight).await?);
@@ -70,8 +70,8 @@ pub async fn changes(
             *authors.entry(author).or_insert(count)
         });
         let mut changes = Trace::read(&traced, &authorship, |trace| match options.kind {
-            DocumentKind::Text => Ok(Changes { runs: word_diff::runs(trace, 0), ..Changes::default() }),
-            DocumentKind::Sheet => sheet_changes::tables(trace, before.as_deref(), &after.update),
+            DocumentKind::Text => Ok(Changes { runs: word_diff::diff_runs(trace, 0), ..Changes::default() }),
+            DocumentKind::Sheet => sheet_changes::diff_workbooks(trace, before.as_deref(), &after.update),
         })
         .map_err(Problem::corrupt)??;
         changes.runs.retain(|run| before.is_some() || run.change != DiffKind::Removed);
@@ -101,7 +101,7 @@ pub async fn revert(
     let timeline = history(service)?.timeline(&meta).await?;
     let current = load::encode(&service.memory, meta.options(), content(&timeline, "current").await?).await?;
     let stretch = timeline.read_range(after, timeline.end).await?;
-    let traced = with_deleted(service, &timeline, stretch.clone(), current.clone()).await?;
+    let traced = load_with_deleted_content(service, &timeline, stretch.clone(), current.clone()).await?;
     let held = (turn, service.memory.reserve_copy(2 * current.weight).await?);
     let revert = move || {
         let (_held, client) = (held, rng::random_u64() % FIRST_RESERVED_CLIENT);
@@ -135,7 +135,7 @@ pub async fn revert(
 
 /// Returns the document at the end of a history range, including all content deleted during that range.
 /// `last` is the document's actual state at the end of the range.
-async fn with_deleted(
+async fn load_with_deleted_content(
     service: &Service,
     timeline: &Timeline<'_>,
     stretch: CatchUp,
@@ -153,7 +153,7 @@ async fn with_deleted(
         }
         document.encode_since(&StateVector::new()).map(Bytes::from).map_err(Problem::corrupt)
     };
-    service.memory.with_copy(weight, merge).await?
+    service.memory.with_copy_reservation(weight, merge).await?
 }
 
 /// Determines the authors of the edits after a log position. When reverting the author `reverted`, deletions
@@ -209,7 +209,7 @@ fn with_authors(mut changes: Changes, numbers: BTreeMap<Author, usize>) -> Chang
     }
     let name = |it: &Contributor| {
         Collaborator::new(it.author.name.as_deref().unwrap_or_default(), None)
-            .identified_by(it.author.id.as_deref(), it.author.link.as_deref())
+            .with_identity(it.author.id.as_deref(), it.author.link.as_deref())
     };
     let mut people: Vec<Collaborator> = changes.authors.iter().map(name).collect();
     assign_distinct_colors((0..).zip(&mut people).collect());

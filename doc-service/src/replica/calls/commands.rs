@@ -18,7 +18,7 @@ const TAGS: [&str; 2] = ["what", "do"];
 const FIELDS_MAX: usize = 16;
 
 /// Splits a request into its commands, each with its JSON pointer.
-pub(super) fn list(request: Value) -> Result<Vec<(String, Value)>, Problem> {
+pub(super) fn split_commands(request: Value) -> Result<Vec<(String, Value)>, Problem> {
     let (prefix, list) = match request {
         Value::Object(mut fields) if fields.len() == 1 => ("/commands", fields.remove("commands")),
         other => ("", Some(other)),
@@ -56,7 +56,7 @@ pub(super) fn read<T: Serialize + DeserializeOwned>(json: &Value) -> Result<T, P
 
 /// Rejects an unknown field, since it could be a misspelling of an important field such as `sheet`.
 pub(super) fn unknown_field(name: &str) -> Problem {
-    Problem::invalid(format!("unknown field `{name}`")).within(&pointer(name))
+    Problem::invalid(format!("unknown field `{name}`")).with_pointer(&pointer(name))
 }
 
 /// Finds the field whose removal changes the error.

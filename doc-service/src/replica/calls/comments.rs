@@ -17,7 +17,7 @@ use shared::names::DocumentId;
 
 use super::call::{ApiTask, Body, CallOptions, Idempotency, ReadOp, WriteOp};
 use super::{ApiCall, Problem, commands};
-use crate::auth::authorizer::role_in;
+use crate::auth::authorizer::role_for_listed_document;
 use crate::auth::{AccessRole, Claims};
 use crate::replica::Replicas;
 use crate::store::catalog::Meta;
@@ -83,14 +83,14 @@ impl CommentContext<'_> {
         let (service, id) = (self.replicas.service(), id.unwrap_or_else(random_id));
         let (meta, comments) =
             (service.info(self.id).await?, Comments::for_document(&service.client, self.id));
-        let digest = Sha1::digest(json!([self.claims.holder(), id, action]).to_string());
+        let digest = Sha1::digest(json!([self.claims.user_key(), id, action]).to_string());
         let (digest, thread) = (format!("{digest:x}"), action.thread().unwrap_or(&id).to_owned());
         let mentions = self.mentions(&meta, action.text().unwrap_or_default()).await?;
         let by =
             Commenter { author: self.author(name.as_deref()), role: self.role, time: now_ms(), mentions };
         // On a retry, the quoted text may no longer exist.
-        if !comments.is_done(&digest).await? {
-            self.find_anchor(&meta, &mut action).await?;
+        if !comments.was_executed(&digest).await? {
+            self.resolve_anchor(&meta, &mut action).await?;
             if let CommentAction::Accept { .. } = action {
                 let known = comments.threads().await?.remove(&thread);
                 action.apply(&id, known.clone(), &by)?;
@@ -107,7 +107,7 @@ impl CommentContext<'_> {
     }
 
     /// Turns `find` or `cell` into an anchor, and checks that it matches the document kind.
-    async fn find_anchor(self, meta: &Meta, action: &mut CommentAction) -> Result<(), Problem> {
+    async fn resolve_anchor(self, meta: &Meta, action: &mut CommentAction) -> Result<(), Problem> {
         let CommentAction::Add { find, cell, anchor, .. } = action else { return Ok(()) };
         match (find.take(), cell.take(), &*anchor, meta.kind) {
             (Some(place), None, None, DocumentKind::Text)
@@ -157,7 +157,8 @@ impl CommentContext<'_> {
         let team = self.replicas.service().auth.members.team().await?;
         let members = team.0.values().map(|it| &it.member).filter(|it| it.state != MemberState::Removed);
         let claims = members.map(|member| Claims::unrestricted().with_member(member));
-        let (readers, others): (Vec<_>, Vec<_>) = claims.partition(|it| role_in(it, meta).is_some());
+        let (readers, others): (Vec<_>, Vec<_>) =
+            claims.partition(|it| role_for_listed_document(it, meta).is_some());
         // Match all names, so `@Ana Souza` does not notify Ana when Ana Souza has no access.
         let everybody: Vec<Author> = readers.iter().chain(&others).map(Claims::author).collect();
         let may_read = |person: &Author| everybody[..readers.len()].contains(person);

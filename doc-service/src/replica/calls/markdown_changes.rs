@@ -18,11 +18,11 @@ pub(super) fn separate_lines(runs: &[DiffRun]) -> Vec<DiffRun> {
                 new_ended = text.ends_with('\n');
             }
             if old_ended && new_ended {
-                result.extend(separate(std::mem::take(&mut line)));
+                result.extend(split_line_diff(std::mem::take(&mut line)));
             }
         }
     }
-    result.extend(separate(line));
+    result.extend(split_line_diff(line));
     result.dedup_by(|next, last| {
         let continues = (next.change, next.author) == (last.change, last.author);
         if continues {
@@ -33,7 +33,7 @@ pub(super) fn separate_lines(runs: &[DiffRun]) -> Vec<DiffRun> {
     result
 }
 
-fn separate(line: Vec<DiffRun>) -> Vec<DiffRun> {
+fn split_line_diff(line: Vec<DiffRun>) -> Vec<DiffRun> {
     let first = |change: DiffKind| line.iter().find(|run| run.change == change);
     let (removed, added) = (first(DiffKind::Removed), first(DiffKind::Added));
     let Some(changed) = removed.or(added) else { return line };

@@ -40,7 +40,7 @@ pub(super) struct ReadMark {
 
 impl ReadMarks {
     pub(super) async fn read(client: &Client, id: &DocumentId) -> Result<ReadMarks, ClientError> {
-        Ok(ReadMarks::from_value(&client.call(Command::new("GET").key(id.seen_key())).await?))
+        Ok(ReadMarks::from_value(&client.call(Command::new("GET").key(id.last_read_key())).await?))
     }
 
     /// Stores a [`ReadMark`] in the cluster. Failures are only logged, so that reads still work while the
@@ -54,12 +54,12 @@ impl ReadMarks {
     }
 
     async fn store(client: &Client, id: &DocumentId, mark: ReadMark) -> Result<(), Problem> {
-        let (key, kept) = (id.seen_key(), KEPT.as_millis().to_string());
+        let (key, kept) = (id.last_read_key(), KEPT.as_millis().to_string());
         for _ in 0..TRIES {
             let get = Command::new("GET").key(&key);
             let (old, mark) = (client.call(get.clone()).await?, mark.clone());
             let add = move || {
-                (serde_json::to_vec(&ReadMarks::from_value(&old).with(mark)).unwrap_or_default(), old)
+                (serde_json::to_vec(&ReadMarks::from_value(&old).with_mark(mark)).unwrap_or_default(), old)
             };
             let (new, old) = task::spawn_blocking(add).await.map_err(Problem::corrupt)?;
             if old.as_bytes() == Some(&new) {
@@ -83,7 +83,7 @@ impl ReadMarks {
         value.as_bytes().and_then(|json| serde_json::from_slice(json).ok()).unwrap_or_default()
     }
 
-    fn with(mut self, ReadMark { read, written }: ReadMark) -> ReadMarks {
+    fn with_mark(mut self, ReadMark { read, written }: ReadMark) -> ReadMarks {
         let typed = self.text.as_ref().map(|before| SnapshotDiff::from_typing(before, &read, now_ms()));
         let (text, set) = written.map_or((read, None), |(text, change)| (text, Some(change)));
         typed

@@ -4,8 +4,8 @@
 use axum::http::StatusCode;
 use rustidocs_document::guard::EnginePanic;
 use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT, TextDocument, rich, text};
-use rustidocs_editor::limits::clamp_to_used;
-use rustidocs_editor::text::check_plain;
+use rustidocs_editor::limits::clamp_to_used_range;
+use rustidocs_editor::text::check_plain_text;
 use rustidocs_files::prose::Excerpt;
 use rustidocs_files::{Format, Losses};
 use rustidocs_runtime::task;
@@ -19,7 +19,7 @@ use shared::protocol::StateVector;
 use super::call::{Body, CallOptions, ReadOp, Rendering, check_revision};
 use super::read_marks::ReadMark;
 use super::schemas::RangeValues;
-use super::scratch::no_cells;
+use super::scratch::no_cells_error;
 use super::workbook::{name, resolve_range};
 use super::{CallResponse, Problem, anchors, excerpts};
 use crate::auth::Claims;
@@ -75,15 +75,18 @@ pub async fn download(
         && let Some(replica) = registry.get(id)
         && let Some(revision) = service.directory.revision(id).await
     {
-        let options =
-            CallOptions { holder: claims.holder(), if_match: Some(vec![revision]), ..CallOptions::default() };
+        let options = CallOptions {
+            holder: claims.user_key(),
+            if_match: Some(vec![revision]),
+            ..CallOptions::default()
+        };
         match from_replica(service, &replica, &options, ReadOp::Content(vec![format], sheet.clone())).await {
             Err(problem) if problem.status == StatusCode::PRECONDITION_FAILED => {}
             result => return Ok(result?.0.body),
         }
     }
     let permit = if format == Format::Text { &service.text_exports } else { &service.exports }
-        .acquire(claims.holder())
+        .acquire(claims.user_key())
         .await?;
     let exported = service.export(id, move |document| {
         // The thread stays busy even if the client has stopped waiting.
@@ -194,20 +197,20 @@ fn read_text(text: &TextDocument, read: ReadOp) -> Result<CapturedRead, Problem>
         ReadOp::Places(all) => json!(anchors::resolve_in_text(text, &all)),
         ReadOp::Content(formats, _) => {
             let body = export_text(text.document(), choose_format(DocumentKind::Text, &formats, None)?)?;
-            let mark = check_plain(text)
+            let mark = check_plain_text(text)
                 .is_ok()
                 .then(|| ReadMark { read: text.visible().to_string(), written: None });
             return Ok(CapturedRead::Done(body, mark));
         }
         ReadOp::Values(..) | ReadOp::Excerpt(_) | ReadOp::Charts(_) | ReadOp::Chart(..) => {
-            return Err(no_cells());
+            return Err(no_cells_error());
         }
     };
     Ok(CapturedRead::Done(Body::Json(json), None))
 }
 
 fn export_text(document: &Document, format: Format) -> Result<Body, Problem> {
-    let may_be_rich = document.non_text_blocks() > 0 && !matches!(format, Format::Text | Format::Raw);
+    let may_be_rich = document.non_text_block_count() > 0 && !matches!(format, Format::Text | Format::Raw);
     let rich = if may_be_rich { rich::read(document).map_err(Problem::corrupt)? } else { None };
     let exported = match (format, rich) {
         (Format::Html, Some(rich)) => rich.to_html(),
@@ -239,7 +242,7 @@ fn read_workbook(state: &WorkbookState, read: ReadOp) -> Result<Body, Problem> {
         ReadOp::Values(address, rendering) => range_values(state, &address, rendering)?,
         ReadOp::Excerpt(address) => {
             let ((sheet, range), values) = (resolve_range(workbook, &address)?, state.values()?);
-            let range = clamp_to_used(range, values.used_extent(sheet));
+            let range = clamp_to_used_range(range, values.used_extent(sheet));
             let (rows, is_cut) = excerpts::rows(sheet, &values, range);
             json!(Excerpt { range: name(sheet, range), rows, is_cut })
         }
@@ -266,8 +269,8 @@ fn export_workbook(state: &WorkbookState, format: Format, sheet: Option<&str>) -
 fn range_values(state: &WorkbookState, address: &str, rendering: Rendering) -> Result<Value, Problem> {
     let (workbook, values) = (&state.workbook, state.values()?);
     let (sheet, range) = resolve_range(workbook, address)?;
-    let range = clamp_to_used(range, values.used_extent(sheet));
-    if range.cells() > SHEET_CELLS_MAX {
+    let range = clamp_to_used_range(range, values.used_extent(sheet));
+    if range.cell_count() > SHEET_CELLS_MAX {
         return Err(Problem::too_large(format!("cannot read more than {SHEET_CELLS_MAX} cells at once")));
     }
     let mut bytes = 0;

@@ -39,7 +39,7 @@ pub(super) struct Receipts<'a> {
 impl<'a> Receipts<'a> {
     /// Creates the storage for a receipt. Idempotency keys are scoped to the token holder.
     pub(super) fn new(client: &'a Client, id: &DocumentId, holder: Option<&str>, key: &str) -> Receipts<'a> {
-        let [hash, order] = id.receipt_keys();
+        let [hash, order] = id.idempotency_keys();
         let field = Sha1::new().chain_update(Sha1::digest(holder.unwrap_or_default())).chain_update(key);
         Receipts { client, hash, order, field: field.finalize().to_vec() }
     }

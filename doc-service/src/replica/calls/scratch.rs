@@ -163,7 +163,7 @@ impl Scratch {
             (WriteOp::Rows(body), Scratch::Workbook(workbook)) => {
                 workbook.enter_values(&mut user, None, body, &mut pending)?
             }
-            (WriteOp::Values(..) | WriteOp::Rows(_), Scratch::Text(_)) => return Err(no_cells()),
+            (WriteOp::Values(..) | WriteOp::Rows(_), Scratch::Text(_)) => return Err(no_cells_error()),
         };
         Ok((answer, pending))
     }
@@ -194,6 +194,6 @@ impl PendingEdit {
     }
 }
 
-pub(super) fn no_cells() -> Problem {
+pub(super) fn no_cells_error() -> Problem {
     Problem::new(StatusCode::CONFLICT, "not_a_sheet", "text documents have no cells")
 }

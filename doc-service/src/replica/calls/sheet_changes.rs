@@ -25,7 +25,11 @@ type AxisPosition = (usize, bool, usize);
 
 /// Compares two workbook states. If there is no earlier state, every cell that has an author is reported as
 /// added.
-pub(super) fn tables(trace: &Trace<'_, '_>, before: Option<&[u8]>, after: &[u8]) -> Result<Changes, Problem> {
+pub(super) fn diff_workbooks(
+    trace: &Trace<'_, '_>,
+    before: Option<&[u8]>,
+    after: &[u8],
+) -> Result<Changes, Problem> {
     let old = before.map(Workbook::from_state).transpose().map_err(Problem::corrupt)?;
     let state = WorkbookState::from(Workbook::from_state(after).map_err(Problem::corrupt)?);
     let (values, new) = (state.values()?, &state.workbook);
@@ -56,8 +60,8 @@ impl SheetPair<'_> {
             }
         }
         let count = rows.len() + cols.len();
-        let cols = self.choose(Axis::Col, cols, CHANGES_COLUMNS_MAX);
-        let rows = self.choose(Axis::Row, rows, CHANGES_CELLS_MAX / cols.len().max(1));
+        let cols = self.select_lines(Axis::Col, cols, CHANGES_COLUMNS_MAX);
+        let rows = self.select_lines(Axis::Row, rows, CHANGES_CELLS_MAX / cols.len().max(1));
         let name = |(at, is_there, _): AxisPosition, name: fn(usize) -> String| {
             if is_there { name(at) } else { String::new() }
         };
@@ -81,7 +85,12 @@ impl SheetPair<'_> {
     }
 
     /// Returns up to `count` rows or columns in order, preferring changed ones.
-    fn choose(&self, axis: Axis, lines: BTreeMap<String, bool>, count: usize) -> Vec<(AxisPosition, String)> {
+    fn select_lines(
+        &self,
+        axis: Axis,
+        lines: BTreeMap<String, bool>,
+        count: usize,
+    ) -> Vec<(AxisPosition, String)> {
         let position = |of: Option<(&Workbook, &Sheet)>, id: &str| {
             let dimension = of?.1.dimension(axis);
             dimension.position(dimension.key_for_id(id)?)

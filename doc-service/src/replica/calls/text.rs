@@ -4,7 +4,7 @@ use rustidocs_document::history::restore::restore_update;
 use rustidocs_document::text::{self, normalize_newlines};
 use rustidocs_document::update::parser::Id;
 use rustidocs_document::{Document, DocumentOptions, READ_ONLY_CLIENT, TextDocument, UpdateValidationError};
-use rustidocs_editor::text::{apply_to_text, check_plain};
+use rustidocs_editor::text::{apply_to_text, check_plain_text};
 use rustidocs_runtime::rng;
 use rustidocs_runtime::time::now_ms;
 use serde_json::{Value, json};
@@ -42,13 +42,14 @@ impl ScratchText {
 
     pub(super) fn run(&mut self, request: Value, pending: &mut PendingEdit) -> Result<Value, Problem> {
         let mut results = Vec::new();
-        for (pointer, command) in commands::list(request)? {
-            results.push(self.command(&command, pending).map_err(|problem| problem.within(&pointer))?);
+        for (pointer, command) in commands::split_commands(request)? {
+            results
+                .push(self.run_command(&command, pending).map_err(|problem| problem.with_pointer(&pointer))?);
         }
         Ok(json!(CommandResults { results }))
     }
 
-    fn command(&mut self, json: &Value, pending: &mut PendingEdit) -> Result<CommandResult, Problem> {
+    fn run_command(&mut self, json: &Value, pending: &mut PendingEdit) -> Result<CommandResult, Problem> {
         pending.check_deadline()?;
         let command = commands::read(json)?;
         let outcome = apply_to_text(&mut self.document, command)?;
@@ -62,7 +63,7 @@ impl ScratchText {
         is_conditional: bool,
         pending: &mut PendingEdit,
     ) -> Result<(), Problem> {
-        check_plain(&self.document)?;
+        check_plain_text(&self.document)?;
         let written =
             std::str::from_utf8(bytes).map_err(|_| Problem::invalid("the text is not valid UTF-8"))?;
         let (current, now_ms) = (self.document.visible().to_string(), now_ms());
@@ -105,7 +106,7 @@ impl ScratchText {
             pending.add(vec![update.ok_or_else(|| Problem::corrupt("failed to edit the text"))?])?;
         }
         let document = self.document.document();
-        if !is_plain || document.non_text_blocks() + earlier.document().non_text_blocks() > 0 {
+        if !is_plain || document.non_text_block_count() + earlier.document().non_text_block_count() > 0 {
             let current = document.encode_since(&StateVector::new()).map_err(Problem::corrupt)?;
             let first = Id { client: rng::random_u64() % FIRST_RESERVED_CLIENT, clock: 0 };
             let update = restore_update(&current, state, first, is_plain.then_some(text::CONTENT))

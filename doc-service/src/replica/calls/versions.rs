@@ -36,7 +36,7 @@ pub fn history(service: &Service) -> Result<&HistoryStore, Problem> {
 /// # Errors
 ///
 /// Fails if the cluster does not save the version before the timeout.
-pub async fn mark(service: &Service, id: &DocumentId, marker: &Marker) -> Result<LogId, Problem> {
+pub async fn create_version(service: &Service, id: &DocumentId, marker: &Marker) -> Result<LogId, Problem> {
     let marker = serde_json::to_vec(marker).map_err(Problem::invalid)?;
     Ok(publish(&DocumentClient::new(&service.client, id), vec![NOTHING.to_vec()], marker.into()).await?)
 }
@@ -81,10 +81,10 @@ pub async fn create(
     content: EncodedDocument,
     position: LogId,
 ) -> Result<(), CatalogError> {
-    let (EncodedDocument { kind, update, weight }, weight_max) = (content, service.memory.load_max());
+    let (EncodedDocument { kind, update, weight }, weight_max) = (content, service.memory.load_limit());
     let whole = service
         .memory
-        .with_copy(weight, move || InitialContent::from_state(kind, update, weight_max))
+        .with_copy_reservation(weight, move || InitialContent::from_state(kind, update, weight_max))
         .await??;
     if service.catalog.find(&meta.id).await? == MetaLookup::Deleted {
         // Edits that were in flight when the document was deleted may have created a new log.

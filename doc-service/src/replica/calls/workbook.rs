@@ -71,7 +71,7 @@ impl ScratchWorkbook {
                 ("range".into(), json!(RangeRef::from(range))),
             ]);
         }
-        Ok(json!(self.command(user, commands::read(&fields.into())?, pending)?))
+        Ok(json!(self.run_command(user, commands::read(&fields.into())?, pending)?))
     }
 
     pub(super) fn run(
@@ -83,11 +83,11 @@ impl ScratchWorkbook {
         let mut results = Vec::new();
         // Undo only reverts commands from the same request.
         self.document.remove_author(user.id);
-        for (pointer, command) in commands::list(request)? {
+        for (pointer, command) in commands::split_commands(request)? {
             let result = pending
                 .check_deadline()
-                .and_then(|()| self.command(user, commands::read(&command)?, pending));
-            results.push(result.map_err(|problem| problem.within(&pointer))?);
+                .and_then(|()| self.run_command(user, commands::read(&command)?, pending));
+            results.push(result.map_err(|problem| problem.with_pointer(&pointer))?);
         }
         Ok(json!(CommandResults { results }))
     }
@@ -126,7 +126,7 @@ impl ScratchWorkbook {
         for operation in
             beside.into_iter().flatten().chain([Operation::SetValues { range, values, raw: false }])
         {
-            self.command(&mut user, operation.on(sheet), pending)?;
+            self.run_command(&mut user, operation.on_sheet(sheet), pending)?;
         }
         Ok(json!(ReplaceResult { not_kept: Some(losses) }))
     }
@@ -138,7 +138,7 @@ impl ScratchWorkbook {
         self.publish(edit, pending)
     }
 
-    fn command(
+    fn run_command(
         &mut self,
         user: &mut EditorUser,
         command: Command,
@@ -209,7 +209,7 @@ pub(super) fn resolve_range<'w>(
         .and_then(|(sheet, range)| Some((workbook.sheet(&sheet)?, range)));
     let end = Position { row: Axis::Row.count() - 1, col: Axis::Col.count() - 1 };
     let unquoted = address.strip_prefix('\'').and_then(|name| name.strip_suffix('\''));
-    let sheet = workbook.sheet_named(&unquoted.map_or(address.to_owned(), |name| name.replace("''", "'")));
+    let sheet = workbook.sheet_by_name(&unquoted.map_or(address.to_owned(), |name| name.replace("''", "'")));
     cells.or(sheet.map(|sheet| (sheet, CellRange::between(Position::default(), end)))).ok_or_else(|| {
         let message =
             format!("invalid range {address}: use A1:C9, Sheet2!B:B, a named range, or a sheet name");
@@ -229,7 +229,7 @@ fn read_file(format: Format, file: &[u8], user: &EditorUser) -> Result<(SheetDoc
     if file.starts_with(b"PK\x03\x04") != (format == Format::Xlsx) {
         return Err(Problem::invalid(format!("the request body is not valid {}", format.media_type())));
     }
-    let mut guessed = text::guess(file, &user.context.locale);
+    let mut guessed = text::guess_dialect(file, &user.context.locale);
     if user.context.locale != Default::default() {
         guessed.decimal = user.context.locale.decimal;
     }

@@ -113,7 +113,7 @@ impl ApiWriter {
                 return Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "key_reused", message));
             }
             Some(receipt) => {
-                self.complete(&receipt, author, receipts.as_ref()).await?;
+                self.republish_if_unsaved(&receipt, author, receipts.as_ref()).await?;
                 receipt
             }
             None => self.write(user, author, write, if_match, digest, receipts.as_ref()).await?,
@@ -156,7 +156,7 @@ impl ApiWriter {
             let (mut receipt, cursor) = self.with_scratch(edit).await?;
             if reason.is_some() && service.history.is_some() && receipt.revision != before {
                 let marker = Marker { version: reason, author: author.clone(), ..Marker::default() };
-                let position = versions::mark(&service, &id, &marker).await?;
+                let position = versions::create_version(&service, &id, &marker).await?;
                 if reason == Some(VersionReason::BeforeRestore) {
                     receipt.answer["undo"] = position.to_string().into();
                 }
@@ -190,7 +190,7 @@ impl ApiWriter {
     }
 
     /// Republishes an earlier request's edit, unless it is known to be saved.
-    async fn complete(
+    async fn republish_if_unsaved(
         &mut self,
         receipt: &Receipt,
         author: Author,
@@ -231,7 +231,7 @@ impl ApiWriter {
                 }
                 // If this fails, the replica receives the edit when it rejoins the room or reloads.
                 if let Some(replica) = self.registry.get(&self.id) {
-                    let _ = replica.include(receipt.update.clone(), author).await;
+                    let _ = replica.ensure_applied(receipt.update.clone(), author).await;
                 }
                 return Ok(());
             }
@@ -311,7 +311,7 @@ impl ApiWriter {
 /// the document open is only listed once.
 fn collaborator(author: &Author) -> Collaborator {
     Collaborator::new(author.name.as_deref().unwrap_or(NAMELESS), None)
-        .identified_by(author.id.as_deref(), None)
+        .with_identity(author.id.as_deref(), None)
 }
 
 #[cfg(test)]
@@ -321,7 +321,7 @@ mod tests {
     #[test]
     fn member_has_same_identity_in_api_and_browser() {
         let author = Author { id: Some("ana".into()), link: None, name: Some("Ana".into()) };
-        let browser = Collaborator::new("Ana", None).identified_by(Some("ana"), Some("laptop"));
+        let browser = Collaborator::new("Ana", None).with_identity(Some("ana"), Some("laptop"));
         assert_eq!(collaborator(&author).key(), browser.key());
     }
 }

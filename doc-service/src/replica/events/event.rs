@@ -68,6 +68,6 @@ pub(super) fn encode(id: String, author: Option<Author>, news: EventPayload) -> 
 }
 
 /// Returns the id of an encoded event. The id is always the first field and never contains escape sequences.
-pub fn id_of(json: &[u8]) -> Option<&[u8]> {
+pub fn event_id(json: &[u8]) -> Option<&[u8]> {
     json.strip_prefix(br#"{"id":""#)?.split(|byte| *byte == b'"').next()
 }

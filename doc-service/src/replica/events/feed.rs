@@ -67,7 +67,7 @@ impl Feed {
 
     /// Adds a subscriber. Its stream resumes after the event with id `after` if possible, and otherwise
     /// starts with the full content.
-    pub(crate) fn follow(&mut self, follower: Outbox, after: Option<&str>) -> Result<(), CloseReason> {
+    pub(crate) fn subscribe(&mut self, follower: Outbox, after: Option<&str>) -> Result<(), CloseReason> {
         self.used_at = Instant::now();
         self.followers.retain(|follower| !follower.is_closed());
         if self.followers.len() + self.joining.len() >= FEED_FOLLOWERS_MAX {
@@ -144,7 +144,9 @@ impl Feed {
         let (id, after) = (self.recent.next_id(), Arc::new(after));
         let before = std::mem::replace(&mut self.current, after.clone());
         Some(task::spawn_blocking(move || {
-            Ok(EncodedEvent::Change(after.since(&before, delta)?.map(|news| event::encode(id, author, news))))
+            Ok(EncodedEvent::Change(
+                after.diff_since(&before, delta)?.map(|news| event::encode(id, author, news)),
+            ))
         }))
     }
 
@@ -171,7 +173,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn events_include_their_author_unless_the_feed_is_lagging() {
         let (mut feed, follower) = (Feed::new(text("")), EventFollower(Outbox::new()));
-        feed.follow(follower.0.clone(), None).unwrap();
+        feed.subscribe(follower.0.clone(), None).unwrap();
         for (content, name) in [("a", "Ana"), ("ab", "Ben"), ("abc", "Ana")] {
             feed.push(
                 text(content),

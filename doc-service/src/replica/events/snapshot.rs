@@ -40,7 +40,7 @@ impl Snapshot {
 
     /// Returns the change since `earlier`, or `None` if the text and all values are the same. `exact` is the
     /// Yjs delta between the two, if known.
-    pub(super) fn since(
+    pub(super) fn diff_since(
         &self,
         earlier: &Snapshot,
         exact: Option<Vec<Delta>>,
@@ -50,7 +50,7 @@ impl Snapshot {
         match (earlier, self) {
             (Snapshot::Text { text: old, is_rich: was_rich }, Snapshot::Text { text, is_rich }) => {
                 let exact = exact.filter(|_| !was_rich && !is_rich);
-                let delta = exact.unwrap_or_else(|| delta::between(old, &text.to_string()));
+                let delta = exact.unwrap_or_else(|| delta::diff(old, &text.to_string()));
                 Ok((!delta.is_empty()).then_some(EventPayload::Change { delta: Some(delta), cells: None }))
             }
             (Snapshot::Workbook(old), Snapshot::Workbook(new)) if tabs(old) == tabs(new) => {

@@ -183,7 +183,7 @@ mod tests {
         let mut document = SheetDocument::new(7).unwrap();
         let at = |row, col| Position { row, col };
         let cells = [(at(0, 0), "Tea"), (at(0, 1), "3"), (at(1, 0), "Milk"), (at(1, 1), "4")];
-        document.type_all("s0", &cells).unwrap();
+        document.enter_inputs("s0", &cells).unwrap();
         let mut pictures = SentCharts::default();
         let update = |document: &SheetDocument, pictures: &mut SentCharts| {
             let sheet = document.workbook().sheet("s0").unwrap();
@@ -198,7 +198,7 @@ mod tests {
         document.apply_action("s0", &insert).unwrap();
         assert_eq!(update(&document, &mut pictures), Some(vec![(true, None)]));
         assert_eq!(update(&document, &mut pictures), Some(vec![(false, None)]));
-        document.type_into("s0", at(1, 1), "5").unwrap();
+        document.enter_input("s0", at(1, 1), "5").unwrap();
         assert_eq!(update(&document, &mut pictures), Some(vec![(true, None)]));
         document.clear("s0", CellRange::between(at(0, 1), at(1, 1))).unwrap();
         assert_eq!(update(&document, &mut pictures), Some(vec![(false, Some("no_numbers"))]));
@@ -214,7 +214,7 @@ mod tests {
     fn web_clients_share_rendered_chart_images() {
         let mut document = SheetDocument::new(7).unwrap();
         let at = |row, col| Position { row, col };
-        document.type_all("s0", &[(at(0, 0), "3"), (at(1, 0), "4")]).unwrap();
+        document.enter_inputs("s0", &[(at(0, 0), "3"), (at(1, 0), "4")]).unwrap();
         let insert = SheetAction::Chart(ChartAction::Insert(CellRange::between(at(0, 0), at(1, 0))));
         document.apply_action("s0", &insert).unwrap();
         let mut drawn = ChartCache::default();

@@ -109,7 +109,7 @@ impl BrowserViewport {
     }
 
     /// Maximum characters per cell. Lower for large viewports, to limit message size.
-    pub(super) fn chars_max(&self) -> usize {
+    pub(super) fn max_cell_chars(&self) -> usize {
         let (rows, cols) = (self.rows.len() + self.frozen.row, self.cols.len() + self.frozen.col);
         let is_large = rows * cols > SHEET_VIEW_CELLS_MAX / 4;
         if is_large { SHEET_SHOWN_CHARS_MAX / 5 } else { SHEET_SHOWN_CHARS_MAX }
@@ -133,7 +133,7 @@ impl BrowserViewport {
         let is_seen = |frozen: usize, shown: &Range<usize>, first: usize, last: usize| {
             first < frozen || first < shown.end && last >= shown.start
         };
-        let merges = sheet.merged().overlapping(around).filter(|range| {
+        let merges = sheet.merged_ranges().overlapping(around).filter(|range| {
             is_seen(frozen.row, rows, range.first_row, range.last_row)
                 && is_seen(frozen.col, cols, range.first_col, range.last_col)
         });
@@ -223,14 +223,14 @@ impl SheetClient {
     }
 
     /// Records that all edits up to this number are saved.
-    pub(super) fn saved_through(&mut self, edits: u64) {
+    pub(super) fn mark_saved_through(&mut self, edits: u64) {
         while let Some((_, action)) = self.unsaved.pop_front_if(|(edit, _)| *edit <= edits) {
             self.saved = self.saved.max(action);
         }
     }
 
     /// Number of the last saved action.
-    pub(super) fn saved(&self) -> u64 {
+    pub(super) fn last_saved_action(&self) -> u64 {
         self.saved
     }
 
@@ -268,12 +268,12 @@ mod tests {
         client.record_action(1, 2);
         client.record_action(2, 2);
         client.record_action(3, 5);
-        client.saved_through(1);
-        assert_eq!(client.saved(), 0);
-        client.saved_through(4);
-        assert_eq!((client.saved(), client.done), (2, 3));
-        client.saved_through(5);
-        assert_eq!(client.saved(), 3);
+        client.mark_saved_through(1);
+        assert_eq!(client.last_saved_action(), 0);
+        client.mark_saved_through(4);
+        assert_eq!((client.last_saved_action(), client.done), (2, 3));
+        client.mark_saved_through(5);
+        assert_eq!(client.last_saved_action(), 3);
     }
 
     #[test]

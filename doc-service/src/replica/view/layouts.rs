@@ -73,7 +73,7 @@ mod tests {
     #[test]
     fn formula_is_rebased_only_if_its_layout_is_still_cached() {
         let mut document = SheetDocument::new(7).unwrap();
-        document.type_into("s0", Position::default(), "1").unwrap();
+        document.enter_input("s0", Position::default(), "1").unwrap();
         let mut layouts = Layouts::default();
         let seen = layouts.current(document.workbook());
         for rows in 1..=SHEET_LAYOUTS_MAX {
@@ -81,7 +81,7 @@ mod tests {
             layouts.invalidate();
             let mut followed = |text: &str| {
                 let mut command =
-                    Operation::Type { at: Position::default().into(), text: text.into() }.on("s0");
+                    Operation::Type { at: Position::default().into(), text: text.into() }.on_sheet("s0");
                 layouts.rebase(&mut command, seen, document.workbook())?;
                 Ok(command.operation.formula().unwrap().clone())
             };

@@ -29,10 +29,10 @@ impl Search {
         let search = client.stale.search.take()?;
         let (matches, found) =
             search.run(workbook, values, client.user.selected.as_ref()).unwrap_or_default();
-        let Some(found) = found else { return Some([0, 0, matches.hidden()]) };
+        let Some(found) = found else { return Some([0, 0, matches.hidden_count()]) };
         client.switch_sheet(workbook.sheets().get(found.sheet)?.id());
         client.stale.select = Some([[found.at.row, found.at.col]; 2]);
-        Some([found.number, found.count, matches.hidden()])
+        Some([found.number, found.count, matches.hidden_count()])
     }
 
     fn run(

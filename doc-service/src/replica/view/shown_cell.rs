@@ -107,7 +107,8 @@ impl CellView {
             values.render(sheet, key).or_else(|| sheet.cell(key).map(|_| RenderedCell::default()))?;
         // Merged cells often hold a paragraph, so their character limit scales with the number of cells they
         // cover.
-        let cells = sheet.merged().expand_range(CellRange::cell(at)).cells().min(SHEET_SHOWN_MERGED_MAX);
+        let cells =
+            sheet.merged_ranges().expand_range(CellRange::cell(at)).cell_count().min(SHEET_SHOWN_MERGED_MAX);
         let decimal = matches!(rendered.number, Some(Number::Plain(_))).then_some(sheet.locale().decimal);
         let mut cell = CellView { decimal, ..CellView::from_rendered(rendered, at, chars_max * cells) };
         let typed = workbook.input_text(sheet, key);

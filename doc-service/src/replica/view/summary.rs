@@ -2,7 +2,7 @@
 
 use rustidocs_calc::Values;
 use rustidocs_calc::view::summary::SUMMED_CELLS_MAX;
-use rustidocs_editor::limits::clamp_to_used;
+use rustidocs_editor::limits::clamp_to_used_range;
 use rustidocs_editor::user::SelectedCells;
 use rustidocs_sheet::{Position, Sheet, Workbook, format};
 
@@ -44,14 +44,14 @@ impl Summarizer {
         let Some(range) = selected.positions(sheet).map(|selection| selection.range()) else {
             return Ok(None);
         };
-        if range.cells() < 2 {
+        if range.cell_count() < 2 {
             return Ok(None);
         }
-        let range = clamp_to_used(range, used(sheet));
-        if range.cells() > SUMMED_CELLS_MAX {
+        let range = clamp_to_used_range(range, used(sheet));
+        if range.cell_count() > SUMMED_CELLS_MAX {
             return Ok(Some(Summary::default()));
         }
-        self.cells_left = self.cells_left.checked_sub(range.cells()).ok_or(SummaryDeferred)?;
+        self.cells_left = self.cells_left.checked_sub(range.cell_count()).ok_or(SummaryDeferred)?;
         let show = |number| format::format_value(number, None, &workbook.input_context().locale);
         let summary = values.summary(sheet, range);
         Ok(Some(summary.map_or_else(Summary::default, |summary| Summary {
@@ -72,7 +72,7 @@ mod tests {
     fn summaries_of_large_selections_are_rate_limited() {
         let mut document = SheetDocument::new(7).unwrap();
         let at = |row, col| Position { row, col };
-        document.type_all("s0", &[(at(0, 0), "1.5"), (at(1, 0), "x"), (at(150_000, 0), "2.5")]).unwrap();
+        document.enter_inputs("s0", &[(at(0, 0), "1.5"), (at(1, 0), "x"), (at(150_000, 0), "2.5")]).unwrap();
         let workbook = document.workbook();
         let sheet = workbook.sheet("s0").unwrap();
         let key = |row| sheet.key_at(row, 0).unwrap();

@@ -122,9 +122,9 @@ impl FilterChoices {
 
 impl TableUpdate {
     /// Adds a sheet's frozen panes and filter.
-    pub fn describe(&mut self, sheet: &Sheet, values: &Values) {
+    pub fn add_panes_and_filter(&mut self, sheet: &Sheet, values: &Values) {
         let ids = |lines: &rustidocs_sheet::Dimension| {
-            (0..lines.frozen()).filter_map(|at| Some(lines.id(lines.at(at)?).into_owned())).collect()
+            (0..lines.frozen_count()).filter_map(|at| Some(lines.id(lines.at(at)?).into_owned())).collect()
         };
         self.frozen = Some([ids(sheet.rows()), ids(sheet.cols())]);
         let groups = |lines: &rustidocs_sheet::Dimension| {
@@ -136,7 +136,7 @@ impl TableUpdate {
             let (row, cols) = filter.bounds(sheet)?;
             let set = filter.conditions.keys().filter_map(|col| sheet.cols().position(*col)).collect();
             let rows = values.filter_body_rows(sheet, &filter);
-            let (all, shown) = (rows.len(), sheet.rows().unfiltered(rows).count());
+            let (all, shown) = (rows.len(), sheet.rows().unfiltered_positions(rows).count());
             Some(FilterView { row, cols: [*cols.start(), *cols.end()], set, shown, all, own })
         }));
     }

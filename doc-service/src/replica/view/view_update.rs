@@ -358,7 +358,7 @@ impl ActiveCellContent {
             at: [row, col],
             text: workbook.input_text(sheet, *active),
             note: sheet.note(*active).and_then(|note| note.get(&user.name)).map(|text| text.to_string()),
-            choices: values.dropdown(workbook, id, Position { row, col }).map(ValidationView::from_offer),
+            choices: values.dropdown(workbook, id, Position { row, col }).map(ValidationView::from_dropdown),
         })
     }
 }
@@ -377,7 +377,7 @@ impl ViewportData {
             let known = shown.clone().filter_map(|at| lines.at(at));
             known.map(|line| lines.id(line).into_owned()).collect()
         };
-        let cell = |at| CellView::from_cell(workbook, sheet, values, at, seen.chars_max());
+        let cell = |at| CellView::from_cell(workbook, sheet, values, at, seen.max_cell_chars());
         ViewportData {
             sheet: sheet.id().to_string(),
             row: seen.rows.start,
@@ -422,7 +422,7 @@ impl NumberFormatOption {
 
 impl ValidationView {
     /// Returns the options to display. Options that are too long are omitted rather than truncated.
-    pub fn from_offer(offer: DropdownList) -> ValidationView {
+    pub fn from_dropdown(offer: DropdownList) -> ValidationView {
         let DropdownList { words, strict, source } = offer;
         let words = words.into_iter().map(|word| [word.shown, word.typed]);
         let short = words.filter(|word| word.iter().all(|text| text.len() <= SHEET_SHOWN_CHARS_MAX));
@@ -432,7 +432,7 @@ impl ValidationView {
 
 impl CellNote {
     /// Returns the notes in a view.
-    pub(super) fn within(sheet: &Sheet, view: &super::client::BrowserViewport) -> Vec<CellNote> {
+    pub(super) fn in_viewport(sheet: &Sheet, view: &super::client::BrowserViewport) -> Vec<CellNote> {
         let range = CellRange {
             first_row: if view.frozen.row > 0 { 0 } else { view.rows.start },
             first_col: if view.frozen.col > 0 { 0 } else { view.cols.start },

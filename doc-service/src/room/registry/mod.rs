@@ -86,7 +86,7 @@ impl RoomRegistry {
     ///
     /// # Errors
     ///
-    /// [`CloseReason::Full`] if the room has too many clients, and the errors of [`Self::hold`].
+    /// [`CloseReason::Full`] if the room has too many clients, and the errors of [`Self::keep_open`].
     pub async fn join(
         self: &Arc<Self>,
         id: &DocumentId,
@@ -104,7 +104,7 @@ impl RoomRegistry {
     ///
     /// [`CloseReason`] if the room limit is reached, or the document does not open in time
     /// ([`CloseReason::ClusterAway`]).
-    pub async fn hold(self: &Arc<Self>, id: &DocumentId) -> Result<usize, CloseReason> {
+    pub async fn keep_open(self: &Arc<Self>, id: &DocumentId) -> Result<usize, CloseReason> {
         Ok(self.call(id, RoomMessage::Hold).await?.0)
     }
 
@@ -125,7 +125,7 @@ impl RoomRegistry {
 
     /// Returns the number of WebSocket clients connected to a document on this service, if the document is
     /// open. Also keeps the document open.
-    pub async fn clients(&self, id: &DocumentId) -> Option<usize> {
+    pub async fn client_count(&self, id: &DocumentId) -> Option<usize> {
         self.call_if_open(id, RoomMessage::Hold).await
     }
 

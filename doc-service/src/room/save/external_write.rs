@@ -16,7 +16,7 @@
 
 use bytes::Bytes;
 use rustidocs_catalog::notifications::ChangeTopic;
-use rustidocs_catalog::set_missing;
+use rustidocs_catalog::set_missing_fields;
 use rustidocs_document::text::normalize_newlines;
 use rustidocs_document::update::{Update, UpdateChunks, UpdateLimits};
 use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT, TextDocument};
@@ -68,7 +68,7 @@ pub async fn ingest(
     for _ in 0..TRIES {
         let (stored, _) = StoredKeys::read(client, id, Vec::new()).await?;
         let found = stored.metadata();
-        if found == MetaLookup::Deleted || !stored.is_foreign().await? {
+        if found == MetaLookup::Deleted || !stored.has_external_write().await? {
             return Ok(found);
         }
         let is_new = found == MetaLookup::Nothing;
@@ -80,7 +80,7 @@ pub async fn ingest(
             client
                 .transaction(
                     id.snapshot_key(),
-                    [rejection_commands(id, "the value is not a string"), set_missing(&meta)].concat(),
+                    [rejection_commands(id, "the value is not a string"), set_missing_fields(&meta)].concat(),
                 )
                 .await?;
         } else if try_ingest(client, memory, &meta, &stored).await? {
@@ -125,7 +125,7 @@ async fn try_ingest(
         overwritten: replies.first().and_then(Value::as_str).map(str::to_owned),
         changes: replies.get(1).map(changes::parse).unwrap_or_default(),
         is_edited,
-        weight_left: memory.document_max().saturating_sub(weight),
+        weight_left: memory.document_limit().saturating_sub(weight),
         now_ms: now_ms(),
     };
     let permit = memory.reserve_copy(weight + value.written.len() * MERGE_BYTES_PER_BYTE).await?;
@@ -156,7 +156,7 @@ async fn try_ingest(
             }
         }
     }
-    commands.extend(set_missing(meta));
+    commands.extend(set_missing_fields(meta));
     Ok(stored.replace(client, commands).await?)
 }
 
@@ -211,13 +211,13 @@ impl ForeignValue {
         let refused = |why, restored| RejectedValue { why, restored };
         let document = self.load(READ_ONLY_CLIENT).ok_or(refused(DAMAGED, None))?;
         if self.kind != DocumentKind::Text {
-            let restored = export::readable(&document).ok();
+            let restored = export::readable_snapshot(&document).ok();
             return Err(refused(
                 "a spreadsheet cannot be updated through this key: write to its cells instead",
                 restored,
             ));
         }
-        let current = export::readable(&document).map_err(|_| refused(DAMAGED, None))?;
+        let current = export::readable_snapshot(&document).map_err(|_| refused(DAMAGED, None))?;
         let overwritten = self.overwritten.as_deref().unwrap_or(&current);
         self.merge_text(document, &current, overwritten)
             .map_err(|why| refused(why, Some(overwritten.to_owned())))
@@ -270,7 +270,9 @@ impl ForeignValue {
     }
 
     fn load(&self, client: ClientId) -> Option<Document> {
-        load::merge_as(self.kind.into(), client, self.content.clone()).ok().map(|loaded| loaded.document)
+        load::merge_with_client_id(self.kind.into(), client, self.content.clone())
+            .ok()
+            .map(|loaded| loaded.document)
     }
 }
 

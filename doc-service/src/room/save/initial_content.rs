@@ -34,11 +34,11 @@ impl InitialContent {
         state: Bytes,
         weight_max: usize,
     ) -> Result<InitialContent, CatalogError> {
-        let Size { weight, .. } = Size::of_entry(&state);
+        let Size { weight, .. } = Size::from_entry(&state);
         if weight > weight_max {
             return Err(CatalogError::TooBig(weight));
         }
-        match export::readable_state(kind, &state) {
+        match export::readable_snapshot_from_state(kind, &state) {
             Err(ExportError::NotComputed) => Ok(InitialContent { state, readable: None }),
             readable => Ok(InitialContent { state, readable: Some(readable?) }),
         }

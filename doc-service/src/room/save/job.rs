@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use rustidocs_calc::has_formulas;
 use rustidocs_catalog::notifications::ChangeTopic;
-use rustidocs_catalog::set_missing;
+use rustidocs_catalog::set_missing_fields;
 use rustidocs_document::guard::EnginePanic;
 use rustidocs_document::update::Update;
 use rustidocs_document::users::Author;
@@ -215,7 +215,7 @@ impl SaveJob {
             MetaLookup::Document(meta) if meta.options() != self.options => return Ok(SaveOutcome::Created),
             _ => {}
         }
-        if stored.is_foreign().await? {
+        if stored.has_external_write().await? {
             external_write::ingest(&self.catalog, &self.memory, &self.id).await?;
             return Err(SaveAbort::Again);
         }
@@ -268,7 +268,7 @@ impl SaveJob {
             _ => (Meta { kind: self.options.kind, ..Meta::default_for(&self.id, now_ms()) }, true),
         };
         if is_new {
-            commands.extend(set_missing(&meta));
+            commands.extend(set_missing_fields(&meta));
         }
         let is_modified = is_new || self.is_modified || differs;
         if is_modified {
@@ -300,7 +300,7 @@ impl SaveJob {
     /// state would replace.
     async fn catch_up(&mut self, stored: &StoredKeys, with_state: bool) -> Result<TrimmedLog, SaveAbort> {
         let log = DocumentClient::new(&self.client, &self.id);
-        let covers = stored.covers().unwrap_or(LogId::START);
+        let covers = stored.state_position().unwrap_or(LogId::START);
         // Reread the entries to be trimmed. After a failover, new entries may have ids below the read
         // position.
         let mut content = match (with_state, covers == self.covers) {
@@ -328,7 +328,7 @@ impl SaveJob {
             self.request(|reply| SaveRequest::Merge(entries.to_vec(), reply)).await?;
         }
         self.position = content.position;
-        let (progress, entries) = (stored.history(), content.entries);
+        let (progress, entries) = (stored.history_end(), content.entries);
         let begins = with_state && self.history.is_some() && progress.is_none();
         let old_state = if begins { log.load_state().await?.map(|state| state.update) } else { None };
         Ok(TrimmedLog { from: covers, progress, old_state, entries, has_unlogged: false })
@@ -384,7 +384,7 @@ impl SaveJob {
         } else {
             None
         };
-        task::spawn_blocking(move || live.unwrap_or_else(|| captured.into()).readable()).await
+        task::spawn_blocking(move || live.unwrap_or_else(|| captured.into()).readable_snapshot()).await
     }
 
     async fn replica_state(&self) -> Option<WorkbookState> {
@@ -414,7 +414,7 @@ impl SaveJob {
                 Command::new("XTRIM").key(id.log_key()).arg("MINID").arg(covers.next().to_string()),
             ];
             commands.extend(waiting.iter().map(|update| log.log_command(update)));
-            let waiting: usize = waiting.iter().map(|update| Size::of_entry(update).weight).sum();
+            let waiting: usize = waiting.iter().map(|update| Size::from_entry(update).weight).sum();
             Some((commands, Size { bytes: update.len(), weight: weight.own.max(least_weight) + waiting }))
         });
         writing.await?.ok_or_else(|| {

@@ -42,7 +42,7 @@ pub struct Size {
 
 impl Size {
     /// Returns a log entry's size. Invalid entries are never applied, so their memory usage is zero.
-    pub fn of_entry(update: &[u8]) -> Size {
+    pub fn from_entry(update: &[u8]) -> Size {
         Size { bytes: update.len(), weight: Update::measure(update).map_or(0, |(weight, _)| weight.growth()) }
     }
 }
@@ -100,17 +100,17 @@ pub async fn measure(memory: &MemoryBudget, mut content: CatchUp) -> Result<Meas
         content.entries.retain(|entry| is_edit(&entry.update));
     }
     let bytes =
-        state_of(&content).len() + content.entries.iter().map(|entry| entry.update.len()).sum::<usize>();
+        state_bytes(&content).len() + content.entries.iter().map(|entry| entry.update.len()).sum::<usize>();
     let weighing = memory::run_or_offload(bytes, move || {
-        let (weight, known) = Update::measure(state_of(&content)).map_err(corruption_error)?;
+        let (weight, known) = Update::measure(state_bytes(&content)).map_err(corruption_error)?;
         let (state, mut log) =
-            (Size { bytes: state_of(&content).len(), weight: weight.own }, Size::default());
-        content.entries.iter().for_each(|entry| log += Size::of_entry(&entry.update));
+            (Size { bytes: state_bytes(&content).len(), weight: weight.own }, Size::default());
+        content.entries.iter().for_each(|entry| log += Size::from_entry(&entry.update));
         Ok::<_, CatalogError>(MeasuredContent { content, state, log, known })
     });
     let weighed = weighing.await??;
     // The log may contain duplicates, and a state is smaller than the entries it was built from.
-    if weighed.state.weight > memory.load_max() || weighed.log.weight > 2 * memory.load_max() {
+    if weighed.state.weight > memory.load_limit() || weighed.log.weight > 2 * memory.load_limit() {
         return Err(CatalogError::TooBig(weighed.weight()));
     }
     Ok(weighed)
@@ -132,16 +132,16 @@ pub struct LoadResult {
 ///
 /// [`CatalogError::Damaged`] if the state itself cannot be read.
 pub fn merge(options: impl Into<DocumentOptions>, content: CatchUp) -> Result<LoadResult, CatalogError> {
-    merge_as(options.into(), READ_ONLY_CLIENT, content)
+    merge_with_client_id(options.into(), READ_ONLY_CLIENT, content)
 }
 
 /// Like [`merge`], but uses the given client id for edits to the document.
-pub(super) fn merge_as(
+pub(super) fn merge_with_client_id(
     options: DocumentOptions,
     client: ClientId,
     content: CatchUp,
 ) -> Result<LoadResult, CatalogError> {
-    let state = state_of(&content);
+    let state = state_bytes(&content);
     let mut document =
         Document::load(options, client, state).and_then(with_first_sheet).map_err(corruption_error)?;
     let updates: Vec<&[u8]> = content.entries.iter().map(|entry| &entry.update[..]).collect();
@@ -166,7 +166,7 @@ fn with_first_sheet(mut document: Document) -> Result<Document, UpdateValidation
     Ok(document)
 }
 
-fn state_of(content: &CatchUp) -> &[u8] {
+fn state_bytes(content: &CatchUp) -> &[u8] {
     content.state.as_ref().map(|state| &state.update[..]).filter(|state| !state.is_empty()).unwrap_or(EMPTY)
 }
 
@@ -214,7 +214,7 @@ pub async fn encode(
     let encode = move || {
         merge(options, weighed.content)?.document.encode_since(&StateVector::new()).map_err(corruption_error)
     };
-    Ok(EncodedDocument { kind, update: memory.with_copy(weight, encode).await??.into(), weight })
+    Ok(EncodedDocument { kind, update: memory.with_copy_reservation(weight, encode).await??.into(), weight })
 }
 
 /// Removes log entries that would corrupt the document for every reader.

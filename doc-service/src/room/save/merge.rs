@@ -196,7 +196,7 @@ impl SimilaritySketch {
     fn from_text(text: &str, other_bytes: usize) -> SimilaritySketch {
         let length = (16 * (text.len() + other_bytes + 64)).next_power_of_two().min(COUNTERS_MAX);
         let mut sketch = SimilaritySketch { counters: vec![0; length], runs: 0 };
-        for counter in counters_of(text.bytes(), length) {
+        for counter in ngram_counter_indexes(text.bytes(), length) {
             sketch.counters[counter] += 1;
             sketch.runs += 1;
         }
@@ -206,7 +206,7 @@ impl SimilaritySketch {
     fn compare(&self, base: impl Iterator<Item = u8>) -> Similarity {
         let mut left = self.counters.clone();
         let mut likeness = Similarity { text: self.runs, base: 0, shared: 0 };
-        for counter in counters_of(base, left.len()) {
+        for counter in ngram_counter_indexes(base, left.len()) {
             likeness.base += 1;
             likeness.shared += usize::from(left[counter] > 0);
             left[counter] = left[counter].saturating_sub(1);
@@ -216,7 +216,7 @@ impl SimilaritySketch {
 }
 
 /// Returns each n-gram's counter index. `length` is a power of two.
-fn counters_of(text: impl Iterator<Item = u8>, length: usize) -> impl Iterator<Item = usize> {
+fn ngram_counter_indexes(text: impl Iterator<Item = u8>, length: usize) -> impl Iterator<Item = usize> {
     text.chain([0; 7]).scan(0_u64, move |run, byte| {
         *run = *run << 8 | u64::from(byte.to_ascii_lowercase());
         // Fibonacci hashing: the high bits of the product depend on all bytes.

@@ -66,20 +66,23 @@ impl StoredKeys {
     }
 
     /// Returns the last log entry that the state covers, if there is a state.
-    pub fn covers(&self) -> Option<LogId> {
+    pub fn state_position(&self) -> Option<LogId> {
         StoredState::decode_header(self.values[2].as_bytes()?).ok()
     }
 
     /// Returns the position at which the history ends, provided that the history extends up to the stored
     /// state.
-    pub fn history(&self) -> Option<HistoryProgress> {
-        HistoryProgress::read(self.values[0].field(PROGRESS_FIELD).and_then(Value::as_str), self.covers()?)
+    pub fn history_end(&self) -> Option<HistoryProgress> {
+        HistoryProgress::read(
+            self.values[0].field(PROGRESS_FIELD).and_then(Value::as_str),
+            self.state_position()?,
+        )
     }
 
     /// Returns the last log entry that the latest snapshot reflects.
     pub fn snapshot_position(&self) -> LogId {
         let noted = self.values[0].field(SHOWS_FIELD).and_then(|shows| shows.as_str()?.parse().ok());
-        noted.max(self.covers()).unwrap_or(LogId::START)
+        noted.max(self.state_position()).unwrap_or(LogId::START)
     }
 
     /// Returns true if another client wrote the readable key. A document without a digest may have been saved
@@ -88,12 +91,12 @@ impl StoredKeys {
     /// # Errors
     ///
     /// Fails if the comparison thread panics.
-    pub async fn is_foreign(&self) -> Result<bool, CatalogError> {
+    pub async fn has_external_write(&self) -> Result<bool, CatalogError> {
         match (self.readable(), self.values[0].field(DIGEST_FIELD)) {
             (Value::Null, _) => Ok(false),
             (Value::Error(_), _) => Ok(true),
             (readable, Some(digest)) => differs(readable.clone(), digest.clone()).await,
-            (_, None) => Ok(self.covers().is_none()),
+            (_, None) => Ok(self.state_position().is_none()),
         }
     }
 

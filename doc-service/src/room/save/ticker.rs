@@ -41,7 +41,7 @@ impl Ticker {
 
     /// Returns the time at which [`Ticker::start`] will start the next save, or `None` if a save is already
     /// running.
-    pub fn next_at(&self) -> Option<Instant> {
+    pub fn next_save_at(&self) -> Option<Instant> {
         self.due_at.filter(|_| self.started_at.is_none()).map(|due_at| due_at.max(self.not_before))
     }
 
@@ -52,7 +52,7 @@ impl Ticker {
 
     /// Starts a save if one is due, and returns whether it did. Later changes belong to the next save.
     pub fn start(&mut self, now: Instant) -> bool {
-        self.next_at().is_some_and(|at| now >= at) && self.start_now(now)
+        self.next_save_at().is_some_and(|at| now >= at) && self.start_now(now)
     }
 
     /// Starts a save immediately if there are unsaved changes, for example when the document closes. Returns

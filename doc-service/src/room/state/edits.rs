@@ -20,11 +20,11 @@ impl Room {
     /// received the edit from a more up-to-date room.
     ///
     /// If the reply contains no edit, the client is notified once all edits so far are saved.
-    pub(super) fn echo(&mut self, from: ParticipantId, update: &[u8], now: Instant) {
+    pub(super) fn discard_read_only_sync(&mut self, from: ParticipantId, update: &[u8], now: Instant) {
         let Some(reader) = self.participants.get_mut(from) else { return };
-        if echo::is_known(&self.document, update) {
+        if echo::is_already_applied(&self.document, update) {
             if reader.wants_saved {
-                self.in_flight.await_saved(from, StateVector::new(), reader.applied_edits(), now);
+                self.in_flight.register_save_waiter(from, StateVector::new(), reader.applied_edits(), now);
             }
         } else if !std::mem::replace(&mut reader.is_told, true) {
             let why = CloseReason::ReadOnly.to_string();
@@ -37,7 +37,7 @@ impl Room {
         let taken_edits = author.applied_edits();
         author.sent_edits += u64::from(edit.weight_behind == 0);
         let begun = self.participants.others_pending_weight(from);
-        if self.close_if_inadmissible(from, &edit, begun, now) {
+        if self.disconnect_if_rejected(from, &edit, begun, now) {
             return;
         }
         if let Some(author) = self.participants.get_mut(from) {
@@ -75,7 +75,7 @@ impl Room {
         let Some(author) = self.participants.get_mut(from) else { return };
         let taken_edits = author.applied_edits();
         // Several clients may resend the same edits, so other clients' pending bytes do not count here.
-        if self.close_if_inadmissible(from, &edit, 0, now) {
+        if self.disconnect_if_rejected(from, &edit, 0, now) {
             return;
         }
         match self.document.accept_with_delta(&edit.update) {
@@ -112,7 +112,7 @@ impl Room {
             return;
         }
         author.gap = Some(ClockGap { edits_before: taken_edits, untaken: untaken.clone(), asked_at: now });
-        self.participants.send(from, &[self.step_1()]);
+        self.participants.send(from, &[self.sync_step_1()]);
         self.awaits_client = true;
         out.read_log = true;
     }
@@ -146,7 +146,7 @@ impl Room {
         self.metrics.edits_received_total.inc();
         self.in_flight.publish(update.clone(), now);
         if let Some(author) = self.participants.get_mut(from).filter(|author| author.wants_saved) {
-            self.in_flight.await_saved(from, saves, author.applied_edits(), now);
+            self.in_flight.register_save_waiter(from, saves, author.applied_edits(), now);
         }
         let author =
             self.participants.get_mut(from).filter(|_| update != NOTHING).map(|it| it.authorship.encoded());
@@ -161,7 +161,7 @@ impl Room {
     /// Disconnects the client and returns true if its edit cannot be applied. This happens if the document
     /// would be too large, including the `begun` bytes that other clients' partially sent edits will still
     /// add, or if the document is already corrupt.
-    fn close_if_inadmissible(
+    fn disconnect_if_rejected(
         &mut self,
         from: ParticipantId,
         edit: &ValidatedEdit,
@@ -175,7 +175,7 @@ impl Room {
         } else {
             match self.size.admit(growth, inserts.is_empty(), now) {
                 // A client with no new edits can stay connected even if the document is full.
-                Err(reason) if !echo::is_known(&self.document, &edit.update) => reason,
+                Err(reason) if !echo::is_already_applied(&self.document, &edit.update) => reason,
                 _ => return false,
             }
         };

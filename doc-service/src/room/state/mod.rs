@@ -27,7 +27,7 @@ use rustidocs_document::{
 use rustidocs_runtime::client::document::LogEntry;
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::{ROOM_CLIENTS_MAX, STATELESS_BYTES_MAX};
-use shared::protocol::message::{split_author, with_author};
+use shared::protocol::message::{encode_with_author, split_author};
 use shared::protocol::state_vector::ClientId;
 use shared::protocol::{Message, StateVector};
 
@@ -174,7 +174,7 @@ impl Room {
             return Err(CloseReason::Full("clients connected to this document"));
         }
         let id = self.participants.join(outbox, wants_saved);
-        self.participants.send(id, &[self.step_1()]);
+        self.participants.send(id, &[self.sync_step_1()]);
         if !self.presence.is_empty() {
             self.participants.send(id, &[encode_message(&Message::Awareness(&self.presence.encode_all()))]);
         }
@@ -184,7 +184,7 @@ impl Room {
     /// Removes a client and the Yjs clients it announced.
     pub fn leave(&mut self, id: ParticipantId, now: Instant, out: &mut Effects) {
         if self.participants.leave(id).is_some() {
-            out.presence.extend(self.presence.leave(id, self.ms(now)));
+            out.presence.extend(self.presence.leave(id, self.elapsed_ms(now)));
         }
     }
 
@@ -197,9 +197,9 @@ impl Room {
         match request {
             RoomRequest::Edit(edit) => self.edit(from, edit, now, out),
             RoomRequest::Offline(edit) => self.apply_offline_edits(from, edit, now, out),
-            RoomRequest::Resync => self.participants.send(from, &[self.step_1()]),
+            RoomRequest::Resync => self.participants.send(from, &[self.sync_step_1()]),
             RoomRequest::Stateless(stateless) => out.stateless.push(stateless),
-            RoomRequest::SpeakForMany => self.presence.allow_many(from),
+            RoomRequest::SpeakForMany => self.presence.allow_multiple_clients(from),
             RoomRequest::Author(author) => {
                 if let Some(participant) = self.participants.get_mut(from) {
                     participant.authorship = Authorship::new(*author);
@@ -228,7 +228,7 @@ impl Room {
                 Ok(update) => self.participants.send(from, &[encode_message(&Message::SyncStep2(&update))]),
                 Err(_) => out.broken = true,
             },
-            RoomQuery::Echo(update) => self.echo(from, &update, now),
+            RoomQuery::Echo(update) => self.discard_read_only_sync(from, &update, now),
             RoomQuery::WhoIsHere => {
                 let everybody = self.presence.encode_all();
                 self.participants.send(from, &[encode_message(&Message::Awareness(&everybody))]);
@@ -245,7 +245,9 @@ impl Room {
             match Message::decode(payload) {
                 Ok(Message::Update(update)) => match self.on_channel_update(payload, update, now, out) {
                     Relay::Unchanged => relay.push(payload.clone()),
-                    Relay::Instead(other) => relay.push(with_author(&other, split_author(payload).1).into()),
+                    Relay::Instead(other) => {
+                        relay.push(encode_with_author(&other, split_author(payload).1).into())
+                    }
                     Relay::Nothing => {}
                 },
                 Ok(Message::SyncStep2(update)) => match self.on_channel_update(payload, update, now, out) {
@@ -253,10 +255,12 @@ impl Room {
                     Relay::Instead(instead) => relay.push(encode_message(&Message::Update(&instead))),
                     Relay::Nothing => {}
                 },
-                Ok(Message::Awareness(update)) => match self.presence.apply_remote(update, self.ms(now)) {
-                    Ok(clients) => changed_clients.extend(clients),
-                    Err(_) => _ = self.metrics.bad_messages_total.inc(),
-                },
+                Ok(Message::Awareness(update)) => {
+                    match self.presence.apply_remote(update, self.elapsed_ms(now)) {
+                        Ok(clients) => changed_clients.extend(clients),
+                        Err(_) => _ = self.metrics.bad_messages_total.inc(),
+                    }
+                }
                 Ok(Message::Stateless { payload: text, .. }) if text.len() <= STATELESS_BYTES_MAX => {
                     stateless.push(payload.clone());
                 }
@@ -287,12 +291,12 @@ impl Room {
             self.unlogged.record_logged(update);
             if self.in_flight.mark_seen(update, now).is_some() {
                 // Stop waiting for this edit's echo. If the echo still arrives, it is treated as stale.
-                relay.push(with_author(update, author).into());
+                relay.push(encode_with_author(update, author).into());
                 continue;
             }
             match self.document.apply_with_delta(update) {
                 Ok((_, Some(news))) => {
-                    relay.push(with_author(&news, author).into());
+                    relay.push(encode_with_author(&news, author).into());
                     self.record_applied(&news);
                 }
                 Ok((_, None)) => {}
@@ -304,7 +308,7 @@ impl Room {
     }
 
     /// Merges a state saved by another service. Any new edits that it contains were missed on the channel.
-    pub fn read_state(&mut self, state: &[u8], out: &mut Effects) {
+    pub fn merge_saved_state(&mut self, state: &[u8], out: &mut Effects) {
         self.unlogged.clear();
         match self.document.merge_snapshot(state) {
             Ok(Some(news)) => {
@@ -337,14 +341,14 @@ impl Room {
 
     /// Removes unresponsive clients, stops waiting for lost edits, and re-requests missing ones.
     pub fn tick(&mut self, now: Instant, out: &mut Effects) {
-        let ms = self.ms(now);
+        let ms = self.elapsed_ms(now);
         self.presence.remove_outdated(ms);
         let lost = self.in_flight.take_lost(now);
         self.participants.send_all(
             &lost.iter().map(|update| encode_message(&Message::Update(update))).collect::<Vec<_>>(),
         );
         for id in self.participants.take_due_gap_retries(now) {
-            self.participants.send(id, &[self.step_1()]);
+            self.participants.send(id, &[self.sync_step_1()]);
         }
         for (id, Claim { by, update }) in self.participants.take_unresponsive(now) {
             // The client may be alive but busy with a large document on a slow connection, so it stays
@@ -356,7 +360,7 @@ impl Room {
     }
 
     /// Returns the maximum delay until the next [`Room::tick`], or `None` if no timeout is pending.
-    pub fn tick_within(&self) -> Option<Duration> {
+    pub fn max_tick_delay(&self) -> Option<Duration> {
         if self.awaits_client || self.overflowed {
             return Some(TICK);
         }
@@ -378,14 +382,14 @@ impl Room {
 
     /// Replaces the document with a reloaded one, and syncs with clients in both directions.
     pub fn replace(&mut self, document: Document, out: &mut Effects) {
-        let relayed = self.in_flight.relayed(&self.document.state_vector());
+        let relayed = self.in_flight.relayed_state_vector(&self.document.state_vector());
         match document.encode_since(&relayed) {
             Ok(news) => {
                 self.document = document;
                 self.overflowed = false;
                 self.unlogged.clear();
                 self.in_flight.clear_unseen();
-                self.participants.send_all(&[encode_message(&Message::Update(&news)), self.step_1()]);
+                self.participants.send_all(&[encode_message(&Message::Update(&news)), self.sync_step_1()]);
             }
             Err(_) => out.broken = true,
         }
@@ -398,7 +402,7 @@ impl Room {
 
     /// Returns true if the document is missing edits from the state and log. The flag is cleared when the
     /// document is replaced.
-    pub fn is_overflowed(&self) -> bool {
+    pub fn has_overflowed(&self) -> bool {
         self.overflowed
     }
 
@@ -438,7 +442,7 @@ impl Room {
         }
         let AwarenessOutcome { publish, answer, check_alive } = self.presence.announce(from, &update);
         if let Some((own, participant)) = publish.as_ref().zip(self.participants.get_mut(from))
-            && !self.presence.can_announce_many(from)
+            && !self.presence.allows_multiple_clients(from)
         {
             participant.authorship.update_from_awareness(own);
         }
@@ -468,7 +472,7 @@ impl Room {
         // Clients either already have the document's edits or will receive them when they are echoed. If an
         // update repeats known edits, possibly with different content, relay only its new part. Otherwise,
         // clients could diverge from the document when two different edits share an id.
-        let may_repeat = self.may_repeat(update);
+        let may_repeat = self.may_contain_duplicates(update);
         let applied = if may_repeat || self.document.pending_updates().next().is_some() {
             self.document.apply_with_delta(update)
         } else {
@@ -510,7 +514,7 @@ impl Room {
 
     /// Returns true if an update may repeat earlier changes: it either contains edits that were already
     /// applied, or consists only of deletions.
-    fn may_repeat(&self, update: &[u8]) -> bool {
+    fn may_contain_duplicates(&self, update: &[u8]) -> bool {
         let is_known = |range: &ClockRange| range.start < self.document.clock(range.client);
         validate(update).is_ok_and(|facts| facts.clocks.is_empty() || facts.clocks.iter().any(is_known))
     }
@@ -523,16 +527,16 @@ impl Room {
 
     /// Records an applied update that must be saved.
     fn record_applied(&mut self, update: &[u8]) {
-        self.size.add(Size::of_entry(update));
+        self.size.add(Size::from_entry(update));
         self.changed = true;
     }
 
-    fn step_1(&self) -> Bytes {
+    fn sync_step_1(&self) -> Bytes {
         let known = self.stored.as_ref().map(|stored| stored.known.encode());
         encode_message(&Message::SyncStep1(&known.unwrap_or_else(|| self.document.state_vector().encode())))
     }
 
-    fn ms(&self, now: Instant) -> u64 {
+    fn elapsed_ms(&self, now: Instant) -> u64 {
         u64::try_from(now.saturating_duration_since(self.opened_at).as_millis()).unwrap_or(u64::MAX)
     }
 }

@@ -61,7 +61,7 @@ fn type_text(doc: &Doc, letters: &str) -> ValidatedEdit {
     ValidatedEdit { update: update.into(), saves, weight_behind: 0 }
 }
 
-fn on_channel(update: &[u8]) -> Bytes {
+fn channel_message(update: &[u8]) -> Bytes {
     encode_message(&Message::Update(update))
 }
 
@@ -79,7 +79,7 @@ async fn edit_is_relayed_after_it_is_echoed() {
     assert_eq!(out, Effects { publish: vec![without_author(&edit.update)], ..Effects::default() });
     assert_eq!(text::plain_text(room.document()).unwrap(), "hello");
     assert!(room.take_changed() && !room.take_changed());
-    let heard = on_channel(&edit.update);
+    let heard = channel_message(&edit.update);
     room.on_channel_messages(std::slice::from_ref(&heard), now, &mut Effects::default());
     assert_eq!(messages(&ana).await.unwrap(), std::slice::from_ref(&heard), "seen by its author too");
     assert_eq!(messages(&ben).await.unwrap(), [heard]);
@@ -233,12 +233,12 @@ async fn missed_edits_are_relayed_once_after_reading_the_log() {
     messages(&outbox).await.unwrap();
     let doc = Doc::with_client_id(1);
     let (heard, missed) = (type_text(&doc, "heard "), type_text(&doc, "missed"));
-    room.on_channel_messages(&[on_channel(&heard.update)], now, &mut Effects::default());
+    room.on_channel_messages(&[channel_message(&heard.update)], now, &mut Effects::default());
     messages(&outbox).await.unwrap();
     for _ in 0..2 {
         room.read(&log(&[heard.update.clone(), missed.update.clone()]), now, &mut Effects::default());
     }
-    assert_eq!(messages(&outbox).await.unwrap(), [on_channel(&missed.update)]);
+    assert_eq!(messages(&outbox).await.unwrap(), [channel_message(&missed.update)]);
 }
 
 #[tokio::test]
@@ -254,13 +254,16 @@ async fn lost_local_edit_is_relayed_after_reading_the_log_or_timing_out() {
         room.request(author, RoomRequest::Edit(edit.clone()), now, &mut Effects::default());
     }
     room.read(&log(std::slice::from_ref(&first.update)), now, &mut Effects::default());
-    assert_eq!(messages(&ben).await.unwrap(), [on_channel(&first.update)]);
+    assert_eq!(messages(&ben).await.unwrap(), [channel_message(&first.update)]);
     room.tick(now + Duration::from_secs(29), &mut Effects::default());
     room.tick(now + Duration::from_secs(30), &mut Effects::default());
-    assert_eq!(messages(&ben).await.unwrap(), [on_channel(&second.update)]);
+    assert_eq!(messages(&ben).await.unwrap(), [channel_message(&second.update)]);
     // If the echoes arrive late, no client receives the edits twice.
-    let late =
-        [on_channel(&first.update), on_channel(&second.update), on_channel(&type_text(&doc, "!").update)];
+    let late = [
+        channel_message(&first.update),
+        channel_message(&second.update),
+        channel_message(&type_text(&doc, "!").update),
+    ];
     room.on_channel_messages(&late, now, &mut Effects::default());
     assert_eq!(messages(&ben).await.unwrap(), late[2..]);
 }
@@ -280,7 +283,11 @@ async fn clients_converge_despite_edit_id_collision() {
     let mut twin = type_text(&liar, "lies").update.to_vec();
     let more = type_text(&liar, " and more").update;
     twin = yrs::merge_updates_v1([&twin[..], &more[..]]).unwrap();
-    room.on_channel_messages(&[on_channel(&twin), on_channel(&honest.update)], now, &mut Effects::default());
+    room.on_channel_messages(
+        &[channel_message(&twin), channel_message(&honest.update)],
+        now,
+        &mut Effects::default(),
+    );
     for message in messages(&ben).await.unwrap() {
         let Ok(Message::Update(update)) = Message::decode(&message) else { panic!("{message:?}") };
         peer.apply(update).unwrap();
@@ -300,7 +307,7 @@ async fn reload_delivers_edits_not_yet_relayed() {
     for edit in [&heard, &on_its_way] {
         room.request(author, RoomRequest::Edit(edit.clone()), now, &mut Effects::default());
     }
-    room.on_channel_messages(&[on_channel(&heard.update)], now, &mut Effects::default());
+    room.on_channel_messages(&[channel_message(&heard.update)], now, &mut Effects::default());
     messages(&ben).await.unwrap();
     let mut anew = Document::new(DocumentKind::Text, READ_ONLY_CLIENT);
     anew.apply_all(&[&heard.update, &on_its_way.update]);
@@ -309,7 +316,7 @@ async fn reload_delivers_edits_not_yet_relayed() {
     let Ok(Message::Update(update)) = Message::decode(&news[0]) else { panic!("{news:?}") };
     assert_eq!(update, &on_its_way.update[..], "and not what it heard");
     room.on_channel_messages(
-        &[on_channel(&on_its_way.update), on_channel(&type_text(&doc, "!").update)],
+        &[channel_message(&on_its_way.update), channel_message(&type_text(&doc, "!").update)],
         now,
         &mut Effects::default(),
     );
@@ -323,7 +330,7 @@ async fn edit_with_missing_dependency_triggers_log_read() {
     type_text(&doc, "lost ");
     let second = type_text(&doc, "second");
     let mut out = Effects::default();
-    room.on_channel_messages(&[on_channel(&second.update)], now, &mut out);
+    room.on_channel_messages(&[channel_message(&second.update)], now, &mut out);
     assert!(out.read_log);
 }
 
@@ -333,9 +340,9 @@ async fn next_save_detects_edit_missing_from_the_log() {
     let (ben, mut out) = (Doc::with_client_id(2), Effects::default());
     let [read_first, logged, unlogged] = ["a", "b", "c"].map(|letter| type_text(&ben, letter).update);
     room.read(&log(std::slice::from_ref(&read_first)), now, &mut out);
-    room.on_channel_messages(&[on_channel(&read_first), on_channel(&logged)], now, &mut out);
+    room.on_channel_messages(&[channel_message(&read_first), channel_message(&logged)], now, &mut out);
     room.unlogged().begin_save();
-    room.on_channel_messages(&[on_channel(&unlogged)], now, &mut out);
+    room.on_channel_messages(&[channel_message(&unlogged)], now, &mut out);
     room.read(&log(&[logged]), now, &mut out);
     assert!(!room.unlogged().has_missing(), "the last one came after the log was read");
     room.unlogged().begin_save();
@@ -353,7 +360,7 @@ async fn unloaded_room_serves_the_stored_state() {
     let expected =
         [encode_message(&Message::SyncStep1(&saves.encode())), encode_message(&Message::SyncStep2(&update))];
     assert_eq!(messages(&ana).await.unwrap(), expected);
-    assert_eq!((room.encode(), room.tick_within()), (Ok(update), None));
+    assert_eq!((room.encode(), room.max_tick_delay()), (Ok(update), None));
 }
 
 #[tokio::test]
@@ -373,7 +380,11 @@ async fn client_that_sends_an_invalid_edit_is_disconnected() {
     let author = room.join(mallory.clone(), false).unwrap();
     room.join(ana.clone(), false).unwrap();
     let doc = Doc::with_client_id(1);
-    room.on_channel_messages(&[on_channel(&type_text(&doc, "abc").update)], now, &mut Effects::default());
+    room.on_channel_messages(
+        &[channel_message(&type_text(&doc, "abc").update)],
+        now,
+        &mut Effects::default(),
+    );
     messages(&ana).await.unwrap();
     // Clients 3 and 4 insert after the last character and before the first, which is impossible.
     let misfit = |client: u8| Bytes::copy_from_slice(&[1, 1, client, 0, 0xC4, 1, 2, 1, 0, 1, b'x', 0]);
@@ -382,9 +393,9 @@ async fn client_that_sends_an_invalid_edit_is_disconnected() {
     room.request(author, RoomRequest::Edit(edit), now, &mut out);
     assert!(matches!(messages(&mallory).await, Err(CloseReason::Refused(_))));
     assert_eq!(out, Effects::default(), "nothing is published");
-    room.on_channel_messages(&[on_channel(&misfit(4))], now, &mut Effects::default());
+    room.on_channel_messages(&[channel_message(&misfit(4))], now, &mut Effects::default());
     let relayed = messages(&ana).await.unwrap();
-    assert!(relayed.len() == 1 && relayed[0] != on_channel(&misfit(4)), "{relayed:?}");
+    assert!(relayed.len() == 1 && relayed[0] != channel_message(&misfit(4)), "{relayed:?}");
     // The replacement covers the same clock, so that peers agree.
     let mut peer = Document::new(DocumentKind::Text, 9);
     let Ok(Message::Update(sound)) = Message::decode(&relayed[0]) else { panic!("{relayed:?}") };
@@ -493,8 +504,8 @@ async fn missing_dependencies_are_requested_until_all_arrive() {
     room.request(author, RoomRequest::Offline(answer), now, &mut out);
     assert_eq!(text::plain_text(room.document()).unwrap(), "never sent second");
     let [Publication { update: published, .. }] = &out.publish[..] else { panic!("{out:?}") };
-    room.on_channel_messages(&[on_channel(published)], now, &mut Effects::default());
-    assert_eq!(messages(&ben).await.unwrap(), [on_channel(published)]);
+    room.on_channel_messages(&[channel_message(published)], now, &mut Effects::default());
+    assert_eq!(messages(&ben).await.unwrap(), [channel_message(published)]);
     room.tick(now + Duration::from_secs(9), &mut Effects::default());
     messages(&outbox).await.unwrap();
     outbox.push(&["end".into()]);
@@ -539,16 +550,16 @@ async fn pending_edit_is_not_relayed_until_applied() {
     let mut peer = Document::new(DocumentKind::Text, 9);
     let late = [type_text(&ben, "late "), type_text(&cleo, "late ")];
     for early in [type_text(&ben, "early "), type_text(&cleo, "early ")] {
-        room.on_channel_messages(&[on_channel(&early.update)], now, &mut Effects::default());
+        room.on_channel_messages(&[channel_message(&early.update)], now, &mut Effects::default());
     }
     outbox.push(&["end".into()]);
     assert_eq!(messages(&outbox).await.unwrap(), ["end"]);
     // The missing edits arrive, one on the channel and one from a client.
     let mut out = Effects::default();
-    room.on_channel_messages(&[on_channel(&late[0].update)], now, &mut out);
+    room.on_channel_messages(&[channel_message(&late[0].update)], now, &mut out);
     room.request(author, RoomRequest::Edit(late[1].clone()), now, &mut out);
     let [Publication { update: published, .. }] = &out.publish[..] else { panic!("{out:?}") };
-    room.on_channel_messages(&[on_channel(published)], now, &mut out);
+    room.on_channel_messages(&[channel_message(published)], now, &mut out);
     for message in messages(&outbox).await.unwrap() {
         let Ok(Message::Update(update)) = Message::decode(&message) else { panic!("{message:?}") };
         assert_eq!(peer.apply(update), Ok(ApplyOutcome::New));
@@ -566,11 +577,11 @@ async fn too_many_pending_updates_force_a_reload() {
         type_text(&doc, "lost ");
         let waits: Vec<Bytes> = (0..PENDING_UPDATES_MAX).map(|_| type_text(&doc, "x").update).collect();
         room.read(&log(&waits), now, &mut Effects::default());
-        assert!(!room.is_overflowed());
+        assert!(!room.has_overflowed());
         match (is_heard, type_text(&doc, "more").update) {
-            (true, more) => room.on_channel_messages(&[on_channel(&more)], now, &mut Effects::default()),
+            (true, more) => room.on_channel_messages(&[channel_message(&more)], now, &mut Effects::default()),
             (false, more) => room.read(&log(&[more]), now, &mut Effects::default()),
         }
-        assert_eq!((room.is_overflowed(), room.tick_within()), (true, Some(TICK)));
+        assert_eq!((room.has_overflowed(), room.max_tick_delay()), (true, Some(TICK)));
     }
 }

@@ -104,7 +104,7 @@ impl Outbox {
     }
 
     /// Returns the number of bytes received from the client.
-    pub fn received(&self) -> u64 {
+    pub fn bytes_received(&self) -> u64 {
         self.shared.received.load(Ordering::Relaxed)
     }
 

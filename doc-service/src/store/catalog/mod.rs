@@ -106,7 +106,7 @@ impl Catalog {
     /// # Errors
     ///
     /// Fails if the cluster request fails.
-    pub async fn adopt(&self, id: &DocumentId) -> Result<(), CatalogError> {
+    pub async fn ensure_metadata(&self, id: &DocumentId) -> Result<(), CatalogError> {
         let meta = Meta::default_for(id, now_ms());
         if self.documents.create(&meta, Vec::new()).await? {
             self.webhooks.notify_created(&meta).await;

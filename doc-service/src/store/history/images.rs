@@ -40,7 +40,7 @@ impl HistoryStore {
     ///
     /// Fails if the store is unavailable or the object is corrupt.
     pub async fn image(&self, meta: &Meta, name: &str) -> Result<Option<Bytes>, CatalogError> {
-        match DocumentImage::media_type_of(name) {
+        match DocumentImage::media_type_for_name(name) {
             Some(_) => self.store.get(&object_name(meta, name)).await,
             None => Ok(None),
         }

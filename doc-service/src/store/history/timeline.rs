@@ -48,10 +48,10 @@ impl HistoryStore {
         if from < position {
             recent.insert(HistoryPart::Edits { from, to: position }, part::encode(&entries));
         }
-        self.timeline_of(history_dir(meta.id.as_str(), meta.created), recent, position).await
+        self.build_timeline(history_dir(meta.id.as_str(), meta.created), recent, position).await
     }
 
-    pub(super) async fn timeline_of(
+    pub(super) async fn build_timeline(
         &self,
         folder: String,
         recent: HistoryParts,
@@ -75,9 +75,9 @@ impl Timeline<'_> {
     ///
     /// Fails if the store is unavailable or a part is corrupt or missing.
     pub async fn content(&self, at: LogId) -> Result<Option<CatchUp>, CatalogError> {
-        let Some(start) = self.start_for(at) else {
+        let Some(start) = self.replay_start_for(at) else {
             return if self.edits().any(|(from, to)| from < at && at <= to) {
-                Err(missing())
+                Err(missing_history_error())
             } else {
                 Ok(None)
             };
@@ -94,15 +94,19 @@ impl Timeline<'_> {
     ///
     /// Fails if the store is unavailable or a part is corrupt or missing.
     pub async fn read_range(&self, since: LogId, until: LogId) -> Result<CatchUp, CatalogError> {
-        let first =
-            self.starts().into_iter().chain(self.edits().map(|(from, _)| from)).min().unwrap_or(LogId::START);
+        let first = self
+            .segment_starts()
+            .into_iter()
+            .chain(self.edits().map(|(from, _)| from))
+            .min()
+            .unwrap_or(LogId::START);
         let start =
-            self.start_for(since.min(until)).or_else(|| self.states().filter(|at| *at <= since).max());
+            self.replay_start_for(since.min(until)).or_else(|| self.states().filter(|at| *at <= since).max());
         self.replay(start.filter(|start| *start >= first).unwrap_or(first), until).await
     }
 
     /// Returns the state at which replay should start in order to reach the given position.
-    fn start_for(&self, at: LogId) -> Option<LogId> {
+    fn replay_start_for(&self, at: LogId) -> Option<LogId> {
         let starts: BTreeSet<LogId> =
             self.states().chain([LogId::START]).filter(|start| *start <= at).collect();
         let (settled, recent): (Vec<_>, Vec<_>) =
@@ -121,7 +125,11 @@ impl Timeline<'_> {
     /// Returns the document with all of its edits, including edits that exist only in the latest state.
     pub(super) async fn last_content(&self) -> Result<CatchUp, CatalogError> {
         let start = self.states().filter(|start| *start <= self.end).max().unwrap_or(LogId::START);
-        if self.is_contiguous(start, self.end) { self.replay(start, self.end).await } else { Err(missing()) }
+        if self.is_contiguous(start, self.end) {
+            self.replay(start, self.end).await
+        } else {
+            Err(missing_history_error())
+        }
     }
 
     async fn replay(&self, start: LogId, at: LogId) -> Result<CatchUp, CatalogError> {
@@ -155,7 +163,7 @@ impl Timeline<'_> {
 
     /// Returns the positions of states that have no preceding edits. These occur at the start of the history
     /// and after each gap.
-    pub(super) fn starts(&self) -> Vec<LogId> {
+    pub(super) fn segment_starts(&self) -> Vec<LogId> {
         self.states().filter(|at| !self.edits().any(|(from, to)| from < *at && *at <= to)).collect()
     }
 
@@ -177,11 +185,16 @@ impl Timeline<'_> {
     async fn read(&self, part: HistoryPart) -> Result<Bytes, CatalogError> {
         match self.recent.get(&part) {
             Some(bytes) => Ok(bytes.clone()),
-            None => self.history.store.get(&format!("{}/{part}", self.folder)).await?.ok_or_else(missing),
+            None => self
+                .history
+                .store
+                .get(&format!("{}/{part}", self.folder))
+                .await?
+                .ok_or_else(missing_history_error),
         }
     }
 }
 
-fn missing() -> CatalogError {
+fn missing_history_error() -> CatalogError {
     CatalogError::Damaged("a history segment is missing from the object store".to_owned())
 }

@@ -80,7 +80,7 @@ impl HistoryStore {
         while let Some(name) = names.pop().filter(|_| found.len() < TRASH_LISTED_MAX) {
             if name.ends_with(&end)
                 && let Some(trashed) = self.read_trash_entry(&name).await?.filter(&is_wanted)
-                && !self.is_alive(&trashed).await?
+                && !self.exists_in_cluster(&trashed).await?
             {
                 found.push(trashed);
             }
@@ -96,7 +96,7 @@ impl HistoryStore {
     pub async fn last_content(&self, trashed: &TrashedDocument) -> Result<CatchUp, CatalogError> {
         let end = trashed.version.parse().map_err(corruption_error)?;
         let timeline =
-            self.timeline_of(history_dir(&trashed.id, trashed.created), HistoryParts::new(), end).await?;
+            self.build_timeline(history_dir(&trashed.id, trashed.created), HistoryParts::new(), end).await?;
         timeline.last_content().await
     }
 
@@ -107,7 +107,7 @@ impl HistoryStore {
     /// Fails if the cluster or the store is unavailable. In that case, the document is still listed in the
     /// trash.
     pub async fn remove_from_trash(&self, trashed: &TrashedDocument) -> Result<(), CatalogError> {
-        if !self.is_alive(trashed).await? {
+        if !self.exists_in_cluster(trashed).await? {
             self.schedule_erase().await?;
             let folder = history_dir(&trashed.id, trashed.created);
             for name in self.store.list(&folder).await? {
@@ -155,7 +155,7 @@ impl HistoryStore {
 
     /// Returns true if the trashed document exists in the cluster, because it was restored or its deletion
     /// failed.
-    async fn is_alive(&self, trashed: &TrashedDocument) -> Result<bool, CatalogError> {
+    async fn exists_in_cluster(&self, trashed: &TrashedDocument) -> Result<bool, CatalogError> {
         let found = Catalog::new(self.client.clone()).find(&restored_meta(trashed, 0)?.id).await?;
         Ok(matches!(found, MetaLookup::Document(meta) if meta.created == trashed.created))
     }
@@ -178,7 +178,7 @@ mod tests {
     #[tokio::test]
     async fn history_of_deleted_documents_is_purged_after_thirty_days() {
         let temporary = TestDir::new("trash");
-        let node = TestNode::redis(temporary.path(), &[]);
+        let node = TestNode::start_redis(temporary.path(), &[]);
         let client = Client::connect_url(&node.url()).await.unwrap();
         let store = Store::open(&StoreAddress::Folder(temporary.path().join("objects"))).unwrap();
         let (history, catalog) = (HistoryStore::new(client.clone(), store), Catalog::new(client.clone()));

@@ -106,7 +106,7 @@ impl Timeline<'_> {
         now_ms: u64,
     ) -> Result<Vec<Version>, CatalogError> {
         let is_wanted = |position: LogId| before.is_none_or(|before| position < before);
-        let (mut steps, starts, kind) = (BTreeMap::new(), self.starts(), meta.kind);
+        let (mut steps, starts, kind) = (BTreeMap::new(), self.segment_starts(), meta.kind);
         let mut parts = self.edits().rev().filter(|(from, _)| is_wanted(*from)).peekable();
         // Each round reads twice as much as the last one.
         for count in (0..usize::BITS).map(|round| 1 << round) {
@@ -148,7 +148,9 @@ impl EntrySummary {
             Impact::Marker(version?, label)
         } else if match kind {
             DocumentKind::Text => deleted >= LARGE_LETTERS,
-            DocumentKind::Sheet => removes_many_cells(&update) || update.blocks.iter().any(hides_or_sorts),
+            DocumentKind::Sheet => {
+                removes_many_cells(&update) || update.blocks.iter().any(has_deletion_or_sort)
+            }
         } {
             Impact::Large { only_deletes: update.blocks.is_empty(), goes_on: bytes.len() >= PIECE_BYTES / 2 }
         } else {
@@ -163,7 +165,7 @@ impl EntrySummary {
 
 /// Returns true if a block marks a sheet, row or column as deleted, or sorts rows. These are not Yjs
 /// deletions.
-fn hides_or_sorts(block: &UpdateBlock<'_>) -> bool {
+fn has_deletion_or_sort(block: &UpdateBlock<'_>) -> bool {
     matches!(block.kind, BlockKind::Item { key: Some(key), .. } if key == "d" || key.ends_with("/d") || key.ends_with(SORT))
 }
 
@@ -203,7 +205,7 @@ fn select<'s>(steps: impl Iterator<Item = &'s EntrySummary>, now_ms: u64) -> Vec
         };
         if matches!(step.impact, Impact::Large { .. }) && !goes_on {
             found.close(VersionReason::BeforeDeletion);
-        } else if !goes_on && found.last.is_some_and(|last| is_later(last.ms, step.id.ms)) {
+        } else if !goes_on && found.last.is_some_and(|last| starts_new_version(last.ms, step.id.ms)) {
             found.close(VersionReason::Time);
         }
         found.record_edit(step);
@@ -212,11 +214,11 @@ fn select<'s>(steps: impl Iterator<Item = &'s EntrySummary>, now_ms: u64) -> Vec
     if found.last.is_some_and(|last| now_ms.saturating_sub(last.ms) >= PAUSE_MS) {
         found.close(VersionReason::Time);
     }
-    thin_old_versions(found.versions, now_ms)
+    prune_old_versions(found.versions, now_ms)
 }
 
 /// Prunes old unnamed versions, keeping only the last one of each day (UTC).
-fn thin_old_versions(versions: Vec<Version>, now_ms: u64) -> Vec<Version> {
+fn prune_old_versions(versions: Vec<Version>, now_ms: u64) -> Vec<Version> {
     let mut kept: Vec<Version> = Vec::new();
     for mut version in versions {
         let day = version.time / DAY_MS;
@@ -236,7 +238,7 @@ fn thin_old_versions(versions: Vec<Version>, now_ms: u64) -> Vec<Version> {
     kept
 }
 
-fn is_later(last_ms: u64, ms: u64) -> bool {
+fn starts_new_version(last_ms: u64, ms: u64) -> bool {
     ms - last_ms >= PAUSE_MS || ms / PERIOD_MS != last_ms / PERIOD_MS
 }
 
@@ -330,7 +332,7 @@ mod tests {
             (DAY_MS, VersionReason::Time),
             (DAY_MS + 1, VersionReason::Time),
         ];
-        let kept = thin_old_versions(all.map(version).into(), (VERSIONS_THINNED_DAYS + 1) * DAY_MS);
+        let kept = prune_old_versions(all.map(version).into(), (VERSIONS_THINNED_DAYS + 1) * DAY_MS);
         assert_eq!(Vec::from_iter(kept.iter().map(|it| it.time)), [2, 4, DAY_MS, DAY_MS + 1]);
     }
 
@@ -343,14 +345,14 @@ mod tests {
         });
         let column = CellRange::between(at(0, 0), at(3, 0));
         let edits = [
-            sheet.type_all(FIRST_SHEET, &typed.collect::<Vec<_>>()),
+            sheet.enter_inputs(FIRST_SHEET, &typed.collect::<Vec<_>>()),
             sheet.sort_rows(FIRST_SHEET, column, &[3, 2, 1, 0]),
             sheet.sort_rows(FIRST_SHEET, column, &[3, 2, 1, 0]),
-            sheet.type_into(FIRST_SHEET, at(0, 0), "one cell"),
+            sheet.enter_input(FIRST_SHEET, at(0, 0), "one cell"),
             sheet.delete_dimension(FIRST_SHEET, Axis::Row, 0, 1),
-            sheet.type_into(FIRST_SHEET, at(0, 0), "replaced"),
+            sheet.enter_input(FIRST_SHEET, at(0, 0), "replaced"),
             sheet.clear(FIRST_SHEET, CellRange::between(at(0, 0), at(1, 0))),
-            sheet.type_all(FIRST_SHEET, &[0, 1, 2].map(|row| (at(row, 1), "new"))),
+            sheet.enter_inputs(FIRST_SHEET, &[0, 1, 2].map(|row| (at(row, 1), "new"))),
             sheet.clear(FIRST_SHEET, CellRange::between(at(0, 1), at(2, 1))),
         ];
         let entries = edits

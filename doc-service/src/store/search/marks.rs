@@ -55,7 +55,7 @@ impl DocumentMark {
     }
 
     fn key(self, claims: &Claims) -> String {
-        let who = Sha1::digest(claims.holder().unwrap_or_default());
+        let who = Sha1::digest(claims.user_key().unwrap_or_default());
         format!("docs:{}:{who:x}", if self == DocumentMark::Star { "stars" } else { "recent" })
     }
 }

@@ -30,7 +30,7 @@ use shared::names::DocumentId;
 use tokio::sync::Mutex;
 
 use crate::auth::Claims;
-use crate::auth::authorizer::role_in;
+use crate::auth::authorizer::role_for_listed_document;
 use crate::auth::claims::TokenScope;
 use crate::store::catalog::{CatalogError, Meta, Search};
 use crate::store::comments;
@@ -104,7 +104,7 @@ impl DocumentFinder {
                 let mut ids = match (wanted.view, claims.author().id) {
                     (DocumentListView::Starred, _) => stars.clone(),
                     (DocumentListView::Comments, Some(person)) => {
-                        comments::waiting_for(&self.client, &person).await?
+                        comments::documents_needing_attention(&self.client, &person).await?
                     }
                     (DocumentListView::Comments, None) => Vec::new(),
                     _ => DocumentMark::Opened.list(&self.client, claims).await?,
@@ -124,7 +124,7 @@ impl DocumentFinder {
             let some;
             (some, rest) = rest.split_at(missing.min(DOCUMENTS_LISTED_MAX).min(rest.len()));
             for meta in catalog.find_existing(some).await? {
-                match role_in(claims, &meta).filter(|_| wanted.matches(claims, &meta)) {
+                match role_for_listed_document(claims, &meta).filter(|_| wanted.matches(claims, &meta)) {
                     Some(_) if skipped < wanted.offset => skipped += 1,
                     Some(role) => listed.push(DocumentSummary {
                         role,
@@ -176,8 +176,9 @@ impl DocumentFinder {
         let search = Search::new(query);
         let found =
             known.iter().filter(|it| in_content.contains(&it.number) || search.matches_normalized(&it.title));
-        let found =
-            found.filter(|it| role_in(claims, &it.meta).is_some() && wanted.matches(claims, &it.meta));
+        let found = found.filter(|it| {
+            role_for_listed_document(claims, &it.meta).is_some() && wanted.matches(claims, &it.meta)
+        });
         Ok(found.map(|it| it.meta.id.clone()).collect())
     }
 

@@ -22,7 +22,7 @@ const POLL_EVERY: Duration = Duration::from_secs(1);
 pub(super) async fn run(client: Client, webhook: Webhook) -> Infallible {
     let queue = DeliveryQueue::new(&client, &webhook.id);
     loop {
-        let due = queue.take(now_ms()).await.unwrap_or_else(|error| {
+        let due = queue.claim_due(now_ms()).await.unwrap_or_else(|error| {
             tracing::debug!(%error, webhook = webhook.id, "failed to read a webhook queue");
             Vec::new()
         });

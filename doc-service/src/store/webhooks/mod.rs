@@ -250,7 +250,7 @@ impl Webhooks {
         // The next request to this service sees the new list.
         self.load().await;
         self.reload();
-        announce::webhooks(&self.client).await;
+        announce::webhooks_changed(&self.client).await;
     }
 
     async fn read(&self) -> Result<Vec<Webhook>, ClientError> {

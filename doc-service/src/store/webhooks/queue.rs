@@ -121,7 +121,7 @@ impl<'a> DeliveryQueue<'a> {
     }
 
     /// Claims due messages for one attempt each. They stay queued in case this service crashes.
-    pub(super) async fn take(&self, now_ms: u64) -> Result<Vec<Message>, ClientError> {
+    pub(super) async fn claim_due(&self, now_ms: u64) -> Result<Vec<Message>, ClientError> {
         let due = Command::new("ZRANGEBYSCORE").key(&self.key).arg("-inf").arg(now_ms.to_string());
         let due =
             self.client.call(due.arg("LIMIT").int(0).int(WEBHOOK_REQUESTS_MAX as i64).idempotent()).await?;
@@ -233,29 +233,29 @@ mod tests {
     #[tokio::test]
     async fn webhooks_are_debounced_and_retried() {
         let folder = TestDir::new("webhooks");
-        let node = TestNode::redis(folder.path(), &[]);
+        let node = TestNode::start_redis(folder.path(), &[]);
         let client = Client::connect_url(&node.url()).await.unwrap();
         let queue = DeliveryQueue::new(&client, "one");
         for now_ms in (0..DEBOUNCE_MS_MAX).step_by(3_000) {
             queue.add(EventType::Changed, subject("notes"), now_ms).await.unwrap();
-            assert_eq!(queue.take(now_ms + 2_999).await.unwrap(), [], "somebody still types");
+            assert_eq!(queue.claim_due(now_ms + 2_999).await.unwrap(), [], "somebody still types");
         }
-        let [mut message] = queue.take(DEBOUNCE_MS_MAX).await.unwrap().try_into().unwrap();
+        let [mut message] = queue.claim_due(DEBOUNCE_MS_MAX).await.unwrap().try_into().unwrap();
         let (first, mut now_ms) = (message.clone(), DEBOUNCE_MS_MAX);
         for pause_s in PAUSES_S {
             assert!(!queue.record_attempt(message, Err("503".into()), now_ms).await.unwrap());
             now_ms += pause_s * 1_000;
-            assert_eq!(queue.take(now_ms - 1).await.unwrap(), []);
-            [message] = queue.take(now_ms).await.unwrap().try_into().unwrap();
+            assert_eq!(queue.claim_due(now_ms - 1).await.unwrap(), []);
+            [message] = queue.claim_due(now_ms).await.unwrap().try_into().unwrap();
             assert_eq!((&message.id, &message.body), (&first.id, &first.body));
         }
         assert!(queue.record_attempt(message, Err("503".into()), now_ms).await.unwrap(), "it is given up");
 
         queue.add(EventType::Changed, subject("gone"), 0).await.unwrap();
         queue.add(EventType::Deleted, subject("gone"), 1).await.unwrap();
-        let [deleted] = queue.take(DEBOUNCE_MS_MAX).await.unwrap().try_into().unwrap();
+        let [deleted] = queue.claim_due(DEBOUNCE_MS_MAX).await.unwrap().try_into().unwrap();
         // The service crashes during its attempt.
-        let [again] = queue.take(2 * DEBOUNCE_MS_MAX).await.unwrap().try_into().unwrap();
+        let [again] = queue.claim_due(2 * DEBOUNCE_MS_MAX).await.unwrap().try_into().unwrap();
         assert!(again.id == deleted.id && again.body.contains("document.deleted"), "{again:?}");
         queue.record_attempt(again, Ok(()), 0).await.unwrap();
         assert_eq!(queue.status().await.unwrap().0, 0);

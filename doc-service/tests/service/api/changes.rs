@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::{WebSocketStream, client_async};
 
-use crate::support::fixture::service_on;
-use crate::support::team::{TestUser, stage};
+use crate::support::fixture::start_service_on;
+use crate::support::team::{TestUser, start_fixture};
 use crate::support::tokens::write_keys;
 
 /// The timeout for these tests. It is shorter than the service's periodic notification interval.
@@ -40,9 +40,11 @@ impl Watcher {
 
 #[tokio::test]
 async fn changes_reach_watchers_on_another_instance() {
-    let (stage, admin) = stage(&[]);
-    let other =
-        service_on(&stage.cluster, &write_keys(stage.cluster.dir().path()).each_ref().map(String::as_str));
+    let (stage, admin) = start_fixture(&[]);
+    let other = start_service_on(
+        &stage.cluster,
+        &write_keys(stage.cluster.dir().path()).each_ref().map(String::as_str),
+    );
     for (query, request, body) in [
         ("", "POST /documents", json!({ "kind": "sheet", "id": "shop" })),
         ("document=shop", "PATCH /documents/shop", json!({ "title": "Shop" })),
@@ -62,7 +64,7 @@ async fn changes_reach_watchers_on_another_instance() {
 
 #[tokio::test]
 async fn guests_can_watch_only_the_shared_document() {
-    let (stage, admin) = stage(&[]);
+    let (stage, admin) = start_fixture(&[]);
     let [shared, private] = ["Shared", "Private"].map(|title| admin.create_text(title, "text"));
     let guest = admin.create_link(&shared, json!({ "role": "read" }));
     for topic in ["document", "content"] {

@@ -3,8 +3,8 @@
 use rustidocs_runtime::testing::BlockingConnection;
 use serde_json::{Value, json};
 
-use crate::support::fixture::{ServiceFixture, service_on};
-use crate::support::resp::wait_snapshot;
+use crate::support::fixture::{ServiceFixture, start_service_on};
+use crate::support::resp::wait_for_snapshot;
 use crate::support::ws::{Ws, append_text, new_doc};
 
 /// Publishes a request on one node and returns the reply that arrives on another.
@@ -30,11 +30,11 @@ async fn resp_only_client_manages_documents_on_redis() {
 
 #[tokio::test]
 async fn resp_only_client_manages_documents_on_rustidocs_nodes() {
-    resp_only_client_manages_documents(ServiceFixture::ours()).await;
+    resp_only_client_manages_documents(ServiceFixture::rustidocs()).await;
 }
 
 async fn resp_only_client_manages_documents(stage: ServiceFixture) {
-    let (mut publisher, mut listener) = (stage.cluster.node(1).wire(), stage.cluster.node(2).wire());
+    let (mut publisher, mut listener) = (stage.cluster.node(1).connect(), stage.cluster.node(2).connect());
     listener.call(&["SUBSCRIBE", "answers"]);
     let mut ask = |request: Value| send_request(&mut publisher, &mut listener, &request);
     let created = ask(
@@ -55,7 +55,7 @@ async fn resp_only_client_manages_documents(stage: ServiceFixture) {
         "plan",
         &message,
     );
-    wait_snapshot(&stage.cluster, "plan", "by RESP only");
+    wait_for_snapshot(&stage.cluster, "plan", "by RESP only");
 
     let renamed =
         ask(json!({ "id": "4", "op": "rename", "document": "plan", "title": "Plans", "reply": "answers" }));
@@ -77,9 +77,9 @@ async fn resp_only_client_manages_documents(stage: ServiceFixture) {
 
 #[test]
 fn only_one_service_instance_replies_to_a_request() {
-    let stage = ServiceFixture::ours();
-    let _second = service_on(&stage.cluster, &[]);
-    let (mut publisher, mut listener) = (stage.cluster.node(0).wire(), stage.cluster.node(1).wire());
+    let stage = ServiceFixture::rustidocs();
+    let _second = start_service_on(&stage.cluster, &[]);
+    let (mut publisher, mut listener) = (stage.cluster.node(0).connect(), stage.cluster.node(1).connect());
     listener.call(&["SUBSCRIBE", "docs:control"]);
     for number in 0..20 {
         let id = format!("request-{number}");
@@ -99,8 +99,8 @@ fn only_one_service_instance_replies_to_a_request() {
 
 #[test]
 fn resp_only_client_appends_row_and_reads_total() {
-    let stage = ServiceFixture::ours();
-    let (mut publisher, mut listener) = (stage.cluster.node(1).wire(), stage.cluster.node(2).wire());
+    let stage = ServiceFixture::rustidocs();
+    let (mut publisher, mut listener) = (stage.cluster.node(1).connect(), stage.cluster.node(2).connect());
     listener.call(&["SUBSCRIBE", "docs:control"]);
     let mut ask = |request: Value| send_request(&mut publisher, &mut listener, &request);
     ask(json!({ "id": "1", "op": "create", "kind": "sheet", "document": "shop" }));

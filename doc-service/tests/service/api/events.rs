@@ -10,10 +10,10 @@ use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::{WebSocketStream, client_async};
 
 use crate::support::browser::Browser;
-use crate::support::fixture::{ServiceFixture, service_on};
+use crate::support::fixture::{ServiceFixture, start_service_on};
 use crate::support::http::{request, send};
 use crate::support::lines::ProcessLines;
-use crate::support::resp::wait_snapshot;
+use crate::support::resp::wait_for_snapshot;
 use crate::support::tokens::{token, write_keys};
 use crate::support::ws::Ws;
 use crate::support::yjs::Yjs;
@@ -56,10 +56,11 @@ pub(super) fn create(service: &Service, body: Value) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn text_events_are_delivered_across_instances() {
-    let cluster = Cluster::ours(3, 0);
+    let cluster = Cluster::start_rustidocs(3, 0);
     let options = write_keys(cluster.dir().path());
     let options = options.each_ref().map(String::as_str);
-    let (other, stage) = (service_on(&cluster, &options), ServiceFixture::on(cluster, &options));
+    let (other, stage) =
+        (start_service_on(&cluster, &options), ServiceFixture::with_cluster(cluster, &options));
     let admin = format!("Bearer {}", token(json!({ "everything": true, "role": "admin" })));
     let ask = |method, path: &str, body| {
         send(&stage.address(), method, path, &[("authorization", &admin)], Some(body))
@@ -76,12 +77,12 @@ async fn text_events_are_delivered_across_instances() {
     let mut events = Events::open(&other, &path, &Value::Null);
     assert_eq!(events.next().0, content("🙂 tea"));
     let mut ana = Ws::join(&stage.address(), &format!("notes?token={anas}")).await;
-    ana.type_in("!").await;
+    ana.type_text("!").await;
     let (typed, last) = events.next();
     assert_eq!(typed, by_ana(json!([{ "retain": 5 }, { "insert": "!" }])));
     drop(events);
     // A deletion has no client id, so its author cannot be determined from the update.
-    ana.delete_first(3).await;
+    ana.delete_prefix(3).await;
     let mut events = Events::open(&other, &path, &last);
     assert_eq!(events.next().0, by_ana(json!([{ "delete": 2 }])));
     assert_eq!(
@@ -108,7 +109,7 @@ async fn receive(socket: &mut WebSocketStream<TcpStream>) -> Value {
 
 #[tokio::test]
 async fn plain_websocket_client_sends_commands_and_receives_computed_values() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     create(&stage.service, json!({ "kind": "sheet", "id": "shop" }));
     let stream = TcpStream::connect(&stage.address()).await.unwrap();
     let (mut socket, _) =
@@ -147,7 +148,7 @@ async fn plain_websocket_client_sends_commands_and_receives_computed_values() {
 
 #[test]
 fn webhook_is_signed_and_retried_after_service_crash() {
-    let mut stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "50ms"]);
+    let mut stage = ServiceFixture::with_cluster(Cluster::start_rustidocs(3, 0), &["--save-every", "50ms"]);
     let mut receiver = Yjs::run(&["applications.mjs", &stage.address()]);
     let added =
         request(&stage.service, "POST", "/webhooks", Some(json!({ "url": receiver.call("url", json!({})) })))
@@ -157,7 +158,7 @@ fn webhook_is_signed_and_retried_after_service_crash() {
     for text in ["a", "ab", "abc"] {
         let edit = json!([{ "do": "append", "text": text[text.len() - 1..] }]);
         request(&stage.service, "POST", "/documents/notes/edits", Some(edit));
-        wait_snapshot(&stage.cluster, "notes", text);
+        wait_for_snapshot(&stage.cluster, "notes", text);
     }
     let listed = wait::until_some("an attempt has failed", || {
         let listed = request(&stage.service, "GET", "/webhooks", None).body;

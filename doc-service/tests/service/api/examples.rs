@@ -18,7 +18,7 @@ const STATUSES: [&str; 5] = ["Scheduled", "Delayed", "Boarding", "In the air", "
 
 #[test]
 fn python_example_keeps_receiving_spreadsheet_changes_after_restart() {
-    let mut stage = ServiceFixture::ours();
+    let mut stage = ServiceFixture::rustidocs();
     let put = |stage: &ServiceFixture, values| {
         request(&stage.service, "PUT", "/documents/shop/values/A1", Some(json!({ "values": [values] })));
     };
@@ -41,10 +41,12 @@ fn python_example_keeps_receiving_spreadsheet_changes_after_restart() {
 #[test]
 fn tiptap_example_works_end_to_end() {
     npm::install(&Path::new(EXAMPLES).join("tiptap"));
-    let (cluster, port) = (Cluster::ours(3, 0), ports::free_port());
+    let (cluster, port) = (Cluster::start_rustidocs(3, 0), ports::free_port());
     let [flag, secret, ..] = write_keys(cluster.dir().path());
-    let stage =
-        ServiceFixture::on(cluster, &[&flag, &secret, "--allow-origin", &format!("http://127.0.0.1:{port}")]);
+    let stage = ServiceFixture::with_cluster(
+        cluster,
+        &[&flag, &secret, "--allow-origin", &format!("http://127.0.0.1:{port}")],
+    );
     let reader = token(json!({ "document": "handbook", "role": "read" }));
     let mut people = Yjs::run(&["examples.mjs", &stage.address()]);
     people.call("signIn", json!({ "port": port, "secret": secret }));
@@ -60,7 +62,7 @@ fn tiptap_example_works_end_to_end() {
 
 #[test]
 fn flight_board_example_stays_consistent_during_failover() {
-    let mut stage = ServiceFixture::on(Cluster::ours(3, 1), &[]);
+    let mut stage = ServiceFixture::with_cluster(Cluster::start_rustidocs(3, 1), &[]);
     let nodes = stage.cluster.addresses();
     let run = |script: &str, option: &str| {
         let script = format!("{EXAMPLES}/flight-board/{script}");

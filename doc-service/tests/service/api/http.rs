@@ -15,7 +15,7 @@ async fn document_crud_works_on_redis() {
 
 #[tokio::test]
 async fn document_crud_works_on_rustidocs_nodes() {
-    document_crud_works(ServiceFixture::ours()).await;
+    document_crud_works(ServiceFixture::rustidocs()).await;
 }
 
 async fn document_crud_works(stage: ServiceFixture) {
@@ -25,8 +25,8 @@ async fn document_crud_works(stage: ServiceFixture) {
     assert_eq!(created.status, 201);
     let id = created.json()["id"].as_str().unwrap().to_owned();
     let mut ana = Ws::join(&stage.address(), &id).await;
-    ana.type_in("now").await;
-    ana.wait_seen().await;
+    ana.type_text("now").await;
+    ana.wait_for_echo().await;
     // This reads the open document, so the response has the current text, not the saved one.
     let read = request(service, "GET", &format!("/documents/{id}?format=text"), None);
     assert_eq!((read.status, read.body.as_str()), (200, "now"));
@@ -67,7 +67,7 @@ fn creating_a_duplicate_document_returns_conflict() {
 
 #[test]
 fn title_can_be_any_single_line_within_the_length_limit() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let service = &stage.service;
     let body = |title: &str| Some(json!({ "kind": "text", "title": title }));
     let longest = "x".repeat(DOCUMENT_TITLE_BYTES_MAX);
@@ -102,7 +102,7 @@ fn title_can_be_any_single_line_within_the_length_limit() {
 
 #[test]
 fn document_list_is_paginated_newest_first() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let service = &stage.service;
     for number in 0..25 {
         let document = json!({ "kind": "text", "id": format!("d{number:02}"), "workspace": "shelf" });
@@ -129,11 +129,14 @@ fn document_list_is_paginated_newest_first() {
 
 #[tokio::test]
 async fn open_and_closed_documents_export_as_text_csv_or_json() {
-    let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--idle-after", "100ms", "--save-every", "50ms"]);
+    let stage = ServiceFixture::with_cluster(
+        Cluster::start_rustidocs(3, 0),
+        &["--idle-after", "100ms", "--save-every", "50ms"],
+    );
     let service = &stage.service;
     let mut ana = Ws::join(&stage.address(), "notes").await;
-    ana.type_in("one, \"two\"\n三 🙂").await;
-    ana.wait_seen().await;
+    ana.type_text("one, \"two\"\n三 🙂").await;
+    ana.wait_for_echo().await;
     assert_eq!(
         request(service, "POST", "/documents", Some(json!({ "kind": "sheet", "id": "sums" }))).status,
         201
@@ -181,7 +184,7 @@ async fn open_and_closed_documents_export_as_text_csv_or_json() {
 
 #[test]
 fn help_lists_all_endpoints() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let answer = stage.service.request("GET", "/help", "").unwrap();
     let address = stage.address();
     for words in [
@@ -207,7 +210,7 @@ fn help_lists_all_endpoints() {
 
 #[tokio::test]
 async fn api_rejects_invalid_query_parameters() {
-    let stage = ServiceFixture::on(Cluster::ours(1, 0), &[]);
+    let stage = ServiceFixture::with_cluster(Cluster::start_rustidocs(1, 0), &[]);
     let ask = |line: &str| {
         let (method, path) = line.split_once(' ').unwrap();
         request(&stage.service, method, path, None)
@@ -254,7 +257,7 @@ async fn api_rejects_invalid_query_parameters() {
 
 #[test]
 fn can_rename_document_created_via_redis() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     crate::support::resp::connect_to_owner(&stage.cluster, "loose").call(&["SET", "doc:{loose}", "words"]);
     let renamed = request(&stage.service, "PATCH", "/documents/loose", Some(json!({ "title": "Found" })));
     assert_eq!(renamed.json()["title"], "Found", "{renamed:?}");

@@ -17,14 +17,14 @@ use rustidocs_runtime::testing::{Cluster, Service, TestDir, wait};
 use serde_json::{Value, json};
 
 use crate::support::browser::Browser;
-use crate::support::fixture::{ServiceFixture, service_on};
+use crate::support::fixture::{ServiceFixture, start_service_on};
 use crate::support::http::{TestResponse, request, send};
 use crate::support::team::new_object_store;
 use crate::support::ws::Ws;
 
 /// Starts a service with the spreadsheet `shop` and the text document `plan`.
 fn setup() -> ServiceFixture {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     for (kind, id) in [("sheet", "shop"), ("text", "plan")] {
         let created = request(&stage.service, "POST", "/documents", Some(json!({ "kind": kind, "id": id })));
         assert_eq!(created.status, 201);
@@ -56,9 +56,9 @@ fn etag(answer: &TestResponse) -> &str {
 
 #[test]
 fn commands_in_the_guide_print_the_documented_output() {
-    let cluster = Cluster::ours(3, 0);
+    let cluster = Cluster::start_rustidocs(3, 0);
     let objects = new_object_store(cluster.dir().path());
-    let stage = ServiceFixture::on(cluster, &["--objects", &objects]);
+    let stage = ServiceFixture::with_cluster(cluster, &["--objects", &objects]);
     let guide = concat!(
         include_str!("../../../../docs/building/http-api.md"),
         include_str!("../../../../docs/using/history.md")
@@ -82,7 +82,7 @@ async fn written_values_are_attributed_to_the_api_client() {
     write(service, "shop/values/A1", &[], json!({ "values": [["$4.50", "=A1*2", "2026-02-14", true]] }));
     write(service, "shop/values/A2", &[], json!({ "values": [["007", "=A1"]], "raw": true }));
     write(service, "shop/values/C2?locale=de_DE", &[], json!({ "values": [["1,5"]] }));
-    ana.wait_text("B1", "$9.00").await;
+    ana.wait_for_text("B1", "$9.00").await;
     ana.wait("the program", |ana| ana.latest.get("people").is_some_and(|all| all[0]["name"] == "API client"))
         .await;
     assert_eq!(values(service, "A1:B1?as=shown"), json!([["$4.50", "$9.00"]]));
@@ -100,7 +100,7 @@ async fn written_values_are_attributed_to_the_api_client() {
 #[test]
 fn concurrent_appends_across_instances_keep_all_rows() {
     let stage = setup();
-    let other = service_on(&stage.cluster, &[]);
+    let other = start_service_on(&stage.cluster, &[]);
     let addresses = [stage.address(), other.address()];
     thread::scope(|scope| {
         for writer in 0..4 {
@@ -152,7 +152,7 @@ fn rejected_request_leaves_document_unchanged() {
 #[test]
 fn etags_and_idempotency_keys_prevent_duplicate_writes() {
     let stage = setup();
-    let services = [&stage.service, &service_on(&stage.cluster, &[])];
+    let services = [&stage.service, &start_service_on(&stage.cluster, &[])];
     let before = read(services[0], "shop/values/A1");
     let statuses = services.map(|service| {
         write(service, "shop/values/A1", &[("if-match", etag(&before))], json!({ "values": [[1]] })).status
@@ -176,10 +176,10 @@ async fn put_request_preserves_text_typed_since_the_last_read() {
     put(&stage.service, "plan/content", "text/markdown", "# Plan\n\nWe meet on Monday.\n");
     let mut ana = Ws::join(&stage.address(), "plan").await;
     let seen = read(&stage.service, "plan/content").body;
-    ana.type_in("Bring cake.").await;
-    ana.wait_seen().await;
+    ana.type_text("Bring cake.").await;
+    ana.wait_for_echo().await;
     put(&stage.service, "plan/content", "text/plain", &seen.replace("Monday", "Friday"));
-    ana.wait_text("# Plan\n\nWe meet on Friday.\nBring cake.").await;
+    ana.wait_for_text("# Plan\n\nWe meet on Friday.\nBring cake.").await;
 }
 
 #[test]
@@ -212,7 +212,7 @@ fn file_upload_replaces_spreadsheet() {
 #[test]
 fn put_request_preserves_edits_from_another_instance() {
     let stage = setup();
-    let (one, other) = (&stage.service, service_on(&stage.cluster, &[]));
+    let (one, other) = (&stage.service, start_service_on(&stage.cluster, &[]));
     put(one, "plan/content", "text/plain", "Monday: tea\nTuesday: cake\n");
     let text = read(one, "plan/content").body;
     write(&other, "plan/edits", &[], json!([{ "do": "append", "text": "Friday: soup\n" }]));

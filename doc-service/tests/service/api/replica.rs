@@ -8,15 +8,15 @@ use serde_json::{Value, json};
 use super::events::{Events, create};
 use super::{etag, put, read, values, write};
 use crate::support::browser::Browser;
-use crate::support::fixture::{ServiceFixture, service_on};
+use crate::support::fixture::{ServiceFixture, start_service_on};
 use crate::support::http::request;
-use crate::support::resp::wait_snapshot;
+use crate::support::resp::wait_for_snapshot;
 use crate::support::ws::Ws;
 use crate::support::yjs::Yjs;
 
 /// Starts a service with the spreadsheet `shop`.
 fn setup(options: &[&str]) -> ServiceFixture {
-    let stage = ServiceFixture::on(Cluster::ours(3, 0), options);
+    let stage = ServiceFixture::with_cluster(Cluster::start_rustidocs(3, 0), options);
     create(&stage.service, json!({ "kind": "sheet", "id": "shop" }));
     stage
 }
@@ -29,7 +29,7 @@ fn metric(service: &Service, name: &str) -> f64 {
 
 #[tokio::test]
 async fn all_clients_share_one_replica_and_evaluator() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let rows: String = (0..500).map(|row| format!("{row},item {row}\n")).collect();
     let address = format!("http://{}/files?id=shop", stage.address());
     super::curl(&[&address, "--data-binary", &rows]);
@@ -40,7 +40,7 @@ async fn all_clients_share_one_replica_and_evaluator() {
 
     let mut ana = Browser::open(&stage.address(), "shop", "Ana").await;
     ana.type_into("D1", "=SUM(A:A)").await;
-    ana.wait_text("D1", "124750").await;
+    ana.wait_for_text("D1", "124750").await;
     assert_eq!(values(service, "D1"), json!([[124_750]]));
     let mut events = Events::open(service, "shop/events", &Value::Null);
     assert_eq!(events.next().0["cells"].as_object().unwrap().values().next().unwrap()["D1"], 124_750);
@@ -55,12 +55,12 @@ async fn all_clients_share_one_replica_and_evaluator() {
 fn saves_do_not_recalculate_the_workbook() {
     let stage = setup(&["--save-every", "50ms"]);
     write(&stage.service, "shop/values/A1", &[], json!({ "values": [[3, "=A1*2"]] }));
-    wait_snapshot(&stage.cluster, "shop", "3,6\n");
+    wait_for_snapshot(&stage.cluster, "shop", "3,6\n");
     for (cell, value, snapshot) in
         [("C1", "tea", "3,6,tea\n"), ("C1", "cake", "3,6,cake\n"), ("A1", "4", "4,8,cake\n")]
     {
         write(&stage.service, &format!("shop/values/{cell}"), &[], json!({ "values": [[value]] }));
-        wait_snapshot(&stage.cluster, "shop", snapshot);
+        wait_for_snapshot(&stage.cluster, "shop", snapshot);
     }
     assert_eq!(metric(&stage.service, "full_calculations_total"), 1.0);
 }
@@ -79,7 +79,7 @@ async fn failed_writes_preserve_content_and_undo_history() {
     assert!(too_large.body.contains("the document in memory is too large"), "{too_large:?}");
     assert_eq!(values(&stage.service, "Sheet1"), json!([["mine"]]));
     ana.perform(json!({ "do": "undo" })).await;
-    ana.wait_text("A1", "").await;
+    ana.wait_for_text("A1", "").await;
 }
 
 #[tokio::test]
@@ -88,7 +88,7 @@ async fn reads_ignore_browser_locale() {
     let mut ana = Browser::open(&stage.address(), "shop", "Ana").await;
     ana.send_json(json!({ "do": "person", "name": "Ana", "locale": "de-DE" })).await;
     ana.type_into("A1", "=3/2").await;
-    ana.wait_text("A1", "1,5").await;
+    ana.wait_for_text("A1", "1,5").await;
     assert_eq!(values(&stage.service, "A1?as=shown"), json!([["1.5"]]));
 }
 
@@ -116,7 +116,7 @@ fn both_export_routes_return_the_same_bytes() {
         output.status.success().then_some(output.stdout)
     };
     // The second service has no open documents, so it reads from the cluster.
-    let other = service_on(&stage.cluster, &[]);
+    let other = start_service_on(&stage.cluster, &[]);
     for (id, kind) in [("shop", "sheet"), ("plan", "text"), ("rich", "text")] {
         for format in Format::ALL {
             let name = format.name();
@@ -143,11 +143,11 @@ fn exported_random_numbers_match_the_displayed_values() {
 
 #[tokio::test]
 async fn deletion_invalidates_etag() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     create(&stage.service, json!({ "kind": "text", "id": "plan" }));
     let written = write(&stage.service, "plan/edits", &[], json!([{ "do": "append", "text": "not today" }]));
     let mut ana = Ws::join(&stage.address(), "plan").await;
-    ana.delete_first(4).await;
+    ana.delete_prefix(4).await;
     super::wait::until("the deletion has arrived", || read(&stage.service, "plan/content").body == "today");
     let stale = write(
         &stage.service,

@@ -8,7 +8,7 @@ use yrs::{Text, Transact, WriteTxn};
 
 use crate::support::fixture::ServiceFixture;
 use crate::support::http::{request, send};
-use crate::support::resp::wait_snapshot;
+use crate::support::resp::wait_for_snapshot;
 use crate::support::tokens::{token, write_keys};
 use crate::support::ws::{Ws, new_doc};
 use crate::support::yjs::Yjs;
@@ -23,9 +23,9 @@ fn insert_message(root: &str, letters: &str) -> Vec<u8> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn owner_can_list_and_remove_root_types_added_by_a_guest() {
-    let cluster = Cluster::ours(3, 0);
+    let cluster = Cluster::start_rustidocs(3, 0);
     let options = write_keys(cluster.dir().path());
-    let mut stage = ServiceFixture::on(cluster, &options.each_ref().map(String::as_str));
+    let mut stage = ServiceFixture::with_cluster(cluster, &options.each_ref().map(String::as_str));
     let address = stage.address();
     let of = |role: &str| token(json!({ "everything": true, "role": role }));
     let ask = |role: &str, method: &str, path: &str| {
@@ -35,15 +35,15 @@ async fn owner_can_list_and_remove_root_types_added_by_a_guest() {
     guest.send(&insert_message("a", "1")).await;
     guest.send(&insert_message("b", "2")).await;
     guest.send(&insert_message("meta", &"x".repeat(100_000))).await;
-    wait_snapshot(&stage.cluster, "notes", "1\n2");
+    wait_for_snapshot(&stage.cluster, "notes", "1\n2");
     let everything = ask("admin", "DELETE", "/roots/notes");
     assert!(everything.status == 400 && everything.error().contains("?name="), "{everything:?}");
     assert_eq!(ask("admin", "DELETE", "/roots/notes?name=c").status, 404);
     assert_eq!(ask("admin", "DELETE", "/roots/notes?nane=b").status, 400);
     assert_eq!(ask("admin", "DELETE", "/roots/notes?name=b").status, 204);
 
-    guest.type_in("mine").await;
-    wait_snapshot(&stage.cluster, "notes", "mine\n1");
+    guest.type_text("mine").await;
+    wait_for_snapshot(&stage.cluster, "notes", "mine\n1");
     let list = ask("read", "GET", "/roots/notes").json();
     let names = [&list["roots"][0]["name"], &list["roots"][1]["name"]];
     assert_eq!(json!([names, list["count"], list["has_own_content"]]), json!([["meta", "a"], 2, true]));
@@ -58,7 +58,7 @@ async fn owner_can_list_and_remove_root_types_added_by_a_guest() {
 
 #[tokio::test]
 async fn spreadsheet_rejects_extra_root_types_with_an_error_message() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let sheet = json!({ "kind": "sheet", "id": "budget" });
     assert_eq!(request(&stage.service, "POST", "/documents", Some(sheet)).status, 201);
     let mut guest = Ws::join(&stage.address(), "budget").await;
@@ -70,13 +70,13 @@ async fn spreadsheet_rejects_extra_root_types_with_an_error_message() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn web_app_allows_editing_after_extra_root_types_are_removed() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let mut guest = Ws::join(&stage.address(), "notes").await;
-    guest.type_in("mine").await;
-    wait_snapshot(&stage.cluster, "notes", "mine");
+    guest.type_text("mine").await;
+    wait_for_snapshot(&stage.cluster, "notes", "mine");
     let mut owner = Yjs::run(&["roots.mjs", &stage.address()]);
     owner.call("open", json!({}));
     guest.send(&insert_message("junk", &"x".repeat(20_000))).await;
     owner.call("removeAndType", json!({}));
-    wait_snapshot(&stage.cluster, "notes", "mine again");
+    wait_for_snapshot(&stage.cluster, "notes", "mine again");
 }

@@ -7,12 +7,12 @@ use serde_json::{Value, json};
 use crate::support::blocking::Socket;
 use crate::support::fixture::ServiceFixture;
 use crate::support::http::request;
-use crate::support::resp::wait_snapshot;
+use crate::support::resp::wait_for_snapshot;
 use crate::support::yjs::Yjs;
 
 #[test]
 fn clients_can_collaborate_on_unknown_shared_types() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let address = stage.address();
     for document in
         ["tiptap", "quill", "lexical", "board", "array", "subdocument", "mixed", "picture", "hook"]
@@ -32,7 +32,7 @@ fn clients_can_collaborate_on_unknown_shared_types() {
 
 #[test]
 fn rich_text_maps_and_arrays_appear_in_exports_and_snapshot() {
-    let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "50ms"]);
+    let stage = ServiceFixture::with_cluster(Cluster::start_rustidocs(3, 0), &["--save-every", "50ms"]);
     let address = stage.address();
     let cards = json!({ "cards": [{ "tags": ["a", "b"], "title": "Paint" }, { "done": null, "order": 2 }] });
     let expected: [(&str, String, Value); 5] = [
@@ -70,7 +70,7 @@ fn rich_text_maps_and_arrays_appear_in_exports_and_snapshot() {
     for (document, text, types) in expected {
         let mut ana = Yjs::join(&address, document);
         ana.call("write", json!({ "document": document }));
-        wait_snapshot(&stage.cluster, document, &text);
+        wait_for_snapshot(&stage.cluster, document, &text);
         let read = |path: String| request(&stage.service, "GET", &path, None);
         assert_eq!(read(format!("/documents/{document}?format=text")).body, text);
         let all = read(format!("/documents/{document}")).json();
@@ -80,7 +80,7 @@ fn rich_text_maps_and_arrays_appear_in_exports_and_snapshot() {
 
 #[test]
 fn keep_deleted_option_preserves_old_snapshots() {
-    let mut stage = ServiceFixture::ours();
+    let mut stage = ServiceFixture::rustidocs();
     let mut application = Yjs::run(&["applications.mjs", &stage.address()]);
     // This client connects before the document is created.
     let mut early = Socket::open(&stage.address(), "kept", wait::TIMEOUT).unwrap();

@@ -15,16 +15,16 @@ use shared::protocol::lib0::write_byte_string;
 use tokio_tungstenite::client_async;
 use tokio_tungstenite::tungstenite::Message as Frame;
 
-use crate::support::fixture::{ServiceFixture, service_on};
+use crate::support::fixture::{ServiceFixture, start_service_on};
 use crate::support::http::send;
 use crate::support::resp::connect_to_owner;
 use crate::support::tokens::{seconds_from_now, token, write_keys};
 use crate::support::yjs::Yjs;
 
 fn setup() -> ServiceFixture {
-    let cluster = Cluster::ours(3, 0);
+    let cluster = Cluster::start_rustidocs(3, 0);
     let options = write_keys(cluster.dir().path());
-    ServiceFixture::on(cluster, &options.each_ref().map(String::as_str))
+    ServiceFixture::with_cluster(cluster, &options.each_ref().map(String::as_str))
 }
 
 /// Inserts text into the `notes` document and then opens it.
@@ -39,7 +39,7 @@ fn token_with_role(role: &str) -> String {
 
 /// Waits until the provider has emitted an event.
 #[track_caller]
-fn wait_event(provider: &mut Yjs, words: &str) {
+fn wait_for_event(provider: &mut Yjs, words: &str) {
     wait::until(words, || {
         let events = provider.call("events", json!({}));
         events.as_array().unwrap().iter().any(|event| event.as_str().unwrap().contains(words))
@@ -48,7 +48,7 @@ fn wait_event(provider: &mut Yjs, words: &str) {
 
 /// Waits until a client sees this user.
 #[track_caller]
-fn wait_user(provider: &mut Yjs, name: &str) {
+fn wait_for_user(provider: &mut Yjs, name: &str) {
     wait::until(name, || provider.call("people", json!({})).as_array().unwrap().contains(&json!(name)));
 }
 
@@ -70,10 +70,10 @@ fn provider_authenticates_and_collaborates_with_y_websocket() {
     ana.wait_synced();
     cleo.wait_synced();
     ana.append("lo");
-    ben.wait_text("Hello");
+    ben.wait_for_text("Hello");
     ben.append(" from Ben");
-    ana.wait_text("Hello from Ben");
-    cleo.wait_text("Hello from Ben");
+    ana.wait_for_text("Hello from Ben");
+    cleo.wait_for_text("Hello from Ben");
     for client in [&mut ana, &mut cleo] {
         client.wait_synced();
         client.call("forceSync", json!({}));
@@ -81,20 +81,20 @@ fn provider_authenticates_and_collaborates_with_y_websocket() {
     }
     assert_eq!(ana.call("events", json!({})), json!(["read-write"]));
     ana.call("present", json!({ "name": "The boss" }));
-    wait_user(&mut cleo, "Ana");
+    wait_for_user(&mut cleo, "Ana");
 
-    wait_event(&mut cleo, "readonly");
+    wait_for_event(&mut cleo, "readonly");
     let revoke = format!("/links/notes?link={}", link["id"].as_str().unwrap());
     assert_eq!(ask("DELETE", &revoke, None).status, 204);
-    wait_event(&mut cleo, "this link was revoked");
-    wait_event(&mut cleo, "closed");
+    wait_for_event(&mut cleo, "this link was revoked");
+    wait_for_event(&mut cleo, "closed");
     ana.append("!");
     ana.wait_synced();
     // With a new token, the client reopens the document and receives all the edits that it missed.
     cleo.call("renew", json!({ "token": token_with_role("read") }));
-    cleo.wait_text("Hello from Ben!");
+    cleo.wait_for_text("Hello from Ben!");
     cleo.call("open", json!({ "document": "plan", "token": writes }));
-    wait_event(&mut cleo, "does not grant access");
+    wait_for_event(&mut cleo, "does not grant access");
 }
 
 #[test]
@@ -107,7 +107,7 @@ fn edits_from_read_only_clients_are_never_acknowledged_as_saved() {
     wait::until("Cleo reads", || cleo.text().contains("Ana"));
     cleo.append("!");
     cleo.call("present", json!({ "name": "Cleo" }));
-    wait_user(&mut ana, "Cleo");
+    wait_for_user(&mut ana, "Cleo");
     // The read-only client's edit was handled earlier, so any acknowledgment for it would arrive before the
     // acknowledgment for this edit.
     ana.append(" saves");
@@ -153,11 +153,11 @@ fn token_refresh_does_not_drop_edits() {
         ana.append(&format!("{number} "));
         ben.call("renew", json!({ "token": writes }));
     }
-    ben.wait_text(&ana.text());
+    ben.wait_for_text(&ana.text());
     ben.call("renew", json!({ "token": token_with_role("read") }));
-    wait_event(&mut ben, "readonly");
+    wait_for_event(&mut ben, "readonly");
     ana.append("end");
-    ben.wait_text(&ana.text());
+    ben.wait_for_text(&ana.text());
 }
 
 #[test]
@@ -178,7 +178,7 @@ fn document_that_fails_to_open_does_not_block_other_documents() {
     ana.wait_synced();
     assert_eq!(ana.call("events", json!({})), json!(["read-write", "read-write"]), "one connection");
     let mut ben = open(&stage, &writes, "");
-    ben.wait_text("Hello there");
+    ben.wait_for_text("Hello there");
 }
 
 #[tokio::test]
@@ -201,20 +201,22 @@ fn initial_sync_can_exceed_the_pre_authentication_size_limit() {
     let (stage, text) = (setup(), "x".repeat(3 * STRANGER_BYTES_MAX));
     let mut ana = open(&stage, &token_with_role("write"), &text);
     ana.wait_synced();
-    open(&stage, &token_with_role("read"), "").wait_text(&text);
+    open(&stage, &token_with_role("read"), "").wait_for_text(&text);
 }
 
 /// Waits until a provider has received exactly these stateless messages.
 #[track_caller]
-fn wait_stateless(provider: &mut Yjs, payloads: &[&str]) {
+fn wait_for_stateless(provider: &mut Yjs, payloads: &[&str]) {
     wait::until(&format!("{payloads:?}"), || provider.call("stateless", json!({})) == json!(payloads));
 }
 
 #[tokio::test]
 async fn stateless_messages_are_scoped_to_their_document() {
     let stage = setup();
-    let second =
-        service_on(&stage.cluster, &write_keys(stage.cluster.dir().path()).each_ref().map(String::as_str));
+    let second = start_service_on(
+        &stage.cluster,
+        &write_keys(stage.cluster.dir().path()).each_ref().map(String::as_str),
+    );
     let writes = token_with_role("write");
     let (mut ana, mut cleo) = (open(&stage, &writes, ""), open(&stage, &token_with_role("read"), ""));
     let mut ben =
@@ -229,13 +231,13 @@ async fn stateless_messages_are_scoped_to_their_document() {
 
     cleo.call("sendStateless", json!({ "payloads": ["from a reader"] }));
     cleo.call("present", json!({ "name": "Cleo" }));
-    wait_user(&mut ana, "Cleo");
+    wait_for_user(&mut ana, "Cleo");
     ben.call("sendStateless", json!({ "document": "plan", "payloads": ["for the plan"] }));
     ana.call("sendStateless", json!({ "payloads": ["one", "två"] }));
-    wait_stateless(&mut ben, &["one", "två"]);
+    wait_for_stateless(&mut ben, &["one", "två"]);
     ben.call("sendStateless", json!({ "payloads": ["three"] }));
-    wait_stateless(&mut cleo, &["one", "två", "three"]);
-    wait_stateless(&mut ana, &["three"]);
+    wait_for_stateless(&mut cleo, &["one", "två", "three"]);
+    wait_for_stateless(&mut ana, &["three"]);
 
     ana.append("end");
     loop {
@@ -263,7 +265,7 @@ fn stateless_messages_have_rate_and_size_limits() {
     assert_eq!(ben.call("stateless", json!({})), json!(payloads));
     assert!(start.elapsed() >= Duration::from_millis(500), "{:?}", start.elapsed());
     ana.call("sendStateless", json!({ "payloads": ["x".repeat(STATELESS_BYTES_MAX + 1)] }));
-    wait_event(&mut ana, "the stateless message is too large: the limit is 64 KiB");
+    wait_for_event(&mut ana, "the stateless message is too large: the limit is 64 KiB");
 }
 
 #[test]
@@ -279,7 +281,7 @@ fn open_documents_are_limited_per_connection() {
         ana.call("open", json!({ "document": number.to_string(), "token": writes }));
     }
     ana.call("open", json!({ "document": "notes", "token": writes }));
-    wait_event(&mut ana, "at most 100 documents");
+    wait_for_event(&mut ana, "at most 100 documents");
     for number in 0..SOCKET_DOCUMENTS_MAX {
         ana.call("append", json!({ "document": number.to_string(), "text": "a" }));
     }
@@ -310,11 +312,11 @@ fn provider_refreshes_token_on_request_and_stays_connected() {
     ben.call("tokens", json!({ "first": short, "then": writes, "from": 0 }));
     cleo.call("tokens", json!({ "first": short, "then": writes, "from": end * 1_000 }));
     dan.call("renew", json!({ "token": short }));
-    wait_event(&mut dan, "this link or token has expired");
-    wait_event(&mut cleo, "closed");
+    wait_for_event(&mut dan, "this link or token has expired");
+    wait_for_event(&mut cleo, "closed");
     ana.append("Hello");
-    ben.wait_text("Hello");
-    cleo.wait_text("Hello");
+    ben.wait_for_text("Hello");
+    cleo.wait_for_text("Hello");
     assert_eq!(ben.call("events", json!({})), json!(["read-write", "read-write", "read-write"]));
     assert_eq!(dan.text(), "");
     let events = dan.call("events", json!({}));
@@ -336,8 +338,8 @@ fn token_grants_access_only_to_its_own_subdocuments() {
     for guid in [name, "plan"] {
         ana.call("subdocument", json!({ "guid": guid }));
     }
-    wait_event(&mut ana, "does not grant access");
+    wait_for_event(&mut ana, "does not grant access");
     ana.call("append", json!({ "document": name, "text": "Hello" }));
-    wait_event(&mut ben, "does not grant access");
+    wait_for_event(&mut ben, "does not grant access");
     wait::until("Ben reads it", || ben.call("text", json!({ "document": name })) == "Hello");
 }

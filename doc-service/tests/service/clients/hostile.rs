@@ -16,16 +16,16 @@ use yrs::{Transact, Update};
 
 use crate::support::fixture::ServiceFixture;
 use crate::support::http::request;
-use crate::support::resp::{connect_to_owner, log_length, spublish, wait_snapshot};
+use crate::support::resp::{connect_to_owner, log_length, spublish, wait_for_snapshot};
 use crate::support::ws::{Ws, append_text, new_doc};
 
 #[tokio::test]
 async fn invalid_frame_disconnects_only_the_sender_and_reports_why() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let address = stage.address();
     let mut ana = Ws::join(&address, "notes").await;
-    ana.type_in("fine").await;
-    ana.wait_seen().await;
+    ana.type_text("fine").await;
+    ana.wait_for_echo().await;
     let crafted = Message::Update(&[1, 1, 1, 0, 0x87, 1, 1, 200, 1]).encode();
     let huge_count = Message::Update(&[255, 255, 255, 255, 15, 1, 1]).encode();
     let bad: [(&str, Vec<u8>); 6] = [
@@ -46,14 +46,14 @@ async fn invalid_frame_disconnects_only_the_sender_and_reports_why() {
     let mut mallory = Ws::connect(&address, "notes").await;
     mallory.send_frame(Frame::text("hello")).await;
     assert_eq!(mallory.wait_closed().await.code, 4415);
-    ana.type_in(" still").await;
-    ana.wait_seen().await;
+    ana.type_text(" still").await;
+    ana.wait_for_echo().await;
     assert!(stage.service.process().unwrap().log().contains("disconnected a client"));
 }
 
 #[tokio::test]
 async fn rejects_oversized_frame() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let mut ana = Ws::join(&stage.address(), "notes").await;
     // At twice the limit, most of the message is never parsed, but the client must still receive the close
     // reason.
@@ -66,13 +66,13 @@ async fn rejects_oversized_frame() {
             (4413, "the message is too large: the limit is 65 MiB")
         );
     }
-    ana.type_in("undisturbed").await;
-    ana.wait_seen().await;
+    ana.type_text("undisturbed").await;
+    ana.wait_for_echo().await;
 }
 
 #[tokio::test]
 async fn rejects_invalid_utf8_in_any_field() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let letters = [1, 1, 1, 0, 4, 1, 7, b'c', b'o', b'n', b't', b'e', b'n', b't', 2, 0xC3, 0x28, 0];
     let bad: [(&str, Frame, u16); 2] = [
@@ -92,14 +92,14 @@ async fn rejects_invalid_utf8_in_any_field() {
     // An invalid awareness update is dropped without closing the connection.
     let presence = [1, 5, 1, 4, b'"', 0xC3, 0x28, b'"'];
     ana.send(&Message::Awareness(&presence).encode()).await;
-    ana.type_in("undisturbed").await;
-    ana.wait_seen().await;
+    ana.type_text("undisturbed").await;
+    ana.wait_for_echo().await;
     assert_eq!(ana.text(), "undisturbed");
 }
 
 #[tokio::test]
 async fn rejects_invalid_document_url_with_readable_error() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let long = "x".repeat(201);
     for (path, word) in [("a%7Bb", "'{'"), ("a%00b", "'\\0'"), ("%FF", "UTF-8"), (&long, "200 bytes")] {
         let mut client = Ws::connect(&stage.address(), path).await;
@@ -114,16 +114,16 @@ async fn rejects_invalid_document_url_with_readable_error() {
     assert!(request(&stage.service, "GET", "/metrics", None).body.contains("\nrustidocs_rooms 0\n"));
     // Document names can use any writing system.
     let mut ana = Ws::join(&stage.address(), "%C3%A9t%C3%A9%F0%9F%99%82").await;
-    ana.type_in("bonjour").await;
-    wait_snapshot(&stage.cluster, "été🙂", "bonjour");
+    ana.type_text("bonjour").await;
+    wait_for_snapshot(&stage.cluster, "été🙂", "bonjour");
 }
 
 #[tokio::test]
 async fn ignores_malicious_data_in_channel_and_log() {
     let stage = ServiceFixture::redis();
     let mut ana = Ws::join(&stage.address(), "notes").await;
-    ana.type_in("whole").await;
-    ana.wait_seen().await;
+    ana.type_text("whole").await;
+    ana.wait_for_echo().await;
     let mut wire = connect_to_owner(&stage.cluster, "notes");
     let crafted: &[u8] = &[1, 1, 1, 0, 0x87, 1, 1, 200, 1];
     for bytes in [&b""[..], b"hello", &[255; 100], &Message::Update(crafted).encode(), &[0, 2, 200, 1]] {
@@ -132,9 +132,9 @@ async fn ignores_malicious_data_in_channel_and_log() {
         let added = wire.call(&[&b"XADD"[..], b"doc:{notes}:log", b"*", b"u", update]);
         assert!(added.as_error().is_none(), "{added}");
     }
-    ana.type_in(" still").await;
-    ana.wait_seen().await;
-    wait_snapshot(&stage.cluster, "notes", "whole still");
+    ana.type_text(" still").await;
+    ana.wait_for_echo().await;
+    wait_for_snapshot(&stage.cluster, "notes", "whole still");
     let metrics = request(&stage.service, "GET", "/metrics", None).body;
     let bad = metrics.lines().find(|line| line.starts_with("rustidocs_bad_messages_total ")).unwrap();
     assert!(bad.split(' ').nth(1).unwrap().parse::<u64>().unwrap() >= 5, "{bad}");
@@ -142,7 +142,7 @@ async fn ignores_malicious_data_in_channel_and_log() {
 
 #[tokio::test]
 async fn drops_stalled_client_without_blocking_others() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let address = stage.address();
     let mut ana = Ws::join(&address, "notes").await;
     let sleeper = Ws::join(&address, "notes").await;
@@ -150,9 +150,9 @@ async fn drops_stalled_client_without_blocking_others() {
     let chunk = "x".repeat(512 * 1024);
     let mut length = 0;
     while length < 4 * OUTBOX_BYTES_MAX {
-        ana.type_in(&chunk).await;
+        ana.type_text(&chunk).await;
         length += chunk.len();
-        ana.wait_seen().await;
+        ana.wait_for_echo().await;
     }
     let dropped = || {
         let metrics = request(&stage.service, "GET", "/metrics", None).body;
@@ -164,7 +164,7 @@ async fn drops_stalled_client_without_blocking_others() {
 
 #[tokio::test]
 async fn flood_of_mutated_updates_leaves_document_intact() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let address = stage.address();
     let mut ana = Ws::join(&address, "notes").await;
     let (mallory_doc, mut rng) = (new_doc(), rustidocs_runtime::rng::Rng::from_seed(7));
@@ -178,13 +178,13 @@ async fn flood_of_mutated_updates_leaves_document_intact() {
         let mut mallory = Ws::connect(&address, "notes").await;
         mallory.send(&Message::Update(&update).encode()).await;
         if round % 10 == 0 {
-            ana.type_in("good ").await;
+            ana.type_text("good ").await;
             expected.push_str("good ");
-            ana.wait_seen().await;
+            ana.wait_for_echo().await;
         }
     }
     let mut late = Ws::join(&address, "notes").await;
-    late.type_in("!").await;
+    late.type_text("!").await;
     late.receive().await.expect("open");
     let good = late.text().matches("good ").count();
     assert_eq!(good, expected.len() / 5, "{}", late.text());
@@ -193,7 +193,7 @@ async fn flood_of_mutated_updates_leaves_document_intact() {
 
 #[tokio::test]
 async fn edit_that_cannot_be_applied_is_not_forwarded() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let id: DocumentId = "notes".parse().unwrap();
     let mut listener = connect_to_owner(&stage.cluster, "notes");
     listener.call(&["SSUBSCRIBE", &id.channel()]);
@@ -206,17 +206,17 @@ async fn edit_that_cannot_be_applied_is_not_forwarded() {
     // Send the same edit as a reply to sync step 1, as if this client were ahead of the other clients.
     mallory.send(&[&[0, 1], &waits[2..]].concat()).await;
     while !mallory.receive().await.unwrap().starts_with(&[0, 0]) {}
-    let update = ana.type_in("fine").await;
-    ana.wait_seen().await;
+    let update = ana.type_text("fine").await;
+    ana.wait_for_echo().await;
     let heard = listener.read().into_elements().unwrap();
     assert_eq!(heard[2].as_bytes(), Some(&Message::Update(&update).encode()[..]));
     assert_eq!(log_length(&stage.cluster, "notes"), 1);
-    wait_snapshot(&stage.cluster, "notes", "fine");
+    wait_for_snapshot(&stage.cluster, "notes", "fine");
 }
 
 #[tokio::test]
 async fn throttles_fast_sender_without_losing_edits() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let mut hasty = Ws::join(&stage.address(), "notes").await;
     let over = CLIENT_MESSAGES_PER_SECOND_MAX / 2;
@@ -225,9 +225,9 @@ async fn throttles_fast_sender_without_losing_edits() {
     for _ in 0..CLIENT_MESSAGES_BURST_MAX + over {
         hasty.send(&nothing).await;
     }
-    hasty.type_in("last").await;
-    ana.type_in("undisturbed ").await;
-    ana.wait_seen().await;
+    hasty.type_text("last").await;
+    ana.type_text("undisturbed ").await;
+    ana.wait_for_echo().await;
     while !ana.text().contains("last") {
         ana.receive().await.unwrap();
     }
@@ -236,7 +236,7 @@ async fn throttles_fast_sender_without_losing_edits() {
 
 #[tokio::test]
 async fn survives_100k_mutated_updates_on_the_channel() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let seed = rustidocs_runtime::rng::random_u64();
     println!("seed {seed}");
@@ -248,7 +248,7 @@ async fn survives_100k_mutated_updates_on_the_channel() {
     for _ in 0..100 {
         // Mallory's edits are interleaved with Ana's, so the mutated updates also reference Ana's edits. They
         // never use Ana's client id, because the service does not check ownership here.
-        let good = ana.type_in("good ").await;
+        let good = ana.type_text("good ").await;
         mallory.transact_mut().apply_update(Update::decode_v1(&good).unwrap()).unwrap();
         sound.push(append_text(&mallory, "evil"));
         let mut hostile = Vec::new();
@@ -268,7 +268,7 @@ async fn survives_100k_mutated_updates_on_the_channel() {
         assert!(hostile.iter().all(|_| wire.read().as_int().is_some()), "seed {seed}");
         // Ana's edits are neither rejected nor delayed. A mutated update may insert into her text, which is a
         // valid edit.
-        ana.wait_seen().await;
+        ana.wait_for_echo().await;
     }
     // Clients that do not validate updates the way the service does must end up with the same text as a new
     // client and the snapshot. Ana's own edits may also be relayed from the log, ahead of earlier channel
@@ -280,13 +280,13 @@ async fn survives_100k_mutated_updates_on_the_channel() {
     }
     let late = Ws::join(&stage.address(), "notes").await;
     assert_eq!(late.text(), ana.text(), "seed {seed}");
-    wait_snapshot(&stage.cluster, "notes", &ana.text());
+    wait_for_snapshot(&stage.cluster, "notes", &ana.text());
     assert!(!stage.service.process().unwrap().log().contains("panicked"), "seed {seed}");
 }
 
 #[test]
 fn invalid_requests_return_error_messages() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let long = "x".repeat(201);
     for (method, path, status) in [
         ("GET", "/documents/no-such", 404),

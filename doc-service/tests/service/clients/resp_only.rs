@@ -7,9 +7,11 @@ use serde_json::json;
 use shared::names::DocumentId;
 use shared::protocol::Message;
 
-use crate::support::fixture::{ServiceFixture, service_on};
+use crate::support::fixture::{ServiceFixture, start_service_on};
 use crate::support::http::request;
-use crate::support::resp::{connect_to_owner, log_length, snapshot, spublish, stored_text, wait_snapshot};
+use crate::support::resp::{
+    connect_to_owner, log_length, snapshot, spublish, stored_text, wait_for_snapshot,
+};
 use crate::support::ws::{Ws, append_text, new_doc};
 
 #[tokio::test]
@@ -19,7 +21,7 @@ async fn message_missing_from_log_is_relayed_and_saved_on_redis() {
 
 #[tokio::test]
 async fn message_missing_from_log_is_relayed_and_saved_on_rustidocs_nodes() {
-    unlogged_message_is_relayed_and_snapshotted(ServiceFixture::ours()).await;
+    unlogged_message_is_relayed_and_snapshotted(ServiceFixture::rustidocs()).await;
 }
 
 async fn unlogged_message_is_relayed_and_snapshotted(stage: ServiceFixture) {
@@ -28,20 +30,20 @@ async fn unlogged_message_is_relayed_and_snapshotted(stage: ServiceFixture) {
     let receivers =
         spublish(&mut connect_to_owner(&stage.cluster, "notes"), "notes", &Message::Update(&update).encode());
     assert_eq!(receivers.as_int(), Some(1));
-    ana.wait_text("from redis-cli").await;
+    ana.wait_for_text("from redis-cli").await;
     assert_eq!(log_length(&stage.cluster, "notes"), 0);
-    wait_snapshot(&stage.cluster, "notes", "from redis-cli");
+    wait_for_snapshot(&stage.cluster, "notes", "from redis-cli");
     assert_eq!(stored_text(&mut connect_to_owner(&stage.cluster, "notes"), "notes"), "from redis-cli");
 }
 
 #[tokio::test]
 async fn resp_client_receives_every_edit_after_it_is_logged() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let id: DocumentId = "notes".parse().unwrap();
     let mut listener = connect_to_owner(&stage.cluster, "notes");
     listener.call(&["SSUBSCRIBE", &id.channel()]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
-    let update = ana.type_in("hello").await;
+    let update = ana.type_text("hello").await;
     let heard = listener.read().into_elements().unwrap();
     assert_eq!(heard[2].as_bytes(), Some(&Message::Update(&update).encode()[..]));
     let log = connect_to_owner(&stage.cluster, "notes").call(&["XRANGE", &id.log_key(), "-", "+"]);
@@ -52,7 +54,7 @@ async fn resp_client_receives_every_edit_after_it_is_logged() {
 
 #[tokio::test]
 async fn awareness_updates_from_resp_clients_are_relayed() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let presence = Message::Awareness(&[1, 5, 1, 2, b'{', b'}']).encode();
     spublish(&mut connect_to_owner(&stage.cluster, "notes"), "notes", &presence);
@@ -61,12 +63,20 @@ async fn awareness_updates_from_resp_clients_are_relayed() {
 
 #[tokio::test]
 async fn set_command_is_merged_as_edit_on_redis() {
-    set_command_is_merged_as_edit(ServiceFixture::on(Cluster::redis(3, 0), &["--idle-after", "100ms"])).await;
+    set_command_is_merged_as_edit(ServiceFixture::with_cluster(
+        Cluster::start_redis(3, 0),
+        &["--idle-after", "100ms"],
+    ))
+    .await;
 }
 
 #[tokio::test]
 async fn set_command_is_merged_as_edit_on_rustidocs_nodes() {
-    set_command_is_merged_as_edit(ServiceFixture::on(Cluster::ours(3, 0), &["--idle-after", "100ms"])).await;
+    set_command_is_merged_as_edit(ServiceFixture::with_cluster(
+        Cluster::start_rustidocs(3, 0),
+        &["--idle-after", "100ms"],
+    ))
+    .await;
 }
 
 async fn set_command_is_merged_as_edit(stage: ServiceFixture) {
@@ -82,20 +92,20 @@ async fn set_command_is_merged_as_edit(stage: ServiceFixture) {
     let mut ana = Ws::join(&stage.address(), "shopping").await;
     assert_eq!(ana.text(), "milk, bread");
     // Now the document is open, and Ana continues to type.
-    ana.type_in(", eggs").await;
-    ana.wait_seen().await;
-    wait_snapshot(&stage.cluster, "shopping", "milk, bread, eggs");
+    ana.type_text(", eggs").await;
+    ana.wait_for_echo().await;
+    wait_for_snapshot(&stage.cluster, "shopping", "milk, bread, eggs");
     assert!(wire.call(&["SET", &id.snapshot_key(), "oat milk, bread, eggs"]).is_ok());
-    ana.type_in("!").await;
-    ana.wait_text("oat milk, bread, eggs!").await;
-    wait_snapshot(&stage.cluster, "shopping", "oat milk, bread, eggs!");
+    ana.type_text("!").await;
+    ana.wait_for_text("oat milk, bread, eggs!").await;
+    wait_for_snapshot(&stage.cluster, "shopping", "oat milk, bread, eggs!");
     // No one is typing now. The value is still picked up, exactly once.
     wire.call(&["APPEND", &id.snapshot_key(), " And tea."]);
-    ana.wait_text("oat milk, bread, eggs! And tea.").await;
-    wait_snapshot(&stage.cluster, "shopping", "oat milk, bread, eggs! And tea.");
+    ana.wait_for_text("oat milk, bread, eggs! And tea.").await;
+    wait_for_snapshot(&stage.cluster, "shopping", "oat milk, bread, eggs! And tea.");
     // A missing key is rewritten, because eviction is not an edit.
     wire.call(&["DEL", &id.snapshot_key()]);
-    wait_snapshot(&stage.cluster, "shopping", "oat milk, bread, eggs! And tea.");
+    wait_for_snapshot(&stage.cluster, "shopping", "oat milk, bread, eggs! And tea.");
     drop(ana);
     wait::until("the document is closed", || {
         request(&stage.service, "GET", "/metrics", None).body.contains("\nrustidocs_rooms 0\n")
@@ -107,19 +117,19 @@ async fn set_command_is_merged_as_edit(stage: ServiceFixture) {
 
 #[tokio::test]
 async fn typed_text_survives_an_external_write_and_a_restart() {
-    let mut stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "20ms"]);
+    let mut stage = ServiceFixture::with_cluster(Cluster::start_rustidocs(3, 0), &["--save-every", "20ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let (mut wire, mut words) = (connect_to_owner(&stage.cluster, "notes"), String::new());
-    ana.type_in("round 0\n").await;
-    wait_snapshot(&stage.cluster, "notes", "round 0\n");
+    ana.type_text("round 0\n").await;
+    wait_for_snapshot(&stage.cluster, "notes", "round 0\n");
     for round in 1..=20 {
         let read = snapshot(&stage.cluster, "notes").unwrap();
         // Up to three snapshots are written between GET and SET.
         for number in 0..round % 4 {
             let word = format!("word{round}.{number} ");
-            ana.type_in(&word).await;
+            ana.type_text(&word).await;
             words += &word;
-            wait_snapshot(&stage.cluster, "notes", &ana.text());
+            wait_for_snapshot(&stage.cluster, "notes", &ana.text());
         }
         if round == 19 {
             stage.service.terminate();
@@ -128,26 +138,26 @@ async fn typed_text_survives_an_external_write_and_a_restart() {
         }
         let (_, body) = read.split_once('\n').unwrap();
         assert!(wire.call(&["SET", "doc:{notes}", &format!("round {round}\n{body}")]).is_ok());
-        ana.type_in("and ").await;
+        ana.type_text("and ").await;
         words += "and ";
         let expected = format!("round {round}\n{words}");
-        ana.wait_text(&expected).await;
-        wait_snapshot(&stage.cluster, "notes", &expected);
+        ana.wait_for_text(&expected).await;
+        wait_for_snapshot(&stage.cluster, "notes", &expected);
     }
 }
 
 #[tokio::test]
 async fn counter_updated_with_watch_stays_correct_while_a_user_types() {
-    let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "10ms"]);
-    let second = service_on(&stage.cluster, &["--save-every", "10ms"]);
+    let stage = ServiceFixture::with_cluster(Cluster::start_rustidocs(3, 0), &["--save-every", "10ms"]);
+    let second = start_service_on(&stage.cluster, &["--save-every", "10ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let _ben = Ws::join(&second.address(), "notes").await;
-    ana.type_in("count 0\n").await;
-    wait_snapshot(&stage.cluster, "notes", "count 0\n");
+    ana.type_text("count 0\n").await;
+    wait_for_snapshot(&stage.cluster, "notes", "count 0\n");
     let (mut wire, mut count, mut words) = (connect_to_owner(&stage.cluster, "notes"), 0, String::new());
     while count < 100 {
         let word = format!("w{} ", words.len());
-        ana.type_in(&word).await;
+        ana.type_text(&word).await;
         words += &word;
         wire.call(&["WATCH", "doc:{notes}"]);
         let read = wire.call(&["GET", "doc:{notes}"]);
@@ -159,17 +169,17 @@ async fn counter_updated_with_watch_stays_correct_while_a_user_types() {
         // Vary the script's pace, so it races with every phase of a save.
         ana.receive_until(Instant::now() + Duration::from_millis(count as u64 % 40)).await;
     }
-    ana.wait_text(&format!("count 100\n{words}")).await;
+    ana.wait_for_text(&format!("count 100\n{words}")).await;
 }
 
 #[tokio::test]
 async fn invalid_value_is_replaced_with_the_snapshot() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let body = json!({ "kind": "sheet", "id": "sums" });
     assert_eq!(request(&stage.service, "POST", "/documents", Some(body)).status, 201);
     let mut ana = Ws::join(&stage.address(), "notes").await;
-    ana.type_in("letters").await;
-    wait_snapshot(&stage.cluster, "notes", "letters");
+    ana.type_text("letters").await;
+    wait_for_snapshot(&stage.cluster, "notes", "letters");
     for (name, value, before, why) in
         [("notes", &[0xff, 0xfe][..], "letters", "UTF-8"), ("sums", b"1,2", "", "sheet")]
     {

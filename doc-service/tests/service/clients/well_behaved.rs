@@ -12,7 +12,7 @@ use shared::protocol::awareness::{self, AwarenessEntry};
 
 use crate::support::fixture::ServiceFixture;
 use crate::support::http::request;
-use crate::support::resp::{snapshot, wait_snapshot};
+use crate::support::resp::{snapshot, wait_for_snapshot};
 use crate::support::ws::Ws;
 use crate::support::yjs::Yjs;
 
@@ -30,7 +30,7 @@ fn sees_user(client: &mut Yjs, id: &str, name: &str) -> bool {
 
 #[test]
 fn large_messages_do_not_interrupt_editing() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let address = stage.address();
     let (mut ana, mut ben) = (Yjs::join(&address, "notes"), Yjs::join(&address, "notes"));
     let id = ana.call("clientId", json!({})).to_string();
@@ -42,7 +42,7 @@ fn large_messages_do_not_interrupt_editing() {
     // Only the oversized state is dropped.
     ana.call("picture", json!({ "bytes": 8 * AWARENESS_STATE_BYTES_MAX }));
     ana.append("typed ");
-    ben.wait_text("typed ");
+    ben.wait_for_text("typed ");
     ana.call("paste", json!({ "bytes": 17_000_000, "end": "the end" }));
     wait::until("Ben has the paste", || ben.call("endsWith", json!({ "text": "the end" })) == true);
     ben.append(", says Ben");
@@ -59,7 +59,7 @@ fn large_messages_do_not_interrupt_editing() {
 
 #[test]
 fn oversized_paste_does_not_cause_a_reconnect_loop() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let (mut ana, mut ben) = (Yjs::join(&stage.address(), "notes"), Yjs::join(&stage.address(), "notes"));
     ana.call("paste", json!({ "bytes": LONG_MESSAGE_BYTES_MAX, "end": "" }));
     wait::until("Ana's program gives up", || ana.call("stopped", json!({})) == true);
@@ -69,12 +69,12 @@ fn oversized_paste_does_not_cause_a_reconnect_loop() {
         (&json!(4413), &json!("the message is too large: the limit is 65 MiB"))
     );
     ben.append("undisturbed");
-    wait_snapshot(&stage.cluster, "notes", "undisturbed");
+    wait_for_snapshot(&stage.cluster, "notes", "undisturbed");
 }
 
 #[test]
 fn new_and_reconnecting_users_appear_immediately() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let address = stage.address();
     let (mut ana, mut ben) = (Yjs::join(&address, "people"), Yjs::join(&address, "people"));
     let id = ana.call("clientId", json!({})).to_string();
@@ -95,7 +95,7 @@ fn new_and_reconnecting_users_appear_immediately() {
 
 #[tokio::test]
 async fn user_reappears_after_network_change() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let address = stage.address();
     let (mut ana, mut ben) = (Yjs::start(&address, "people"), Yjs::join(&address, "people"));
     let client = ana.call("clientId", json!({})).as_u64().unwrap();
@@ -117,7 +117,7 @@ async fn user_reappears_after_network_change() {
 
 #[test]
 fn real_world_document_names_are_accepted() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let address = stage.address();
     for (name, path) in [
         ("project/42/page", "project/42/page"),
@@ -131,8 +131,8 @@ fn real_world_document_names_are_accepted() {
         let room = name.replace(" % ", " %25 ");
         let (mut ana, mut ben) = (Yjs::join(&address, &room), Yjs::join(&address, &room));
         ana.append("hello");
-        ben.wait_text("hello");
-        wait_snapshot(&stage.cluster, name, "hello");
+        ben.wait_for_text("hello");
+        wait_for_snapshot(&stage.cluster, name, "hello");
         let read = request(&stage.service, "GET", &format!("/documents/{path}?format=text"), None);
         assert_eq!((read.status, read.body.as_str()), (200, "hello"), "{name}");
         let listed = request(&stage.service, "GET", "/documents", None).json()["documents"].to_string();
@@ -143,7 +143,7 @@ fn real_world_document_names_are_accepted() {
 
 #[test]
 fn invalid_name_does_not_cause_a_reconnect_loop() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let address = stage.address();
     let refused = |client: &mut Yjs, word: &str| {
         client.call("connect", json!({}));
@@ -156,14 +156,14 @@ fn invalid_name_does_not_cause_a_reconnect_loop() {
     refused(&mut Yjs::start(&address, &"x".repeat(201)), "200 bytes");
     // Connect with URLs that omit `/ws`, including one that matches an HTTP endpoint.
     for name in ["notes", "metrics", ""] {
-        refused(&mut Yjs::start_at(&format!("ws://{address}"), name), "/ws/NAME");
+        refused(&mut Yjs::start_with_url(&format!("ws://{address}"), name), "/ws/NAME");
     }
 }
 
 /// Before version 3.1, y-websocket reconnects after every close code.
 #[test]
 fn reconnect_loop_is_throttled() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let mut ana = Yjs::start(&stage.address(), "notes");
     ana.call("returnAlways", json!({}));
     // Start timing before the first connection, because the test may observe a close late.
@@ -178,7 +178,7 @@ fn reconnect_loop_is_throttled() {
 
 #[tokio::test]
 async fn large_paste_is_sent_gradually_to_a_slow_client() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let mut ben = Ws::join(&stage.address(), "notes").await;
     let mut ana = Yjs::join(&stage.address(), "notes");
     let id = ana.call("clientId", json!({})).as_u64().unwrap();

@@ -7,7 +7,7 @@ use shared::protocol::{Message, lib0::NUMBER_MAX};
 
 use crate::support::fixture::ServiceFixture;
 use crate::support::http::request;
-use crate::support::resp::wait_snapshot;
+use crate::support::resp::wait_for_snapshot;
 use crate::support::ws::Ws;
 use crate::support::yjs::Yjs;
 
@@ -18,35 +18,35 @@ fn two_clients_see_each_others_edits_on_redis() {
 
 #[test]
 fn two_clients_see_each_others_edits_on_rustidocs_nodes() {
-    two_clients_see_each_others_edits(&ServiceFixture::ours());
+    two_clients_see_each_others_edits(&ServiceFixture::rustidocs());
 }
 
 fn two_clients_see_each_others_edits(stage: &ServiceFixture) {
     let address = stage.address();
     let (mut ana, mut ben) = (Yjs::join(&address, "notes"), Yjs::join(&address, "notes"));
     ana.append("Hello 👩‍👩‍👧 ");
-    ben.wait_text("Hello 👩‍👩‍👧 ");
+    ben.wait_for_text("Hello 👩‍👩‍👧 ");
     ben.append("wörld 𝄞");
-    ana.wait_text("Hello 👩‍👩‍👧 wörld 𝄞");
+    ana.wait_for_text("Hello 👩‍👩‍👧 wörld 𝄞");
     // A surrogate pair is never split here: "𝄞" is removed as a whole.
     let length = ana.call("length", json!({})).as_u64().unwrap();
     ana.call("remove", json!({ "index": length - 2, "length": 2 }));
-    ben.wait_text("Hello 👩‍👩‍👧 wörld ");
+    ben.wait_for_text("Hello 👩‍👩‍👧 wörld ");
     ana.call("insert", json!({ "index": 0, "text": "🙂" }));
-    ben.wait_text("🙂Hello 👩‍👩‍👧 wörld ");
+    ben.wait_for_text("🙂Hello 👩‍👩‍👧 wörld ");
     assert_eq!(ana.call("stateVector", json!({})), ben.call("stateVector", json!({})));
-    wait_snapshot(&stage.cluster, "notes", "🙂Hello 👩‍👩‍👧 wörld ");
+    wait_for_snapshot(&stage.cluster, "notes", "🙂Hello 👩‍👩‍👧 wörld ");
     let mut late = Yjs::join(&address, "notes");
-    late.wait_text("🙂Hello 👩‍👩‍👧 wörld ");
+    late.wait_for_text("🙂Hello 👩‍👩‍👧 wörld ");
 }
 
 #[test]
 fn clients_and_snapshot_agree_on_split_surrogate_pair() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let address = stage.address();
     let (mut ana, mut ben) = (Yjs::join(&address, "notes"), Yjs::join(&address, "notes"));
     ana.append("a𝄞b🙂c");
-    ben.wait_text("a𝄞b🙂c");
+    ben.wait_for_text("a𝄞b🙂c");
     // Yjs does not respect code point boundaries. A client can delete half of a surrogate pair, or insert
     // text between the two halves.
     ana.call("remove", json!({ "index": 1, "length": 1 }));
@@ -55,17 +55,17 @@ fn clients_and_snapshot_agree_on_split_surrogate_pair() {
     wait::until("Ben has it", || ben.call("length", json!({})) == length && ben.text() == ana.text());
     let text = ana.text();
     assert!(text.starts_with('a') && text.ends_with('c') && text.contains('!'), "{text}");
-    wait_snapshot(&stage.cluster, "notes", &text);
+    wait_for_snapshot(&stage.cluster, "notes", &text);
     assert_eq!(Yjs::join(&address, "notes").text(), text);
 }
 
 #[test]
 fn merges_offline_edits_from_both_clients() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let address = stage.address();
     let (mut ana, mut ben) = (Yjs::join(&address, "trip"), Yjs::join(&address, "trip"));
     ana.append("start ");
-    ben.wait_text("start ");
+    ben.wait_for_text("start ");
     for client in [&mut ana, &mut ben] {
         client.call("disconnect", json!({}));
     }
@@ -83,7 +83,7 @@ fn merges_offline_edits_from_both_clients() {
 
 #[test]
 fn presence_is_broadcast_until_client_disconnects() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let address = stage.address();
     let (mut ana, mut ben) = (Yjs::join(&address, "people"), Yjs::join(&address, "people"));
     ana.call("presence", json!({ "state": { "user": { "name": "Ana" } } }));
@@ -99,7 +99,7 @@ fn presence_is_broadcast_until_client_disconnects() {
 
 #[tokio::test]
 async fn forged_clock_cannot_suppress_updates_from_another_client() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let address = stage.address();
     let (mut ana, mut ben) = (Yjs::join(&address, "people"), Yjs::join(&address, "people"));
     let says = |client: &mut Yjs, name: &str| {
@@ -129,7 +129,7 @@ async fn forged_clock_cannot_suppress_updates_from_another_client() {
 
 #[test]
 fn spreadsheet_map_syncs_and_its_values_appear_in_the_snapshot() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let created = json!({ "kind": "sheet", "title": "Budget", "id": "budget" });
     assert_eq!(request(&stage.service, "POST", "/documents", Some(created)).status, 201);
     let address = stage.address();
@@ -147,22 +147,22 @@ fn spreadsheet_map_syncs_and_its_values_appear_in_the_snapshot() {
     wait::until("Ana has the formula", || {
         ana.call("sheets", json!({}))["s0"]["cells"]["r1:c1"]["f"].is_string()
     });
-    wait_snapshot(&stage.cluster, "budget", "2,40\nsum,42\n");
+    wait_for_snapshot(&stage.cluster, "budget", "2,40\nsum,42\n");
     let csv = request(&stage.service, "GET", "/documents/budget?format=csv", None);
     assert_eq!((csv.status, csv.body.as_str()), (200, "2,40\nsum,42\n"));
 }
 
 #[test]
 fn client_reconnects_after_service_is_killed() {
-    let mut stage = ServiceFixture::ours();
+    let mut stage = ServiceFixture::rustidocs();
     let address = stage.address();
     let (mut ana, mut ben) = (Yjs::join(&address, "back"), Yjs::join(&address, "back"));
     ana.append("before ");
-    ben.wait_text("before ");
+    ben.wait_for_text("before ");
     stage.service.kill();
     ana.append("meanwhile ");
     stage.service.start();
-    ben.wait_text("before meanwhile ");
+    ben.wait_for_text("before meanwhile ");
     ana.append("after");
-    ben.wait_text("before meanwhile after");
+    ben.wait_for_text("before meanwhile after");
 }

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::support::team::{TestUser, stage};
+use crate::support::team::{TestUser, start_fixture};
 use crate::support::yjs::Yjs;
 
 const NULL: Value = Value::Null;
@@ -17,7 +17,7 @@ fn threads(user: &TestUser, id: &str, field: &str) -> Value {
 
 #[test]
 fn suggestion_is_applied_only_once_and_requires_write_access() {
-    let (_stage, root) = stage(&[]);
+    let (_stage, root) = start_fixture(&[]);
     let (ana, cleo) = (root.add_member("Ana", "write"), root.add_member("Cleo", "comment"));
     let id = ana.create_text("Plan", "Bring tea on Monday.");
     let [guest, reader] = ["comment", "read"].map(|role| ana.create_link(&id, json!({ "role": role })));
@@ -61,7 +61,7 @@ fn suggestion_is_applied_only_once_and_requires_write_access() {
 
 #[test]
 fn tracks_threads_awaiting_a_reply() {
-    let (_stage, root) = stage(&[]);
+    let (_stage, root) = start_fixture(&[]);
     let [ana, ben, eve] = ["Ana", "Ben", "Eve"].map(|name| root.add_member(name, "write"));
     let id = ana.create_text("Plan", "Bring tea.");
     ana.request(&format!("PUT /sharing/{id}"), json!({ "owner": ana.id, "people": { &ben.id: "comment" } }));
@@ -103,7 +103,7 @@ fn tracks_threads_awaiting_a_reply() {
 
 #[test]
 fn comment_threads_survive_edits_and_version_restores() {
-    let (_stage, root) = stage(&[]);
+    let (_stage, root) = start_fixture(&[]);
     let id = root.create_text("Plan", "We meet on Monday.");
     root.request("POST /documents", json!({ "kind": "sheet", "id": "shop" }));
     root.request("PUT /documents/shop/values/A1", json!({ "values": [["tea", 3], ["cake", 4]] }));
@@ -146,7 +146,7 @@ fn comment_threads_survive_edits_and_version_restores() {
 
 #[test]
 fn guest_can_review_in_the_browser_during_an_outage() {
-    let (mut stage, root) = stage(&[]);
+    let (mut stage, root) = start_fixture(&[]);
     let id = root.create_text("Plan", "We meet on Monday.");
     root.request("POST /documents", json!({ "kind": "sheet", "id": "shop" }));
     let guest = root.create_link(&id, json!({ "role": "comment" }));

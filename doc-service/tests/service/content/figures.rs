@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::support::fixture::ServiceFixture;
 use crate::support::http::{TestResponse, send_text};
-use crate::support::team::stage;
+use crate::support::team::start_fixture;
 use crate::support::tokens::token;
 
 /// The header of a 16x16 image. The service only reads the header.
@@ -17,7 +17,7 @@ fn send_request(stage: &ServiceFixture, token: &str, request: &str, body: &str) 
 
 #[test]
 fn image_has_the_same_permissions_and_lifetime_as_its_document() {
-    let (stage, root) = stage(&[]);
+    let (stage, root) = start_fixture(&[]);
     for id in ["plan", "other"] {
         root.request("POST /documents", json!({ "kind": "text", "id": id }));
     }
@@ -49,7 +49,7 @@ fn image_has_the_same_permissions_and_lifetime_as_its_document() {
 
 #[test]
 fn embedded_range_stays_up_to_date_and_requires_spreadsheet_access() {
-    let (stage, root) = stage(&[]);
+    let (stage, root) = start_fixture(&[]);
     root.request("POST /documents", json!({ "kind": "sheet", "id": "shop" }));
     root.request(
         "PUT /documents/shop/values/A1",

@@ -57,7 +57,7 @@ fn run(program: &str, arguments: &[&str], folder: &Path) -> String {
 
 #[test]
 fn values_round_trip_through_other_applications() {
-    let (stage, folder) = (ServiceFixture::ours(), TestDir::new("files"));
+    let (stage, folder) = (ServiceFixture::rustidocs(), TestDir::new("files"));
     let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests");
     npm::install(&tests.join("node"));
     let file = |name: &str| folder.path().join(name);
@@ -108,7 +108,7 @@ fn values_round_trip_through_other_applications() {
 
 #[test]
 fn array_formulas_fill_same_cells_as_libreoffice() {
-    let (stage, folder) = (ServiceFixture::ours(), TestDir::new("arrays"));
+    let (stage, folder) = (ServiceFixture::rustidocs(), TestDir::new("arrays"));
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/service/files.py");
     run("/usr/bin/python3", &[script, "arrays", "arrays.xlsx"], folder.path());
     let file = |name: &str| folder.path().join(name);
@@ -128,7 +128,7 @@ fn array_formulas_fill_same_cells_as_libreoffice() {
 
 #[test]
 fn export_preserves_features_or_warns_when_they_are_dropped() {
-    let (stage, folder) = (ServiceFixture::ours(), TestDir::new("report"));
+    let (stage, folder) = (ServiceFixture::rustidocs(), TestDir::new("report"));
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/service/report.py");
     let report = |command, name| run("/usr/bin/python3", &[script, command, name], folder.path());
     let file = |name: &str| folder.path().join(name);
@@ -164,7 +164,7 @@ fn export_preserves_features_or_warns_when_they_are_dropped() {
 
 #[test]
 fn import_honors_text_options_and_rejects_unsupported_files() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let file = b"Tag;Preis\n14.02.2026;1.234,50\n";
     let (status, _, preview) = exchange(&stage.service, "POST", "/files?preview=true&locale=de_DE", file);
     let preview: Value = serde_json::from_slice(&preview).unwrap();

@@ -3,7 +3,7 @@
 use rustidocs_runtime::testing::wait;
 use serde_json::{Value, json};
 
-use crate::support::team::{TestUser, stage};
+use crate::support::team::{TestUser, start_fixture};
 
 const NULL: Value = Value::Null;
 
@@ -13,7 +13,7 @@ fn titles(user: &TestUser, query: &str) -> Vec<Value> {
 
 #[test]
 fn search_ignores_word_order_and_respects_permissions() {
-    let (mut stage, root) = stage(&[]);
+    let (mut stage, root) = start_fixture(&[]);
     let (ana, ben) = (root.add_member("Ana", "write"), root.add_member("Ben", "write"));
     let id = ana.create_text("Minutes", "> The **budget** of the [café](https://example.org) was approved.");
     root.request("POST /documents", json!({ "kind": "sheet", "id": "shop", "title": "Shop" }));
@@ -41,7 +41,7 @@ fn search_ignores_word_order_and_respects_permissions() {
 
 #[test]
 fn document_list_views_are_specific_to_each_user() {
-    let (_stage, root) = stage(&[]);
+    let (_stage, root) = start_fixture(&[]);
     let (ana, ben) = (root.add_member("Ana", "write"), root.add_member("Ben", "write"));
     let (plan, diary) = (ana.create_text("Plan", "one"), ana.create_text("Diary", "two"));
     ana.request(&format!("PUT /sharing/{plan}"), json!({ "owner": ana.id, "people": { &ben.id: "read" } }));

@@ -14,13 +14,13 @@ use tokio_tungstenite::tungstenite::Message as Frame;
 use crate::support::browser::{Browser, range};
 use crate::support::fixture::ServiceFixture;
 use crate::support::http::request;
-use crate::support::resp::wait_snapshot;
+use crate::support::resp::wait_for_snapshot;
 use crate::support::ws::Ws;
 use crate::support::yjs::Yjs;
 
 /// Starts a service with an empty spreadsheet, `budget`.
-fn stage() -> ServiceFixture {
-    let stage = ServiceFixture::ours();
+fn setup() -> ServiceFixture {
+    let stage = ServiceFixture::rustidocs();
     let created = json!({ "kind": "sheet", "title": "Budget", "id": "budget" });
     assert_eq!(request(&stage.service, "POST", "/documents", Some(created)).status, 201);
     stage
@@ -28,7 +28,7 @@ fn stage() -> ServiceFixture {
 
 #[tokio::test]
 async fn all_clients_agree_with_snapshot() {
-    let stage = stage();
+    let stage = setup();
     let address = stage.address();
     let mut yjs = Yjs::join(&address, "budget");
     let mut ana = Browser::open(&address, "budget", "Ana").await;
@@ -37,24 +37,24 @@ async fn all_clients_agree_with_snapshot() {
     ben.type_into("B1", "$40").await;
     ana.type_into("C1", "=A1+B1").await;
     for browser in [&mut ana, &mut ben] {
-        browser.wait_text("C1", "$42.00").await;
+        browser.wait_for_text("C1", "$42.00").await;
     }
     wait::until("the Yjs client has the cell", || {
         yjs.call("sheets", json!({}))["s0"]["cells"]["r0:c0"] == json!(2)
     });
     yjs.call("cell", json!({ "sheet": "s0", "key": "r0:c0", "value": 10 }));
     for browser in [&mut ana, &mut ben] {
-        browser.wait_text("C1", "$50.00").await;
+        browser.wait_for_text("C1", "$50.00").await;
     }
     ana.wait_saved().await;
-    wait_snapshot(&stage.cluster, "budget", "10,40,50\n");
+    wait_for_snapshot(&stage.cluster, "budget", "10,40,50\n");
     let mut late = Browser::open(&address, "budget", "Carla").await;
-    late.wait_text("C1", "$50.00").await;
+    late.wait_for_text("C1", "$50.00").await;
 }
 
 #[tokio::test]
 async fn undo_reverts_only_local_actions() {
-    let stage = stage();
+    let stage = setup();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;
     let mut ben = Browser::open(&address, "budget", "Ben").await;
@@ -62,20 +62,20 @@ async fn undo_reverts_only_local_actions() {
     ben.type_into("A2", "Ben").await;
     assert_eq!((&ana.latest["undo"], &ana.latest["redo"]), (&json!(true), &json!(false)));
     ana.perform(json!({ "do": "undo" })).await;
-    ben.wait_text("A1", "").await;
+    ben.wait_for_text("A1", "").await;
     ana.perform(json!({ "do": "undo" })).await;
     ana.type_into("A3", "after").await;
-    ben.wait_text("A3", "after").await;
+    ben.wait_for_text("A3", "after").await;
     assert_eq!(ben.text("A2"), "Ben");
     ben.perform(json!({ "do": "undo" })).await;
-    ana.wait_text("A2", "").await;
+    ana.wait_for_text("A2", "").await;
     ben.perform(json!({ "do": "redo" })).await;
-    ana.wait_text("A2", "Ben").await;
+    ana.wait_for_text("A2", "Ben").await;
 }
 
 #[tokio::test]
 async fn input_is_applied_to_the_correct_row_after_a_concurrent_insert() {
-    let stage = stage();
+    let stage = setup();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;
     let mut ben = Browser::open(&address, "budget", "Ben").await;
@@ -84,7 +84,7 @@ async fn input_is_applied_to_the_correct_row_after_a_concurrent_insert() {
     ben.perform(json!({ "do": "insert", "range": range("A1", "A3"), "axis": "rows" })).await;
     // Ana has not seen Ben's change.
     ana.perform(json!({ "do": "type", "at": [row, "c1"], "text": "beside" })).await;
-    ben.wait_text("B5", "beside").await;
+    ben.wait_for_text("B5", "beside").await;
     assert_eq!(ben.text("A5"), "here");
     ben.perform(json!({ "do": "delete", "range": range("A5", "A5"), "axis": "rows" })).await;
     ana.perform(json!({ "do": "type", "at": [row, "c1"], "text": "too late" })).await;
@@ -93,7 +93,7 @@ async fn input_is_applied_to_the_correct_row_after_a_concurrent_insert() {
 
 #[tokio::test]
 async fn formula_references_survive_concurrent_insert() {
-    let stage = stage();
+    let stage = setup();
     let mut ana = Browser::open(&stage.address(), "budget", "Ana").await;
     let mut ben = Browser::open(&stage.address(), "budget", "Ben").await;
     for (cell, number) in [("A1", "10"), ("A2", "20"), ("A3", "30")] {
@@ -102,14 +102,14 @@ async fn formula_references_survive_concurrent_insert() {
     let (at, seen) = (json!([ana.latest["view"]["rows"][3], "c0"]), ana.number("layout_id"));
     ben.perform(json!({ "do": "insert", "range": "A1", "axis": "rows" })).await;
     ana.perform(json!({ "do": "type", "at": at, "text": "=SUM(A1:A3)", "layout_id": seen })).await;
-    ben.wait_text("A5", "60").await;
+    ben.wait_for_text("A5", "60").await;
     ana.perform(json!({ "do": "type", "at": at, "text": "=A1", "layout_id": seen + 1 })).await;
     assert_eq!(ana.notes[0]["code"], "moved", "nobody knows that layout");
 }
 
 #[tokio::test]
 async fn reports_conflict_when_concurrent_move_splits_a_sum_range() {
-    let stage = stage();
+    let stage = setup();
     let mut ana = Browser::open(&stage.address(), "budget", "Ana").await;
     ana.type_into("A5", "=SUM(A1:A3)").await;
     let mut offline = SheetDocument::new(7).unwrap();
@@ -127,7 +127,7 @@ async fn reports_conflict_when_concurrent_move_splits_a_sum_range() {
 
 #[tokio::test]
 async fn sort_filter_and_copy_wait_for_recalculation() {
-    let stage = stage();
+    let stage = setup();
     let mut ana = Browser::open(&stage.address(), "budget", "Ana").await;
     let mut ben = Browser::open(&stage.address(), "budget", "Ben").await;
     for (cell, text) in [("A1", "2"), ("A2", "=$C$9"), ("A3", "3")] {
@@ -141,7 +141,7 @@ async fn sort_filter_and_copy_wait_for_recalculation() {
         json!({ "do": "table", "what": "sort", "range": table, "by": [{ "col": 0, "down": false }] }),
     )
     .await;
-    ben.wait_text("A3", "9").await;
+    ben.wait_for_text("A3", "9").await;
     ben.type_into("C9", &slow(8)).await;
     ana.perform(json!({ "do": "table", "what": "filter", "range": table })).await;
     ben.type_into("C9", &slow(7)).await;
@@ -154,7 +154,7 @@ async fn sort_filter_and_copy_wait_for_recalculation() {
 
 #[tokio::test]
 async fn view_stays_current_after_rows_move_on_another_sheet() {
-    let stage = stage();
+    let stage = setup();
     let mut ana = Browser::open(&stage.address(), "budget", "Ana").await;
     ana.perform(json!({ "do": "add_sheet" })).await;
     let other = ana.latest["sheets"][1]["id"].clone();
@@ -169,7 +169,7 @@ async fn view_stays_current_after_rows_move_on_another_sheet() {
 
 #[tokio::test]
 async fn collaborators_see_each_others_selections() {
-    let stage = stage();
+    let stage = setup();
     let address = stage.address();
     let mut yjs = Yjs::join(&address, "budget");
     let mut ana = Browser::open(&address, "budget", "Ana").await;
@@ -208,32 +208,32 @@ async fn collaborators_see_each_others_selections() {
 
 #[tokio::test]
 async fn cells_can_be_copied_moved_and_pasted() {
-    let stage = stage();
+    let stage = setup();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;
     ana.type_into("A1", "1.5").await;
     ana.type_into("B1", "=A1*2").await;
-    ana.wait_text("B1", "3").await;
+    ana.wait_for_text("B1", "3").await;
     ana.perform(json!({ "do": "copy", "range": range("A1", "B1") })).await;
     let copied = ana.latest["copied"].clone();
     assert_eq!(copied["text"], "1.5\t3");
     assert!(copied["html"].as_str().unwrap().contains("sdval=\"1.5\""), "{copied}");
     ana.perform(json!({ "do": "paste", "range": range("A3", "A3"), "text": copied["text"] })).await;
     ana.type_into("A3", "5").await;
-    ana.wait_text("B3", "10").await;
+    ana.wait_for_text("B3", "10").await;
     let table = "<table><tr><td sdval=\"0.25\" sdnum=\"1033;0;0%\">25%</td><td>x</td></tr></table>";
     ana.perform(json!({ "do": "paste", "range": range("A5", "A5"), "text": "25%\tx", "html": table })).await;
-    ana.wait_text("A5", "25%").await;
+    ana.wait_for_text("A5", "25%").await;
     ana.perform(json!({ "do": "copy", "range": range("A5", "B5"), "cut": true })).await;
     let text = ana.latest["copied"]["text"].clone();
     ana.perform(json!({ "do": "paste", "range": range("D5", "D5"), "text": text })).await;
-    ana.wait_text("D5", "25%").await;
+    ana.wait_for_text("D5", "25%").await;
     assert_eq!((ana.text("A5"), ana.text("E5")), ("", "x"));
 }
 
 #[tokio::test]
 async fn selection_supports_sum_search_and_fill() {
-    let stage = stage();
+    let stage = setup();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;
     let mut ben = Browser::open(&address, "budget", "Ben").await;
@@ -250,12 +250,12 @@ async fn selection_supports_sum_search_and_fill() {
     ana.wait("it is found", has("found", json!([1, 1, 0]))).await;
     assert_eq!(ana.latest["select"], range("A3", "A3"));
     ana.perform(json!({ "do": "fill", "range": range("B1", "B2"), "axis": "rows" })).await;
-    ben.wait_text("B2", "0").await;
+    ben.wait_for_text("B2", "0").await;
 }
 
 #[tokio::test]
 async fn personal_filter_survives_reconnect() {
-    let stage = stage();
+    let stage = setup();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;
     for (cell, text) in [("A1", "Age"), ("A2", "30"), ("A3", "20")] {
@@ -286,7 +286,7 @@ async fn personal_filter_survives_reconnect() {
 
 #[tokio::test]
 async fn row_grouping_and_collapsing_apply_to_all_users() {
-    let stage = stage();
+    let stage = setup();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;
     let mut ben = Browser::open(&address, "budget", "Ben").await;
@@ -307,26 +307,26 @@ async fn row_grouping_and_collapsing_apply_to_all_users() {
 
 #[tokio::test]
 async fn numbers_are_parsed_and_formatted_in_user_locale() {
-    let stage = stage();
+    let stage = setup();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;
     let mut luz = Browser::open(&address, "budget", "Luz").await;
     luz.send_json(json!({ "do": "person", "name": "Luz", "locale": "es-ES", "year": 2026 })).await;
     luz.type_into("A1", "1,5").await;
-    ana.wait_text("A1", "1.5").await;
-    luz.wait_text("A1", "1,5").await;
+    ana.wait_for_text("A1", "1.5").await;
+    luz.wait_for_text("A1", "1,5").await;
 }
 
 #[tokio::test]
 async fn numbers_are_copied_as_displayed_to_the_user() {
-    let stage = stage();
+    let stage = setup();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;
     let mut ben = Browser::open(&address, "budget", "Ben").await;
     ben.send_json(json!({ "do": "person", "name": "Ben", "locale": "de-DE", "year": 2026 })).await;
     ben.type_into("A1", "1,5").await;
-    ben.wait_text("A1", "1,5").await;
-    ana.wait_text("A1", "1.5").await;
+    ben.wait_for_text("A1", "1,5").await;
+    ana.wait_for_text("A1", "1.5").await;
     for (person, text) in [(&mut ana, "1.5"), (&mut ben, "1,5")] {
         person.perform(json!({ "do": "copy", "range": range("A1", "A1") })).await;
         assert_eq!(person.latest["copied"]["text"], text);
@@ -335,7 +335,7 @@ async fn numbers_are_copied_as_displayed_to_the_user() {
 
 #[tokio::test]
 async fn misbehaving_client_does_not_affect_other_users() {
-    let stage = stage();
+    let stage = setup();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;
     let mut mallory = Browser::open(&address, "budget", "Mallory").await;
@@ -391,7 +391,7 @@ async fn misbehaving_client_does_not_affect_other_users() {
 
 #[tokio::test]
 async fn sheet_view_is_available_only_for_spreadsheets() {
-    let stage = stage();
+    let stage = setup();
     let address = stage.address();
     let text = json!({ "kind": "text", "id": "notes" });
     assert_eq!(request(&stage.service, "POST", "/documents", Some(text)).status, 201);
@@ -406,7 +406,7 @@ async fn sheet_view_is_available_only_for_spreadsheets() {
 
 #[tokio::test]
 async fn edits_during_cluster_outage_are_saved_later() {
-    let stage = stage();
+    let stage = setup();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;
     let mut ben = Browser::open(&address, "budget", "Ben").await;
@@ -414,12 +414,12 @@ async fn edits_during_cluster_outage_are_saved_later() {
     ana.wait_saved().await;
     stage.cluster.nodes().iter().for_each(|node| node.process().unwrap().pause());
     ana.type_into("A2", "meanwhile").await;
-    ben.wait_text("A2", "meanwhile").await;
+    ben.wait_for_text("A2", "meanwhile").await;
     ana.wait("the cluster is away", |ana| ana.latest["online"] == json!(false)).await;
     assert!(ana.number("saved") < ana.number("done"));
     ben.type_into("A3", "too").await;
     stage.cluster.nodes().iter().for_each(|node| node.process().unwrap().resume());
     ana.wait_saved().await;
     ben.wait_saved().await;
-    wait_snapshot(&stage.cluster, "budget", "before\nmeanwhile\ntoo\n");
+    wait_for_snapshot(&stage.cluster, "budget", "before\nmeanwhile\ntoo\n");
 }

@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use crate::support::team::stage;
+use crate::support::team::start_fixture;
 
 /// A one-pixel PNG as a data URL.
 const PIXEL: &str = "data:image/png;base64,\
@@ -11,7 +11,7 @@ const PIXEL: &str = "data:image/png;base64,\
 
 #[test]
 fn import_keeps_images_and_export_omits_inaccessible_ranges() {
-    let (_stage, root) = stage(&[]);
+    let (_stage, root) = start_fixture(&[]);
     // The JSON quotes around these bodies just become part of the page text.
     let page = json!(format!("<h1>Plan</h1><img src={PIXEL}><video></video>"));
     let asked = root.try_request("POST /files?name=Plan.html&id=plan&lossless=1", page.clone());

@@ -5,7 +5,7 @@ use std::path::Path;
 use rustidocs_runtime::testing::{Service, TestDir, ports, wait};
 use serde_json::{Value, json};
 
-use crate::support::team::{TestUser, stage};
+use crate::support::team::{TestUser, start_fixture};
 use crate::support::ws::Ws;
 
 const NULL: Value = Value::Null;
@@ -40,19 +40,19 @@ fn format_runs(changes: &Value, runs: &Value) -> String {
 }
 
 async fn save(ws: &mut Ws, letters: &str) {
-    ws.type_in(letters).await;
+    ws.type_text(letters).await;
     let (client, clock) = ws.own_clock();
     ws.wait_saved(client, clock).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn restored_version_reaches_online_and_offline_clients() {
-    let (mut stage, root) = stage(&[]);
+    let (mut stage, root) = start_fixture(&[]);
     let (ana, work) = (root.add_member("Ana", "write"), "A year of work. ".repeat(40));
     let id = ana.create_text("Book", &work);
     let guest = ana.create_link(&id, json!({ "role": "write", "name": "Guest" }));
     let (mut offline, mut careless) = (ana.open(&id).await, guest.open(&id).await);
-    careless.delete_first(work.len() as u32).await;
+    careless.delete_prefix(work.len() as u32).await;
     save(&mut careless, "oops").await;
     stage.service.kill();
     stage.service.start();
@@ -60,20 +60,20 @@ async fn restored_version_reaches_online_and_offline_clients() {
     let (before, mut tab) = (version(&ana, &id, "before_deletion"), ana.open(&id).await);
     assert_eq!(ana.get(&format!("{before}?as=text")), work);
     let undo = ana.request(&format!("POST {before}/restore"), NULL)["undo"].take();
-    tab.wait_text(&work).await;
+    tab.wait_for_text(&work).await;
     offline = Ws::with_doc(&stage.address(), &format!("{id}?token={}", ana.token), offline.into_doc()).await;
     offline.sync().await;
     offline.send_full_state().await;
-    offline.wait_seen().await;
+    offline.wait_for_echo().await;
     assert_eq!((ana.read(&id), offline.text()), (json!(work), work.clone()));
 
     ana.request(&format!("POST /documents/{id}/versions/{}/restore", undo.as_str().unwrap()), NULL);
-    tab.wait_text("oops").await;
+    tab.wait_for_text("oops").await;
 }
 
 #[test]
 fn changes_are_attributed_to_their_share_link_and_can_be_reverted() {
-    let (_stage, root) = stage(&[]);
+    let (_stage, root) = start_fixture(&[]);
     let ana = root.add_member("Ana", "write");
     let id = ana.create_text("Plan", "We meet on Monday at noon.");
     let (named, guest) =
@@ -107,7 +107,7 @@ fn changes_are_attributed_to_their_share_link_and_can_be_reverted() {
 
 #[test]
 fn reverting_changes_by_a_user_keeps_text_that_they_restored() {
-    let (_stage, root) = stage(&[]);
+    let (_stage, root) = start_fixture(&[]);
     let (id, cat) = (root.create_text("Plan", "original"), root.add_member("Cat", "write"));
     let named = root.name_version(&id, "First");
     cat.request(&format!("POST /documents/{id}/edits"), json!([{ "do": "delete", "find": "original" }]));
@@ -118,7 +118,7 @@ fn reverting_changes_by_a_user_keeps_text_that_they_restored() {
 
 #[test]
 fn version_is_created_before_sorting_a_spreadsheet() {
-    let (_stage, root) = stage(&[]);
+    let (_stage, root) = start_fixture(&[]);
     let ben = root.add_member("Ben", "write");
     root.request("POST /documents", json!({ "kind": "sheet", "id": "shop" }));
     root.request(
@@ -145,7 +145,7 @@ fn version_is_created_before_sorting_a_spreadsheet() {
 
 #[test]
 fn restoring_deleted_document_recovers_owner_and_versions_but_not_links() {
-    let (_stage, root) = stage(&[]);
+    let (_stage, root) = start_fixture(&[]);
     let (ana, ben) = (root.add_member("Ana", "write"), root.add_member("Ben", "write"));
     let id = ana.create_text("Diary", "one");
     let (named, guest) =
@@ -221,7 +221,7 @@ async fn editing_continues_during_object_store_outage() {
 
 #[test]
 fn diff_replaces_whole_lines_only_where_markup_would_break() {
-    let (_stage, root) = stage(&[]);
+    let (_stage, root) = start_fixture(&[]);
     let id = root.create_text("Plan", "- [ ] task\n\n- on Monday\n\n| tea | 3 |");
     let named = root.name_version(&id, "Draft");
     let edits = [("[ ]", "[x]"), ("Monday", "Friday"), ("| 3", "| 5")]

@@ -35,7 +35,7 @@ fn saved_edits_survive_killing_all_processes_while_typing() {
     let seed = random_u64();
     println!("seed {seed}");
     let mut rng = Rng::from_seed(seed);
-    let mut cluster = Cluster::ours(3, 0);
+    let mut cluster = Cluster::start_rustidocs(3, 0);
     let mut service = Service::start_on(&cluster.url(), cluster.dir().path(), &[]);
     let mut must_be_there: Vec<String> = Vec::new();
     let rounds = cases(ROUNDS.0, ROUNDS.1);
@@ -68,7 +68,7 @@ fn saved_edits_survive_killing_all_processes_while_typing() {
         for node in 0..3 {
             cluster.node_mut(node).start();
         }
-        cluster.wait_ok();
+        cluster.wait_until_healthy();
         service.start();
         let text = wait::until_some("the document is read", || {
             let answer = service.get(&format!("/documents/{DOCUMENT}?format=text"))?;

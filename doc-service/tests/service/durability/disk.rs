@@ -21,12 +21,12 @@ const EDITS: usize = 40;
 /// report the problem.
 async fn fill_disk(stage: &ServiceFixture) -> Ws {
     let mut ana = Ws::join(&stage.address(), "notes?saved=1").await;
-    ana.type_in("before ").await;
+    ana.type_text("before ").await;
     let (client, before) = ana.own_clock();
     ana.wait_saved(client, before).await;
-    stage.cluster.node(owner_of(stage)).process().unwrap().limit_file_size(Some(ROOM));
+    stage.cluster.node(owning_node(stage)).process().unwrap().limit_file_size(Some(ROOM));
     for _ in 0..EDITS {
-        ana.type_in(&"x".repeat(EDIT)).await;
+        ana.type_text(&"x".repeat(EDIT)).await;
     }
     wait::until("the service says that a disk is full", || {
         let health = request(&stage.service, "GET", "/healthz", None);
@@ -35,14 +35,14 @@ async fn fill_disk(stage: &ServiceFixture) -> Ws {
     ana
 }
 
-fn owner_of(stage: &ServiceFixture) -> usize {
+fn owning_node(stage: &ServiceFixture) -> usize {
     let id: DocumentId = "notes".parse().unwrap();
     stage.cluster.owner_of(&id.snapshot_key())
 }
 
 #[tokio::test]
 async fn acknowledged_edits_survive_full_disk_and_restart() {
-    let mut stage = ServiceFixture::ours();
+    let mut stage = ServiceFixture::rustidocs();
     let mut ana = fill_disk(&stage).await;
     ana.receive_until(Instant::now() + Duration::from_secs(1)).await;
     let (client, end) = ana.own_clock();
@@ -50,10 +50,10 @@ async fn acknowledged_edits_survive_full_disk_and_restart() {
     assert!(told < end, "more is called saved than the disk holds");
     // Kill the service so that nothing can resend an edit the node did not persist.
     stage.service.kill();
-    let node = owner_of(&stage);
+    let node = owning_node(&stage);
     stage.cluster.node_mut(node).kill();
     stage.cluster.node_mut(node).start();
-    stage.cluster.wait_ok();
+    stage.cluster.wait_until_healthy();
     let kept = stored_text(&mut connect_to_owner(&stage.cluster, "notes"), "notes").len();
     assert!(kept >= told as usize, "{told} letters are called saved, {kept} are there");
     stage.service.start();
@@ -68,7 +68,7 @@ async fn client_stays_connected_while_its_edits_wait_for_disk_space() {
     // redis-server resumes writes automatically.
     let stage = ServiceFixture::redis();
     let mut ana = fill_disk(&stage).await;
-    stage.cluster.node(owner_of(&stage)).process().unwrap().limit_file_size(None);
+    stage.cluster.node(owning_node(&stage)).process().unwrap().limit_file_size(None);
     let (client, end) = ana.own_clock();
     ana.wait_saved(client, end).await;
     assert_eq!(stored_text(&mut connect_to_owner(&stage.cluster, "notes"), "notes").len(), end as usize);
@@ -79,7 +79,7 @@ async fn client_stays_connected_while_its_edits_wait_for_disk_space() {
 
 #[tokio::test]
 async fn shutdown_on_full_disk_reports_unsaved_edits() {
-    let mut stage = ServiceFixture::ours();
+    let mut stage = ServiceFixture::rustidocs();
     let _ana = fill_disk(&stage).await;
     let (status, log) = stage.service.stop();
     assert_eq!(status.code(), Some(1));

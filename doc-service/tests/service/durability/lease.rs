@@ -9,7 +9,7 @@ use crate::support::resp::connect_to_owner;
 
 #[tokio::test]
 async fn lease_is_exclusive_until_released_or_expired() {
-    let cluster = Cluster::ours(3, 0);
+    let cluster = Cluster::start_rustidocs(3, 0);
     let client = Client::connect_url(&cluster.url()).await.unwrap();
     let id: DocumentId = "notes".parse().unwrap();
     let (mut wire, key) = (connect_to_owner(&cluster, "notes"), id.lease_key());

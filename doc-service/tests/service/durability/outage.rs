@@ -7,7 +7,7 @@ use shared::names::DocumentId;
 
 use crate::support::fixture::ServiceFixture;
 use crate::support::http::request;
-use crate::support::resp::{connect_to_owner, stored_text, wait_snapshot};
+use crate::support::resp::{connect_to_owner, stored_text, wait_for_snapshot};
 use crate::support::ws::{Ws, append_text, new_doc};
 use crate::support::yjs::Yjs;
 
@@ -21,18 +21,18 @@ const SHORT: Duration = Duration::from_secs(7);
 
 #[tokio::test]
 async fn edits_stay_pending_while_nodes_are_paused() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let mut ana = Ws::join(&stage.address(), "notes?saved=1").await;
     let mut ben = Ws::join(&stage.address(), "notes").await;
-    ana.type_in("before ").await;
+    ana.type_text("before ").await;
     let (client, before) = ana.own_clock();
     ana.wait_saved(client, before).await;
-    ben.wait_text("before ").await;
+    ben.wait_for_text("before ").await;
 
     stage.cluster.nodes().iter().for_each(|node| node.process().unwrap().pause());
     let back_at = Instant::now() + SHORT;
     for number in 0..20 {
-        ana.type_in(&format!("{number} ")).await;
+        ana.type_text(&format!("{number} ")).await;
     }
     ana.receive_until(back_at - Duration::from_secs(1)).await;
     ben.receive_until(back_at).await;
@@ -43,8 +43,8 @@ async fn edits_stay_pending_while_nodes_are_paused() {
 
     let (_, end) = ana.own_clock();
     ana.wait_saved(client, end).await;
-    ben.wait_text(&ana.text()).await;
-    wait_snapshot(&stage.cluster, "notes", &ana.text());
+    ben.wait_for_text(&ana.text()).await;
+    wait_for_snapshot(&stage.cluster, "notes", &ana.text());
     let metrics = request(&stage.service, "GET", "/metrics", None).body;
     assert!(metrics.contains("\nrustidocs_edits_waiting 0\n"), "{metrics}");
     assert!(metrics.contains("\nrustidocs_away_total 0\n"), "{metrics}");
@@ -57,40 +57,40 @@ async fn quick_node_restart_keeps_clients_connected_on_redis() {
 
 #[tokio::test]
 async fn quick_node_restart_keeps_clients_connected_on_rustidocs_nodes() {
-    quick_node_restart_keeps_clients_connected(ServiceFixture::ours()).await;
+    quick_node_restart_keeps_clients_connected(ServiceFixture::rustidocs()).await;
 }
 
 async fn quick_node_restart_keeps_clients_connected(mut stage: ServiceFixture) {
     let mut ana = Ws::join(&stage.address(), "notes?saved=1").await;
     let mut ben = Ws::join(&stage.address(), "notes").await;
-    ana.type_in("before ").await;
+    ana.type_text("before ").await;
     let (client, before) = ana.own_clock();
     ana.wait_saved(client, before).await;
     for node in 0..3 {
         stage.cluster.node_mut(node).kill();
     }
     for number in 0..20 {
-        ana.type_in(&format!("{number} ")).await;
+        ana.type_text(&format!("{number} ")).await;
     }
     for node in 0..3 {
         stage.cluster.node_mut(node).start();
     }
     let (_, end) = ana.own_clock();
     ana.wait_saved(client, end).await;
-    ben.wait_text(&ana.text()).await;
-    wait_snapshot(&stage.cluster, "notes", &ana.text());
+    ben.wait_for_text(&ana.text()).await;
+    wait_for_snapshot(&stage.cluster, "notes", &ana.text());
 }
 
 #[tokio::test]
 async fn long_outage_closes_documents_and_clients_reconnect() {
-    let mut stage = ServiceFixture::ours();
+    let mut stage = ServiceFixture::rustidocs();
     let address = stage.address();
     let (mut ana, mut ben) = (Yjs::join(&address, "trip"), Yjs::join(&address, "trip"));
     // This document is idle, so the outage can only be detected through its channel subscription.
     let mut quiet = Yjs::join(&address, "quiet");
     ana.append("before ");
-    ben.wait_text("before ");
-    wait_snapshot(&stage.cluster, "trip", "before ");
+    ben.wait_for_text("before ");
+    wait_for_snapshot(&stage.cluster, "trip", "before ");
     for node in 0..3 {
         stage.cluster.node_mut(node).kill();
     }
@@ -117,7 +117,7 @@ async fn long_outage_closes_documents_and_clients_reconnect() {
         let (a, b) = (ana.text(), ben.text());
         a == b && a.contains("typed into silence ") && a.contains("typed offline ")
     });
-    wait_snapshot(&stage.cluster, "trip", &ana.text());
+    wait_for_snapshot(&stage.cluster, "trip", &ana.text());
     quiet.wait_synced();
     wait::until("the service is well again", || {
         request(&stage.service, "GET", "/healthz", None).status == 200
@@ -127,10 +127,10 @@ async fn long_outage_closes_documents_and_clients_reconnect() {
 #[tokio::test]
 async fn updates_missed_during_channel_outage_are_read_from_log() {
     // With no saves running, the room only reads the log when the outage ends.
-    let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "1h"]);
+    let stage = ServiceFixture::with_cluster(Cluster::start_rustidocs(3, 0), &["--save-every", "1h"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
-    ana.type_in("heard ").await;
-    ana.wait_seen().await;
+    ana.type_text("heard ").await;
+    ana.wait_for_echo().await;
     let id: DocumentId = "notes".parse().unwrap();
     let mut wire = connect_to_owner(&stage.cluster, "notes");
     for missed in ["once ", "twice "] {

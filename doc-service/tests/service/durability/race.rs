@@ -73,7 +73,7 @@ fn document(text: &str) -> Document {
 
 #[tokio::test]
 async fn save_merges_concurrent_state_changes() {
-    let cluster = Cluster::ours(3, 0);
+    let cluster = Cluster::start_rustidocs(3, 0);
     let client = Client::connect_url(&cluster.url()).await.unwrap();
     let another_saves = async {
         let theirs = StoredState::encode(LogId { ms: 7, sequence: 0 }, &append_text(&new_doc(), "theirs "));
@@ -86,7 +86,7 @@ async fn save_merges_concurrent_state_changes() {
 
 #[tokio::test]
 async fn external_write_during_save_is_applied_once() {
-    let cluster = Cluster::ours(3, 0);
+    let cluster = Cluster::start_rustidocs(3, 0);
     let client = Client::connect_url(&cluster.url()).await.unwrap();
     let sets = async |text: &str| {
         client.call(Command::new("SET").key(notes().snapshot_key()).arg(text)).await.unwrap();

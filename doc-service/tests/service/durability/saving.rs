@@ -7,19 +7,21 @@ use shared::limits::PENDING_UPDATES_MAX;
 use shared::names::DocumentId;
 use shared::protocol::{Message, StateVector};
 
-use crate::support::fixture::{ServiceFixture, service_on};
+use crate::support::fixture::{ServiceFixture, start_service_on};
 use crate::support::http::request;
-use crate::support::resp::{connect_to_owner, log_length, snapshot, spublish, stored_text, wait_snapshot};
+use crate::support::resp::{
+    connect_to_owner, log_length, snapshot, spublish, stored_text, wait_for_snapshot,
+};
 use crate::support::ws::{Ws, append_text, new_doc};
 
 /// The `room::save::ticker` tests check the timing on a simulated clock.
 #[tokio::test]
 async fn changed_document_is_saved_and_its_log_trimmed() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let mut ana = Ws::join(&stage.address(), "notes").await;
-    ana.type_in("line one\nline two").await;
-    ana.wait_seen().await;
-    wait_snapshot(&stage.cluster, "notes", "line one\nline two");
+    ana.type_text("line one\nline two").await;
+    ana.wait_for_echo().await;
+    wait_for_snapshot(&stage.cluster, "notes", "line one\nline two");
     assert_eq!(log_length(&stage.cluster, "notes"), 0);
     let id: DocumentId = "notes".parse().unwrap();
     let mut wire = connect_to_owner(&stage.cluster, "notes");
@@ -32,12 +34,15 @@ async fn changed_document_is_saved_and_its_log_trimmed() {
 
 #[tokio::test]
 async fn large_state_is_rewritten_only_when_necessary() {
-    let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "20ms", "--idle-after", "100ms"]);
+    let stage = ServiceFixture::with_cluster(
+        Cluster::start_rustidocs(3, 0),
+        &["--save-every", "20ms", "--idle-after", "100ms"],
+    );
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let logged_after = async |ana: &mut Ws, letters: &str| {
-        ana.type_in(letters).await;
-        ana.wait_seen().await;
-        wait_snapshot(&stage.cluster, "notes", &ana.text());
+        ana.type_text(letters).await;
+        ana.wait_for_echo().await;
+        wait_for_snapshot(&stage.cluster, "notes", &ana.text());
         log_length(&stage.cluster, "notes")
     };
     assert_eq!(logged_after(&mut ana, &"long ".repeat(2_000)).await, 0);
@@ -61,29 +66,29 @@ async fn large_state_is_rewritten_only_when_necessary() {
 
 #[tokio::test]
 async fn edit_missing_from_log_reaches_an_instance_that_joins_later() {
-    let mut stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "1h"]);
+    let mut stage = ServiceFixture::with_cluster(Cluster::start_rustidocs(3, 0), &["--save-every", "1h"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let edit = Message::Update(&append_text(&new_doc(), "not logged")).encode();
     spublish(&mut connect_to_owner(&stage.cluster, "notes"), "notes", &edit);
-    ana.wait_text("not logged").await;
-    let second = service_on(&stage.cluster, &["--save-every", "20ms"]);
+    ana.wait_for_text("not logged").await;
+    let second = start_service_on(&stage.cluster, &["--save-every", "20ms"]);
     let mut ben = Ws::join(&second.address(), "notes").await;
     stage.service.terminate();
-    ben.wait_text("not logged").await;
+    ben.wait_for_text("not logged").await;
 }
 
 #[tokio::test]
 async fn saving_succeeds_when_document_list_key_has_the_wrong_type() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let key = shared::names::workspace_key(shared::names::DEFAULT_WORKSPACE);
-    let mut list = stage.cluster.node(stage.cluster.owner_of(&key)).wire();
+    let mut list = stage.cluster.node(stage.cluster.owner_of(&key)).connect();
     assert!(list.call(&["SET", &key, "mine"]).is_ok());
     let mut ana = Ws::join(&stage.address(), "notes").await;
-    ana.type_in("one").await;
-    wait_snapshot(&stage.cluster, "notes", "one");
+    ana.type_text("one").await;
+    wait_for_snapshot(&stage.cluster, "notes", "one");
     assert_eq!(list.call(&["GET", &key]).as_str(), Some("mine"), "and is nobody else's");
     assert_eq!(list.call(&["DEL", &key]).as_int(), Some(1));
-    ana.type_in(" two").await;
+    ana.type_text(" two").await;
     wait::until("it is listed with the next snapshot", || {
         request(&stage.service, "GET", "/documents", None).json()["documents"][0]["id"] == "notes"
     });
@@ -96,22 +101,22 @@ async fn save_acknowledgment_matches_the_edits_sent_on_redis() {
 
 #[tokio::test]
 async fn save_acknowledgment_matches_the_edits_sent_on_rustidocs_nodes() {
-    saved_ack_covers_exactly_the_sent_edits(ServiceFixture::ours()).await;
+    saved_ack_covers_exactly_the_sent_edits(ServiceFixture::rustidocs()).await;
 }
 
 async fn saved_ack_covers_exactly_the_sent_edits(stage: ServiceFixture) {
     let mut ana = Ws::join(&stage.address(), "notes?saved=1").await;
     let mut ben = Ws::join(&stage.address(), "notes").await;
-    ana.type_in("one").await;
-    ben.wait_text("one").await;
-    ben.type_in("two").await;
-    ana.type_in("three").await;
+    ana.type_text("one").await;
+    ben.wait_for_text("one").await;
+    ben.type_text("two").await;
+    ana.type_text("three").await;
     let (client, clock) = ana.own_clock();
     ana.wait_saved(client, clock).await;
     let only: StateVector = [(client, clock)].into_iter().collect();
     assert_eq!((ana.saved.clone(), ana.saved_edits), (only, 2), "not Ben's edit");
     // A deletion has no clock, so check the edit count.
-    ana.delete_first(1).await;
+    ana.delete_prefix(1).await;
     while ana.saved_edits < 3 {
         ana.receive().await.unwrap();
     }
@@ -126,29 +131,29 @@ async fn saved_ack_covers_exactly_the_sent_edits(stage: ServiceFixture) {
 
 #[tokio::test]
 async fn saved_edits_survive_sigkill_while_typing_on_redis() {
-    saved_edits_survive_sigkill(Cluster::redis(3, 0), "500ms").await;
+    saved_edits_survive_sigkill(Cluster::start_redis(3, 0), "500ms").await;
 }
 
 #[tokio::test]
 async fn saved_edits_survive_sigkill_while_typing_on_rustidocs_nodes() {
-    saved_edits_survive_sigkill(Cluster::ours(3, 0), "500ms").await;
+    saved_edits_survive_sigkill(Cluster::start_rustidocs(3, 0), "500ms").await;
 }
 
 /// Saves run constantly, so nearly every kill interrupts one.
 #[tokio::test]
 async fn saved_edits_survive_sigkill_during_save() {
-    saved_edits_survive_sigkill(Cluster::ours(3, 0), "10ms").await;
+    saved_edits_survive_sigkill(Cluster::start_rustidocs(3, 0), "10ms").await;
 }
 
 async fn saved_edits_survive_sigkill(cluster: Cluster, save_every: &str) {
-    let mut stage = ServiceFixture::on(cluster, &["--save-every", save_every]);
+    let mut stage = ServiceFixture::with_cluster(cluster, &["--save-every", save_every]);
     let mut typed = String::new();
     for round in 0..5 {
         let mut ana = Ws::join(&stage.address(), "notes?saved=1").await;
         assert_eq!(ana.text(), typed, "round {round}");
         let (client, before) = ana.own_clock();
         for number in 0..100 {
-            ana.type_in(&format!("{round}.{number} ")).await;
+            ana.type_text(&format!("{round}.{number} ")).await;
         }
         let (_, end) = ana.own_clock();
         ana.wait_saved(client, before + (end - before) / 2).await;
@@ -162,17 +167,17 @@ async fn saved_edits_survive_sigkill(cluster: Cluster, save_every: &str) {
         let mut back = Ws::with_doc(&stage.address(), "notes", ana.into_doc()).await;
         back.sync().await;
         typed = back.text();
-        fresh.wait_text(&typed).await;
+        fresh.wait_for_text(&typed).await;
     }
-    wait_snapshot(&stage.cluster, "notes", &typed);
+    wait_for_snapshot(&stage.cluster, "notes", &typed);
 }
 
 #[tokio::test]
 async fn open_documents_are_saved_on_sigterm() {
-    let mut stage = ServiceFixture::on(Cluster::redis(3, 0), &["--save-every", "1h"]);
+    let mut stage = ServiceFixture::with_cluster(Cluster::start_redis(3, 0), &["--save-every", "1h"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
-    ana.type_in("last words").await;
-    ana.wait_seen().await;
+    ana.type_text("last words").await;
+    ana.wait_for_echo().await;
     // The edit has been echoed, so it is in the log, but it is not in the snapshot yet.
     assert_eq!(snapshot(&stage.cluster, "notes"), None);
     stage.service.terminate();
@@ -186,13 +191,13 @@ async fn open_documents_are_saved_on_sigterm() {
 
 #[tokio::test]
 async fn all_clients_are_notified_on_sigterm() {
-    let mut stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "1h"]);
+    let mut stage = ServiceFixture::with_cluster(Cluster::start_rustidocs(3, 0), &["--save-every", "1h"]);
     let mut clients = Vec::new();
     for number in 0..100 {
         let document = format!("d{}", number % 5);
         let mut client = Ws::join(&stage.address(), &document).await;
-        client.type_in(&format!("{number} ")).await;
-        client.wait_seen().await;
+        client.type_text(&format!("{number} ")).await;
+        client.wait_for_echo().await;
         clients.push(client);
     }
     stage.service.terminate();
@@ -200,16 +205,19 @@ async fn all_clients_are_notified_on_sigterm() {
         assert_eq!(client.wait_closed().await.code, 1001);
     }
     for number in 0..5 {
-        wait_snapshot(&stage.cluster, &format!("d{number}"), &clients[95 + number].text());
+        wait_for_snapshot(&stage.cluster, &format!("d{number}"), &clients[95 + number].text());
     }
 }
 
 #[tokio::test]
 async fn idle_document_is_closed_and_reopens_intact() {
-    let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "200ms", "--idle-after", "300ms"]);
+    let stage = ServiceFixture::with_cluster(
+        Cluster::start_rustidocs(3, 0),
+        &["--save-every", "200ms", "--idle-after", "300ms"],
+    );
     let mut ana = Ws::join(&stage.address(), "notes").await;
-    ana.type_in("kept").await;
-    ana.wait_seen().await;
+    ana.type_text("kept").await;
+    ana.wait_for_echo().await;
     drop(ana);
     let rooms = || request(&stage.service, "GET", "/metrics", None).body.contains("\nrustidocs_rooms 0\n");
     wait::until("the document is closed", rooms);
@@ -219,26 +227,26 @@ async fn idle_document_is_closed_and_reopens_intact() {
 
 #[tokio::test]
 async fn new_instance_recovers_log_after_crash() {
-    let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "1h"]);
+    let stage = ServiceFixture::with_cluster(Cluster::start_rustidocs(3, 0), &["--save-every", "1h"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
-    ana.type_in("left behind").await;
-    ana.wait_seen().await;
+    ana.type_text("left behind").await;
+    ana.wait_for_echo().await;
     let ServiceFixture { mut service, cluster } = stage;
     service.kill();
     assert!(log_length(&cluster, "notes") > 0);
-    let next = service_on(&cluster, &["--save-every", "200ms"]);
+    let next = start_service_on(&cluster, &["--save-every", "200ms"]);
     let ben = Ws::join(&next.address(), "notes").await;
     assert_eq!(ben.text(), "left behind");
     // The killed service's lease must expire first.
-    wait_snapshot(&cluster, "notes", "left behind");
+    wait_for_snapshot(&cluster, "notes", "left behind");
 }
 
 #[tokio::test]
 async fn missed_update_is_recovered_before_log_is_trimmed() {
-    let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "300ms"]);
+    let stage = ServiceFixture::with_cluster(Cluster::start_rustidocs(3, 0), &["--save-every", "300ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
-    ana.type_in("heard ").await;
-    ana.wait_seen().await;
+    ana.type_text("heard ").await;
+    ana.wait_for_echo().await;
     // Simulate a lost message: the update is logged but never published.
     let update = append_text(&new_doc(), "unheard");
     let id: DocumentId = "notes".parse().unwrap();
@@ -246,7 +254,7 @@ async fn missed_update_is_recovered_before_log_is_trimmed() {
     let added =
         connect_to_owner(&stage.cluster, "notes").call(&[b"XADD", log.as_bytes(), b"*", b"u", &update]);
     assert!(added.as_str().is_some(), "{added}");
-    ana.type_in("more").await;
+    ana.type_text("more").await;
     let mut wire = connect_to_owner(&stage.cluster, "notes");
     wait::until("the snapshot has both", || {
         assert!(stored_text(&mut wire, "notes").contains("unheard"), "trimmed before it was in the state");
@@ -261,25 +269,25 @@ async fn missed_update_is_recovered_before_log_is_trimmed() {
 #[tokio::test]
 async fn echoed_edits_are_always_in_the_state_or_the_log() {
     // Saves run constantly, so many edits arrive in the middle of a snapshot.
-    let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "10ms"]);
+    let stage = ServiceFixture::with_cluster(Cluster::start_rustidocs(3, 0), &["--save-every", "10ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let mut ben = Ws::join(&stage.address(), "notes").await;
     let mut wire = connect_to_owner(&stage.cluster, "notes");
     for round in 0..100 {
         for number in 0..20 {
-            ana.type_in(&format!("<{round}.{number}>")).await;
-            ben.type_in(&format!("({round}.{number})")).await;
+            ana.type_text(&format!("<{round}.{number}>")).await;
+            ben.type_text(&format!("({round}.{number})")).await;
         }
-        ana.wait_seen().await;
-        ben.wait_seen().await;
+        ana.wait_for_echo().await;
+        ben.wait_for_echo().await;
         let (seen, stored) = (ana.text(), stored_text(&mut wire, "notes"));
         let stored: HashSet<&str> = stored.split_inclusive(['>', ')']).collect();
         let lost: Vec<&str> =
             seen.split_inclusive(['>', ')']).filter(|word| !stored.contains(word)).collect();
         assert!(lost.is_empty(), "round {round}: {lost:?} are gone");
     }
-    ana.wait_text(&stored_text(&mut wire, "notes")).await;
-    wait_snapshot(&stage.cluster, "notes", &ana.text());
+    ana.wait_for_text(&stored_text(&mut wire, "notes")).await;
+    wait_for_snapshot(&stage.cluster, "notes", &ana.text());
     let metrics = request(&stage.service, "GET", "/metrics", None).body;
     let saves = metrics.lines().find_map(|line| line.strip_prefix("rustidocs_states_total ")).unwrap();
     assert!(saves.parse::<u64>().unwrap() >= 3, "{saves} states: too few came between edits");
@@ -287,7 +295,7 @@ async fn echoed_edits_are_always_in_the_state_or_the_log() {
 
 #[tokio::test]
 async fn out_of_order_edits_are_never_lost() {
-    let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "100ms"]);
+    let stage = ServiceFixture::with_cluster(Cluster::start_rustidocs(3, 0), &["--save-every", "100ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let ben = new_doc();
     let edits = PENDING_UPDATES_MAX + 1_000;
@@ -300,14 +308,14 @@ async fn out_of_order_edits_are_never_lost() {
         spublish(&mut wire, "notes", &Message::Update(&update).encode());
     }
     let all = "x".repeat(edits);
-    ana.wait_text(&all).await;
-    wait_snapshot(&stage.cluster, "notes", &all);
+    ana.wait_for_text(&all).await;
+    wait_for_snapshot(&stage.cluster, "notes", &all);
     assert_eq!(stored_text(&mut wire, "notes"), all);
 }
 
 #[tokio::test]
 async fn edits_stay_in_log_until_dependencies_arrive() {
-    let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "100ms"]);
+    let stage = ServiceFixture::with_cluster(Cluster::start_rustidocs(3, 0), &["--save-every", "100ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let ghost = new_doc();
     let (lost, waits) = (append_text(&ghost, "late "), append_text(&ghost, "early "));
@@ -315,15 +323,15 @@ async fn edits_stay_in_log_until_dependencies_arrive() {
     let mut log = |update: &[u8]| wire.call(&[b"XADD", &b"doc:{notes}:log"[..], b"*", b"u", update]);
     log(&waits);
     for number in 0..3 {
-        ana.type_in(&format!("{number} ")).await;
-        wait_snapshot(&stage.cluster, "notes", &ana.text());
+        ana.type_text(&format!("{number} ")).await;
+        wait_for_snapshot(&stage.cluster, "notes", &ana.text());
     }
     wait::until("the log has what waits, and no more", || log_length(&stage.cluster, "notes") == 1);
     log(&lost);
-    ana.type_in("!").await;
+    ana.type_text("!").await;
     while !ana.text().contains("late early ") {
         ana.receive().await.unwrap();
     }
-    wait_snapshot(&stage.cluster, "notes", &ana.text());
+    wait_for_snapshot(&stage.cluster, "notes", &ana.text());
     wait::until("nothing waits", || log_length(&stage.cluster, "notes") == 0);
 }

@@ -13,7 +13,7 @@ use shared::resp::Value;
 use shared::slot::Slot;
 
 use crate::support::fixture::ServiceFixture;
-use crate::support::resp::{stored_text, wait_snapshot};
+use crate::support::resp::{stored_text, wait_for_snapshot};
 use crate::support::ws::Ws;
 
 /// Number of slots per migration, starting from the source node's lowest slot.
@@ -50,7 +50,7 @@ impl MigrationMethod {
         let last = (SLOTS_MOVED - 1).to_string();
         match self {
             MigrationMethod::ByKey => {
-                let mut reshard = Command::new(binary::installed("redis-cli"));
+                let mut reshard = Command::new(binary::installed_binary("redis-cli"));
                 let address = format!("127.0.0.1:{port}");
                 reshard.args(["--cluster", "reshard", &address, "--cluster-from", from, "--cluster-to", to]);
                 reshard.args(["--cluster-slots", &SLOTS_MOVED.to_string(), "--cluster-yes"]);
@@ -99,12 +99,13 @@ async fn slot_migration_is_transparent_on_redis() {
 
 #[tokio::test]
 async fn slot_migration_is_transparent_on_rustidocs_nodes() {
-    slot_migration_is_transparent(ServiceFixture::ours(), ServerBinary::Ours, MigrationMethod::ByKey).await;
+    slot_migration_is_transparent(ServiceFixture::rustidocs(), ServerBinary::Ours, MigrationMethod::ByKey)
+        .await;
 }
 
 #[tokio::test]
 async fn streamed_slot_migration_is_transparent() {
-    slot_migration_is_transparent(ServiceFixture::ours(), ServerBinary::Ours, MigrationMethod::AsStream)
+    slot_migration_is_transparent(ServiceFixture::rustidocs(), ServerBinary::Ours, MigrationMethod::AsStream)
         .await;
 }
 
@@ -116,12 +117,12 @@ async fn slot_migration_is_transparent(
     let new = stage.cluster.add_primary(program);
     // Otherwise Redis turns a primary that gives away its last slot into a replica of the new owner.
     let stays = ["CONFIG", "SET", "cluster-allow-replica-migration", "no"];
-    assert!(stage.cluster.node(new).wire().call(&stays).is_ok());
+    assert!(stage.cluster.node(new).connect().call(&stays).is_ok());
     let mut ids = (0..).map(|number| format!("d{number}"));
     let document = ids.find(|id| Slot::for_key(id.as_bytes()).number() < SLOTS_MOVED).unwrap();
     assert_eq!(owning_node(&stage.cluster, &document), 0);
-    let nodes =
-        [0, new].map(|node| (node_id(&mut stage.cluster.node(node).wire()), stage.cluster.node(node).port()));
+    let nodes = [0, new]
+        .map(|node| (node_id(&mut stage.cluster.node(node).connect()), stage.cluster.node(node).port()));
 
     let mut ana = Ws::join(&stage.address(), &format!("{document}?saved=1")).await;
     let mut ben = Ws::join(&stage.address(), &document).await;
@@ -130,7 +131,7 @@ async fn slot_migration_is_transparent(
     let stopped = Arc::clone(&stop);
     let moving = tokio::task::spawn_blocking(move || move_slots(way, nodes, &ports, &stopped));
     for number in 0..300 {
-        ana.type_in(&format!("{number} ")).await;
+        ana.type_text(&format!("{number} ")).await;
         if number % 10 == 9 {
             // Wait for each edit to be saved, which roughly matches the pace of several users.
             let (client, clock) = ana.own_clock();
@@ -139,17 +140,17 @@ async fn slot_migration_is_transparent(
     }
     stop.store(true, Ordering::Relaxed);
     assert!(moving.await.unwrap() >= 2);
-    ben.wait_text(&ana.text()).await;
-    wait_snapshot(&stage.cluster, &document, &ana.text());
+    ben.wait_for_text(&ana.text()).await;
+    wait_for_snapshot(&stage.cluster, &document, &ana.text());
     assert_eq!(
-        stored_text(&mut stage.cluster.node(owning_node(&stage.cluster, &document)).wire(), &document),
+        stored_text(&mut stage.cluster.node(owning_node(&stage.cluster, &document)).connect(), &document),
         ana.text()
     );
     // Directly published edits still arrive after the migrations.
     let mut carla = Ws::join(&stage.address(), &document).await;
-    carla.type_in("end").await;
-    ben.wait_text(&carla.text()).await;
-    ana.wait_text(&carla.text()).await;
+    carla.type_text("end").await;
+    ben.wait_for_text(&carla.text()).await;
+    ana.wait_for_text(&carla.text()).await;
 }
 
 fn owning_node(cluster: &Cluster, id: &str) -> usize {

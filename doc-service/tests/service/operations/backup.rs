@@ -9,7 +9,7 @@ use rustidocs_runtime::testing::{Service, TestDir, binary, ports, wait};
 use serde_json::{Value, json};
 
 use crate::support::fixture::ServiceFixture;
-use crate::support::team::{TestUser, new_object_store, stage};
+use crate::support::team::{TestUser, new_object_store, start_fixture};
 
 const NULL: Value = Value::Null;
 
@@ -38,7 +38,7 @@ fn read_from_archive(file: &str, ending: &str) -> Vec<u8> {
 
 #[test]
 fn backup_taken_under_load_can_be_restored() {
-    let (old, root) = stage(&[]);
+    let (old, root) = start_fixture(&[]);
     let (ana, file) =
         (root.add_member("Ana", "write"), old.cluster.dir().path().join("all.zip").display().to_string());
     let [plan, busy, gone] = ["Plan", "Busy", "Gone"].map(|title| ana.create_text(title, "one"));
@@ -71,7 +71,7 @@ fn backup_taken_under_load_can_be_restored() {
     );
     assert!(read_from_archive(&file, "shop.xlsx").starts_with(b"PK"));
 
-    let (new, _) = stage(&[]);
+    let (new, _) = start_fixture(&[]);
     run_subcommand(&new, &["restore", &file]);
     for (user, path) in [
         (&guest, format!("/documents/{plan}/content")),
@@ -82,9 +82,9 @@ fn backup_taken_under_load_can_be_restored() {
         (&root, "/members".into()),
         (&root, "/documents/shop/values/A1:B1?as=formulas".into()),
     ] {
-        assert_eq!(user.at(&new.service).get(&path), user.get(&path), "{path}");
+        assert_eq!(user.with_service(&new.service).get(&path), user.get(&path), "{path}");
     }
-    let ana = ana.at(&new.service);
+    let ana = ana.with_service(&new.service);
     assert_eq!(ana.get(&comments)["threads"], threads);
     ana.request(&format!("POST /trash/{gone}/restore"), NULL);
     assert_eq!([ana.read(&busy), ana.read(&gone)], [&kept, "one"]);
@@ -92,7 +92,7 @@ fn backup_taken_under_load_can_be_restored() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn restore_updates_open_tabs_and_preserves_revocations() {
-    let (stage, root) = stage(&[]);
+    let (stage, root) = start_fixture(&[]);
     let (ben, file) =
         (root.add_member("Ben", "write"), stage.cluster.dir().path().join("all.zip").display().to_string());
     let [plan, notes] = ["Plan", "Notes"].map(|title| root.create_text(title, "one"));
@@ -104,7 +104,7 @@ async fn restore_updates_open_tabs_and_preserves_revocations() {
 
     let mut tab = root.open(&plan).await;
     run_subcommand(&stage, &["restore", &file, "--document", &plan]);
-    tab.wait_text("one").await;
+    tab.wait_for_text("one").await;
     assert_eq!(root.read(&notes), "one two");
     run_subcommand(&stage, &["restore", &file]);
     assert_eq!([root.read(&plan), root.read(&notes)], ["one", "one"]);
@@ -116,9 +116,9 @@ async fn restore_updates_open_tabs_and_preserves_revocations() {
 
 #[test]
 fn removed_member_stays_removed_after_rollback() {
-    let (mut stage, root) = stage(&[]);
+    let (mut stage, root) = start_fixture(&[]);
     let ben = root.add_member("Ben", "admin");
-    let mut wire = stage.cluster.node(stage.cluster.owner_of("docs:members")).wire();
+    let mut wire = stage.cluster.node(stage.cluster.owner_of("docs:members")).connect();
     let fields = wire.call(&["HGETALL", "docs:members"]).into_elements().unwrap();
     root.request(&format!("DELETE /members/{}", ben.id), NULL);
     wire.call(

@@ -34,14 +34,14 @@ fn unhealthy_reason(service: &Service) -> String {
 }
 
 /// Waits until the service is healthy, and returns its durability guarantee for *saved* edits.
-fn saved_guarantee(service: &Service) -> String {
+fn durability_guarantee(service: &Service) -> String {
     wait::until_some("the service is healthy", || {
         request(service, "GET", "/healthz", None).json()["saved"].as_str().map(str::to_owned)
     })
 }
 
 async fn save(ana: &mut Ws, letters: &str) {
-    ana.type_in(letters).await;
+    ana.type_text(letters).await;
     let (client, clock) = ana.own_clock();
     ana.wait_saved(client, clock).await;
 }
@@ -55,7 +55,7 @@ fn startup_fails_if_server_may_lose_acknowledged_writes() {
         (ServerBinary::Redis, ["appendfsync", "no"]),
     ] {
         let node = TestNode::start_in(program, folder.path(), &LOG);
-        config_set(&mut node.wire(), name, value);
+        config_set(&mut node.connect(), name, value);
         let arguments = ["--listen", "127.0.0.1:0", "--cluster", &node.url()];
         let mut service = Process::spawn(
             &binary::workspace_binary(binary::SERVER),
@@ -73,13 +73,13 @@ fn startup_fails_if_server_may_lose_acknowledged_writes() {
 
 #[tokio::test]
 async fn edits_are_not_reported_as_saved_if_eviction_is_enabled() {
-    let stage = ServiceFixture::ours();
+    let stage = ServiceFixture::rustidocs();
     let mut ana = Ws::join(&stage.address(), "notes?saved=1").await;
     save(&mut ana, "one ").await;
     let mut wire = connect_to_owner(&stage.cluster, "notes");
     config_set(&mut wire, "maxmemory-policy", "allkeys-lru");
-    ana.type_in("two ").await;
-    ana.wait_seen().await;
+    ana.type_text("two ").await;
+    ana.wait_for_echo().await;
     ana.receive_until(Instant::now() + Duration::from_millis(1_500)).await;
     let (client, end) = ana.own_clock();
     assert!(ana.saved.clock(client) < end);
@@ -91,7 +91,7 @@ async fn edits_are_not_reported_as_saved_if_eviction_is_enabled() {
     }
     config_set(&mut wire, "maxmemory-policy", "noeviction");
     ana.wait_saved(client, end).await;
-    saved_guarantee(&stage.service);
+    durability_guarantee(&stage.service);
 }
 
 #[test]
@@ -100,7 +100,7 @@ fn document_can_be_deleted_when_memory_is_full() {
         let (service, node, _folder) = start_standalone(program, &LOG);
         let create = |id| request(&service, "POST", "/documents", Some(json!({ "kind": "text", "id": id })));
         assert_eq!((create("notes").status, create("plan").status), (201, 201));
-        let mut wire = node.wire();
+        let mut wire = node.connect();
         wire.call(&["SET", "doc:{notes}", "words"]);
         config_set(&mut wire, "maxmemory", "1");
         assert!(unhealthy_reason(&service).contains("OOM"));
@@ -119,54 +119,55 @@ fn document_can_be_deleted_when_memory_is_full() {
 #[tokio::test]
 async fn service_handles_failover_without_cluster_mode() {
     let (service, old, folder) = start_standalone(ServerBinary::Redis, &LOG);
-    config_set(&mut old.wire(), "repl-diskless-sync-delay", "0");
-    let new = TestNode::redis(folder.path(), &LOG);
+    config_set(&mut old.connect(), "repl-diskless-sync-delay", "0");
+    let new = TestNode::start_redis(folder.path(), &LOG);
     let mut ana = Ws::join(&service.address(), "notes?saved=1").await;
     save(&mut ana, "one ").await;
-    let follow =
-        |replica: &TestNode, port: u16| replica.wire().call(&["REPLICAOF", "127.0.0.1", &port.to_string()]);
+    let follow = |replica: &TestNode, port: u16| {
+        replica.connect().call(&["REPLICAOF", "127.0.0.1", &port.to_string()])
+    };
     follow(&new, old.port());
-    wait::until("the replica has the edit", || new.wire().call(&["DBSIZE"]).as_int() > Some(0));
+    wait::until("the replica has the edit", || new.connect().call(&["DBSIZE"]).as_int() > Some(0));
     // For a while there is no primary.
     follow(&old, new.port());
     unhealthy_reason(&service);
-    new.wire().call(&["REPLICAOF", "NO", "ONE"]);
+    new.connect().call(&["REPLICAOF", "NO", "ONE"]);
     save(&mut ana, "two ").await;
-    assert_eq!(stored_text(&mut new.wire(), "notes"), "one two ");
-    assert!(saved_guarantee(&service).ends_with("do not wait for replicas outside cluster mode"));
+    assert_eq!(stored_text(&mut new.connect(), "notes"), "one two ");
+    assert!(durability_guarantee(&service).ends_with("do not wait for replicas outside cluster mode"));
 }
 
 #[tokio::test]
 async fn service_works_without_access_to_the_config_command() {
     let (mut service, node, _folder) = start_standalone(ServerBinary::Redis, &["--appendonly", "no"]);
-    let allow = |right: &str| assert!(node.wire().call(&["ACL", "SETUSER", "default", right]).is_ok());
+    let allow = |right: &str| assert!(node.connect().call(&["ACL", "SETUSER", "default", right]).is_ok());
     allow("-config");
     service.kill();
     service.start();
-    assert!(saved_guarantee(&service).contains("in memory only"));
+    assert!(durability_guarantee(&service).contains("in memory only"));
     save(&mut Ws::join(&service.address(), "notes?saved=1").await, "one").await;
     for (command, words) in [("info", "+info"), ("xadd", "xadd"), ("spublish", "spublish")] {
         allow(&format!("-{command}"));
         assert!(unhealthy_reason(&service).contains(words), "{command}");
         allow(&format!("+{command}"));
     }
-    saved_guarantee(&service);
+    durability_guarantee(&service);
 }
 
 #[test]
 fn health_check_reports_durability_for_each_fsync_policy() {
     let (service, node, _folder) = start_standalone(ServerBinary::Redis, &LOG);
-    let mut wire = node.wire();
+    let mut wire = node.connect();
     let server = wire.call(&["INFO", "server"]).as_str().unwrap().to_owned();
     let waits =
         !server.contains("valkey_version") && wire.call(&["WAITAOF", "0", "0", "0"]).as_error().is_none();
     assert_eq!(
-        saved_guarantee(&service).contains("shortly afterward (appendfsync everysec)"),
+        durability_guarantee(&service).contains("shortly afterward (appendfsync everysec)"),
         !waits,
         "{server}"
     );
     config_set(&mut wire, "appendfsync", "always");
-    assert!(saved_guarantee(&service).starts_with("on the primary's disk;"));
+    assert!(durability_guarantee(&service).starts_with("on the primary's disk;"));
     config_set(&mut wire, "appendfsync", "no");
     assert!(unhealthy_reason(&service).contains("appendfsync no"));
 }
@@ -175,26 +176,26 @@ fn health_check_reports_durability_for_each_fsync_policy() {
 fn health_check_waits_for_the_replica() {
     // This timeout keeps nodes from being marked as failed.
     let options = [&LOG[..], &["--cluster-node-timeout", "60000"]].concat();
-    let stage = ServiceFixture::on(Cluster::with_options(ServerBinary::Ours, 1, 1, &options), &[]);
-    assert_eq!(stage.cluster.node(0).wire().call(&["DBSIZE"]).as_int(), Some(0));
+    let stage = ServiceFixture::with_cluster(Cluster::with_options(ServerBinary::Ours, 1, 1, &options), &[]);
+    assert_eq!(stage.cluster.node(0).connect().call(&["DBSIZE"]).as_int(), Some(0));
     let replica = stage.cluster.node(1).process().unwrap();
     replica.pause();
     assert!(unhealthy_reason(&stage.service).contains("to confirm a write"));
     replica.resume();
-    saved_guarantee(&stage.service);
+    durability_guarantee(&stage.service);
 }
 
 #[test]
 fn health_check_writes_are_throttled() {
     let (service, node, _folder) = start_standalone(ServerBinary::Redis, &LOG);
-    node.wire().call(&["CONFIG", "RESETSTAT"]);
+    node.connect().call(&["CONFIG", "RESETSTAT"]);
     let started = Instant::now();
     std::thread::scope(|threads| {
         for _ in 0..40 {
             threads.spawn(|| assert_eq!(request(&service, "GET", "/healthz", None).status, 200));
         }
     });
-    let statistics = node.wire().call(&["INFO", "commandstats"]).as_str().unwrap().to_owned();
+    let statistics = node.connect().call(&["INFO", "commandstats"]).as_str().unwrap().to_owned();
     let writes = statistics.split("cmdstat_xadd:calls=").nth(1).unwrap().split(',').next().unwrap();
     assert!(writes.parse::<u128>().unwrap() <= 2 + started.elapsed().as_millis() / 500, "{writes}");
 }

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 use rustidocs_runtime::testing::guide::{NAMES, Servers, commands};
-use rustidocs_runtime::testing::machines::isolated;
+use rustidocs_runtime::testing::machines::run_isolated;
 use rustidocs_runtime::testing::{Process, cases, wait};
 use rustidocs_runtime::time::{Duration, Instant, sleep, timeout};
 use tokio::runtime::Runtime;
@@ -48,7 +48,7 @@ impl Deployment {
         let servers = Servers::new(4);
         let ([start], [link], [copy, first, ..]) =
             (commands("Start"), commands("Invite users"), commands::<5>("Add machines"));
-        let mut alone = servers.serve(0, &start);
+        let mut alone = servers.start_server(0, &start);
         let link = servers.run(&link.replace("write", "admin"));
         let (token, runtime) = (link.split_once('#').unwrap().1.to_owned(), Runtime::new().unwrap());
         let (services, record, is_done, people) = Default::default();
@@ -56,7 +56,7 @@ impl Deployment {
         team.request(0, "POST /documents", Some(serde_json::json!({ "kind": "text", "id": "old" })));
         alone.terminate();
         team.servers.run(&copy);
-        team.services[0] = Some(team.servers.serve(0, &first));
+        team.services[0] = Some(team.servers.start_server(0, &first));
         for person in 0..PEOPLE {
             let addresses = (0..4).map(|machine| team.address(machine)).collect();
             let typing =
@@ -77,7 +77,7 @@ impl Deployment {
         );
         team.wait_for_doctor(1, "Two machines provide redundancy");
         team.join(2, 1);
-        team.wait_until_safe(2);
+        team.wait_until_fault_tolerant(2);
         assert_eq!(team.request(2, "GET /documents/old?format=text", None).status, 200);
         team.wait_for_progress("growing", None);
         team
@@ -98,7 +98,8 @@ impl Deployment {
     }
 
     fn join(&mut self, machine: u8, inviter: u8) {
-        self.services[usize::from(machine)] = Some(self.servers.serve(machine, &self.join_command(inviter)));
+        self.services[usize::from(machine)] =
+            Some(self.servers.start_server(machine, &self.join_command(inviter)));
     }
 
     /// The machine name, cluster and object store settings are persisted in the data directory.
@@ -108,7 +109,8 @@ impl Deployment {
 
     fn restart(&mut self, machine: u8) {
         self.servers.machines.reconnect(machine);
-        self.services[usize::from(machine)] = Some(self.servers.serve(machine, &Deployment::start_command()));
+        self.services[usize::from(machine)] =
+            Some(self.servers.start_server(machine, &Deployment::start_command()));
     }
 
     fn power_off(&mut self, machine: u8) {
@@ -134,7 +136,7 @@ impl Deployment {
     }
 
     /// Waits until the three machines are balanced and the cluster can survive the loss of any one of them.
-    fn wait_until_safe(&self, machine: u8) {
+    fn wait_until_fault_tolerant(&self, machine: u8) {
         let deadline = Instant::now() + 3 * wait::TIMEOUT;
         loop {
             let report = self.request(machine, "GET /cluster", None).json();
@@ -197,7 +199,7 @@ async fn write(
         'connection: for _ in 0..30 {
             number += 1;
             let (word, began) = (format!("<{person}.{number}>"), Instant::now());
-            ws.type_in(&word).await;
+            ws.type_text(&word).await;
             let (client, clock) = ws.own_clock();
             while ws.saved.clock(client) < clock {
                 if let Err(closed) = ws.receive().await {
@@ -220,7 +222,7 @@ async fn write(
 
 #[test]
 fn three_machine_cluster_survives_any_single_failure() {
-    isolated(|| {
+    run_isolated(|| {
         let mut team = Deployment::scale_to_three();
         for machine in 0..cases(1, 3) {
             team.power_off(machine);
@@ -230,7 +232,7 @@ fn three_machine_cluster_survives_any_single_failure() {
                 &format!("{} is not responding", NAMES[usize::from(machine)]),
             );
             team.restart(machine);
-            team.wait_until_safe(machine);
+            team.wait_until_fault_tolerant(machine);
             team.wait_for_progress("a return", None);
         }
         for machine in (0..3).rev().take(cases(1, 3)) {
@@ -244,7 +246,7 @@ fn three_machine_cluster_survives_any_single_failure() {
                     .contains("is not this cluster's object store")
             );
             team.restart(machine);
-            team.wait_until_safe(machine);
+            team.wait_until_fault_tolerant(machine);
             team.wait_for_progress("an update", None);
         }
         if cases(false, true) {
@@ -257,10 +259,10 @@ fn three_machine_cluster_survives_any_single_failure() {
 fn add_and_remove_machines(team: &mut Deployment) {
     team.power_off(1);
     team.wait_for_progress("a lost disk", Some(1));
-    std::fs::remove_dir_all(team.servers.data(1)).unwrap();
+    std::fs::remove_dir_all(team.servers.data_dir(1)).unwrap();
     team.servers.machines.reconnect(1);
     team.join(1, 0);
-    team.wait_until_safe(1);
+    team.wait_until_fault_tolerant(1);
     team.wait_for_progress("a new disk", None);
 
     team.power_off(2);
@@ -268,14 +270,14 @@ fn add_and_remove_machines(team: &mut Deployment) {
     team.join(3, 1);
     let ([leave], [remove]) = (commands("Remove"), commands("Replace"));
     team.servers.run(&remove);
-    team.wait_until_safe(3);
+    team.wait_until_fault_tolerant(3);
     team.wait_for_progress("a replacement", None);
     team.servers.machines.reconnect(2);
     assert!(
         team.servers.try_run(2, &Deployment::start_command()).unwrap().contains("removed from the cluster")
     );
     team.wait_for_progress("the return of a removed machine", Some(2));
-    team.wait_until_safe(0);
+    team.wait_until_fault_tolerant(0);
 
     // Power everything off, then swap the machines' addresses.
     let (machines, numbers) = ([0, 1, 3], [1, 3, 2, 0]);

@@ -4,7 +4,7 @@ use rustidocs_runtime::testing::Cluster;
 use shared::protocol::Message;
 use shared::protocol::lib0::{write_byte_string, write_number};
 
-use crate::support::fixture::{ServiceFixture, service_on};
+use crate::support::fixture::{ServiceFixture, start_service_on};
 use crate::support::http::request;
 use crate::support::ws::Ws;
 
@@ -31,7 +31,10 @@ fn fragmented_update(number: u64) -> Vec<u8> {
 
 #[tokio::test]
 async fn edits_over_the_memory_limit_are_rejected() {
-    let mut stage = ServiceFixture::on(Cluster::ours(3, 0), &["--memory", "64M", "--save-every", "50ms"]);
+    let mut stage = ServiceFixture::with_cluster(
+        Cluster::start_rustidocs(3, 0),
+        &["--memory", "64M", "--save-every", "50ms"],
+    );
     let mut guest = Ws::join(&stage.address(), "notes?saved=1").await;
     for number in 0..2 {
         guest.send(&Message::Update(&fragmented_update(number)).encode()).await;
@@ -53,9 +56,9 @@ async fn edits_over_the_memory_limit_are_rejected() {
     stage.service.start();
     let mut owner = Ws::join(&stage.address(), "notes?saved=1").await;
     assert_eq!(owner.text().len() as u64, 2 * LETTERS);
-    owner.type_in("!").await;
-    owner.wait_seen().await;
-    let small = service_on(&stage.cluster, &["--memory", "16M"]);
+    owner.type_text("!").await;
+    owner.wait_for_echo().await;
+    let small = start_service_on(&stage.cluster, &["--memory", "16M"]);
     let refused = request(&small, "GET", "/documents/notes?format=text", None);
     assert!(refused.status == 503 && refused.body.contains("--memory"), "{}", refused.body);
 }

@@ -38,7 +38,7 @@ async fn saved_edits_survive_killing_either_process() {
     let mut service = Service::start_standalone(folder.path(), port, &[]);
     let mut ana = Ws::join(&service.address(), "notes?saved=1").await;
     let save = async |ana: &mut Ws, letters| {
-        ana.type_in(letters).await;
+        ana.type_text(letters).await;
         let (client, clock) = ana.own_clock();
         ana.wait_saved(client, clock).await;
     };
@@ -69,7 +69,7 @@ async fn node_restarts_after_write_failure_once_disk_space_is_available() {
     // The limit applies only to the current node process, so the restarted node can write again.
     prlimit(Some(first), Resource::Fsize, Rlimit { current: Some(1), ..getrlimit(Resource::Fsize) }).unwrap();
     let mut ana = Ws::join(&service.address(), "notes?saved=1").await;
-    ana.type_in("one").await;
+    ana.type_text("one").await;
     let (client, clock) = ana.own_clock();
     ana.wait_saved(client, clock).await;
     assert_ne!(node_pid(&folder, port), first);

@@ -128,8 +128,8 @@ fn clients_converge_without_loss_when_processes_are_killed_or_paused() {
     let away = Duration::from_secs(env_or("RUSTIDOCS_AWAY_SECONDS", AWAY_SECONDS));
     println!("seed {seed}; again: cargo xtask sim processes --seed {seed} --seconds {seconds}");
     let mut rng = Rng::from_seed(seed);
-    let mut cluster = Cluster::ours(3, 1);
-    wait_in_sync(&cluster);
+    let mut cluster = Cluster::start_rustidocs(3, 1);
+    wait_until_synced(&cluster);
     let urls: Vec<String> = cluster.nodes().iter().map(|node| node.url()).collect();
     let start = || Service::start_on(&urls.join(","), cluster.dir().path(), &[]);
     let mut services: Vec<Service> = (0..SERVICES).map(|_| start()).collect();
@@ -164,12 +164,12 @@ fn clients_converge_without_loss_when_processes_are_killed_or_paused() {
         // Inject one fault at a time, and only after the cluster has recovered enough to tolerate it without
         // losing edits.
         let healed = Instant::now();
-        wait_in_sync(&cluster);
+        wait_until_synced(&cluster);
         println!(
             "{:6.1} s: {fault:?}; in sync {:?} after it ended, longest wait for saved {} ms, {} saved",
             began.elapsed().as_secs_f32(),
             healed.elapsed(),
-            oracle.take_longest_ms(),
+            oracle.take_max_save_latency_ms(),
             oracle.saved_count()
         );
         thread::sleep(next.saturating_duration_since(Instant::now()));
@@ -206,15 +206,15 @@ fn config(cluster: &Cluster) -> ClientConfig {
 
 /// Returns a field of `INFO replication`.
 fn replication_field(cluster: &Cluster, node: usize, name: &str) -> Option<String> {
-    let info = cluster.node(node).wire().call(&["INFO", "replication"]);
+    let info = cluster.node(node).connect().call(&["INFO", "replication"]);
     let mut lines = info.as_str()?.lines();
     lines.find_map(|line| line.strip_prefix(name)?.strip_prefix(':').map(str::to_owned))
 }
 
 /// Describes each node's self-reported role.
 fn describe_roles(cluster: &Cluster) -> String {
-    let infos = cluster.nodes().iter().map(|node| node.wire().call(&["INFO", "replication"]).to_string());
-    let nodes = cluster.nodes()[0].wire().call(&["CLUSTER", "NODES"]).to_string();
+    let infos = cluster.nodes().iter().map(|node| node.connect().call(&["INFO", "replication"]).to_string());
+    let nodes = cluster.nodes()[0].connect().call(&["CLUSTER", "NODES"]).to_string();
     infos.chain([nodes]).collect::<Vec<_>>().join("\n")
 }
 
@@ -231,13 +231,13 @@ fn replica_of(cluster: &Cluster, primary: usize) -> usize {
 }
 
 /// Waits until every shard has a primary and a replica in sync.
-fn wait_in_sync(cluster: &Cluster) {
+fn wait_until_synced(cluster: &Cluster) {
     wait::until("every shard is in sync", || {
         let in_sync =
             |node: &usize| replication_field(cluster, *node, "in_sync_copies").as_deref() == Some("2");
         (0..NODES).filter(in_sync).count() == 3
     });
-    cluster.wait_ok();
+    cluster.wait_until_healthy();
 }
 
 /// Checks that a replica that was down under load receives only the data that it missed.
@@ -254,7 +254,7 @@ fn check_replica_catch_up(cluster: &mut Cluster, time: Duration, oracle: &Oracle
     let missed = oracle.saved_count() - before;
     let began = Instant::now();
     cluster.node_mut(replica).start();
-    wait_in_sync(cluster);
+    wait_until_synced(cluster);
     let whole =
         replication_field(cluster, replica, "ranges_received").and_then(|text| text.parse::<usize>().ok());
     let (whole, rewritten) = (whole.expect("a count"), rewritten(cluster) - rewritten_before);
@@ -287,10 +287,10 @@ fn check_copies(cluster: &Cluster, services: &[Service], document: usize, text: 
         assert_eq!(answer.body, text, "a service and a window differ");
     }
     let owner = cluster.owner_of(&format!("{{{id}}}"));
-    let stored = stored_text(&mut cluster.node(owner).wire(), &id);
+    let stored = stored_text(&mut cluster.node(owner).connect(), &id);
     oracle.check(document, "the cluster", &stored);
     wait::until("the snapshot is what the windows show", || snapshot(cluster, &id).as_deref() == Some(text));
-    let mut replica = cluster.node(replica_of(cluster, owner)).wire();
+    let mut replica = cluster.node(replica_of(cluster, owner)).connect();
     assert!(replica.call(&["READONLY"]).is_ok());
     wait::until("the replica holds the same", || stored_text(&mut replica, &id) == text);
 }

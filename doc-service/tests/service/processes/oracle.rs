@@ -61,7 +61,7 @@ impl Oracle {
 
     /// Returns the longest delay between typing a word and its *saved* acknowledgment since the last call, in
     /// milliseconds.
-    pub(crate) fn take_longest_ms(&self) -> u64 {
+    pub(crate) fn take_max_save_latency_ms(&self) -> u64 {
         self.longest_ms.swap(0, Ordering::Relaxed)
     }
 
@@ -81,7 +81,8 @@ impl Oracle {
 
     /// Returns true if typing has stopped and this text contains every typed word.
     pub(crate) fn is_complete(&self, document: usize, text: &str) -> bool {
-        self.typing.load(Ordering::Acquire) == 0 && words_of(text).len() == self.words(document).typed.len()
+        self.typing.load(Ordering::Acquire) == 0
+            && split_words(text).len() == self.words(document).typed.len()
     }
 
     /// Checks that the text contains every typed word exactly once and contains no other words.
@@ -90,7 +91,7 @@ impl Oracle {
     /// Panics if the check fails. The panic message lists the offending words.
     pub(crate) fn check(&self, document: usize, whose: &str, text: &str) {
         let words = self.words(document);
-        let found = words_of(text);
+        let found = split_words(text);
         let there: BTreeSet<String> = found.iter().cloned().collect();
         let lost: Vec<_> = words.saved.difference(&there).collect();
         assert!(
@@ -106,7 +107,7 @@ impl Oracle {
     }
 }
 
-fn words_of(text: &str) -> Vec<String> {
+fn split_words(text: &str) -> Vec<String> {
     text.split_inclusive('>').map(str::to_owned).collect()
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::thread;
 
 use rustidocs_runtime::rng::{Rng, random_u64};
-use rustidocs_runtime::testing::machines::{MultiHostCluster, isolated};
+use rustidocs_runtime::testing::machines::{MultiHostCluster, run_isolated};
 use rustidocs_runtime::testing::wait;
 
 use super::check_clients;
@@ -22,12 +22,12 @@ const SAVED: usize = 50;
 
 #[test]
 fn edits_merge_after_partition_heals() {
-    isolated(|| {
+    run_isolated(|| {
         let spread = MultiHostCluster::new(NODE_TIMEOUT_MS);
         let seed = random_u64();
         println!("seed {seed}");
         let mut rng = Rng::from_seed(seed);
-        let services = [ALONE, OTHER].map(|machine| spread.serve(machine));
+        let services = [ALONE, OTHER].map(|machine| spread.start_service(machine));
         let token = spread.token();
         let oracle = Arc::new(Oracle::new(services.len() * DOCUMENTS));
         // Each side has one typist per document. Those on the isolated side come first.
@@ -55,7 +55,7 @@ fn edits_merge_after_partition_heals() {
         more_is_saved(1);
 
         spread.machines.disconnect(ALONE);
-        wait::until("the majority elects", || spread.nodes[3].replication("role:") == "master");
+        wait::until("the majority elects", || spread.nodes[3].replication_field("role:") == "master");
         let alone = saved_by(0);
         more_is_saved(1);
         assert_eq!(saved_by(0), alone, "nobody could keep that if this machine were lost");

@@ -4,7 +4,7 @@ use rustidocs_runtime::testing::{BlockingConnection, Cluster, Service, TestNode}
 use serde_json::json;
 
 use crate::support::http::request;
-use crate::support::resp::wait_snapshot;
+use crate::support::resp::wait_for_snapshot;
 use crate::support::ws::Ws;
 
 /// Returns the user's name and rules from the guide.
@@ -16,18 +16,18 @@ fn documented_acl_user() -> Vec<&'static str> {
 
 #[tokio::test]
 async fn documented_acl_user_has_exactly_the_required_permissions() {
-    let cluster = Cluster::ours(3, 0);
-    let mut admins: Vec<BlockingConnection> = cluster.nodes().iter().map(TestNode::wire).collect();
+    let cluster = Cluster::start_rustidocs(3, 0);
+    let mut admins: Vec<BlockingConnection> = cluster.nodes().iter().map(TestNode::connect).collect();
     for admin in &mut admins {
         assert!(admin.call(&[vec!["ACL", "SETUSER"], documented_acl_user()].concat()).is_ok());
     }
     let url = format!("redis://rustidocs:PASSWORD@{}", cluster.node(0).address());
     let mut service = Service::start_on(&url, cluster.dir().path(), &[]);
     let mut ana = Ws::join(&service.address(), "notes?saved=1").await;
-    ana.type_in("confined").await;
+    ana.type_text("confined").await;
     let (client, clock) = ana.own_clock();
     ana.wait_saved(client, clock).await;
-    wait_snapshot(&cluster, "notes", "confined");
+    wait_for_snapshot(&cluster, "notes", "confined");
     for (method, path, body) in [
         ("POST", "/documents", Some(json!({ "kind": "sheet", "title": "Budget" }))),
         ("GET", "/documents", None),
@@ -46,7 +46,7 @@ async fn documented_acl_user_has_exactly_the_required_permissions() {
             assert_eq!(entry.field("object").unwrap().as_str(), Some("config|get"), "{entry:?}");
         }
     }
-    let mut wire = cluster.node(0).wire();
+    let mut wire = cluster.node(0).connect();
     assert!(wire.call(&["AUTH", "rustidocs", "PASSWORD"]).is_ok());
     for line in ["GET other", "PUBLISH other m", "PSUBSCRIBE *", "FLUSHALL", "ACL SETUSER rustidocs ~*"] {
         let reply = wire.call(&line.split(' ').collect::<Vec<_>>());

@@ -15,10 +15,10 @@ use crate::support::http::{TestResponse, send};
 use crate::support::tokens::{token, write_keys};
 use crate::support::ws::Ws;
 
-fn stage() -> ServiceFixture {
-    let cluster = Cluster::ours(1, 0);
+fn setup() -> ServiceFixture {
+    let cluster = Cluster::start_rustidocs(1, 0);
     let options = write_keys(cluster.dir().path());
-    ServiceFixture::on(cluster, &options.each_ref().map(String::as_str))
+    ServiceFixture::with_cluster(cluster, &options.each_ref().map(String::as_str))
 }
 
 fn admin_token() -> String {
@@ -72,7 +72,7 @@ fn is_open(socket: &TcpStream) -> bool {
 }
 
 /// Runs a shell command, then starts a service.
-fn start_after(command: &str, cluster: &Cluster) -> (Process, String) {
+fn start_after_shell_command(command: &str, cluster: &Cluster) -> (Process, String) {
     let (folder, address) = (cluster.dir().path(), format!("127.0.0.1:{}", ports::free_port()));
     let (script, program) =
         (format!("{command}; exec \"$0\" \"$@\""), binary::workspace_binary(binary::SERVER));
@@ -85,7 +85,7 @@ fn start_after(command: &str, cluster: &Cluster) -> (Process, String) {
 
 #[tokio::test]
 async fn one_user_cannot_block_pastes_from_others() {
-    let stage = stage();
+    let stage = setup();
     let address = stage.address();
     let begin = |role: &str| {
         let path = format!("/ws/plan?token={}", token(json!({ "document": "plan", "role": role })));
@@ -94,7 +94,7 @@ async fn one_user_cannot_block_pastes_from_others() {
     };
     let (readers, _writers) = (begin("read"), begin("write"));
     let mut ana = Ws::join(&address, &format!("notes?saved=1&token={}", admin_token())).await;
-    ana.type_in(&"x".repeat(2 * LONG_MESSAGE_BYTES_MIN)).await;
+    ana.type_text(&"x".repeat(2 * LONG_MESSAGE_BYTES_MIN)).await;
     let (client, clock) = ana.own_clock();
     ana.wait_saved(client, clock).await;
     for mut reader in readers {
@@ -104,7 +104,7 @@ async fn one_user_cannot_block_pastes_from_others() {
 
 #[test]
 fn one_user_cannot_block_uploads_from_others() {
-    let stage = stage();
+    let stage = setup();
     let address = stage.address();
     send_request(&address, "POST", "/documents", Some(json!({ "kind": "text", "id": "plan" })));
     let link = send_request(&address, "POST", "/links/plan", Some(json!({ "role": "write" }))).json();
@@ -127,7 +127,7 @@ fn one_user_cannot_block_uploads_from_others() {
 
 #[test]
 fn memory_and_logging_are_capped_for_anonymous_clients() {
-    let stage = stage();
+    let stage = setup();
     let (address, service) = (stage.address(), stage.service.process().unwrap());
     let peak_kb = || {
         let status = read_to_string(format!("/proc/{}/status", service.id())).unwrap();
@@ -158,8 +158,8 @@ fn memory_and_logging_are_capped_for_anonymous_clients() {
 
 #[tokio::test]
 async fn anonymous_clients_cannot_exhaust_file_descriptors() {
-    let cluster = Cluster::ours(1, 0);
-    let (service, address) = start_after("ulimit -n 256", &cluster);
+    let cluster = Cluster::start_rustidocs(1, 0);
+    let (service, address) = start_after_shell_command("ulimit -n 256", &cluster);
     assert!(service.log().contains("allows only 144 connections"));
     let path = format!("notes?saved=1&token={}", admin_token());
     let mut ana = Ws::join(&address, &path).await;
@@ -170,8 +170,8 @@ async fn anonymous_clients_cannot_exhaust_file_descriptors() {
     };
     let strangers: Vec<TcpStream> = (0..400).map(stranger).collect();
     let mut ben = Ws::join(&address, &path).await;
-    ana.type_in("still here").await;
-    ben.wait_text("still here").await;
+    ana.type_text("still here").await;
+    ben.wait_for_text("still here").await;
     wait::until("the service is healthy", || send(&address, "GET", "/healthz", &[], None).status == 200);
     assert!(strangers.iter().filter(|socket| is_open(socket)).count() <= 48);
     assert!(!service.log().contains("failed to accept"), "{}", service.log());
@@ -179,8 +179,8 @@ async fn anonymous_clients_cannot_exhaust_file_descriptors() {
 
 #[test]
 fn service_raises_its_open_file_limit() {
-    let cluster = Cluster::ours(1, 0);
-    let (service, _) = start_after("ulimit -n 1000; ulimit -Sn 256", &cluster);
+    let cluster = Cluster::start_rustidocs(1, 0);
+    let (service, _) = start_after_shell_command("ulimit -n 1000; ulimit -Sn 256", &cluster);
     let limits = read_to_string(format!("/proc/{}/limits", service.id())).unwrap();
     let files = limits.lines().find_map(|line| line.strip_prefix("Max open files")).unwrap();
     assert_eq!(files.split_whitespace().next(), Some("1000"));

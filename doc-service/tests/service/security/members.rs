@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 use rustidocs_runtime::testing::ports;
 use serde_json::{Value, json};
 
-use crate::support::fixture::service_on;
+use crate::support::fixture::start_service_on;
 use crate::support::http::{TestResponse, send};
-use crate::support::team::{TestUser, stage};
+use crate::support::team::{TestUser, start_fixture};
 use crate::support::tokens::{seconds_from_now, write_keys};
 use crate::support::yjs::Yjs;
 
@@ -19,15 +19,20 @@ fn role(user: &TestUser, id: &str) -> Value {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn removed_member_is_disconnected_within_two_seconds() {
-    let (stage, root) = stage(&[]);
-    let other =
-        service_on(&stage.cluster, &write_keys(stage.cluster.dir().path()).each_ref().map(String::as_str));
+    let (stage, root) = start_fixture(&[]);
+    let other = start_service_on(
+        &stage.cluster,
+        &write_keys(stage.cluster.dir().path()).each_ref().map(String::as_str),
+    );
     let ben = root.add_member("Ben", "write");
     let id = ben.create_text("Plan", "text");
     let friend = ben.create_link(&id, json!({ "role": "admin" }));
     let stranger = friend.create_link(&id, json!({ "role": "read" }));
-    let mut open =
-        [ben.at(&other).open(&id).await, friend.open(&id).await, stranger.at(&other).open(&id).await];
+    let mut open = [
+        ben.with_service(&other).open(&id).await,
+        friend.open(&id).await,
+        stranger.with_service(&other).open(&id).await,
+    ];
 
     // The service never closes a connection in its first two seconds.
     open[2].receive_until(rustidocs_runtime::time::Instant::now() + Duration::from_secs(2)).await;
@@ -51,7 +56,7 @@ async fn removed_member_is_disconnected_within_two_seconds() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn link_cannot_grant_more_access_than_its_creator_has() {
-    let (_stage, root) = stage(&[]);
+    let (_stage, root) = start_fixture(&[]);
     let [ana, ben, rita] = [("Ana", "write"), ("Ben", "write"), ("Rita", "read")]
         .map(|(name, role)| root.add_member(name, role));
     let id = ana.create_text("Plan", "text");
@@ -78,7 +83,7 @@ async fn link_cannot_grant_more_access_than_its_creator_has() {
 
 #[test]
 fn invitation_expires_when_creator_is_no_longer_admin() {
-    let (_stage, root) = stage(&[]);
+    let (_stage, root) = start_fixture(&[]);
     let ana = root.add_member("Ana", "admin");
     let (_, invitation) = ana.invite("Ana again", "admin");
     root.request(&format!("PATCH /members/{}", ana.id), json!({ "role": "write" }));
@@ -87,7 +92,7 @@ fn invitation_expires_when_creator_is_no_longer_admin() {
 
 #[test]
 fn api_token_can_be_listed_and_revoked() {
-    let (_stage, root) = stage(&[]);
+    let (_stage, root) = start_fixture(&[]);
     let issued = root.request("POST /members", json!({ "name": "Shop", "role": "write", "program": true }));
     let mut program = root.clone();
     program.token = issued["token"].as_str().unwrap().to_owned();
@@ -99,7 +104,7 @@ fn api_token_can_be_listed_and_revoked() {
 
 #[test]
 fn session_cookie_is_same_origin_only() {
-    let (stage, root) = stage(&["--allow-origin", "https://app.example"]);
+    let (stage, root) = start_fixture(&["--allow-origin", "https://app.example"]);
     let (address, (_, invitation)) = (stage.address(), root.invite("Ana", "write"));
     let own = format!("http://{address}");
     let join =
@@ -131,7 +136,7 @@ fn users_sign_in_with_identity_provider() {
     let issuer = format!("http://127.0.0.1:{port}");
     let client =
         ["--oidc-client-id", "docs", "--oidc-client-secret", "a secret", "--oidc-domain", "team.example"];
-    let (stage, root) = stage(&[&["--oidc-issuer", &issuer], &client[..]].concat());
+    let (stage, root) = start_fixture(&[&["--oidc-issuer", &issuer], &client[..]].concat());
     let mut browser = Yjs::run(&["provider.mjs", &port, &stage.address()]);
     let mut sign_in = |email: &str| browser.call("signIn", json!({ "email": email }));
     root.request("POST /members", json!({ "name": "Ben", "email": "ben@else.example", "role": "read" }));

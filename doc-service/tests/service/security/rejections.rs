@@ -8,7 +8,7 @@ use shared::protocol::Message;
 
 use crate::support::fixture::ServiceFixture;
 use crate::support::http::{TestResponse, send};
-use crate::support::resp::wait_snapshot;
+use crate::support::resp::wait_for_snapshot;
 use crate::support::team::{TestUser, new_object_store};
 use crate::support::tokens::{
     SECRET, ed25519_signer, forge_token, hmac_signer, pem, seconds_from_now, token, write_keys,
@@ -341,7 +341,7 @@ fn state(stage: &ServiceFixture) -> Vec<Value> {
             .collect();
     let mut keys: Vec<String> = Vec::new();
     for node in 0..3 {
-        let names = stage.cluster.node(node).wire().call(&["KEYS", "doc*"]).into_elements().unwrap();
+        let names = stage.cluster.node(node).connect().call(&["KEYS", "doc*"]).into_elements().unwrap();
         keys.extend(names.iter().filter_map(|name| name.as_str()).map(str::to_owned));
     }
     // Reads add to the audit log, and history moves to the object store.
@@ -352,13 +352,13 @@ fn state(stage: &ServiceFixture) -> Vec<Value> {
 }
 
 /// Starts a service with two documents. Also returns a revoked link's token.
-async fn stage() -> (ServiceFixture, String) {
-    let cluster = Cluster::ours(3, 0);
+async fn setup() -> (ServiceFixture, String) {
+    let cluster = Cluster::start_rustidocs(3, 0);
     let keys = write_keys(cluster.dir().path());
     let mut options: Vec<&str> = keys.iter().map(String::as_str).collect();
     let objects = new_object_store(cluster.dir().path());
     options.extend(["--objects", &objects, "--allow-origin", "https://app.example", "--save-every", "50ms"]);
-    let stage = ServiceFixture::on(cluster, &options);
+    let stage = ServiceFixture::with_cluster(cluster, &options);
     let (address, bearer) = (stage.address(), format!("Bearer {}", admin_token()));
     let ask = |method: &str, path: &str, body: Value| -> TestResponse {
         send(&address, method, path, &[("authorization", &bearer)], Some(body))
@@ -367,10 +367,10 @@ async fn stage() -> (ServiceFixture, String) {
         let made = ask("POST", "/documents", json!({ "kind": "text", "id": id, "workspace": workspace }));
         assert_eq!(made.status, 201, "{made:?}");
         let mut ana = Ws::join(&address, &format!("{id}?token={}", admin_token())).await;
-        ana.type_in("ours").await;
-        ana.wait_seen().await;
+        ana.type_text("ours").await;
+        ana.wait_for_echo().await;
         // Wait for the save, which could otherwise be mistaken for a change made by a rejected request.
-        wait_snapshot(&stage.cluster, id, "ours");
+        wait_for_snapshot(&stage.cluster, id, "ours");
     }
     ask("POST", "/documents", json!({ "kind": "text", "id": "gone" }));
     assert_eq!(ask("DELETE", "/documents/gone", json!({})).status, 204);
@@ -388,7 +388,7 @@ async fn stage() -> (ServiceFixture, String) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn forbidden_requests_return_errors_and_change_nothing() {
-    let (stage, revoked) = stage().await;
+    let (stage, revoked) = setup().await;
     let members = [("Ben", "write"), ("Rita", "read")]
         .map(|(name, role)| TestUser::admin(&stage.service).add_member(name, role));
     let (address, before) = (stage.address(), state(&stage));

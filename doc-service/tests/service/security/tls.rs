@@ -5,7 +5,7 @@ use std::process::Command;
 use rustidocs_runtime::testing::{Certificates, Cluster, Process, TestDir, binary, ports, wait};
 use serde_json::json;
 
-use crate::support::resp::wait_snapshot;
+use crate::support::resp::wait_for_snapshot;
 use crate::support::yjs::Yjs;
 
 /// Sends an HTTPS request and prints the status and response.
@@ -22,8 +22,8 @@ print(answer.status, answer.read().decode())
 fn all_connections_are_encrypted() {
     let folder = TestDir::new("encrypted");
     let certificates = Certificates::new(folder.path(), "ours");
-    let cluster = Cluster::encrypted(3, 0, &certificates);
-    let ([certificate, key], authority) = (certificates.issue("service"), certificates.authority());
+    let cluster = Cluster::start_with_tls(3, 0, &certificates);
+    let ([certificate, key], authority) = (certificates.issue("service"), certificates.ca_certificate());
     let [shown, shown_key] = certificates.issue("client");
     let cluster_url = format!(
         "rediss://127.0.0.1:{}?ssl_ca_certs={authority}&ssl_certfile={shown}&ssl_keyfile={shown_key}&ssl_check_hostname=false",
@@ -49,7 +49,7 @@ fn all_connections_are_encrypted() {
 
     let server = format!("wss://{address}/ws");
     let join = |authority: &str| {
-        let mut yjs = Yjs::run_trusting(&["client.mjs", &server, "notes"], authority);
+        let mut yjs = Yjs::run_with_ca_file(&["client.mjs", &server, "notes"], authority);
         yjs.call("connect", json!({}));
         yjs
     };
@@ -58,16 +58,16 @@ fn all_connections_are_encrypted() {
     ben.wait_synced();
     let long = "Hello ".repeat(20_000);
     ana.append(&long);
-    ben.wait_text(&long);
-    wait_snapshot(&cluster, "notes", &long);
+    ben.wait_for_text(&long);
+    wait_for_snapshot(&cluster, "notes", &long);
 
     // Certificate rotation needs no restart and drops no clients.
     let second = Certificates::new(folder.path(), "second");
-    assert!(!is_well(&second.authority()), "it is another authority");
+    assert!(!is_well(&second.ca_certificate()), "it is another authority");
     let [new_certificate, new_key] = second.issue("service");
     std::fs::copy(new_key, &key).unwrap();
     std::fs::copy(new_certificate, &certificate).unwrap();
-    wait::until("the new certificate is used", || is_well(&second.authority()));
+    wait::until("the new certificate is used", || is_well(&second.ca_certificate()));
     ana.append("again");
-    ben.wait_text(&format!("{long}again"));
+    ben.wait_for_text(&format!("{long}again"));
 }

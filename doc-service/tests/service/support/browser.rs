@@ -101,7 +101,7 @@ impl Browser {
     }
 
     /// Waits until a cell shows this text.
-    pub(crate) async fn wait_text(&mut self, cell: &str, text: &str) {
+    pub(crate) async fn wait_for_text(&mut self, cell: &str, text: &str) {
         self.wait(&format!("{cell} shows {text:?}"), |browser| browser.text(cell) == text).await;
     }
 

@@ -11,17 +11,17 @@ pub(crate) struct ServiceFixture {
 impl ServiceFixture {
     /// Starts three nodes using the installed redis-server.
     pub(crate) fn redis() -> ServiceFixture {
-        ServiceFixture::on(Cluster::redis(3, 0), &[])
+        ServiceFixture::with_cluster(Cluster::start_redis(3, 0), &[])
     }
 
     /// Starts three RustiDocs nodes.
-    pub(crate) fn ours() -> ServiceFixture {
-        ServiceFixture::on(Cluster::ours(3, 0), &[])
+    pub(crate) fn rustidocs() -> ServiceFixture {
+        ServiceFixture::with_cluster(Cluster::start_rustidocs(3, 0), &[])
     }
 
     /// Starts the service on a cluster, with extra `--NAME VALUE` options.
-    pub(crate) fn on(cluster: Cluster, options: &[&str]) -> ServiceFixture {
-        let service = service_on(&cluster, options);
+    pub(crate) fn with_cluster(cluster: Cluster, options: &[&str]) -> ServiceFixture {
+        let service = start_service_on(&cluster, options);
         ServiceFixture { service, cluster }
     }
 
@@ -32,7 +32,7 @@ impl ServiceFixture {
 }
 
 /// Starts another service on a cluster.
-pub(crate) fn service_on(cluster: &Cluster, options: &[&str]) -> Service {
+pub(crate) fn start_service_on(cluster: &Cluster, options: &[&str]) -> Service {
     let options = [&["--log", "info,doc_service=debug"], options].concat();
     Service::start_on(&cluster.url(), cluster.dir().path(), &options)
 }

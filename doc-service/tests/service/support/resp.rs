@@ -10,7 +10,7 @@ use yrs::{Doc, GetString, ReadTxn, Transact, Update};
 /// Connects to the node that owns a document.
 pub(crate) fn connect_to_owner(cluster: &Cluster, id: &str) -> BlockingConnection {
     let id: DocumentId = id.parse().unwrap();
-    cluster.node(cluster.owner_of(&id.snapshot_key())).wire()
+    cluster.node(cluster.owner_of(&id.snapshot_key())).connect()
 }
 
 /// Returns the human-readable snapshot.
@@ -20,7 +20,7 @@ pub(crate) fn snapshot(cluster: &Cluster, id: &str) -> Option<String> {
 }
 
 /// Waits until the readable snapshot equals this text.
-pub(crate) fn wait_snapshot(cluster: &Cluster, id: &str, text: &str) {
+pub(crate) fn wait_for_snapshot(cluster: &Cluster, id: &str, text: &str) {
     let mut last = None;
     wait::until(&format!("the snapshot of {id} reads {text:?}"), || {
         last = snapshot(cluster, id);

@@ -27,10 +27,10 @@ pub(crate) fn new_object_store(folder: &Path) -> String {
 }
 
 /// Starts a service with these extra options. Also returns an admin user.
-pub(crate) fn stage(more: &[&str]) -> (ServiceFixture, TestUser) {
-    let cluster = Cluster::ours(3, 0);
+pub(crate) fn start_fixture(more: &[&str]) -> (ServiceFixture, TestUser) {
+    let cluster = Cluster::start_rustidocs(3, 0);
     let (keys, objects) = (write_keys(cluster.dir().path()), new_object_store(cluster.dir().path()));
-    let stage = ServiceFixture::on(
+    let stage = ServiceFixture::with_cluster(
         cluster,
         &[&[&keys[0], &keys[1], "--objects", &objects, "--save-every", "50ms"], more].concat(),
     );
@@ -45,7 +45,7 @@ impl TestUser {
     }
 
     /// Returns a copy of this user that sends its requests to another service.
-    pub(crate) fn at(&self, service: &Service) -> TestUser {
+    pub(crate) fn with_service(&self, service: &Service) -> TestUser {
         TestUser { address: service.address(), ..self.clone() }
     }
 

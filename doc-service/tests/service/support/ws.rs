@@ -95,7 +95,7 @@ impl Ws {
     }
 
     /// Appends text and sends the edit. Returns the update.
-    pub(crate) async fn type_in(&mut self, letters: &str) -> Vec<u8> {
+    pub(crate) async fn type_text(&mut self, letters: &str) -> Vec<u8> {
         let update = append_text(&self.doc, letters);
         self.send(&Message::Update(&update).encode()).await;
         update
@@ -108,7 +108,7 @@ impl Ws {
     }
 
     /// Deletes leading characters and sends the edit.
-    pub(crate) async fn delete_first(&mut self, letters: u32) {
+    pub(crate) async fn delete_prefix(&mut self, letters: u32) {
         let update = {
             let content = self.doc.get_or_insert_text("content");
             let mut transaction = self.doc.transact_mut();
@@ -119,7 +119,7 @@ impl Ws {
     }
 
     /// Waits until this client's edits have been echoed (*seen*). Deletions have no clock and are ignored.
-    pub(crate) async fn wait_seen(&mut self) {
+    pub(crate) async fn wait_for_echo(&mut self) {
         while self.heard_own.unwrap_or(0) < self.own_clock().1 {
             if let Err(closed) = self.receive().await {
                 panic!("{closed:?} while waiting for what it typed");
@@ -168,7 +168,7 @@ impl Ws {
     }
 
     /// Waits until the text equals `text`.
-    pub(crate) async fn wait_text(&mut self, text: &str) {
+    pub(crate) async fn wait_for_text(&mut self, text: &str) {
         while self.text() != text {
             if let Err(closed) = self.receive().await {
                 panic!("{closed:?} while waiting for {text:?}, has {:?}", self.text());

@@ -12,21 +12,21 @@ pub(crate) struct Yjs(Script);
 impl Yjs {
     /// Starts the process. The provider does not connect yet.
     pub(crate) fn start(address: &str, room: &str) -> Yjs {
-        Yjs::start_at(&format!("ws://{address}/ws"), room)
+        Yjs::start_with_url(&format!("ws://{address}/ws"), room)
     }
 
     /// Like [`Yjs::start`], with the full server URL.
-    pub(crate) fn start_at(server: &str, room: &str) -> Yjs {
+    pub(crate) fn start_with_url(server: &str, room: &str) -> Yjs {
         Yjs::run(&["client.mjs", server, room])
     }
 
     /// Starts a script with these arguments.
     pub(crate) fn run(arguments: &[&str]) -> Yjs {
-        Yjs::run_trusting(arguments, "")
+        Yjs::run_with_ca_file(arguments, "")
     }
 
     /// Like [`Yjs::run`], with a file of CA certificates to trust.
-    pub(crate) fn run_trusting(arguments: &[&str], authorities: &str) -> Yjs {
+    pub(crate) fn run_with_ca_file(arguments: &[&str], authorities: &str) -> Yjs {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/node");
         Yjs(Script::run(&folder, arguments, authorities))
     }
@@ -55,7 +55,7 @@ impl Yjs {
     }
 
     /// Waits until the client's text equals `text`.
-    pub(crate) fn wait_text(&mut self, text: &str) {
+    pub(crate) fn wait_for_text(&mut self, text: &str) {
         wait::until(&format!("the Yjs client reads {text:?}"), || self.text() == text);
     }
 

@@ -45,11 +45,11 @@ fn values(formulas: &[String]) -> BTreeMap<String, CalcValue> {
     let cells = DATA.iter().flat_map(|(col, cells)| {
         cells.iter().enumerate().map(|(row, typed)| (Position { row, col: *col }, *typed))
     });
-    document.type_all(FIRST_SHEET, &cells.collect::<Vec<_>>()).unwrap();
+    document.enter_inputs(FIRST_SHEET, &cells.collect::<Vec<_>>()).unwrap();
     let mut places = Vec::new();
     for formula in formulas {
         let at = Position { row: FIRST_ROW + places.len() * ROWS_EACH, col: COLUMN };
-        if document.type_into(FIRST_SHEET, at, formula).is_ok() {
+        if document.enter_input(FIRST_SHEET, at, formula).is_ok() {
             places.push((formula, at));
         }
     }

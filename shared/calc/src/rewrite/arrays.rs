@@ -4,7 +4,7 @@ use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::Error;
 use rustidocs_sheet::formula::functions::{FunctionTrait, ParameterKind, has_trait, parameter};
 
-use super::shape::{StaticType, ValueShape, kind, name_of};
+use super::shape::{StaticType, ValueShape, function_name, static_type};
 use super::template::is_reference_variable;
 use super::{RewriteResult, Rewriter, Unsupported, criteria};
 
@@ -68,7 +68,7 @@ impl Rewriter {
     fn is_condition(&self, node: &Node) -> bool {
         let is_logical = match node {
             Node::CompareKind { .. } | Node::BooleanKind(_) => true,
-            node => has_trait(&name_of(node), FunctionTrait::Logical),
+            node => has_trait(&function_name(node), FunctionTrait::Logical),
         };
         is_logical && self.shape(node) == ValueShape::One
     }
@@ -111,7 +111,7 @@ impl Rewriter {
                     ("SUBSTITUTE", 2, Node::EmptyArgKind) => *arg = Node::StringKind(String::new()),
                     // Text in a cell selected by `IF` is skipped, as in any other cell.
                     ("SUM", _, Node::FunctionKind { args, .. })
-                        if name_of(arg) == "IF" && self.shape(arg) == ValueShape::One =>
+                        if function_name(arg) == "IF" && self.shape(arg) == ValueShape::One =>
                     {
                         let sum = |(place, branch): (usize, &Node)| match branch {
                             Node::ReferenceKind { .. } if place > 0 => {
@@ -163,13 +163,13 @@ impl Rewriter {
                 return Ok(self.fill("\"[workbook]\"&OFFSET(_a,_b-1,0)", &parts));
             }
             ("TEXT", [value, format]) => return Ok(self.rewrite_text_call(value, format)),
-            ("SUBTOTAL", [Node::NumberKind(function), range]) if name_of(range) == "OFFSET" => {
+            ("SUBTOTAL", [Node::NumberKind(function), range]) if function_name(range) == "OFFSET" => {
                 if let Some(args) = self.without_hidden_rows(*function, range) {
                     return Ok(self.build_call(name, &args));
                 }
             }
             ("AGGREGATE", [function, options, rest @ ..]) if !rest.is_empty() => {
-                return self.aggregate(function, options, rest);
+                return self.rewrite_aggregate(function, options, rest);
             }
             _ => {}
         }
@@ -197,7 +197,7 @@ impl Rewriter {
         }
         let Node::FunctionKind { args, .. } = &mut node else { return Ok(node) };
         let arrays: Vec<Node> = many.iter().map(|place| args[*place].clone()).collect();
-        let (mut map, elements) = self.map(&arrays)?;
+        let (mut map, elements) = self.build_map_call(&arrays)?;
         many.iter().zip(elements).for_each(|(place, element)| args[*place] = element);
         set_body(&mut map, self.apply_rule(name, node)?)?;
         Ok(map)
@@ -209,7 +209,7 @@ impl Rewriter {
         let mut args = args.to_vec();
         let mut arrays: Vec<&mut Node> = Vec::new();
         for arg in &mut args {
-            let first = match &*name_of(arg) {
+            let first = match &*function_name(arg) {
                 "OFFSET" => 1,
                 "INDIRECT" => 0,
                 _ => continue,
@@ -221,7 +221,8 @@ impl Rewriter {
         if arrays.is_empty() {
             return Ok(None);
         }
-        let (mut map, elements) = self.map(&arrays.iter().map(|it| (**it).clone()).collect::<Vec<_>>())?;
+        let (mut map, elements) =
+            self.build_map_call(&arrays.iter().map(|it| (**it).clone()).collect::<Vec<_>>())?;
         arrays.into_iter().zip(elements).for_each(|(array, element)| *array = element);
         set_body(&mut map, self.build_call(name, &args))?;
         Ok(Some(map))
@@ -266,7 +267,7 @@ impl Rewriter {
             }
             ("PRODUCT", _) => {
                 let product = "REDUCE(1,_a,LAMBDA(_v,_w,IF(ISNUMBER(_w),_v*_w,IF(ISERROR(_w),_w,_v))))";
-                let each = self.fill_where(&computed, product, args);
+                let each = self.apply_template_to_marked(&computed, product, args);
                 Some(self.build_call("PRODUCT", &each))
             }
             ("CONCAT", _) => {
@@ -292,7 +293,7 @@ impl Rewriter {
             ("COUNTBLANK", _) => Some(Node::ErrorKind(Error::VALUE)),
             ("AVERAGEA" | "MAXA" | "MINA", _) => {
                 let numbers = "MAP(_a,LAMBDA(_v,IF(ISLOGICAL(_v),_v*1,IF(ISTEXT(_v),0,_v))))";
-                let each = self.fill_where(&computed, numbers, args);
+                let each = self.apply_template_to_marked(&computed, numbers, args);
                 // All values are numbers now. The engine's `AVERAGEA` does not accept arrays.
                 Some(self.build_call(if name == "AVERAGEA" { "AVERAGE" } else { name }, &each))
             }
@@ -321,7 +322,7 @@ impl Rewriter {
     }
 
     /// Applies a template to each marked argument, leaving the others unchanged.
-    fn fill_where(&mut self, marked: &[bool], template: &str, args: &[Node]) -> Vec<Node> {
+    fn apply_template_to_marked(&mut self, marked: &[bool], template: &str, args: &[Node]) -> Vec<Node> {
         let each = args.iter().zip(marked).map(|(arg, marked)| match marked {
             true => self.fill(template, std::slice::from_ref(arg)),
             false => arg.clone(),
@@ -387,7 +388,7 @@ impl Rewriter {
 
     /// Rewrites `AGGREGATE`, which the engine does not implement. `AGGREGATE` applies a function while
     /// ignoring errors in its arguments.
-    fn aggregate(&mut self, function: &Node, options: &Node, rest: &[Node]) -> RewriteResult {
+    fn rewrite_aggregate(&mut self, function: &Node, options: &Node, rest: &[Node]) -> RewriteResult {
         const FUNCTIONS: [&str; 19] = [
             "AVERAGE",
             "COUNT",
@@ -436,7 +437,7 @@ impl Rewriter {
     }
 
     /// Builds a MAP call over arrays, with a LAMBDA that has no body yet. Also returns the element variables.
-    pub(super) fn map(&mut self, arrays: &[Node]) -> Result<(Node, Vec<Node>), Unsupported> {
+    pub(super) fn build_map_call(&mut self, arrays: &[Node]) -> Result<(Node, Vec<Node>), Unsupported> {
         let names = ["_v", "_w", "_x", "_y"].get(..arrays.len()).ok_or(Unsupported)?;
         let places = &["_a", "_b", "_c", "_d"][..arrays.len()];
         // Arrays of different shapes are broadcast to a common shape.
@@ -450,7 +451,7 @@ impl Rewriter {
             }
         };
         let mut map = self.fill(&format!("MAP({spread},LAMBDA({},0))", names.join(",")), arrays);
-        let Some(Node::LambdaDefKind { parameters, .. }) = lambda_of(&mut map) else {
+        let Some(Node::LambdaDefKind { parameters, .. }) = trailing_lambda(&mut map) else {
             return Err(Unsupported);
         };
         let elements = parameters.iter().map(|parameter| self.variable(&format!("{parameter:?}")));
@@ -474,14 +475,14 @@ pub(super) fn is_reference(node: &Node) -> bool {
         | Node::OpRangeKind { .. }
         | Node::DefinedNameKind(_) => true,
         Node::NamedVariableKind { name, .. } => is_reference_variable(name),
-        node => matches!(&*name_of(node), "OFFSET" | "INDIRECT"),
+        node => matches!(&*function_name(node), "OFFSET" | "INDIRECT"),
     }
 }
 
 /// Returns true if a node is a string literal or is built from strings.
 pub(super) fn is_text(node: &Node) -> bool {
     matches!(node, Node::StringKind(_) | Node::OpConcatenateKind { .. })
-        || has_trait(&name_of(node), FunctionTrait::CutsText)
+        || has_trait(&function_name(node), FunctionTrait::CutsText)
 }
 
 /// Returns true if an array may contain booleans as well as numbers.
@@ -493,21 +494,21 @@ fn may_be_logical(node: &Node) -> bool {
             | Node::OpPowerKind { .. }
             | Node::UnaryKind { .. }
     );
-    !(counted || matches!(node, Node::FunctionKind { .. }) && kind(node) == StaticType::Number)
+    !(counted || matches!(node, Node::FunctionKind { .. }) && static_type(node) == StaticType::Number)
 }
 
 /// Sets the LAMBDA body in a MAP call.
 pub(super) fn set_body(map: &mut Node, each: Node) -> Result<(), Unsupported> {
-    let Some(Node::LambdaDefKind { body, .. }) = lambda_of(map) else { return Err(Unsupported) };
+    let Some(Node::LambdaDefKind { body, .. }) = trailing_lambda(map) else { return Err(Unsupported) };
     **body = each;
     Ok(())
 }
 
 /// Returns the LAMBDA at the end of a call, which may be inside a LET.
-fn lambda_of(node: &mut Node) -> Option<&mut Node> {
+fn trailing_lambda(node: &mut Node) -> Option<&mut Node> {
     match node {
         Node::LambdaDefKind { .. } => Some(node),
-        Node::FunctionKind { args, .. } => lambda_of(args.last_mut()?),
+        Node::FunctionKind { args, .. } => trailing_lambda(args.last_mut()?),
         _ => None,
     }
 }

@@ -10,13 +10,13 @@ use ironcalc_base::types::{Cell, FormulaValue, SpillValue, Worksheet};
 use rustidocs_sheet::formula::functions::{FunctionTrait, has_trait};
 
 use super::Rewriter;
-use super::shape::{StaticType, ValueShape, kind, name_of};
+use super::shape::{StaticType, ValueShape, function_name, static_type};
 
 /// Upper bound for a cancellation error. Larger values are not checked.
 const REMAINDER_MAX: f64 = 1e-3;
 
 /// Returns the engine indexes of the formulas on a sheet whose values may be cancellation errors.
-pub(crate) fn formulas_with_residue(sheet: &Worksheet) -> Vec<usize> {
+pub(crate) fn formulas_with_cancellation_error(sheet: &Worksheet) -> Vec<usize> {
     let formula_at = |(row, col): (i32, i32)| sheet.cell(row, col).and_then(|cell| cell.get_formula());
     let cells = sheet.sheet_data.cells().filter_map(|(_, _, cell)| {
         let (value, formula) = match &*cell {
@@ -35,16 +35,16 @@ pub(crate) fn formulas_with_residue(sheet: &Worksheet) -> Vec<usize> {
 
 /// Returns true if a rounding error in this sum could affect a result computed from it. This cannot happen
 /// with integers.
-pub(super) fn may_leave_residue(node: &Node) -> bool {
+pub(super) fn may_propagate_rounding_error(node: &Node) -> bool {
     let whole = |node: &Node| matches!(node, Node::NumberKind(number) if number.fract() == 0.0);
     match node {
         Node::OpSumKind { left, right, .. } => {
-            let short = |node: &Node| kind(node) == StaticType::Short;
-            let with_whole =
-                whole(left) && !may_leave_residue(right) || whole(right) && !may_leave_residue(left);
+            let short = |node: &Node| static_type(node) == StaticType::Short;
+            let with_whole = whole(left) && !may_propagate_rounding_error(right)
+                || whole(right) && !may_propagate_rounding_error(left);
             !(with_whole || short(left) && short(right))
         }
-        Node::FunctionKind { .. } => name_of(node) == "SUM",
+        Node::FunctionKind { .. } => function_name(node) == "SUM",
         _ => false,
     }
 }
@@ -63,7 +63,7 @@ impl Rewriter {
 
     /// Rewrites a node used as an operand.
     pub(super) fn snap_operand(&mut self, node: Node) -> Node {
-        if !may_leave_residue(&node) || self.shape(&node) != ValueShape::One {
+        if !may_propagate_rounding_error(&node) || self.shape(&node) != ValueShape::One {
             return node;
         }
         self.snap_to_zero(&node).unwrap_or(node)
@@ -89,7 +89,7 @@ impl Rewriter {
                 Some(self.fill("IF(ABS(_a)*1E30<ABS(_b)*1E15,0,_a)", &parts))
             }
             Node::FunctionKind { args, .. } if !args.is_empty() => {
-                let name = name_of(sum);
+                let name = function_name(sum);
                 if has_trait(&name, FunctionTrait::Ratio) {
                     return Some(self.fill("ROUND(_a,13)", std::slice::from_ref(sum)));
                 }

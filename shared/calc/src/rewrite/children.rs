@@ -3,7 +3,7 @@
 use ironcalc_base::expressions::parser::Node;
 
 /// Calls `visit` for each direct child of a node.
-pub(crate) fn each_child(node: &mut Node, visit: &mut dyn FnMut(&mut Node)) {
+pub(crate) fn for_each_child(node: &mut Node, visit: &mut dyn FnMut(&mut Node)) {
     match node {
         Node::OpRangeKind { left, right }
         | Node::OpConcatenateKind { left, right }

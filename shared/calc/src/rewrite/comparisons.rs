@@ -5,7 +5,7 @@ use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::OpCompare;
 
 use super::Rewriter;
-use super::shape::{StaticType, ValueShape, kind};
+use super::shape::{StaticType, ValueShape, static_type};
 
 /// Characters whose alphabetical order differs from their code point order, each paired with the letters that
 /// replace it for sorting.
@@ -31,7 +31,7 @@ impl Rewriter {
             return self.fill(&plain, parts);
         }
         let may_be_text =
-            |part: &Node| !matches!(part, Node::NumberKind(_)) && kind(part) != StaticType::Number;
+            |part: &Node| !matches!(part, Node::NumberKind(_)) && static_type(part) != StaticType::Number;
         let texts = |left: &str, right: &str| {
             let by_place = format!("{}{operator}{}", collation_key(left), collation_key(right));
             format!("IF({},{by_place},{left}{operator}{right})", needs_collation(&format!("{left}&{right}")))

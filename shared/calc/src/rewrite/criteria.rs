@@ -10,7 +10,7 @@
 use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::Error;
 
-use super::shape::{ValueShape, name_of};
+use super::shape::{ValueShape, function_name};
 use super::{RewriteResult, Rewriter, Unsupported};
 
 /// Maximum number of split criteria in one function.
@@ -59,7 +59,7 @@ impl Rewriter {
                 (Some(range.clone()), vec![(range.clone(), criterion.clone())])
             }
             ("SUMIF" | "AVERAGEIF", [range, criterion, values])
-                if matches!(&*name_of(values), "OFFSET" | "INDIRECT") && size(range).is_some()
+                if matches!(&*function_name(values), "OFFSET" | "INDIRECT") && size(range).is_some()
                     || matches!(values, Node::ReferenceKind { .. }) && size(&as_range(range)).is_none() =>
             {
                 (
@@ -110,12 +110,12 @@ impl Rewriter {
                 for ((_, criterion), cheap) in pairs.iter_mut().zip(criteria) {
                     *operand_mut(criterion) = cheap.clone();
                 }
-                rewriter.split(goal, values, &pairs).map(Some)
+                rewriter.split_criteria(goal, values, &pairs).map(Some)
             })?;
             return matching.ok_or(Unsupported);
         }
         let arrays: Vec<Node> = many.iter().map(|at| pairs[*at].1.clone()).collect();
-        let (mut map, elements) = self.map(&arrays)?;
+        let (mut map, elements) = self.build_map_call(&arrays)?;
         many.iter().zip(elements).for_each(|(at, element)| pairs[*at].1 = element);
         let each = self.for_each_criterion(goal, values, pairs)?;
         super::arrays::set_body(&mut map, each)?;
@@ -123,7 +123,12 @@ impl Rewriter {
     }
 
     /// Builds the call for scalar criteria, splitting each as needed.
-    fn split(&mut self, goal: Aggregation, values: Option<&Node>, pairs: &[(Node, Node)]) -> RewriteResult {
+    fn split_criteria(
+        &mut self,
+        goal: Aggregation,
+        values: Option<&Node>,
+        pairs: &[(Node, Node)],
+    ) -> RewriteResult {
         let criteria = pairs.iter().map(|(range, criterion)| Ok((range.clone(), self.criterion(criterion)?)));
         let mut criteria = criteria.collect::<Result<Vec<_>, Unsupported>>()?;
         let is_split = |(_, criterion): &&(Node, Criterion)| !matches!(criterion, Criterion::One(_));
@@ -259,7 +264,7 @@ impl Rewriter {
             Node::StringKind(text) => self.literal_criterion(text),
             Node::OpConcatenateKind { left, right } => match &**left {
                 Node::StringKind(operator) if matches!(&**operator, "<>" | "<=" | ">=") => {
-                    if super::shape::kind(right) == super::shape::StaticType::Number {
+                    if super::shape::static_type(right) == super::shape::StaticType::Number {
                         let whole = criterion.clone();
                         return Ok(match &**operator {
                             "<>" => {

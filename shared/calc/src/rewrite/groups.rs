@@ -8,10 +8,10 @@ use ironcalc_base::expressions::token::OpUnary;
 use ironcalc_base::expressions::types::CellReferenceRC;
 
 use super::Rewriter;
-use super::children::each_child;
+use super::children::for_each_child;
 
 /// Returns true if a formula has parentheses that the engine may drop.
-pub(crate) fn has_groups(formula: &str) -> bool {
+pub(crate) fn has_droppable_parentheses(formula: &str) -> bool {
     // For each open parenthesis: whether it is a group, and whether it contains an operator of lower
     // precedence than those around it.
     let mut open: Vec<(bool, bool)> = Vec::new();
@@ -48,39 +48,41 @@ impl Rewriter {
         if matches!(node, Node::ParseErrorKind { .. }) {
             return None;
         }
-        self.keep_groups(&mut node);
+        self.preserve_parentheses(&mut node);
         Some(to_english_string(&node, cell))
     }
 
-    pub(super) fn keep_groups(&mut self, node: &mut Node) {
-        each_child(node, &mut |child| self.keep_groups(child));
+    pub(super) fn preserve_parentheses(&mut self, node: &mut Node) {
+        for_each_child(node, &mut |child| self.preserve_parentheses(child));
         let joined = |node: &Node| matches!(node, Node::OpConcatenateKind { .. });
         let compared = |node: &Node| matches!(node, Node::CompareKind { .. });
         match node {
             Node::OpSumKind { left, right, .. } | Node::OpProductKind { left, right, .. } => {
-                self.keep_group(left, joined);
-                self.keep_group(right, joined);
+                self.preserve_parentheses_if(left, joined);
+                self.preserve_parentheses_if(right, joined);
             }
             Node::OpConcatenateKind { left, right } => {
-                self.keep_group(left, compared);
-                self.keep_group(right, compared);
+                self.preserve_parentheses_if(left, compared);
+                self.preserve_parentheses_if(right, compared);
             }
-            Node::CompareKind { right, .. } => self.keep_group(right, compared),
-            Node::UnaryKind { kind: OpUnary::Percentage, right } => self.keep_group(right, |node| {
-                matches!(
-                    node,
-                    Node::OpSumKind { .. }
-                        | Node::OpProductKind { .. }
-                        | Node::OpPowerKind { .. }
-                        | Node::OpConcatenateKind { .. }
-                        | Node::CompareKind { .. }
-                )
-            }),
+            Node::CompareKind { right, .. } => self.preserve_parentheses_if(right, compared),
+            Node::UnaryKind { kind: OpUnary::Percentage, right } => {
+                self.preserve_parentheses_if(right, |node| {
+                    matches!(
+                        node,
+                        Node::OpSumKind { .. }
+                            | Node::OpProductKind { .. }
+                            | Node::OpPowerKind { .. }
+                            | Node::OpConcatenateKind { .. }
+                            | Node::CompareKind { .. }
+                    )
+                })
+            }
             _ => {}
         }
     }
 
-    fn keep_group(&mut self, node: &mut Node, is_lost: impl Fn(&Node) -> bool) {
+    fn preserve_parentheses_if(&mut self, node: &mut Node, is_lost: impl Fn(&Node) -> bool) {
         if is_lost(node) {
             let group = std::mem::replace(node, Node::EmptyArgKind);
             *node = self.fill("IF(TRUE,_a)", &[group]);

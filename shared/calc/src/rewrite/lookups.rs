@@ -6,7 +6,7 @@ use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::Error;
 
 use super::arrays::is_reference;
-use super::shape::untrimmed;
+use super::shape::untrimmed_range;
 use super::{RewriteResult, Rewriter};
 
 /// Returns a template that yields 1 for each element that has the same type as `_a` and satisfies the
@@ -126,13 +126,13 @@ impl Rewriter {
                 }
             }
             ("XMATCH", [what, list, rest @ ..]) => self.match_position(what, list, rest),
-            ("XLOOKUP", [what, list, results, rest @ ..]) => self.xlookup(what, list, results, rest),
+            ("XLOOKUP", [what, list, results, rest @ ..]) => self.rewrite_xlookup(what, list, results, rest),
             _ => None,
         })
     }
 
     /// Rewrites `XLOOKUP`. Returns `None` if no rewrite is needed.
-    fn xlookup(&mut self, what: &Node, list: &Node, results: &Node, rest: &[Node]) -> Option<Node> {
+    fn rewrite_xlookup(&mut self, what: &Node, list: &Node, results: &Node, rest: &[Node]) -> Option<Node> {
         let (missing, how) = rest.split_first().unwrap_or((&Node::EmptyArgKind, &[]));
         let place = match self.match_position(what, list, how) {
             Some(place) => place,
@@ -194,7 +194,7 @@ impl Rewriter {
     fn search_ascending(&mut self, what: &Node, list: &Node) -> Node {
         let parts = [what.clone(), list.clone()];
         let all = self.fill(&format!("XMATCH(1,{},0,-1)", match_template("<=")), &parts);
-        let computed = !is_reference(list) && super::shape::name_of(list) != "INDEX";
+        let computed = !is_reference(list) && super::shape::function_name(list) != "INDEX";
         if computed {
             return all;
         }
@@ -233,7 +233,7 @@ impl Rewriter {
 
     /// Rewrites a scalar that must evaluate to a number. The input may be a date with a month name, or a
     /// duration such as `37:30`.
-    pub(super) fn number_or_date(&mut self, text: &Node) -> RewriteResult {
+    pub(super) fn rewrite_number_or_date(&mut self, text: &Node) -> RewriteResult {
         let number = self.with_bindings(std::slice::from_ref(text), |rewriter, text| {
             let parts = [text[0].clone(), rewriter.date_with_month_name(&text[0])];
             let hours = "LEFT(_a)*0+TEXTBEFORE(_a,\":\")/24+(\"0:\"&TEXTAFTER(_a,\":\"))";
@@ -268,7 +268,7 @@ impl Rewriter {
 
 /// Returns true if a range has several rows and several columns.
 fn is_table(node: &Node) -> bool {
-    match untrimmed(node).unwrap_or(node) {
+    match untrimmed_range(node).unwrap_or(node) {
         Node::RangeKind { row1, row2, column1, column2, .. } => row1 != row2 && column1 != column2,
         _ => false,
     }

@@ -29,7 +29,7 @@ use ironcalc_base::expressions::types::CellReferenceRC;
 use rustidocs_sheet::formula::functions::{ParameterKind, parameter};
 
 use self::arrays::is_text;
-use self::cancellation::may_leave_residue;
+use self::cancellation::may_propagate_rounding_error;
 use self::shape::{ValueShape, is_cheap, shape};
 use self::template::Templates;
 use super::input::{ABOUT_SHEETS, ANSWERS, WorkbookInput};
@@ -49,10 +49,10 @@ mod template;
 mod texts;
 mod whole_columns;
 
-pub(super) use self::cancellation::formulas_with_residue;
-use self::children::each_child;
-pub(super) use self::groups::has_groups;
-pub(super) use self::shape::name_of;
+pub(super) use self::cancellation::formulas_with_cancellation_error;
+use self::children::for_each_child;
+pub(super) use self::groups::has_droppable_parentheses;
+pub(super) use self::shape::function_name;
 
 /// Rewrites parsed formulas.
 pub(super) struct Rewriter {
@@ -115,7 +115,7 @@ impl Rewriter {
     /// Replaces a formula with an equivalent if the engine would evaluate it incorrectly. Returns true if the
     /// formula may return multiple values, regardless of how the engine classifies it.
     pub(super) fn rewrite(&mut self, formula: &mut Arc<Node>) -> bool {
-        if is_plain(formula) {
+        if is_simple_formula(formula) {
             return false;
         }
         self.variables = ValueShape::Unsure;
@@ -134,15 +134,16 @@ impl Rewriter {
         self.resolve_names(&mut function);
         self.variables = ValueShape::Unsure;
         let mut rewritten = self.rewrite_node(function).unwrap_or(Node::ErrorKind(Error::NIMPL));
-        self.keep_groups(&mut rewritten);
+        self.preserve_parentheses(&mut rewritten);
         to_english_string(&rewritten, cell)
     }
 
     fn rewrite_node(&mut self, mut node: Node) -> RewriteResult {
-        let name = name_of(&node);
+        let name = function_name(&node);
         // LibreOffice writes `TRUE()`. The rules look for the constant.
-        each_child(&mut node, &mut |child| {
-            if let (truth @ ("TRUE" | "FALSE"), Node::FunctionKind { args, .. }) = (&*name_of(child), &*child)
+        for_each_child(&mut node, &mut |child| {
+            if let (truth @ ("TRUE" | "FALSE"), Node::FunctionKind { args, .. }) =
+                (&*function_name(child), &*child)
                 && args.is_empty()
             {
                 *child = Node::BooleanKind(truth == "TRUE");
@@ -158,14 +159,14 @@ impl Rewriter {
         {
             return self.rewrite_node(cut);
         }
-        self.with_references(&name, &mut node)?;
+        self.rewrite_reference_children(&name, &mut node)?;
         let outside = self.variables;
         let (mut refused, mut place) = (false, 0);
         let is_arithmetic =
             matches!(node, Node::OpSumKind { .. } | Node::OpProductKind { .. } | Node::UnaryKind { .. });
-        each_child(&mut node, &mut |child| {
+        for_each_child(&mut node, &mut |child| {
             if let Node::LambdaDefKind { .. } = child {
-                self.variables = variables_of(&name, outside);
+                self.variables = lambda_argument_shape(&name, outside);
             }
             let taken = std::mem::replace(child, Node::EmptyArgKind);
             let takes_date = name == "VALUE" || parameter(&name, place) == ParameterKind::Date;
@@ -178,7 +179,7 @@ impl Rewriter {
             place += 1;
             match self
                 .rewrite_node(taken)
-                .and_then(|part| if may_be_date { self.number_or_date(&part) } else { Ok(part) })
+                .and_then(|part| if may_be_date { self.rewrite_number_or_date(&part) } else { Ok(part) })
             {
                 Ok(part) => *child = part,
                 Err(Unsupported) => refused = true,
@@ -204,7 +205,7 @@ impl Rewriter {
             }),
             Node::FunctionKind { .. } | Node::NamedFunctionKind { .. } => self.rewrite_call(&name, node),
             Node::OpRangeKind { left, right } => Ok(self.range_between(&[*left, *right])),
-            Node::ImplicitIntersection { .. } => Ok(self.intersection(node)),
+            Node::ImplicitIntersection { .. } => Ok(self.rewrite_implicit_intersection(node)),
             node => Ok(node),
         }
     }
@@ -236,7 +237,7 @@ impl Rewriter {
         let mut cheap = parts.to_vec();
         let mut names = Vec::new();
         for part in cheap.iter_mut().filter(|part| !is_cheap(part)) {
-            let name = self.templates.name_for(part, self.variables);
+            let name = self.templates.fresh_variable_for(part, self.variables);
             names.extend([name.clone(), std::mem::replace(part, name)]);
         }
         let rewritten = rewrite(self, &cheap)?;
@@ -255,7 +256,7 @@ impl Rewriter {
 }
 
 /// Returns the shape of the values that a function passes to its LAMBDA.
-fn variables_of(function: &str, outside: ValueShape) -> ValueShape {
+fn lambda_argument_shape(function: &str, outside: ValueShape) -> ValueShape {
     match (function, outside) {
         ("MAP" | "REDUCE" | "SCAN" | "MAKEARRAY", ValueShape::One | ValueShape::Unsure) => ValueShape::One,
         _ => ValueShape::Unsure,
@@ -264,14 +265,17 @@ fn variables_of(function: &str, outside: ValueShape) -> ValueShape {
 
 /// Returns true if a formula contains only numbers, single-cell references, and the simplest functions. The
 /// engine evaluates such formulas correctly.
-fn is_plain(node: &Node) -> bool {
+fn is_simple_formula(node: &Node) -> bool {
     match node {
         Node::NumberKind(_) | Node::BooleanKind(_) | Node::ReferenceKind { .. } => true,
-        Node::OpSumKind { left, right, .. } => is_plain(left) && is_plain(right),
+        Node::OpSumKind { left, right, .. } => is_simple_formula(left) && is_simple_formula(right),
         Node::OpProductKind { left, right, .. } => {
-            is_plain(left) && is_plain(right) && !may_leave_residue(left) && !may_leave_residue(right)
+            is_simple_formula(left)
+                && is_simple_formula(right)
+                && !may_propagate_rounding_error(left)
+                && !may_propagate_rounding_error(right)
         }
-        Node::UnaryKind { right, .. } => is_plain(right),
+        Node::UnaryKind { right, .. } => is_simple_formula(right),
         _ => false,
     }
 }

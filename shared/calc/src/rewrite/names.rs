@@ -8,10 +8,10 @@ use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::Error;
 use ironcalc_base::expressions::types::CellReferenceRC;
 
-use super::children::each_child;
+use super::children::for_each_child;
 use super::shape::ValueShape;
 use super::template::template_variable_shape;
-use super::{Rewriter, name_of};
+use super::{Rewriter, function_name};
 
 /// Maximum number of nodes that name expansion can add to a formula. A chain of names that each reference the
 /// next one twice would otherwise grow exponentially.
@@ -55,13 +55,13 @@ impl Rewriter {
             return self.resolve(node, &[], depth + 1, left);
         }
         let bound = [bound, &variables(node)].concat();
-        each_child(node, &mut |child| self.resolve(child, &bound, depth + 1, left));
+        for_each_child(node, &mut |child| self.resolve(child, &bound, depth + 1, left));
     }
 
     /// Returns false if a rewritten formula uses a function, name or construct that the engine does not
     /// support.
     pub(crate) fn is_supported(&self, node: &mut Node, bound: &[String]) -> bool {
-        let is_offset = name_of(node) == "OFFSET";
+        let is_offset = function_name(node) == "OFFSET";
         let mut knows = match node {
             // The engine has no arrays of ranges.
             Node::FunctionKind { args, .. } if is_offset => {
@@ -77,7 +77,7 @@ impl Rewriter {
             _ => true,
         };
         let bound = [bound, &variables(node)].concat();
-        each_child(node, &mut |child| knows = knows && self.is_supported(child, &bound));
+        for_each_child(node, &mut |child| knows = knows && self.is_supported(child, &bound));
         knows
     }
 }
@@ -90,7 +90,7 @@ fn variables(node: &Node) -> Vec<String> {
             let name = |parameter| Some(format!("{parameter:?}").split('"').nth(1)?.to_lowercase());
             parameters.iter().filter_map(name).collect()
         }
-        Node::FunctionKind { args, .. } if name_of(node) == "LET" => {
+        Node::FunctionKind { args, .. } if function_name(node) == "LET" => {
             let name = |pair: &[Node]| match pair {
                 [Node::NamedVariableKind { name, .. }, _] => Some(name.to_lowercase()),
                 _ => None,

@@ -5,12 +5,16 @@
 use ironcalc_base::expressions::parser::Node;
 
 use super::arrays::is_reference;
-use super::shape::{ValueShape, name_of};
+use super::shape::{ValueShape, function_name};
 use super::{RewriteResult, Rewriter, Unsupported};
 
 impl Rewriter {
     /// Rewrites a node's children that must be references.
-    pub(super) fn with_references(&mut self, name: &str, node: &mut Node) -> Result<(), Unsupported> {
+    pub(super) fn rewrite_reference_children(
+        &mut self,
+        name: &str,
+        node: &mut Node,
+    ) -> Result<(), Unsupported> {
         match (name, node) {
             (_, Node::OpRangeKind { left, right }) => {
                 for end in [left, right] {
@@ -33,11 +37,11 @@ impl Rewriter {
         let template = "LET(_v,ROW(OFFSET(_b,0,0,1,1))-ROW(OFFSET(_a,0,0,1,1)),\
             _w,COLUMN(OFFSET(_b,0,0,1,1))-COLUMN(OFFSET(_a,0,0,1,1)),OFFSET(_a,MIN(_v,0),MIN(_w,0),1,1):\
             OFFSET(_b,MAX(ROWS(_b),ROWS(_a)-_v)-1,MAX(COLUMNS(_b),COLUMNS(_a)-_w)-1,1,1))";
-        self.reference(template, ends)
+        self.fill_reference_template(template, ends)
     }
 
     /// Rewrites `@`. If a range on another sheet includes the formula's row, the engine ignores its column.
-    pub(super) fn intersection(&mut self, node: Node) -> Node {
+    pub(super) fn rewrite_implicit_intersection(&mut self, node: Node) -> Node {
         let Node::ImplicitIntersection { child, .. } = &node else { return node };
         match **child {
             Node::RangeKind { sheet_name: Some(_), column1, column2, .. } if column1 != column2 => {
@@ -54,7 +58,7 @@ impl Rewriter {
             return Ok(node.clone());
         }
         let Node::FunctionKind { args, .. } = node else { return Err(Unsupported) };
-        let places = match (&*name_of(node), &args[..]) {
+        let places = match (&*function_name(node), &args[..]) {
             ("XLOOKUP", [_, _, _]) => {
                 let index = "INDEX(_c,IF(ROWS(_b)=1,0,XMATCH(_a,_b)),IF(ROWS(_b)=1,XMATCH(_a,_b),0))";
                 let index = self.templates.fill_in_place(index, args);
@@ -70,12 +74,12 @@ impl Rewriter {
         // Index 0 means all rows or all columns.
         let cells = "OFFSET(_a,IF(_v-ROWS(_a)>=1,#REF!,MAX(_v-1,0)),IF(_w-COLUMNS(_a)>=1,#REF!,MAX(_w-1,0)),\
             IF(_v<1,ROWS(_a),1),IF(_w<1,COLUMNS(_a),1))";
-        Ok(self.reference(&format!("LET({places},{cells})"), args))
+        Ok(self.fill_reference_template(&format!("LET({places},{cells})"), args))
     }
 
     /// Fills a template that yields a reference. The result is wrapped in `OFFSET` so that other rules
     /// recognize it as a reference.
-    fn reference(&mut self, template: &str, parts: &[Node]) -> Node {
+    fn fill_reference_template(&mut self, template: &str, parts: &[Node]) -> Node {
         let cells = self.fill(template, parts);
         self.fill("OFFSET(_a,0,0)", &[cells])
     }

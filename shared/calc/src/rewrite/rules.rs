@@ -3,7 +3,7 @@
 use ironcalc_base::expressions::parser::Node;
 use rustidocs_sheet::formula::functions::{FunctionTrait, has_trait};
 
-use super::shape::{StaticType, kind};
+use super::shape::{StaticType, static_type};
 use super::{RewriteResult, Rewriter, Unsupported};
 
 /// A fix for functions that the engine gets wrong for some values.
@@ -182,7 +182,7 @@ impl Rewriter {
             }
             // This function would return the rewritten formula instead of the original.
             ("FORMULATEXT", _) => Err(Unsupported),
-            ("INT", [number]) if kind(number) == StaticType::Short => Ok(node),
+            ("INT", [number]) if static_type(number) == StaticType::Short => Ok(node),
             ("SORT" | "SORTBY", _) => Ok(self.rewrite_sort(name, args).unwrap_or(node)),
             // The engine has extra internal sheets.
             ("SHEETS", []) => Ok(Node::NumberKind(self.sheets as f64)),

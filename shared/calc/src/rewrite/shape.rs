@@ -13,7 +13,7 @@ pub(super) const LAST_ROW: i32 = 1_048_576;
 pub(super) const TALL_ROWS_MIN: i32 = 2_000;
 
 /// Returns a function's uppercase name, or an empty string for other nodes.
-pub(crate) fn name_of(node: &Node) -> String {
+pub(crate) fn function_name(node: &Node) -> String {
     match node {
         Node::FunctionKind { kind, .. } => kind.to_localized_name(get_default_language()),
         Node::NamedFunctionKind { name, .. } => name.to_uppercase(),
@@ -71,8 +71,8 @@ pub(super) fn shape(node: &Node, variables: ValueShape) -> ValueShape {
         | Node::OpPowerKind { left, right }
         | Node::CompareKind { left, right, .. } => of(left).and(of(right)),
         Node::UnaryKind { right, .. } => of(right),
-        Node::FunctionKind { .. } if untrimmed(node).is_some() => ValueShape::Many,
-        Node::FunctionKind { args, .. } => function_shape(&name_of(node), args, &of),
+        Node::FunctionKind { .. } if untrimmed_range(node).is_some() => ValueShape::Many,
+        Node::FunctionKind { args, .. } => function_shape(&function_name(node), args, &of),
         _ => ValueShape::One,
     }
 }
@@ -150,7 +150,7 @@ pub(super) enum StaticType {
 }
 
 /// Returns a node's static type.
-pub(super) fn kind(node: &Node) -> StaticType {
+pub(super) fn static_type(node: &Node) -> StaticType {
     match node {
         Node::StringKind(_)
         | Node::BooleanKind(_)
@@ -164,12 +164,12 @@ pub(super) fn kind(node: &Node) -> StaticType {
             Node::NumberKind(_) => StaticType::Short,
             _ => StaticType::Number,
         },
-        Node::FunctionKind { args, .. } => match (&*name_of(node), &args[..]) {
+        Node::FunctionKind { args, .. } => match (&*function_name(node), &args[..]) {
             // Without a third argument, the other value is FALSE.
-            ("IF", [_, then]) if self::kind(then) != StaticType::Short => StaticType::Any,
-            ("LET", [.., body]) => self::kind(body),
+            ("IF", [_, then]) if static_type(then) != StaticType::Short => StaticType::Any,
+            ("LET", [.., body]) => static_type(body),
             ("IF", [_, then, other]) | ("IFERROR" | "IFNA", [then, other]) => {
-                let (then, other) = (self::kind(then), self::kind(other));
+                let (then, other) = (static_type(then), static_type(other));
                 if then == other { then } else { StaticType::Any }
             }
             (name, _) if has_trait(name, FunctionTrait::Short) => StaticType::Short,
@@ -223,13 +223,13 @@ pub(super) fn tall_range(node: &Node) -> Option<(u32, i32)> {
 }
 
 /// Returns the tall range that a node was trimmed from.
-pub(super) fn untrimmed(node: &Node) -> Option<&Node> {
+pub(super) fn untrimmed_range(node: &Node) -> Option<&Node> {
     let Node::FunctionKind { args, .. } = node else { return None };
     match &args[..] {
-        [whole, Node::NumberKind(0.0), Node::NumberKind(0.0), _] if name_of(node) == "OFFSET" => {
-            tall_range(whole).map(|_| whole).or_else(|| untrimmed(whole))
+        [whole, Node::NumberKind(0.0), Node::NumberKind(0.0), _] if function_name(node) == "OFFSET" => {
+            tall_range(whole).map(|_| whole).or_else(|| untrimmed_range(whole))
         }
-        [first, _, Node::NumberKind(0.0)] if name_of(node) == "OFFSET" => untrimmed(first),
+        [first, _, Node::NumberKind(0.0)] if function_name(node) == "OFFSET" => untrimmed_range(first),
         _ => None,
     }
 }

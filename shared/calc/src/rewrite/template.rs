@@ -6,7 +6,7 @@ use ironcalc_base::expressions::parser::{Node, Parser, new_parser_english};
 use ironcalc_base::expressions::types::CellReferenceRC;
 
 use super::arrays::is_reference;
-use super::children::each_child;
+use super::children::for_each_child;
 use super::shape::{ValueShape, is_cheap, shape};
 
 /// Prefixes for template variables: scalar, array and unknown shape.
@@ -59,7 +59,7 @@ impl Templates {
     }
 
     /// Returns a fresh variable for a node.
-    pub(super) fn name_for(&mut self, part: &Node, variables: ValueShape) -> Node {
+    pub(super) fn fresh_variable_for(&mut self, part: &Node, variables: ValueShape) -> Node {
         self.filled += 1;
         Node::NamedVariableKind { name: format!("{}n{}", prefix_for(part, variables), self.filled), id: None }
     }
@@ -109,5 +109,5 @@ fn substitute(node: &mut Node, parts: &[Node]) {
         }
         return;
     }
-    each_child(node, &mut |child| substitute(child, parts));
+    for_each_child(node, &mut |child| substitute(child, parts));
 }

@@ -8,7 +8,7 @@ use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::number_format::to_excel_precision;
 
 use super::Rewriter;
-use super::shape::{StaticType, ValueShape, kind};
+use super::shape::{StaticType, ValueShape, static_type};
 use crate::formatter::{ANSWER, BETWEEN, END, FAILED, QUESTION};
 use crate::input::ANSWERS;
 
@@ -18,7 +18,7 @@ impl Rewriter {
         if let Node::NumberKind(number) = node {
             return Node::NumberKind(to_excel_precision(number, 15));
         }
-        let kind = kind(&node);
+        let kind = static_type(&node);
         if kind == StaticType::Short {
             return node;
         }
@@ -44,7 +44,7 @@ impl Rewriter {
             row: 0,
             column: 0,
         };
-        let is_plain = matches!(format, Node::StringKind(code) if is_plain(code));
+        let is_plain = matches!(format, Node::StringKind(code) if is_simple_format(code));
         let guess = if is_plain { "TEXT(_a,_b)" } else { "NA()" };
         // An empty cell is 0, but an empty string is not.
         let pair = format!("IF(_a&\"\"=\"\",IF(_a=0,0,\"\"),_a)&\"{BETWEEN}\"&_b");
@@ -70,7 +70,7 @@ impl Rewriter {
 
 /// Returns true if the engine's built-in `TEXT` is likely to handle a format correctly, which is the case for
 /// plain digits and dates.
-fn is_plain(code: &str) -> bool {
+fn is_simple_format(code: &str) -> bool {
     let digits = code.strip_prefix("#,##").unwrap_or(code).trim_end_matches('%').replacen("0.0", "00", 1);
     !digits.is_empty() && digits.chars().all(|c| c == '0')
         || code.starts_with(char::is_alphabetic) && code.chars().all(|c| "ymdhsYMDHS /:-".contains(c))

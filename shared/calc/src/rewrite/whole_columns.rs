@@ -12,9 +12,9 @@ use rustidocs_sheet::formula::functions::{
 };
 
 use super::Rewriter;
-use super::children::each_child;
+use super::children::for_each_child;
 use super::criteria::size;
-use super::shape::{LAST_ROW, TALL_ROWS_MIN, ValueShape, name_of, tall_range};
+use super::shape::{LAST_ROW, TALL_ROWS_MIN, ValueShape, function_name, tall_range};
 use crate::input::SheetInput;
 
 /// Returns the minimum height at which trimming a sheet's ranges pays off.
@@ -80,7 +80,7 @@ impl Rewriter {
         };
         if stays
             || !ranges.iter().all(fits)
-            || computed.iter_mut().any(|array| tests_rows(array, counts == "0"))
+            || computed.iter_mut().any(|array| tests_row_numbers(array, counts == "0"))
         {
             return None;
         }
@@ -124,7 +124,7 @@ fn for_each_tall_range(node: &mut Node, visit: &mut dyn FnMut(&mut Node)) {
     if tall_range(node).is_some() {
         return visit(node);
     }
-    let name = name_of(node);
+    let name = function_name(node);
     match node {
         Node::FunctionKind { args, .. } => {
             let passes_all = name == "ROW"
@@ -139,28 +139,28 @@ fn for_each_tall_range(node: &mut Node, visit: &mut dyn FnMut(&mut Node)) {
         | Node::LambdaCallKind { .. }
         | Node::ImplicitIntersection { .. }
         | Node::OpRangeKind { .. } => {}
-        _ => each_child(node, &mut |child| for_each_tall_range(child, visit)),
+        _ => for_each_child(node, &mut |child| for_each_tall_range(child, visit)),
     }
 }
 
 /// Returns true if a node contains a tall or computed range, which `COUNTIF` may turn into an array.
 fn may_be_tall(node: &mut Node) -> bool {
     let mut found =
-        tall_range(node).is_some() || matches!(&*name_of(node), "OFFSET" | "INDIRECT" | "SEQUENCE");
-    each_child(node, &mut |child| found |= may_be_tall(child));
+        tall_range(node).is_some() || matches!(&*function_name(node), "OFFSET" | "INDIRECT" | "SEQUENCE");
+    for_each_child(node, &mut |child| found |= may_be_tall(child));
     found
 }
 
 /// Returns true if an array expression tests the row number, in which case two empty rows are not
 /// representative of the remaining rows.
-fn tests_rows(node: &mut Node, is_tested: bool) -> bool {
-    let name = name_of(node);
+fn tests_row_numbers(node: &mut Node, is_tested: bool) -> bool {
+    let name = function_name(node);
     if let ("ROW", Node::FunctionKind { args, .. }) = (name.as_str(), &*node) {
         return is_tested && args.iter().any(|arg| tall_range(arg).is_some());
     }
     let is_tested =
         is_tested || matches!(node, Node::CompareKind { .. }) || !matches!(&*name, "" | "IF" | "IFERROR");
     let mut tests = false;
-    each_child(node, &mut |child| tests |= tests_rows(child, is_tested));
+    for_each_child(node, &mut |child| tests |= tests_row_numbers(child, is_tested));
     tests
 }

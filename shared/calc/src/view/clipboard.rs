@@ -126,7 +126,7 @@ pub fn to_html(sheet: &Sheet, range: CellRange, values: &Values) -> String {
             CalcValue::Text(_) => format!(" sdnum=\"{ENGLISH};0;@\""),
             CalcValue::Nothing | CalcValue::Error(_) => String::new(),
         };
-        let shown = escape_html(&value.show(format, sheet.locale())).replace('\n', "<br>");
+        let shown = escape_html(&value.format_for_display(format, sheet.locale())).replace('\n', "<br>");
         let style = key.and_then(|key| sheet.style(key)).cloned().unwrap_or_default();
         let (look, shown) = (style_attributes(&style), wrap_in_tags(&style, shown));
         // Writing to a string cannot fail.
@@ -163,7 +163,7 @@ fn wrap_in_tags(style: &Style, mut text: String) -> String {
 
 /// Calls `cell` for every cell. The flags mark the first row and the first column.
 fn for_each_cell(sheet: &Sheet, range: CellRange, mut cell: impl FnMut(bool, bool, Option<CellKey>)) {
-    for (n, row) in sheet.rows().unfiltered(range.first_row..range.last_row + 1).enumerate() {
+    for (n, row) in sheet.rows().unfiltered_positions(range.first_row..range.last_row + 1).enumerate() {
         for col in range.first_col..=range.last_col {
             cell(n == 0, col == range.first_col, sheet.key_at(row, col));
         }

@@ -53,12 +53,12 @@ impl Values {
                 (Test::Empty, CalcValue::Text(text)) => text.is_empty(),
                 (_, CalcValue::Nothing) => false,
                 (Test::Duplicate, value) => comparison_key(value)
-                    .is_some_and(|value| self.repeated(sheet, stored).repeated.contains(&value)),
+                    .is_some_and(|value| self.duplicate_values(sheet, stored).repeated.contains(&value)),
                 (Test::Contains, _) => {
                     rule.matches_substring(shown.get_or_insert_with(|| self.display_text(sheet, key)))
                 }
                 (_, CalcValue::Number(number)) => rule.matches_number(*number),
-                (_, value) => rule.matches_text(&value.show(None, sheet.locale())),
+                (_, value) => rule.matches_text(&value.format_for_display(None, sheet.locale())),
             }
         };
         for stored in here.filter(|stored| holds(stored)) {
@@ -67,7 +67,7 @@ impl Values {
                     style.fill = style.fill.or_else(|| self.scale_color(sheet, stored, *number))
                 }
                 (Test::Bar, CalcValue::Number(number)) => {
-                    bar = bar.or_else(|| self.bar(sheet, stored, *number))
+                    bar = bar.or_else(|| self.data_bar(sheet, stored, *number))
                 }
                 _ => {}
             }
@@ -93,7 +93,7 @@ impl Values {
 
     /// Returns a number's color on a color scale.
     fn scale_color(&self, sheet: &Sheet, stored: &StoredRule, number: f64) -> Option<String> {
-        let (all, own) = (self.repeated(sheet, stored), self.rule_formula_value(sheet, stored));
+        let (all, own) = (self.duplicate_values(sheet, stored), self.rule_formula_value(sheet, stored));
         let stops = stored
             .rule
             .stops
@@ -113,8 +113,8 @@ impl Values {
     }
 
     /// Returns the data bar for a number. The bar starts at 0 unless the rule specifies other bounds.
-    fn bar(&self, sheet: &Sheet, stored: &StoredRule, number: f64) -> Option<DataBar> {
-        let ([first, last], all) = (stored.rule.stops.first_chunk()?, self.repeated(sheet, stored));
+    fn data_bar(&self, sheet: &Sheet, stored: &StoredRule, number: f64) -> Option<DataBar> {
+        let ([first, last], all) = (stored.rule.stops.first_chunk()?, self.duplicate_values(sheet, stored));
         let own = self.rule_formula_value(sheet, stored);
         let (low, high) = (threshold(first.at, &all.numbers, own)?, threshold(last.at, &all.numbers, own)?);
         let low = if first.at == Threshold::Percent(0.0) { low.min(0.0) } else { low };
@@ -126,19 +126,23 @@ impl Values {
     }
 
     /// Returns the duplicate values in a rule's range.
-    fn repeated(&self, sheet: &Sheet, stored: &StoredRule) -> SharedRangeValues {
-        sheet.range_values_cache().get_or_compute(stored.range, self.generation, || self.find_repeated(sheet))
+    fn duplicate_values(&self, sheet: &Sheet, stored: &StoredRule) -> SharedRangeValues {
+        sheet
+            .range_values_cache()
+            .get_or_compute(stored.range, self.generation, || self.find_duplicates(sheet))
     }
 
     /// Finds duplicates for all of a sheet's rules in a single pass, so each additional rule adds little
     /// cost.
-    fn find_repeated(&self, sheet: &Sheet) -> Vec<(CellRange, SharedRangeValues)> {
-        let ranges = sheet.searched_ranges(None, || self.filled_cells(sheet));
+    fn find_duplicates(&self, sheet: &Sheet) -> Vec<(CellRange, SharedRangeValues)> {
+        let ranges = sheet.duplicate_check_ranges(None, || self.filled_cells(sheet));
         let mut found: Vec<RangeValuesBuilder> =
             ranges.iter().map(|_| RangeValuesBuilder::default()).collect();
         let value =
             |key: CellKey| Some(self.cell_value(sheet, key)).filter(|value| *value != CalcValue::Nothing);
-        if ranges.iter().map(CellRange::cells).fold(0, usize::saturating_add) <= sheet.filled_cells() {
+        if ranges.iter().map(CellRange::cell_count).fold(0, usize::saturating_add)
+            <= sheet.filled_cell_count()
+        {
             for (range, found) in ranges.iter().zip(&mut found) {
                 let keys = range.positions().filter_map(|at| sheet.key_at(at.row, at.col));
                 keys.filter_map(value).for_each(|value| found.add(&value));
@@ -208,7 +212,7 @@ mod tests {
         let mut document = SheetDocument::new(1).unwrap();
         let texts = ["5", "7.5", "10", "table", "Chair", "2026-03-01", "chair", "", "=1/0", "7.5"];
         let cells: Vec<_> = (0..).map(|row| Position { row, col: 0 }).zip(texts).collect();
-        document.type_all(FIRST_SHEET, &cells).unwrap();
+        document.enter_inputs(FIRST_SHEET, &cells).unwrap();
         let column = CellRange::between(at("A1"), at("A10"));
         let mut found = |test, values: &[&str]| {
             let style = Style { bold: true, ..Style::default() };
@@ -242,20 +246,20 @@ mod tests {
         use shared::limits::SHEET_REPEATED_CELLS_MAX;
         let mut document = SheetDocument::new(1).unwrap();
         let cells: Vec<_> = (0..4).map(|row| (Position { row, col: 0 }, "7")).collect();
-        document.type_all(FIRST_SHEET, &cells).unwrap();
+        document.enter_inputs(FIRST_SHEET, &cells).unwrap();
         let rule = Rule { test: Test::Duplicate, ..Rule::default() };
         let columns = |last| CellRange::between(at("A1"), at(last));
         for last in ["A1048576", "A1048576", "B1048576"] {
             document.add_rule(FIRST_SHEET, columns(last), &rule).unwrap();
         }
         let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
-        let values = Values::default().find_repeated(sheet);
+        let values = Values::default().find_duplicates(sheet);
         assert_eq!(values.len(), 2, "equal areas are searched once");
         assert!(values.iter().all(|(_, values)| values.repeated.contains("7")), "{values:?}");
         // Two of the ranges fit within the filled cell limit, but not the third.
         let key = sheet.key_at(0, 0).unwrap();
         let filled = || std::iter::repeat_n(key, SHEET_REPEATED_CELLS_MAX / 2);
-        let searched = sheet.searched_ranges(Some(columns("C1048576")), filled);
+        let searched = sheet.duplicate_check_ranges(Some(columns("C1048576")), filled);
         assert_eq!(searched, [columns("A1048576"), columns("B1048576")]);
     }
 

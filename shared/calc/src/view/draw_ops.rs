@@ -37,7 +37,11 @@ pub enum DrawOp {
 }
 
 /// Lays out a cell's text in its box. Text can overflow into `clip`. Numbers shrink to fit.
-pub(super) fn text(cell: &RenderedCell, [x, y, width, height]: Rectangle, clip: Rectangle) -> Vec<DrawOp> {
+pub(super) fn lay_out_text(
+    cell: &RenderedCell,
+    [x, y, width, height]: Rectangle,
+    clip: Rectangle,
+) -> Vec<DrawOp> {
     let (mut size, room) = (LETTERS * cell.scale.unwrap_or(1.0), width - 2.0 * PADDING - cell.indent);
     if cell.number.is_some() {
         size *= (room / text_layout::width(&cell.text, size * if cell.bold { 1.12 } else { 1.03 }))

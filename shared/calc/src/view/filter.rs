@@ -78,7 +78,7 @@ impl FilterUpdate {
 
 impl Values {
     /// Changes the filter that a user sees. Returns `None` if there is no table to filter.
-    pub fn refilter(&self, sheet: &Sheet, change: FilterChange) -> Option<FilterUpdate> {
+    pub fn update_filter(&self, sheet: &Sheet, change: FilterChange) -> Option<FilterUpdate> {
         let (mut filter, is_own) = match (sheet.filter(), &change) {
             (Some((_, true)), FilterChange::Toggle(_)) => return Some(FilterUpdate::Own(None)),
             (Some((_, false)), FilterChange::Toggle(_)) => {
@@ -162,7 +162,7 @@ impl Values {
     }
 
     /// Returns a column's values in the rows that meet the other columns' conditions.
-    pub fn choices(&self, sheet: &Sheet, filter: &Filter, col: usize) -> Choices {
+    pub fn filter_choices(&self, sheet: &Sheet, filter: &Filter, col: usize) -> Choices {
         let Some(col) = sheet.cols().at(col) else { return Choices::default() };
         let mut others = filter.clone();
         let own = others.conditions.remove(&col);
@@ -273,7 +273,7 @@ mod tests {
             let mut document = SheetDocument::new(1).unwrap();
             let table = "What\tPrice\tDay\ntea\t3\t2026-01-05\nmilk\t2\t2026-01-06\ntea\t4\t2026-01-07\nbread\t\t2026-01-08";
             document.paste_text(FIRST_SHEET, CellRange::cell(at("A1")), table).unwrap();
-            document.type_into(FIRST_SHEET, at("A7"), "below").unwrap();
+            document.enter_input(FIRST_SHEET, at("A7"), "below").unwrap();
             let mut fixture = Fixture { document, own: PersonalFilters::new() };
             fixture.change_filter(FilterChange::Toggle(Selection::cell(at("B2"))));
             fixture
@@ -281,7 +281,7 @@ mod tests {
 
         fn change_filter(&mut self, change: FilterChange) {
             let sheet = self.document.workbook().sheet(FIRST_SHEET).unwrap();
-            let next = Values::default().refilter(sheet, change).unwrap();
+            let next = Values::default().update_filter(sheet, change).unwrap();
             if let Some(action) = next.apply(sheet, &mut self.own) {
                 self.document.apply_action(FIRST_SHEET, &action).unwrap();
             }
@@ -291,7 +291,7 @@ mod tests {
         /// Returns the one-based numbers of the visible rows among the first eight.
         fn visible_rows(&self) -> Vec<usize> {
             let sheet = self.document.workbook().sheet(FIRST_SHEET).unwrap();
-            sheet.rows().unfiltered(0..8).map(|row| row + 1).collect()
+            sheet.rows().unfiltered_positions(0..8).map(|row| row + 1).collect()
         }
 
         fn input_text(&self, name: &str) -> String {
@@ -319,7 +319,7 @@ mod tests {
         }
         fixture.change_filter(FilterChange::ShowAll);
         assert_eq!(fixture.visible_rows().len(), 8);
-        fixture.document.type_into(FIRST_SHEET, at("B2"), "0.30000000000000004").unwrap();
+        fixture.document.enter_input(FIRST_SHEET, at("B2"), "0.30000000000000004").unwrap();
         for (condition, seen) in [
             (Condition::Greater(0.3), vec![1, 3, 4, 6, 7, 8]),
             (Condition::Between(0.0, 0.3), vec![1, 2, 6, 7, 8]),
@@ -339,7 +339,7 @@ mod tests {
         ));
         let offered = |fixture: &Fixture, col| {
             let sheet = fixture.document.workbook().sheet(FIRST_SHEET).unwrap();
-            let choices = Values::default().choices(sheet, &sheet.filter().unwrap().0, col);
+            let choices = Values::default().filter_choices(sheet, &sheet.filter().unwrap().0, col);
             choices.values.into_iter().map(|one| (one.text, one.chosen)).collect::<Vec<_>>()
         };
         let texts = |texts: &[(&str, bool)]| -> Vec<(String, bool)> {
@@ -358,7 +358,7 @@ mod tests {
             Fixture { document: SheetDocument::load(2, &whole).unwrap(), own: PersonalFilters::new() }
         };
         assert_eq!(ben(&fixture).visible_rows(), [1, 2, 4, 6, 7, 8]);
-        fixture.document.type_into(FIRST_SHEET, at("A6"), "salt").unwrap();
+        fixture.document.enter_input(FIRST_SHEET, at("A6"), "salt").unwrap();
         assert_eq!(ben(&fixture).visible_rows(), [1, 2, 4, 6, 7, 8]);
         fixture.change_filter(FilterChange::Again);
         assert_eq!(ben(&fixture).visible_rows(), [1, 2, 4, 8], "all rows up to the first empty one");

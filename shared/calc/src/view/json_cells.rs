@@ -79,7 +79,7 @@ mod tests {
                     7 | 8 => document.insert_dimension(FIRST_SHEET, axis, row, 1),
                     9 | 10 => document.delete_dimension(FIRST_SHEET, axis, row, 1),
                     11 => Ok(document.undo().unwrap()),
-                    _ => document.type_into(FIRST_SHEET, Position { row, col }, TYPED[what]),
+                    _ => document.enter_input(FIRST_SHEET, Position { row, col }, TYPED[what]),
                 };
                 evaluator.apply_changes(document.workbook(), &edit.unwrap().changes);
                 let (values, sheet) = (evaluator.wait(Duration::from_secs(60)).unwrap(), &document.workbook().sheets()[0]);

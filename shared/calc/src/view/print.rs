@@ -61,14 +61,14 @@ impl Values {
     /// # Errors
     ///
     /// [`EditError::TooLarge`] if there are too many pages or their images are too large.
-    pub fn pages(&self, workbook: &Workbook, sheet: &Sheet) -> Result<Vec<PrintedPage>, EditError> {
+    pub fn paginate(&self, workbook: &Workbook, sheet: &Sheet) -> Result<Vec<PrintedPage>, EditError> {
         let (setup, range) = (sheet.properties().page, self.print_area(workbook, sheet));
         if range.rows() > LINES_MAX {
             return Err(EditError::TooLarge);
         }
         let (rows, cols) = (
-            lines(sheet, Axis::Row, range.first_row, range.last_row),
-            lines(sheet, Axis::Col, range.first_col, range.last_col),
+            visible_lines(sheet, Axis::Row, range.first_row, range.last_row),
+            visible_lines(sheet, Axis::Col, range.first_col, range.last_col),
         );
         let paper = paper_size(setup);
         let [left, right, top, bottom] =
@@ -90,7 +90,7 @@ impl Values {
         let titles =
             workbook.range_by_name_prefix(sheet, "Print_Titles").filter(|titles| titles.rows() <= 20);
         let titles = titles
-            .map(|it| lines(sheet, Axis::Row, it.first_row, it.last_row))
+            .map(|it| visible_lines(sheet, Axis::Row, it.first_row, it.last_row))
             .filter(|it| length(it) * scale < room[1] / 2.0)
             .unwrap_or_default();
         let (downs, acrosses) =
@@ -124,7 +124,7 @@ impl Values {
         let used = self.used_extent(sheet);
         let mut last = Position { row: used.row.saturating_sub(1), col: used.col.saturating_sub(1) };
         let reach = |axis, first: usize, pixels: u32| {
-            let near = lines(sheet, axis, first, first + 400);
+            let near = visible_lines(sheet, axis, first, first + 400);
             near.iter().find(|line| line.start + line.size >= f64::from(pixels)).map_or(first, |line| line.at)
         };
         for (_, chart) in sheet.charts() {
@@ -134,7 +134,7 @@ impl Values {
         }
         let all = sheet
             .merges()
-            .filter(|merged| merged.cells() < LINES_MAX)
+            .filter(|merged| merged.cell_count() < LINES_MAX)
             .fold(CellRange::between(Position::default(), last), |all, merged| all.bounding_union(&merged));
         let cut = |own: usize, axis: Axis, last: usize| if own + 1 == axis.count() { last } else { own };
         workbook.range_by_name_prefix(sheet, "Print_Area").map_or(all, |area| CellRange {
@@ -154,7 +154,7 @@ impl Values {
         let picture = |(_, chart): (&str, &rustidocs_sheet::Chart)| {
             let at = Some(chart.anchor_position(sheet)).filter(|at| range.contains((at.row, at.col)))?;
             let before = |axis, first, own: usize| {
-                own.checked_sub(1).map_or(0.0, |last| length(&lines(sheet, axis, first, last)))
+                own.checked_sub(1).map_or(0.0, |last| length(&visible_lines(sheet, axis, first, last)))
             };
             let ([across, down], [width, height]) = (chart.offset.map(f64::from), chart.size.map(f64::from));
             let place = [
@@ -176,9 +176,9 @@ impl Values {
                 cols.iter().map(|col| self.render(sheet, sheet.key_at(row.at, col.at)?)).collect();
             for (place, (col, cell)) in cols.iter().zip(&cells).enumerate() {
                 let Some(cell) = cell else { continue };
-                let merged = sheet.merged().at(Position { row: row.at, col: col.at });
+                let merged = sheet.merged_ranges().at(Position { row: row.at, col: col.at });
                 let size = |axis, first, last: usize| {
-                    length(&lines(sheet, axis, first, last.min(first + LINES_MAX)))
+                    length(&visible_lines(sheet, axis, first, last.min(first + LINES_MAX)))
                 };
                 let (width, height) = merged.map_or((col.size, row.size), |it| {
                     (size(Axis::Col, it.first_col, it.last_col), size(Axis::Row, it.first_row, it.last_row))
@@ -215,7 +215,7 @@ impl Values {
                     .map(|(col, _)| col.size)
                     .sum();
                 if !cell.text.is_empty() {
-                    texts.extend(draw_ops::text(
+                    texts.extend(draw_ops::lay_out_text(
                         cell,
                         [x, y, width, height],
                         [x - before, y, before + width + after, height],
@@ -249,7 +249,7 @@ fn draw_borders(cell: &RenderedCell, [x, y, width, height]: Rectangle) -> impl I
 }
 
 /// Returns the visible rows or columns between two positions.
-fn lines(sheet: &Sheet, axis: Axis, first: usize, last: usize) -> Vec<Line> {
+fn visible_lines(sheet: &Sheet, axis: Axis, first: usize, last: usize) -> Vec<Line> {
     let (all, mut start) = (sheet.dimension(axis), 0.0);
     let line = |at| {
         let line = all.at(at).filter(|line| all.is_visible(*line))?;

@@ -95,7 +95,7 @@ impl Values {
         let CellRange { first_row, first_col, last_row, last_col } = range;
         let has_content = |row: &usize| any(&by_row, Some(*row), first_col, last_col);
         range.first_row = (first_row..=last_row).find(has_content)?;
-        let frozen = sheet.rows().frozen();
+        let frozen = sheet.rows().frozen_count();
         let below_frozen = frozen > range.first_row && frozen <= range.last_row;
         if below_frozen {
             range.first_row = frozen - 1;

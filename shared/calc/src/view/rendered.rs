@@ -107,8 +107,8 @@ impl Values {
             (CalcValue::Bool(_) | CalcValue::Error(_), _) => (Align::Center, None),
             (CalcValue::Text(_) | CalcValue::Nothing, _) => (Align::Left, None),
         };
-        let (text, link) = (value.show(format.as_deref(), sheet.locale()), link(sheet, key));
-        let text = own.family().and_then(|family| symbols(&text, family)).unwrap_or(text);
+        let (text, link) = (value.format_for_display(format.as_deref(), sheet.locale()), link(sheet, key));
+        let text = own.font_family().and_then(|family| map_symbol_font(&text, family)).unwrap_or(text);
         Some(RenderedCell {
             align: own.align.unwrap_or(align),
             number,
@@ -122,8 +122,8 @@ impl Values {
             vertical: own.vertical.unwrap_or_default(),
             wrap: own.wrap && number.is_none() || text.contains('\n'),
             borders: style.borders,
-            scale: own.size.map(|_| own.scale()),
-            font: own.family().map(font_stack),
+            scale: own.size.map(|_| own.font_scale()),
+            font: own.font_family().map(font_stack),
             indent: f64::from(own.indent.unwrap_or(0)) * INDENT_PIXELS,
             link,
             bar,
@@ -168,7 +168,7 @@ pub(super) fn font_stack(family: &str) -> String {
 }
 
 /// Maps text in a symbol font to the symbols it displays. `None` if any character is unknown.
-fn symbols(text: &str, family: &str) -> Option<String> {
+fn map_symbol_font(text: &str, family: &str) -> Option<String> {
     let (letters, signs) = match family {
         "Wingdings" => ("üûþýoJLlnçèéê«", "✓✗☑☒☐☺☹●■←→↑↓★"),
         "Wingdings 2" => ("POR£", "✓✗☑☐"),
@@ -183,12 +183,12 @@ fn symbols(text: &str, family: &str) -> Option<String> {
 /// a cell that is hidden by a merge.
 fn borders(sheet: &Sheet, key: CellKey) -> Option<Borders> {
     let of = |key| sheet.style(key).map(|style| style.borders.clone()).unwrap_or_default();
-    if sheet.merged().is_empty() {
+    if sheet.merged_ranges().is_empty() {
         return Some(of(key));
     }
     let Some((row, col)) = sheet.position(key) else { return Some(of(key)) };
     let Some(CellRange { first_row, first_col, last_row, last_col }) =
-        sheet.merged().at(Position { row, col })
+        sheet.merged_ranges().at(Position { row, col })
     else {
         return Some(of(key));
     };
@@ -209,7 +209,7 @@ mod tests {
     #[test]
     fn check_mark_renders_without_symbol_font() {
         let mut document = SheetDocument::new(1).unwrap();
-        document.type_into(FIRST_SHEET, Position::default(), "üû").unwrap();
+        document.enter_input(FIRST_SHEET, Position::default(), "üû").unwrap();
         let font = rustidocs_sheet::StyleChange::Font(Some("Wingdings".into()));
         document.format(FIRST_SHEET, CellRange::cell(Position::default()), &font).unwrap();
         let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
@@ -219,7 +219,7 @@ mod tests {
     #[test]
     fn text_with_line_breaks_wraps() {
         let mut document = SheetDocument::new(1).unwrap();
-        document.type_into(FIRST_SHEET, Position::default(), "two\nlines").unwrap();
+        document.enter_input(FIRST_SHEET, Position::default(), "two\nlines").unwrap();
         let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
         let rendered = Values::default().render(sheet, sheet.key_at(0, 0).unwrap());
         assert!(rendered.is_some_and(|rendered| rendered.wrap));

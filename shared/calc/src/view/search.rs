@@ -62,7 +62,7 @@ impl Values {
 
 impl Matches {
     /// Returns the number of additional matches hidden from the user.
-    pub fn hidden(&self) -> usize {
+    pub fn hidden_count(&self) -> usize {
         self.hidden
     }
 
@@ -92,9 +92,9 @@ mod tests {
         let at = |name: &str| Position::from_a1(name).unwrap();
         let mut document = SheetDocument::new(7).unwrap();
         let cells = [("B1", "Oak table"), ("A3", "table"), ("C1", "TABLE"), ("A2", "chair"), ("D4", "12.5%")];
-        document.type_all(FIRST_SHEET, &cells.map(|(name, text)| (at(name), text))).unwrap();
+        document.enter_inputs(FIRST_SHEET, &cells.map(|(name, text)| (at(name), text))).unwrap();
         let (second, _) = document.add_sheet(None).unwrap();
-        document.type_into(&second, at("B2"), "=SUM(A1)").unwrap();
+        document.enter_input(&second, at("B2"), "=SUM(A1)").unwrap();
         let find = |text: &str, formulas, all_sheets| {
             let query = SearchQuery { text: text.into(), formulas, all_sheets, ..SearchQuery::default() };
             Values::default().find(document.workbook(), FIRST_SHEET, &query)
@@ -120,7 +120,7 @@ mod tests {
         let at = |name: &str| Position::from_a1(name).unwrap();
         let mut document = SheetDocument::new(7).unwrap();
         let cells = ["A1", "A2", "A3", "A4", "B5"].map(|name| (at(name), "oak"));
-        document.type_all(FIRST_SHEET, &cells).unwrap();
+        document.enter_inputs(FIRST_SHEET, &cells).unwrap();
         document.hide_dimension(FIRST_SHEET, Axis::Row, 1, 1, true).unwrap();
         document.hide_dimension(FIRST_SHEET, Axis::Col, 1, 1, true).unwrap();
         let (header, col) = (0, 0);
@@ -129,7 +129,7 @@ mod tests {
         let query = SearchQuery { text: "oak".into(), ..SearchQuery::default() };
         let matches = Values::default().find(document.workbook(), FIRST_SHEET, &query);
         let found = matches.next((0, at("A1")), true, false).unwrap();
-        assert_eq!((found.at, found.count, matches.hidden()), (at("A4"), 2, 3));
+        assert_eq!((found.at, found.count, matches.hidden_count()), (at("A4"), 2, 3));
         let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
         let jumped = sheet.jump(Selection::cell(at("A1")), Direction::Down, false).active;
         assert_eq!(jumped, at("A4"), "Ctrl and an arrow pass over them too");

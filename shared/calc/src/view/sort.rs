@@ -117,7 +117,7 @@ mod tests {
         document.sort_rows(FIRST_SHEET, data, &order).unwrap();
     }
 
-    fn exchange([ana, ben]: &mut [SheetDocument; 2]) {
+    fn exchange_updates([ana, ben]: &mut [SheetDocument; 2]) {
         let news = ana.document().encode_since(&ben.document().state_vector()).unwrap();
         let others = ben.document().encode_since(&ana.document().state_vector()).unwrap();
         assert!(ben.apply(&[&news]).1.iter().chain(&ana.apply(&[&others]).1).all(Result::is_ok));
@@ -128,7 +128,7 @@ mod tests {
         let mut document = SheetDocument::new(1).unwrap();
         let typed_in = ["TRUE", "zebra", "", "10", "Ärger", "apple", "9", "Öl", "Apple", "#x"];
         for (row, text) in typed_in.iter().enumerate() {
-            document.type_into(FIRST_SHEET, Position { row, col: 0 }, text).unwrap();
+            document.enter_input(FIRST_SHEET, Position { row, col: 0 }, text).unwrap();
         }
         let range = CellRange::between(at("A1"), at("A10"));
         let mut sorted = |country: &str, descending| {
@@ -152,7 +152,7 @@ mod tests {
         ]);
         let type_all = |document: &mut SheetDocument, cells: &[(&str, &str)]| {
             let cells: Vec<_> = cells.iter().map(|(name, text)| (at(name), *text)).collect();
-            document.type_all(FIRST_SHEET, &cells).unwrap();
+            document.enter_inputs(FIRST_SHEET, &cells).unwrap();
         };
         type_all(
             &mut document,
@@ -186,16 +186,16 @@ mod tests {
     fn edit_applies_to_the_correct_row_after_a_concurrent_sort() {
         let mut both = two_replicas(&["Name\tAge", "Cem\t30", "Ana\t20", "Ben\t25"]);
         sort(&mut both[0], "A1", &[(0, false)]);
-        both[1].type_into(FIRST_SHEET, at("B2"), "31").unwrap();
+        both[1].enter_input(FIRST_SHEET, at("B2"), "31").unwrap();
         both[1].insert_dimension(FIRST_SHEET, Axis::Row, 2, 1).unwrap();
-        both[1].type_into(FIRST_SHEET, at("A3"), "Dan").unwrap();
-        exchange(&mut both);
+        both[1].enter_input(FIRST_SHEET, at("A3"), "Dan").unwrap();
+        exchange_updates(&mut both);
         for document in &both {
             assert_eq!(input_text(document, "A1 A2 A3 A4 A5 B5"), "Name Ana Dan Ben Cem 31");
         }
         sort(&mut both[0], "A1", &[(0, true)]);
         sort(&mut both[1], "A1", &[(1, false)]);
-        exchange(&mut both);
+        exchange_updates(&mut both);
         assert_eq!(input_text(&both[0], "A2 A3 A4 A5"), input_text(&both[1], "A2 A3 A4 A5"));
         assert_eq!(input_text(&both[0], "A2 A3 A4 A5"), "Ana Ben Cem Dan", "the order of one of them");
     }
@@ -204,7 +204,7 @@ mod tests {
     fn cell_references_follow_a_moved_row() {
         let [mut document, _] = two_replicas(&["1\t=A1", "2\t=SUM(A1:A3)", "3", "4", "5"]);
         for (cell, formula) in [("B1", "=A1"), ("B2", "=SUM(A1:A3)")] {
-            document.type_into(FIRST_SHEET, at(cell), formula).unwrap();
+            document.enter_input(FIRST_SHEET, at(cell), formula).unwrap();
         }
         // Move the row within the range, and then out of it.
         document.move_dimension(FIRST_SHEET, Axis::Row, 0, 1, 2).unwrap();

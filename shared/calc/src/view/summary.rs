@@ -40,7 +40,7 @@ impl Values {
     /// no numbers or too many cells.
     pub fn summary(&self, sheet: &Sheet, range: CellRange) -> Option<Summary> {
         let number = |key: CellKey| self.number(sheet, key).filter(|_| !sheet.rows().is_filtered(key.row));
-        let numbers: Vec<f64> = if range.cells() <= SUMMED_CELLS_MAX {
+        let numbers: Vec<f64> = if range.cell_count() <= SUMMED_CELLS_MAX {
             let cells = range.positions().filter_map(|at| sheet.key_at(at.row, at.col));
             cells.filter_map(number).collect()
         } else {
@@ -84,7 +84,7 @@ mod tests {
         let mut document = SheetDocument::new(7).unwrap();
         let cells = [(0, "2"), (1, "two"), (2, "=1/0"), (3, "0.5"), (5, "TRUE")];
         let at = |row| Position { row, col: 1 };
-        document.type_all(FIRST_SHEET, &cells.map(|(row, text)| (at(row), text))).unwrap();
+        document.enter_inputs(FIRST_SHEET, &cells.map(|(row, text)| (at(row), text))).unwrap();
         let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
         let summary = |last| Values::default().summary(sheet, CellRange::between(at(0), at(last)));
         let both = Some(Summary { sum: 2.5, count: 2 });

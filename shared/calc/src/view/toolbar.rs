@@ -1,6 +1,6 @@
 //! Toolbar state for the active cell, shared by the desktop and web apps.
 
-use rustidocs_sheet::format::presets::{Choice, with_decimals};
+use rustidocs_sheet::format::presets::{Choice, adjust_decimal_places};
 use rustidocs_sheet::style::{Align, VerticalAlign};
 use rustidocs_sheet::{Position, Sheet};
 use serde::Serialize;
@@ -65,11 +65,11 @@ impl Values {
             align: style.align,
             vertical: style.vertical,
             wrap: style.wrap,
-            merged: sheet.merged().at(active).is_some(),
+            merged: sheet.merged_ranges().at(active).is_some(),
             format: format.map(str::to_owned),
             choice: Choice::from_code(format),
-            fewer: with_decimals(format, number, false),
-            more: with_decimals(format, number, true),
+            fewer: adjust_decimal_places(format, number, false),
+            more: adjust_decimal_places(format, number, true),
             size: style.size,
             font: style.font,
             link: super::rendered::link(sheet, key),

@@ -89,13 +89,13 @@ impl Values {
             Some((sheet, range)) => (sheet, range),
             None => named.and_then(|(sheet, range)| Some((workbook.sheet(&sheet)?, range)))?,
         };
-        if range.cells() > READ_CELLS_MAX {
+        if range.cell_count() > READ_CELLS_MAX {
             // Read whole columns only up to the last used cell.
             let used = self.used_extent(sheet);
             range.last_row = range.last_row.min(used.row.saturating_sub(1).max(range.first_row));
             range.last_col = range.last_col.min(used.col.saturating_sub(1).max(range.first_col));
         }
-        if range.cells() > READ_CELLS_MAX {
+        if range.cell_count() > READ_CELLS_MAX {
             return None;
         }
         let mut seen = HashSet::new();
@@ -109,7 +109,7 @@ impl Values {
                         |code: &Cow<'_, str>| NumberFormat::parse(code).number_kind() == NumberKind::DateTime;
                     match sheet.effective_format(key).filter(is_date_time) {
                         Some(code) => value.to_text(Some(&code), NumberOrigin::Computed),
-                        None => value.show(None, sheet.locale()),
+                        None => value.format_for_display(None, sheet.locale()),
                     }
                 }
                 _ => workbook.input_text(sheet, key),
@@ -143,7 +143,7 @@ mod tests {
         let fit = |document: &SheetDocument, name: &str, typed: &str| {
             values.validate(document.workbook(), "s0", at(name), typed)
         };
-        document.type_all("s0", &[(at("D1"), "1,200"), (at("D2"), "oak"), (at("D3"), "oak")]).unwrap();
+        document.enter_inputs("s0", &[(at("D1"), "1,200"), (at("D2"), "oak"), (at("D3"), "oak")]).unwrap();
         document.set_validation("s0", range("A1", "A9"), "=D1:D3", true).unwrap();
         document.set_validation("s0", range("B1", "B9"), "yes, no", false).unwrap();
         document.insert_dimension("s0", Axis::Row, 0, 1).unwrap();

@@ -86,7 +86,7 @@ impl Document {
         snapshot: &[u8],
     ) -> Result<Document, UpdateValidationError> {
         let mut document = Document::new(options, client);
-        let applied = document.apply_within(snapshot, UpdateLimits::DOCUMENT)?;
+        let applied = document.apply_with_limits(snapshot, UpdateLimits::DOCUMENT)?;
         document.impersonated = false;
         match applied {
             ApplyOutcome::Waits => Err(UpdateValidationError::Engine),
@@ -111,7 +111,7 @@ impl Document {
     /// [`UpdateValidationError`] if the update is malformed, exceeds a limit, or would overflow the pending
     /// queue. The document is then unchanged, unless it [is broken](Document::is_broken).
     pub fn apply(&mut self, update: &[u8]) -> Result<ApplyOutcome, UpdateValidationError> {
-        self.apply_within(update, UpdateLimits::MESSAGE)
+        self.apply_with_limits(update, UpdateLimits::MESSAGE)
     }
 
     /// Applies an update that has not been published yet.
@@ -131,7 +131,7 @@ impl Document {
     /// [`UpdateValidationError::Misplaced`] and [`UpdateValidationError::OutsideSheets`] as described above.
     /// Also fails if the update is malformed or exceeds a limit, or if the document is broken.
     pub fn accept(&mut self, update: &[u8]) -> Result<ApplyOutcome, UpdateValidationError> {
-        self.apply_within(update, UpdateLimits::UNPUBLISHED)
+        self.apply_with_limits(update, UpdateLimits::UNPUBLISHED)
     }
 
     /// Like [`Document::apply`], but also returns the new part of the update, or `None` if nothing was new. A
@@ -145,7 +145,7 @@ impl Document {
         &mut self,
         update: &[u8],
     ) -> Result<(ApplyOutcome, Option<Vec<u8>>), UpdateValidationError> {
-        self.apply_with_delta_within(update, UpdateLimits::MESSAGE)
+        self.apply_with_delta_and_limits(update, UpdateLimits::MESSAGE)
     }
 
     /// Combines [`Document::accept`] and [`Document::apply_with_delta`].
@@ -157,7 +157,7 @@ impl Document {
         &mut self,
         update: &[u8],
     ) -> Result<(ApplyOutcome, Option<Vec<u8>>), UpdateValidationError> {
-        self.apply_with_delta_within(update, UpdateLimits::UNPUBLISHED)
+        self.apply_with_delta_and_limits(update, UpdateLimits::UNPUBLISHED)
     }
 
     /// Merges a document that another service has saved. Returns the new part as an update.
@@ -166,15 +166,15 @@ impl Document {
     ///
     /// Same as [`Document::apply`], but with whole-document limits.
     pub fn merge_snapshot(&mut self, snapshot: &[u8]) -> Result<Option<Vec<u8>>, UpdateValidationError> {
-        Ok(self.apply_with_delta_within(snapshot, UpdateLimits::DOCUMENT)?.1)
+        Ok(self.apply_with_delta_and_limits(snapshot, UpdateLimits::DOCUMENT)?.1)
     }
 
-    fn apply_with_delta_within(
+    fn apply_with_delta_and_limits(
         &mut self,
         update: &[u8],
         bounds: UpdateLimits,
     ) -> Result<(ApplyOutcome, Option<Vec<u8>>), UpdateValidationError> {
-        let (decoded, applied) = self.admit_one(update, bounds);
+        let (decoded, applied) = self.admit_with_pending(update, bounds);
         if decoded.is_empty() {
             return Ok((applied?, None));
         }
@@ -196,7 +196,7 @@ impl Document {
     ///
     /// Each update can fail as in [`Document::apply`]. A rejected update does not stop the others.
     pub fn apply_all(&mut self, updates: &[&[u8]]) -> Vec<Result<ApplyOutcome, UpdateValidationError>> {
-        self.apply_all_within(updates, UpdateLimits::MESSAGE)
+        self.apply_all_with_limits(updates, UpdateLimits::MESSAGE)
     }
 
     /// Like [`Document::apply_all`], but for a log or other updates already in memory. There is no limit on
@@ -206,26 +206,26 @@ impl Document {
     ///
     /// Each update can fail as in [`Document::apply`]. A rejected update does not stop the others.
     pub fn apply_log(&mut self, updates: &[&[u8]]) -> Vec<Result<ApplyOutcome, UpdateValidationError>> {
-        self.apply_all_within(
+        self.apply_all_with_limits(
             updates,
             UpdateLimits { waits: PendingPolicy::KeepAll, ..UpdateLimits::MESSAGE },
         )
     }
 
-    fn apply_all_within(
+    fn apply_all_with_limits(
         &mut self,
         updates: &[&[u8]],
         bounds: UpdateLimits,
     ) -> Vec<Result<ApplyOutcome, UpdateValidationError>> {
         let mut decoded = Vec::new();
-        self.admit_after_edits(&mut decoded);
+        self.admit_pending_after_edits(&mut decoded);
         let results: Vec<_> = updates
             .iter()
             .map(|update| {
                 let applied = self.admit(update, &mut { bounds }, &mut decoded);
                 // Run this after each update, not once at the end, or updates that depend on pending ones
                 // would fill the queue.
-                self.admit_after(&applied, &mut decoded);
+                self.admit_pending_if_unblocked(&applied, &mut decoded);
                 applied
             })
             .collect();
@@ -243,7 +243,7 @@ impl Document {
     /// Returns true if another client has published edits under the local client id ([`Document::client`]).
     /// Further local edits could collide with them, so the caller should reload from a snapshot and switch to
     /// a new client id, as Yjs does.
-    pub fn is_impersonated(&self) -> bool {
+    pub fn has_client_id_conflict(&self) -> bool {
         self.impersonated
     }
 
@@ -293,13 +293,13 @@ impl Document {
 
     /// Returns the number of blocks recorded so far that may belong to [other roots](crate::other_roots). If
     /// this count is unchanged, those roots have not grown.
-    pub fn extra_blocks(&self) -> usize {
+    pub fn extra_block_count(&self) -> usize {
         self.structure.extra_blocks
     }
 
     /// Returns the number of blocks that are not part of the text in `content`, such as values and other
     /// applications' root types. If this is zero, the document consists only of that text.
-    pub fn non_text_blocks(&self) -> usize {
+    pub fn non_text_block_count(&self) -> usize {
         self.structure.other_block_count()
     }
 
@@ -319,11 +319,11 @@ impl Document {
         &mut self,
         change: impl FnOnce(&mut TransactionMut<'_>) -> T,
     ) -> Result<(T, Option<Vec<u8>>), EnginePanic> {
-        self.edit_as(engine::LOCAL, change)
+        self.edit_with_origin(engine::LOCAL, change)
     }
 
     /// Makes a local edit in a transaction with the given origin.
-    pub(crate) fn edit_as<T>(
+    pub(crate) fn edit_with_origin<T>(
         &mut self,
         origin: &str,
         change: impl FnOnce(&mut TransactionMut<'_>) -> T,
@@ -419,32 +419,32 @@ impl Document {
         &self.doc
     }
 
-    fn apply_within(
+    fn apply_with_limits(
         &mut self,
         update: &[u8],
         bounds: UpdateLimits,
     ) -> Result<ApplyOutcome, UpdateValidationError> {
-        let (decoded, applied) = self.admit_one(update, bounds);
+        let (decoded, applied) = self.admit_with_pending(update, bounds);
         self.merge(decoded)?;
         applied
     }
 
     /// Validates and records an update, along with any pending updates that it unblocks. Returns the updates
     /// to merge and the outcome of the given update.
-    fn admit_one(
+    fn admit_with_pending(
         &mut self,
         update: &[u8],
         mut bounds: UpdateLimits,
     ) -> (Vec<yrs::Update>, Result<ApplyOutcome, UpdateValidationError>) {
         let mut decoded = Vec::new();
-        self.admit_after_edits(&mut decoded);
+        self.admit_pending_after_edits(&mut decoded);
         let applied = self.admit(update, &mut bounds, &mut decoded);
-        self.admit_after(&applied, &mut decoded);
+        self.admit_pending_if_unblocked(&applied, &mut decoded);
         (decoded, applied)
     }
 
     /// Applies pending updates if the given result indicates that they may have been unblocked.
-    fn admit_after(
+    fn admit_pending_if_unblocked(
         &mut self,
         applied: &Result<ApplyOutcome, UpdateValidationError>,
         decoded: &mut Vec<yrs::Update>,
@@ -454,7 +454,7 @@ impl Document {
         }
     }
 
-    fn admit_after_edits(&mut self, decoded: &mut Vec<yrs::Update>) {
+    fn admit_pending_after_edits(&mut self, decoded: &mut Vec<yrs::Update>) {
         if std::mem::take(&mut self.edited) {
             self.admit_pending(decoded);
         }
@@ -496,7 +496,8 @@ impl Document {
                 UpdateValidationError::OutsideSheets
             });
         }
-        let cleaned = (!before.forgotten.is_empty()).then(|| walked.without(update, &before.forgotten));
+        let cleaned =
+            (!before.forgotten.is_empty()).then(|| walked.without_blocks(update, &before.forgotten));
         let wrapped = match &cleaned {
             Some(cleaned) => {
                 wrap(&Update::parse(cleaned, UpdateLimits::DOCUMENT)?, cleaned, &before.exceptions)

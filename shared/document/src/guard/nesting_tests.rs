@@ -12,7 +12,7 @@ use crate::{DocumentKind, TextDocument, text};
 const STACK_BYTES: usize = 1024 * 1024;
 
 /// Builds an update that nests types of these kinds, with maximally nested values in the innermost one.
-fn nested(kinds: &[u8]) -> Vec<u8> {
+fn nested_types_update(kinds: &[u8]) -> Vec<u8> {
     let depth = UPDATE_NESTING_MAX as u64;
     let mut bytes = Vec::new();
     [1, depth + 6, 1, 0].into_iter().for_each(|n| write_number(&mut bytes, n));
@@ -97,7 +97,7 @@ fn maximum_nesting_depth_uses_at_most_half_the_stack() {
     let all = [ARRAY, MAP, TEXT, XML_ELEMENT, XML_FRAGMENT, XML_HOOK, XML_TEXT];
     let of_one_kind = all.iter().map(std::slice::from_ref);
     for kinds in of_one_kind.chain([&all[..]]) {
-        let update = nested(kinds);
+        let update = nested_types_update(kinds);
         let thread = std::thread::Builder::new().stack_size(STACK_BYTES);
         let done = thread.spawn(move || apply_read_and_drop(DocumentKind::Text, &update));
         done.unwrap().join().unwrap();

@@ -140,8 +140,8 @@ impl Order {
         let new = Span {
             first: CompactId { author: author.unwrap_or(self.authors.len() as u32), clock: entry.id.clock },
             len: entry.len,
-            origin: self.edit(left),
-            right_origin: self.edit(right),
+            origin: self.edit_id_at(left),
+            right_origin: self.edit_id_at(right),
             previous: left_span,
             next: follower,
             label: 0,
@@ -397,7 +397,7 @@ impl Order {
         (edit.clock < self.span(number).end()).then_some(EditLocation { span: number, clock: edit.clock })
     }
 
-    fn edit(&self, at: Option<EditLocation>) -> CompactId {
+    fn edit_id_at(&self, at: Option<EditLocation>) -> CompactId {
         at.map_or(EDGE, |at| CompactId { clock: at.clock, ..self.span(at.span).first })
     }
 

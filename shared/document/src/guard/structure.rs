@@ -198,7 +198,7 @@ impl Structure {
     pub(super) fn remove(&mut self, before: &mut RollbackState) {
         for (client, runs, end) in before.clients.drain(..).rev() {
             let clients = &self.clients;
-            self.order.truncate(client, end, |id| list_of(clients, id).hash);
+            self.order.truncate(client, end, |id| containing_list(clients, id).hash);
             if let Some(edits) = self.clients.get_mut(&client) {
                 edits.runs.truncate(runs);
                 edits.end = end;
@@ -294,7 +294,7 @@ impl Structure {
         if block.end() <= known {
             return Ok(RecordOutcome::Known);
         }
-        let entered = match self.list_of_block(block) {
+        let entered = match self.list_for_block(block) {
             Ok(list) => match self.check_continuation(block, known, list) {
                 Ok(list) => self.insert_in_order(block, known, list, before)?,
                 misplaced => misplaced,
@@ -321,7 +321,7 @@ impl Structure {
     }
 
     /// Returns the list a block belongs to.
-    fn list_of_block(&self, block: &UpdateBlock<'_>) -> Result<List, PlacementError> {
+    fn list_for_block(&self, block: &UpdateBlock<'_>) -> Result<List, PlacementError> {
         let BlockKind::Item { origin, right_origin, parent, key, content } = block.kind else {
             return Ok(NO_LIST);
         };
@@ -374,7 +374,7 @@ impl Structure {
     }
 
     fn list_between(&self, left: Option<Id>, right: Option<Id>) -> Result<List, PlacementError> {
-        let list = |id: Id| self.list_of(id);
+        let list = |id: Id| self.containing_list(id);
         match (left.map(list), right.map(list)) {
             (Some(left), Some(right)) if left.hash != right.hash => {
                 let is_gone = left.hash == NO_LIST.hash || right.hash == NO_LIST.hash;
@@ -406,7 +406,7 @@ impl Structure {
                 in_sheet: *in_sheet,
                 forgotten: false,
             }),
-            None if self.list_of(id).forgotten => Ok(NO_LIST),
+            None if self.containing_list(id).forgotten => Ok(NO_LIST),
             None => Err(PlacementError::Strange),
         }
     }
@@ -422,7 +422,7 @@ impl Structure {
         if block.id.clock == known {
             return Ok(list);
         }
-        let last = self.list_of(Id { client: block.id.client, clock: known - 1 });
+        let last = self.containing_list(Id { client: block.id.client, clock: known - 1 });
         if last.hash == list.hash { Ok(list) } else { Err(PlacementError::Strange) }
     }
 
@@ -471,8 +471,8 @@ impl Structure {
         edits.end = block.end();
     }
 
-    fn list_of(&self, id: Id) -> List {
-        list_of(&self.clients, id)
+    fn containing_list(&self, id: Id) -> List {
+        containing_list(&self.clients, id)
     }
 
     fn hash(&self, value: impl std::hash::Hash) -> u64 {
@@ -481,7 +481,7 @@ impl Structure {
 }
 
 /// Returns the list a known edit belongs to.
-fn list_of(clients: &HashMap<ClientId, ClientEdits>, id: Id) -> List {
+fn containing_list(clients: &HashMap<ClientId, ClientEdits>, id: Id) -> List {
     let Some(edits) = clients.get(&id.client) else { return NO_LIST };
     match edits.runs.last() {
         Some(run) if run.start <= id.clock => run.list,

@@ -40,13 +40,16 @@ impl Authorship {
         for block in update.blocks.iter().filter(|block| block.kind != BlockKind::Skip) {
             // These blocks have no author, because every client creates them on demand.
             let is_nobodys = block.id.client >= FIRST_RESERVED_CLIENT;
-            self.inserted.claim(
+            self.inserted.assign_missing_origin(
                 block.id,
                 block.end(),
                 if is_nobodys { EditOrigin::Earlier } else { inserted },
             );
         }
-        update.deletes.iter().for_each(|delete| self.deleted.claim(delete.id, delete.end(), deleted));
+        update
+            .deletes
+            .iter()
+            .for_each(|delete| self.deleted.assign_missing_origin(delete.id, delete.end(), deleted));
     }
 }
 
@@ -63,7 +66,7 @@ impl Spans {
     }
 
     /// Assigns an origin to each of the given edits that does not already have one.
-    fn claim(&mut self, mut id: Id, end: u32, origin: EditOrigin) {
+    fn assign_missing_origin(&mut self, mut id: Id, end: u32, origin: EditOrigin) {
         while id.clock < end && origin != EditOrigin::Unknown {
             let (known, until) = self.origin_at(id);
             if known == EditOrigin::Unknown {

@@ -51,7 +51,7 @@ fn restore_list<'a>(
     old: &Trace<'_, 'a>,
     list: ListPosition<'a>,
 ) -> Vec<Parent<'a>> {
-    let (pieces, earlier) = (now.pieces(list.parent, list.key), live_pieces(old, list.parent, list.key));
+    let (pieces, earlier) = (now.segments(list.parent, list.key), live_segments(old, list.parent, list.key));
     let places: BTreeMap<_, _> =
         earlier.iter().map(|piece| (piece.id.client, piece.id.clock)).zip(0..).collect();
     let (mut staying, mut left, mut from) = (Vec::new(), None, (0, 0));
@@ -94,9 +94,9 @@ fn copy<'a>(
     pieces: &[TraceSegment],
     place: ListPosition<'a>,
 ) {
-    writer.copy(from, pieces.to_vec(), place, |piece, key| live_pieces(from, Parent::Type(piece.id), key));
+    writer.copy(from, pieces.to_vec(), place, |piece, key| live_segments(from, Parent::Type(piece.id), key));
 }
 
-fn live_pieces<'a>(trace: &Trace<'_, 'a>, parent: Parent<'a>, key: Option<&str>) -> Vec<TraceSegment> {
-    trace.pieces(parent, key).into_iter().filter(|piece| piece.removed.is_none()).collect()
+fn live_segments<'a>(trace: &Trace<'_, 'a>, parent: Parent<'a>, key: Option<&str>) -> Vec<TraceSegment> {
+    trace.segments(parent, key).into_iter().filter(|piece| piece.removed.is_none()).collect()
 }

@@ -40,7 +40,7 @@ impl<'a> Reverter<'_, '_, 'a> {
         // Adjacent deleted runs are restored together, just before their old positions. Text that an offline
         // replica inserted between them then ends up after the restored text instead of splitting it.
         let mut run: Option<(Vec<TraceSegment>, ListPosition<'a>)> = None;
-        for piece in self.trace.pieces(parent, None) {
+        for piece in self.trace.segments(parent, None) {
             let between = (left.replace(piece.last_id()), Some(piece.id));
             match piece.removed {
                 None if self.survives_revert(&piece) => {
@@ -69,10 +69,10 @@ impl<'a> Reverter<'_, '_, 'a> {
         key: &'a str,
         is_theirs: bool,
     ) -> Option<TraceSegment> {
-        let last = self.trace.pieces(parent, Some(key)).pop()?;
+        let last = self.trace.segments(parent, Some(key)).pop()?;
         let place = ListPosition { parent, key: Some(key), between: (Some(last.last_id()), None) };
         let is_live = last.removed.is_none();
-        match self.trace.value_without(parent, key, self.them) {
+        match self.trace.value_without_edits_by(parent, key, self.them) {
             Some(earlier)
                 if !(is_live && (self.survives_revert(&last) || is_theirs && earlier.is_none())) =>
             {
@@ -88,7 +88,7 @@ impl<'a> Reverter<'_, '_, 'a> {
 
     fn copy(&self, writer: &mut UpdateWriter, pieces: Vec<TraceSegment>, place: ListPosition<'a>) {
         writer.copy(self.trace, pieces, place, |of, key| {
-            let mut pieces = self.trace.pieces(Parent::Type(of.id), key);
+            let mut pieces = self.trace.segments(Parent::Type(of.id), key);
             let property = pieces
                 .last()
                 .filter(|last| of.added == self.them && last.is_live_or_deleted_by(self.them))
@@ -103,7 +103,7 @@ impl<'a> Reverter<'_, '_, 'a> {
     fn survives_revert(&self, piece: &TraceSegment) -> bool {
         let holds_others = |parent| {
             let mut keys = self.trace.keys(parent).map(Some).chain([None]);
-            keys.any(|key| self.trace.pieces(parent, key).iter().any(|piece| self.survives_revert(piece)))
+            keys.any(|key| self.trace.segments(parent, key).iter().any(|piece| self.survives_revert(piece)))
         };
         piece.is_live_or_deleted_by(self.them)
             && (piece.added != self.them || piece.as_type().is_some_and(holds_others))

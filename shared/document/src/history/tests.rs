@@ -41,11 +41,12 @@ fn diff_reports_word_level_changes_and_their_authors() {
     past.splice(GUEST, 17, 8, "");
     past.splice(GUEST, 0, 0, "oops ");
     past.splice(EditOrigin::By(0), 0, 5, "🙂 ");
-    let shown = past.with_trace(|trace| word_diff::runs(trace, 9)).into_iter().map(|run| match run.change {
-        DiffKind::Kept => run.text,
-        DiffKind::Added => format!("[+{}:{}]", run.author.unwrap(), run.text),
-        DiffKind::Removed => format!("[-{}:{}]", run.author.unwrap(), run.text),
-    });
+    let shown =
+        past.with_trace(|trace| word_diff::diff_runs(trace, 9)).into_iter().map(|run| match run.change {
+            DiffKind::Kept => run.text,
+            DiffKind::Added => format!("[+{}:{}]", run.author.unwrap(), run.text),
+            DiffKind::Removed => format!("[-{}:{}]", run.author.unwrap(), run.text),
+        });
     assert_eq!(shown.collect::<String>(), "[+0:🙂 ]We meet on [-0:Monday][+0:Friday][-1: at nine].");
 }
 

@@ -62,12 +62,12 @@ impl<'a> Trace<'_, 'a> {
 
     /// Returns the shared type stored under a key.
     pub fn child(&self, parent: Parent<'a>, key: &str) -> Option<Parent<'a>> {
-        self.pieces(parent, Some(key)).pop().filter(|piece| piece.removed.is_none())?.as_type()
+        self.segments(parent, Some(key)).pop().filter(|piece| piece.removed.is_none())?.as_type()
     }
 
     /// Returns the children of a shared type, or all values of one of its keys. The result is in list order
     /// and includes deleted items.
-    pub fn pieces(&self, parent: Parent<'a>, key: Option<&str>) -> Vec<TraceSegment> {
+    pub fn segments(&self, parent: Parent<'a>, key: Option<&str>) -> Vec<TraceSegment> {
         let mut pieces = Vec::new();
         let len_max = if key.is_some() { 1 } else { u32::MAX };
         self.items
@@ -84,13 +84,13 @@ impl<'a> Trace<'_, 'a> {
     /// Returns the value that a key would have without the edits by `them`, or `Some(None)` if it would have
     /// no value. Returns `None` if that author never changed the key, or if another user has changed it
     /// since.
-    pub fn value_without(
+    pub fn value_without_edits_by(
         &self,
         parent: Parent<'a>,
         key: &str,
         them: EditOrigin,
     ) -> Option<Option<TraceSegment>> {
-        let pieces = self.pieces(parent, Some(key));
+        let pieces = self.segments(parent, Some(key));
         let last = pieces.last().filter(|last| last.removed.unwrap_or(last.added) == them)?;
         let earlier = pieces
             .iter()
@@ -134,7 +134,7 @@ fn take(kind: u8, rest: &mut Lib0Reader<'_>, wanted: u32) -> Option<(u32, Vec<u8
     while len < wanted {
         len += 1;
         match kind {
-            content::VALUES => content::value(&mut ahead).map(drop).ok()?,
+            content::VALUES => content::read_value(&mut ahead).map(drop).ok()?,
             content::JSON => ahead.text().map(drop).ok()?,
             _ => {
                 let more = ahead.byte().ok()?.leading_ones().saturating_sub(1);

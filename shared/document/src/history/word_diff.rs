@@ -8,7 +8,7 @@ use crate::update::parser::Parent;
 const WORD_BYTES_MAX: usize = 64;
 
 /// Returns the text with all additions and removals. `unknown` is the index used for an unknown author.
-pub fn runs(trace: &Trace<'_, '_>, unknown: usize) -> Vec<DiffRun> {
+pub fn diff_runs(trace: &Trace<'_, '_>, unknown: usize) -> Vec<DiffRun> {
     let mut letters = Vec::new();
     for name in trace.roots() {
         collect(trace, Parent::Root(name), unknown, &mut letters);
@@ -33,7 +33,7 @@ pub fn runs(trace: &Trace<'_, '_>, unknown: usize) -> Vec<DiffRun> {
 /// recursion depth.
 fn collect<'a>(trace: &Trace<'_, 'a>, parent: Parent<'a>, unknown: usize, runs: &mut Vec<DiffRun>) -> bool {
     let mut has_letters = false;
-    for piece in trace.pieces(parent, None) {
+    for piece in trace.segments(parent, None) {
         let (change, origin) = match (piece.added, piece.removed) {
             (EditOrigin::Earlier, None) => (DiffKind::Kept, None),
             (added, None) => (DiffKind::Added, Some(added)),

@@ -8,7 +8,7 @@ use crate::update::parser::Id;
 
 /// Converts validated blocks to containers with fresh ids. `first` is the id of the first edit in the update
 /// that will insert them.
-pub(super) fn containers(blocks: &[RichTextNode], first: Id) -> Vec<RichTextNode> {
+pub(super) fn to_containers(blocks: &[RichTextNode], first: Id) -> Vec<RichTextNode> {
     let mut containers = wrap_blocks(blocks);
     // No two updates start with the same edit, so these ids are unique without randomness.
     let mut ahead: Vec<&mut RichTextNode> = containers.iter_mut().collect();

@@ -27,7 +27,12 @@ struct Encoder {
 
 /// Returns the update that appends `children` to `parent`, whose last child is `last`. The first new edit
 /// has the id `first`.
-pub(super) fn update(first: Id, parent: Parent<'_>, last: Option<Id>, children: &[NewChild]) -> Vec<u8> {
+pub(super) fn encode_append(
+    first: Id,
+    parent: Parent<'_>,
+    last: Option<Id>,
+    children: &[NewChild],
+) -> Vec<u8> {
     let mut encoder = Encoder { bytes: Vec::new(), items: 0, next: first };
     encoder.write_children(parent, last, children);
     let mut update = Vec::new();

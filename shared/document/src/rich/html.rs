@@ -69,7 +69,7 @@ fn write_runs(runs: &[InlineRun<'_>], out: &mut String) {
     for run in runs {
         let kept = outline::continued_style_count(&open, &run.styles);
         close(&open[kept..], out);
-        for style in outline::reopen(&mut open, kept, &run.styles) {
+        for style in outline::update_open_styles(&mut open, kept, &run.styles) {
             let _ = match style {
                 InlineStyle::Link(href) => write!(out, "<a href=\"{}\">", escape(href)),
                 _ => write!(out, "<{}>", tag(*style)),

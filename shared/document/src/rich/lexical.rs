@@ -86,7 +86,7 @@ fn convert_block(kind: &str, properties: Map<String, Value>, content: Vec<RichTe
                 properties["__tag"].as_str().and_then(|tag| tag.strip_prefix('h')?.parse::<u8>().ok());
             RichTextNode::new(kind, content).with_attr("level", level).with_attr("textAlign", alignment)
         }
-        "quote" => RichTextNode::new("blockquote", as_blocks(content)),
+        "quote" => RichTextNode::new("blockquote", wrap_in_paragraphs(content)),
         "code" => {
             let code = RichTextNode::new(kind, content).text_content();
             let content =
@@ -100,13 +100,13 @@ fn convert_block(kind: &str, properties: Map<String, Value>, content: Vec<RichTe
             Some("check") => RichTextNode::new("taskList", items(content, true)),
             _ => RichTextNode::new("bulletList", items(content, false)),
         },
-        "listitem" => RichTextNode::new("listItem", as_blocks(content))
+        "listitem" => RichTextNode::new("listItem", wrap_in_paragraphs(content))
             .with_attr("checked", properties["__checked"].as_bool()),
         "table" => RichTextNode::new(kind, content),
         "tablerow" => RichTextNode::new("tableRow", content),
         "tablecell" => {
             let kind = if number("__headerState").unwrap_or(0) == 0 { "tableCell" } else { "tableHeader" };
-            let cell = RichTextNode::new(kind, as_blocks(content));
+            let cell = RichTextNode::new(kind, wrap_in_paragraphs(content));
             cell.with_attr("colspan", number("__colSpan")).with_attr("rowspan", number("__rowSpan"))
         }
         "horizontalrule" => RichTextNode::new("horizontalRule", content),
@@ -125,7 +125,7 @@ fn convert_block(kind: &str, properties: Map<String, Value>, content: Vec<RichTe
 }
 
 /// Wraps bare text in paragraphs. Lexical stores text directly inside quotes and list items.
-fn as_blocks(content: Vec<RichTextNode>) -> Vec<RichTextNode> {
+fn wrap_in_paragraphs(content: Vec<RichTextNode>) -> Vec<RichTextNode> {
     let (mut blocks, mut line) = (Vec::new(), Vec::new());
     for node in content {
         let is_block = is_list(&node)
@@ -149,8 +149,11 @@ fn items(content: Vec<RichTextNode>, are_tasks: bool) -> Vec<RichTextNode> {
     let mut items: Vec<RichTextNode> = Vec::new();
     for item in content {
         let checked = are_tasks.then(|| *item.attr("checked") == true);
-        let mut blocks =
-            if item.kind == "listItem" { item.content.unwrap_or_default() } else { as_blocks(vec![item]) };
+        let mut blocks = if item.kind == "listItem" {
+            item.content.unwrap_or_default()
+        } else {
+            wrap_in_paragraphs(vec![item])
+        };
         if blocks.first().is_some_and(is_list) {
             if let Some(parent) = items.last_mut() {
                 parent.content.get_or_insert_default().append(&mut blocks);
@@ -184,7 +187,7 @@ fn write_block(node: &RichTextNode) -> NewChild {
             let properties = json!({ "__tag": format!("h{}", number("level")), "__format": format });
             element("heading", properties, inline(children))
         }
-        "blockquote" => element("quote", json!({}), lines(children)),
+        "blockquote" => element("quote", json!({}), paragraphs_to_lines(children)),
         "codeBlock" => element("code", json!({ "__language": node.attr("language") }), inline(children)),
         "bulletList" => list(children, "ul", "bullet", 1),
         "orderedList" => list(children, "ol", "number", number("start")),
@@ -217,7 +220,7 @@ fn list(items: &[RichTextNode], tag: &str, kind: &str, start: u64) -> NewChild {
             if kind == "check" {
                 properties["__checked"] = (*item.attr("checked") == true).into();
             }
-            children.push(element("listitem", properties, lines(blocks)));
+            children.push(element("listitem", properties, paragraphs_to_lines(blocks)));
             value += 1;
         }
     }
@@ -225,7 +228,7 @@ fn list(items: &[RichTextNode], tag: &str, kind: &str, start: u64) -> NewChild {
 }
 
 /// Converts paragraphs to the lines of one element.
-fn lines(paragraphs: &[RichTextNode]) -> Vec<NewChild> {
+fn paragraphs_to_lines(paragraphs: &[RichTextNode]) -> Vec<NewChild> {
     let lines =
         paragraphs.iter().map(|paragraph| std::iter::once(line_break()).chain(inline(paragraph.children())));
     lines.flatten().skip(1).collect()

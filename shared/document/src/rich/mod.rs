@@ -93,7 +93,9 @@ struct Root<'a> {
 ///
 /// [`EnginePanic`] if the document is broken, or its encoded state cannot be read back.
 pub fn read(document: &Document) -> Result<Option<RichTextNode>, EnginePanic> {
-    if document.kind() != DocumentKind::Text || (document.non_text_blocks() == 0 && !document.is_broken()) {
+    if document.kind() != DocumentKind::Text
+        || (document.non_text_block_count() == 0 && !document.is_broken())
+    {
         return Ok(None);
     }
     let bytes = document.encode_since(&StateVector::new())?;
@@ -122,12 +124,12 @@ pub(crate) fn append_update(
         Dialect::Tiptap => (None, prosemirror::write(blocks)),
         Dialect::BlockNote => {
             let group = root.shared.child_types().last().and_then(|group| group.id);
-            (group, prosemirror::write(&blocknote::containers(blocks, first)))
+            (group, prosemirror::write(&blocknote::to_containers(blocks, first)))
         }
         Dialect::Lexical => (None, lexical::write(blocks)),
     };
     let parent = group.map_or(Parent::Root(root.name), Parent::Type);
-    Ok(Some(encode::update(first, parent, tree.items.last(parent), &types)))
+    Ok(Some(encode::encode_append(first, parent, tree.items.last(parent), &types)))
 }
 
 impl<'a> Root<'a> {

@@ -86,7 +86,7 @@ pub(super) fn from_node(node: &RichTextNode) -> Vec<OutlineBlock<'_>> {
 
 fn blocks(nodes: &[RichTextNode], depth: usize) -> Vec<OutlineBlock<'_>> {
     if depth > DEPTH_MAX || nodes.iter().any(|node| node.text.is_some() || is_break(node)) {
-        return vec![OutlineBlock::Paragraph(runs(nodes))];
+        return vec![OutlineBlock::Paragraph(flatten_to_runs(nodes))];
     }
     let mut out = Vec::new();
     for node in nodes {
@@ -109,10 +109,10 @@ fn push<'a>(
     let number = |key: &str| node.attr(key).as_u64();
     let start = number("start").or(number("order")).unwrap_or(1).min(START_MAX);
     match node.kind.as_str() {
-        "paragraph" | "tableParagraph" => out.push(OutlineBlock::Paragraph(runs(children))),
+        "paragraph" | "tableParagraph" => out.push(OutlineBlock::Paragraph(flatten_to_runs(children))),
         "heading" => {
             let level = number("level").unwrap_or(1).clamp(1, 6) as usize;
-            out.push(OutlineBlock::Heading { level, runs: runs(children) });
+            out.push(OutlineBlock::Heading { level, runs: flatten_to_runs(children) });
         }
         "codeBlock" | "code_block" => {
             out.push(OutlineBlock::Code { language: language(node), code: node.text_content() })
@@ -122,7 +122,7 @@ fn push<'a>(
         "bulletList" | "bullet_list" | "taskList" => out.push(list(None, children, depth)),
         "orderedList" | "ordered_list" => out.push(list(Some(start), children, depth)),
         "bulletListItem" | "numberedListItem" | "checkListItem" | "toggleListItem" => {
-            let mut content = vec![OutlineBlock::Paragraph(runs(children))];
+            let mut content = vec![OutlineBlock::Paragraph(flatten_to_runs(children))];
             content.append(&mut blocks(under, depth));
             let item = ListItem { checked: checked(node), blocks: content };
             return push_item((node.kind == "numberedListItem").then_some(start), item, out);
@@ -133,7 +133,7 @@ fn push<'a>(
             out.push(OutlineBlock::Table(children.iter().map(cells).collect()));
         }
         "image" | "video" | "audio" | "file" => {
-            out.push(OutlineBlock::Paragraph(runs(std::slice::from_ref(node))));
+            out.push(OutlineBlock::Paragraph(flatten_to_runs(std::slice::from_ref(node))));
             let mut caption = Vec::new();
             push_text(node.attr("caption").as_str().unwrap_or_default(), &[], &mut caption);
             out.extend((!caption.is_empty()).then_some(OutlineBlock::Paragraph(caption)));
@@ -181,7 +181,7 @@ fn language(node: &RichTextNode) -> Option<&str> {
 }
 
 /// Flattens all text in these nodes into one paragraph.
-fn runs(nodes: &[RichTextNode]) -> Vec<InlineRun<'_>> {
+fn flatten_to_runs(nodes: &[RichTextNode]) -> Vec<InlineRun<'_>> {
     let mut out = Vec::new();
     let plain = |content| InlineRun { content, styles: Vec::new() };
     for node in nodes.iter().flat_map(RichTextNode::descendants) {
@@ -262,24 +262,24 @@ fn is_safe_url(address: &str) -> bool {
 /// Returns the number of `open` styles, counting from the outermost, that can stay open for a run that has
 /// the `wanted` styles.
 pub(super) fn continued_style_count(open: &[InlineStyle<'_>], wanted: &[InlineStyle<'_>]) -> usize {
-    open.iter().take_while(|style| wanted.iter().any(|other| is_same(style, other))).count()
+    open.iter().take_while(|style| wanted.iter().any(|other| is_same_style(style, other))).count()
 }
 
 /// Compares two styles. Lines from the same text node share a single URL string, so it does not need to be
 /// compared again for each line.
-fn is_same(a: &InlineStyle<'_>, b: &InlineStyle<'_>) -> bool {
+fn is_same_style(a: &InlineStyle<'_>, b: &InlineStyle<'_>) -> bool {
     matches!((a, b), (InlineStyle::Link(a), InlineStyle::Link(b)) if std::ptr::eq(*a, *b)) || a == b
 }
 
 /// Keeps the first `kept` styles open and opens any other requested styles. Returns the newly opened styles.
-pub(super) fn reopen<'s, 'a>(
+pub(super) fn update_open_styles<'s, 'a>(
     open: &'s mut Vec<InlineStyle<'a>>,
     kept: usize,
     wanted: &[InlineStyle<'a>],
 ) -> &'s [InlineStyle<'a>] {
     open.truncate(kept);
     for style in wanted {
-        match open.iter_mut().find(|other| is_same(style, other)) {
+        match open.iter_mut().find(|other| is_same_style(style, other)) {
             Some(same) => *same = *style,
             None => open.push(*style),
         }

@@ -37,7 +37,7 @@ pub(super) fn read(parent: &tree::TypeNode<'_>, budget: &ByteBudget) -> Vec<Rich
 pub(super) fn attributes(node: &tree::TypeNode<'_>, budget: &ByteBudget) -> Map<String, Value> {
     let is_undefined = |value: &TreeItem<'_>| matches!(value, TreeItem::Value(bytes) if *bytes == UNDEFINED);
     let defined = node.attributes.iter().filter(|(_, value)| !is_undefined(value));
-    defined.map(|(key, value)| ((*key).to_owned(), json::item(value, budget))).collect()
+    defined.map(|(key, value)| ((*key).to_owned(), json::item_to_json(value, budget))).collect()
 }
 
 fn read_text(text: &tree::TypeNode<'_>, budget: &ByteBudget, nodes: &mut Vec<RichTextNode>) {
@@ -89,14 +89,14 @@ pub(super) fn write(nodes: &[RichTextNode]) -> Vec<NewChild> {
             kind: XML_TEXT,
             name: String::new(),
             attributes: Vec::new(),
-            children: runs(nodes),
+            children: to_text_runs(nodes),
         },
     });
     shared.collect()
 }
 
 /// Converts text nodes to runs of text, with a formatting attribute at every mark boundary.
-fn runs(texts: &[RichTextNode]) -> Vec<NewChild> {
+fn to_text_runs(texts: &[RichTextNode]) -> Vec<NewChild> {
     let end = |mark: &RichTextMark| NewChild::Format(mark.kind.clone(), Value::Null);
     let begin = |mark: &RichTextMark| {
         NewChild::Format(mark.kind.clone(), mark.attrs.clone().unwrap_or_else(|| json!({})))

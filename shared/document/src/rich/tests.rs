@@ -60,7 +60,7 @@ fn append(name: &str, text: &mut TextDocument, content: &RichTextNode) -> RichTe
     let mut peer = Document::load(DocumentKind::Text, 8, &before).unwrap();
     assert_eq!(peer.accept(&update), Ok(ApplyOutcome::New));
     assert_eq!(read(&peer).unwrap(), Some(doc(text)));
-    assert!(!text.document().is_impersonated());
+    assert!(!text.document().has_client_id_conflict());
     save_output(&format!("{name}.before"), before);
     save_output(&format!("{name}.update"), update);
     save_output(&format!("{name}.json"), serde_json::to_vec(&doc(text)).unwrap());
@@ -69,7 +69,7 @@ fn append(name: &str, text: &mut TextDocument, content: &RichTextNode) -> RichTe
 
 /// Returns a document whose root contains the given shared types.
 fn document_with(root: &str, children: &[NewChild]) -> TextDocument {
-    let update = encode::update(Id { client: 1, clock: 0 }, Parent::Root(root), None, children);
+    let update = encode::encode_append(Id { client: 1, clock: 0 }, Parent::Root(root), None, children);
     TextDocument::load(7, &update).unwrap()
 }
 

@@ -19,7 +19,7 @@ impl TextDocument {
 
     /// Given the character at `at`, returns the position of the next character inserted by the same client,
     /// or `None` if that character has been deleted.
-    pub fn inserted_next(&self, at: usize) -> Option<usize> {
+    pub fn next_insert_by_same_client(&self, at: usize) -> Option<usize> {
         let next = self.id_at(at).map(|id| Id { clock: id.clock + 1, ..id })?;
         self.position(&Anchor::attached_to(next, AnchorSide::After))
             .filter(|at| self.id_at(*at) == Some(next))
@@ -27,11 +27,11 @@ impl TextDocument {
 
     /// Checks whether the characters on both sides of `at` were inserted concurrently, so that neither author
     /// had seen the other's. If so, returns the intended position of the right-hand character.
-    pub fn collision(&self, at: usize) -> Option<usize> {
+    pub fn concurrent_insert_at(&self, at: usize) -> Option<usize> {
         let left = self.id_at(at.checked_sub(1)?)?;
         let right = self.id_at(at).filter(|right| right.client != left.client)?;
-        let start = self.neighbor(right, AnchorSide::Before, at).filter(|start| *start < at)?;
-        (at < self.neighbor(left, AnchorSide::After, at)?).then_some(start)
+        let start = self.original_neighbor(right, AnchorSide::Before, at).filter(|start| *start < at)?;
+        (at < self.original_neighbor(left, AnchorSide::After, at)?).then_some(start)
     }
 
     /// Returns true if the character at `at` was inserted after a character that is now deleted.
@@ -43,7 +43,7 @@ impl TextDocument {
 
     /// For a character adjacent to `at`, returns the position of its original neighbor on the given side at
     /// the time of insertion. Skips text that the same author inserted there and later deleted.
-    fn neighbor(&self, mut id: Id, side: AnchorSide, at: usize) -> Option<usize> {
+    fn original_neighbor(&self, mut id: Id, side: AnchorSide, at: usize) -> Option<usize> {
         for _ in 0..DELETED_MAX {
             let Some(origin) = self.origins(id)?[usize::from(side == AnchorSide::After)] else {
                 return Some(if side == AnchorSide::Before { 0 } else { usize::MAX });

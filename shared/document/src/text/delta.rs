@@ -16,7 +16,7 @@ pub enum Delta {
 }
 
 /// Returns the operations that turn one text into another. Only the common prefix and suffix are retained.
-pub fn between(old: &VisibleText, new: &str) -> Vec<Delta> {
+pub fn diff(old: &VisibleText, new: &str) -> Vec<Delta> {
     let old = old.to_string();
     let head: usize =
         old.chars().zip(new.chars()).take_while(|(a, b)| a == b).map(|(a, _)| a.len_utf8()).sum();

@@ -96,7 +96,7 @@ impl TextDocument {
     ///
     /// [`EnginePanic`] if the document is broken, or its encoded state cannot be read back.
     pub fn text_outside_content(&self) -> Result<Option<String>, EnginePanic> {
-        if self.document.non_text_blocks() == 0 {
+        if self.document.non_text_block_count() == 0 {
             return Ok(None);
         }
         let contents = Contents::read(&self.document)?;
@@ -138,7 +138,7 @@ impl TextDocument {
             self.end_undo_step();
         }
         let (content, visible) = (&self.content, &self.visible);
-        let outcome = self.document.edit_as(if amends { AMENDMENT } else { "repair" }, |txn| {
+        let outcome = self.document.edit_with_origin(if amends { AMENDMENT } else { "repair" }, |txn| {
             for (range, text) in splices.iter().rev() {
                 let [start, end] = [range.start, range.end].map(|at| visible.scalar_to_utf16(at) as u32);
                 content.remove_range(txn, start, end - start);
@@ -189,7 +189,7 @@ impl TextDocument {
         let Some(update) = rich::append_update(&self.document, content)? else { return Ok(None) };
         let accepted = self.document.accept_local(&update);
         if self.document.is_broken() {
-            self.undo.abandon();
+            self.undo.leak();
             return Err(EnginePanic.into());
         }
         accepted.map_err(RichTextError::Refused)?;
@@ -221,7 +221,7 @@ impl TextDocument {
     ) -> (Vec<Delta>, Vec<Result<ApplyOutcome, UpdateValidationError>>) {
         let results = self.document.apply_all(updates);
         if self.document.is_broken() {
-            self.undo.abandon();
+            self.undo.leak();
             return (Vec::new(), results);
         }
         (self.take_observed().unwrap_or_default(), results)
@@ -312,11 +312,11 @@ impl TextDocument {
         let (content, document, visible) = (&self.content, &self.document, &mut self.visible);
         document.read(|txn| {
             let len = content.len(txn) as usize;
-            observer::take(visible, changes, len, || observer::visible_text(content, txn))
+            observer::apply_observed(visible, changes, len, || observer::visible_text(content, txn))
         })
     }
 
     fn check_outcome<T>(&mut self, outcome: Result<T, EnginePanic>) -> Result<T, EnginePanic> {
-        outcome.inspect_err(|_| self.undo.abandon())
+        outcome.inspect_err(|_| self.undo.leak())
     }
 }

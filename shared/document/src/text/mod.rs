@@ -66,7 +66,7 @@ pub fn content_text(document: &Document) -> Result<String, EnginePanic> {
 ///
 /// [`EnginePanic`] if the document is broken, or its encoded state cannot be read back.
 pub fn contents(document: &Document) -> Result<Option<Contents>, EnginePanic> {
-    if document.non_text_blocks() == 0 { Ok(None) } else { Contents::read(document).map(Some) }
+    if document.non_text_block_count() == 0 { Ok(None) } else { Contents::read(document).map(Some) }
 }
 
 /// Normalizes line endings to LF.

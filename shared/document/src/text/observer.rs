@@ -49,7 +49,7 @@ pub(super) fn visible_text<T: yrs::ReadTxn>(content: &TextRef, txn: &T) -> Strin
 /// If half of a surrogate pair is deleted, or something is inserted between the halves, Yjs shows U+FFFD for
 /// each half without reporting it. In that case, or if the lengths differ afterward, the whole text is
 /// diffed.
-pub(super) fn take(
+pub(super) fn apply_observed(
     visible: &mut VisibleText,
     changes: Vec<Vec<Utf16Delta>>,
     len_utf16: usize,
@@ -65,7 +65,7 @@ pub(super) fn take(
     }
     if splits || visible.len_utf16() != len_utf16 || all.len() > 1 {
         let letters = letters();
-        let steps = delta::between(&before, &letters);
+        let steps = delta::diff(&before, &letters);
         *visible = before;
         visible.apply(&steps);
         return steps;

@@ -141,7 +141,7 @@ mod tests {
         #[test]
         fn applying_diff_yields_target_text(old in "[ab😀]{0,12}", new in "[ab😀]{0,12}") {
             let mut visible = VisibleText::new(&old);
-            let steps = super::super::delta::between(&visible, &new);
+            let steps = super::super::delta::diff(&visible, &new);
             visible.apply(&steps);
             prop_assert_eq!(visible.to_string(), new);
         }

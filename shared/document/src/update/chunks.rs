@@ -319,7 +319,7 @@ impl Block {
             BlockKind::Item { right_origin, content, .. } => (right_origin, content == ItemContent::Text),
             BlockKind::Gc | BlockKind::Skip => (None, false),
         };
-        Block { id: block.id, bytes: block.bytes(), right_origin, is_text }
+        Block { id: block.id, bytes: block.byte_range(), right_origin, is_text }
     }
 }
 

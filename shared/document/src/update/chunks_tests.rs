@@ -18,7 +18,7 @@ fn doc(client: u64) -> Doc {
     })
 }
 
-fn pieces(update: &[u8], bytes_max: usize) -> Vec<Bytes> {
+fn split_into_chunks(update: &[u8], bytes_max: usize) -> Vec<Bytes> {
     UpdateChunks::new(Bytes::copy_from_slice(update), UpdateLimits::LONG_MESSAGE, bytes_max)
         .unwrap()
         .collect()
@@ -38,8 +38,8 @@ fn merge(from: &Doc, to: &Doc) {
 fn small_update_yields_one_chunk() {
     let ana = doc(1);
     ana.get_or_insert_text("content").push(&mut ana.transact_mut(), "short");
-    assert_eq!(pieces(&state(&ana), PIECE), [state(&ana)]);
-    assert_eq!(pieces(&[0, 0], PIECE), [&[0, 0][..]]);
+    assert_eq!(split_into_chunks(&state(&ana), PIECE), [state(&ana)]);
+    assert_eq!(split_into_chunks(&[0, 0], PIECE), [&[0, 0][..]]);
 }
 
 #[test]
@@ -56,7 +56,7 @@ fn large_paste_is_split_at_char_boundaries() {
     };
     let mut document = Document::new(DocumentKind::Text, 9);
     document.apply(&before).unwrap();
-    let pieces = pieces(&update, PIECE);
+    let pieces = split_into_chunks(&update, PIECE);
     assert!(pieces.len() > paste.len() / PIECE);
     for piece in pieces {
         assert!(piece.len() <= PIECE, "{}", piece.len());
@@ -110,7 +110,7 @@ proptest! {
         let whole = state(&people[0]);
         let expected = people[0].get_or_insert_text("content").get_string(&people[0].transact());
         let (reader, mut document) = (doc(44), Document::new(DocumentKind::Text, 9));
-        for piece in pieces(&whole, bytes_max) {
+        for piece in split_into_chunks(&whole, bytes_max) {
             // A single map value can exceed the limit.
             prop_assert!(piece.len() <= bytes_max.max(500), "{} {bytes_max}", piece.len());
             let applied = document.apply(&piece);

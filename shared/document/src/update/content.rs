@@ -112,21 +112,21 @@ impl ItemContent {
             FORMAT => {
                 reader.text()?;
                 let value = reader.text()?;
-                let is_exact = is_simple(value);
+                let is_exact = has_portable_encoding(value);
                 if !is_exact {
                     check_json(value)?;
                 }
                 one(ItemContent::Format, is_exact)
             }
             TYPE => {
-                let (kind, is_exact) = shared_type(reader)?;
+                let (kind, is_exact) = read_shared_type(reader)?;
                 one(ItemContent::Type(kind), is_exact)
             }
             VALUES => {
                 let len = reader.count(1)?;
                 let (mut values, mut is_exact) = (0, true);
                 for _ in 0..len {
-                    let value = value(reader)?;
+                    let value = read_value(reader)?;
                     values += value.values;
                     is_exact &= value.is_exact;
                 }
@@ -134,7 +134,7 @@ impl ItemContent {
             }
             SUBDOCUMENT => {
                 reader.text()?;
-                let ValueInfo { values, .. } = value(reader)?;
+                let ValueInfo { values, .. } = read_value(reader)?;
                 Ok(ContentInfo { content: ItemContent::Subdocument, len: 1, values, is_exact: false })
             }
             kind => Err(UpdateValidationError::Kind(kind)),
@@ -158,7 +158,7 @@ fn utf16_len(text: &str) -> Result<u32, UpdateValidationError> {
 }
 
 /// Reads a shared type's tag. Also returns whether the merge engine decodes this type correctly.
-fn shared_type(reader: &mut Lib0Reader<'_>) -> Result<(u8, bool), UpdateValidationError> {
+fn read_shared_type(reader: &mut Lib0Reader<'_>) -> Result<(u8, bool), UpdateValidationError> {
     match reader.byte()? {
         kind @ (ARRAY | MAP | TEXT | XML_FRAGMENT | XML_TEXT) => Ok((kind, true)),
         XML_ELEMENT => Ok((XML_ELEMENT, !reader.text()?.starts_with(super::wrap::NAME_MARK))),
@@ -169,7 +169,7 @@ fn shared_type(reader: &mut Lib0Reader<'_>) -> Result<(u8, bool), UpdateValidati
 }
 
 /// Returns true if every implementation serializes this value identically.
-fn is_simple(json: &str) -> bool {
+fn has_portable_encoding(json: &str) -> bool {
     let is_plain = |letters: &str| !letters.bytes().any(|byte| matches!(byte, b'"' | b'\\' | 0..0x20));
     matches!(json, "null" | "true" | "false")
         || json.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).is_some_and(is_plain)
@@ -206,7 +206,7 @@ pub(crate) struct ValueInfo {
 }
 
 /// Reads one value in lib0's `any` encoding.
-pub(crate) fn value(reader: &mut Lib0Reader<'_>) -> Result<ValueInfo, UpdateValidationError> {
+pub(crate) fn read_value(reader: &mut Lib0Reader<'_>) -> Result<ValueInfo, UpdateValidationError> {
     let (mut values, mut is_exact) = (0, true);
     // Stack of open arrays and objects: the remaining member count, and whether members have keys.
     let mut open: Vec<(usize, bool)> = Vec::new();
@@ -215,7 +215,7 @@ pub(crate) fn value(reader: &mut Lib0Reader<'_>) -> Result<ValueInfo, UpdateVali
         let members = match reader.byte()? {
             127 | 126 | 121 | 120 => None,
             125 => {
-                is_exact &= !integer(reader)?;
+                is_exact &= !read_integer(reader)?;
                 None
             }
             124 => reader.take(4).map(|_| None)?,
@@ -254,7 +254,7 @@ pub(crate) fn value(reader: &mut Lib0Reader<'_>) -> Result<ValueInfo, UpdateVali
 
 /// Reads a variable-length signed integer of up to 53 bits (6 bits in the first byte and 7 in each subsequent
 /// byte). Returns true if the value is −0.
-fn integer(reader: &mut Lib0Reader<'_>) -> Result<bool, Lib0Error> {
+fn read_integer(reader: &mut Lib0Reader<'_>) -> Result<bool, Lib0Error> {
     let first = reader.byte()?;
     if first < 0x80 {
         return Ok(first == 0x40);
@@ -304,7 +304,7 @@ mod tests {
             let len = bytes.len();
             bytes.write_u8(tail);
             let mut reader = Lib0Reader::new(&bytes);
-            prop_assert!(value(&mut reader).is_ok());
+            prop_assert!(read_value(&mut reader).is_ok());
             prop_assert_eq!(reader.position(), len);
         }
 
@@ -319,10 +319,10 @@ mod tests {
         // Arrays nested a million levels deep.
         let mut bytes = [117, 1].repeat(1_000_000);
         bytes.push(126);
-        assert_eq!(value(&mut Lib0Reader::new(&bytes)), Err(UpdateValidationError::Nesting));
+        assert_eq!(read_value(&mut Lib0Reader::new(&bytes)), Err(UpdateValidationError::Nesting));
         let mut most = [117, 1].repeat(UPDATE_NESTING_MAX);
         most.push(126);
-        let read = value(&mut Lib0Reader::new(&most)).map(|value| value.values);
+        let read = read_value(&mut Lib0Reader::new(&most)).map(|value| value.values);
         assert_eq!(read, Ok(UPDATE_NESTING_MAX + 1));
     }
 }

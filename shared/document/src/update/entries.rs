@@ -192,7 +192,7 @@ impl Sections {
 impl Section {
     fn push(&mut self, block: &UpdateBlock<'_>, update: &[u8]) {
         self.write_dropped();
-        self.bytes.extend_from_slice(&update[block.bytes()]);
+        self.bytes.extend_from_slice(&update[block.byte_range()]);
         (self.count, self.end) = (self.count + 1, block.end());
     }
 

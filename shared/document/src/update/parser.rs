@@ -80,7 +80,7 @@ impl UpdateBlock<'_> {
     }
 
     /// Returns the block's byte range in the update.
-    pub(crate) fn bytes(&self) -> Range<usize> {
+    pub(crate) fn byte_range(&self) -> Range<usize> {
         self.bytes.clone()
     }
 }
@@ -160,13 +160,13 @@ impl<'a> Update<'a> {
     }
 
     /// Returns true if the whole update round-trips through the merge engine unchanged.
-    pub(crate) fn is_exact(&self) -> bool {
+    pub(crate) fn round_trips_exactly(&self) -> bool {
         self.blocks.iter().all(|block| block.is_exact)
     }
 
     /// Re-encodes the update with the given blocks marked as deleted and their content removed. Blocks are
     /// identified by the id of their first edit. `bytes` is the parsed buffer.
-    pub(crate) fn without(&self, bytes: &[u8], forgotten: &HashSet<Id>) -> Vec<u8> {
+    pub(crate) fn without_blocks(&self, bytes: &[u8], forgotten: &HashSet<Id>) -> Vec<u8> {
         self.rewrite(bytes, |block, out| {
             if forgotten.contains(&block.id) {
                 out.push(content::GC);

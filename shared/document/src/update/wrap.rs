@@ -41,7 +41,7 @@ pub struct WrapExceptions {
 /// Wraps an update for the merge engine. Returns `None` if nothing needs wrapping. `bytes` is the parsed
 /// buffer.
 pub fn wrap(update: &Update<'_>, bytes: &[u8], exceptions: &WrapExceptions) -> Option<Vec<u8>> {
-    if exceptions.in_text.is_empty() && update.is_exact() {
+    if exceptions.in_text.is_empty() && update.round_trips_exactly() {
         return None;
     }
     let mut wraps = false;
@@ -65,7 +65,7 @@ pub fn wrap(update: &Update<'_>, bytes: &[u8], exceptions: &WrapExceptions) -> O
 /// Converts an update from the merge engine to the form other clients expect.
 pub(crate) fn unwrap(bytes: Vec<u8>) -> Result<Vec<u8>, UpdateValidationError> {
     let update = Update::parse(&bytes, UpdateLimits::DOCUMENT)?;
-    if update.is_exact() {
+    if update.round_trips_exactly() {
         return Ok(bytes);
     }
     let mut failed = None;
@@ -86,7 +86,7 @@ fn wrap_block(
     in_text: bool,
     out: &mut Vec<u8>,
 ) -> Result<u64, UpdateValidationError> {
-    let (info, place, mut reader) = parts(block, bytes);
+    let (info, place, mut reader) = split_block(block, bytes);
     let kind = info & content::KIND;
     match kind {
         content::FORMAT => {
@@ -112,7 +112,7 @@ fn wrap_block(
     for clock in 0..block.len {
         let start = reader.position();
         match kind {
-            content::VALUES => drop(content::value(&mut reader)?),
+            content::VALUES => drop(content::read_value(&mut reader)?),
             content::JSON => drop(reader.byte_string()?),
             _ => drop(ItemContent::read(&mut reader, info)?),
         }
@@ -150,7 +150,7 @@ fn unwrap_block(
     bytes: &[u8],
     out: &mut Vec<u8>,
 ) -> Result<(), UpdateValidationError> {
-    let (info, place, mut reader) = parts(block, bytes);
+    let (info, place, mut reader) = split_block(block, bytes);
     let as_it_is = |out: &mut Vec<u8>| out.extend_from_slice(&bytes[block.bytes.clone()]);
     let held = match info & content::KIND {
         content::BINARY => reader.byte_string()?.strip_prefix(MARK).map(<[u8]>::to_vec),
@@ -197,7 +197,7 @@ fn unwrap_block(
 }
 
 /// Splits a block into its info byte, its encoded neighbors and parent, and its content.
-fn parts<'b>(block: &UpdateBlock<'_>, bytes: &'b [u8]) -> (u8, &'b [u8], Lib0Reader<'b>) {
+fn split_block<'b>(block: &UpdateBlock<'_>, bytes: &'b [u8]) -> (u8, &'b [u8], Lib0Reader<'b>) {
     let place = &bytes[block.bytes.start + 1..block.content_at];
     (bytes[block.bytes.start], place, Lib0Reader::new(&bytes[block.content_at..block.bytes.end]))
 }

@@ -44,7 +44,7 @@ impl Collaborator {
 
     /// Adds the account and device. An oversized device id is ignored.
     #[must_use]
-    pub fn identified_by(self, id: Option<&str>, device: Option<&str>) -> Collaborator {
+    pub fn with_identity(self, id: Option<&str>, device: Option<&str>) -> Collaborator {
         let device = device.filter(|device| device.len() <= DEVICE_BYTES_MAX);
         Collaborator { id: id.map(str::to_owned), device: device.map(str::to_owned), ..self }
     }

@@ -121,7 +121,7 @@ impl<'d> Locator<'d> {
     /// Returns an anchor's range, or `None` if the anchored text no longer exists.
     pub fn range(&self, anchor: &TextAnchor) -> Option<Range<usize>> {
         let followed = self.document.position(&anchor.start).zip(self.document.position(&anchor.end));
-        self.range_from(anchor, followed.map(|(start, end)| start..end.max(start)))
+        self.resolve_range(anchor, followed.map(|(start, end)| start..end.max(start)))
     }
 
     /// Converts an anchor's resolved range to a [`CommentLocation`].
@@ -131,7 +131,7 @@ impl<'d> Locator<'d> {
     }
 
     /// Resolves an anchor's range. `followed` is the range that its relative positions currently point to.
-    pub(super) fn range_from(
+    pub(super) fn resolve_range(
         &self,
         anchor: &TextAnchor,
         followed: Option<Range<usize>>,

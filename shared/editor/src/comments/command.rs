@@ -158,7 +158,7 @@ impl CommentAction {
             }
             (CommentAction::Delete { comment, .. }, state) => {
                 match thread.comments.iter().position(|it| it.id == *comment) {
-                    Some(at) if !thread.may_delete(at, &by.author, by.role) => needs(AccessRole::Admin)?,
+                    Some(at) if !thread.can_delete(at, &by.author, by.role) => needs(AccessRole::Admin)?,
                     Some(0) => return Ok(None),
                     Some(at) => _ = thread.comments.remove(at),
                     None => {}
@@ -195,7 +195,7 @@ impl Commenter {
     }
 
     fn edit(&self, old: &mut Comment, text: &str) -> Result<(), CommentError> {
-        if !old.is_by(&self.author) {
+        if !old.is_authored_by(&self.author) {
             return Err(CommentError::NotAuthor);
         }
         *old = Comment { time: old.time, edited: true, ..self.comment(&old.id, text)? };

@@ -100,7 +100,7 @@ pub struct ThreadUpdate {
 
 impl Comment {
     /// Returns true if the given user is the author. Guests who use the same link are distinguished by name.
-    fn is_by(&self, user: &Author) -> bool {
+    fn is_authored_by(&self, user: &Author) -> bool {
         self.author.is_same_as(user) && (user.id.is_some() || self.author.name == user.name)
     }
 }
@@ -109,7 +109,7 @@ impl Thread {
     /// Returns the ids of the users who are expected to respond, possibly with duplicates. For an open
     /// thread, these are the document owner, the thread's participants and any mentioned users, excluding the
     /// last commenter.
-    pub fn waiting_on<'t>(&'t self, owner: Option<&'t str>) -> impl Iterator<Item = &'t str> {
+    pub fn awaiting_reply_from<'t>(&'t self, owner: Option<&'t str>) -> impl Iterator<Item = &'t str> {
         let last = self.comments.last().and_then(|last| last.author.id.as_deref());
         let people = self.comments.iter().flat_map(|it| it.mentions.iter().chain([&it.author]));
         let ids = people.filter_map(|person| person.id.as_deref()).chain(owner);
@@ -119,17 +119,18 @@ impl Thread {
     /// Fills in the fields that depend on the requesting user.
     #[must_use]
     pub fn for_viewer(mut self, person: &Author, role: AccessRole, owner: Option<&str>) -> Thread {
-        let for_me = self.waiting_on(owner).any(|id| Some(id) == person.id.as_deref());
+        let for_me = self.awaiting_reply_from(owner).any(|id| Some(id) == person.id.as_deref());
         for at in 0..self.comments.len() {
-            self.comments[at].may_edit = role >= AccessRole::Comment && self.comments[at].is_by(person);
-            self.comments[at].may_delete = self.may_delete(at, person, role);
+            self.comments[at].may_edit =
+                role >= AccessRole::Comment && self.comments[at].is_authored_by(person);
+            self.comments[at].may_delete = self.can_delete(at, person, role);
         }
         Thread { for_me, ..self }
     }
 
     /// Deleting the first comment deletes the whole thread, so that comment is protected once other users
     /// have replied.
-    fn may_delete(&self, at: usize, person: &Author, role: AccessRole) -> bool {
+    fn can_delete(&self, at: usize, person: &Author, role: AccessRole) -> bool {
         let mut going = self.comments.iter().enumerate().filter(|(other, _)| at == 0 || *other == at);
         role == AccessRole::Admin
             || role >= AccessRole::Comment && going.all(|(_, it)| it.author.is_same_as(person))

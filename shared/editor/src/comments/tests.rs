@@ -25,7 +25,7 @@ fn comment_anchor_never_resolves_to_unrelated_text() {
         let columns: Vec<_> = case.split('\t').skip(1).map(parse_marked).collect();
         let [(first, words), (later, followed), (_, due)] = &columns[..] else { panic!("{case}") };
         let anchor = Locator::new(first).anchor(words.clone().unwrap()).unwrap();
-        assert_eq!(Locator::new(later).range_from(&anchor, followed.clone()), *due, "{case}");
+        assert_eq!(Locator::new(later).resolve_range(&anchor, followed.clone()), *due, "{case}");
     }
 }
 
@@ -73,7 +73,7 @@ fn commenter_cannot_moderate_threads() {
     let alone = run("a", "Gil", AccessRole::Comment, None, add).unwrap();
     let reply = json!({ "do": "reply", "thread": "a", "text": "Why?" });
     let answered = run("b", "Ana", AccessRole::Write, alone.clone(), reply).unwrap();
-    assert_eq!(Vec::from_iter(answered.as_ref().unwrap().waiting_on(Some("ana"))), ["gil"]);
+    assert_eq!(Vec::from_iter(answered.as_ref().unwrap().awaiting_reply_from(Some("ana"))), ["gil"]);
     for (command, needed) in [
         (json!({ "do": "accept", "thread": "a" }), AccessRole::Write),
         (json!({ "do": "reject", "thread": "a" }), AccessRole::Write),

@@ -112,7 +112,7 @@ fn stale_command_conflicts_only_with_values_from_other_users() {
     {
         for (second_user, expected) in [(1, vec!["5"]), (0, vec![])] {
             let [mut service, _] = ana_and_ben();
-            service.user.seen = Some(service.document.seen());
+            service.user.seen = Some(service.document.seen_token());
             service.run(json!({"do": "type", "at": "B2", "text": "5"})).unwrap();
             service.user.id = AuthorId(second_user);
             service.run(command.clone()).unwrap();
@@ -124,7 +124,7 @@ fn stale_command_conflicts_only_with_values_from_other_users() {
 #[test]
 fn typing_into_a_deleted_row_creates_a_conflict() {
     let mut users = ana_and_ben();
-    users[0].user.seen = Some(users[0].document.seen());
+    users[0].user.seen = Some(users[0].document.seen_token());
     users[1].run(json!({"do": "delete", "range": "A2", "axis": "rows"})).unwrap();
     synchronize(&mut users);
     for text in ["soon", "2026-02-14"] {
@@ -149,7 +149,7 @@ fn conflicts_are_paginated_and_equal_values_do_not_conflict() {
 #[test]
 fn command_resent_after_reconnect_does_not_conflict() {
     let [mut service, _] = ana_and_ben();
-    service.user.seen = Some(service.document.seen());
+    service.user.seen = Some(service.document.seen_token());
     for (connection, texts) in (1..).zip([&["a"][..], &["a", "b"], &["a", "b", "c"]]) {
         service.user.id = AuthorId(connection);
         texts

@@ -28,7 +28,7 @@ fn command_names() -> Vec<String> {
 }
 
 /// Generates one test round per seed.
-fn rounds_from(first_seed: u64) -> impl Iterator<Item = Round> {
+fn seeded_rounds(first_seed: u64) -> impl Iterator<Item = Round> {
     let states = [PriceListKind::Plain, PriceListKind::Table, PriceListKind::Table].map(|list| {
         let mut creator = ListEditor::new(list, 0, SheetDocument::new(7).unwrap(), |_| 0);
         creator.create_list();
@@ -98,13 +98,13 @@ impl Drop for Round {
 fn play_all<'a>(pairs: impl Iterator<Item = [&'a str; 2]>) {
     // A long run reports several failing seeds, not only the first.
     let results =
-        pairs.zip(rounds_from(0)).map(|(pair, round)| catch_unwind(AssertUnwindSafe(|| round.play(pair))));
+        pairs.zip(seeded_rounds(0)).map(|(pair, round)| catch_unwind(AssertUnwindSafe(|| round.play(pair))));
     assert_eq!(results.filter(Result::is_err).take(10).count(), 0, "failed rounds");
 }
 
 #[test]
 fn deleting_a_running_total_does_not_conflict_with_a_move() {
-    rounds_from(1140).next().unwrap().play(["choices", "move"]);
+    seeded_rounds(1140).next().unwrap().play(["choices", "move"]);
 }
 
 #[test]
@@ -122,7 +122,7 @@ fn all_commands_can_run_concurrently() {
 
 #[test]
 fn offline_edits_by_three_users_preserve_records_and_totals() {
-    for mut round in rounds_from(0).take(cases(20, 10_000)) {
+    for mut round in seeded_rounds(0).take(cases(20, 10_000)) {
         round.is_conflict_free = false;
         for _ in 0..2 {
             for _ in 0..8 {

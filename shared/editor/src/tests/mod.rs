@@ -48,7 +48,7 @@ impl Fixture {
     }
 
     fn visible_rows(&self) -> Vec<usize> {
-        self.sheet().rows().unfiltered(0..4).collect()
+        self.sheet().rows().unfiltered_positions(0..4).collect()
     }
 }
 

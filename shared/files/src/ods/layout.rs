@@ -8,7 +8,7 @@ use rustidocs_sheet::style::is_link;
 use rustidocs_sheet::{Axis, CellRange, Locale, Position, Style};
 use shared::limits::{FILE_MERGES_MAX, FROZEN_LINES_MAX, MERGED_CELLS_MAX, NOTE_BYTES_MAX, SHEET_CELLS_MAX};
 
-use super::styles::{Styles, points};
+use super::styles::{Styles, parse_points};
 use crate::FileError;
 use crate::arrays::ArrayFormulas;
 use crate::element::Element;
@@ -99,7 +99,7 @@ impl Reader<'_> {
         (self.layout.0.name, self.columns, self.row) =
             (table.attribute("name").unwrap_or_default(), Vec::new(), 0);
         self.layout.0.properties.tab_color = self.named.property(table, "tab-color");
-        self.layout.0.properties.page = self.named.page(table, self.losses).unwrap_or_default();
+        self.layout.0.properties.page = self.named.page_setup(table, self.losses).unwrap_or_default();
     }
 
     fn read_columns(&mut self, column: &Element) {
@@ -108,7 +108,7 @@ impl Reader<'_> {
             repeat_count(column, "number-columns-repeated").min(Axis::Col.count() - self.columns.len()),
         );
         self.columns.resize(at + count, column.attribute("default-cell-style-name"));
-        let width = self.named.property(column, "column-width").and_then(|width| points(&width));
+        let width = self.named.property(column, "column-width").and_then(|width| parse_points(&width));
         let size = width.map(|points| (points * 96.0 / 72.0 / THEIR_DIGIT_PIXELS * DIGIT_PIXELS).round());
         self.add_dimensions(
             column,
@@ -127,7 +127,7 @@ impl Reader<'_> {
         let height = self
             .named
             .property(row, "row-height")
-            .and_then(|height| points(&height))
+            .and_then(|height| parse_points(&height))
             .filter(|points| !is_found || *points > 17.0);
         self.add_dimensions(
             row,
@@ -201,10 +201,10 @@ impl Reader<'_> {
             arrays.add(span("number-matrix-rows-spanned", "number-matrix-columns-spanned"), true)?;
         }
         match span("number-rows-spanned", "number-columns-spanned") {
-            merged if merged.cells() > MERGED_CELLS_MAX || sheet.merges.len() >= FILE_MERGES_MAX => {
-                self.losses.add(LossKind::Merges, usize::from(merged.cells() > 1))
+            merged if merged.cell_count() > MERGED_CELLS_MAX || sheet.merges.len() >= FILE_MERGES_MAX => {
+                self.losses.add(LossKind::Merges, usize::from(merged.cell_count() > 1))
             }
-            merged => sheet.merges.extend((merged.cells() > 1).then_some(merged)),
+            merged => sheet.merges.extend((merged.cell_count() > 1).then_some(merged)),
         }
         if let Some(note) = cell.child("annotation") {
             let lines: Vec<String> = note

@@ -10,7 +10,7 @@ use rustidocs_sheet::{CellInput, Locale, Position, Style};
 
 use super::cached_values::replace_with_value;
 use super::losses::{LossKind, Losses};
-use super::package::{Package, attribute, damaged, flag};
+use super::package::{Package, attribute, corrupt_file_error, flag};
 use super::xlsx::formula::{add_implicit_intersection, range_names};
 use super::xlsx::scope::WorkbookScope;
 use super::{FileError, date_time};
@@ -82,7 +82,7 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
             }
         }
         let mut sheet = ImportedSheet { name: sheet.name, cells: cells.into_values().collect(), ..layout };
-        arrays.spill(&mut sheet, &mut losses);
+        arrays.clear_spill_ranges(&mut sheet, &mut losses);
         book.sheets.push(sheet);
     }
     Ok((book, losses))
@@ -145,7 +145,7 @@ fn convert_formula(formula: &str) -> Option<String> {
             '"' => is_quoted = !is_quoted,
             '[' if !is_quoted => {
                 let end = rest.find(']')?;
-                out.push_str(&reference(&rest[..end])?);
+                out.push_str(&convert_reference(&rest[..end])?);
                 rest = &rest[end + 1..];
                 continue;
             }
@@ -164,7 +164,7 @@ fn convert_formula(formula: &str) -> Option<String> {
 }
 
 /// Converts a reference such as `.A1`, `$Sheet2.A1:.B2` or `'It''s'.A1`.
-fn reference(text: &str) -> Option<String> {
+fn convert_reference(text: &str) -> Option<String> {
     fn split(corner: &str) -> Option<(&str, &str)> {
         let (sheet, cell) = corner
             .rsplit_once('.')
@@ -174,7 +174,7 @@ fn reference(text: &str) -> Option<String> {
     if text.starts_with('#') {
         return Some("#REF!".to_owned());
     }
-    let (sheets, cells) = match corners(text).into_iter().map(split).collect::<Option<Vec<_>>>()?[..] {
+    let (sheets, cells) = match split_corners(text).into_iter().map(split).collect::<Option<Vec<_>>>()?[..] {
         [(sheet, cell)] => (sheet.to_owned(), cell.to_owned()),
         [(sheet, first), (other, last)] if other.is_empty() || other == sheet => {
             (sheet.to_owned(), format!("{first}:{last}"))
@@ -188,7 +188,7 @@ fn reference(text: &str) -> Option<String> {
 }
 
 /// Splits a range reference at the colon, ignoring any colons inside quotes.
-fn corners(text: &str) -> Vec<&str> {
+fn split_corners(text: &str) -> Vec<&str> {
     let mut is_quoted = false;
     text.split(|c| {
         is_quoted ^= c == '\'';
@@ -198,5 +198,5 @@ fn corners(text: &str) -> Vec<&str> {
 }
 
 fn to_file_error(error: OdsError) -> FileError {
-    if let OdsError::Password = error { FileError::Locked } else { damaged(error) }
+    if let OdsError::Password = error { FileError::Locked } else { corrupt_file_error(error) }
 }

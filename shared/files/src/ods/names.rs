@@ -7,7 +7,7 @@ use rustidocs_sheet::formula::convert::rebase_to_cell;
 use rustidocs_sheet::formula::to_absolute;
 use rustidocs_sheet::{Axis, Position};
 
-use super::{convert_formula, reference};
+use super::{convert_formula, convert_reference};
 use crate::FileError;
 use crate::losses::{LossKind, Losses};
 use crate::package::{Package, attribute};
@@ -29,9 +29,12 @@ pub(super) fn read(
             "table" => {
                 sheet = places.next();
                 let Some(cells) = text("print-ranges") else { return Ok(()) };
-                (Some("Print_Area".to_owned()), reference(&cells).and_then(|it| to_absolute(&it).ok()))
+                (
+                    Some("Print_Area".to_owned()),
+                    convert_reference(&cells).and_then(|it| to_absolute(&it).ok()),
+                )
             }
-            "named-range" => (text("name"), text("cell-range-address").and_then(|it| reference(&it))),
+            "named-range" => (text("name"), text("cell-range-address").and_then(|it| convert_reference(&it))),
             "named-expression" => {
                 let formula = text("expression").unwrap_or_default();
                 let formula = convert_formula(&format!(

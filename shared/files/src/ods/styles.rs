@@ -57,7 +57,7 @@ impl Styles {
     }
 
     /// Returns a table's page setup.
-    pub(super) fn page(&self, table: &Element, losses: &mut Losses) -> Option<PageSetup> {
+    pub(super) fn page_setup(&self, table: &Element, losses: &mut Losses) -> Option<PageSetup> {
         let master =
             self.pages.get(&self.all.get(&table.attribute("style-name")?)?.attribute("master-page-name")?)?;
         let is_shown = |part: &Element| {
@@ -66,7 +66,7 @@ impl Styles {
         losses.add(LossKind::Headers, usize::from(master.children.iter().any(is_shown)));
         let layout =
             self.pages.get(&master.attribute("page-layout-name")?)?.child("page-layout-properties")?;
-        let length = |name: &str| points(&layout.attribute(name)?);
+        let length = |name: &str| parse_points(&layout.attribute(name)?);
         let long_side = ["page-width", "page-height"].into_iter().filter_map(length).fold(0.0, f64::max);
         let fit = ["scale-to-X", "scale-to-Y"].map(|name| number(&layout.start, name).unwrap_or(0));
         let inches = |side| Some((length(&format!("margin-{side}"))? / 0.72).round() / 100.0);
@@ -109,12 +109,12 @@ impl Styles {
         let color =
             |name: &str| get(name).filter(|color| rgb(color).is_some()).map(|color| color.to_lowercase());
         let [top, right, bottom, left] = ["top", "right", "bottom", "left"]
-            .map(|side| border(&get(&format!("border-{side}")).or_else(|| get("border"))?));
+            .map(|side| parse_border(&get(&format!("border-{side}")).or_else(|| get("border"))?));
         let family =
             get("font-name").map(|name| name.trim_end_matches(|c: char| c.is_ascii_digit()).to_owned());
         let (font, size) = normalize_font(
             family.filter(|name| name != "Liberation Sans"),
-            get("font-size").and_then(|size| points(&size)),
+            get("font-size").and_then(|size| parse_points(&size)),
         );
         Style {
             bold: is("font-weight", &["normal", "400"]),
@@ -143,7 +143,7 @@ impl Styles {
             wrap: is("wrap-option", &["no-wrap"]),
             borders: Borders { top, right, bottom, left },
             indent: get("margin-left")
-                .and_then(|margin| points(&margin))
+                .and_then(|margin| parse_points(&margin))
                 .map(|points| (points / 9.0).round() as u8)
                 .filter(|steps| *steps > 0),
             font,
@@ -201,7 +201,7 @@ fn section(style: &Element) -> String {
                     if part.attribute("grouping").is_some_and(|it| it == "true") { "#,##" } else { "" };
                 let thousands =
                     number::<u64>(&part.start, "display-factor").and_then(|it| it.checked_ilog(1_000));
-                let digits = digits(part, count("min-integer-digits").unwrap_or(1));
+                let digits = integer_format_code(part, count("min-integer-digits").unwrap_or(1));
                 format!("{group}{digits}{}{}", decimals(), ",".repeat(thousands.unwrap_or(0) as usize))
             }
             "scientific-number" => {
@@ -211,8 +211,9 @@ fn section(style: &Element) -> String {
             }
             "fraction" => {
                 let places = |name| "?".repeat(count(name).unwrap_or(1).max(1));
-                let whole =
-                    count("min-integer-digits").map(|fixed| digits(part, fixed) + " ").unwrap_or_default();
+                let whole = count("min-integer-digits")
+                    .map(|fixed| integer_format_code(part, fixed) + " ")
+                    .unwrap_or_default();
                 let denominator =
                     part.attribute("denominator-value").unwrap_or_else(|| places("min-denominator-digits"));
                 format!("{whole}{}/{denominator}", places("min-numerator-digits"))
@@ -249,7 +250,7 @@ fn section(style: &Element) -> String {
 
 /// Returns the format code for the integer part, including embedded text. `fixed` is the minimum number of
 /// digits shown.
-fn digits(part: &Element, fixed: usize) -> String {
+fn integer_format_code(part: &Element, fixed: usize) -> String {
     let text = |it: &Element| {
         Some((number::<u8>(&it.start, "position")?.into(), format!("\"{}\"", it.text.replace('"', ""))))
     };
@@ -261,9 +262,9 @@ fn digits(part: &Element, fixed: usize) -> String {
 }
 
 /// Parses a border such as `0.74pt solid #000000`.
-fn border(text: &str) -> Option<Border> {
+fn parse_border(text: &str) -> Option<Border> {
     let [width, kind, color] = text.split(' ').collect::<Vec<_>>()[..] else { return None };
-    let line = match (kind, points(width)?) {
+    let line = match (kind, parse_points(width)?) {
         ("dashed", _) => BorderLine::Dashed,
         ("dotted", _) => BorderLine::Dotted,
         _ if kind.starts_with("double") => BorderLine::Double,
@@ -275,7 +276,7 @@ fn border(text: &str) -> Option<Border> {
 }
 
 /// Parses a length such as `2.5cm` into points.
-pub(super) fn points(length: &str) -> Option<f64> {
+pub(super) fn parse_points(length: &str) -> Option<f64> {
     let units = [("pt", 1.0), ("in", 72.0), ("cm", 72.0 / 2.54), ("mm", 7.2 / 2.54), ("px", 0.75)];
     let points = units
         .into_iter()

@@ -72,9 +72,9 @@ pub fn pad_for_paste(markdown: &str, before: &str, after: &str) -> String {
 pub(crate) fn read(file: &[u8], name: &str) -> Result<Notes, FileError> {
     let (mut reader, (stem, ending)) = (Reader::default(), split_extension(name));
     if ending == "zip" {
-        return reader.archive(file, stem);
+        return reader.read_archive(file, stem);
     }
-    reader.file(file, name)?;
+    reader.add_note(file, name)?;
     Ok(reader.read)
 }
 
@@ -112,7 +112,7 @@ struct Reader<'f> {
 }
 
 impl<'f> Reader<'f> {
-    fn archive(mut self, file: &'f [u8], name: &str) -> Result<Notes, FileError> {
+    fn read_archive(mut self, file: &'f [u8], name: &str) -> Result<Notes, FileError> {
         let archive = Package::open(file)?;
         let is_hidden = |path: &str| path.split('/').any(|step| step.starts_with('.') || step == "__MACOSX");
         self.paths =
@@ -132,7 +132,7 @@ impl<'f> Reader<'f> {
         let has_one_top = top(first).is_some() && notes.iter().all(|note| top(note) == top(first));
         for note in &notes {
             let bytes = self.read_entry(note, FILE_BYTES_MAX)?.ok_or_else(content_too_large)?;
-            match self.file(&bytes, note) {
+            match self.add_note(&bytes, note) {
                 Ok(read) if notes.len() > 1 => {
                     read.folder = resolve_path(if has_one_top { "" } else { name }, folder_of(note));
                 }
@@ -147,7 +147,7 @@ impl<'f> Reader<'f> {
     }
 
     /// Adds the note with this path.
-    fn file(&mut self, file: &[u8], path: &str) -> Result<&mut Note, FileError> {
+    fn add_note(&mut self, file: &[u8], path: &str) -> Result<&mut Note, FileError> {
         let (name, folder) = (path.rsplit('/').next().unwrap_or(path), folder_of(path));
         let (stem, ending) = split_extension(name);
         let (note, title) = match ending.as_str() {
@@ -165,7 +165,7 @@ impl<'f> Reader<'f> {
             "md" | "markdown" => (self.import_images(&decode_text(file), folder, None)?, stem),
             _ => (Note { text: decode_text(file), ..Note::default() }, name),
         };
-        self.count(note.text.len())?;
+        self.count_bytes(note.text.len())?;
         let title = if title.trim().is_empty() { name } else { title }.replace(char::is_control, " ");
         Ok(self.read.notes.push_mut(Note { title, ..note }))
     }
@@ -193,7 +193,7 @@ impl<'f> Reader<'f> {
             let new = match name {
                 Some(name) => {
                     if note.pictures.insert(name.clone()) {
-                        self.count(self.read.pictures.get(&name).map_or(0, |(_, bytes)| bytes.len()))?;
+                        self.count_bytes(self.read.pictures.get(&name).map_or(0, |(_, bytes)| bytes.len()))?;
                     }
                     let picture = Embed::Picture(name);
                     if picture.url() == address {
@@ -267,7 +267,7 @@ impl<'f> Reader<'f> {
         self.archive.as_mut().map_or(Ok(None), |archive| archive.bytes(path, bytes_max))
     }
 
-    fn count(&mut self, bytes: usize) -> Result<(), FileError> {
+    fn count_bytes(&mut self, bytes: usize) -> Result<(), FileError> {
         self.bytes += bytes;
         if self.bytes > CONTENT_BYTES_MAX { Err(content_too_large()) } else { Ok(()) }
     }

@@ -110,7 +110,7 @@ impl TextExport {
         let (bytes, ending) = match format {
             Format::Bundle => return self.markdown(),
             Format::Html => {
-                let source = self.expand(&mut losses)?;
+                let source = self.expanded_markdown(&mut losses)?;
                 let body = to_html::body(&ParsedMarkdown::parse(&source, self, &mut losses), self)?;
                 (to_html::page(&escape_markup(&self.title), &body).into_bytes(), "html")
             }
@@ -132,7 +132,8 @@ impl TextExport {
     /// Fails if the text is too large.
     pub fn for_clipboard(&self) -> Result<String, FileError> {
         let losses = &mut Losses::default();
-        let body = to_html::body(&ParsedMarkdown::parse(&self.expand(losses)?, self, losses), self)?;
+        let body =
+            to_html::body(&ParsedMarkdown::parse(&self.expanded_markdown(losses)?, self, losses), self)?;
         Ok(format!("<meta charset=\"utf-8\"><div {COPY_ATTRIBUTE}>{body}</div>"))
     }
 
@@ -143,7 +144,7 @@ impl TextExport {
     /// Fails if the text is too large.
     pub fn flow(&self) -> Result<(Flow, Losses), FileError> {
         let mut losses = Losses::default();
-        let source = self.expand(&mut losses)?;
+        let source = self.expanded_markdown(&mut losses)?;
         Ok((Flow::from_markdown(&ParsedMarkdown::parse(&source, self, &mut losses)), losses))
     }
 
@@ -181,7 +182,7 @@ impl TextExport {
 
     /// Returns the document as Markdown for rendering. Plain text and source code are wrapped in a code
     /// block.
-    fn expand(&self, losses: &mut Losses) -> Result<String, FileError> {
+    fn expanded_markdown(&self, losses: &mut Losses) -> Result<String, FileError> {
         check_length(&self.source)?;
         if self.has_embeds() {
             return self.with_tables(losses);

@@ -51,7 +51,7 @@ pub(super) struct ParsedMarkdown<'a> {
 impl<'a> ParsedMarkdown<'a> {
     /// Parses Markdown. An unreferenced footnote is left in place as a regular paragraph.
     pub(super) fn parse(source: &'a str, text: &TextExport, losses: &mut Losses) -> ParsedMarkdown<'a> {
-        let numbers = used_notes(source);
+        let numbers = referenced_footnotes(source);
         let mut pieces =
             ParsedMarkdown { notes: vec![Vec::new(); numbers.len()], ..ParsedMarkdown::default() };
         let mut events = parse(source).into_iter();
@@ -178,7 +178,7 @@ pub(super) fn text_until_end<'a>(events: impl Iterator<Item = Event<'a>>) -> Str
 }
 
 /// Returns the indexes of the footnotes that are referenced in the body, keyed by lowercased label.
-fn used_notes(source: &str) -> BTreeMap<String, usize> {
+fn referenced_footnotes(source: &str) -> BTreeMap<String, usize> {
     let (mut numbers, mut is_in_note) = (BTreeMap::new(), false);
     for event in Parser::new_ext(if source.contains("[^") { source } else { "" }, OPTIONS) {
         match event {

@@ -55,7 +55,7 @@ pub(super) fn read<'r>(records: &mut impl Iterator<Item = Record<'r>>, globals: 
 
 fn xml(records: &[Record<'_>], globals: &Globals) -> Option<String> {
     let chart = nodes(records).find(|node| node.kind == CHART)?;
-    let is_title = |text: &Node<'_>| text.number_in(OBJECT_LINK) == Some(1);
+    let is_title = |text: &Node<'_>| text.nested_record_value(OBJECT_LINK) == Some(1);
     let title = chart.all(TEXT).find(is_title).and_then(Node::text).unwrap_or_default();
     let mut plots = String::new();
     for (axis, axes) in chart.all(AXIS_PARENT).enumerate() {
@@ -63,13 +63,13 @@ fn xml(records: &[Record<'_>], globals: &Globals) -> Option<String> {
             let (number, (name, mut content)) =
                 (group.fields.skip(18)?.word()?, plot(nodes(group.nested).next()?)?);
             // Trend lines and error bars are series that belong to no group.
-            for one in chart.all(SERIES).filter(|one| one.number_in(SER_TO_CRT) == Some(number)) {
+            for one in chart.all(SERIES).filter(|one| one.nested_record_value(SER_TO_CRT) == Some(number)) {
                 content += &series(one, group, globals)?;
             }
             plots += &format!("<{name}Chart>{content}<axId val='{axis}'/></{name}Chart>");
         }
     }
-    let visible_only = chart.number_in(SHT_PROPS).is_none_or(|flags| flags & 2 != 0);
+    let visible_only = chart.nested_record_value(SHT_PROPS).is_none_or(|flags| flags & 2 != 0);
     Some(format!(
         "<chart><title>{title}</title><plotArea>{plots}</plotArea><plotVisOnly val='{visible_only}'/></chart>"
     ))
@@ -148,7 +148,7 @@ impl<'r> Node<'r> {
     }
 
     /// Returns the first field of a nested record.
-    fn number_in(self, kind: usize) -> Option<usize> {
+    fn nested_record_value(self, kind: usize) -> Option<usize> {
         self.all(kind).next()?.fields.word()
     }
 

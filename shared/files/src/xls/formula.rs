@@ -187,7 +187,8 @@ impl Decoder<'_> {
         } else {
             self.tokens.words().map(|[row, col]| [row, row, col, col])?
         };
-        let (mut first, mut last) = (corner(top, left, owner), corner(bottom, right, owner));
+        let (mut first, mut last) =
+            (decode_cell_reference(top, left, owner), decode_cell_reference(bottom, right, owner));
         if (first.row?.position, last.row?.position) == (0, ROWS - 1) {
             (first.row, last.row) = (None, None);
         } else if (first.col?.position, last.col?.position) == (0, COLS - 1) {
@@ -201,7 +202,7 @@ impl Decoder<'_> {
 
 /// Decodes a cell reference. The top two bits of the column field indicate whether the row and column are
 /// relative (written without `$`).
-fn corner(row: usize, col: usize, owner: FormulaOwner) -> Corner {
+fn decode_cell_reference(row: usize, col: usize, owner: FormulaOwner) -> Corner {
     let from = if let FormulaOwner::Shared(cell) = owner { cell } else { Position::default() };
     let part = |stored: usize, flag: u32, from: usize, theirs: usize, ours: usize| {
         let absolute = bits(col, flag, 1) == 0;

@@ -23,7 +23,7 @@ use self::records::Fields;
 use self::styles::Palette;
 use self::worksheet::Worksheet;
 use super::losses::{LossKind, Losses};
-use super::package::damaged;
+use super::package::corrupt_file_error;
 use super::{FileError, binary, xlsx};
 
 mod charts;
@@ -82,16 +82,17 @@ struct SupportingBook {
 
 /// Returns true if a compound file contains a BIFF8 workbook.
 pub(super) fn is_biff8(file: &[u8]) -> bool {
-    stream(file, 6).is_ok_and(|start| matches!(Fields(&start).words(), Some([records::BOF, _, 0x600])))
+    workbook_stream(file, 6)
+        .is_ok_and(|start| matches!(Fields(&start).words(), Some([records::BOF, _, 0x600])))
 }
 
 /// Reads a file.
 pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Losses), FileError> {
-    let stream = stream(file, file.len()).map_err(damaged)?;
+    let stream = workbook_stream(file, file.len()).map_err(corrupt_file_error)?;
     let (globals, losses) = read_globals(&stream)?;
     let mut xls = binary::open_xls(file)?;
     let is_1904 = xls.has_1904_epoch();
-    let values = |id| xls.worksheet_range_at(id).ok_or(FileError::Unknown)?.map_err(damaged);
+    let values = |id| xls.worksheet_range_at(id).ok_or(FileError::Unknown)?.map_err(corrupt_file_error);
     read_sheets(&stream, &globals, losses, is_1904, locale, values)
 }
 
@@ -102,7 +103,9 @@ fn read_globals(stream: &[u8]) -> Result<(Globals, Losses), FileError> {
         match kind {
             records::FILE_PASS => return Err(FileError::Locked),
             records::OB_PROJ => losses.add(LossKind::Macros, 1),
-            _ => globals.read_record(kind, Fields(&bytes)).ok_or_else(|| damaged("a record is too short"))?,
+            _ => globals
+                .read_record(kind, Fields(&bytes))
+                .ok_or_else(|| corrupt_file_error("a record is too short"))?,
         }
     }
     Ok((globals, losses))
@@ -149,7 +152,7 @@ fn read_sheets(
     parts.add_relationship("", "officeDocument", WORKBOOK);
     parts.add(WORKBOOK, workbook);
     parts.add("xl/styles.xml", styles::style_sheet(stream, &globals.palette));
-    let (mut book, more) = xlsx::read(&parts.into_file().map_err(damaged)?, locale)?;
+    let (mut book, more) = xlsx::read(&parts.into_file().map_err(corrupt_file_error)?, locale)?;
     for sheet in &mut book.sheets {
         sheet.notes.extend(notes.remove(&sheet.name).unwrap_or_default());
     }
@@ -158,7 +161,7 @@ fn read_sheets(
 }
 
 /// Returns the workbook's record stream, or a prefix of it.
-fn stream(file: &[u8], bytes_max: usize) -> std::io::Result<Vec<u8>> {
+fn workbook_stream(file: &[u8], bytes_max: usize) -> std::io::Result<Vec<u8>> {
     let (mut file, mut bytes) = (cfb::CompoundFile::open(Cursor::new(file))?, Vec::new());
     file.open_stream("Workbook")?.take(bytes_max as u64).read_to_end(&mut bytes)?;
     Ok(bytes)

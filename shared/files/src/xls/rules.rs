@@ -57,7 +57,7 @@ fn differential_format(mut fields: Fields<'_>, palette: &Palette) -> Option<Stri
         let [marks, _, weight, _, underline, _, color, _, _, _, unchanged, ..] =
             fields.skip(68)?.words::<25>()?;
         let [is_italic, is_struck] = [1, 7].map(|flag| bits(marks & !unchanged, flag, 1) == 1);
-        let marks = styles::emphasis(is_italic, is_struck, weight, underline);
+        let marks = styles::font_flags_xml(is_italic, is_struck, weight, underline);
         xml += &format!("<font>{marks}{}</font>", palette.color("color", color));
     }
     if has_alignment {

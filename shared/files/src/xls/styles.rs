@@ -59,13 +59,13 @@ fn font(mut fields: Fields<'_>, palette: &Palette) -> Option<String> {
         (twips as f64 / 20.0, palette.color("color", color), escape(fields.short_text()?));
     Some(format!(
         "{}<sz val='{points}'/>{color}<name val='{name}'/>",
-        emphasis(flags & 2 != 0, flags & 8 != 0, weight, underline)
+        font_flags_xml(flags & 2 != 0, flags & 8 != 0, weight, underline)
     ))
 }
 
 /// Returns the XML elements for a font's boolean properties. In a conditional format, `weight` and
 /// `underline` are unspecified if all their bits are set.
-pub(super) fn emphasis(is_italic: bool, is_struck: bool, weight: usize, underline: usize) -> String {
+pub(super) fn font_flags_xml(is_italic: bool, is_struck: bool, weight: usize, underline: usize) -> String {
     let marks = [
         ((600..=1000).contains(&weight), "<b/>"),
         (is_italic, "<i/>"),

@@ -103,7 +103,7 @@ fn to_xls(xlsx: &[u8]) -> Vec<u8> {
 #[test]
 fn corrupted_records_never_cause_a_panic() {
     let xls = to_xls(&xlsx().unwrap());
-    let stream = super::stream(&xls, xls.len()).unwrap();
+    let stream = super::workbook_stream(&xls, xls.len()).unwrap();
     assert!(crate::read_xls_records(&stream));
     // Corrupt only the record bodies, because an invalid length would stop the parser early.
     let (mut bodies, mut start) = (Vec::new(), 0);

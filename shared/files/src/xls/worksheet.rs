@@ -82,7 +82,7 @@ impl Worksheet {
                     Some(rule) => sheet.around += &rule,
                     None => losses.add(LossKind::ConditionalFormats, 1),
                 },
-                records::HLINK => match link(fields) {
+                records::HLINK => match read_hyperlink(fields) {
                     Some(link) => sheet.links.push(link),
                     None => losses.add(LossKind::Links, 1),
                 },
@@ -112,13 +112,13 @@ impl Worksheet {
             let id = parts.add_relationship(&path, "hyperlink", address);
             self.around += &format!("<hyperlink ref='{}' id='{id}'/>", cells.name());
         }
-        let drawings = self.drawings.write(number, |axis, at| self.points(axis, at), parts, losses);
+        let drawings = self.drawings.write(number, |axis, at| self.size_in_points(axis, at), parts, losses);
         parts.add_relationship(&path, "drawing", &format!("/{drawings}"));
         parts.add(&path, self.xml(values, globals));
     }
 
     /// Returns the size of a row or column.
-    fn points(&self, axis: Axis, at: usize) -> f64 {
+    fn size_in_points(&self, axis: Axis, at: usize) -> f64 {
         match axis {
             Axis::Row => self.rows.get(&at).and_then(|row| row.points).unwrap_or(ROW_POINTS),
             Axis::Col => self
@@ -284,7 +284,7 @@ impl Worksheet {
 }
 
 /// Reads a link's range and URL (MS-OSHARED 2.3.7.1). Returns `None` for a file link.
-fn link(mut fields: Fields<'_>) -> Option<(CellRange, String)> {
+fn read_hyperlink(mut fields: Fields<'_>) -> Option<(CellRange, String)> {
     let (cells, flags) = (fields.range(Fields::word)?, fields.skip(20)?.long()?);
     let [has_address, has_place, has_label, has_frame, is_plain] =
         [0, 3, 4, 7, 8].map(|flag| bits(flags, flag, 1) == 1);

@@ -5,7 +5,7 @@ use rustidocs_sheet::grid::address::Corner;
 use rustidocs_sheet::{Axis, CellRange, Position};
 
 /// Parses space-separated ranges, such as `$A$1:$B$2 D4 F:F`.
-pub(super) fn ranges(text: &str) -> Vec<CellRange> {
+pub(super) fn parse_ranges(text: &str) -> Vec<CellRange> {
     let position = |corner: Corner, whole: Position| Position {
         row: corner.row.map_or(whole.row, |row| row.position),
         col: corner.col.map_or(whole.col, |col| col.position),

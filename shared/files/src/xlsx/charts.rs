@@ -48,7 +48,7 @@ fn plotted_series(sheet: &ImportedSheet, data: CellRange, layout: DataLayout) ->
 
 /// Parses a sheet-qualified reference. Returns `None` for anything else, such as a defined name or a
 /// reference to another file.
-fn reference(text: &str) -> Option<(String, CellRange)> {
+fn parse_reference(text: &str) -> Option<(String, CellRange)> {
     match &scan(text).ok()?[..] {
         [FormulaToken::Reference { sheet: Some(name), target, .. }] if !name.contains('[') => {
             Some((name.to_string(), CellRange::from(target)))
@@ -59,8 +59,11 @@ fn reference(text: &str) -> Option<(String, CellRange)> {
 
 /// Converts a chart for export. Returns `None` if xlsx cannot represent it.
 pub(super) fn write(sheet: &ImportedSheet, styles: &[Style], ours: &ImportedChart) -> Option<Chart> {
-    let mut all: Vec<(SeriesRanges, ChartSeries)> =
-        ours.series.iter().map(|it| (it.cells.each_ref().map(|text| reference(text)), it.clone())).collect();
+    let mut all: Vec<(SeriesRanges, ChartSeries)> = ours
+        .series
+        .iter()
+        .map(|it| (it.cells.each_ref().map(|text| parse_reference(text)), it.clone()))
+        .collect();
     if all.is_empty() {
         // We do not plot trailing empty points. The range may be entire columns.
         let filled =
@@ -188,7 +191,7 @@ pub(super) fn read(
         _ => Stacking::None,
     };
     let mut all: Vec<SeriesRanges> =
-        series.iter().map(|it| it.cells.each_ref().map(|text| reference(text))).collect();
+        series.iter().map(|it| it.cells.each_ref().map(|text| parse_reference(text))).collect();
     let [name, points, values] = all.first()?.clone();
     // All series use the category labels of the first series.
     all.iter_mut().filter(|_| kind != ChartKind::Scatter).for_each(|cells| cells[1].clone_from(&points));
@@ -251,7 +254,7 @@ fn labels(points: &Element) -> Option<Vec<String>> {
 
 /// Reads a chart series. Returns `None` if its values are not in a single range.
 fn read_series(theirs: &Element, kind: ChartKind, plot: &Element, theme: &Theme) -> Option<ChartSeries> {
-    let cells = |part: &Element| Some(part.joined_text("f")).filter(|text| reference(text).is_some());
+    let cells = |part: &Element| Some(part.joined_text("f")).filter(|text| parse_reference(text).is_some());
     let (points, labels) = match (theirs.child("cat"), theirs.child("xVal")) {
         (_, Some(points)) => (cells(points)?, Vec::new()),
         (Some(points), _) => cells(points)

@@ -163,10 +163,10 @@ pub(super) fn write(out: &mut Worksheet, sheet: &ImportedSheet, styles: &[Style]
 }
 
 fn shape(ImportedChart { title, style, .. }: &ImportedChart) -> Shape {
-    let mut font = ShapeFont::new().set_size(style.scale() * f64::from(USUAL_SIZE) / 2.0);
+    let mut font = ShapeFont::new().set_size(style.font_scale() * f64::from(USUAL_SIZE) / 2.0);
     font = if style.bold { font.set_bold() } else { font };
     font = if style.italic { font.set_italic() } else { font };
-    font = style.family().into_iter().fold(font, ShapeFont::set_name);
+    font = style.font_family().into_iter().fold(font, ShapeFont::set_name);
     font = style.color.as_deref().and_then(styles::rgb).into_iter().fold(font, ShapeFont::set_color);
     let format = match style.fill.as_deref().and_then(styles::rgb) {
         Some(color) => ShapeFormat::new().set_solid_fill(&ShapeSolidFill::new().set_color(color)),
@@ -205,7 +205,7 @@ fn placement(anchor: &Element, sheet: &ImportedSheet) -> Option<ImportedChart> {
         let (first, offset) = corner("from").or_else(from_edge)?;
         let pixels = match corner("to") {
             Some((last, more)) => {
-                pixels_before(sheet, axis, last) + more - pixels_before(sheet, axis, first) - offset
+                pixel_offset(sheet, axis, last) + more - pixel_offset(sheet, axis, first) - offset
             }
             None => number::<f64>(&anchor.child("ext")?.start, extent)? / EMU,
         };
@@ -222,7 +222,7 @@ fn placement(anchor: &Element, sheet: &ImportedSheet) -> Option<ImportedChart> {
 }
 
 /// Returns the offset of a row or column from the edge of the sheet, in xlsx pixels.
-fn pixels_before(sheet: &ImportedSheet, axis: Axis, line: usize) -> f64 {
+fn pixel_offset(sheet: &ImportedSheet, axis: Axis, line: usize) -> f64 {
     let (usual, scale) = match axis {
         Axis::Row => (20.0, 96.0 / 72.0 / POINT_PIXELS),
         Axis::Col => (64.0, THEIR_DIGIT_PIXELS / DIGIT_PIXELS),

@@ -119,7 +119,7 @@ pub(super) fn to_file_syntax(
 ) -> Option<(String, bool)> {
     let (mut out, mut has_at, mut has_anchor) = (String::new(), false, false);
     let mut reference_at = None;
-    for piece in scan(formula).ok().filter(|_| can_be_written(formula))? {
+    for piece in scan(formula).ok().filter(|_| is_exportable(formula))? {
         let mut text = match piece {
             FormulaToken::Reference { typed, .. } => {
                 reference_at = Some(out.len());
@@ -169,7 +169,7 @@ pub(super) const UNITS_MAX: usize = 8_192;
 
 /// Returns true if a formula can be exported. Formulas that use `LET` or `LAMBDA` cannot, because their
 /// parameters would need special prefixes.
-pub(super) fn can_be_written(formula: &str) -> bool {
+pub(super) fn is_exportable(formula: &str) -> bool {
     let upper = formula.to_uppercase();
     formula.encode_utf16().count() <= UNITS_MAX
         && !["LET(", "LAMBDA("].iter().any(|function| upper.contains(function))

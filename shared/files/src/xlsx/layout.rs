@@ -13,7 +13,7 @@ use shared::limits::{
     SHEET_GROUP_LEVELS_MAX, SHEET_GROUPS_MAX, SHEET_ROWS_MAX,
 };
 
-use super::address::ranges;
+use super::address::parse_ranges;
 use super::{DIGIT_PIXELS, POINT_PIXELS};
 use crate::FileError;
 use crate::arrays::ArrayFormulas;
@@ -84,10 +84,10 @@ impl WorksheetLayout {
             }
             "mergeCell" => {
                 if self.merges.len() >= FILE_MERGES_MAX {
-                    return Err(too_many("merged cells"));
+                    return Err(limit_exceeded_error("merged cells"));
                 }
                 match range(element) {
-                    Some(range) if range.cells() > MERGED_CELLS_MAX => losses.add(LossKind::Merges, 1),
+                    Some(range) if range.cell_count() > MERGED_CELLS_MAX => losses.add(LossKind::Merges, 1),
                     range => self.merges.extend(range),
                 }
             }
@@ -116,7 +116,7 @@ impl WorksheetLayout {
                 self.in_view = first.unwrap_or_default();
             }
             "pane" if attribute(element, "state").is_some_and(|state| state.starts_with("frozen")) => {
-                losses.add(LossKind::FrozenPanes, usize::from(!self.freeze(element)));
+                losses.add(LossKind::FrozenPanes, usize::from(!self.read_frozen_panes(element)));
             }
             _ => {}
         }
@@ -124,7 +124,7 @@ impl WorksheetLayout {
     }
 
     /// Reads the frozen rows and columns. Returns false if there are too many.
-    fn freeze(&mut self, pane: &BytesStart<'_>) -> bool {
+    fn read_frozen_panes(&mut self, pane: &BytesStart<'_>) -> bool {
         // xlsx counts frozen rows and columns from the first visible one. Also freeze the preceding rows and
         // columns, which would otherwise be unreachable.
         let end = |name: &str, first: usize| match number::<f64>(pane, name) {
@@ -148,7 +148,7 @@ impl WorksheetLayout {
         let style: usize = number(element, "s").unwrap_or(0);
         if style > 0 || self.has_line_styles {
             if self.styles.len() >= SHEET_CELLS_MAX {
-                return Err(too_many("formatted cells"));
+                return Err(limit_exceeded_error("formatted cells"));
             }
             self.styles.push((self.next, style));
         }
@@ -255,9 +255,9 @@ impl WorksheetLayout {
 
 /// Parses the `ref` attribute, such as `A1:B2`.
 pub(super) fn range(element: &BytesStart<'_>) -> Option<CellRange> {
-    ranges(&attribute(element, "ref")?).pop()
+    parse_ranges(&attribute(element, "ref")?).pop()
 }
 
-fn too_many(what: &str) -> FileError {
+fn limit_exceeded_error(what: &str) -> FileError {
     FileError::TooLarge(format!("it has too many {what}"))
 }

@@ -17,9 +17,9 @@ use super::scope::WorkbookScope;
 use super::shared_formulas::SharedFormulas;
 use super::theme::Theme;
 use super::{DIGIT_PIXELS, drawings, formula, notes, rules, settings, styles, tables, validations};
-use crate::cached_values::{mark, replace_with_value};
+use crate::cached_values::{mark_formula_lost, replace_with_value};
 use crate::losses::{LossKind, Losses};
-use crate::package::{Package, attribute, damaged, flag};
+use crate::package::{Package, attribute, corrupt_file_error, flag};
 use crate::{FileError, date_time};
 
 /// Days between the epochs of the two date systems.
@@ -95,7 +95,7 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         losses.add(LossKind::Formulas, shared.finish(&mut cells));
         for ImportedCell { at, .. } in &cells {
             if layout.data_tables.iter().any(|table| table.contains((at.row, at.col))) {
-                mark(
+                mark_formula_lost(
                     *at,
                     "It is part of a what-if data table, which is not supported.",
                     &mut notes,
@@ -206,8 +206,8 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
                 typed => cell.formula = typed.or_else(|| Some(format!("={stored}"))),
             }
         }
-        arrays.spill(sheet, &mut losses);
-        sheet.dynamic_arrays = arrays.dynamic();
+        arrays.clear_spill_ranges(sheet, &mut losses);
+        sheet.dynamic_arrays = arrays.dynamic_anchors();
     }
     book.names = names;
     Ok((book, losses))
@@ -226,7 +226,7 @@ fn apply_defaults(sheet: &mut ImportedSheet, styles: &[Style], width: Option<f64
     for (at, scale) in sheet
         .styles
         .iter()
-        .filter_map(|(at, style)| Some((at, styles.get(*style)?.scale())))
+        .filter_map(|(at, style)| Some((at, styles.get(*style)?.font_scale())))
         .filter(|(_, scale)| *scale > 1.2)
     {
         scales.entry(at.row).and_modify(|most: &mut f64| *most = most.max(scale)).or_insert(scale);
@@ -307,6 +307,6 @@ pub(crate) fn cell(
 fn to_file_error(error: XlsxError) -> FileError {
     match error {
         XlsxError::Password => FileError::Locked,
-        error => damaged(error),
+        error => corrupt_file_error(error),
     }
 }

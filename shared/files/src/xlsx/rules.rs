@@ -12,7 +12,7 @@ use rustidocs_sheet::style::{Border, BorderLine, Borders};
 use rustidocs_sheet::{CellRange, Position, Style};
 use shared::limits::SHEET_RULES_MAX;
 
-use super::address::{corners, ranges};
+use super::address::{corners, parse_ranges};
 use super::theme::Theme;
 use super::{formula, styles};
 use crate::FileError;
@@ -38,7 +38,7 @@ pub(super) fn read(
     let mut found: Vec<(i64, CellRange, Rule)> = Vec::new();
     package.visit_trees(sheet, &["conditionalFormatting"], |group| {
         // Excel uses an extended form, with more elements, for formulas that refer to other sheets.
-        let ranges = ranges(&group.attribute("sqref").unwrap_or_else(|| group.joined_text("sqref")));
+        let ranges = parse_ranges(&group.attribute("sqref").unwrap_or_else(|| group.joined_text("sqref")));
         let Some(all) = ranges.iter().copied().reduce(|one, other| one.bounding_union(&other)) else {
             return;
         };
@@ -143,7 +143,7 @@ fn as_formula(
     let cell = Position { row: all.first_row, col: all.first_col }.name();
     let part = |at: usize| formulas.get(at).map(|formula| formula.text.trim());
     let fixed: Vec<String> = ranges.iter().filter_map(|range| to_absolute(&range.name()).ok()).collect();
-    let small = (all.cells() <= COMPARED_CELLS_MAX).then_some(&fixed);
+    let small = (all.cell_count() <= COMPARED_CELLS_MAX).then_some(&fixed);
     let signs = [
         ("greaterThan", ">"),
         ("greaterThanOrEqual", ">="),
@@ -208,8 +208,8 @@ fn threshold(theirs: &Element, formulas: &mut Vec<Operand>) -> Option<Threshold>
     })
 }
 
-fn can_be_written(text: &str) -> bool {
-    formula::can_be_written(text) && !text.contains(['[', '@'])
+fn is_exportable(text: &str) -> bool {
+    formula::is_exportable(text) && !text.contains(['[', '@'])
 }
 
 /// Returns true if a string contains no xlsx wildcards.
@@ -301,7 +301,7 @@ fn write_rule(out: &mut Worksheet, range: CellRange, rule: &Rule) -> Option<Resu
             Threshold::Formula => (ConditionalFormatType::Formula, 0.0),
         };
         let value: ConditionalFormatValue = match stop.at {
-            Threshold::Formula => Formula::new(rule.formula().filter(|text| can_be_written(text))?).into(),
+            Threshold::Formula => Formula::new(rule.formula().filter(|text| is_exportable(text))?).into(),
             _ => value.into(),
         };
         Some((kind, value, styles::rgb(&stop.color)?))
@@ -319,7 +319,7 @@ fn write_rule(out: &mut Worksheet, range: CellRange, rule: &Rule) -> Option<Resu
                 ConditionalFormatText::new().set_rule(ConditionalFormatTextRule::Contains(text.clone()))
             );
         }
-        (Test::Formula, [Operand::Text(text)]) if can_be_written(text) => {
+        (Test::Formula, [Operand::Text(text)]) if is_exportable(text) => {
             return add!(ConditionalFormatFormula::new().set_rule(text.as_str()));
         }
         (Test::Contains | Test::Formula, _) => return None,

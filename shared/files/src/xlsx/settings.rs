@@ -65,11 +65,11 @@ pub(super) fn read(
     let own: HashMap<Position, usize> = sheet.styles.iter().filter(|_| !links.is_empty()).copied().collect();
     let mut room = LINKS_MAX;
     for (cells, link) in links {
-        let Some(cells) = cells.filter(|cells| is_link(&link) && cells.cells() <= room) else {
+        let Some(cells) = cells.filter(|cells| is_link(&link) && cells.cell_count() <= room) else {
             losses.add(LossKind::Links, 1);
             continue;
         };
-        room -= cells.cells();
+        room -= cells.cell_count();
         for at in cells.positions() {
             let style = styles.get(own.get(&at).copied().unwrap_or(0)).cloned().unwrap_or_default();
             sheet.styles.push((at, styles.len()));

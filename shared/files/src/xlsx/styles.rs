@@ -140,11 +140,11 @@ pub(super) fn write(style: &Style) -> Format {
             VerticalAlign::Bottom => FormatAlign::Bottom,
         });
     }
-    if let Some(font) = style.family() {
+    if let Some(font) = style.font_family() {
         format = format.set_font_name(font);
     }
     if style.size.is_some() {
-        format = format.set_font_size(style.scale() * f64::from(USUAL_SIZE) / 2.0);
+        format = format.set_font_size(style.font_scale() * f64::from(USUAL_SIZE) / 2.0);
     }
     if let Some(steps) = style.indent {
         format = format.set_indent(steps);

@@ -67,7 +67,7 @@ impl TableStyles {
             losses.add(LossKind::TableDetails, usize::from(is_unusual && !table.style.is_empty()));
             return clear_default_header_color(table, sheet, styles);
         };
-        if table.range.cells() > CELLS_MAX {
+        if table.range.cell_count() > CELLS_MAX {
             return losses.add(LossKind::TextLooks, 1);
         }
         let headings = table.range.first_row;

@@ -89,7 +89,7 @@ pub(super) fn write(out: &mut Worksheet, sheet: &ImportedSheet) -> Vec<String> {
             .set_autofilter(sheet.filter.as_ref().is_some_and(|filter| filter.range.overlaps(&table.range)));
         let (first_row, first_col, last_row, last_col) = corners(table.range);
         // The xlsx writer allocates memory for every cell in the table.
-        table.range.cells() <= SHEET_CELLS_MAX
+        table.range.cell_count() <= SHEET_CELLS_MAX
             && out.add_table(first_row, first_col, last_row, last_col, &theirs).is_ok()
     };
     sheet.tables.iter().filter(|table| !is_written(table)).map(|table| table.name.clone()).collect()

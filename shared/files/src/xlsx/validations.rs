@@ -5,7 +5,7 @@ use rustidocs_sheet::data::validation::ValidationSource;
 use rustidocs_sheet::exchange::imported_workbook::ImportedValidation;
 use rustidocs_sheet::formula::{shift, to_absolute};
 
-use super::address::{corners, ranges};
+use super::address::{corners, parse_ranges};
 use crate::FileError;
 use crate::element::Element;
 use crate::losses::{LossKind, Losses};
@@ -38,7 +38,7 @@ pub(super) fn read(
 fn lists(theirs: &Element) -> Option<Vec<ImportedValidation>> {
     theirs.attribute("type").filter(|kind| kind == "list")?;
     // Excel uses an extended form, with more elements, for list items on another sheet.
-    let ranges = ranges(&theirs.attribute("sqref").unwrap_or_else(|| theirs.joined_text("sqref")));
+    let ranges = parse_ranges(&theirs.attribute("sqref").unwrap_or_else(|| theirs.joined_text("sqref")));
     let formula = theirs.child("formula1")?;
     let formula = formula.child("f").unwrap_or(formula).text.trim();
     let source = match super::formula::as_string_literal(formula) {
@@ -47,7 +47,7 @@ fn lists(theirs: &Element) -> Option<Vec<ImportedValidation>> {
             let cells = super::formula::to_input_syntax(formula)?;
             // Without `$`, each cell would get different items.
             let is_same = shift(&cells, 1, 1) == shift(&cells, 0, 0);
-            (is_same || matches!(&ranges[..], [one] if one.cells() == 1))
+            (is_same || matches!(&ranges[..], [one] if one.cell_count() == 1))
                 .then_some(ValidationSource::Cells(cells))?
         }
     };
@@ -77,7 +77,7 @@ fn write_list(out: &mut Worksheet, list: &ImportedValidation, later: &[ImportedV
     // In xlsx, a cell can have only one list.
     let mut ranges = vec![list.range];
     for other in later {
-        ranges = ranges.iter().flat_map(|range| range.without(&other.range)).collect();
+        ranges = ranges.iter().flat_map(|range| range.subtract(&other.range)).collect();
         if ranges.len() > RANGES_MAX {
             return None;
         }
@@ -91,5 +91,9 @@ fn write_list(out: &mut Worksheet, list: &ImportedValidation, later: &[ImportedV
 /// Returns true if a reference spans multiple rows and columns. Excel only takes list items from a single row
 /// or column.
 fn is_two_dimensional(reference: &str) -> bool {
-    reference.rsplit(['=', '!']).take(1).flat_map(ranges).any(|range| range.rows() > 1 && range.cols() > 1)
+    reference
+        .rsplit(['=', '!'])
+        .take(1)
+        .flat_map(parse_ranges)
+        .any(|range| range.rows() > 1 && range.cols() > 1)
 }

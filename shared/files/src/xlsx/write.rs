@@ -23,7 +23,7 @@ use super::{
 };
 use crate::FileError;
 use crate::losses::{LossKind, Losses};
-use crate::package::damaged;
+use crate::package::corrupt_file_error;
 
 /// Maximum sheet name length in UTF-16 code units.
 const NAME_UNITS_MAX: usize = 31;
@@ -71,7 +71,7 @@ pub(crate) fn write(
     ranges.extend(book.sheets.iter().flat_map(|sheet| &sheet.tables).map(|table| table.name.to_uppercase()));
     let mut file = rust_xlsxwriter::Workbook::new();
     // Use the zip epoch instead of the current time, so that identical content produces identical files.
-    let created = ExcelDateTime::from_ymd(1980, 1, 1).map_err(damaged)?;
+    let created = ExcelDateTime::from_ymd(1980, 1, 1).map_err(corrupt_file_error)?;
     file.set_properties(&DocProperties::new().set_creation_datetime(&created));
     file.set_zip_compression_level(COMPRESSION_LEVEL);
     let mut tables = Tables { workbook, names: &names, plain: Vec::new() };
@@ -79,8 +79,8 @@ pub(crate) fn write(
         losses.add(LossKind::Charts, own.charts().count() - sheet.charts.len());
         let out = file.add_worksheet();
         let printed = ["Print_Area", "Print_Titles"].map(|name| workbook.range_by_name_prefix(own, name));
-        settings::write(out, sheet, &book.styles, printed, &mut losses).map_err(damaged)?;
-        if workbook.first_visible().is_some_and(|first| first.id() == own.id()) {
+        settings::write(out, sheet, &book.styles, printed, &mut losses).map_err(corrupt_file_error)?;
+        if workbook.first_visible_sheet().is_some_and(|first| first.id() == own.id()) {
             out.set_hidden(false).set_active(true);
         }
         tables.plain.extend(tables::write(out, sheet));
@@ -97,7 +97,7 @@ pub(crate) fn write(
             has_marks: &mut has_marks,
             merged: &mut merged,
         };
-        writer.write(out).map_err(damaged)?;
+        writer.write(out).map_err(corrupt_file_error)?;
         drawings::write(out, sheet, &book.styles, &mut losses);
     }
     for (name, formula) in book
@@ -106,10 +106,10 @@ pub(crate) fn write(
         .filter(|(name, _)| !name.starts_with("Print_Area") && !name.starts_with("Print_Titles"))
     {
         let formula = tables.to_file_syntax(formula, None);
-        let is_refused = !formula::can_be_written(&formula) || file.define_name(name, &formula).is_err();
+        let is_refused = !formula::is_exportable(&formula) || file.define_name(name, &formula).is_err();
         losses.add(LossKind::Names, usize::from(is_refused));
     }
-    let bytes = file.save_to_buffer().map_err(damaged)?;
+    let bytes = file.save_to_buffer().map_err(corrupt_file_error)?;
     let marks = ("xl/worksheets/", TEXT_MARK, "");
     let bytes = if has_marks { replace_in_parts(&bytes, marks)? } else { bytes };
     // `rust_xlsxwriter` has no setting for iterative calculation.
@@ -128,11 +128,11 @@ struct Tables<'b> {
 
 impl Tables<'_> {
     /// Returns the formula of a cell in this row, with table references replaced by addresses.
-    fn with_addresses(&self, formula: &str, row: Option<usize>) -> String {
+    fn expand_table_references(&self, formula: &str, row: Option<usize>) -> String {
         let push_name = |out: &mut String, sheet: &Sheet| {
             push_sheet_name(out, self.names.get(sheet.id()).map_or("", String::as_str))
         };
-        structured::with_addresses(formula.to_owned(), self.workbook, row, push_name)
+        structured::expand_to_addresses(formula.to_owned(), self.workbook, row, push_name)
     }
 
     /// Like `with_addresses`, but converts table references to xlsx syntax.
@@ -145,7 +145,7 @@ impl Tables<'_> {
             Some(if self.workbook.table(reference.table).filter(is_there).is_some() {
                 whole
             } else {
-                self.with_addresses(&whole, row)
+                self.expand_table_references(&whole, row)
             })
         })
     }
@@ -310,7 +310,7 @@ impl Writer<'_> {
     ) -> Result<(), XlsxError> {
         let plain = Format::new();
         for range in &self.sheet.merges {
-            let merged = self.merged.saturating_add(range.cells());
+            let merged = self.merged.saturating_add(range.cell_count());
             if merged > SHEET_CELLS_MAX {
                 self.losses.add(LossKind::Merges, 1);
                 continue;
@@ -345,14 +345,14 @@ impl Writer<'_> {
             return out.write_string_with_format(row, col, name, format.unwrap_or(&Format::new())).map(drop);
         }
         if let Some(typed) = &cell.formula {
-            let plain = self.tables.with_addresses(typed, Some(cell.at.row));
+            let plain = self.tables.expand_table_references(typed, Some(cell.at.row));
             if let Some((text, is_array)) = formula::to_file_syntax(&plain, self.ranges, array.is_some()) {
                 let text = if text == plain && plain != *typed {
                     self.tables.to_file_syntax(typed, Some(cell.at.row))
                 } else {
                     text
                 };
-                let result = self.result(&cell.value);
+                let result = self.formula_result(&cell.value);
                 let formula = Formula::new(text).set_result(result);
                 let (last_row, last_col) =
                     array.map_or((row, col), |range| (range.last_row as u32, range.last_col as u16));
@@ -392,7 +392,7 @@ impl Writer<'_> {
     }
 
     /// Returns a formula's value in the form `rust_xlsxwriter` expects.
-    fn result(&mut self, value: &CellInput) -> String {
+    fn formula_result(&mut self, value: &CellInput) -> String {
         match value {
             CellInput::Nothing => String::new(),
             CellInput::Number(number, _) => number.to_string(),
@@ -419,20 +419,23 @@ pub(crate) fn replace_in_parts(
     file: &[u8],
     (parts, old, new): (&str, &str, &str),
 ) -> Result<Vec<u8>, FileError> {
-    let mut from = ZipArchive::new(Cursor::new(file)).map_err(damaged)?;
+    let mut from = ZipArchive::new(Cursor::new(file)).map_err(corrupt_file_error)?;
     let mut to = ZipWriter::new(Cursor::new(Vec::with_capacity(file.len())));
     for at in 0..from.len() {
-        let part = from.by_index_raw(at).map_err(damaged)?;
-        let name = part.name().map_err(damaged)?.into_owned();
+        let part = from.by_index_raw(at).map_err(corrupt_file_error)?;
+        let name = part.name().map_err(corrupt_file_error)?.into_owned();
         if !name.starts_with(parts) {
-            to.raw_copy_file(part).map_err(damaged)?;
+            to.raw_copy_file(part).map_err(corrupt_file_error)?;
             continue;
         }
         drop(part);
         let mut xml = String::new();
-        from.by_index(at).map_err(damaged)?.read_to_string(&mut xml).map_err(damaged)?;
-        to.start_file(name, SimpleFileOptions::default()).map_err(damaged)?;
-        to.write_all(xml.replace(old, new).as_bytes()).map_err(damaged)?;
+        from.by_index(at)
+            .map_err(corrupt_file_error)?
+            .read_to_string(&mut xml)
+            .map_err(corrupt_file_error)?;
+        to.start_file(name, SimpleFileOptions::default()).map_err(corrupt_file_error)?;
+        to.write_all(xml.replace(old, new).as_bytes()).map_err(corrupt_file_error)?;
     }
-    Ok(to.finish().map_err(damaged)?.into_inner())
+    Ok(to.finish().map_err(corrupt_file_error)?.into_inner())
 }

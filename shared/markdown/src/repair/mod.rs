@@ -74,24 +74,24 @@ pub fn repair(
             continue;
         }
         let line = Line::from_document(text, number);
-        repair.block_markers(&line);
-        repair.checkbox(&line);
+        repair.fix_block_markers(&line);
+        repair.fix_checkbox(&line);
         if number > 0 && matches!(cause, ChangeCause::Undo { .. }) {
-            repair.first_number(&Line::from_document(text, number - 1), &line);
+            repair.fix_first_item_number(&Line::from_document(text, number - 1), &line);
         }
         if number + 1 < text.lines() {
-            repair.swallowed_item(&line, &Line::from_document(text, number + 1));
+            repair.add_blank_line_before_list(&line, &Line::from_document(text, number + 1));
         }
         let is_row_above = |distance| {
             number.checked_sub(distance).is_some_and(|it| is_row(&Line::from_document(text, it).text))
         };
         if is_delimiter_row(&line.text) && is_row_above(1) && !is_row_above(2) {
-            repair.alignments(&line);
+            repair.fix_alignment_colons(&line);
         }
-        pairs.extend(repair.pairs(&line));
+        pairs.extend(repair.find_delimiter_pairs(&line));
     }
-    repair.formats(&pairs);
-    repair.stranded_check_marks();
+    repair.fix_inline_formats(&pairs);
+    repair.remove_orphaned_check_marks();
 
     let (mut splices, mut done) = (tables::plan(document, before, steps, &changes, cause, memory), 0);
     // Text recovered on behalf of other users must survive this user's next undo.
@@ -172,7 +172,7 @@ struct Repair<'a> {
 impl Repair<'_> {
     /// Repairs duplicate markers (`## ## Title`), doubled indentation, and markers that a concurrent
     /// insertion pushed away from the start of the line.
-    fn block_markers(&mut self, line: &Line) {
+    fn fix_block_markers(&mut self, line: &Line) {
         let prefix = Prefix::parse(&line.text);
         let lead = line.start + prefix.lead.len();
         let mut spaces = (line.start + prefix.lead.trim_end().len() + 1..lead).take(DELIMITERS_MAX);
@@ -187,12 +187,12 @@ impl Repair<'_> {
         {
             let Range { start, end } = restored.inserted;
             let is_marker = end == start + line.marker_at(start).len() && !line.marker_at(end).is_empty();
-            if is_marker || (end == start + 1 && self.has(start, "x")) {
+            if is_marker || (end == start + 1 && self.has_markup_at(start, "x")) {
                 return self.delete(start..end);
             }
         }
         let (mut at, mut previous) = (first + line.marker_at(first).len(), line.marker_at(first));
-        if at > first && self.has(at, FENCE) && self.collides(at, false) {
+        if at > first && self.has_markup_at(at, FENCE) && self.collides(at, false) {
             self.delete(first..at);
         }
         while at < first + DELIMITERS_MAX && !line.marker_at(at).is_empty() {
@@ -215,8 +215,8 @@ impl Repair<'_> {
         for end in self.changes.iter().map(|it| it.inserted.end).filter(|end| at < *end && *end < line.end) {
             let marker = line.marker_at(end);
             if !marker.is_empty()
-                && self.is_own(end)
-                && self.document.collision(end).is_some_and(|it| it <= at)
+                && self.is_local_insert(end)
+                && self.document.concurrent_insert_at(end).is_some_and(|it| it <= at)
             {
                 self.delete(end..end + marker.len());
                 self.splices.extend((at == first).then(|| (at..at, marker.to_owned())));
@@ -226,7 +226,7 @@ impl Repair<'_> {
 
     /// Corrects a list item's number if it was restored after another user indented the item. A nested list
     /// must start at 1.
-    fn first_number(&mut self, above: &Line, line: &Line) {
+    fn fix_first_item_number(&mut self, above: &Line, line: &Line) {
         let [outer, inner] = [above, line].map(|line| Prefix::parse(&line.text));
         let start = line.start + inner.lead.len();
         if outer.is_item()
@@ -242,19 +242,19 @@ impl Repair<'_> {
     /// Adds a blank line between the local user's text and the list below it, if a block inserted by another
     /// user has turned that text into a paragraph. In Markdown, only an item numbered 1 can interrupt a
     /// paragraph.
-    fn swallowed_item(&mut self, line: &Line, below: &Line) {
+    fn add_blank_line_before_list(&mut self, line: &Line, below: &Line) {
         if !["", "1"].contains(&Prefix::parse(&below.text).digits())
             && !line.text.trim().is_empty()
             && line_marker(&line.text, 0..line.text.len()).is_empty()
             && self.collides(line.start, false)
-            && self.is_own(line.start)
+            && self.is_local_insert(line.start)
         {
             self.splices.push((line.end..line.end, "\n".into()));
         }
     }
 
     /// Repairs a checkbox that has duplicate check marks, such as `- [xx]`.
-    fn checkbox(&mut self, line: &Line) {
+    fn fix_checkbox(&mut self, line: &Line) {
         let prefix = Prefix::parse(&line.text);
         let Some(rest) = line.text[prefix.len()..].strip_prefix('[').filter(|_| prefix.is_item()) else {
             return;
@@ -267,7 +267,7 @@ impl Repair<'_> {
     }
 
     /// Removes a check mark that was left behind when its checkbox was deleted.
-    fn stranded_check_marks(&mut self) {
+    fn remove_orphaned_check_marks(&mut self) {
         for [left, right] in self.changes.array_windows() {
             let (between, line) = (left.inserted.end..right.inserted.start, left.deleted.rsplit('\n').next());
             let was_task = line.is_some_and(|line| {
@@ -283,7 +283,7 @@ impl Repair<'_> {
     }
 
     /// Repairs doubled colons in a delimiter row.
-    fn alignments(&mut self, delimiter: &Line) {
+    fn fix_alignment_colons(&mut self, delimiter: &Line) {
         let pairs = (delimiter.start + 1..).zip(delimiter.text.as_bytes().windows(2));
         for (at, _) in pairs.filter(|(_, pair)| *pair == b"::").take(DELIMITERS_MAX) {
             if self.collides(at, true) {
@@ -294,7 +294,7 @@ impl Repair<'_> {
 
     /// Finds the delimiter pairs that open on a line, if a delimiter or line break was inserted into that
     /// line.
-    fn pairs(&self, line: &Line) -> Vec<Pair> {
+    fn find_delimiter_pairs(&self, line: &Line) -> Vec<Pair> {
         let is_relevant = |Change { inserted, .. }: &Change| {
             let part = inserted.start.max(line.start.saturating_sub(1))..inserted.end.min(line.end + 1);
             !part.is_empty() && self.document.visible().slice(part).contains(['*', '~', '`', '[', ']', '\n'])
@@ -308,11 +308,11 @@ impl Repair<'_> {
         for (at, _) in starts.take(DELIMITERS_MAX) {
             if !pairs.iter().any(|pair| pair.opener.contains(&at) || pair.closer.contains(&at)) {
                 pairs.extend(PAIRS.iter().find_map(|(mark, closer)| {
-                    let end = self.has_whole(at, mark).then_some(at + mark.len())?;
+                    let end = self.has_intact_markup_at(at, mark).then_some(at + mark.len())?;
                     let next = self
                         .document
-                        .inserted_next(end - 1)
-                        .filter(|it| *it > end && self.has_whole(*it, closer))?;
+                        .next_insert_by_same_client(end - 1)
+                        .filter(|it| *it > end && self.has_intact_markup_at(*it, closer))?;
                     let rest = || self.document.visible().slice(next..next + URL_BYTES_MAX);
                     let length = if *mark == LINK {
                         rest().chars().position(|it| it == ')')? + 1
@@ -327,18 +327,18 @@ impl Repair<'_> {
     }
 
     /// Repairs formats that are duplicated, overlap, or were split by a line break.
-    fn formats(&mut self, pairs: &[Pair]) {
+    fn fix_inline_formats(&mut self, pairs: &[Pair]) {
         for (index, first) in pairs.iter().enumerate() {
             let is_split =
                 |start: &usize| self.document.visible().slice(*start..first.closer.start).contains('\n');
             if first.mark != FENCE
                 && is_split(&first.opener.end)
-                && let Some(start) = self.document.collision(first.closer.start).filter(is_split)
+                && let Some(start) = self.document.concurrent_insert_at(first.closer.start).filter(is_split)
             {
-                self.relocate(&first.closer, start);
+                self.move_delimiter(&first.closer, start);
             }
             for second in pairs[index + 1..].iter().take_while(|it| it.opener.start < first.closer.start) {
-                self.overlap(first, second);
+                self.fix_overlap(first, second);
             }
         }
         let text = self.document.visible();
@@ -347,7 +347,9 @@ impl Repair<'_> {
             let is_paired =
                 |pair: &Pair| [&pair.opener, &pair.closer].iter().any(|it| it.start <= at && at <= it.end);
             let is_doubled = |mark: &&str| {
-                at >= mark.len() && self.has(at - mark.len(), &mark.repeat(2)) && !pairs.iter().any(is_paired)
+                at >= mark.len()
+                    && self.has_markup_at(at - mark.len(), &mark.repeat(2))
+                    && !pairs.iter().any(is_paired)
             };
             if let Some(mark) = ["**", "~~", "*", "`"].into_iter().find(is_doubled)
                 && Line::from_document(text, text.line_and_column(at).0).text.matches(mark).count() % 2 == 1
@@ -359,7 +361,7 @@ impl Repair<'_> {
     }
 
     /// Fixes the nesting of two overlapping delimiter pairs, or removes one pair if they are incompatible.
-    fn overlap(&mut self, first: &Pair, second: &Pair) {
+    fn fix_overlap(&mut self, first: &Pair, second: &Pair) {
         let meet = |left: &Range<usize>, right: &Range<usize>| Some(left.end).filter(|at| *at == right.start);
         let (openers, closers) = (meet(&first.opener, &second.opener), meet(&first.closer, &second.closer));
         let seam = openers.or(closers).or(meet(&second.closer, &first.closer));
@@ -393,31 +395,31 @@ impl Repair<'_> {
             && self.document.author(first.opener.end) == self.document.author(second.opener.start);
         // Inline code cannot contain formatting, and a link's author may still be typing its URL.
         if closers.is_some() && first.mark != "`" && second.mark != LINK {
-            self.relocate(&second.closer, first.closer.start);
+            self.move_delimiter(&second.closer, first.closer.start);
         } else if is_wrapped_link || line_marker(&between, 0..between.len()).len() == between.len() {
-            self.relocate(&second.opener, first.opener.start);
+            self.move_delimiter(&second.opener, first.opener.start);
         } else if closers.is_some_and(|at| self.collides(at, false)) {
             self.remove(if second.mark == LINK { first } else { second });
         } else if [first.mark, second.mark].contains(&FENCE) {
             // A fence is on its own line and cannot move.
         } else if first.mark.starts_with(['*', '~']) && !second.mark.starts_with(['*', '~']) {
             // Code and links cannot be split, so they take precedence over the other format.
-            self.relocate(&first.closer, second.opener.start - usize::from(between.ends_with(' ')));
+            self.move_delimiter(&first.closer, second.opener.start - usize::from(between.ends_with(' ')));
         } else if first.mark == "`" || !second.mark.starts_with(['*', '~']) {
-            let after = first.closer.end + usize::from(self.has(first.closer.end, " "));
-            (after < second.closer.start).then(|| self.relocate(&second.opener, after));
+            let after = first.closer.end + usize::from(self.has_markup_at(first.closer.end, " "));
+            (after < second.closer.start).then(|| self.move_delimiter(&second.opener, after));
         } else if self.changes.iter().any(|it| it.inserted.contains(&first.closer.start))
-            && self.is_own(second.opener.start)
+            && self.is_local_insert(second.opener.start)
         {
             // Close the local user's format inside the overlapping format, and reopen it afterward.
-            let resumes = first.closer.end + usize::from(self.has(first.closer.end, " "));
+            let resumes = first.closer.end + usize::from(self.has_markup_at(first.closer.end, " "));
             self.splices.extend([first.closer.start, resumes].map(|at| (at..at, second.mark.to_owned())));
         }
     }
 
     /// Removes a delimiter pair, unless it belongs to a link whose URL has been entered.
     fn remove(&mut self, Pair { mark, opener, closer }: &Pair) {
-        if *mark != LINK || self.has(closer.start, NEW_LINK_END) {
+        if *mark != LINK || self.has_markup_at(closer.start, NEW_LINK_END) {
             self.delete(opener.clone());
             self.delete(closer.clone());
         }
@@ -425,8 +427,8 @@ impl Repair<'_> {
 
     /// Moves a delimiter if the local user inserted it. Otherwise, the move is left to the client that
     /// inserted it.
-    fn relocate(&mut self, delimiter: &Range<usize>, to: usize) {
-        if self.is_own(delimiter.start) {
+    fn move_delimiter(&mut self, delimiter: &Range<usize>, to: usize) {
+        if self.is_local_insert(delimiter.start) {
             self.splices.push((to..to, self.document.visible().slice(delimiter.clone())));
             self.delete(delimiter.clone());
         }
@@ -438,7 +440,7 @@ impl Repair<'_> {
         match self.cause {
             ChangeCause::Remote | ChangeCause::Reconnect => {
                 self.changes.iter().any(|it| it.inserted.start <= at && at <= it.inserted.end)
-                    && self.document.collision(at).is_some()
+                    && self.document.concurrent_insert_at(at).is_some()
             }
             ChangeCause::Undo { .. } => {
                 let is_edge = |it: &Change| {
@@ -451,18 +453,19 @@ impl Repair<'_> {
         }
     }
 
-    fn is_own(&self, at: usize) -> bool {
+    fn is_local_insert(&self, at: usize) -> bool {
         self.document.author(at) == Some(self.document.document().client())
     }
 
-    fn has(&self, at: usize, markup: &str) -> bool {
+    fn has_markup_at(&self, at: usize, markup: &str) -> bool {
         self.document.visible().slice(at..at + markup.len()) == markup
     }
 
     /// Returns true if `markup` is at this position and was inserted as a unit.
-    fn has_whole(&self, at: usize, markup: &str) -> bool {
-        self.has(at, markup)
-            && (at + 1..at + markup.len()).all(|at| self.document.inserted_next(at - 1) == Some(at))
+    fn has_intact_markup_at(&self, at: usize, markup: &str) -> bool {
+        self.has_markup_at(at, markup)
+            && (at + 1..at + markup.len())
+                .all(|at| self.document.next_insert_by_same_client(at - 1) == Some(at))
     }
 
     fn delete(&mut self, range: Range<usize>) {

@@ -51,7 +51,7 @@ impl TableRepairState {
     }
 
     /// Returns the rows that were deleted between these positions, latest first.
-    pub(super) fn within(
+    pub(super) fn rows_deleted_between(
         &mut self,
         document: &TextDocument,
         table: RangeInclusive<usize>,

@@ -122,7 +122,7 @@ impl DiffRow<'_> {
     }
 
     /// Returns true if the row has `count` cells, none of which was inserted or deleted.
-    pub(super) fn keeps_cells(&self, count: usize) -> bool {
+    pub(super) fn has_same_cells(&self, count: usize) -> bool {
         self.statuses().into_iter().eq(repeat_n(DiffStatus::Kept, count))
     }
 

@@ -102,7 +102,7 @@ impl<'a> TableRepair<'a> {
             && header.statuses() == delimiter.statuses()
             && header.cells.len() <= COLUMNS_MAX
             && is_blank(&header.tail.after())
-            && deletes_whole_parts(rows)
+            && deletes_whole_cells_or_rows(rows)
             && delimiter.cells.iter().all(|cell| cell.after().contains('-') != (cell.status() == Deleted));
         is_regular.then_some(TableRepair {
             document,
@@ -127,14 +127,14 @@ impl<'a> TableRepair<'a> {
         }
         for (index, row) in self.rows.iter().enumerate() {
             match row.whole.status() {
-                Deleted if self.is_deleted(row) => self.rescue_row(index, memory),
-                Kept if self.matches_header(row) => self.rescue_cells(row),
-                Kept if self.missed_columns(row) => self.catch_up(row),
+                Deleted if self.is_deleted(row) => self.recover_row(index, memory),
+                Kept if self.matches_header(row) => self.recover_cells(row),
+                Kept if self.needs_column_changes(row) => self.apply_column_changes(row),
                 _ => {}
             }
             self.clear_tail(row);
         }
-        self.update_deleted(memory);
+        self.sync_deleted_rows(memory);
         self.splices
     }
 
@@ -142,8 +142,8 @@ impl<'a> TableRepair<'a> {
     fn match_columns(&mut self) {
         let fates = self.header.statuses();
         let in_step = Vec::from_iter(self.rows.iter().filter(|row| self.matches_header(row)));
-        let missed = Vec::from_iter(self.rows.iter().filter(|row| self.missed_columns(row)));
-        let is_edited = |row: &DiffRow<'_>, column: usize| !is_blank(&self.stranded(row.cells[column]));
+        let missed = Vec::from_iter(self.rows.iter().filter(|row| self.needs_column_changes(row)));
+        let is_edited = |row: &DiffRow<'_>, column: usize| !is_blank(&self.orphaned_text(row.cells[column]));
         let mut deleted = Vec::from_iter((0..fates.len()).filter(|index| fates[*index] == Deleted));
         let mut columns = Vec::new();
         for index in (0..fates.len()).filter(|index| fates[*index] != Deleted) {
@@ -167,20 +167,22 @@ impl<'a> TableRepair<'a> {
     }
 
     /// Recovers text that was concurrently typed into this row's deleted columns.
-    fn rescue_cells(&mut self, row: &DiffRow<'_>) {
+    fn recover_cells(&mut self, row: &DiffRow<'_>) {
         for (index, cell) in row.cells.iter().copied().enumerate().filter(|(_, cell)| cell.is_fully_deleted())
         {
             match self.columns.iter().find(|column| column.source == Some(index)) {
-                Some(column) if column.index == index => self.insert(cell.range().end, self.own_text(cell)),
-                Some(column) => self.transfer_stranded(cell, row.cells[column.index]),
+                Some(column) if column.index == index => {
+                    self.insert(cell.range().end, self.text_to_recover(cell))
+                }
+                Some(column) => self.transfer_orphaned_text(cell, row.cells[column.index]),
                 None => {}
             }
-            self.remove_stranded(cell);
+            self.remove_orphaned_text(cell);
         }
     }
 
     /// Applies column changes to a row that was added concurrently and therefore missed them.
-    fn catch_up(&mut self, row: &DiffRow<'_>) {
+    fn apply_column_changes(&mut self, row: &DiffRow<'_>) {
         for (index, fate) in self.header.statuses().into_iter().enumerate() {
             let cell = |index| row.cells[self.old_index(index)];
             match self.columns.iter().find(|column| column.index == index) {
@@ -195,14 +197,18 @@ impl<'a> TableRepair<'a> {
     }
 
     /// Recovers text that was concurrently typed into a deleted row.
-    fn rescue_row(&mut self, index: usize, memory: &mut TableRepairState) {
+    fn recover_row(&mut self, index: usize, memory: &mut TableRepairState) {
         let row = &self.rows[index];
         let cells = Vec::from_iter(self.columns.iter().map(|it| Some(row.cells[self.old_index(it.source?)])));
-        let texts =
-            String::from_iter(cells.iter().map(|cell| cell.map_or(NEW_CELL.into(), |it| self.own_text(it))));
+        let texts = String::from_iter(
+            cells.iter().map(|cell| cell.map_or(NEW_CELL.into(), |it| self.text_to_recover(it))),
+        );
         // Any extra cells are leftover text that ended up after this row.
-        let tail =
-            if row.cells.len() == self.old_index(usize::MAX) { self.own_text(row.tail) } else { "|".into() };
+        let tail = if row.cells.len() == self.old_index(usize::MAX) {
+            self.text_to_recover(row.tail)
+        } else {
+            "|".into()
+        };
         let whole = format!("{}{texts}{tail}", row.whole.before().split('|').next().unwrap_or_default());
         let copies = || self.rows.iter().filter(|row| row.whole.status() == Inserted);
         let is_undone_move = |other: &usize| {
@@ -210,7 +216,7 @@ impl<'a> TableRepair<'a> {
                 && self.rows.iter().filter(|row| row.whole.status() != Kept).count() == 2
                 && other.abs_diff(index) > 1
                 && memory
-                    .within(self.document, self.extent())
+                    .rows_deleted_between(self.document, self.extent())
                     .any(|it| it.original == self.rows[*other].whole.after())
         };
         if copies().any(|copy| copy.whole.after() == whole) {
@@ -220,12 +226,12 @@ impl<'a> TableRepair<'a> {
         {
             // Undo has restored the row as it was before the move.
             self.splices.push((self.rows[other].whole.range(), whole));
-        } else if !is_blank(&self.stranded(row.whole))
+        } else if !is_blank(&self.orphaned_text(row.whole))
             && !copies().any(|copy| self.merge_row(&cells, &whole, copy))
         {
             self.insert(row.whole.range().end, whole);
         }
-        self.remove_stranded(row.whole);
+        self.remove_orphaned_text(row.whole);
     }
 
     /// Transfers text left behind in a deleted row to `copy`. Returns false if `copy` is an unrelated row or
@@ -242,8 +248,8 @@ impl<'a> TableRepair<'a> {
         // The client that copied the row adds cells for new and moved columns, but does not add the text
         // typed into them.
         let is_known = |text: String| is_blank(&text) || others.iter().any(|other| other.after() == text);
-        if added.into_iter().map(|cell| self.stranded(cell)).all(is_known) {
-            pairs.into_iter().for_each(|(cell, copy)| self.transfer_stranded(cell, copy));
+        if added.into_iter().map(|cell| self.orphaned_text(cell)).all(is_known) {
+            pairs.into_iter().for_each(|(cell, copy)| self.transfer_orphaned_text(cell, copy));
         } else if others.iter().all(|other| is_blank(&other.after())) {
             self.splices.push((copy.whole.range(), whole.to_owned()));
         } else {
@@ -253,8 +259,8 @@ impl<'a> TableRepair<'a> {
     }
 
     /// Keeps this user's deleted rows in sync with the columns, and fixes up any row that is restored.
-    fn update_deleted(&mut self, memory: &mut TableRepairState) {
-        let mut deleted = memory.within(self.document, self.extent());
+    fn sync_deleted_rows(&mut self, memory: &mut TableRepairState) {
+        let mut deleted = memory.rows_deleted_between(self.document, self.extent());
         if !matches!(self.cause, ChangeCause::Undo { .. }) {
             let sources = self.columns.iter().map(|column| Some(self.old_index(column.source?)));
             deleted.for_each(|row| row.rearrange(self.old_index(usize::MAX), sources.clone()));
@@ -271,14 +277,15 @@ impl<'a> TableRepair<'a> {
     /// it would be hidden or would break the table.
     fn clear_tail(&mut self, row: &DiffRow<'_>) {
         let Range { start, end } = row.tail.range();
-        let is_stranded =
-            self.cause != ChangeCause::Remote && self.matches_header(row) && self.has_stranded_tail(row);
+        let is_stranded = self.cause != ChangeCause::Remote
+            && self.matches_header(row)
+            && self.has_trailing_orphaned_text(row);
         match self.cause {
             ChangeCause::Undo { .. } if is_stranded => self.delete(start + 1..end),
             ChangeCause::Reconnect if is_stranded => self.insert(start + 1, RESCUE_ROW.into()),
             // The author of the recovered text has since moved it to the right place.
             ChangeCause::Remote
-                if row.whole.after() == RESCUE_ROW && row.tail.0.len() > 1 && self.is_own(start) =>
+                if row.whole.after() == RESCUE_ROW && row.tail.0.len() > 1 && self.is_local_insert(start) =>
             {
                 self.delete(row.whole.range())
             }
@@ -293,7 +300,7 @@ impl<'a> TableRepair<'a> {
             [first.status(), second.status()].contains(&Inserted)
                 && first.after() == second.after()
                 && !is_blank(&first.after())
-                && document.collision(second.range().start).is_some()
+                && document.concurrent_insert_at(second.range().start).is_some()
         };
         for [_, second] in rows.array_windows().filter(|[first, second]| is_double(first.whole, second.whole))
         {
@@ -312,35 +319,36 @@ impl<'a> TableRepair<'a> {
     }
 
     /// Transfers text left behind in a deleted cell to the copy of that cell.
-    fn transfer_stranded(&mut self, cell: Segment<'_>, copy: Segment<'_>) {
+    fn transfer_orphaned_text(&mut self, cell: Segment<'_>, copy: Segment<'_>) {
         let mut at = copy.range().start;
         if cell.matches(copy) && cell.before() != copy.after() {
             for run in cell.0.chunk_by(|one, other| one.fate == other.fate).map(Segment) {
                 at += if run.status() == Deleted { run.0.len() } else { 0 };
-                self.insert(at, self.stranded(run));
+                self.insert(at, self.orphaned_text(run));
             }
         }
     }
 
-    fn remove_stranded(&mut self, segment: Segment<'_>) {
-        let stranded = Vec::from_iter(segment.0.iter().filter(|it| self.is_stranded(it)).map(|it| it.at));
+    fn remove_orphaned_text(&mut self, segment: Segment<'_>) {
+        let stranded =
+            Vec::from_iter(segment.0.iter().filter(|it| self.should_recover_char(it)).map(|it| it.at));
         stranded
             .chunk_by(|one, next| one + 1 == *next)
             .for_each(|run| self.delete(run[0]..run[0] + run.len()));
     }
 
-    fn stranded(&self, segment: Segment<'_>) -> String {
-        segment.text(|it| self.is_stranded(it))
+    fn orphaned_text(&self, segment: Segment<'_>) -> String {
+        segment.text(|it| self.should_recover_char(it))
     }
 
     /// Returns a deleted cell without the text that other editors are responsible for recovering.
-    fn own_text(&self, cell: Segment<'_>) -> String {
-        format!("|{}", Segment(&cell.0[1..]).text(|it| it.fate == Deleted || self.is_stranded(it)))
+    fn text_to_recover(&self, cell: Segment<'_>) -> String {
+        format!("|{}", Segment(&cell.0[1..]).text(|it| it.fate == Deleted || self.should_recover_char(it)))
     }
 
     /// Returns true if this editor is responsible for recovering a character in a deleted cell.
-    fn is_stranded(&self, character: &DiffChar) -> bool {
-        character.fate == Kept && (self.rescues_all || self.is_own(character.at))
+    fn should_recover_char(&self, character: &DiffChar) -> bool {
+        character.fate == Kept && (self.rescues_all || self.is_local_insert(character.at))
     }
 
     /// Returns true if a row has the same column changes as the header.
@@ -355,11 +363,11 @@ impl<'a> TableRepair<'a> {
     }
 
     /// Returns true if a row is missing the column changes and this editor must apply them.
-    fn missed_columns(&self, row: &DiffRow<'_>) -> bool {
+    fn needs_column_changes(&self, row: &DiffRow<'_>) -> bool {
         !self.matches_header(row)
-            && row.keeps_cells(self.old_index(usize::MAX))
-            && self.is_stranded(&row.tail.0[0])
-            && (row.tail.before().starts_with(&row.tail.after()) || self.has_stranded_tail(row))
+            && row.has_same_cells(self.old_index(usize::MAX))
+            && self.should_recover_char(&row.tail.0[0])
+            && (row.tail.before().starts_with(&row.tail.after()) || self.has_trailing_orphaned_text(row))
     }
 
     /// Converts the index of a column in the diff to its index before the change.
@@ -372,14 +380,14 @@ impl<'a> TableRepair<'a> {
     }
 
     /// Returns true if text typed into a deleted row has ended up after this row's closing pipe.
-    fn has_stranded_tail(&self, row: &DiffRow<'_>) -> bool {
+    fn has_trailing_orphaned_text(&self, row: &DiffRow<'_>) -> bool {
         self.is_damaged
             && row.tail.before() == "|"
             && row.tail.after().trim() != "|"
             && self.document.follows_deleted(row.tail.range().start + 1)
     }
 
-    fn is_own(&self, at: usize) -> bool {
+    fn is_local_insert(&self, at: usize) -> bool {
         self.document.author(at) == Some(self.document.document().client())
     }
 
@@ -394,7 +402,7 @@ impl<'a> TableRepair<'a> {
 
 /// Returns false if a deletion starts or ends in the middle of a cell or row, which can happen when a script
 /// edits the document.
-fn deletes_whole_parts(rows: &[DiffRow<'_>]) -> bool {
+fn deletes_whole_cells_or_rows(rows: &[DiffRow<'_>]) -> bool {
     let fates = rows[0].statuses();
     let is_clean = |[left, right]: &[Segment<'_>; 2]| {
         left.status() != Kept
@@ -409,7 +417,7 @@ fn deletes_whole_parts(rows: &[DiffRow<'_>]) -> bool {
         row.whole.status() != Deleted
             || above.whole.status() != Kept
             || above.statuses() == fates
-            || above.keeps_cells(fates.iter().filter(|it| **it != Inserted).count())
+            || above.has_same_cells(fates.iter().filter(|it| **it != Inserted).count())
     })
 }
 

@@ -4,7 +4,7 @@ use pulldown_cmark::{Alignment, Event, Tag, TagEnd};
 use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::testing::cases;
 
-use super::in_web_app;
+use super::run_in_web_app;
 use crate::parse;
 
 /// Block templates. `@` is a placeholder for inline content.
@@ -83,7 +83,7 @@ fn dialect_handles_line_breaks_urls_and_tildes() {
 #[test]
 fn both_parsers_agree_on_generated_documents() {
     let sources: Vec<_> = (0..cases(2_000, 50_000)).map(generate_document).collect();
-    let (web, mut differences) = (in_web_app("rendered", sources.clone()), Vec::new());
+    let (web, mut differences) = (run_in_web_app("rendered", sources.clone()), Vec::new());
     for (seed, source) in sources.iter().enumerate() {
         let [rust, web] =
             [&render_structure(source), web[seed].as_str().unwrap()].map(|it| it.replace([' ', '\n'], ""));

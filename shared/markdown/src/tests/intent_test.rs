@@ -66,7 +66,7 @@ fn perform(text: &str, (anchor, head, name, typed): &Action) -> Option<MarkdownE
 }
 
 /// Returns true if a command moves or deletes cells.
-fn is_cut(name: &str) -> bool {
+fn moves_or_deletes_cells(name: &str) -> bool {
     name.starts_with("move") || ["deleteRow", "deleteColumn"].contains(&name)
 }
 
@@ -157,7 +157,7 @@ impl Round {
             self.users.iter().map(|it| own_view(&it[..it.len() / 2])).collect::<Result<Vec<_>, _>>()?;
         let keys: BTreeSet<_> = views.iter().chain([&initial, &actual]).flat_map(Appearance::keys).collect();
         let actions = || self.users.iter().flatten();
-        let cuts = actions().filter(|it| is_cut(it.2)).count();
+        let cuts = actions().filter(|it| moves_or_deletes_cells(it.2)).count();
         let may_repeat = cuts > 0 && (actions().count() > 2 || !self.undoing.is_empty());
         for key in keys {
             let exists = (key.0.clone(), "exists");
@@ -301,7 +301,7 @@ fn action(text: &str, name: &'static str, word: &str, random: &mut Rng) -> Optio
         "type" if random.below(2) == 0 => (start, start, "", format!("{word} ")),
         "type" => (end, end, "", format!(" {word}")),
         _ if FORMATS.contains(&name) => (start, end, name, String::new()),
-        _ if is_cut(name) => (end, end, name, String::new()),
+        _ if moves_or_deletes_cells(name) => (end, end, name, String::new()),
         _ if tables::is_row(&text[line.clone()]) => (end, end, name, format!(" {word}")),
         "enter" | "table" => (line.end, line.end, name, word.to_owned()),
         _ => (end, end, name, String::new()),
@@ -340,7 +340,7 @@ fn round(seed: u64, names: &[&'static str], documents: &[&'static str]) -> Round
 fn play_all(rounds: &[Round]) -> Vec<[String; 2]> {
     let inputs = rounds.iter().map(|it| json!({ "text": it.text, "users": it.users, "undoing": it.undoing }));
     let web: Vec<Vec<String>> =
-        serde_json::from_value(in_web_app("play", inputs.collect::<Value>())).unwrap();
+        serde_json::from_value(run_in_web_app("play", inputs.collect::<Value>())).unwrap();
     let common = |round: &Round, mut texts: Vec<String>| {
         texts.dedup();
         assert_eq!(texts.len(), 1, "{round:?} diverges: {texts:?}");
@@ -433,7 +433,7 @@ fn every_pair_of_concurrent_commands_preserves_user_intent() {
 fn table_commands_keep_cells_aligned() {
     let mut names = command_names();
     names.retain(|it| {
-        is_cut(it)
+        moves_or_deletes_cells(it)
             || it.starts_with("row")
             || it.starts_with("column")
             || ["type", "tab", "bold"].contains(it)

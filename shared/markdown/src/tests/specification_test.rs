@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use super::{in_web_app, render_preview, run};
+use super::{render_preview, run, run_in_web_app};
 use crate::{Selection, SpanKind, spans};
 
 /// The example files and their example counts.
@@ -62,7 +62,7 @@ fn structure(text: &str) -> String {
 fn spec_examples_have_same_structure_on_desktop_and_web() {
     let (names, sources): (Vec<_>, Vec<_>) =
         examples().into_iter().map(|(name, source)| (name, source + "\n\n.")).unzip();
-    let in_page = in_web_app("structure", sources.clone());
+    let in_page = run_in_web_app("structure", sources.clone());
     let mut different = Vec::new();
     for (at, (name, source)) in names.iter().zip(&sources).enumerate() {
         let (window, page) = (structure(source), in_page[at].as_str().unwrap());

@@ -69,7 +69,7 @@ pub(crate) struct CapabilityCache {
 impl Capabilities {
     /// Returns true if a durability barrier can wait for an fsync on the primary. Servers without an
     /// append-only log reject that request.
-    pub(crate) fn waits_for_disk(&self) -> bool {
+    pub(crate) fn can_wait_for_fsync(&self) -> bool {
         self.waitaof && self.append_only
     }
 
@@ -106,7 +106,7 @@ impl Capabilities {
         };
         let append_only = field("aof_enabled") == Some("1");
         let never_syncs = server != ServerFlavor::Ours && append_only && append_fsync == Some("no");
-        let unsafe_setting = match info.map(Info::eviction) {
+        let unsafe_setting = match info.map(Info::eviction_policy) {
             None => Some(UnsafeSetting::Hidden),
             Some(Some(policy)) => Some(UnsafeSetting::Eviction(policy.to_owned())),
             Some(None) => never_syncs.then_some(UnsafeSetting::NoFsync),
@@ -137,7 +137,7 @@ impl CapabilityCache {
         let asked = Capabilities::probe(core, primary).await?;
         let until = Instant::now() + if asked.unsafe_setting.is_some() { UNSAFE_FOR } else { KNOWN_FOR };
         let (map, mut primaries) = (core.topology.map(), self.primaries.lock());
-        primaries.retain(|known, _| map.shard_at(known).is_some());
+        primaries.retain(|known, _| map.shard_by_primary(known).is_some());
         primaries.insert(primary.clone(), (until, asked.clone()));
         Ok(asked)
     }
@@ -156,7 +156,7 @@ impl CapabilityCache {
             suspects.map(|(address, _)| address.clone()).collect()
         };
         for address in suspects {
-            if core.topology.map().shard_at(&address).is_none() {
+            if core.topology.map().shard_by_primary(&address).is_none() {
                 self.invalidate(&address);
             } else if let Some(setting) = self.get(core, &address).await?.unsafe_setting {
                 return Err(ClientError::Unsafe { address, setting });

@@ -70,7 +70,7 @@ impl Command {
     #[must_use]
     pub fn arg(mut self, arg: impl AsRef<[u8]>) -> Command {
         let arg = arg.as_ref();
-        self.body.reserve(write::bulk_bytes(arg.len()));
+        self.body.reserve(write::bulk_encoded_len(arg.len()));
         write::bulk(&mut self.body, arg);
         self.count += 1;
         self

@@ -96,7 +96,7 @@ impl FromStr for ClientConfig {
             Some((credentials, hosts)) => (Some(credentials), hosts),
             None => (None, rest),
         };
-        let seeds = hosts.split(',').map(seed).collect::<Result<Vec<_>, _>>()?;
+        let seeds = hosts.split(',').map(parse_seed).collect::<Result<Vec<_>, _>>()?;
         let mut config = ClientConfig { encryption, ..ClientConfig::new(seeds) };
         if let Some(credentials) = credentials {
             let (user, password) = credentials.split_once(':').unwrap_or((credentials, ""));
@@ -107,7 +107,7 @@ impl FromStr for ClientConfig {
     }
 }
 
-fn seed(text: &str) -> Result<Address, BadAddress> {
+fn parse_seed(text: &str) -> Result<Address, BadAddress> {
     const PORT: u16 = 6_379;
     let has_port = text.rsplit_once(':').is_some_and(|(_, port)| !port.contains(']'));
     if has_port || text.is_empty() {

@@ -334,8 +334,8 @@ fn interpret_replies(
             Err(ClientError::Discarded(error))
         }
         (Value::Error(_), Some(error)) => Ok(Outcome::Refused(error)),
-        (Value::Error(error), None) => Ok(Outcome::Refused(redirect::cause(error))),
-        (other, _) => Err(ClientError::unexpected("EXEC", &other)),
+        (Value::Error(error), None) => Ok(Outcome::Refused(redirect::exec_abort_reason(error))),
+        (other, _) => Err(ClientError::unexpected_reply("EXEC", &other)),
     }
 }
 

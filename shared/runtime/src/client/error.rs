@@ -120,7 +120,7 @@ impl ClientError {
         matches!(self, ClientError::Server(error) | ClientError::Discarded(error) if error.code() == "DAMAGED")
     }
 
-    pub(crate) fn unexpected(command: &str, answer: &shared::resp::Value) -> ClientError {
+    pub(crate) fn unexpected_reply(command: &str, answer: &shared::resp::Value) -> ClientError {
         ClientError::UnexpectedReply { command: command.to_owned(), answer: answer.to_string() }
     }
 }

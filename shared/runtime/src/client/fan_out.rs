@@ -18,7 +18,7 @@ impl Client {
     /// # Errors
     ///
     /// Each primary can fail independently, as in [`Client::call`].
-    pub async fn each_primary(&self, command: &Command) -> Vec<(Address, Result<Value, ClientError>)> {
+    pub async fn call_all_primaries(&self, command: &Command) -> Vec<(Address, Result<Value, ClientError>)> {
         let map = self.slot_map();
         let calls = map.shards().iter().map(|shard| async {
             (shard.primary.clone(), self.call(command.clone().on_node(&shard.primary)).await)
@@ -34,10 +34,10 @@ impl Client {
     /// count.
     pub async fn dbsize(&self) -> Result<u64, ClientError> {
         let mut keys = 0;
-        for (_, answer) in self.each_primary(&Command::new("DBSIZE")).await {
+        for (_, answer) in self.call_all_primaries(&Command::new("DBSIZE")).await {
             let answer = answer?;
             let count = answer.as_int().and_then(|count| u64::try_from(count).ok());
-            keys += count.ok_or_else(|| ClientError::unexpected("DBSIZE", &answer))?;
+            keys += count.ok_or_else(|| ClientError::unexpected_reply("DBSIZE", &answer))?;
         }
         Ok(keys)
     }
@@ -76,7 +76,7 @@ impl Scan {
             .arg("COUNT")
             .int(SCAN_COUNT);
         let answer = self.client.call(command.on_node(node)).await?;
-        let unexpected = ClientError::unexpected("SCAN", &answer);
+        let unexpected = ClientError::unexpected_reply("SCAN", &answer);
         let mut parts = answer.into_elements().unwrap_or_default().into_iter();
         let (cursor, keys) =
             match (parts.next().and_then(Value::into_bytes), parts.next().and_then(Value::into_elements)) {

@@ -19,7 +19,7 @@ impl<'a> Info<'a> {
     }
 
     /// The `maxmemory-policy` from the `memory` section, if the policy allows eviction.
-    pub(crate) fn eviction(self) -> Option<&'a str> {
+    pub(crate) fn eviction_policy(self) -> Option<&'a str> {
         self.field("maxmemory_policy").filter(|policy| *policy != "noeviction")
     }
 

@@ -25,11 +25,11 @@ impl RetryDecision {
     /// Classifies an error reply from the node at `asked`.
     pub fn classify(error: &ServerError, asked: &Address) -> RetryDecision {
         match error.code() {
-            "MOVED" => match target(error, asked) {
+            "MOVED" => match parse_target(error, asked) {
                 Some((slot, address)) => RetryDecision::Moved(slot, address),
                 None => RetryDecision::Final,
             },
-            "ASK" => match target(error, asked) {
+            "ASK" => match parse_target(error, asked) {
                 Some((_, address)) => RetryDecision::Ask(address),
                 None => RetryDecision::Final,
             },
@@ -42,7 +42,7 @@ impl RetryDecision {
 
 /// The reason EXEC was rejected even though every command was queued, such as a full disk. Since Redis 6.2,
 /// the reason is appended to the `EXECABORT` error.
-pub fn cause(error: ServerError) -> ServerError {
+pub fn exec_abort_reason(error: ServerError) -> ServerError {
     match error.detail().strip_prefix("Transaction discarded because of: ") {
         Some(cause) if error.code() == "EXECABORT" => ServerError::new(cause.as_bytes()),
         _ => error,
@@ -50,7 +50,7 @@ pub fn cause(error: ServerError) -> ServerError {
 }
 
 /// Parses the slot and the address, as in `3999 127.0.0.1:6381`.
-fn target(error: &ServerError, asked: &Address) -> Option<(Slot, Address)> {
+fn parse_target(error: &ServerError, asked: &Address) -> Option<(Slot, Address)> {
     let (slot, address) = error.detail().split_once(' ')?;
     Some((Slot::new(slot.parse().ok()?)?, Address::parse_relative_to(address, asked).ok()?))
 }

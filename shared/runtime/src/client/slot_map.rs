@@ -43,7 +43,7 @@ impl SlotMap {
     /// TLS ports.
     pub fn from_cluster_shards(answer: &Value, asked: &Address, encrypted: bool) -> Option<SlotMap> {
         let ports = if encrypted { ["tls-port", "port"] } else { ["port", "tls-port"] };
-        let mut map = SlotMap::without_owners();
+        let mut map = SlotMap::unassigned();
         for shard in answer.elements()? {
             let slots = shard.field("slots")?.elements()?;
             let mut primary = None;
@@ -55,7 +55,7 @@ impl SlotMap {
                     .is_some_and(|health| health.starts_with("fail"));
                 let host = node.field("endpoint").or_else(|| node.field("ip"))?;
                 let port = node.field(ports[0]).or_else(|| node.field(ports[1]))?;
-                let address = address(host, port, asked)?;
+                let address = parse_address(host, port, asked)?;
                 match node.field("role")?.as_str()? {
                     "master" if primary.is_none() || !failed => primary = Some(address),
                     "replica" | "slave" if !failed => replicas.push(address),
@@ -64,11 +64,11 @@ impl SlotMap {
             }
             // Skip primaries with no slots, and shards with no known primary to contact.
             let (false, Some(primary)) = (slots.is_empty(), primary) else { continue };
-            let index = map.shard_of(primary);
+            let index = map.get_or_insert_shard(primary);
             map.shards[usize::from(index)].replicas = replicas;
             for range in slots.chunks(2) {
                 let [from, to] = range else { return None };
-                map.fill(from, to, index)?;
+                map.assign_range(from, to, index)?;
             }
         }
         Some(map)
@@ -76,18 +76,18 @@ impl SlotMap {
 
     /// Parses a `CLUSTER SLOTS` reply, for servers before Redis 7. Returns `None` if it is malformed.
     pub fn from_cluster_slots(answer: &Value, asked: &Address) -> Option<SlotMap> {
-        let mut map = SlotMap::without_owners();
+        let mut map = SlotMap::unassigned();
         for range in answer.elements()? {
             let [from, to, primary, replicas @ ..] = range.elements()? else { return None };
-            let index = map.shard_of(node(primary, asked)?);
+            let index = map.get_or_insert_shard(parse_node(primary, asked)?);
             for replica in replicas {
-                let replica = node(replica, asked)?;
+                let replica = parse_node(replica, asked)?;
                 let known = &mut map.shards[usize::from(index)].replicas;
                 if !known.contains(&replica) {
                     known.push(replica);
                 }
             }
-            map.fill(from, to, index)?;
+            map.assign_range(from, to, index)?;
         }
         Some(map)
     }
@@ -103,7 +103,7 @@ impl SlotMap {
     }
 
     /// Returns the shard with the given primary.
-    pub fn shard_at(&self, primary: &Address) -> Option<&Shard> {
+    pub fn shard_by_primary(&self, primary: &Address) -> Option<&Shard> {
         self.shards.iter().find(|shard| shard.primary == *primary)
     }
 
@@ -125,21 +125,21 @@ impl SlotMap {
     /// Records the owner of a slot from a redirect.
     pub fn set_owner(&mut self, slot: Slot, owner: Address) {
         self.patched = true;
-        let shard = self.shard_of(owner);
+        let shard = self.get_or_insert_shard(owner);
         self.owners[slot.index()] = Some(shard);
     }
 
-    fn without_owners() -> SlotMap {
+    fn unassigned() -> SlotMap {
         SlotMap { shards: Vec::new(), owners: vec![None; SLOTS].into(), cluster: true, patched: false }
     }
 
-    fn fill(&mut self, from: &Value, to: &Value, shard: u16) -> Option<()> {
+    fn assign_range(&mut self, from: &Value, to: &Value, shard: u16) -> Option<()> {
         let (from, to) = (usize::try_from(from.as_int()?).ok()?, usize::try_from(to.as_int()?).ok()?);
         self.owners.get_mut(from..to.checked_add(1)?)?.fill(Some(shard));
         Some(())
     }
 
-    fn shard_of(&mut self, primary: Address) -> u16 {
+    fn get_or_insert_shard(&mut self, primary: Address) -> u16 {
         let index = self.shards.iter().position(|shard| shard.primary == primary).unwrap_or_else(|| {
             self.shards.push(Shard { primary, replicas: Vec::new() });
             self.shards.len() - 1
@@ -151,13 +151,13 @@ impl SlotMap {
 }
 
 /// Parses a `CLUSTER SLOTS` node entry, which starts with the host, port and id.
-fn node(value: &Value, asked: &Address) -> Option<Address> {
+fn parse_node(value: &Value, asked: &Address) -> Option<Address> {
     let [host, port, ..] = value.elements()? else { return None };
-    address(host, port, asked)
+    parse_address(host, port, asked)
 }
 
 /// Parses an address. A missing, empty or `?` host means the host that was queried.
-fn address(host: &Value, port: &Value, asked: &Address) -> Option<Address> {
+fn parse_address(host: &Value, port: &Value, asked: &Address) -> Option<Address> {
     let host = host.as_str().filter(|host| !host.is_empty() && *host != "?").unwrap_or(asked.host());
     Some(Address::new(host, u16::try_from(port.as_int()?).ok()?))
 }

@@ -45,7 +45,7 @@ impl Topology {
     }
 
     /// Returns a receiver that is notified whenever the map changes.
-    pub(crate) fn changes(&self) -> watch::Receiver<u64> {
+    pub(crate) fn watch_changes(&self) -> watch::Receiver<u64> {
         self.version.subscribe()
     }
 
@@ -153,7 +153,7 @@ async fn query_topology(core: &Core, node: &Address) -> Result<TopologyReply, Cl
             answer => {
                 map = Some(
                     read(&answer, node, encrypted)
-                        .ok_or_else(|| ClientError::unexpected(question, &answer))?,
+                        .ok_or_else(|| ClientError::unexpected_reply(question, &answer))?,
                 );
                 break;
             }

@@ -105,6 +105,6 @@ async fn execute(
             Ok(WatchOutcome::Changed)
         }
         (Value::Error(error), None) => Err(error.into()),
-        (other, _) => Err(ClientError::unexpected("EXEC", &other)),
+        (other, _) => Err(ClientError::unexpected_reply("EXEC", &other)),
     }
 }

@@ -130,7 +130,7 @@ impl TcpStream {
     /// # Errors
     ///
     /// Fails if the connection is lost before any data arrives.
-    pub async fn begins_with_tls(&self) -> io::Result<bool> {
+    pub async fn peer_starts_tls_handshake(&self) -> io::Result<bool> {
         let Transport::Plain(stream) = &self.0 else { return Ok(false) };
         let mut first = [0];
         let read = stream.peek(&mut first).await?;

@@ -36,7 +36,7 @@ fn live_host() -> io::Result<SimHost> {
 /// Returns the current machine. Fails if its process was killed or its disk is not writable.
 fn writable_host() -> io::Result<SimHost> {
     let host = live_host()?;
-    match host.disk() {
+    match host.disk_state() {
         Disk::Healthy => Ok(host),
         Disk::Broken => Err(Error::from_raw_os_error(EIO)),
         Disk::Full => Err(Error::from_raw_os_error(ENOSPC)),
@@ -45,7 +45,7 @@ fn writable_host() -> io::Result<SimHost> {
 
 fn syncable_host() -> io::Result<SimHost> {
     let host = live_host()?;
-    if host.disk() == Disk::Broken { Err(Error::from_raw_os_error(EIO)) } else { Ok(host) }
+    if host.disk_state() == Disk::Broken { Err(Error::from_raw_os_error(EIO)) } else { Ok(host) }
 }
 
 /// Creates a directory.
@@ -134,7 +134,7 @@ pub fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
 pub fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
     let path = path.as_ref();
     let host = live_host()?;
-    let orphans = host.orphans(path);
+    let orphans = host.open_handles(path);
     if !orphans.is_empty() {
         let bytes = disk::read(path)?;
         for orphan in orphans {
@@ -422,7 +422,7 @@ impl FileExt for File {
         // A full disk only accepts bytes that fit in the file's existing blocks. The next write fails.
         let room = self.length()?.next_multiple_of(BLOCK_BYTES).saturating_sub(offset);
         let bytes = match writable_host() {
-            Err(_) if host.disk() == Disk::Full && room > 0 => &bytes[..bytes.len().min(room as usize)],
+            Err(_) if host.disk_state() == Disk::Full && room > 0 => &bytes[..bytes.len().min(room as usize)],
             writable => writable.map(|_| bytes)?,
         };
         let back = host.sample_writeback(bytes.len());

@@ -139,12 +139,12 @@ impl SimHost {
     }
 
     /// Sets the state of the disk.
-    pub fn set_disk(&self, disk: Disk) {
+    pub fn set_disk_state(&self, disk: Disk) {
         *self.state.disk.lock() = disk;
     }
 
     /// The state of the disk.
-    pub fn disk(&self) -> Disk {
+    pub fn disk_state(&self) -> Disk {
         *self.state.disk.lock()
     }
 
@@ -189,7 +189,7 @@ impl SimHost {
     }
 
     /// Returns the open handles to a file that is about to be unlinked.
-    pub(crate) fn orphans(&self, path: &Path) -> Vec<Arc<UnlinkedFile>> {
+    pub(crate) fn open_handles(&self, path: &Path) -> Vec<Arc<UnlinkedFile>> {
         let files = self.state.open.lock().remove(path).unwrap_or_default();
         files.iter().filter_map(Weak::upgrade).collect()
     }

@@ -29,12 +29,12 @@ pub fn workspace_binary(name: &str) -> PathBuf {
 /// Returns the server binary specified by `RUSTIDOCS_OTHER_SERVER`, if any. It replaces redis-server, and
 /// also replaces rustidocs-node in clusters. `cargo xtask test --all` uses this to run the service tests
 /// against Valkey and a recent Redis version.
-pub fn other_server() -> Option<PathBuf> {
+pub fn other_server_binary() -> Option<PathBuf> {
     std::env::var_os("RUSTIDOCS_OTHER_SERVER").map(PathBuf::from)
 }
 
 /// The path of an installed program, such as `redis-server`.
-pub fn installed(name: &str) -> PathBuf {
+pub fn installed_binary(name: &str) -> PathBuf {
     let path = std::env::var_os("PATH").unwrap_or_default();
     std::env::split_paths(&path)
         .map(|folder| folder.join(name))

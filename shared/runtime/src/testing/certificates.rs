@@ -47,7 +47,7 @@ impl Certificates {
     }
 
     /// The CA certificate.
-    pub fn authority(&self) -> String {
+    pub fn ca_certificate(&self) -> String {
         self.path("authority.crt")
     }
 
@@ -63,7 +63,7 @@ impl Certificates {
     }
 
     /// Issues a server-only certificate, as public CAs do.
-    pub fn issue_for_servers(&self, name: &str) -> [String; 2] {
+    pub fn issue_server_only(&self, name: &str) -> [String; 2] {
         self.issue_for(name, "server")
     }
 
@@ -89,7 +89,7 @@ impl Certificates {
     }
 
     fn openssl(&self, line: &str) {
-        let mut command = Command::new(binary::installed("openssl"));
+        let mut command = Command::new(binary::installed_binary("openssl"));
         let ran = command.args(line.split_whitespace()).current_dir(&self.folder).output().expect("openssl");
         assert!(ran.status.success(), "openssl {line}: {}", String::from_utf8_lossy(&ran.stderr));
     }

@@ -21,14 +21,15 @@ pub struct Cluster {
 impl Cluster {
     /// Starts a cluster using the installed redis-server and waits until it is ready. The node list contains
     /// the primaries first, followed by `replicas_each` replicas per primary.
-    pub fn redis(primaries: usize, replicas_each: usize) -> Cluster {
+    pub fn start_redis(primaries: usize, replicas_each: usize) -> Cluster {
         Cluster::with_options(ServerBinary::Redis, primaries, replicas_each, &["--appendonly", "yes"])
     }
 
     /// Starts a rustidocs-node cluster and waits until it is ready. Uses the [alternative
-    /// server](binary::other_server) instead if one is configured.
-    pub fn ours(primaries: usize, replicas_each: usize) -> Cluster {
-        let program = if binary::other_server().is_some() { ServerBinary::Redis } else { ServerBinary::Ours };
+    /// server](binary::other_server_binary) instead if one is configured.
+    pub fn start_rustidocs(primaries: usize, replicas_each: usize) -> Cluster {
+        let program =
+            if binary::other_server_binary().is_some() { ServerBinary::Redis } else { ServerBinary::Ours };
         Cluster::with_options(program, primaries, replicas_each, &["--appendonly", "yes"])
     }
 
@@ -46,15 +47,15 @@ impl Cluster {
             (0..count).map(|_| TestNode::spawn_in(program, folder.path(), &options)).collect();
         nodes.iter_mut().for_each(TestNode::wait_ready);
         let cluster = Cluster { nodes, primaries, folder };
-        cluster.form();
+        cluster.form_cluster();
         cluster
     }
 
     /// Starts a rustidocs-node cluster in which TLS is available on all connections and always used between
     /// nodes. Clients need a certificate from the CA.
-    pub fn encrypted(primaries: usize, replicas_each: usize, certificates: &Certificates) -> Cluster {
+    pub fn start_with_tls(primaries: usize, replicas_each: usize, certificates: &Certificates) -> Cluster {
         let ([certificate, key], authority) =
-            (certificates.issue_without_host("node"), certificates.authority());
+            (certificates.issue_without_host("node"), certificates.ca_certificate());
         let ports = ["--appendonly", "yes", "--tls-port", TLS_PORT];
         let ways = ["--tls-cluster", "yes", "--tls-replication", "yes"];
         let files =
@@ -96,7 +97,7 @@ impl Cluster {
     /// The node that owns this key's slot, according to the first running node.
     pub fn owner_of(&self, key: &str) -> usize {
         let slot = i64::from(shared::slot::Slot::for_key(key.as_bytes()).number());
-        let slots = self.wire().call(&["CLUSTER", "SLOTS"]).into_elements().expect("CLUSTER SLOTS");
+        let slots = self.connect().call(&["CLUSTER", "SLOTS"]).into_elements().expect("CLUSTER SLOTS");
         let port = slots.iter().find_map(|range| match range.elements()? {
             [from, to, owner, ..] if (from.as_int()?..=to.as_int()?).contains(&slot) => {
                 owner.elements()?.get(1)?.as_int()
@@ -109,11 +110,11 @@ impl Cluster {
     /// Blocks until the cluster is ready. Every running node must report `cluster_state:ok`, have discovered
     /// all other nodes, and be connected to every running node. Messages published before then would not
     /// reach the other nodes.
-    pub fn wait_ok(&self) {
+    pub fn wait_until_healthy(&self) {
         let dead = self.nodes.iter().filter(|node| node.process().is_none()).count();
         let known = format!("cluster_known_nodes:{}\r\n", self.nodes.len());
         let mut wires: Vec<_> =
-            self.nodes.iter().filter(|node| node.process().is_some()).map(TestNode::wire).collect();
+            self.nodes.iter().filter(|node| node.process().is_some()).map(TestNode::connect).collect();
         let is_ready = |wire: &mut BlockingConnection| {
             let (nodes, info) = (wire.call(&["CLUSTER", "NODES"]), wire.call(&["CLUSTER", "INFO"]));
             // A node that is still flagged PFAIL may later be marked FAIL, which would take the cluster down
@@ -131,8 +132,8 @@ impl Cluster {
     /// Adds an empty primary without slots. Returns its index.
     pub fn add_primary(&mut self, program: ServerBinary) -> usize {
         let new = self.add_unjoined_node(program);
-        meet(&mut self.nodes[new].wire(), self.nodes[0].meet_port());
-        self.wait_ok();
+        meet(&mut self.nodes[new].connect(), self.nodes[0].meet_port());
+        self.wait_until_healthy();
         new
     }
 
@@ -144,18 +145,18 @@ impl Cluster {
     }
 
     /// Starts a node from a copy of another node's data files. Returns the new node's index.
-    pub fn add_copy(&mut self, index: usize) -> usize {
+    pub fn add_cloned_node(&mut self, index: usize) -> usize {
         let copy = self.nodes[index].start_copy_in(self.folder.path());
         self.nodes.push(copy);
         self.nodes.len() - 1
     }
 
-    fn wire(&self) -> BlockingConnection {
-        self.nodes.iter().find(|node| node.process().is_some()).expect("a running node").wire()
+    fn connect(&self) -> BlockingConnection {
+        self.nodes.iter().find(|node| node.process().is_some()).expect("a running node").connect()
     }
 
-    fn form(&self) {
-        let mut wires: Vec<BlockingConnection> = self.nodes.iter().map(TestNode::wire).collect();
+    fn form_cluster(&self) {
+        let mut wires: Vec<BlockingConnection> = self.nodes.iter().map(TestNode::connect).collect();
         for (index, wire) in wires.iter_mut().enumerate() {
             // Distinct initial epochs avoid collisions. Replicas inherit their primary's epoch.
             let _ = wire.call(&["CLUSTER", "SET-CONFIG-EPOCH", &(index + 1).to_string()]);
@@ -169,7 +170,7 @@ impl Cluster {
                 meet(wire, self.nodes[0].meet_port());
             }
         }
-        self.wait_ok();
+        self.wait_until_healthy();
         for index in self.primaries..self.nodes.len() {
             let id = wires[index % self.primaries].call(&["CLUSTER", "MYID"]);
             let id = id.as_str().expect("CLUSTER MYID").to_owned();
@@ -191,7 +192,7 @@ impl Cluster {
                 nodes.as_str().is_some_and(|nodes| nodes.matches("slave").count() == replicas)
             });
         }
-        self.wait_ok();
+        self.wait_until_healthy();
     }
 }
 

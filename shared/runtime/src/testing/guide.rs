@@ -39,10 +39,10 @@ pub struct Servers {
 }
 
 impl Servers {
-    /// Creates `count` servers. Call it once, inside [`machines::isolated`].
+    /// Creates `count` servers. Call it once, inside [`machines::run_isolated`].
     pub fn new(count: u8) -> Servers {
         let servers = Servers { machines: Machines::new(count), folder: TestDir::new("hosting") };
-        (0..count).for_each(|machine| fs::create_dir(servers.data(machine)).expect("a folder"));
+        (0..count).for_each(|machine| fs::create_dir(servers.data_dir(machine)).expect("a folder"));
         servers.map_host_names(&(0..count).collect::<Vec<_>>());
         servers
     }
@@ -60,7 +60,7 @@ impl Servers {
     }
 
     /// A machine's data directory.
-    pub fn data(&self, machine: u8) -> PathBuf {
+    pub fn data_dir(&self, machine: u8) -> PathBuf {
         self.folder.path().join(format!("machine-{machine}"))
     }
 
@@ -71,24 +71,24 @@ impl Servers {
 
     /// Starts a command on a machine.
     pub fn start(&self, machine: u8, command: &str) -> Process {
-        let command = command.replace(DATA, &self.data(machine).to_string_lossy());
+        let command = command.replace(DATA, &self.data_dir(machine).to_string_lossy());
         let folder = self.folder.path().display();
         let command = command.replace("/mnt/objects", &format!("{folder}/objects"));
         // `ip netns exec` gives the command its own mounts, and `unshare` its own host name.
         let name = NAMES[usize::from(machine)];
         let named = format!("mount --bind {folder}/hosts-{machine} /etc/hosts && hostname {name}");
-        let mut arguments = self.machines.exec(machine).to_vec();
+        let mut arguments = self.machines.exec_args(machine).to_vec();
         arguments.extend(
             ["unshare", "--uts", "sh", "-c", &format!("{named} && exec env {command}")].map(String::from),
         );
         let programs = binary::workspace_binary(binary::SERVER).with_file_name("");
         let path = format!("{}:{}:/usr/sbin", programs.display(), std::env::var("PATH").unwrap_or_default());
         let log = self.folder.path().join(format!("{:x}.log", crate::rng::random_u64()));
-        Process::spawn_with(&binary::installed("ip"), &arguments, &log, |ip| ip.env("PATH", path))
+        Process::spawn_with(&binary::installed_binary("ip"), &arguments, &log, |ip| ip.env("PATH", path))
     }
 
     /// Starts a server on a machine and waits until it reports ready.
-    pub fn serve(&self, machine: u8, command: &str) -> Process {
+    pub fn start_server(&self, machine: u8, command: &str) -> Process {
         let mut server = self.start(machine, command);
         wait::until(command, || {
             assert!(server.is_running(), "{command}: {}", server.log());
@@ -113,7 +113,7 @@ impl Servers {
     }
 
     /// Starts nginx on the first machine with the guide's site configuration.
-    pub fn nginx(&self) -> Process {
+    pub fn start_nginx(&self) -> Process {
         let section = section("Behind nginx");
         let site = section.split("```").nth(1).and_then(|site| site.strip_prefix("nginx"));
         let (site, folder) = (site.expect("the guide has a site"), self.folder.path());

@@ -19,7 +19,7 @@ const SERVICE_PORT: u16 = 8080;
 /// Name of the network namespace that contains the bridge.
 const SWITCH: &str = "switch";
 
-/// Environment variable that is set for the child process of [`isolated`].
+/// Environment variable that is set for the child process of [`run_isolated`].
 const ISOLATED: &str = "RUSTIDOCS_TEST_ISOLATED";
 
 /// Runs the current test in a child process with a private network, where `body` can create [`Machines`].
@@ -27,7 +27,7 @@ const ISOLATED: &str = "RUSTIDOCS_TEST_ISOLATED";
 ///
 /// List every test that calls this function in `xtask/src/test/requirements.rs`, so that it is reported as
 /// skipped on systems that do not allow namespaces.
-pub fn isolated(body: impl FnOnce()) {
+pub fn run_isolated(body: impl FnOnce()) {
     if std::env::var_os(ISOLATED).is_some() {
         return body();
     }
@@ -44,14 +44,14 @@ pub fn isolated(body: impl FnOnce()) {
 }
 
 /// The network namespaces, links and bridge that make up the emulated machines. The kernel removes them when
-/// the [`isolated`] test ends.
+/// the [`run_isolated`] test ends.
 #[derive(Debug)]
 pub struct Machines {
     count: u8,
 }
 
 impl Machines {
-    /// Creates `count` machines. Call it once, inside [`isolated`].
+    /// Creates `count` machines. Call it once, inside [`run_isolated`].
     pub fn new(count: u8) -> Machines {
         assert!(std::env::var_os(ISOLATED).is_some(), "wrap this test in `machines::isolated`");
         let machines = Machines { count };
@@ -105,7 +105,7 @@ impl Machines {
     }
 
     /// The `ip` arguments that run a program on a machine. Append the program and its arguments.
-    pub fn exec(&self, machine: u8) -> [String; 3] {
+    pub fn exec_args(&self, machine: u8) -> [String; 3] {
         ["netns".to_owned(), "exec".to_owned(), self.name(machine)]
     }
 
@@ -128,7 +128,7 @@ impl Machines {
     ) -> (SocketAddr, Process) {
         let (name, program) = (self.name(machine), binary::workspace_binary(binary).display().to_string());
         let args = [&["netns", "exec", &name, &program], args].concat();
-        let mut process = Process::spawn(&binary::installed("ip"), &args, log);
+        let mut process = Process::spawn(&binary::installed_binary("ip"), &args, log);
         let test_address = SocketAddr::from((self.test_address(machine), port));
         process.wait_ready(|| TcpStream::connect(test_address).is_ok());
         (test_address, process)
@@ -196,7 +196,13 @@ pub struct RemoteServer {
 
 impl RemoteServer {
     /// Starts a node on a machine and waits until it replies. `number` is its index on that machine.
-    fn node(machines: &Machines, machine: u8, number: u16, folder: &Path, timeout_ms: u64) -> RemoteServer {
+    fn start_node(
+        machines: &Machines,
+        machine: u8,
+        number: u16,
+        folder: &Path,
+        timeout_ms: u64,
+    ) -> RemoteServer {
         let port = FIRST_PORT + number;
         let dir = folder.join(format!("{machine}-{number}"));
         std::fs::create_dir_all(&dir).expect("the folder of a node");
@@ -210,18 +216,18 @@ impl RemoteServer {
     }
 
     /// Opens a connection from the test to this server.
-    pub fn wire(&self) -> BlockingConnection {
+    pub fn connect(&self) -> BlockingConnection {
         BlockingConnection::connect_to(self.test_address)
     }
 
     fn run_command(&self, order: &str) -> String {
-        let answer = self.wire().call(&order.split(' ').collect::<Vec<_>>());
+        let answer = self.connect().call(&order.split(' ').collect::<Vec<_>>());
         answer.as_str().map_or_else(|| answer.to_string(), str::to_owned)
     }
 
     /// Returns a field from `INFO replication`. `name` must include the trailing colon.
-    pub fn replication(&self, name: &str) -> String {
-        let info = self.wire().call(&["INFO", "replication"]);
+    pub fn replication_field(&self, name: &str) -> String {
+        let info = self.connect().call(&["INFO", "replication"]);
         let mut lines = info.as_str().expect("a text").lines();
         lines.find_map(|line| line.strip_prefix(name).map(str::to_owned)).unwrap_or_default()
     }
@@ -248,15 +254,15 @@ impl MultiHostCluster {
         let nodes: Vec<RemoteServer> = places
             .iter()
             .map(|(machine, number)| {
-                RemoteServer::node(&machines, *machine, *number, folder.path(), timeout_ms)
+                RemoteServer::start_node(&machines, *machine, *number, folder.path(), timeout_ms)
             })
             .collect();
         let spread = MultiHostCluster { nodes, machines, folder };
-        spread.form();
+        spread.form_cluster();
         spread
     }
 
-    fn form(&self) {
+    fn form_cluster(&self) {
         let ids: Vec<String> = self.nodes.iter().map(|node| node.run_command("CLUSTER MYID")).collect();
         for (index, node) in self.nodes.iter().enumerate() {
             node.run_command(&format!("CLUSTER SET-CONFIG-EPOCH {}", index + 1));
@@ -269,16 +275,16 @@ impl MultiHostCluster {
                 assert_eq!(node.run_command(&format!("CLUSTER MEET {} {}", first.ip(), first.port())), "OK");
             }
         }
-        self.wait_ok();
+        self.wait_until_healthy();
         for replica in 3..6 {
             let order = format!("CLUSTER REPLICATE {}", ids[replica - 3]);
             wait::until("a replica knows its primary", || self.nodes[replica].run_command(&order) == "OK");
         }
-        self.wait_in_sync();
+        self.wait_until_synced();
     }
 
     /// Starts a document service on one of the machines. Clients need the [token](MultiHostCluster::token).
-    pub fn serve(&self, machine: u8) -> RemoteServer {
+    pub fn start_service(&self, machine: u8) -> RemoteServer {
         let address = SocketAddr::from((address(machine), SERVICE_PORT));
         let nodes: Vec<String> = self.nodes.iter().map(|node| format!("redis://{}", node.address)).collect();
         let (listen, nodes) = (format!("0.0.0.0:{SERVICE_PORT}"), nodes.join(","));
@@ -304,7 +310,7 @@ impl MultiHostCluster {
     }
 
     /// Blocks until every node reports a healthy cluster.
-    pub fn wait_ok(&self) {
+    pub fn wait_until_healthy(&self) {
         wait::until("the cluster is ok", || {
             let mut infos = self.nodes.iter().map(|node| node.run_command("CLUSTER INFO"));
             infos.all(|info| info.contains("cluster_state:ok") && info.contains("cluster_known_nodes:6"))
@@ -312,10 +318,10 @@ impl MultiHostCluster {
     }
 
     /// Blocks until every shard's replica is in sync with its primary.
-    pub fn wait_in_sync(&self) {
+    pub fn wait_until_synced(&self) {
         wait::until("every shard is in sync", || {
-            self.nodes.iter().filter(|node| node.replication("in_sync_copies:") == "2").count() == 3
+            self.nodes.iter().filter(|node| node.replication_field("in_sync_copies:") == "2").count() == 3
         });
-        self.wait_ok();
+        self.wait_until_healthy();
     }
 }

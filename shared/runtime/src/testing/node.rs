@@ -79,7 +79,7 @@ impl TestNode {
     }
 
     /// Starts a standalone redis-server with persistence disabled, passing it the extra `options`.
-    pub fn redis(parent: &Path, options: &[&str]) -> TestNode {
+    pub fn start_redis(parent: &Path, options: &[&str]) -> TestNode {
         TestNode::start_in(ServerBinary::Redis, parent, options)
     }
 
@@ -92,7 +92,7 @@ impl TestNode {
     fn spawn(&mut self) {
         let program = match self.program {
             ServerBinary::Redis => {
-                binary::other_server().unwrap_or_else(|| binary::installed("redis-server"))
+                binary::other_server_binary().unwrap_or_else(|| binary::installed_binary("redis-server"))
             }
             ServerBinary::Ours => binary::workspace_binary(binary::NODE),
         };
@@ -179,7 +179,7 @@ impl TestNode {
     }
 
     /// Opens a blocking connection to the server.
-    pub fn wire(&self) -> BlockingConnection {
+    pub fn connect(&self) -> BlockingConnection {
         BlockingConnection::connect(self.port)
     }
 }

@@ -56,7 +56,7 @@ impl BlockingConnection {
     }
 
     /// Switches to RESP3.
-    pub fn resp3(mut self) -> BlockingConnection {
+    pub fn use_resp3(mut self) -> BlockingConnection {
         self.send(&["HELLO", "3"]);
         self.decoder.set_protocol(Protocol::Resp3);
         let answer = self.read();

@@ -101,10 +101,10 @@ impl ServerTls {
         };
         let config = ServerConfig::builder_with_provider(provider)
             .with_protocol_versions(&versions.0)
-            .map_err(|error| identity.invalid(&error))?
+            .map_err(|error| identity.rejection_error(&error))?
             .with_client_cert_verifier(verifier)
             .with_single_cert(identity.certificates()?, identity.key()?);
-        let mut config = config.map_err(|error| identity.invalid(&error))?;
+        let mut config = config.map_err(|error| identity.rejection_error(&error))?;
         config.alpn_protocols = protocols.iter().map(|name| name.as_bytes().to_vec()).collect();
         Ok(ServerTls(Arc::new(config)))
     }
@@ -159,7 +159,7 @@ impl ClientTls {
             None => config.with_no_client_auth(),
             Some(identity) => config
                 .with_client_auth_cert(identity.certificates()?, identity.key()?)
-                .map_err(|error| identity.invalid(&error))?,
+                .map_err(|error| identity.rejection_error(&error))?,
         };
         Ok(ClientTls(Arc::new(config)))
     }

@@ -99,7 +99,7 @@ impl Identity {
     }
 
     /// Explains why rustls rejected this certificate and key.
-    pub(super) fn invalid(&self, error: &Error) -> PemError {
+    pub(super) fn rejection_error(&self, error: &Error) -> PemError {
         match error {
             Error::InconsistentKeys(_) => {
                 self.key.invalid(format!("the key does not match {}", self.certificate.path.display()))

@@ -172,10 +172,10 @@ impl TlsSession {
         };
         match &mut self.side {
             TlsEndpoint::Client(side) => {
-                handle(side.process_tls_records(records), &mut deliver, &mut self.outgoing, data)
+                handle_state(side.process_tls_records(records), &mut deliver, &mut self.outgoing, data)
             }
             TlsEndpoint::Server(side) => {
-                handle(side.process_tls_records(records), &mut deliver, &mut self.outgoing, data)
+                handle_state(side.process_tls_records(records), &mut deliver, &mut self.outgoing, data)
             }
         }
     }
@@ -205,7 +205,7 @@ impl TlsSession {
     }
 
     /// The ciphertext waiting to be sent.
-    pub(super) fn unsent(&self) -> &[u8] {
+    pub(super) fn pending_ciphertext(&self) -> &[u8] {
         &self.outgoing[self.sent..]
     }
 
@@ -233,7 +233,7 @@ fn reset_buffer(buffer: &mut Vec<u8>) {
 }
 
 /// Acts on the session's current state and returns the number of bytes that can be discarded.
-fn handle<D>(
+fn handle_state<D>(
     status: UnbufferedStatus<'_, '_, D>,
     deliver: &mut dyn FnMut(&[u8]),
     outgoing: &mut Vec<u8>,

@@ -203,8 +203,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
 
     /// Sends pending ciphertext.
     fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        while !self.session.unsent().is_empty() {
-            match ready!(Pin::new(&mut self.socket).poll_write(cx, self.session.unsent()))? {
+        while !self.session.pending_ciphertext().is_empty() {
+            match ready!(Pin::new(&mut self.socket).poll_write(cx, self.session.pending_ciphertext()))? {
                 0 => return Poll::Ready(Err(io::ErrorKind::WriteZero.into())),
                 sent => self.session.mark_sent(sent),
             }

@@ -19,7 +19,7 @@ fn set(key: &str, value: &str) -> Command {
 
 #[test]
 fn calls_are_routed_to_the_key_owner() {
-    let cluster = Cluster::redis(3, 0);
+    let cluster = Cluster::start_redis(3, 0);
     run(async {
         let client = client(&cluster).await;
         assert_eq!(client.slot_map().shards().len(), 3);
@@ -38,7 +38,7 @@ fn calls_are_routed_to_the_key_owner() {
 
 #[test]
 fn transaction_is_atomic_and_limited_to_one_slot() {
-    let cluster = Cluster::redis(3, 0);
+    let cluster = Cluster::start_redis(3, 0);
     run(async {
         let client = client(&cluster).await;
         let replies = client
@@ -63,7 +63,7 @@ fn transaction_is_atomic_and_limited_to_one_slot() {
 
 #[test]
 fn error_replies_and_cross_slot_keys_return_errors() {
-    let cluster = Cluster::redis(3, 0);
+    let cluster = Cluster::start_redis(3, 0);
     run(async {
         let client = client(&cluster).await;
         client.call(set("k", "text")).await.unwrap();
@@ -77,7 +77,7 @@ fn error_replies_and_cross_slot_keys_return_errors() {
 #[test]
 fn works_with_password_protected_standalone_server() {
     let folder = TestDir::new("alone");
-    let node = TestNode::redis(folder.path(), &["--requirepass", "p@ss:word"]);
+    let node = TestNode::start_redis(folder.path(), &["--requirepass", "p@ss:word"]);
     run(async {
         let client =
             Client::connect_url(&format!("redis://:p%40ss%3Aword@{}", node.address())).await.unwrap();
@@ -97,7 +97,7 @@ fn works_with_password_protected_standalone_server() {
 #[test]
 fn multi_megabyte_values_round_trip() {
     let folder = TestDir::new("alone");
-    let node = TestNode::redis(folder.path(), &[]);
+    let node = TestNode::start_redis(folder.path(), &[]);
     run(async {
         let client = standalone_client(&node).await;
         let value = "x".repeat(40 * 1024 * 1024);
@@ -108,7 +108,7 @@ fn multi_megabyte_values_round_trip() {
 
 #[test]
 fn calls_wait_for_killed_node_to_restart() {
-    let mut cluster = Cluster::redis(3, 0);
+    let mut cluster = Cluster::start_redis(3, 0);
     run(async {
         let client = client(&cluster).await;
         client.call(set("doc:{notes}", "x")).await.unwrap();
@@ -119,7 +119,7 @@ fn calls_wait_for_killed_node_to_restart() {
             async move { client.call(get("doc:{notes}")).await }
         });
         cluster.node_mut(owner).start();
-        cluster.wait_ok();
+        cluster.wait_until_healthy();
         assert_eq!(reading.await.unwrap().unwrap().as_str(), Some("x"));
     });
 }
@@ -127,7 +127,7 @@ fn calls_wait_for_killed_node_to_restart() {
 #[test]
 fn command_with_unknown_outcome_is_not_retried() {
     let folder = TestDir::new("alone");
-    let node = TestNode::redis(folder.path(), &[]);
+    let node = TestNode::start_redis(folder.path(), &[]);
     run(async {
         let proxy = Proxy::start(node.port()).await;
         let client = Client::connect(config(&[proxy.address()])).await.unwrap();
@@ -151,7 +151,7 @@ fn command_with_unknown_outcome_is_not_retried() {
 #[test]
 fn times_out_on_paused_server_and_reconnects() {
     let folder = TestDir::new("alone");
-    let node = TestNode::redis(folder.path(), &[]);
+    let node = TestNode::start_redis(folder.path(), &[]);
     run(async {
         let mut config = config(&[node.address()]);
         config.reply_deadline = Duration::from_millis(300);
@@ -179,7 +179,7 @@ fn times_out_on_paused_server_and_reconnects() {
 #[test]
 fn abandoning_a_large_reply_does_not_stall_other_calls() {
     let folder = TestDir::new("alone");
-    let node = TestNode::redis(folder.path(), &[]);
+    let node = TestNode::start_redis(folder.path(), &[]);
     run(async {
         let proxy = Proxy::start(node.port()).await;
         let mut config = config(&[proxy.address()]);
@@ -198,14 +198,14 @@ fn abandoning_a_large_reply_does_not_stall_other_calls() {
 /// after ASKING.
 #[test]
 fn partially_migrated_slot_is_served_by_both_nodes() {
-    let cluster = Cluster::redis(3, 0);
+    let cluster = Cluster::start_redis(3, 0);
     let slot = shared::slot::Slot::for_key(b"notes").to_string();
     let (old, new) = (cluster.owner_of("{notes}"), (cluster.owner_of("{notes}") + 1) % 3);
-    let id = |n: usize| cluster.node(n).wire().call(&["CLUSTER", "MYID"]).as_str().unwrap().to_owned();
+    let id = |n: usize| cluster.node(n).connect().call(&["CLUSTER", "MYID"]).as_str().unwrap().to_owned();
     run(async {
         let client = client(&cluster).await;
         client.call(set("{notes}stays", "1")).await.unwrap();
-        let mut wires = [cluster.node(old).wire(), cluster.node(new).wire()];
+        let mut wires = [cluster.node(old).connect(), cluster.node(new).connect()];
         assert!(wires[1].call(&["CLUSTER", "SETSLOT", &slot, "IMPORTING", &id(old)]).is_ok());
         assert!(wires[0].call(&["CLUSTER", "SETSLOT", &slot, "MIGRATING", &id(new)]).is_ok());
 
@@ -251,8 +251,10 @@ fn call_to_unreachable_cluster_fails_within_the_deadline() {
 #[test]
 fn falls_back_to_resp2_when_resp3_is_unsupported() {
     let folder = TestDir::new("alone");
-    let node =
-        TestNode::redis(folder.path(), &["--rename-command", "HELLO", "HALLO", "--requirepass", "secret"]);
+    let node = TestNode::start_redis(
+        folder.path(),
+        &["--rename-command", "HELLO", "HALLO", "--requirepass", "secret"],
+    );
     run(async {
         let client = Client::connect_url(&format!("redis://:secret@{}", node.address())).await.unwrap();
         client.call(Command::new("HSET").key("h").arg("a").arg("1").arg("b").arg("2")).await.unwrap();
@@ -273,7 +275,7 @@ fn falls_back_to_resp2_when_resp3_is_unsupported() {
 #[test]
 fn blocking_call_does_not_delay_others() {
     let folder = TestDir::new("alone");
-    let node = TestNode::redis(folder.path(), &[]);
+    let node = TestNode::start_redis(folder.path(), &[]);
     run(async {
         let client = standalone_client(&node).await;
         let pop = Command::new("BLPOP").key("list").arg("20").blocking_for(Duration::from_secs(20));
@@ -295,7 +297,7 @@ fn blocking_call_does_not_delay_others() {
 /// primary.
 #[test]
 fn calls_and_subscriptions_keep_working_after_failover() {
-    let mut cluster = Cluster::redis(3, 1);
+    let mut cluster = Cluster::start_redis(3, 1);
     run(async {
         let client = client(&cluster).await;
         let mut subscription = client.subscribe_sharded("doc:{notes}").await.unwrap();
@@ -307,7 +309,7 @@ fn calls_and_subscriptions_keep_working_after_failover() {
         let owner = cluster.owner_of("doc:{notes}");
         // WAIT may have timed out: Redis starts streaming to a new replica up to a second after its first
         // sync.
-        let mut replica = cluster.node(3 + owner).wire();
+        let mut replica = cluster.node(3 + owner).connect();
         rustidocs_runtime::testing::wait::until("the replica has it", || {
             replica.call(&["DBSIZE"]).as_int() == Some(1)
         });
@@ -336,7 +338,7 @@ fn calls_and_subscriptions_keep_working_after_failover() {
 #[test]
 fn resharding_neither_loses_nor_duplicates_writes() {
     const COUNTERS: usize = 300;
-    let cluster = Cluster::redis(3, 0);
+    let cluster = Cluster::start_redis(3, 0);
     run(async {
         let client = client(&cluster).await;
         for n in 0..COUNTERS {
@@ -369,11 +371,11 @@ fn resharding_neither_loses_nor_duplicates_writes() {
             }
         });
         let ids: Vec<String> = (0..3)
-            .map(|n| cluster.node(n).wire().call(&["CLUSTER", "MYID"]).as_str().unwrap().to_owned())
+            .map(|n| cluster.node(n).connect().call(&["CLUSTER", "MYID"]).as_str().unwrap().to_owned())
             .collect();
         let address = cluster.node(0).address();
         for (from, to) in [(0, 1), (1, 2)] {
-            let output = tokio::process::Command::new(binary::installed("redis-cli"))
+            let output = tokio::process::Command::new(binary::installed_binary("redis-cli"))
                 .args([
                     "--cluster",
                     "reshard",

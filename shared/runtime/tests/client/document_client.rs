@@ -26,7 +26,7 @@ async fn wait_saved(document_client: &DocumentClient) {
 
 #[test]
 fn edit_is_logged_broadcast_and_saved() {
-    let cluster = Cluster::redis(3, 0);
+    let cluster = Cluster::start_redis(3, 0);
     run(async {
         let (writer, reader) = (client(&cluster).await, client(&cluster).await);
         let mut opened = DocumentClient::open(&reader, &notes()).await.unwrap();
@@ -55,7 +55,7 @@ fn edit_is_logged_broadcast_and_saved() {
 #[test]
 fn readers_catch_up_from_state_and_trimmed_log() {
     let folder = TestDir::new("alone");
-    let node = TestNode::redis(folder.path(), &[]);
+    let node = TestNode::start_redis(folder.path(), &[]);
     run(async {
         let client = standalone_client(&node).await;
         let document_client = DocumentClient::new(&client, &notes());
@@ -82,7 +82,7 @@ fn readers_catch_up_from_state_and_trimmed_log() {
 #[test]
 fn paginated_read_survives_concurrent_trimming() {
     let folder = TestDir::new("alone");
-    let node = TestNode::redis(folder.path(), &[]);
+    let node = TestNode::start_redis(folder.path(), &[]);
     run(async {
         let client = standalone_client(&node).await;
         let document_client = DocumentClient::new(&client, &notes());
@@ -122,7 +122,7 @@ fn paginated_read_survives_concurrent_trimming() {
 
 #[test]
 fn publishes_and_saves_twenty_thousand_edits_quickly() {
-    let cluster = Cluster::redis(3, 0);
+    let cluster = Cluster::start_redis(3, 0);
     run(async {
         let client = client(&cluster).await;
         let document_client = DocumentClient::new(&client, &notes());
@@ -142,7 +142,7 @@ fn publishes_and_saves_twenty_thousand_edits_quickly() {
 
 #[test]
 fn save_confirmation_waits_for_a_replica() {
-    let cluster = Cluster::redis(3, 1);
+    let cluster = Cluster::start_redis(3, 1);
     run(async {
         let client = client(&cluster).await;
         assert_eq!(
@@ -199,12 +199,12 @@ fn edits_lost_in_a_crash_are_republished() {
 /// its own connection, so on a new connection it would succeed immediately without confirming the edit.
 #[test]
 fn barrier_on_new_connection_does_not_confirm_earlier_edits() {
-    let cluster = Cluster::redis(3, 1);
+    let cluster = Cluster::start_redis(3, 1);
     run(async {
         let client = client(&cluster).await;
         let document_client = DocumentClient::new(&client, &notes());
         let owner = cluster.owner_of("doc:{notes}");
-        let mut wire = cluster.node(owner).wire();
+        let mut wire = cluster.node(owner).connect();
         cluster.node(3 + owner).process().unwrap().pause();
         // The first edit's barrier blocks one connection, so the second edit uses the other.
         document_client.publish(&b"first"[..]).await.unwrap();
@@ -231,7 +231,7 @@ fn barrier_on_new_connection_does_not_confirm_earlier_edits() {
 
 #[test]
 fn two_clients_see_the_same_log_and_all_messages() {
-    let cluster = Cluster::redis(3, 0);
+    let cluster = Cluster::start_redis(3, 0);
     run(async {
         let clients: Vec<Client> = vec![client(&cluster).await, client(&cluster).await];
         let mut opened = Vec::new();

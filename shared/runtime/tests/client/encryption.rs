@@ -21,8 +21,8 @@ fn identity([certificate, key]: [String; 2]) -> Identity {
 }
 
 /// Returns both ends of a TLS connection whose server uses the given certificate.
-async fn pair(certificates: &Certificates, server: [String; 2]) -> (TcpStream, TcpStream) {
-    let authorities = RootCertificates::read(Path::new(&certificates.authority())).unwrap();
+async fn tls_pair(certificates: &Certificates, server: [String; 2]) -> (TcpStream, TcpStream) {
+    let authorities = RootCertificates::read(Path::new(&certificates.ca_certificate())).unwrap();
     let ignored = ClientCertificates::Ignored;
     let server = ServerTls::new(&identity(server), &ignored, &Versions::default(), &[]).unwrap();
     let client = ClientTls::new(&authorities, None, HostnameVerification::Checked).unwrap();
@@ -57,7 +57,7 @@ fn payloads_of_any_size_round_trip_over_tls() {
     let certificates = Certificates::new(folder.path(), "ours");
     let issued = certificates.issue("node");
     run(async {
-        let (mut client, server) = pair(&certificates, issued).await;
+        let (mut client, server) = tls_pair(&certificates, issued).await;
         let echoing = tokio::spawn(echo(server));
         let seed = rustidocs_runtime::rng::random_u64();
         println!("seed {seed}");
@@ -95,7 +95,7 @@ fn reply_received_before_write_failure_is_readable() {
     let certificates = Certificates::new(folder.path(), "ours");
     let issued = certificates.issue("node");
     run(async {
-        let (mut client, mut server) = pair(&certificates, issued).await;
+        let (mut client, mut server) = tls_pair(&certificates, issued).await;
         let (shaken, agreed) = tokio::join!(client.handshake(), server.handshake());
         shaken.and(agreed).unwrap();
         // The server is not reading, so part of the last record stays buffered.
@@ -117,7 +117,7 @@ fn hostname_mismatch_fails_handshake_on_both_sides() {
     let certificates = Certificates::new(folder.path(), "ours");
     let nameless = certificates.issue_without_host("nameless");
     run(async {
-        let (mut client, mut server) = pair(&certificates, nameless).await;
+        let (mut client, mut server) = tls_pair(&certificates, nameless).await;
         let (refused, told) = tokio::join!(client.handshake(), server.handshake());
         let (refused, told) = (refused.unwrap_err().to_string(), told.unwrap_err().to_string());
         assert!(refused.contains("certificate not valid for name"), "{refused}");
@@ -129,7 +129,7 @@ fn hostname_mismatch_fails_handshake_on_both_sides() {
 fn client_works_with_all_supported_servers() {
     let folder = TestDir::new("rediss");
     let certificates = Certificates::new(folder.path(), "ours");
-    let ([certificate, key], authority) = (certificates.issue("node"), certificates.authority());
+    let ([certificate, key], authority) = (certificates.issue("node"), certificates.ca_certificate());
     for program in [ServerBinary::Redis, ServerBinary::Ours] {
         let port = ports::free_port().to_string();
         let tls = ["--tls-port", &port, "--tls-cert-file", &certificate, "--tls-key-file", &key];

@@ -29,7 +29,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 /// Returns true if every shard has a primary and an in-sync replica.
 fn is_in_sync(cluster: &Cluster) -> bool {
     let infos = cluster.nodes().iter().filter(|node| node.process().is_some()).map(|node| {
-        let info = node.wire().call(&["INFO", "replication"]);
+        let info = node.connect().call(&["INFO", "replication"]);
         info.as_str().unwrap_or_default().contains("in_sync_copies:2")
     });
     infos.filter(|in_sync| *in_sync).count() == 3
@@ -39,7 +39,7 @@ fn is_in_sync(cluster: &Cluster) -> bool {
 fn is_settled(cluster: &Cluster) -> bool {
     let over = ["success", "failed", "cancelled"];
     cluster.nodes().iter().filter(|node| node.process().is_some()).all(|node| {
-        let mut wire = node.wire();
+        let mut wire = node.connect();
         let info = wire.call(&["CLUSTER", "INFO"]);
         let migrations = wire.call(&["CLUSTER", "GETSLOTMIGRATIONS"]);
         let states =
@@ -54,7 +54,7 @@ fn is_settled(cluster: &Cluster) -> bool {
 fn migrate(cluster: &Cluster, document: &DocumentId, rng: &mut Rng) {
     let slot = i64::from(Slot::for_key(format!("{{{document}}}").as_bytes()).number());
     let node = cluster.nodes().iter().find(|node| node.process().is_some()).expect("a running node");
-    let slots = node.wire().call(&["CLUSTER", "SLOTS"]).into_elements().unwrap_or_default();
+    let slots = node.connect().call(&["CLUSTER", "SLOTS"]).into_elements().unwrap_or_default();
     let ranges: Vec<(i64, i64, i64, String)> = slots
         .iter()
         .filter_map(|range| {
@@ -72,7 +72,7 @@ fn migrate(cluster: &Cluster, document: &DocumentId, rng: &mut Rng) {
     if let (Some(target), Some(source)) = (target, source.filter(|node| node.process().is_some())) {
         let (first, last) = (slot.to_string(), (*last).min(slot + 50).to_string());
         let words = ["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", &first, &last, "NODE", target];
-        println!("slots {first}-{last} of {document}: {}", source.wire().call(&words));
+        println!("slots {first}-{last} of {document}: {}", source.connect().call(&words));
     }
 }
 
@@ -84,7 +84,11 @@ struct Editors {
 }
 
 /// Publishes numbered edits until stopped. Returns the edits that were reported as saved.
-async fn edit(document_client: DocumentClient, writer: usize, editors: Arc<Editors>) -> BTreeSet<String> {
+async fn publish_edits(
+    document_client: DocumentClient,
+    writer: usize,
+    editors: Arc<Editors>,
+) -> BTreeSet<String> {
     let mut saved = BTreeSet::new();
     let mut number = 0;
     while !editors.stop.load(Ordering::Relaxed) {
@@ -109,7 +113,7 @@ fn saved_edits_survive_node_crashes_and_pauses_during_migration() {
     let seed = random_u64();
     println!("seed {seed}");
     let mut rng = Rng::from_seed(seed);
-    let mut cluster = Cluster::ours(3, 1);
+    let mut cluster = Cluster::start_rustidocs(3, 1);
     wait::until("all are in sync", || is_in_sync(&cluster));
     run(async {
         let client = client(&cluster).await;
@@ -122,7 +126,7 @@ fn saved_edits_survive_node_crashes_and_pauses_during_migration() {
         let writers: Vec<_> = (0..WRITERS)
             .map(|writer| {
                 let document_client = DocumentClient::new(&client, &documents[writer % DOCUMENTS]);
-                task::spawn(edit(document_client, writer, Arc::clone(&editors)))
+                task::spawn(publish_edits(document_client, writer, Arc::clone(&editors)))
             })
             .collect();
         for _ in 0..cases(FAULTS.0, FAULTS.1) {

@@ -20,7 +20,7 @@ fn notes() -> DocumentId {
 
 #[test]
 fn client_recognizes_rustidocs_nodes_as_a_cluster() {
-    let cluster = Cluster::ours(3, 0);
+    let cluster = Cluster::start_rustidocs(3, 0);
     run(async {
         let client = client(&cluster).await;
         assert_eq!(client.slot_map().shards().len(), 3);
@@ -56,7 +56,7 @@ fn save_confirmation_waits_for_replica_fsync() {
         cluster.node_mut(replica - 3).kill();
         cluster.node_mut(replica).kill();
         cluster.node_mut(replica).start();
-        let mut wire = cluster.node(replica).wire();
+        let mut wire = cluster.node(replica).connect();
         wire.call(&["READONLY"]);
         let keys = wire.call(&["KEYS", &notes().log_key()]);
         assert_eq!(keys.elements().map(<[_]>::len), Some(1), "{keys}");
@@ -67,7 +67,7 @@ fn save_confirmation_waits_for_replica_fsync() {
 
 #[test]
 fn edits_are_saved_while_replica_is_down() {
-    let mut cluster = Cluster::ours(3, 1);
+    let mut cluster = Cluster::start_rustidocs(3, 1);
     run(async {
         let client = client(&cluster).await;
         let document_client = DocumentClient::new(&client, &notes());
@@ -79,10 +79,10 @@ fn edits_are_saved_while_replica_is_down() {
         timeout(TIMEOUT, document_client.wait_until_saved()).await.unwrap();
         // Once the replica is back, the primary waits for its acknowledgments again.
         cluster.node_mut(replica).start();
-        cluster.wait_ok();
+        cluster.wait_until_healthy();
         document_client.publish(&b"third"[..]).await.unwrap();
         timeout(TIMEOUT, document_client.wait_until_saved()).await.unwrap();
-        let mut wire = cluster.node(replica).wire();
+        let mut wire = cluster.node(replica).connect();
         rustidocs_runtime::testing::wait::until("it has what was written while it was away", || {
             wire.call(&["READONLY"]);
             wire.call(&["XLEN", &notes().log_key()]).as_int() == Some(3)
@@ -92,9 +92,9 @@ fn edits_are_saved_while_replica_is_down() {
 
 /// Starts a cluster whose replicas are in sync, so that each can take over.
 fn synced_cluster() -> Cluster {
-    let cluster = Cluster::ours(3, 1);
+    let cluster = Cluster::start_rustidocs(3, 1);
     for primary in 0..3 {
-        let mut wire = cluster.node(primary).wire();
+        let mut wire = cluster.node(primary).connect();
         rustidocs_runtime::testing::wait::until("its replica is in sync", || {
             let info = wire.call(&["INFO", "replication"]);
             info.as_str().is_some_and(|info| info.contains("in_sync_copies:2"))
@@ -148,7 +148,7 @@ fn editing_and_saving_continue_after_failover() {
 
 #[test]
 fn saved_edits_survive_a_node_crash() {
-    let mut cluster = Cluster::ours(3, 0);
+    let mut cluster = Cluster::start_rustidocs(3, 0);
     run(async {
         let (writer, reader) = (client(&cluster).await, client(&cluster).await);
         let mut opened = DocumentClient::open(&reader, &notes()).await.unwrap();
@@ -168,7 +168,7 @@ fn saved_edits_survive_a_node_crash() {
         let owner = cluster.owner_of("doc:{notes}");
         cluster.node_mut(owner).kill();
         cluster.node_mut(owner).start();
-        cluster.wait_ok();
+        cluster.wait_until_healthy();
         assert_eq!(
             timeout(TIMEOUT, opened.subscription.next()).await.unwrap(),
             Some(SubscriptionEvent::Lost)

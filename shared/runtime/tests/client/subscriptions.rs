@@ -26,7 +26,7 @@ async fn spublish(client: &Client, channel: &str, payload: &str) -> Value {
 
 #[test]
 fn all_subscription_types_receive_messages() {
-    let cluster = Cluster::redis(3, 0);
+    let cluster = Cluster::start_redis(3, 0);
     run(async {
         let client = client(&cluster).await;
         let mut sharded = client.subscribe_sharded("doc:{notes}").await.unwrap();
@@ -53,7 +53,7 @@ fn all_subscription_types_receive_messages() {
 #[test]
 fn dropping_a_subscription_unsubscribes() {
     let folder = TestDir::new("alone");
-    let node = TestNode::redis(folder.path(), &[]);
+    let node = TestNode::start_redis(folder.path(), &[]);
     run(async {
         let client = standalone_client(&node).await;
         let subscription = client.subscribe("c").await.unwrap();
@@ -72,7 +72,7 @@ fn dropping_a_subscription_unsubscribes() {
 
 #[test]
 fn subscriptions_survive_node_failure() {
-    let mut cluster = Cluster::redis(3, 0);
+    let mut cluster = Cluster::start_redis(3, 0);
     run(async {
         let client = client(&cluster).await;
         let mut subscription = client.subscribe_sharded("doc:{notes}").await.unwrap();
@@ -82,7 +82,7 @@ fn subscriptions_survive_node_failure() {
         cluster.node_mut(owner).kill();
         assert_eq!(next(&mut subscription).await, SubscriptionEvent::Lost);
         cluster.node_mut(owner).start();
-        cluster.wait_ok();
+        cluster.wait_until_healthy();
         assert_eq!(next(&mut subscription).await, SubscriptionEvent::Resumed);
         spublish(&client, "doc:{notes}", "after").await;
         assert_eq!(next_payload(&mut subscription).await, "after");
@@ -91,14 +91,14 @@ fn subscriptions_survive_node_failure() {
 
 #[test]
 fn subscription_survives_slot_migration() {
-    let cluster = Cluster::redis(3, 0);
+    let cluster = Cluster::start_redis(3, 0);
     run(async {
         let client = client(&cluster).await;
         let mut subscription = client.subscribe_sharded("doc:{notes}").await.unwrap();
         spublish(&client, "doc:{notes}", "before").await;
         assert_eq!(next_payload(&mut subscription).await, "before");
         let owner = cluster.owner_of("doc:{notes}");
-        let id = |n: usize| cluster.node(n).wire().call(&["CLUSTER", "MYID"]).as_str().unwrap().to_owned();
+        let id = |n: usize| cluster.node(n).connect().call(&["CLUSTER", "MYID"]).as_str().unwrap().to_owned();
         // The steps of `redis-cli --cluster reshard`, for this slot only.
         let (target, slot) = ((owner + 1) % 3, shared::slot::Slot::for_key(b"doc:{notes}").to_string());
         for (node, state, peer) in [
@@ -108,7 +108,9 @@ fn subscription_survives_slot_migration() {
             (owner, "NODE", target),
             ((owner + 2) % 3, "NODE", target),
         ] {
-            assert!(cluster.node(node).wire().call(&["CLUSTER", "SETSLOT", &slot, state, &id(peer)]).is_ok());
+            assert!(
+                cluster.node(node).connect().call(&["CLUSTER", "SETSLOT", &slot, state, &id(peer)]).is_ok()
+            );
         }
         assert_eq!(next(&mut subscription).await, SubscriptionEvent::Lost);
         assert_eq!(next(&mut subscription).await, SubscriptionEvent::Resumed);
@@ -121,7 +123,7 @@ fn subscription_survives_slot_migration() {
 #[test]
 fn detects_unresponsive_server() {
     let folder = TestDir::new("alone");
-    let node = TestNode::redis(folder.path(), &[]);
+    let node = TestNode::start_redis(folder.path(), &[]);
     run(async {
         let mut config = crate::support::config(&[node.address()]);
         config.ping_interval = Duration::from_millis(300);
@@ -138,7 +140,7 @@ fn detects_unresponsive_server() {
 #[test]
 fn slow_reader_is_notified_of_lost_messages() {
     let folder = TestDir::new("alone");
-    let node = TestNode::redis(folder.path(), &["--client-output-buffer-limit", "pubsub 0 0 0"]);
+    let node = TestNode::start_redis(folder.path(), &["--client-output-buffer-limit", "pubsub 0 0 0"]);
     run(async {
         let client = standalone_client(&node).await;
         let mut slow = client.subscribe("c").await.unwrap();
@@ -166,7 +168,7 @@ fn slow_reader_is_notified_of_lost_messages() {
 fn subscription_without_permission_is_rejected() {
     let folder = TestDir::new("alone");
     let user = ["--user", "ana", "on", ">pw", "~*", "+@all", "resetchannels", "&mine"];
-    let node = TestNode::redis(folder.path(), &user);
+    let node = TestNode::start_redis(folder.path(), &user);
     run(async {
         let client = Client::connect_url(&format!("redis://ana:pw@{}", node.address())).await.unwrap();
         let refused = client.subscribe("theirs").await;
@@ -176,7 +178,7 @@ fn subscription_without_permission_is_rejected() {
         );
         // Once the permission is revoked, the server closes the connection and rejects the subscription.
         let mut subscription = client.subscribe("mine").await.unwrap();
-        node.wire().call(&["ACL", "SETUSER", "ana", "resetchannels"]);
+        node.connect().call(&["ACL", "SETUSER", "ana", "resetchannels"]);
         assert_eq!(next(&mut subscription).await, SubscriptionEvent::Lost);
         assert_eq!(timeout(TIMEOUT, subscription.next()).await.unwrap(), None);
     });

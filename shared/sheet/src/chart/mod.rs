@@ -294,7 +294,7 @@ impl DataLayout {
 impl Chart {
     /// Returns the data range, or `None` if all its cells were deleted.
     pub fn range(&self, sheet: &Sheet) -> Option<CellRange> {
-        sheet.range_of(self.data)
+        sheet.range_from_corners(self.data)
     }
 
     /// Returns the top-left anchor cell. If its row or column was deleted, the next one is used.

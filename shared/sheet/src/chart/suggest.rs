@@ -33,8 +33,11 @@ enum ContentKind {
 impl ChartSuggestion {
     /// Suggests a chart for the selected cells.
     pub(crate) fn for_selection(sheet: &Sheet, selected: CellRange) -> ChartSuggestion {
-        let range =
-            if selected.cells() == 1 { table_around(sheet, selected) } else { used_range(sheet, selected) };
+        let range = if selected.cell_count() == 1 {
+            surrounding_table(sheet, selected)
+        } else {
+            used_range(sheet, selected)
+        };
         let content = |row, col| content_kind(sheet, row, col);
         let (many_rows, many_cols) = (range.rows() > 1, range.cols() > 1);
         let first_row = (range.first_col + usize::from(many_cols)..=range.last_col).take(SAMPLE);
@@ -49,8 +52,8 @@ impl ChartSuggestion {
         let has_both = has_empty_corner && is_filled(&first_row) && is_filled(&first_col);
         let counts = many_cols && are_sequential(&first_col);
         let mut layout = DataLayout {
-            header_row: many_rows && (has_both || are_labels(&first_row)),
-            header_col: many_cols && (has_both || counts || are_labels(&first_col)),
+            header_row: many_rows && (has_both || looks_like_labels(&first_row)),
+            header_col: many_cols && (has_both || counts || looks_like_labels(&first_col)),
             series_in_rows: false,
         };
         let rows = range.rows() - usize::from(layout.header_row);
@@ -71,7 +74,7 @@ impl ChartSuggestion {
 }
 
 /// Returns true if the cells look like labels.
-fn are_labels(cells: &[ContentKind]) -> bool {
+fn looks_like_labels(cells: &[ContentKind]) -> bool {
     let is_name = |cell: &ContentKind| matches!(cell, ContentKind::Text | ContentKind::DateTime);
     cells.iter().any(is_name) && cells.iter().all(|cell| is_name(cell) || *cell == ContentKind::Nothing)
 }
@@ -113,7 +116,7 @@ fn used_range(sheet: &Sheet, selected: CellRange) -> CellRange {
 }
 
 /// Returns the table around a cell, bounded by empty rows and columns.
-fn table_around(sheet: &Sheet, cell: CellRange) -> CellRange {
+fn surrounding_table(sheet: &Sheet, cell: CellRange) -> CellRange {
     let is_filled = |row, col| sheet.cell_at(row, col).is_some();
     let mut range = cell;
     loop {
@@ -122,14 +125,18 @@ fn table_around(sheet: &Sheet, cell: CellRange) -> CellRange {
         while range.first_row > 0 && cols(&range).any(|col| is_filled(range.first_row - 1, col)) {
             range.first_row -= 1;
         }
-        while range.cells() < CHART_CELLS_MAX && cols(&range).any(|col| is_filled(range.last_row + 1, col)) {
+        while range.cell_count() < CHART_CELLS_MAX
+            && cols(&range).any(|col| is_filled(range.last_row + 1, col))
+        {
             range.last_row += 1;
         }
         let rows = range.first_row..=range.last_row;
         while range.first_col > 0 && rows.clone().any(|row| is_filled(row, range.first_col - 1)) {
             range.first_col -= 1;
         }
-        while range.cells() < CHART_CELLS_MAX && rows.clone().any(|row| is_filled(row, range.last_col + 1)) {
+        while range.cell_count() < CHART_CELLS_MAX
+            && rows.clone().any(|row| is_filled(row, range.last_col + 1))
+        {
             range.last_col += 1;
         }
         if range == before {

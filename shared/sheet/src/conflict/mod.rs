@@ -107,14 +107,14 @@ impl SheetDocument {
     pub fn conflicts(&self, locale: &Locale) -> Conflicts {
         let sheets = self.workbook.sheets();
         let place = |record: &RecordKey| {
-            (sheets.iter().position(|sheet| *sheet.id() == record.sheet), self.position_of(record))
+            (sheets.iter().position(|sheet| *sheet.id() == record.sheet), self.record_position(record))
         };
         let mut open: Vec<&RecordKey> = self.tracker.open().collect();
         open.sort_by_cached_key(|record| place(record));
         let total = self.tears.open().count() + open.len();
-        let tears = self.tears.open().filter_map(|(id, tear)| self.describe_tear(id, tear));
+        let tears = self.tears.open().filter_map(|(id, tear)| self.describe_move_conflict(id, tear));
         let listed = self.document.read(|txn| {
-            let values = open.iter().map(|record| self.describe(txn, record, locale));
+            let values = open.iter().map(|record| self.describe_conflict(txn, record, locale));
             tears.chain(values).take(CONFLICTS_LISTED_MAX).collect()
         });
         listed.map_or_else(|_| Conflicts::default(), |conflicts| Conflicts { conflicts, total })
@@ -137,12 +137,13 @@ impl SheetDocument {
             tears
                 .iter()
                 .filter(|_| keep == ConflictSide::Current)
-                .flat_map(|id| self.tears.ids_grouped_under(id)),
+                .flat_map(|id| self.tears.ids_in_same_group(id)),
         );
         resolved.extend(kept.iter().map(String::as_str));
         for id in values {
-            let record =
-                RecordKey::parse(id).filter(|it| self.tracker.is_open(it)).ok_or(EditError::NoConflict)?;
+            let record = RecordKey::parse(id)
+                .filter(|it| self.tracker.is_unresolved(it))
+                .ok_or(EditError::NoConflict)?;
             if keep == ConflictSide::Current {
                 resolved.push(id.as_str());
             } else if cells.insert((record.sheet.clone(), record.target.clone())) {
@@ -164,14 +165,14 @@ impl SheetDocument {
             }
         };
         // In a restored sheet, the cell's row may turn out to be deleted too.
-        self.write_as(WriteKind::IntoDeleted, |document| document.change(&mut edit, resolve))?;
+        self.write_as(WriteKind::IntoDeleted, |document| document.mutate(&mut edit, resolve))?;
         for id in tears {
             self.restore_range(&mut edit, id)?;
         }
         Ok(edit)
     }
 
-    fn describe(&self, txn: &impl ReadTxn, record: &RecordKey, locale: &Locale) -> Conflict {
+    fn describe_conflict(&self, txn: &impl ReadTxn, record: &RecordKey, locale: &Locale) -> Conflict {
         let RecordKey { sheet, target, batch } = record;
         let format = self.locate(sheet, target).and_then(|(sheet, key)| sheet.number_format(key));
         let typed = |value: Option<&Any>| match value.and_then(Cell::from_value) {
@@ -193,7 +194,7 @@ impl SheetDocument {
         Conflict {
             id: record.to_string(),
             sheet: name.unwrap_or_default(),
-            cell: self.position_of(record).map(|at| at.name()),
+            cell: self.record_position(record).map(|at| at.name()),
             deleted: deletion.as_ref().map(|deletion| match deletion {
                 WriteTarget::Row(_) => DeletedPart::Row,
                 WriteTarget::Column(_) => DeletedPart::Column,
@@ -207,7 +208,7 @@ impl SheetDocument {
 
     /// Returns the position of a write record's cell. For a deleted cell, returns the position it would have
     /// if restored.
-    fn position_of(&self, record: &RecordKey) -> Option<Position> {
+    fn record_position(&self, record: &RecordKey) -> Option<Position> {
         let index = |lines: &Dimension, line: DimensionKey| {
             Some(lines.span(line, lines.at(lines.len().checked_sub(1)?)?)?.0)
         };

@@ -252,13 +252,13 @@ impl Records {
     }
 
     /// Returns the timestamp that a replica's next batch must exceed.
-    pub(super) fn time(&self, client: ClientId) -> u64 {
+    pub(super) fn latest_timestamp(&self, client: ClientId) -> u64 {
         // Prevent a faulty peer from pushing the Lamport clock to its maximum value.
         let others = self.latest.values().copied().max().unwrap_or(0).min(u64::MAX / 2);
         others.max(self.latest.get(&client).copied().unwrap_or(0))
     }
 
-    pub(super) fn seen(&self) -> SeenToken {
+    pub(super) fn seen_token(&self) -> SeenToken {
         SeenToken::from_latest(&self.latest)
     }
 }

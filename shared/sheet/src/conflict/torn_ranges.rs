@@ -71,7 +71,7 @@ impl TornRanges {
     }
 
     /// Returns the ids of all move conflicts in the same group as the given conflict.
-    pub(super) fn ids_grouped_under(&self, id: &str) -> Vec<String> {
+    pub(super) fn ids_in_same_group(&self, id: &str) -> Vec<String> {
         let group = parse_id(id).map(|it| it.0);
         self.unconfirmed.keys().filter(|other| parse_id(other).map(|it| it.0) == group).cloned().collect()
     }
@@ -105,7 +105,7 @@ impl SheetDocument {
         let confirmed = self.records.resolved.clone();
         self.without_undo(|document| {
             document.write_attributes(edit, sheet, axis, writes)?;
-            Ok(document.change(edit, |txn, _| {
+            Ok(document.mutate(edit, |txn, _| {
                 let obsolete = confirmed.keys(txn).filter(|id| prefixes.iter().any(|it| id.starts_with(it)));
                 Vec::from_iter(obsolete.map(str::to_owned))
                     .iter()
@@ -116,7 +116,7 @@ impl SheetDocument {
 
     /// Updates the move conflicts after a transaction. If `is_deliberate` is set, marks any new conflicts as
     /// resolved and returns the resulting update.
-    pub(crate) fn update_tears(
+    pub(crate) fn update_move_conflicts(
         &mut self,
         changes: &mut Vec<WorkbookChange>,
         is_deliberate: bool,
@@ -129,7 +129,7 @@ impl SheetDocument {
         let is_full = self.records.take_confirmations_changed()
             || logs != self.tears.logs
             || changes.iter().any(|change| self.needs_full_search(change));
-        let mut found = self.workbook.find_tears((!is_full).then_some(changes));
+        let mut found = self.workbook.find_move_conflicts((!is_full).then_some(changes));
         self.document.read(|txn| {
             let is_confirmed = |id: &str| self.records.resolved.contains_key(txn, id);
             // Undoing a move only conflicts with ranges that were written while the move was in effect.
@@ -138,7 +138,10 @@ impl SheetDocument {
         let is_new = |id: &String, _: &mut _| is_deliberate && !self.tears.unconfirmed.contains_key(id);
         let confirmed = Vec::from_iter(found.extract_if(.., is_new));
         if !is_full {
-            self.tears.unconfirmed.iter().for_each(|(id, tear)| add(&mut found, id.clone(), tear.clone()));
+            self.tears
+                .unconfirmed
+                .iter()
+                .for_each(|(id, tear)| record_range_use(&mut found, id.clone(), tear.clone()));
         }
         hide_later_moves(&mut found);
         changes.extend((found != self.tears.unconfirmed).then_some(WorkbookChange::Conflicts));
@@ -157,15 +160,16 @@ impl SheetDocument {
 
     /// Resolves the move conflicts of formulas restored by an undo. These formulas predate the undone moves,
     /// but can have the same endpoints as a newer range.
-    pub(crate) fn confirm_restored(&mut self, edit: &mut SheetEdit) -> Result<(), EnginePanic> {
+    pub(crate) fn resolve_conflicts_after_undo(&mut self, edit: &mut SheetEdit) -> Result<(), EnginePanic> {
         if self.tears.unconfirmed.is_empty() {
             return Ok(());
         }
         let cells = Vec::from_iter(edit.changes.iter().filter(|it| !is_structural(it)).cloned());
-        let ids = self.workbook.find_tears(Some(&cells)).into_keys().filter(|id| id.ends_with(UNDONE));
+        let ids =
+            self.workbook.find_move_conflicts(Some(&cells)).into_keys().filter(|id| id.ends_with(UNDONE));
         let confirmed = self.records.resolved.clone();
         self.without_undo(|document| {
-            document.change(edit, |txn, _| ids.for_each(|id| _ = confirmed.insert(txn, id, true)))
+            document.mutate(edit, |txn, _| ids.for_each(|id| _ = confirmed.insert(txn, id, true)))
         })
     }
 
@@ -190,10 +194,10 @@ impl SheetDocument {
         self.replace_span(edit, &sheet, axis, current.span(axis), meant.span(axis))?;
         // Write to this root so that undo can identify the edit as a resolution and reopen the conflict.
         let resolved = self.records.resolved.clone();
-        Ok(self.change(edit, |txn, _| _ = resolved.insert(txn, format!("{id}/restored"), true))?)
+        Ok(self.mutate(edit, |txn, _| _ = resolved.insert(txn, format!("{id}/restored"), true))?)
     }
 
-    pub(super) fn describe_tear(&self, id: &str, tear: &TornRange) -> Option<Conflict> {
+    pub(super) fn describe_move_conflict(&self, id: &str, tear: &TornRange) -> Option<Conflict> {
         let corner = Position { row: tear.current.first_row, col: tear.current.first_col };
         let (home, at) = tear.formula.clone().unwrap_or((tear.sheet.clone(), corner));
         let sheet = self.workbook.sheet(&home)?;
@@ -220,7 +224,7 @@ impl SheetDocument {
 impl Workbook {
     /// Finds move conflicts, including resolved ones, in the given changes. Searches the whole workbook if
     /// `changes` is `None`.
-    fn find_tears(&self, changes: Option<&[WorkbookChange]>) -> BTreeMap<String, Option<TornRange>> {
+    fn find_move_conflicts(&self, changes: Option<&[WorkbookChange]>) -> BTreeMap<String, Option<TornRange>> {
         let mut found = BTreeMap::new();
         self.visit_ranges(changes, &mut |range| {
             for axis in AXES {
@@ -240,10 +244,10 @@ impl Workbook {
                 for (key, moved, meant) in touching.iter().filter(|it| it.2.is_some() || may_collide) {
                     let ([one, other], suffix) =
                         (ends.map(|end| lines.id(end)), if moved.is_undone { UNDONE } else { "" });
-                    add(
+                    record_range_use(
                         &mut found,
                         format!("{}{}/{one}/{other}{suffix}", id_prefix(key), range.sheet.id()),
-                        range.tear(axis, moved, *meant),
+                        range.move_conflict(axis, moved, *meant),
                     );
                 }
             }
@@ -357,14 +361,14 @@ impl StoredRange<'_> {
     }
 
     /// Returns a move conflict if this range differs visibly from the range with the intended endpoints.
-    fn tear(&self, axis: Axis, moved: &Move, ends: Option<[DimensionKey; 2]>) -> Option<TornRange> {
+    fn move_conflict(&self, axis: Axis, moved: &Move, ends: Option<[DimensionKey; 2]>) -> Option<TornRange> {
         let lines = self.sheet.dimension(axis);
         let current = AXES
             .into_iter()
             .try_fold(CellRange::default(), |range, axis| Some(range.with_span(axis, self.span(axis)?)))?;
         let meant = ends.and_then(|ends| {
-            let ends = lines.follow_moves(ends, |_, later| later.time > moved.time && !later.is_undone);
-            let [first, last] = lines.extend_to_marks(
+            let ends = lines.apply_missed_moves(ends, |_, later| later.time > moved.time && !later.is_undone);
+            let [first, last] = lines.extend_to_growth_marks(
                 ends.map(|slot| lines.arrangement().rows.row(slot)),
                 self.anchors(axis)?[1],
             )?;
@@ -383,7 +387,7 @@ impl StoredRange<'_> {
 
 /// Records a reference to a range that has a move conflict. All replicas report the same reference,
 /// preferring the first formula that uses the range.
-fn add(tears: &mut BTreeMap<String, Option<TornRange>>, id: String, tear: Option<TornRange>) {
+fn record_range_use(tears: &mut BTreeMap<String, Option<TornRange>>, id: String, tear: Option<TornRange>) {
     let rank =
         |it: &TornRange| (it.formula.is_none(), it.formula.clone(), AXES.map(|axis| it.current.span(axis)));
     let known = tears.entry(id).or_default();

@@ -72,7 +72,7 @@ impl ConflictTracker {
         self.lost.iter().filter_map(|(record, is_open)| is_open.then_some(record))
     }
 
-    pub(super) fn is_open(&self, record: &RecordKey) -> bool {
+    pub(super) fn is_unresolved(&self, record: &RecordKey) -> bool {
         self.lost.get(record) == Some(&true)
     }
 
@@ -91,7 +91,7 @@ impl ConflictTracker {
     }
 
     /// Returns true if the current user wrote the local batch with the given timestamp.
-    fn is_own(&self, time: u64) -> bool {
+    fn is_own_batch(&self, time: u64) -> bool {
         self.turns.range(..time).next_back().map(|(_, user)| user) == self.turns.values().next_back()
     }
 }
@@ -104,8 +104,8 @@ impl SheetDocument {
     }
 
     /// Returns the [`SeenToken`] for the current state of the document.
-    pub fn seen(&self) -> SeenToken {
-        self.records.seen()
+    pub fn seen_token(&self) -> SeenToken {
+        self.records.seen_token()
     }
 
     pub(crate) fn write_as<T>(&mut self, kind: WriteKind, write: impl FnOnce(&mut SheetDocument) -> T) -> T {
@@ -117,7 +117,7 @@ impl SheetDocument {
 
     /// Attributes a value to the current user if they entered the same value without having seen it. This
     /// happens when a web client retries a command after reconnecting.
-    pub(crate) fn adopt(
+    pub(crate) fn claim_identical_value(
         &mut self,
         edit: &mut SheetEdit,
         sheet: SheetId,
@@ -139,14 +139,16 @@ impl SheetDocument {
         if written.iter().all(|written| written.targets.is_empty()) {
             return Ok(None);
         }
-        let mut last =
-            BatchId { time: self.records.time(self.document.client()), client: self.document.client() };
+        let mut last = BatchId {
+            time: self.records.latest_timestamp(self.document.client()),
+            client: self.document.client(),
+        };
         self.tracker.switch_writer(last.time, self.undo_stacks.lock().author);
         let mut replaced = Vec::new();
         let mut added = BTreeMap::<_, Vec<_>>::new();
         for written @ SheetWrites { sheet, .. } in written {
             for (target, value) in self.document.read(|txn| self.new_records(txn, written, &mut replaced))? {
-                let author = self.author_of(sheet, &target, &value).to_owned();
+                let author = self.author_for_record(sheet, &target, &value).to_owned();
                 added.entry((sheet, author)).or_default().push((target, value));
             }
         }
@@ -188,7 +190,7 @@ impl SheetDocument {
             let is_replaced = |(record, old): &mut (&RecordKey, &Any)| match Cell::from_value(old) {
                 None => true,
                 Some(_) if is_rewrite || self.records.is_being_resolved(record) => false,
-                Some(_) => **old == value || self.may_discard(record),
+                Some(_) => **old == value || self.can_discard(record),
             };
             replaced.extend(rivals.extract_if(.., is_replaced).map(|(record, _)| record.clone()));
             let record = match value {
@@ -202,7 +204,7 @@ impl SheetDocument {
                     Any::Array([batches, Any::Array(beside)].into())
                 }
                 formula if is_rewrite => {
-                    let visible = rivals.iter().filter(|(record, _)| !self.tracker.is_open(record));
+                    let visible = rivals.iter().filter(|(record, _)| !self.tracker.is_unresolved(record));
                     Any::Array(
                         [formula, BatchId::encode_list(visible.map(|(record, _)| record.batch))].into(),
                     )
@@ -233,7 +235,7 @@ impl SheetDocument {
         for cell in BTreeSet::from_iter(self.affected_cells(sheet, targets)) {
             for deletion in self.enclosing_deletions(sheet, &cell) {
                 let known =
-                    self.records.for_target(sheet, &cell).filter(|(record, _)| self.may_discard(record));
+                    self.records.for_target(sheet, &cell).filter(|(record, _)| self.can_discard(record));
                 deleted.entry(deletion).or_default().extend(known.map(|(record, _)| record.batch));
             }
         }
@@ -241,9 +243,9 @@ impl SheetDocument {
     }
 
     /// Returns true if the current user entered the record's value or has seen that value in the cell.
-    fn may_discard(&self, record: &RecordKey) -> bool {
+    fn can_discard(&self, record: &RecordKey) -> bool {
         let (tracker, batch) = (&self.tracker, record.batch);
-        let is_own = || batch.client == self.document.client() && tracker.is_own(batch.time);
+        let is_own = || batch.client == self.document.client() && tracker.is_own_batch(batch.time);
         // A conflict remains until resolved, unless its author keeps typing into the deleted cell.
         let is_corrected = || {
             tracker.kind == WriteKind::IntoDeleted
@@ -252,11 +254,15 @@ impl SheetDocument {
         };
         // Undo must be able to reopen a conflict.
         !self.records.is_being_resolved(record)
-            && if tracker.is_open(record) { is_corrected() } else { tracker.has_seen(batch) || is_own() }
+            && if tracker.is_unresolved(record) {
+                is_corrected()
+            } else {
+                tracker.has_seen(batch) || is_own()
+            }
     }
 
     /// Returns the author for a new record. A value restored by undo is attributed to its original author.
-    fn author_of(&self, sheet: &SheetId, target: &WriteTarget, value: &Any) -> &str {
+    fn author_for_record(&self, sheet: &SheetId, target: &WriteTarget, value: &Any) -> &str {
         if self.tracker.kind != WriteKind::Undo || *value == Any::Null {
             return &self.tracker.writer;
         }
@@ -337,7 +343,7 @@ impl SheetDocument {
         let rewrites: Vec<_> = rewrites.filter(|(formula, _)| Cell::from_value(formula) == current).collect();
         let lost = records.filter_map(|(record, value)| {
             let is_open = match (&Cell::from_value(value)?, &current) {
-                _ if deletions.iter().any(|deletion| self.was_deleted_unseen(deletion, record)) => true,
+                _ if deletions.iter().any(|deletion| self.was_deleted_concurrently(deletion, record)) => true,
                 (value, current) if !is_contested || Some(value) == current.as_ref() => return None,
                 _ if rewrites.iter().any(|(_, originals)| record.batch.is_in(originals)) => return None,
                 (Cell::Formula(value), Some(Cell::Formula(current))) => shown(value) != shown(current),
@@ -349,7 +355,7 @@ impl SheetDocument {
     }
 
     /// Returns true if none of the users who performed the deletion had seen the recorded write.
-    fn was_deleted_unseen(&self, deletion: &WriteTarget, record: &RecordKey) -> bool {
+    fn was_deleted_concurrently(&self, deletion: &WriteTarget, record: &RecordKey) -> bool {
         let WriteTarget::Cell(key) = &record.target else { return false };
         let (row, column) = key.split_at(key.find(':').unwrap_or(0));
         let lists = |value: &Any| {

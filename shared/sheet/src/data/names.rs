@@ -14,7 +14,7 @@ impl Workbook {
     pub fn resolve_location(&self, name: &str, here: &str) -> Option<(SheetId, CellRange)> {
         let name = name.trim();
         if let Some((sheet, table)) = self.table(name) {
-            return Some((sheet.id().clone(), table.data().unwrap_or(table.range)));
+            return Some((sheet.id().clone(), table.data_range().unwrap_or(table.range)));
         }
         if let Some(stored) = self.canonical_name(name).and_then(|known| self.names.get(known)) {
             let (sheet, range) = formula::resolve_range(stored, self)?;
@@ -23,7 +23,7 @@ impl Workbook {
         let pieces = scan(name).ok()?;
         let [FormulaToken::Reference { sheet, target, .. }] = &pieces[..] else { return None };
         let sheet = match sheet {
-            Some(name) => self.sheet_named(name),
+            Some(name) => self.sheet_by_name(name),
             None => self.sheet(here),
         };
         Some((sheet?.id().clone(), CellRange::from(target)))
@@ -62,7 +62,7 @@ mod tests {
     fn named_ranges_track_their_cells() {
         let mut document = SheetDocument::new(7).unwrap();
         let (second, _) = document.add_sheet(Some("Old prices")).unwrap();
-        document.name_cells(&second, range("B2", "B4"), "Prices").unwrap();
+        document.define_named_range(&second, range("B2", "B4"), "Prices").unwrap();
         document.insert_dimension(&second, Axis::Row, 0, 1).unwrap();
         let place = |name: &str| document.workbook().resolve_location(name, "s0");
         assert_eq!(place(" b7 "), Some(("s0".into(), range("B7", "B7"))));
@@ -75,12 +75,16 @@ mod tests {
     fn names_ignore_case_and_cannot_be_cell_references() {
         let mut document = SheetDocument::new(7).unwrap();
         let (second, _) = document.add_sheet(None).unwrap();
-        document.name_cells("s0", range("A1", "A1"), "Tax").unwrap();
+        document.define_named_range("s0", range("A1", "A1"), "Tax").unwrap();
         document.define_name(&second, "TAX", "=B2").unwrap();
         let names: Vec<_> = document.workbook().names().collect();
         assert_eq!(names, [("Tax", "=Sheet2!$B$2".to_owned())]);
         for name in ["A1", "ZZZ1", "two words", "", "True", "1st"] {
-            assert_eq!(document.name_cells("s0", range("A1", "A1"), name), Err(EditError::Name), "{name}");
+            assert_eq!(
+                document.define_named_range("s0", range("A1", "A1"), name),
+                Err(EditError::Name),
+                "{name}"
+            );
         }
         document.define_name("s0", "tax", "").unwrap();
         assert_eq!(document.workbook().names().count(), 0);

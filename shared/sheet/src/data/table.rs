@@ -34,7 +34,7 @@ pub struct SheetTable {
 
 impl SheetTable {
     /// Returns the data rows, excluding header and totals, or `None` if there are none.
-    pub fn data(&self) -> Option<CellRange> {
+    pub fn data_range(&self) -> Option<CellRange> {
         let last_row = self.range.last_row.checked_sub(usize::from(self.has_totals))?;
         (self.range.first_row < last_row).then_some(CellRange {
             first_row: self.range.first_row + 1,
@@ -53,7 +53,7 @@ impl SheetTable {
 
     /// Returns true if a range spans all data rows of some column, with or without the header.
     pub(crate) fn is_covered_by(&self, range: CellRange) -> bool {
-        self.data().is_some_and(|data| {
+        self.data_range().is_some_and(|data| {
             range.overlaps(&data)
                 && range.last_row == data.last_row
                 && (self.range.first_row..=data.first_row).contains(&range.first_row)
@@ -165,7 +165,7 @@ impl Sheet {
 
     pub(crate) fn new_table_tag(&self, range: CellRange) -> String {
         let corners =
-            self.corners(CellRange { last_col: range.first_col, ..range }, None).unwrap_or_default();
+            self.stored_corners(CellRange { last_col: range.first_col, ..range }, None).unwrap_or_default();
         self.rows.unused_tag(corners.replace([':', ','], "."))
     }
 

@@ -29,7 +29,8 @@ impl Workbook {
         };
         let last_rows = (list.first_row + 2..=list.last_row).rev().take(TOTAL_ROWS_MAX);
         let first_total = last_rows.filter(|row| is_total(*row) && leads_to_end(*row)).min();
-        let tables = sheet.tables.iter().filter(|it| it.range.overlaps(&list)).filter_map(SheetTable::data);
+        let tables =
+            sheet.tables.iter().filter(|it| it.range.overlaps(&list)).filter_map(SheetTable::data_range);
         let ends = [first_total.map(|row| row - 1), tables.map(|data| data.last_row).max()];
         let last_row = ends.into_iter().flatten().fold(list.last_row, usize::min);
         CellRange { last_row: last_row.max(list.first_row), ..list }

@@ -166,7 +166,7 @@ impl SheetDocument {
     }
 
     /// Mutates the document and appends the results to `edit`, which may already contain earlier changes.
-    pub(super) fn change(
+    pub(super) fn mutate(
         &mut self,
         edit: &mut SheetEdit,
         change: impl FnOnce(&mut TransactionMut<'_>, &MapRef),
@@ -177,7 +177,7 @@ impl SheetDocument {
         let first = edit.updates.len();
         edit.updates.extend(update.into_iter().chain(self.record(&written)?));
         // Undo can restore a range that predates another user's move.
-        edit.updates.extend(self.update_tears(&mut changes, self.tracker.kind != WriteKind::Undo)?);
+        edit.updates.extend(self.update_move_conflicts(&mut changes, self.tracker.kind != WriteKind::Undo)?);
         // A replica that received only the first update would briefly show a conflict.
         edit.merge_updates(first)?;
         self.update_conflicts(written, &mut changes)?;
@@ -206,7 +206,7 @@ impl SheetDocument {
     pub(super) fn sync_after_transaction(&mut self) -> Result<Vec<WorkbookChange>, EnginePanic> {
         let (written, mut changes) = self.update_workbook()?;
         self.update_conflicts(written, &mut changes)?;
-        self.update_tears(&mut changes, false)?;
+        self.update_move_conflicts(&mut changes, false)?;
         Ok(changes)
     }
 
@@ -229,7 +229,7 @@ impl SheetDocument {
     pub fn store_unchecked(&mut self, sheet: &str, key: &str, formula: &str) {
         let cell = super::Cell::Formula(formula.into()).to_shared();
         let mut edit = self.begin();
-        let put = self.change(&mut edit, |txn, sheets| {
+        let put = self.mutate(&mut edit, |txn, sheets| {
             use yrs::Map;
             if let Some(cells) = read::sheet_child_map(txn, sheets, sheet, super::key::CELLS) {
                 cells.insert(txn, key, cell);

@@ -255,7 +255,7 @@ impl DirtySheet {
             let cells = read::read_cells(txn, map, sheet, &self.cells);
             changed = Some(cells.clone());
             changes.push(WorkbookChange::Cells(id.clone(), cells));
-            if sheet.compares_cells() {
+            if sheet.has_cross_cell_rules() {
                 changes.push(WorkbookChange::Styles(id.clone(), None));
             }
         }

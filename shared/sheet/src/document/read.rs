@@ -69,7 +69,7 @@ impl Workbook {
         let maps = document.read(|txn| {
             let (sheets, mut maps) = (txn.get_map(crate::SHEETS), HashMap::new());
             for (at, sheet) in workbook.sheets().iter().enumerate() {
-                let id = |part| id_of(&sheet_child_map(txn, sheets.as_ref()?, sheet.id(), part)?);
+                let id = |part| shared_type_id(&sheet_child_map(txn, sheets.as_ref()?, sheet.id(), part)?);
                 maps.extend(CELL_MAPS.into_iter().filter_map(|part| Some((id(part)?, (at, part)))));
             }
             maps
@@ -203,7 +203,7 @@ fn load_attribute(lines: &mut Dimension, key: &str, value: Option<&Out>) {
         return Arc::make_mut(&mut lines.moves).extend(moved);
     }
     if key.ends_with(MARK) {
-        return lines.set_mark(id, value.map(|value| flag(Some(value.clone()))));
+        return lines.set_growth_mark(id, value.map(|value| flag(Some(value.clone()))));
     }
     let line = lines.intern(id);
     match name {
@@ -399,7 +399,7 @@ pub(crate) fn sheet_child_map<T: ReadTxn>(txn: &T, sheets: &MapRef, id: &str, ke
 }
 
 /// Returns the id of the edit that created a shared type, or `None` for a root type.
-pub(crate) fn id_of(part: &impl AsRef<Branch>) -> Option<Id> {
+pub(crate) fn shared_type_id(part: &impl AsRef<Branch>) -> Option<Id> {
     match part.as_ref().id() {
         BranchID::Nested(id) => Some(Id { client: id.client.get(), clock: id.clock }),
         BranchID::Root(_) => None,

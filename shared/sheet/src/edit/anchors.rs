@@ -80,7 +80,7 @@ impl SheetDocument {
             return Ok(());
         }
         let map = self.names.clone();
-        Ok(self.change(edit, |txn, _| {
+        Ok(self.mutate(edit, |txn, _| {
             names.into_iter().for_each(|(name, stored)| _ = map.insert(txn, name, stored))
         })?)
     }
@@ -95,7 +95,8 @@ impl SheetDocument {
             chart.range(here).is_some_and(|range| here.growth_tag(range).as_ref() == Some(&tag))
                 && anchor::tags(&here.rows.id(chart.data.1.row)).all(|own| own != tag)
         };
-        if here.rows.marks(&tag).next().is_none() || here.charts().any(|(_, chart)| is_untagged(chart)) {
+        if here.rows.growth_marks(&tag).next().is_none() || here.charts().any(|(_, chart)| is_untagged(chart))
+        {
             self.tag_table_ranges(edit, name)?;
         }
         Ok(tag)
@@ -112,19 +113,19 @@ impl SheetDocument {
         let attached = self.attached_ranges(here).for_reanchoring();
         self.without_undo(|document| document.write_reanchored(edit, formulas))?;
         let covering = |range: CellRange| (range.rows() > 1 && table.is_covered_by(range)).then_some(range);
-        self.without_undo(|document| document.remap_attached(edit, &sheet, &attached, covering))
+        self.without_undo(|document| document.remap_attached_ranges(edit, &sheet, &attached, covering))
     }
 
     /// Prevents ranges in a table's newly added rows from growing to include the formula's own row. An
     /// absolute range in another column still refers to the whole column.
-    pub(super) fn untag_joining_rows(
+    pub(super) fn untag_ranges_in_new_rows(
         &mut self,
         edit: &mut SheetEdit,
         sheet: &str,
         added: CellRange,
     ) -> Result<(), EditError> {
         let here = self.sheet(sheet)?;
-        let keys: Vec<_> = if added.cells() <= here.cells.len() {
+        let keys: Vec<_> = if added.cell_count() <= here.cells.len() {
             added.positions().filter_map(|at| here.key_at(at.row, at.col)).collect()
         } else {
             here.cells.keys().collect()
@@ -188,19 +189,19 @@ impl SheetDocument {
         let line = |slot| rows.arrangement().rows.row(slot);
         // A growth mark on a deleted row further up still extends the range to rows that other users
         // concurrently insert below that row.
-        let tops = rows.marks(tag).filter(|mark| !mark.1 && rows.position(line(mark.0)).is_none());
+        let tops = rows.growth_marks(tag).filter(|mark| !mark.1 && rows.position(line(mark.0)).is_none());
         let top = tops
             .fold(slot, |top, mark| if rows.comes_before(line(mark.0), line(top)) { mark.0 } else { top });
-        let old = rows.marks(tag).filter(|mark| ![slot, top].contains(&mark.0) && mark.1 == is_bottom);
-        let mut writes: Vec<_> = old.map(|(old, _)| (rows.mark_key(old, tag), None)).collect();
-        writes.push((rows.mark_key(slot, tag), Some(Any::Bool(is_bottom))));
+        let old = rows.growth_marks(tag).filter(|mark| ![slot, top].contains(&mark.0) && mark.1 == is_bottom);
+        let mut writes: Vec<_> = old.map(|(old, _)| (rows.growth_mark_key(old, tag), None)).collect();
+        writes.push((rows.growth_mark_key(slot, tag), Some(Any::Bool(is_bottom))));
         self.write_attributes(edit, sheet, Axis::Row, writes)
     }
 
     /// Returns growth marks for tables whose first or last row is being deleted. The marks ensure that a
     /// range written later still includes any row that another user concurrently inserts next to the deleted
     /// one.
-    pub(super) fn edge_marks(
+    pub(super) fn growth_marks_for_deletion(
         &mut self,
         edit: &mut SheetEdit,
         sheet: &str,
@@ -209,18 +210,21 @@ impl SheetDocument {
         let mut marks = Vec::new();
         for table in self.sheet(sheet)?.tables.clone() {
             for (row, is_bottom) in
-                table.data().into_iter().flat_map(|it| [(it.first_row, false), (it.last_row, true)])
+                table.data_range().into_iter().flat_map(|it| [(it.first_row, false), (it.last_row, true)])
             {
                 if self.sheet(sheet)?.rows.at(row).is_some_and(|line| deleted.contains(&line)) {
                     let (tag, rows) = (self.prepare_growth(edit, &table.name)?, &self.sheet(sheet)?.rows);
-                    let slot = rows.slot_at(row).filter(|slot| rows.marks(&tag).all(|mark| mark.0 != *slot));
+                    let slot =
+                        rows.slot_at(row).filter(|slot| rows.growth_marks(&tag).all(|mark| mark.0 != *slot));
                     // One growth mark beyond the edge is enough, so repeated row deletions do not accumulate
                     // marks.
                     let is_beyond = |mark: (DimensionKey, bool)| {
                         mark.1 == is_bottom && rows.position(rows.arrangement().rows.row(mark.0)).is_none()
                     };
-                    let slot = slot.filter(|_| !rows.marks(&tag).any(is_beyond));
-                    marks.extend(slot.map(|slot| (rows.mark_key(slot, &tag), Some(Any::Bool(is_bottom)))));
+                    let slot = slot.filter(|_| !rows.growth_marks(&tag).any(is_beyond));
+                    marks.extend(
+                        slot.map(|slot| (rows.growth_mark_key(slot, &tag), Some(Any::Bool(is_bottom)))),
+                    );
                 }
             }
         }
@@ -239,7 +243,7 @@ impl SheetDocument {
             rows.growth_marks.iter().flat_map(|(tag, marks)| marks.keys().map(move |slot| (*slot, tag)));
         let writes = marks
             .filter(|(slot, _)| slots.contains(slot))
-            .map(|(slot, tag)| (rows.mark_key(slot, tag), None));
+            .map(|(slot, tag)| (rows.growth_mark_key(slot, tag), None));
         self.write_attributes(edit, sheet, Axis::Row, writes.collect())
     }
 }

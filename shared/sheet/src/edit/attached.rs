@@ -7,7 +7,7 @@ use std::sync::Arc;
 use shared::limits::{RULE_BYTES_MAX, VALIDATION_BYTES_MAX};
 use yrs::{Any, Map};
 
-use super::charts::properties;
+use super::charts::changed_properties;
 use super::{Axis, CellRange, EditError, Position};
 use crate::chart::{self, ChartChange};
 use crate::data::validation::{DataValidation, ValidationSource};
@@ -72,7 +72,7 @@ impl SheetDocument {
 
     /// Updates a sheet's attached ranges after a reordering. `map` is called with each old range and returns
     /// `None` if the range should simply move with its rows and columns.
-    pub(super) fn remap_attached(
+    pub(super) fn remap_attached_ranges(
         &mut self,
         edit: &mut SheetEdit,
         sheet: &str,
@@ -89,7 +89,7 @@ impl SheetDocument {
                     .unwrap_or_else(|| stored.clone());
             }
             if let Some(json) = serde_json::to_string(&series).ok().filter(|_| series != chart.series) {
-                self.change(edit, |txn, sheets| {
+                self.mutate(edit, |txn, sheets| {
                     if let Some(map) = read::child_map(txn, sheets, home) {
                         map.insert(txn, chart::key(id, "series"), json);
                     }
@@ -100,7 +100,7 @@ impl SheetDocument {
         let (mut rules, mut charts, mut lists) = (Vec::new(), Vec::new(), Vec::new());
         for (id, range) in &before.rules {
             let (Some(range), Some(kept)) = (map(*range), here.kept_rules.get(id)) else { continue };
-            if !before.reanchor && here.range_of(kept.corners) == Some(range) {
+            if !before.reanchor && here.range_from_corners(kept.corners) == Some(range) {
                 continue;
             }
             let (mut rule, home) =
@@ -110,7 +110,7 @@ impl SheetDocument {
             {
                 rule.values = vec![Operand::Text(tagged)];
             }
-            let Some(range) = here.corners(range, here.growth_tag(range)) else { continue };
+            let Some(range) = here.stored_corners(range, here.growth_tag(range)) else { continue };
             let entry = RuleEntry { range, order: kept.order, rule };
             let json = serde_json::to_string(&entry).unwrap_or_default();
             if json.len() <= RULE_BYTES_MAX {
@@ -123,7 +123,7 @@ impl SheetDocument {
             let at = map(CellRange::cell(*place)).map(|at| Position { row: at.first_row, col: at.first_col });
             let at = at.filter(|at| chart.anchor_position(here) != *at);
             let change = ChartChange { data, at, ..ChartChange::default() };
-            let new = properties(here, change).unwrap_or_default();
+            let new = changed_properties(here, change).unwrap_or_default();
             charts.extend(new.into_iter().map(|(name, text)| (chart::key(id, name), text)));
         }
         for (id, cells, words) in &before.lists {
@@ -149,7 +149,7 @@ impl SheetDocument {
             return Ok(());
         }
         let validations = self.validations.clone();
-        Ok(self.change(edit, |txn, sheets| {
+        Ok(self.mutate(edit, |txn, sheets| {
             if let Some(styles) = read::sheet_child_map(txn, sheets, sheet, key::STYLES) {
                 for (key, json) in rules {
                     styles.insert(txn, key, json);
@@ -178,7 +178,7 @@ impl SheetDocument {
             let lines = self.sheet(sheet)?.dimension(axis);
             let (mut gone, mut put) = (Vec::new(), Vec::new());
             for (_, ends, range) in before.iter().filter(|(of, ..)| *of == axis) {
-                let known = lines.stored_group(*ends);
+                let known = lines.stored_collapsed_state(*ends);
                 let (Some(collapsed), Some(range)) = (known, map(*range)) else { continue };
                 let (first, last) = range.span(axis);
                 if lines.anchored_span(*ends, "") == Some((first, last)) {
@@ -253,14 +253,14 @@ mod tests {
         let cells = ["Name", "Dan", "Ben", "Cem", "Ana"].iter().enumerate();
         let cells: Vec<(Position, &str)> =
             cells.map(|(row, text)| (Position { row, col: 0 }, *text)).collect();
-        document.type_all(FIRST_SHEET, &cells).unwrap();
+        document.enter_inputs(FIRST_SHEET, &cells).unwrap();
         document
     }
 
     #[test]
     fn undoing_a_row_move_restores_the_formula_range() {
         let mut document = table();
-        document.type_into(FIRST_SHEET, at("C1"), "=COUNTA(A1:A4)").unwrap();
+        document.enter_input(FIRST_SHEET, at("C1"), "=COUNTA(A1:A4)").unwrap();
         document.move_dimension(FIRST_SHEET, Axis::Row, 4, 1, 1).unwrap();
         assert_eq!(input_at(&document, "C1"), "=COUNTA(A1:A5)");
         document.undo().unwrap();
@@ -303,7 +303,7 @@ mod tests {
     #[test]
     fn sum_still_includes_remotely_inserted_row_after_undoing_a_sort() {
         let mut document = table();
-        document.type_into(FIRST_SHEET, at("A7"), "=COUNTA(A2:A5)").unwrap();
+        document.enter_input(FIRST_SHEET, at("A7"), "=COUNTA(A2:A5)").unwrap();
         document.set_author(AuthorId(1));
         document.sort_rows(FIRST_SHEET, range("A2", "A5"), &[4, 2, 3, 1]).unwrap();
         document.set_author(AuthorId(2));
@@ -320,7 +320,7 @@ mod tests {
     fn undoing_and_redoing_a_sort_does_not_change_a_sum() {
         for (formula, sorted) in [("=SUM(A1:B4)", "=SUM(A1:B5)"), ("=SUM($B$2:B4)", "=SUM($B$2:B5)")] {
             let mut document = table();
-            document.type_into(FIRST_SHEET, at("C4"), formula).unwrap();
+            document.enter_input(FIRST_SHEET, at("C4"), formula).unwrap();
             document.sort_rows(FIRST_SHEET, range("A2", "C5"), &[4, 2, 1, 3]).unwrap();
             assert_eq!(input_at(&document, "C5"), sorted);
             document.undo().unwrap();
@@ -338,8 +338,8 @@ mod tests {
         document.sort_rows(FIRST_SHEET, range("A2", "A5"), &[4, 2, 3, 1]).unwrap();
         document.sort_rows(FIRST_SHEET, range("A2", "A5"), &[2, 1, 4, 3]).unwrap();
         document.set_author(ben);
-        document.type_into(FIRST_SHEET, at("A7"), "=COUNTA(A2:A5)").unwrap();
-        document.type_into(FIRST_SHEET, at("C3"), "=COUNTA(A2:A5)").unwrap();
+        document.enter_input(FIRST_SHEET, at("A7"), "=COUNTA(A2:A5)").unwrap();
+        document.enter_input(FIRST_SHEET, at("C3"), "=COUNTA(A2:A5)").unwrap();
         document.set_author(ana);
         document.undo().unwrap();
         assert_eq!(

@@ -29,11 +29,12 @@ impl SheetDocument {
     ) -> Result<SheetEdit, EditError> {
         let here = self.sheet(sheet)?;
         let (from, into) = (trim_to_content(here, from), trim_to_content(here, into));
-        if into.cells() > SHEET_CELLS_MAX {
+        if into.cell_count() > SHEET_CELLS_MAX {
             return Err(EditError::TooLarge);
         }
         let down = (into.first_row, into.last_row) != (from.first_row, from.last_row);
-        let rows = |first: usize, end: usize| here.rows.unfiltered(first..end).collect::<Vec<usize>>();
+        let rows =
+            |first: usize, end: usize| here.rows.unfiltered_positions(first..end).collect::<Vec<usize>>();
         let cols = |first: usize, end: usize| (first..end).collect::<Vec<usize>>();
         let (given, before, after, across) = if down {
             let given = rows(from.first_row, from.last_row + 1);
@@ -94,7 +95,7 @@ impl SheetDocument {
 impl Sheet {
     /// Returns the last row to fill when the user double-clicks the fill handle. This is where the data in
     /// the adjacent column ends. The column to the left takes priority.
-    pub fn fill_end(&self, range: CellRange) -> Option<usize> {
+    pub fn autofill_end_row(&self, range: CellRange) -> Option<usize> {
         let is_filled = |row: usize, col: usize| self.cell_at(row, col).is_some();
         let beside = [range.first_col.checked_sub(1), Some(range.last_col + 1)];
         let col = beside.into_iter().flatten().find(|col| is_filled(range.last_row + 1, *col))?;

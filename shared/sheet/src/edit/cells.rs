@@ -27,17 +27,21 @@ impl SheetDocument {
     /// [`EditError::TooLarge`] if the text is too long, [`EditError::Formula`] if it is an invalid formula,
     /// or [`EditError::Beyond`] if the cell is outside the sheet. Also fails if the sheet does not exist or
     /// the document is broken.
-    pub fn type_into(&mut self, sheet: &str, at: Position, typed: &str) -> Result<SheetEdit, EditError> {
+    pub fn enter_input(&mut self, sheet: &str, at: Position, typed: &str) -> Result<SheetEdit, EditError> {
         let was_empty = self.sheet(sheet)?.cell_at(at.row, at.col).is_none();
         let mut edit = self.begin();
-        self.type_within(&mut edit, sheet, &[(at, typed)], CellInput::parse_all)?;
+        self.enter_inputs_in_edit(&mut edit, sheet, &[(at, typed)], CellInput::parse_all)?;
         self.detach_total_row(&mut edit, sheet, at)?;
         if was_empty {
             self.fill_column(&mut edit, sheet, at)?;
         }
         let here = self.sheet(sheet)?;
         if let Some(key) = here.key_at(at.row, at.col).filter(|_| edit.updates.is_empty()) {
-            self.adopt(&mut edit, here.id().clone(), WriteTarget::Cell(shared_key(here, key)))?;
+            self.claim_identical_value(
+                &mut edit,
+                here.id().clone(),
+                WriteTarget::Cell(shared_key(here, key)),
+            )?;
         }
         Ok(edit)
     }
@@ -47,8 +51,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// Same as [`Self::type_into`].
-    pub fn type_into_deleted(
+    /// Same as [`Self::enter_input`].
+    pub fn enter_input_in_deleted_cell(
         &mut self,
         sheet: &str,
         key: CellKey,
@@ -81,10 +85,10 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// Same as [`Self::type_into`], plus [`EditError::TooLarge`] if there are too many cells.
-    pub fn type_all(&mut self, sheet: &str, typed: &[(Position, &str)]) -> Result<SheetEdit, EditError> {
+    /// Same as [`Self::enter_input`], plus [`EditError::TooLarge`] if there are too many cells.
+    pub fn enter_inputs(&mut self, sheet: &str, typed: &[(Position, &str)]) -> Result<SheetEdit, EditError> {
         let mut edit = self.begin();
-        self.type_within(&mut edit, sheet, typed, CellInput::parse_all)?;
+        self.enter_inputs_in_edit(&mut edit, sheet, typed, CellInput::parse_all)?;
         Ok(edit)
     }
 
@@ -100,7 +104,7 @@ impl SheetDocument {
         exact: Vec<(Position, CellInput)>,
     ) -> Result<SheetEdit, EditError> {
         let mut edit = self.begin();
-        self.enter_values_within(&mut edit, sheet, typed, exact)?;
+        self.enter_values_in_edit(&mut edit, sheet, typed, exact)?;
         Ok(edit)
     }
 
@@ -126,11 +130,11 @@ impl SheetDocument {
             known.at(rows.at).filter(|_| rows.at + rows.count <= known.len()).ok_or(EditError::Beyond)?;
         let mut edit = self.begin();
         self.insert_before(&mut edit, sheet, rows.axis, before, rows.count)?;
-        self.enter_values_within(&mut edit, sheet, typed, exact)?;
+        self.enter_values_in_edit(&mut edit, sheet, typed, exact)?;
         Ok(edit)
     }
 
-    fn enter_values_within(
+    fn enter_values_in_edit(
         &mut self,
         edit: &mut SheetEdit,
         sheet: &str,
@@ -147,7 +151,7 @@ impl SheetDocument {
         let parsed = self.parse_inputs(sheet, typed, |texts, context| {
             texts.iter().map(|text| CellInput::parse(text, context)).collect()
         })?;
-        self.enter_with(edit, sheet, parsed, exact)
+        self.enter_content_with(edit, sheet, parsed, exact)
     }
 
     /// Clears cells.
@@ -160,7 +164,7 @@ impl SheetDocument {
         let mut edit = self.begin();
         let here = self.sheet(sheet)?;
         // Iterate over the range or the non-empty cells, whichever is smaller.
-        let mut filled: Vec<CellKey> = if range.cells() <= here.cells.len() {
+        let mut filled: Vec<CellKey> = if range.cell_count() <= here.cells.len() {
             let keys = range.positions().filter_map(|at| here.key_at(at.row, at.col));
             keys.filter(|key| here.cells.contains_key(key)).collect()
         } else {
@@ -174,14 +178,14 @@ impl SheetDocument {
         Ok(edit)
     }
 
-    pub(super) fn type_within(
+    pub(super) fn enter_inputs_in_edit(
         &mut self,
         edit: &mut SheetEdit,
         sheet: &str,
         typed: &[(Position, &str)],
         parse: impl FnOnce(&[&str], &crate::InputContext) -> Vec<CellInput>,
     ) -> Result<(), EditError> {
-        self.enter(edit, sheet, self.parse_inputs(sheet, typed, parse)?)
+        self.enter_content(edit, sheet, self.parse_inputs(sheet, typed, parse)?)
     }
 
     fn parse_inputs(
@@ -204,17 +208,17 @@ impl SheetDocument {
     }
 
     /// Enters typed or imported content along with the formats it was written in.
-    pub(crate) fn enter(
+    pub(crate) fn enter_content(
         &mut self,
         edit: &mut SheetEdit,
         sheet: &str,
         typed: Vec<(Position, CellInput)>,
     ) -> Result<(), EditError> {
-        self.enter_with(edit, sheet, typed, Vec::new())
+        self.enter_content_with(edit, sheet, typed, Vec::new())
     }
 
-    /// Like [`Self::enter`], but the cells in `exact` keep their existing formats.
-    fn enter_with(
+    /// Like [`Self::enter_content`], but the cells in `exact` keep their existing formats.
+    fn enter_content_with(
         &mut self,
         edit: &mut SheetEdit,
         sheet: &str,
@@ -289,7 +293,7 @@ impl SheetDocument {
         }
         self.rewrite_formulas(edit, sheet, originals)?;
         self.write_cells(edit, sheet, cells)?;
-        self.unmerge_covering(edit, sheet, &filled)
+        self.unmerge_to_reveal_content(edit, sheet, &filled)
     }
 
     /// Writes typed, pasted or autofilled content. Any totals below the new values are extended to include
@@ -366,7 +370,7 @@ impl SheetDocument {
             return Ok(());
         }
         let (open, known) = (self.expandable_tables(sheet), edit.changes.len());
-        self.change(edit, |txn, sheets| {
+        self.mutate(edit, |txn, sheets| {
             let Some(cells) = read::sheet_child_map(txn, sheets, sheet, key::CELLS) else { return };
             for (key, cell) in put {
                 match cell {

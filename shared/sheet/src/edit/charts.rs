@@ -29,7 +29,7 @@ impl SheetDocument {
             ChartAction::Insert(range) => {
                 let mut chart = new_chart(here, *range);
                 // If the user selected the rows explicitly, include all of them.
-                if range.cells() == 1 || range.rows() == here.rows().len() {
+                if range.cell_count() == 1 || range.rows() == here.rows().len() {
                     chart.data = chart.data.map(|list| self.workbook.without_totals(here, list));
                 }
                 self.add_chart(sheet, chart)
@@ -47,14 +47,14 @@ impl SheetDocument {
                 }
                 // An image cannot become a chart, or vice versa.
                 change.kind = change.kind.filter(|kind| kind.plots_data() && chart.kind.plots_data());
-                let changed = properties(here, change)?;
+                let changed = changed_properties(here, change)?;
                 self.put_chart(sheet, id, changed)
             }
             ChartAction::Delete(id) => {
                 here.chart(id).ok_or(EditError::NoChart)?;
                 let beginning = chart::key(id, "");
                 let mut edit = self.begin();
-                self.change(&mut edit, |txn, sheets| {
+                self.mutate(&mut edit, |txn, sheets| {
                     let Some(map) = read::child_map(txn, sheets, sheet) else { return };
                     let keys = map.keys(txn).filter(|key| key.starts_with(&beginning)).map(str::to_owned);
                     for key in keys.collect::<Vec<String>>() {
@@ -72,7 +72,7 @@ impl SheetDocument {
         if here.charts().count() >= SHEET_CHARTS_MAX {
             return Err(EditError::TooLarge);
         }
-        let new = properties(here, chart)?;
+        let new = changed_properties(here, chart)?;
         let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
         // Charts are drawn in id order. Zero padding puts later ones on top.
         self.put_chart(sheet, &format!("{}-{:0>7}", base36(client), base36(u64::from(clock))), new)
@@ -92,7 +92,7 @@ impl SheetDocument {
         properties: Properties,
     ) -> Result<(), EditError> {
         if !properties.is_empty() {
-            self.change(edit, |txn, sheets| {
+            self.mutate(edit, |txn, sheets| {
                 let Some(map) = read::child_map(txn, sheets, sheet) else { return };
                 for (name, text) in properties {
                     map.insert(txn, chart::key(id, name), text);
@@ -150,9 +150,10 @@ fn new_multi_range_chart(here: &Sheet, ranges: &[CellRange]) -> Option<ChartChan
 }
 
 /// Returns the changed properties.
-pub(super) fn properties(here: &Sheet, change: ChartChange) -> Result<Properties, EditError> {
+pub(super) fn changed_properties(here: &Sheet, change: ChartChange) -> Result<Properties, EditError> {
     let cell = |row, col| here.key_at(row, col).map(|key| shared_key(here, key)).ok_or(EditError::Beyond);
-    let data = change.data.map(|range| here.corners(range, here.growth_tag(range)).ok_or(EditError::Beyond));
+    let data =
+        change.data.map(|range| here.stored_corners(range, here.growth_tag(range)).ok_or(EditError::Beyond));
     let pair = |[across, down]: [u32; 2]| format!("{across}x{down}");
     let all = [
         ("kind", change.kind.map(|kind| kind.as_str().to_owned())),
@@ -191,13 +192,13 @@ mod tests {
         let mut document = SheetDocument::new(7).unwrap();
         for (row, texts) in rows.iter().enumerate() {
             for (col, text) in texts.split('|').enumerate() {
-                document.type_into(FIRST_SHEET, Position { row, col }, text).unwrap();
+                document.enter_input(FIRST_SHEET, Position { row, col }, text).unwrap();
             }
         }
         document
     }
 
-    fn act(document: &mut SheetDocument, action: ChartAction) -> SheetEdit {
+    fn apply_action(document: &mut SheetDocument, action: ChartAction) -> SheetEdit {
         document.apply_action(FIRST_SHEET, &SheetAction::Chart(action)).unwrap()
     }
 
@@ -223,7 +224,7 @@ mod tests {
             (&["3", "1", "2"], "A1", (ChartKind::Column, (false, false, false))),
         ] {
             let mut document = sheet_with_rows(rows);
-            act(&mut document, ChartAction::Insert(range(selected, selected)));
+            apply_action(&mut document, ChartAction::Insert(range(selected, selected)));
             let (_, chart) = charts(&document).remove(0);
             let DataLayout { header_row, header_col, series_in_rows } = chart.layout;
             assert_eq!((chart.kind, (header_row, header_col, series_in_rows)), (kind, layout), "{rows:?}");
@@ -235,7 +236,7 @@ mod tests {
     #[test]
     fn chart_tracks_its_cells_and_is_restored_by_undo() {
         let mut document = sheet_with_rows(&["Item|Price", "Tea|3", "Milk|2"]);
-        act(&mut document, ChartAction::Insert(range("A1", "B3")));
+        apply_action(&mut document, ChartAction::Insert(range("A1", "B3")));
         document.insert_dimension(FIRST_SHEET, Axis::Row, 1, 2).unwrap();
         document.insert_dimension(FIRST_SHEET, Axis::Col, 0, 1).unwrap();
         let (id, chart) = charts(&document).remove(0);
@@ -244,7 +245,7 @@ mod tests {
         document.delete_dimension(FIRST_SHEET, Axis::Row, 0, 5).unwrap();
         let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
         assert_eq!((chart.range(sheet), chart.anchor_position(sheet)), (None, at("E1")));
-        act(&mut document, ChartAction::Delete(id.clone()));
+        apply_action(&mut document, ChartAction::Delete(id.clone()));
         assert_eq!(charts(&document), []);
         document.undo().unwrap();
         assert_eq!(charts(&document), [(id.clone(), chart)]);
@@ -256,23 +257,23 @@ mod tests {
     #[test]
     fn concurrent_chart_edits_merge_and_deletion_wins() {
         let mut ana = sheet_with_rows(&["Item|Price", "Tea|3", "Milk|2"]);
-        act(&mut ana, ChartAction::Insert(range("A1", "B3")));
+        apply_action(&mut ana, ChartAction::Insert(range("A1", "B3")));
         let all = ana.document().encode_since(&StateVector::new()).unwrap();
         let mut ben = SheetDocument::load(8, &all).unwrap();
         let id = charts(&ben).remove(0).0;
         let change = |change| ChartAction::Change(id.clone(), Box::new(change));
         let titled = ChartChange { title: Some("Prices".into()), ..ChartChange::default() };
-        let renamed = act(&mut ana, change(titled.clone()));
+        let renamed = apply_action(&mut ana, change(titled.clone()));
         let moved = ChartChange { at: Some(at("D9")), size: Some([1, 99_999]), ..ChartChange::default() };
-        let moved = act(&mut ben, change(moved));
+        let moved = apply_action(&mut ben, change(moved));
         apply_remote(&mut ana, &moved);
         apply_remote(&mut ben, &renamed);
         assert_eq!(charts(&ana), charts(&ben));
         let (_, chart) = charts(&ana).remove(0);
         let place = chart.anchor_position(ana.workbook().sheet(FIRST_SHEET).unwrap());
         assert_eq!((&chart.title[..], place, chart.size), ("Prices", at("D9"), [160, 2_000]));
-        let deleted = act(&mut ana, ChartAction::Delete(id.clone()));
-        let renamed = act(&mut ben, change(titled));
+        let deleted = apply_action(&mut ana, ChartAction::Delete(id.clone()));
+        let renamed = apply_action(&mut ben, change(titled));
         apply_remote(&mut ana, &renamed);
         apply_remote(&mut ben, &deleted);
         assert_eq!((charts(&ana), charts(&ben)), (vec![], vec![]));
@@ -282,7 +283,7 @@ mod tests {
         #[test]
         fn tolerates_arbitrary_stored_properties(texts in proptest::collection::vec("[a-z0-9:,x/é]{0,12}", 6)) {
             let mut document = sheet_with_rows(&["Item|Price", "Tea|3"]);
-            act(&mut document, ChartAction::Insert(range("A1", "B2")));
+            apply_action(&mut document, ChartAction::Insert(range("A1", "B2")));
             let id = charts(&document).remove(0).0;
             let names = ["kind", "title", "data", "layout", "at", "size"];
             for (at, name) in names.into_iter().enumerate() {

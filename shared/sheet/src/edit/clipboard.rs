@@ -83,23 +83,24 @@ impl PasteTarget {
         }
         let is_whole = into.last_row + 1 == SHEET_ROWS_MAX;
         let count = if is_whole { count } else { count.max(into.rows()) };
-        let rows: Vec<usize> = sheet.rows.unfiltered(into.first_row..sheet.rows.len()).take(count).collect();
+        let rows: Vec<usize> =
+            sheet.rows.unfiltered_positions(into.first_row..sheet.rows.len()).take(count).collect();
         let inside = rows.partition_point(|row| *row <= into.last_row);
         let last_row = if is_whole { into.last_row } else { inside.max(1) - 1 };
         PasteTarget { into: CellRange { first_row: 0, last_row, ..into }, rows: Some(rows) }
     }
 
     /// Maps a position in `into` to its destination cell.
-    fn at(&self, at: Position) -> Position {
+    fn map_position(&self, at: Position) -> Position {
         let beyond = SHEET_ROWS_MAX;
         let row = self.rows.as_ref().map_or(at.row, |rows| rows.get(at.row).copied().unwrap_or(beyond));
         Position { row, ..at }
     }
 
     /// Maps a merged range to its destination. Returns `None` if the destination rows are not contiguous.
-    fn range(&self, range: CellRange) -> Option<CellRange> {
+    fn map_range(&self, range: CellRange) -> Option<CellRange> {
         let [first_row, last_row] =
-            [range.first_row, range.last_row].map(|row| self.at(Position { row, col: 0 }).row);
+            [range.first_row, range.last_row].map(|row| self.map_position(Position { row, col: 0 }).row);
         Some(CellRange { first_row, last_row, ..range }).filter(|landed| landed.rows() == range.rows())
     }
 }
@@ -114,10 +115,10 @@ impl SheetDocument {
     pub fn copy(&self, sheet: &str, range: CellRange) -> Result<Clipboard, EditError> {
         let here = self.sheet(sheet)?;
         let range = trim_to_content(here, range);
-        if range.cells() > SHEET_CELLS_MAX {
+        if range.cell_count() > SHEET_CELLS_MAX {
             return Err(EditError::TooLarge);
         }
-        let rows: Vec<usize> = here.rows.unfiltered(range.first_row..range.last_row + 1).collect();
+        let rows: Vec<usize> = here.rows.unfiltered_positions(range.first_row..range.last_row + 1).collect();
         let places = rows
             .iter()
             .flat_map(|row| (range.first_col..=range.last_col).map(move |col| Position { row: *row, col }));
@@ -189,7 +190,7 @@ impl SheetDocument {
         let mut typed = Vec::new();
         let mut styles = Vec::new();
         let landing = PasteTarget::new(self.sheet(sheet)?, into, copied.rows.len());
-        let tiles = tiles(landing.into, copied.rows.len(), copied.cols)?;
+        let tiles = tile_origins(landing.into, copied.rows.len(), copied.cols)?;
         check_length(copied.cells.iter().map(|(cell, _)| cell), tiles.len())?;
         let room = SHEET_MERGES_MAX.saturating_sub(self.sheet(sheet)?.merges.len());
         if tiles.len().saturating_mul(copied.merges.len()) > room {
@@ -202,12 +203,12 @@ impl SheetDocument {
                 copied
                     .merges
                     .iter()
-                    .filter_map(|merged| landing.range(translate_merge(*merged, from, first))),
+                    .filter_map(|merged| landing.map_range(translate_merge(*merged, from, first))),
             );
             let way = |to: usize, from: usize| to as isize - from as isize;
             for (n, (cell, style)) in copied.cells.iter().enumerate() {
                 let to = Position { row: first.row + n / copied.cols, col: first.col + n % copied.cols };
-                let to = landing.at(to);
+                let to = landing.map_position(to);
                 let cell = match formulas.get(&n) {
                     Some((shown, from)) => {
                         let (down, right) = (way(to.row, from.row), way(to.col, from.col));
@@ -288,12 +289,12 @@ impl SheetDocument {
         table: &PastedTable,
     ) -> Result<SheetEdit, EditError> {
         let landing = PasteTarget::new(self.sheet(sheet)?, into, table.rows);
-        let tiles = tiles(landing.into, table.rows, table.cols)?;
+        let tiles = tile_origins(landing.into, table.rows, table.cols)?;
         check_length(table.cells.iter().map(|(_, cell)| cell), tiles.len())?;
         let placed = tiles.iter().flat_map(|first| {
             let place = |at: Position| Position { row: first.row + at.row, col: first.col + at.col };
             let landing = &landing;
-            table.cells.iter().map(move |(at, typed)| (landing.at(place(*at)), typed.clone()))
+            table.cells.iter().map(move |(at, typed)| (landing.map_position(place(*at)), typed.clone()))
         });
         let here = self.sheet(sheet)?;
         let placed = placed.map(|(at, typed)| match here.key_at(at.row, at.col) {
@@ -302,12 +303,12 @@ impl SheetDocument {
         });
         let placed = placed.collect();
         let mut edit = self.begin();
-        self.enter(&mut edit, sheet, placed)?;
+        self.enter_content(&mut edit, sheet, placed)?;
         let here = self.sheet(sheet)?;
         let looks =
             tiles.iter().flat_map(|first| table.styles.iter().map(move |(at, style)| (first, at, style)));
         let looks = looks.filter_map(|(first, at, style)| {
-            let at = landing.at(Position { row: first.row + at.row, col: first.col + at.col });
+            let at = landing.map_position(Position { row: first.row + at.row, col: first.col + at.col });
             // Pasted formatting takes precedence.
             let old = here.style(here.key_at(at.row, at.col)?).cloned().unwrap_or_default();
             let mut new = Style {
@@ -363,7 +364,7 @@ pub(super) fn trim_to_content(sheet: &Sheet, range: CellRange) -> CellRange {
 
 /// Returns the top-left cell of each tile in a paste. Entire rows and columns get only one copy, because they
 /// were selected by clicking a header.
-fn tiles(into: CellRange, rows: usize, cols: usize) -> Result<Vec<Position>, EditError> {
+fn tile_origins(into: CellRange, rows: usize, cols: usize) -> Result<Vec<Position>, EditError> {
     let (rows, cols) = (rows.max(1), cols.max(1));
     let height = if into.last_row + 1 == SHEET_ROWS_MAX { rows } else { into.rows() };
     let width = if into.last_col + 1 == SHEET_COLS_MAX { cols } else { into.cols() };

@@ -129,7 +129,9 @@ impl SheetDocument {
         let is_filtered =
             |id: &Arc<str>| from.rows().key_for_id(id).is_some_and(|row| from.rows().is_filtered(row));
         let target = to.row..(to.row + cut.rows.len()).min(into.rows().len());
-        if cut.rows.iter().any(is_filtered) || into.rows().unfiltered(target.clone()).count() < target.len() {
+        if cut.rows.iter().any(is_filtered)
+            || into.rows().unfiltered_positions(target.clone()).count() < target.len()
+        {
             return Err(EditError::Filtered);
         }
         if cut.rows.len().saturating_mul(cut.cols.len()) > SHEET_CELLS_MAX {
@@ -159,7 +161,7 @@ impl SheetDocument {
             let there = into.key_at(at.row, at.col).ok_or(EditError::Beyond)?;
             let cell = from.cell(*key).map(|cell| match cell {
                 Cell::Formula(stored) => {
-                    let moved = moved.formula(stored, Some(from.id()), true);
+                    let moved = moved.remap_formula(stored, Some(from.id()), true);
                     Cell::Formula(moved.map_or_else(|| stored.clone(), Into::into))
                 }
                 cell => cell.clone(),
@@ -182,16 +184,16 @@ impl SheetDocument {
         let left: Vec<PendingCell> = left.iter().map(|key| (shared_key(from, *key), None)).collect();
         let follows = self.rewrite_dependents(&moved, &taken, &left);
         let names = self.workbook.names.iter();
-        let names =
-            names.filter_map(|(name, stored)| Some((name.clone(), moved.formula(stored, None, false)?)));
+        let names = names
+            .filter_map(|(name, stored)| Some((name.clone(), moved.remap_formula(stored, None, false)?)));
         let names: Vec<(String, String)> = names.collect();
         let lists = self.workbook.validations.iter().filter_map(|(id, list)| {
             let mut new = list.clone();
-            if let Some(cells) = moved.formula(&list.cells, None, false) {
+            if let Some(cells) = moved.remap_formula(&list.cells, None, false) {
                 new.cells = cells;
             }
             if let ValidationSource::Cells(stored) = &list.source
-                && let Some(stored) = moved.formula(stored, None, false)
+                && let Some(stored) = moved.remap_formula(stored, None, false)
             {
                 new.source = ValidationSource::Cells(stored);
             }
@@ -212,7 +214,7 @@ impl SheetDocument {
         self.write_cells(&mut edit, &cut.sheet, left)?;
         self.replace_cell_styles(&mut edit, &cut.sheet, bare)?;
         self.replace_cell_styles(&mut edit, sheet, looks)?;
-        self.unmerge_covering(&mut edit, sheet, &filled)?;
+        self.unmerge_to_reveal_content(&mut edit, sheet, &filled)?;
         self.write_merges(&mut edit, sheet, &merges)?;
         for (id, cells) in follows {
             self.rewrite_formulas(&mut edit, &id, cells)?;
@@ -220,7 +222,7 @@ impl SheetDocument {
         if !names.is_empty() || !lists.is_empty() || !noted.is_empty() {
             let (name_map, validations, notes) =
                 (self.names.clone(), self.validations.clone(), self.notes.clone());
-            self.change(&mut edit, |txn, _| {
+            self.mutate(&mut edit, |txn, _| {
                 for (name, stored) in names {
                     name_map.insert(txn, name, stored);
                 }
@@ -251,7 +253,7 @@ impl SheetDocument {
             let id = sheet.id();
             let follows = sheet.cells().filter_map(|(key, cell)| {
                 let Cell::Formula(stored) = cell else { return None };
-                let formula = moved.formula(stored, Some(id), false)?;
+                let formula = moved.remap_formula(stored, Some(id), false)?;
                 let key = shared_key(sheet, key);
                 let is_moved = id == moved.to.id() && taken.contains(&key)
                     || id == moved.from.id() && left.contains(&key);
@@ -268,7 +270,7 @@ impl SheetDocument {
 impl MoveMapping<'_> {
     /// Returns a stored formula with updated references, or `None` if nothing changes. `home` is the
     /// formula's sheet, or `None` for a defined name. `is_moved` is true if the formula itself moves.
-    fn formula(&self, stored: &str, home: Option<&str>, is_moved: bool) -> Option<String> {
+    fn remap_formula(&self, stored: &str, home: Option<&str>, is_moved: bool) -> Option<String> {
         let new_home = if is_moved { Some(&**self.to.id()) } else { home };
         let mut changed = false;
         let mut out = String::with_capacity(stored.len() + 16);
@@ -279,7 +281,7 @@ impl MoveMapping<'_> {
                 StoredToken::Reference(reference) => {
                     let sheet = reference.sheet.or(home);
                     let is_source = sheet == Some(self.from.id());
-                    if let Some(target) = is_source.then(|| self.target(&reference)).flatten() {
+                    if let Some(target) = is_source.then(|| self.remap_reference(&reference)).flatten() {
                         let named = Some(&**self.to.id()).filter(|id| Some(*id) != new_home);
                         let tag =
                             self.to.growth_tag(CellRange::from(&target)).filter(|_| reference.is_tagged());
@@ -308,7 +310,7 @@ impl MoveMapping<'_> {
     }
 
     /// Returns a reference's new address if all the cells it refers to are being moved.
-    fn target(&self, reference: &StoredReference<'_>) -> Option<Reference> {
+    fn remap_reference(&self, reference: &StoredReference<'_>) -> Option<Reference> {
         let part = |axis, part: Option<AddressPart>| {
             let (ids, whole) =
                 if axis == Axis::Row { (&self.rows, self.whole.0) } else { (&self.cols, self.whole.1) };

@@ -35,14 +35,14 @@ impl SheetDocument {
         count: usize,
     ) -> Result<SheetEdit, EditError> {
         let lines = self.sheet(sheet)?.dimension(axis);
-        let filled = self.used_end(sheet, axis)?;
+        let filled = self.used_axis_len(sheet, axis)?;
         if at >= lines.len() || (at < filled && filled + count > lines.len()) {
             return Err(EditError::Beyond);
         }
         if count > SHEET_LINES_AT_ONCE_MAX {
             return Err(EditError::TooLarge);
         }
-        let end = filled.max(self.referenced_end(sheet, axis));
+        let end = filled.max(self.referenced_axis_len(sheet, axis));
         let before = lines.at(at).filter(|_| at < end);
         let mut edit = self.begin();
         match before {
@@ -67,9 +67,9 @@ impl SheetDocument {
         let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
         let id = |n| format!("{}-{}", base36(client), base36(u64::from(clock) + n as u64));
         let lines = self.sheet(sheet)?.dimension(axis);
-        let (entry, before) = (lines.entry(before), lines.id(before).into_owned());
-        self.change(edit, |txn, sheets| {
-            if let Some(order) = order(txn, sheets, sheet, axis) {
+        let (entry, before) = (lines.array_index(before), lines.id(before).into_owned());
+        self.mutate(edit, |txn, sheets| {
+            if let Some(order) = order_array(txn, sheets, sheet, axis) {
                 let entry = entry.map(|entry| entry as u32).or_else(|| entry_index(txn, &order, &before));
                 order.insert_range(txn, entry.unwrap_or_else(|| order.len(txn)), (0..count).map(id));
             }
@@ -95,7 +95,7 @@ impl SheetDocument {
         count: usize,
     ) -> Result<SheetEdit, EditError> {
         // Nothing past the used range needs deleting.
-        let end = self.used_end(sheet, axis)?.max(self.referenced_end(sheet, axis));
+        let end = self.used_axis_len(sheet, axis)?.max(self.referenced_axis_len(sheet, axis));
         let mut gone =
             self.keys_in_range(sheet, axis, at, at.saturating_add(count).min(end).saturating_sub(at))?;
         let lines = self.sheet(sheet)?.dimension(axis);
@@ -118,7 +118,7 @@ impl SheetDocument {
             .collect();
         let mut edit = self.begin();
         if axis == Axis::Row {
-            writes.extend(self.edge_marks(&mut edit, sheet, &gone)?);
+            writes.extend(self.growth_marks_for_deletion(&mut edit, sheet, &gone)?);
         }
         self.write_attributes(&mut edit, sheet, axis, writes)?;
         self.hold_slots(&mut edit, sheet, slots)?;
@@ -164,12 +164,12 @@ impl SheetDocument {
         } else {
             let lines = self.sheet(sheet)?.dimension(axis);
             let among = |position| position >= at && position - at < count;
-            let hidden = lines.with_attributes().into_iter().filter(|(at, said)| said.hidden && among(*at));
+            let hidden = lines.iter_attributes().into_iter().filter(|(at, said)| said.hidden && among(*at));
             hidden.filter_map(|(position, _)| lines.at(position)).collect()
         };
         let mut edit = self.set_attribute(sheet, axis, &lines, HIDDEN, hidden.then_some(Any::Bool(true)))?;
         if !hidden {
-            self.expand_within(&mut edit, sheet, axis, at..at.saturating_add(count))?;
+            self.expand_overlapping_groups(&mut edit, sheet, axis, at..at.saturating_add(count))?;
         }
         Ok(edit)
     }
@@ -208,11 +208,11 @@ impl SheetDocument {
             return Err(EditError::TooLarge);
         }
         let mut edit = self.begin();
-        self.freeze_within(&mut edit, sheet, axis, count)?;
+        self.freeze_in_edit(&mut edit, sheet, axis, count)?;
         Ok(edit)
     }
 
-    pub(super) fn freeze_within(
+    pub(super) fn freeze_in_edit(
         &mut self,
         edit: &mut SheetEdit,
         sheet: &str,
@@ -222,20 +222,20 @@ impl SheetDocument {
         let lines = self.sheet(sheet)?.dimension(axis);
         let key = |line: DimensionKey| format!("{}/{FROZEN}", lines.id(line));
         let last = count.checked_sub(1).and_then(|last| lines.slot_at(last));
-        let before = lines.frozen_ends().filter(|line| Some(*line) != last).map(|line| (key(line), None));
+        let before = lines.frozen_end_keys().filter(|line| Some(*line) != last).map(|line| (key(line), None));
         let put = before.chain(last.map(|line| (key(line), Some(Any::Bool(true))))).collect();
         self.write_attributes(edit, sheet, axis, put)
     }
 
     /// Returns the position after the last row or column with content, styles or attributes.
-    fn used_end(&self, sheet: &str, axis: Axis) -> Result<usize, EditError> {
+    fn used_axis_len(&self, sheet: &str, axis: Axis) -> Result<usize, EditError> {
         let (rows, cols) = self.sheet(sheet)?.touched_extent();
         Ok(if axis == Axis::Row { rows } else { cols })
     }
 
     /// Returns the position after the last row or column that formulas reference. Ranges that reach the end
     /// of the sheet never change and are ignored.
-    fn referenced_end<'a>(&'a self, sheet: &str, axis: Axis) -> usize {
+    fn referenced_axis_len<'a>(&'a self, sheet: &str, axis: Axis) -> usize {
         let Some(lines) = self.workbook.sheet(sheet).map(|sheet| sheet.dimension(axis)) else { return 0 };
         let id = |corner: StoredCorner<'a>| Some(if axis == Axis::Row { corner.row } else { corner.col }?.id);
         let last = |reference: StoredReference<'a>| {
@@ -275,13 +275,13 @@ impl SheetDocument {
         line: DimensionKey,
     ) -> Result<(), EditError> {
         let lines = self.sheet(sheet)?.dimension(axis);
-        if lines.entry(line).is_some() {
+        if lines.array_index(line).is_some() {
             return Ok(());
         }
         let id = lines.id(line).into_owned();
         let array = self.document.read(|txn| {
-            let order = order(txn, &self.sheets, sheet, axis)?;
-            if entry_index(txn, &order, &id).is_none() { read::id_of(&order) } else { None }
+            let order = order_array(txn, &self.sheets, sheet, axis)?;
+            if entry_index(txn, &order, &id).is_none() { read::shared_type_id(&order) } else { None }
         })?;
         let Some(array) = array else { return Ok(()) };
         let known = self.document.clock(growth::client_id_for(array));
@@ -335,7 +335,7 @@ impl SheetDocument {
         if put.is_empty() {
             return Ok(());
         }
-        Ok(self.change(edit, |txn, sheets| {
+        Ok(self.mutate(edit, |txn, sheets| {
             let Some(map) = read::sheet_child_map(txn, sheets, sheet, attributes_key(axis)) else { return };
             for (key, value) in put {
                 match value {
@@ -368,7 +368,7 @@ pub(super) fn attributes_key(axis: Axis) -> &'static str {
 }
 
 /// Returns the shared array of an axis.
-pub(super) fn order<T: ReadTxn>(txn: &T, sheets: &MapRef, sheet: &str, axis: Axis) -> Option<ArrayRef> {
+pub(super) fn order_array<T: ReadTxn>(txn: &T, sheets: &MapRef, sheet: &str, axis: Axis) -> Option<ArrayRef> {
     let part = if axis == Axis::Row { key::ROWS } else { key::COLS };
     match read::child_map(txn, sheets, sheet)?.get(txn, part) {
         Some(Out::YArray(order)) => Some(order),

@@ -54,7 +54,7 @@ impl SheetDocument {
         }
         let of_cols = filter_updates(cols, conditions);
         let (before, after): (BTreeSet<DimensionKey>, BTreeSet<DimensionKey>) =
-            (rows.filtered().collect(), hidden.iter().copied().collect());
+            (rows.filtered_rows().collect(), hidden.iter().copied().collect());
         let key = |row: &DimensionKey| format!("{}/q", rows.id(*row));
         of_rows.extend(before.difference(&after).map(|row| (key(row), None)));
         of_rows.extend(after.difference(&before).map(|row| (key(row), Some(Any::Bool(true)))));

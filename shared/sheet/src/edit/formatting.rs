@@ -114,7 +114,7 @@ impl SheetDocument {
             self.set_borders(&mut edit, sheet, range, *sides, line.as_ref())?;
             return Ok(edit);
         }
-        self.restyle_within(&mut edit, sheet, range, |style| change.apply(style))?;
+        self.restyle_in_edit(&mut edit, sheet, range, |style| change.apply(style))?;
         if matches!(change, StyleChange::Wrap(true) | StyleChange::Size(Some(_))) {
             self.autofit_rows(&mut edit, sheet, range)?;
         }
@@ -139,11 +139,11 @@ impl SheetDocument {
     ) -> Result<(), EditError> {
         // Some of the ranges below are smaller, so check the full range before changing anything.
         let is_whole = range.last_row + 1 == Axis::Row.count() || range.last_col + 1 == Axis::Col.count();
-        if !is_whole && range.cells() > SHEET_CELLS_MAX {
+        if !is_whole && range.cell_count() > SHEET_CELLS_MAX {
             return Err(EditError::TooLarge);
         }
         let mut put = |range: CellRange, side: Side, line: Option<&Border>| {
-            self.restyle_within(edit, sheet, range, |style| *side(&mut style.borders) = line.cloned())
+            self.restyle_in_edit(edit, sheet, range, |style| *side(&mut style.borders) = line.cloned())
         };
         let CellRange { first_row, first_col, last_row, last_col } = range;
         // A border at the end of the sheet would mark the last row as used.
@@ -197,10 +197,10 @@ impl SheetDocument {
         for at in non_empty_cells(here, range).into_iter().take(SHEET_FITTED_CELLS_MAX) {
             let Some(key) = here.key_at(at.row, at.col) else { continue };
             let text = if let Some(Cell::Text(text)) = here.cell(key) { text } else { "" };
-            let scale = here.style(key).map_or(1.0, Style::scale);
+            let scale = here.style(key).map_or(1.0, Style::font_scale);
             let is_wrapped = text.contains('\n') || here.style(key).is_some_and(|style| style.wrap);
             // Text in a merged cell can span several rows or columns.
-            if !is_wrapped && scale <= 1.0 || here.merged().at(at).is_some() {
+            if !is_wrapped && scale <= 1.0 || here.merged_ranges().at(at).is_some() {
                 continue;
             }
             let size =
@@ -218,7 +218,7 @@ impl SheetDocument {
         }
         let heights: Vec<(String, f64)> =
             heights.into_iter().map(|(row, height)| (format!("{}/h", here.rows().id(row)), height)).collect();
-        Ok(self.change(edit, |txn, sheets| {
+        Ok(self.mutate(edit, |txn, sheets| {
             let Some(rows) = read::sheet_child_map(txn, sheets, sheet, key::ROW_ATTRIBUTES) else { return };
             for (key, height) in heights {
                 rows.insert(txn, key, Any::from(height));
@@ -325,14 +325,14 @@ mod tests {
     fn row_grows_to_fit_wrapped_text() {
         let mut document = SheetDocument::new(1).unwrap();
         let at = Position::from_a1("A2").unwrap();
-        document.type_into(FIRST_SHEET, at, "Delivery and mounting of the oak worktop").unwrap();
+        document.enter_input(FIRST_SHEET, at, "Delivery and mounting of the oak worktop").unwrap();
         let height = |document: &SheetDocument| {
             document.workbook().sheet(FIRST_SHEET).unwrap().rows().sizes().next().map(|(_, size)| size)
         };
         assert_eq!(height(&document), None);
         document.format(FIRST_SHEET, CellRange::cell(at), &StyleChange::Wrap(true)).unwrap();
         assert_eq!(height(&document), Some(86.0));
-        document.type_into(FIRST_SHEET, at, "Delivery\nand\nmounting\nof\nthe worktop").unwrap();
+        document.enter_input(FIRST_SHEET, at, "Delivery\nand\nmounting\nof\nthe worktop").unwrap();
         assert_eq!(height(&document), Some(106.0));
         document.undo().unwrap();
         assert_eq!(height(&document), Some(86.0), "text and height are one step");

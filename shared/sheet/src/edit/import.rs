@@ -76,9 +76,9 @@ impl SheetDocument {
         let mut maps: Vec<(Id, Entries)> = Vec::new();
         let (mut edit, not_taken) = self.without_undo(|document| {
             document.import_workbook(book, |document, _, id, part, entries| {
-                let map = document
-                    .document
-                    .read(|txn| read::id_of(&read::sheet_child_map(txn, &document.sheets, id, part)?))?;
+                let map = document.document.read(|txn| {
+                    read::shared_type_id(&read::sheet_child_map(txn, &document.sheets, id, part)?)
+                })?;
                 let (map, sheet) = map.zip(document.workbook.sheet_mut(id)).ok_or(EditError::NoSheet)?;
                 let count = |sheet: &Sheet| sheet.cells.len() + sheet.styles.len();
                 let before = count(sheet);
@@ -182,7 +182,7 @@ impl SheetDocument {
         for (id, sheet) in ids.iter().zip(&book.sheets) {
             sheet.tables.iter().try_for_each(|table| self.write_table(&mut edit, id, table))?;
             for change in sheet.properties.changes() {
-                append_or_skip(&mut edit, self.change_sheet(id, &change))?;
+                append_or_skip(&mut edit, self.change_sheet_setting(id, &change))?;
             }
             if let Some(filter) = &sheet.filter {
                 not_taken.filters += append_or_skip(&mut edit, self.import_filter(id, filter))?;
@@ -437,7 +437,7 @@ impl SheetDocument {
         let usable: Vec<(String, String)> = names.iter().filter_map(stored).take(SHEET_NAMES_MAX).collect();
         let (refused, map) = (names.len() - usable.len(), self.names.clone());
         if !usable.is_empty() {
-            self.change(edit, |txn, _| {
+            self.mutate(edit, |txn, _| {
                 for (name, formula) in usable {
                     map.insert(txn, name, formula);
                 }
@@ -467,7 +467,7 @@ impl SheetDocument {
         entries.truncate(NOTES_MAX);
         let map = self.notes.clone();
         for piece in chunk_entries(entries) {
-            self.change(edit, |txn, _| {
+            self.mutate(edit, |txn, _| {
                 for (key, value) in piece {
                     map.insert(txn, key, value);
                 }

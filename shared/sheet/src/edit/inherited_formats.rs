@@ -46,7 +46,7 @@ pub(super) fn inherited_format(typed: &str, workbook: &Workbook, sheet: &Sheet) 
         match piece {
             scan::FormulaToken::Text(piece) => text.push_str(piece),
             scan::FormulaToken::Reference { sheet: name, target, .. } => {
-                let into = name.map_or(Some(sheet), |name| workbook.sheet_named(&name));
+                let into = name.map_or(Some(sheet), |name| workbook.sheet_by_name(&name));
                 text.push(char::from_u32(FIRST_REFERENCE + looks.len() as u32)?);
                 looks.push(into.and_then(|into| range_format(into, &target)));
             }
@@ -334,7 +334,7 @@ fn arguments(text: &str) -> Option<Vec<&str>> {
 /// hours.
 fn sum_format(look: InheritedFormat) -> InheritedFormat {
     match look {
-        Some((NumberKind::DateTime, format)) => duration(&format, &format),
+        Some((NumberKind::DateTime, format)) => duration_format(&format, &format),
         look => look,
     }
 }
@@ -345,7 +345,7 @@ fn binary_op_format(left: InheritedFormat, operator: char, right: InheritedForma
     let adds = matches!(operator, '+' | '-');
     match (left, right) {
         (Some((DateTime, one)), Some((DateTime, other))) if adds => match (dated(&one), dated(&other)) {
-            (false, false) => duration(&one, &other),
+            (false, false) => duration_format(&one, &other),
             (true, true) => None,
             (true, false) => Some((DateTime, format!("{one} hh:mm")))
                 .filter(|_| !one.contains('h'))
@@ -368,7 +368,7 @@ fn binary_op_format(left: InheritedFormat, operator: char, right: InheritedForma
 }
 
 /// Returns the format for hours and minutes that may exceed 24 hours, or `None` for dates.
-fn duration(one: &str, other: &str) -> InheritedFormat {
+fn duration_format(one: &str, other: &str) -> InheritedFormat {
     let is_dated = |format: &str| NumberFormat::parse(format).date_and_duration_flags().0;
     let seconds = if one.contains('s') || other.contains('s') { ":ss" } else { "" };
     (!is_dated(one) && !is_dated(other)).then(|| (NumberKind::DateTime, format!("[h]:mm{seconds}")))
@@ -386,7 +386,7 @@ mod tests {
         let mut document = SheetDocument::new(1).unwrap();
         let mut type_into = |cells: &[(&str, &str)]| {
             for (name, text) in cells {
-                document.type_into(FIRST_SHEET, Position::from_a1(name).unwrap(), text).unwrap();
+                document.enter_input(FIRST_SHEET, Position::from_a1(name).unwrap(), text).unwrap();
             }
             let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
             let format = |name| {
@@ -408,7 +408,7 @@ mod tests {
         let mut document = SheetDocument::new(1).unwrap();
         let cells = [("A1", "$5"), ("A2", "7"), ("B1", "=A1"), ("B2", "=B1+A2"), ("B3", "=B2")];
         let cells = cells.map(|(name, text)| (Position::from_a1(name).unwrap(), text));
-        document.type_all(FIRST_SHEET, &cells).unwrap();
+        document.enter_inputs(FIRST_SHEET, &cells).unwrap();
         let plain = |style: &mut crate::Style| style.number_format = None;
         let formulas = CellRange::between(Position::from_a1("B1").unwrap(), Position::from_a1("B3").unwrap());
         document.restyle(FIRST_SHEET, formulas, plain).unwrap();
@@ -420,9 +420,9 @@ mod tests {
         };
         let amounts = vec!["$#,##0.00".to_owned(); 3];
         assert_eq!(known(&document, true).1, amounts);
-        document.type_into(FIRST_SHEET, Position { row: 1, col: 0 }, "8").unwrap();
+        document.enter_input(FIRST_SHEET, Position { row: 1, col: 0 }, "8").unwrap();
         assert_eq!(known(&document, false).0, 3, "nothing is searched again");
-        document.type_into(FIRST_SHEET, Position { row: 0, col: 0 }, "text").unwrap();
+        document.enter_input(FIRST_SHEET, Position { row: 0, col: 0 }, "text").unwrap();
         assert_eq!(known(&document, true).1, Vec::<String>::new());
         document.undo().unwrap();
         assert_eq!(known(&document, true).1, amounts);
@@ -447,7 +447,7 @@ mod tests {
             "$412.37",
         ];
         for (row, text) in column.iter().enumerate() {
-            document.type_into(FIRST_SHEET, Position { row, col: 0 }, text).unwrap();
+            document.enter_input(FIRST_SHEET, Position { row, col: 0 }, text).unwrap();
         }
         for (formula, format) in [
             ("=A2-A1", Some("[h]:mm")),

@@ -13,7 +13,7 @@ use crate::{CellKey, Merges, Sheet, SheetDocument, SheetEdit, key};
 
 impl SheetDocument {
     /// Merges a range into one cell. The first value is kept, and references to it are updated. The other
-    /// cells are cleared so that hidden values cannot affect a sum. See [`Sheet::lost_by_merging`].
+    /// cells are cleared so that hidden values cannot affect a sum. See [`Sheet::count_cells_lost_in_merge`].
     ///
     /// # Errors
     ///
@@ -23,7 +23,7 @@ impl SheetDocument {
     pub fn merge(&mut self, sheet: &str, range: CellRange) -> Result<SheetEdit, EditError> {
         let here = self.sheet(sheet)?;
         here.key_at(range.last_row, range.last_col).ok_or(EditError::Beyond)?;
-        if range.cells() > MERGED_CELLS_MAX {
+        if range.cell_count() > MERGED_CELLS_MAX {
             return Err(EditError::TooLarge);
         }
         let first = Position { row: range.first_row, col: range.first_col };
@@ -32,7 +32,7 @@ impl SheetDocument {
             Some(kept) => self.move_cells(sheet, first, &CutRange::new(here, CellRange::cell(kept)))?,
             None => self.begin(),
         };
-        self.unmerge_within(&mut edit, sheet, range)?;
+        self.unmerge_in_edit(&mut edit, sheet, range)?;
         let here = self.sheet(sheet)?;
         let others = non_empty_cells(here, range).into_iter().filter(|at| *at != first);
         let others = others.filter_map(|at| Some((shared_key(here, here.key_at(at.row, at.col)?), None)));
@@ -58,11 +58,11 @@ impl SheetDocument {
         let corners = |range: &CellRange| {
             Some((
                 shared_key(here, here.key_at(range.first_row, range.first_col)?),
-                here.corners(*range, None)?,
+                here.stored_corners(*range, None)?,
             ))
         };
         let corners: Vec<_> = ranges.iter().filter_map(corners).collect();
-        Ok(self.change(edit, |txn, sheets| {
+        Ok(self.mutate(edit, |txn, sheets| {
             let Some(merges) = read::sheet_child_map(txn, sheets, sheet, key::MERGES) else { return };
             // If two users concurrently merge ranges with the same first cell, one merge wins.
             for (key, corners) in corners {
@@ -79,13 +79,13 @@ impl SheetDocument {
     /// broken.
     pub fn unmerge(&mut self, sheet: &str, range: CellRange) -> Result<SheetEdit, EditError> {
         let mut edit = self.begin();
-        self.unmerge_within(&mut edit, sheet, range)?;
+        self.unmerge_in_edit(&mut edit, sheet, range)?;
         Ok(edit)
     }
 
     /// Unmerges cells that would hide new content, since hidden values could silently affect a sum. `filled`
     /// lists the newly written cells.
-    pub(super) fn unmerge_covering(
+    pub(super) fn unmerge_to_reveal_content(
         &mut self,
         edit: &mut SheetEdit,
         sheet: &str,
@@ -104,7 +104,7 @@ impl SheetDocument {
         self.unmerge_matching(edit, sheet, |merged| hiding.contains(&first(merged)))
     }
 
-    fn unmerge_within(
+    fn unmerge_in_edit(
         &mut self,
         edit: &mut SheetEdit,
         sheet: &str,
@@ -120,12 +120,13 @@ impl SheetDocument {
         is_one: impl Fn(CellRange) -> bool,
     ) -> Result<(), EditError> {
         let here = self.sheet(sheet)?;
-        let those = here.merges.iter().filter(|(_, corners)| here.range_of(**corners).is_some_and(&is_one));
+        let those =
+            here.merges.iter().filter(|(_, corners)| here.range_from_corners(**corners).is_some_and(&is_one));
         let ids: Vec<String> = those.map(|(id, _)| id.clone()).collect();
         if ids.is_empty() {
             return Ok(());
         }
-        Ok(self.change(edit, |txn, sheets| {
+        Ok(self.mutate(edit, |txn, sheets| {
             let Some(merges) = read::sheet_child_map(txn, sheets, sheet, key::MERGES) else { return };
             for id in ids {
                 merges.remove(txn, &id);
@@ -136,14 +137,14 @@ impl SheetDocument {
 
 impl Sheet {
     /// Returns the number of cells whose content is lost when a range is merged.
-    pub fn lost_by_merging(&self, range: CellRange) -> usize {
+    pub fn count_cells_lost_in_merge(&self, range: CellRange) -> usize {
         non_empty_cells(self, range).len().saturating_sub(1)
     }
 }
 
 /// Returns the merges fully contained in a range.
 pub(super) fn merges_in(sheet: &Sheet, range: CellRange) -> Vec<CellRange> {
-    sheet.merged().overlapping(range).filter(|merged| range.bounding_union(merged) == range).collect()
+    sheet.merged_ranges().overlapping(range).filter(|merged| range.bounding_union(merged) == range).collect()
 }
 
 /// Returns a merge's range after its enclosing block moves from `from` to `to`.
@@ -155,7 +156,7 @@ pub(super) fn translate_merge(merged: CellRange, from: Position, to: Position) -
 /// Returns the non-empty cells, row by row.
 pub(super) fn non_empty_cells(sheet: &Sheet, range: CellRange) -> Vec<Position> {
     let place = |key: CellKey| sheet.position(key).filter(|at| range.contains(*at));
-    let mut filled: Vec<Position> = if range.cells() <= sheet.cells.len() {
+    let mut filled: Vec<Position> = if range.cell_count() <= sheet.cells.len() {
         let is_filled = |at: &Position| sheet.cell_at(at.row, at.col).is_some();
         range.positions().filter(is_filled).collect()
     } else {
@@ -179,9 +180,9 @@ mod tests {
     fn merging_cells_keeps_the_first_value() {
         let mut document = SheetDocument::new(1).unwrap();
         let cells = [("C1", "5"), ("B2", "7"), ("A4", "=C1+1"), ("A5", "=SUM(A1:C2)")];
-        document.type_all(FIRST_SHEET, &cells.map(|(name, text)| (at(name), text))).unwrap();
+        document.enter_inputs(FIRST_SHEET, &cells.map(|(name, text)| (at(name), text))).unwrap();
         let range = CellRange::between(at("A1"), at("C2"));
-        assert_eq!(document.workbook().sheet(FIRST_SHEET).unwrap().lost_by_merging(range), 1);
+        assert_eq!(document.workbook().sheet(FIRST_SHEET).unwrap().count_cells_lost_in_merge(range), 1);
         document.merge(FIRST_SHEET, range).unwrap();
         let typed = |document: &SheetDocument, name| {
             let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
@@ -191,7 +192,7 @@ mod tests {
         assert_eq!(["A1", "C1", "B2", "A4"].map(|name| typed(&document, name)), ["5", "", "", "=A1+1"]);
         document.undo().unwrap();
         assert_eq!(["A1", "C1", "B2", "A4"].map(|name| typed(&document, name)), ["", "5", "7", "=C1+1"]);
-        assert!(document.workbook().sheet(FIRST_SHEET).unwrap().merged().is_empty(), "one step");
+        assert!(document.workbook().sheet(FIRST_SHEET).unwrap().merged_ranges().is_empty(), "one step");
     }
 
     #[test]
@@ -226,7 +227,7 @@ mod tests {
         };
         let [mut ana, mut ben] = [1, 2].map(|client| SheetDocument::new(client).unwrap());
         let cells = [("A1", "1"), ("A3", "3"), ("A4", "4"), ("A5", "5")].map(|(name, text)| (at(name), text));
-        pass(ana.type_all(FIRST_SHEET, &cells).unwrap(), &mut ben);
+        pass(ana.enter_inputs(FIRST_SHEET, &cells).unwrap(), &mut ben);
         let merged = ana.merge(FIRST_SHEET, range("A1", "A2")).unwrap();
         let sorted = ben.sort_rows(FIRST_SHEET, range("A1", "A5"), &[0, 2, 3, 4, 1]).unwrap();
         pass(merged, &mut ben);
@@ -234,7 +235,7 @@ mod tests {
         assert_eq!((seen(&ana), seen(&ben)), (vec![], vec![]), "they would hide 3, 4 and 5");
 
         let merged = ana.merge(FIRST_SHEET, range("C1", "D1")).unwrap();
-        let typed = ben.type_into(FIRST_SHEET, at("D1"), "new").unwrap();
+        let typed = ben.enter_input(FIRST_SHEET, at("D1"), "new").unwrap();
         pass(merged, &mut ben);
         pass(typed, &mut ana);
         assert_eq!((seen(&ana), seen(&ben)), (vec![], vec![]));
@@ -261,7 +262,7 @@ mod tests {
         let range = |from, to| CellRange::between(at(from), at(to));
         let merged = |document: &SheetDocument| document.workbook().sheets()[0].merges().collect::<Vec<_>>();
         let mut document = SheetDocument::new(1).unwrap();
-        document.type_into(FIRST_SHEET, at("B2"), "Title").unwrap();
+        document.enter_input(FIRST_SHEET, at("B2"), "Title").unwrap();
         document.merge(FIRST_SHEET, range("B2", "C2")).unwrap();
         let copied = document.copy(FIRST_SHEET, range("A1", "C2")).unwrap();
         document.paste(FIRST_SHEET, range("B4", "D7"), &copied).unwrap();

@@ -5,7 +5,7 @@ use yrs::Map;
 
 use super::{CellRange, EditError};
 use crate::data::names::is_valid_name;
-use crate::formula::stored::with_sheet;
+use crate::formula::stored::qualify_with_sheet;
 use crate::{SheetDocument, SheetEdit, SheetTable, formula};
 
 impl SheetDocument {
@@ -15,12 +15,12 @@ impl SheetDocument {
     /// # Errors
     ///
     /// Same as [`Self::define_name`].
-    pub fn name_formula(&mut self, name: &str, formula: &str) -> Result<SheetEdit, EditError> {
+    pub fn define_named_formula(&mut self, name: &str, formula: &str) -> Result<SheetEdit, EditError> {
         let first = self.workbook.sheets().first().ok_or(EditError::NoSheet)?.id().clone();
         self.define_name(&first, name, formula)
     }
 
-    /// Like [`name_formula`](Self::name_formula), but unqualified references refer to this sheet. If the name
+    /// Like [`define_named_formula`](Self::define_named_formula), but unqualified references refer to this sheet. If the name
     /// belongs to a table, it remains a table with the new range.
     ///
     /// # Errors
@@ -38,7 +38,7 @@ impl SheetDocument {
         }
         let formula = formula::to_absolute(formula)?;
         let stored = formula::to_stored(&formula, &self.workbook, sheet)?;
-        let stored = with_sheet(&stored, sheet);
+        let stored = qualify_with_sheet(&stored, sheet);
         self.write_name(name, Some(self.workbook.with_table_tags(&stored, None).unwrap_or(stored)))
     }
 
@@ -49,7 +49,12 @@ impl SheetDocument {
     /// [`EditError::Name`] if the name is not allowed, [`EditError::Beyond`] if the range extends beyond the
     /// sheet, or [`EditError::TooLarge`] if there are too many names. Also fails if the sheet does not exist
     /// or the document is broken.
-    pub fn name_cells(&mut self, sheet: &str, range: CellRange, name: &str) -> Result<SheetEdit, EditError> {
+    pub fn define_named_range(
+        &mut self,
+        sheet: &str,
+        range: CellRange,
+        name: &str,
+    ) -> Result<SheetEdit, EditError> {
         let stored = formula::reference_to(self.sheet(sheet)?, range, true, true).ok_or(EditError::Beyond)?;
         self.write_name(name, Some(format!("={stored}")))
     }
@@ -65,7 +70,7 @@ impl SheetDocument {
         let name = known.unwrap_or_else(|| name.to_owned());
         let mut edit = self.begin();
         let names = self.names.clone();
-        self.change(&mut edit, |txn, _| match stored {
+        self.mutate(&mut edit, |txn, _| match stored {
             Some(stored) => drop(names.insert(txn, name, stored)),
             None => drop(names.remove(txn, &name)),
         })?;

@@ -42,7 +42,7 @@ impl SheetDocument {
             }
             edit = self.begin();
             let notes = self.notes.clone();
-            self.change(&mut edit, |txn, _| match text {
+            self.mutate(&mut edit, |txn, _| match text {
                 "" => drop(notes.remove(txn, &key)),
                 text => drop(notes.insert(txn, key, text)),
             })?;
@@ -66,7 +66,7 @@ impl SheetDocument {
         let mut edit = self.begin();
         if !keys.is_empty() {
             let notes = self.notes.clone();
-            self.change(&mut edit, |txn, _| {
+            self.mutate(&mut edit, |txn, _| {
                 for key in keys {
                     notes.remove(txn, &key);
                 }
@@ -95,7 +95,7 @@ impl SheetDocument {
         let source = match source.trim().strip_prefix('=') {
             Some(_) => {
                 let stored = formula::to_stored(source.trim(), &self.workbook, sheet)?;
-                let stored = formula::stored::with_sheet(&stored, sheet);
+                let stored = formula::stored::qualify_with_sheet(&stored, sheet);
                 ValidationSource::Cells(self.workbook.with_table_tags(&stored, None).unwrap_or(stored))
             }
             None => ValidationSource::parse_items(source),
@@ -127,7 +127,7 @@ impl SheetDocument {
         let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
         let id = format!("{}-{}", base36(client), base36(u64::from(clock)));
         let (mut edit, validations) = (self.begin(), self.validations.clone());
-        self.change(&mut edit, |txn, _| {
+        self.mutate(&mut edit, |txn, _| {
             for (id, _) in known.iter().filter(|(_, place)| is_inside(place)) {
                 validations.remove(txn, id);
             }

@@ -77,7 +77,7 @@ impl SheetDocument {
     }
 
     /// Expands all groups that overlap these rows or columns.
-    pub(super) fn expand_within(
+    pub(super) fn expand_overlapping_groups(
         &mut self,
         edit: &mut SheetEdit,
         sheet: &str,
@@ -175,7 +175,7 @@ mod tests {
     fn group_includes_remotely_inserted_row_and_is_unaffected_by_sorting() {
         let mut people = [1, 2].map(|client| SheetDocument::new(client).unwrap());
         let grouped = perform(&mut people[0], SheetAction::Group(rows(2, 3), true));
-        people[1].type_into(FIRST_SHEET, Position { row: 8, col: 0 }, "x").unwrap();
+        people[1].enter_input(FIRST_SHEET, Position { row: 8, col: 0 }, "x").unwrap();
         perform(&mut people[1], SheetAction::Insert(rows(3, 1)));
         people[1].apply(&grouped.updates.iter().map(|update| &update[..]).collect::<Vec<_>>());
         assert_eq!(outline_state(&people[1]).0, "2-5");

@@ -16,13 +16,13 @@ const RENEWED_ROWS: usize = 16;
 
 /// Returns true if a reference in this row changes when copied down and refers to cells outside the formula's
 /// own row.
-pub(super) fn is_offset(target: &Reference, row: usize) -> bool {
+pub(super) fn is_relative_to_other_rows(target: &Reference, row: usize) -> bool {
     let ends = [target.first.row, target.last.unwrap_or(target.first).row].into_iter().flatten();
     ends.clone().any(|end| !end.absolute) && ends.clone().any(|end| end.absolute || end.position != row)
 }
 
 /// Returns true if a relative reference depends on the order of the rows adjacent to the formula.
-pub(super) fn reads_neighbors(target: &Reference, row: usize) -> bool {
+pub(super) fn depends_on_adjacent_rows(target: &Reference, row: usize) -> bool {
     let ends = [target.first.row, target.last.unwrap_or(target.first).row];
     let range = CellRange::from(target);
     let is_near = range.first_row <= row + 1 && row <= range.last_row + 1;
@@ -47,8 +47,9 @@ impl Sheet {
         let mut is_needed = false;
         let anchored = replace_references(stored, |reference| {
             (reference.sheet.is_none() && !reference.is_tagged()).then_some(())?;
-            let target = current_address(self, reference).filter(|target| is_offset(target, row))?;
-            is_needed |= reads_neighbors(&target, row);
+            let target =
+                current_address(self, reference).filter(|target| is_relative_to_other_rows(target, row))?;
+            is_needed |= depends_on_adjacent_rows(&target, row);
             self.relative_reference(reference, &target, row, key)
         });
         Some(Cell::Formula(anchored.filter(|_| is_needed)?.into()))

@@ -14,7 +14,7 @@ use shared::limits::{SHEET_LINES_AT_ONCE_MAX, SHEET_ROWS_MAX};
 use super::attached::AttachedRanges;
 use super::cells::shared_key;
 use super::dimensions::insert_ids_before;
-use super::relative::{has_relative_anchors, is_offset};
+use super::relative::{has_relative_anchors, is_relative_to_other_rows};
 use super::{Axis, CellRange, EditError, Position};
 use crate::document::undo_stacks::Reordering;
 use crate::entry::CellInput;
@@ -50,10 +50,10 @@ impl SheetDocument {
         axis: Axis,
         count: usize,
     ) -> Result<(), EditError> {
-        if self.sheet(sheet)?.dimension(axis).frozen() == count {
+        if self.sheet(sheet)?.dimension(axis).frozen_count() == count {
             return Ok(());
         }
-        self.freeze_within(edit, sheet, axis, count)
+        self.freeze_in_edit(edit, sheet, axis, count)
     }
 
     /// Moves rows or columns, along with their cells, to just before position `to`. References in formulas
@@ -87,13 +87,16 @@ impl SheetDocument {
             return Err(EditError::Merged);
         }
         let running = RefCell::new(BTreeSet::new());
-        let filled =
-            if axis == Axis::Row { self.running_columns(here, moving.affected()) } else { BTreeSet::new() };
+        let filled = if axis == Axis::Row {
+            self.running_formula_columns(here, moving.affected_positions())
+        } else {
+            BTreeSet::new()
+        };
         let span = |span| moving.map_span(span);
         let ranges = self.plan_ranges(here, axis, &span, |at, target| {
             let is_running = |(row, col): &(usize, usize)| {
                 filled.contains(col)
-                    && is_offset(target, *row)
+                    && is_relative_to_other_rows(target, *row)
                     && [*row, row + 1]
                         .into_iter()
                         .any(|row| self.workbook.is_filled_down(here, Position { row, col: *col }))
@@ -106,7 +109,7 @@ impl SheetDocument {
             }
             let range = CellRange::from(target);
             // This keeps the closing balance in the last row.
-            if range.cells() == 1
+            if range.cell_count() == 1
                 && filled.contains(&range.first_col)
                 && at.is_none_or(|at| at.0 != range.first_row)
             {
@@ -128,9 +131,9 @@ impl SheetDocument {
             to: neighbours(to, before),
             strands: moved.len() > 1 || moving.has_range_end.get(),
         };
-        let rotation = (axis == Axis::Row).then(|| moving.rotation(here)).flatten();
-        let rotation = rotation.map(|entry| self.log_writes(lines, entry)).transpose()?;
-        let (frozen, mut edit, mut undo) = (lines.frozen(), self.begin(), None);
+        let rotation = (axis == Axis::Row).then(|| moving.as_row_sort(here)).flatten();
+        let rotation = rotation.map(|entry| self.sort_log_writes(lines, entry)).transpose()?;
+        let (frozen, mut edit, mut undo) = (lines.frozen_count(), self.begin(), None);
         if let Some(writes) = rotation {
             self.mark_moving(&mut edit, sheet, true)?;
             self.write_attributes(&mut edit, sheet, axis, writes)?;
@@ -179,7 +182,7 @@ impl SheetDocument {
     }
 
     /// Returns the columns in which these rows contain a filled-down formula that references adjacent rows.
-    fn running_columns(&self, here: &Sheet, rows: Range<usize>) -> BTreeSet<usize> {
+    fn running_formula_columns(&self, here: &Sheet, rows: Range<usize>) -> BTreeSet<usize> {
         let is_filled =
             |col| rows.clone().skip(1).all(|row| self.workbook.is_filled_down(here, Position { row, col }));
         let anchored = |key| here.with_relative_anchors(here.cell(key)?, key);
@@ -240,7 +243,7 @@ impl SheetDocument {
                         .position(here.rows.arrangement().rows.row(*slot))
                         .is_none_or(|row| !table.range.contains((row, table.range.first_col)))
                 };
-                let marks = here.rows.marks(&here.table_tag(&table)).map(|(slot, _)| slot);
+                let marks = here.rows.growth_marks(&here.table_tag(&table)).map(|(slot, _)| slot);
                 self.remove_marks(edit, sheet, &Vec::from_iter(marks.filter(is_outside)))?;
                 self.write_table(edit, sheet, &table)?;
             }
@@ -250,7 +253,7 @@ impl SheetDocument {
                 || **home.id() == *sheet && running.contains(&key)
         })?;
         self.write_planned_names(edit, names)?;
-        self.remap_attached(edit, sheet, &attached, |range| Some(map(range)))
+        self.remap_attached_ranges(edit, sheet, &attached, |range| Some(map(range)))
     }
 
     /// Returns the `formulas` that reference a sheet, with updated references. `map` receives the formula's
@@ -353,12 +356,12 @@ struct BlockMove {
 
 impl BlockMove {
     /// Returns the positions affected by the move.
-    fn affected(&self) -> Range<usize> {
+    fn affected_positions(&self) -> Range<usize> {
         self.from.start.min(self.to)..self.from.end.max(self.to)
     }
 
     fn observe(&self, rows: Span) {
-        let affected = self.affected();
+        let affected = self.affected_positions();
         if (1..SHEET_ROWS_MAX - 1).contains(&(rows.1 - rows.0)) {
             self.has_range_end.update(|it| it || self.from.contains(&rows.0) || self.from.contains(&rows.1));
             if rows.0 <= affected.start && affected.end <= rows.1 + 1 {
@@ -372,8 +375,8 @@ impl BlockMove {
     /// Converts the move to an equivalent sort of entire rows, provided the move stays within an observed
     /// range. If the move also crosses the end of a smaller range, it is safer to move the slots instead,
     /// unless that would re-anchor the outer range.
-    fn rotation(&self, sheet: &Sheet) -> Option<LogEntry> {
-        let affected = self.affected();
+    fn as_row_sort(&self, sheet: &Sheet) -> Option<LogEntry> {
+        let affected = self.affected_positions();
         let has_merges =
             sheet.all_merges().iter().any(|it| it.first_row < affected.end && affected.start <= it.last_row);
         if !self.is_enclosed.get()
@@ -390,7 +393,7 @@ impl BlockMove {
         } else {
             sources.rotate_left(self.from.len());
         }
-        Some(sheet.rows.sorts.sort(&slots, &sources, &BTreeSet::new()))
+        Some(sheet.rows.sorts.sort_entry(&slots, &sources, &BTreeSet::new()))
     }
 
     /// Returns the new position of a row or column after the move.

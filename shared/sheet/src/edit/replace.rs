@@ -53,7 +53,7 @@ impl SheetDocument {
         }
         let mut edit = self.begin();
         for (id, typed) in changed.into_iter().filter(|(_, typed)| !typed.is_empty()) {
-            self.enter(&mut edit, &id, typed)?;
+            self.enter_content(&mut edit, &id, typed)?;
         }
         Ok(edit)
     }
@@ -130,8 +130,8 @@ mod tests {
         let mut document = SheetDocument::new(7).unwrap();
         let (second, _) = document.add_sheet(None).unwrap();
         let cells = [("A1", "2024"), ("A2", "'2024"), ("A3", "in 2024"), ("A4", "=A1+2024")];
-        document.type_all(FIRST_SHEET, &cells.map(|(name, text)| (at(name), text))).unwrap();
-        document.type_into(&second, at("B2"), "2024").unwrap();
+        document.enter_inputs(FIRST_SHEET, &cells.map(|(name, text)| (at(name), text))).unwrap();
+        document.enter_input(&second, at("B2"), "2024").unwrap();
         let names = ["A1", "A2", "A3", "A4"];
         document.replace(FIRST_SHEET, &replacement("2024", "2025", false)).unwrap();
         assert_eq!(inputs_at(&document, FIRST_SHEET, &names), ["2025", "'2025", "in 2025", "=A1+2024"]);
@@ -146,12 +146,12 @@ mod tests {
     #[test]
     fn replace_is_aborted_if_it_would_break_a_formula() {
         let mut document = SheetDocument::new(7).unwrap();
-        document.type_all(FIRST_SHEET, &[(at("A1"), "a)"), (at("A2"), "=SUM(B1)")]).unwrap();
+        document.enter_inputs(FIRST_SHEET, &[(at("A1"), "a)"), (at("A2"), "=SUM(B1)")]).unwrap();
         let refused = document.replace(FIRST_SHEET, &replacement(")", "))", true));
         assert!(matches!(refused, Err(EditError::Formula(_))), "{refused:?}");
         assert_eq!(inputs_at(&document, FIRST_SHEET, &["A1", "A2"]), ["a)", "=SUM(B1)"]);
         let many = Replacement { cells_max: 1, ..replacement("a", "b", true) };
-        document.type_into(FIRST_SHEET, at("A3"), "a").unwrap();
+        document.enter_input(FIRST_SHEET, at("A3"), "a").unwrap();
         assert_eq!(document.replace(FIRST_SHEET, &many), Err(EditError::TooLarge));
         let one = Replacement { only: Some(at("A3")), ..many };
         document.replace(FIRST_SHEET, &one).unwrap();

@@ -8,7 +8,7 @@ use std::collections::HashSet;
 use rustidocs_document::guard::EnginePanic;
 use yrs::{Any, Array, Map, MapRef, Out, ReadTxn, TransactionMut};
 
-use super::dimensions::{DELETED, attributes_key, order};
+use super::dimensions::{DELETED, attributes_key, order_array};
 use super::{Axis, EditError};
 use crate::document::read;
 use crate::{SheetDocument, SheetEdit, key};
@@ -29,7 +29,7 @@ impl SheetDocument {
             let roots = |of: &SheetDocument| [&of.names, &of.notes, &of.validations].map(MapRef::clone);
             let pairs = roots(document).into_iter().zip(roots(earlier));
             let restored: Result<(), EnginePanic> = earlier.document.read(|old| {
-                document.change(&mut edit, |txn, sheets| {
+                document.mutate(&mut edit, |txn, sheets| {
                     pairs.for_each(|(map, before)| restore_values(txn, &map, old, &before));
                     is_whole = earlier.sheets.keys(old).all(|id| sheets.contains_key(txn, id));
                     for id in sheets.keys(txn).map(str::to_owned).collect::<Vec<_>>() {
@@ -65,7 +65,9 @@ fn restore_sheet<T: ReadTxn>(
         }
     }
     for axis in AXES {
-        let Some((array, before)) = order(txn, sheets, id, axis).zip(order(old, earlier, id, axis)) else {
+        let Some((array, before)) =
+            order_array(txn, sheets, id, axis).zip(order_array(old, earlier, id, axis))
+        else {
             continue;
         };
         let (now, wanted) = (distinct_ids(array.iter(txn)), distinct_ids(before.iter(old)));

@@ -12,7 +12,7 @@ use rustidocs_document::roots::RESOLVED_CONFLICTS;
 use rustidocs_document::update::parser::Parent;
 use yrs::{Any, Array, Map, MapRef, Out, TransactionMut};
 
-use super::dimensions::{DELETED, attributes_key, order};
+use super::dimensions::{DELETED, attributes_key, order_array};
 use super::undo::used_dimension_keys;
 use super::{Axis, EditError};
 use crate::document::read;
@@ -42,7 +42,7 @@ pub fn cell_origin(
 ) -> EditOrigin {
     let Some(sheet) = trace.child(Parent::Root(SHEETS), sheet) else { return EditOrigin::Unknown };
     let last =
-        |parent, key: &str| trace.pieces(parent?, Some(key)).pop().map(|it| it.removed.unwrap_or(it.added));
+        |parent, key: &str| trace.segments(parent?, Some(key)).pop().map(|it| it.removed.unwrap_or(it.added));
     let deleted = |axis, id| last(trace.child(sheet, attributes_key(axis)), &format!("{id}/{DELETED}"));
     let found = last(trace.child(sheet, key::CELLS), &format!("{stored_row}:{col}"));
     let deletions = || [deleted(Axis::Row, row), deleted(Axis::Col, col), last(Some(sheet), key::DELETED)];
@@ -75,7 +75,7 @@ impl SheetDocument {
         };
         let before = ranges(self);
         let is_theirs =
-            |id: &str| trace.pieces(root, Some(id)).last().is_some_and(|piece| piece.added == them);
+            |id: &str| trace.segments(root, Some(id)).last().is_some_and(|piece| piece.added == them);
         let others = [
             (NAMES, self.names.clone()),
             (NOTES, self.notes.clone()),
@@ -84,10 +84,13 @@ impl SheetDocument {
         ];
         let edit = self.without_undo(|document| {
             let mut edit = document.begin();
-            document.change(&mut edit, |txn, maps| {
+            document.mutate(&mut edit, |txn, maps| {
                 let revert = |txn: &mut TransactionMut<'_>, map: &MapRef, parent, kept: &[&str]| {
                     for key in trace.keys(parent).filter(|key| !kept.contains(key)) {
-                        match trace.value_without(parent, key, them).map(|piece| piece?.values().pop()) {
+                        match trace
+                            .value_without_edits_by(parent, key, them)
+                            .map(|piece| piece?.values().pop())
+                        {
                             Some(Some(value)) if differs_only_by_tags(map.get(txn, key), &value) => {}
                             Some(Some(value)) => _ = map.insert(txn, key, value),
                             Some(None) if trace.child(parent, key).is_none() => _ = map.remove(txn, key),
@@ -111,7 +114,7 @@ impl SheetDocument {
                     }
                 }
                 for DimensionEdits { sheet, axis, order: ids, .. } in &axes {
-                    if let Some((array, ids)) = order(txn, maps, sheet, *axis).zip(ids.clone()) {
+                    if let Some((array, ids)) = order_array(txn, maps, sheet, *axis).zip(ids.clone()) {
                         array.remove_range(txn, 0, array.len(txn));
                         array.insert_range(txn, 0, ids);
                     }
@@ -119,7 +122,7 @@ impl SheetDocument {
             })?;
             axes.iter().try_for_each(|lines| document.delete_unused(&mut edit, lines))?;
             for (id, _) in sheets.iter().filter(|(id, _)| is_theirs(id)) {
-                let is_unused = document.workbook.sheet(id).is_some_and(|it| it.filled_cells() == 0);
+                let is_unused = document.workbook.sheet(id).is_some_and(|it| it.filled_cell_count() == 0);
                 if is_unused && document.workbook.sheets().len() > 1 {
                     edit.extend(document.delete_sheet(id)?);
                 }
@@ -149,7 +152,7 @@ impl SheetDocument {
         };
         let keys: Vec<String> =
             lines.added.iter().filter(is_unused).map(|id| format!("{id}/{DELETED}")).collect();
-        self.change(edit, |txn, sheets| {
+        self.mutate(edit, |txn, sheets| {
             if let Some(map) = read::sheet_child_map(txn, sheets, lines.sheet, attributes_key(lines.axis)) {
                 keys.into_iter().for_each(|key| _ = map.insert(txn, key, true));
             }
@@ -164,7 +167,7 @@ fn dimension_edits<'a>(
     them: EditOrigin,
 ) -> Result<DimensionEdits<'a>, EditError> {
     let array = trace.child(parent, if axis == Axis::Row { key::ROWS } else { key::COLS });
-    let pieces = array.map(|array| trace.pieces(array, None)).unwrap_or_default();
+    let pieces = array.map(|array| trace.segments(array, None)).unwrap_or_default();
     let ids = |is_wanted: &dyn Fn(&TraceSegment) -> bool| -> Vec<String> {
         pieces
             .iter()
@@ -180,7 +183,7 @@ fn dimension_edits<'a>(
     let is_by_others = |origin: EditOrigin| origin != them && origin != EditOrigin::Earlier;
     let log = trace.child(parent, attributes_key(axis));
     let sorts = log.into_iter().flat_map(|log| {
-        trace.keys(log).filter(|key| key.ends_with(SORT)).flat_map(move |key| trace.pieces(log, Some(key)))
+        trace.keys(log).filter(|key| key.ends_with(SORT)).flat_map(move |key| trace.segments(log, Some(key)))
     });
     let sorters = sorts.flat_map(|piece| piece.removed.into_iter().chain([piece.added]));
     let authors: Vec<EditOrigin> = sorters.chain(pieces.iter().filter_map(|piece| piece.removed)).collect();
@@ -232,8 +235,10 @@ mod tests {
         let options = DocumentOptions { kind: DocumentKind::Sheet, keep_deleted: true };
         let mut document = SheetDocument::from_document(Document::new(options, 7)).unwrap();
         let typed = ["c", "3", "b", "2", "a", "1", "sum", "=SUM(B1:B3)"].into_iter().enumerate();
-        document
-            .type_all(FIRST_SHEET, &typed.map(|(n, text)| (at(n / 2, n % 2), text)).collect::<Vec<_>>())?;
+        document.enter_inputs(
+            FIRST_SHEET,
+            &typed.map(|(n, text)| (at(n / 2, n % 2), text)).collect::<Vec<_>>(),
+        )?;
         let mut authorship = Authorship::default();
         authorship.add(&document.document().snapshot()?, EditOrigin::Earlier, EditOrigin::Earlier);
         for (author, step) in steps {
@@ -253,11 +258,11 @@ mod tests {
     #[test]
     fn revert_removes_only_changes_by_the_given_author() {
         let steps: [AuthoredStep; 7] = [
-            (GUEST, |it| it.type_all(FIRST_SHEET, &[(at(0, 0), ""), (at(0, 1), "99"), (at(1, 1), "99")])),
-            (ANA, |it| it.type_into(FIRST_SHEET, at(1, 1), "20")),
+            (GUEST, |it| it.enter_inputs(FIRST_SHEET, &[(at(0, 0), ""), (at(0, 1), "99"), (at(1, 1), "99")])),
+            (ANA, |it| it.enter_input(FIRST_SHEET, at(1, 1), "20")),
             (GUEST, |it| it.delete_dimension(FIRST_SHEET, Axis::Row, 2, 1)),
             (GUEST, |it| it.insert_dimension(FIRST_SHEET, Axis::Row, 1, 2)),
-            (ANA, |it| it.type_into(FIRST_SHEET, at(1, 0), "mine")),
+            (ANA, |it| it.enter_input(FIRST_SHEET, at(1, 0), "mine")),
             (GUEST, |it| it.add_sheet(None).map(|(_, edit)| edit)),
             (GUEST, |it| it.delete_sheet(FIRST_SHEET)),
         ];
@@ -270,7 +275,7 @@ mod tests {
             (GUEST, |it| it.sort_rows(FIRST_SHEET, CellRange::between(at(0, 0), at(2, 1)), &[2, 1, 0]));
         let part: AuthoredStep =
             (GUEST, |it| it.sort_rows(FIRST_SHEET, CellRange::between(at(0, 0), at(2, 0)), &[2, 1, 0]));
-        let typed: AuthoredStep = (ANA, |it| it.type_into(FIRST_SHEET, at(0, 1), "10"));
+        let typed: AuthoredStep = (ANA, |it| it.enter_input(FIRST_SHEET, at(0, 1), "10"));
         assert_eq!(run_and_revert(&[whole, typed]), Ok("c 3|b 2|a 10|sum =SUM(B1:B3)".into()));
         assert_eq!(run_and_revert(&[part]), Ok("c 3|b 2|a 1|sum =SUM(B1:B3)".into()));
         assert_eq!(run_and_revert(&[part, typed]), Ok("c 10|b 2|a 1|sum =SUM(B1:B3)".into()));

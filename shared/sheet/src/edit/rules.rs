@@ -20,7 +20,7 @@ impl SheetDocument {
     /// broken.
     pub fn add_rule(&mut self, sheet: &str, range: CellRange, rule: &Rule) -> Result<SheetEdit, EditError> {
         let here = self.sheet(sheet)?;
-        let corners = here.corners(range, here.growth_tag(range)).ok_or(EditError::Beyond)?;
+        let corners = here.stored_corners(range, here.growth_tag(range)).ok_or(EditError::Beyond)?;
         let last = here.kept_rules.values().map(|kept| kept.order).fold(0.0, f64::max);
         let rule = &self.stored_rule(sheet, range, rule)?;
         let entry = RuleEntry { range: corners, order: last + 1.0, rule: rule.clone() };
@@ -32,13 +32,13 @@ impl SheetDocument {
             return Err(EditError::Condition);
         }
         let filled = || here.cells.keys();
-        if rule.test.compares_cells() && !here.searched_ranges(Some(range), filled).contains(&range) {
+        if rule.test.compares_cells() && !here.duplicate_check_ranges(Some(range), filled).contains(&range) {
             return Err(EditError::TooLarge);
         }
         let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
         let id = format!("{KEY}{}-{}", base36(client), base36(u64::from(clock)));
         let mut edit = self.begin();
-        self.change(&mut edit, |txn, sheets| {
+        self.mutate(&mut edit, |txn, sheets| {
             if let Some(styles) = read::sheet_child_map(txn, sheets, sheet, key::STYLES) {
                 styles.insert(txn, id, json);
             }
@@ -71,7 +71,7 @@ impl SheetDocument {
             .iter()
             .flat_map(|sheet| sheet.rules().iter().map(move |rule| rule.formula(sheet)));
         let cells: usize =
-            all.chain([new.formula(here)]).flatten().map(|formula| formula.cells.cells()).sum();
+            all.chain([new.formula(here)]).flatten().map(|formula| formula.cells.cell_count()).sum();
         if cells > RULE_FORMULAS_MAX { Err(EditError::TooLarge) } else { Ok(new.rule) }
     }
 
@@ -84,7 +84,7 @@ impl SheetDocument {
     pub fn remove_rule(&mut self, sheet: &str, id: &str) -> Result<SheetEdit, EditError> {
         self.sheet(sheet)?;
         let mut edit = self.begin();
-        self.change(&mut edit, |txn, sheets| {
+        self.mutate(&mut edit, |txn, sheets| {
             if let Some(styles) = read::sheet_child_map(txn, sheets, sheet, key::STYLES) {
                 styles.remove(txn, &format!("{KEY}{id}"));
             }

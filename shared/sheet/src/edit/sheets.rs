@@ -33,12 +33,12 @@ impl SheetDocument {
         if let [only] = self.workbook.sheets() {
             let only = only.id().clone();
             self.without_undo(|document| {
-                document.change(&mut edit, |txn, sheets| {
+                document.mutate(&mut edit, |txn, sheets| {
                     read::child_map(txn, sheets, &only).and_then(|sheet| sheet.remove(txn, key::DELETED));
                 })
             })?;
         }
-        self.change(&mut edit, |txn, sheets| create_sheet(txn, sheets, &id, &name, order))?;
+        self.mutate(&mut edit, |txn, sheets| create_sheet(txn, sheets, &id, &name, order))?;
         self.undo_stacks
             .lock()
             .record_addition(vec![SHEETS.into(), id.clone()], [key::DELETED.into()].into_iter());
@@ -102,7 +102,11 @@ impl SheetDocument {
     ///
     /// [`EditError::Last`] if no sheet would be visible. Also fails if the sheet does not exist or the
     /// document is broken.
-    pub fn change_sheet(&mut self, sheet: &str, change: &SheetChange) -> Result<SheetEdit, EditError> {
+    pub fn change_sheet_setting(
+        &mut self,
+        sheet: &str,
+        change: &SheetChange,
+    ) -> Result<SheetEdit, EditError> {
         self.sheet(sheet)?;
         let others = self.workbook.sheets().iter().filter(|other| **other.id() != *sheet);
         if *change == SheetChange::Hidden(true) && others.clone().all(|other| other.properties.hidden) {
@@ -114,7 +118,7 @@ impl SheetDocument {
         let ids: Vec<SheetId> = also.map(|other| other.id().clone()).chain([sheet.into()]).collect();
         let (key, json) = change.entry().ok_or(EditError::TooLarge)?;
         let mut edit = self.begin();
-        self.change(&mut edit, |txn, sheets| {
+        self.mutate(&mut edit, |txn, sheets| {
             for id in ids {
                 read::child_map(txn, sheets, &id).map(|map| map.insert(txn, key.as_str(), json.as_str()));
             }
@@ -124,7 +128,7 @@ impl SheetDocument {
 
     fn set_sheet_property(&mut self, sheet: &str, name: &str, value: Any) -> Result<SheetEdit, EditError> {
         let mut edit = self.begin();
-        self.change(&mut edit, |txn, sheets| {
+        self.mutate(&mut edit, |txn, sheets| {
             if let Some(map) = read::child_map(txn, sheets, sheet) {
                 map.insert(txn, name, value);
             }
@@ -134,7 +138,7 @@ impl SheetDocument {
 
     fn validate_sheet_name(&self, name: &str, own: Option<&str>) -> Result<String, EditError> {
         let name = name.trim();
-        let taken = self.workbook.sheet_named(name).is_some_and(|other| Some(&**other.id()) != own);
+        let taken = self.workbook.sheet_by_name(name).is_some_and(|other| Some(&**other.id()) != own);
         let usable = !name.is_empty()
             && !taken
             && name.chars().count() <= SHEET_NAME_CHARS_MAX
@@ -147,6 +151,6 @@ impl SheetDocument {
     fn unused_sheet_name(&self) -> String {
         let first = self.workbook.sheets().len() + 1;
         let mut names = (first..).map(|number| format!("Sheet{number}"));
-        names.find(|name| self.workbook.sheet_named(name).is_none()).unwrap_or_default()
+        names.find(|name| self.workbook.sheet_by_name(name).is_none()).unwrap_or_default()
     }
 }

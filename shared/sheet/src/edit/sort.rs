@@ -19,7 +19,7 @@ use yrs::Any;
 use super::anchors::ReanchoredFormulas;
 use super::cells::shared_key;
 use super::dimensions::base36;
-use super::relative::{is_offset, reads_neighbors};
+use super::relative::{depends_on_adjacent_rows, is_relative_to_other_rows};
 use super::{Axis, CellRange, EditError, Position};
 use crate::formula::REF_ERROR;
 use crate::formula::convert::{current_address, replace_references, store_reference};
@@ -58,17 +58,17 @@ impl SheetDocument {
         let slots: Option<Vec<_>> = rows.clone().map(|row| here.rows.slot_at(row)).collect();
         let slots = slots.ok_or(EditError::Beyond)?;
         let sources: Vec<_> = order.iter().map(|row| slots[row - rows.start]).collect();
-        let pinned = columns_beside(here, range);
+        let pinned = used_columns_outside(here, range);
         let (reanchored, relative) = self.affected_formulas(here, range, &pinned);
         let planned = relative.into_iter().filter_map(|key| {
             let at = here.position(key)?;
             SortedFormula::plan(here, key, |target| {
-                self.sorted_reference(here, at, target, targets[at.0 - rows.start], &rows)
+                self.reference_after_sort(here, at, target, targets[at.0 - rows.start], &rows)
             })
         });
         let planned: Vec<_> = planned.collect();
-        let sort = here.rows.sorts.sort(&slots, &sources, &pinned);
-        let (entries, attached) = (self.log_writes(&here.rows, sort)?, self.attached_ranges(here));
+        let sort = here.rows.sorts.sort_entry(&slots, &sources, &pinned);
+        let (entries, attached) = (self.sort_log_writes(&here.rows, sort)?, self.attached_ranges(here));
 
         let mut edit = self.begin();
         self.mark_moving(&mut edit, sheet, true)?;
@@ -82,7 +82,7 @@ impl SheetDocument {
         self.rewrite_formulas(&mut edit, sheet, formulas.collect())?;
         // A conditional format or image that lies within a single sorted row moves with that row.
         let is_sorted = |at: &CellRange| range.first_col <= at.first_col && at.last_col <= range.last_col;
-        self.remap_attached(&mut edit, sheet, &attached, |at| {
+        self.remap_attached_ranges(&mut edit, sheet, &attached, |at| {
             (at.rows() > 1 || !is_sorted(&at)).then_some(at)
         })?;
         self.mark_moving(&mut edit, sheet, false)?;
@@ -100,12 +100,12 @@ impl SheetDocument {
             return Ok(());
         }
         let rows = &self.sheet(sheet)?.rows;
-        let entry = (self.log_key(0, HOLD), Some(encode(rows, rows.sorts.hold(slots))?));
+        let entry = (self.log_key(0, HOLD), Some(encode(rows, rows.sorts.hold_entry(slots))?));
         self.without_undo(|document| document.write_attributes(edit, sheet, Axis::Row, vec![entry]))
     }
 
     /// Returns the attribute writes that add a sort to the log. A checkpoint is written first if one is due.
-    pub(super) fn log_writes(
+    pub(super) fn sort_log_writes(
         &self,
         rows: &Dimension,
         mut sort: LogEntry,
@@ -130,7 +130,7 @@ impl SheetDocument {
     }
 
     /// Adjusts a reference in the formula at `(row, col)` after a sort moves it to row `to`.
-    fn sorted_reference(
+    fn reference_after_sort(
         &self,
         here: &Sheet,
         (row, col): (usize, usize),
@@ -178,7 +178,7 @@ impl SheetDocument {
                 let follows_row =
                     one == other && !one.starts_with(SLOT) && !pinned.contains(reference.column());
                 if let Some((key, at)) = sorted
-                    && self.sorted_reference(here, at, &target, at.0 + 1, &rows) != Some(target)
+                    && self.reference_after_sort(here, at, &target, at.0 + 1, &rows) != Some(target)
                 {
                     let is_own_row = follows_row && row == at.0 && reference.absolute_rows() == [false; 2];
                     relative.extend((!is_own_row).then_some(key));
@@ -222,11 +222,9 @@ impl SortedFormula {
         let Cell::Formula(stored) = here.cell(self.key)? else { return None };
         let (row, mut targets) = (here.rows.position(self.key.row)?, self.targets.iter());
         let is_relative = !self.targets.contains(&None)
-            && self
-                .targets
-                .iter()
-                .flatten()
-                .any(|target| is_offset(target, row) && reads_neighbors(target, row));
+            && self.targets.iter().flatten().any(|target| {
+                is_relative_to_other_rows(target, row) && depends_on_adjacent_rows(target, row)
+            });
         let new = replace_references(stored, |reference| {
             reference.sheet.is_none().then_some(())?;
             let Some(target) = targets.next()? else { return Some(REF_ERROR.to_owned()) };
@@ -234,7 +232,7 @@ impl SortedFormula {
             if is_fixed && current_address(here, reference) == Some(*target) {
                 return None;
             }
-            if is_relative && is_offset(target, row) {
+            if is_relative && is_relative_to_other_rows(target, row) {
                 return here.relative_reference(reference, target, row, self.key);
             }
             let mut text = String::with_capacity(stored.len());
@@ -259,7 +257,7 @@ fn invert_order(rows: &Range<usize>, order: &[usize]) -> Option<Vec<usize>> {
 }
 
 /// Returns the ids of the columns that have content, formatting or notes to the left or right of a range.
-fn columns_beside(here: &Sheet, range: CellRange) -> BTreeSet<String> {
+fn used_columns_outside(here: &Sheet, range: CellRange) -> BTreeSet<String> {
     let is_beside = |key: &CellKey| {
         here.cols.position(key.col).is_some_and(|col| !(range.first_col..=range.last_col).contains(&col))
             && here

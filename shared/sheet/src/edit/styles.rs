@@ -30,11 +30,11 @@ impl SheetDocument {
         restyle: impl Fn(&mut Style),
     ) -> Result<SheetEdit, EditError> {
         let mut edit = self.begin();
-        self.restyle_within(&mut edit, sheet, range, restyle)?;
+        self.restyle_in_edit(&mut edit, sheet, range, restyle)?;
         Ok(edit)
     }
 
-    pub(super) fn restyle_within(
+    pub(super) fn restyle_in_edit(
         &mut self,
         edit: &mut SheetEdit,
         sheet: &str,
@@ -57,7 +57,7 @@ impl SheetDocument {
             }
             (false, _) if down && range.first_row < range.rows() => column_updates(here, range, &restyle),
             (false, true) => row_updates(here, range, &restyle),
-            (false, false) if range.cells() > SHEET_CELLS_MAX => return Err(EditError::TooLarge),
+            (false, false) if range.cell_count() > SHEET_CELLS_MAX => return Err(EditError::TooLarge),
             (false, false) => cell_updates(here, range, &restyle),
         };
         self.write_styles(edit, sheet, styles)
@@ -84,7 +84,7 @@ impl SheetDocument {
         if put.is_empty() {
             return Ok(());
         }
-        Ok(self.change(edit, |txn, sheets| {
+        Ok(self.mutate(edit, |txn, sheets| {
             let Some(styles) = read::sheet_child_map(txn, sheets, sheet, key::STYLES) else { return };
             for (key, json) in put {
                 styles.insert(txn, key, json);

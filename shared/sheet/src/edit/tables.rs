@@ -72,18 +72,18 @@ impl SheetDocument {
         let (here, old) = self.workbook.table(&table.name).ok_or(EditError::Table)?;
         let (old, attached) = (old.clone(), self.attached_ranges(here));
         if old.range.last_row < table.range.last_row {
-            self.untag_joining_rows(
+            self.untag_ranges_in_new_rows(
                 edit,
                 sheet,
                 CellRange { first_row: old.range.last_row + 1, ..table.range },
             )?;
         }
-        let last_row = table.data().unwrap_or(table.range).last_row;
+        let last_row = table.data_range().unwrap_or(table.range).last_row;
         self.write_growth_mark(edit, sheet, &tag, last_row, true)?;
         self.write_table(edit, sheet, table)?;
         // A growth mark cannot shrink the range of a chart or rule.
         let is_covering = |range: CellRange| range.rows() > 1 && old.is_covered_by(range);
-        self.remap_attached(edit, sheet, &attached, |range| {
+        self.remap_attached_ranges(edit, sheet, &attached, |range| {
             is_covering(range).then_some(CellRange { last_row, ..range })
         })?;
         self.tag_table_ranges(edit, &table.name)
@@ -125,7 +125,7 @@ impl SheetDocument {
 
     /// Extends a table to the adjacent columns where the edit entered a header, unless those columns already
     /// had other content.
-    fn widen(&self, here: &Sheet, mut table: SheetTable, changed: &[CellKey]) -> SheetTable {
+    fn extend_table_columns(&self, here: &Sheet, mut table: SheetTable, changed: &[CellKey]) -> SheetTable {
         let is_changed =
             |row, col| here.key_at(row, col).is_some_and(|key| changed.binary_search(&key).is_ok());
         loop {
@@ -154,7 +154,7 @@ impl SheetDocument {
         let Some((here, table)) = self.workbook.table(name) else { return Ok(()) };
         let (mut table, before) = (table.clone(), table.range);
         if axis == Axis::Col {
-            let table = self.widen(here, table, changed);
+            let table = self.extend_table_columns(here, table, changed);
             if table.range == before {
                 return Ok(());
             }
@@ -180,7 +180,7 @@ impl SheetDocument {
         }
         let tag = self.prepare_growth(edit, name)?;
         let added = CellRange { first_row: before.last_row + 1, ..table.range };
-        self.untag_joining_rows(edit, sheet, added)?;
+        self.untag_ranges_in_new_rows(edit, sheet, added)?;
         self.write_growth_mark(edit, sheet, &tag, table.range.last_row, true)?;
         self.fill_new_rows(edit, sheet, added, (before.first_row + 1..=before.last_row).rev())
     }
@@ -216,7 +216,7 @@ impl SheetDocument {
         let before = here.rows.at(at).ok_or(EditError::Beyond)?;
         let at_edge = here.tables.iter().filter_map(|table| {
             let is_bottom = table.has_totals && at == table.range.last_row;
-            (is_bottom || at == table.data()?.first_row).then(|| (table.name.clone(), is_bottom))
+            (is_bottom || at == table.data_range()?.first_row).then(|| (table.name.clone(), is_bottom))
         });
         let mut marks = Vec::new();
         for (name, is_bottom) in at_edge.collect::<Vec<_>>() {
@@ -232,7 +232,8 @@ impl SheetDocument {
                 is_bottom,
             )?;
         }
-        let all: Vec<CellRange> = self.sheet(sheet)?.tables.iter().filter_map(SheetTable::data).collect();
+        let all: Vec<CellRange> =
+            self.sheet(sheet)?.tables.iter().filter_map(SheetTable::data_range).collect();
         for data in all.into_iter().filter(|data| (data.first_row..=data.last_row).contains(&at)) {
             let old = (data.first_row..at).rev().chain(at + count..=data.last_row);
             let added = CellRange { first_row: at, last_row: at + count - 1, ..data };
@@ -274,8 +275,11 @@ impl SheetDocument {
         at: Position,
     ) -> Result<(), EditError> {
         let here = self.sheet(sheet)?;
-        let data =
-            here.tables.iter().filter_map(SheetTable::data).find(|data| data.contains((at.row, at.col)));
+        let data = here
+            .tables
+            .iter()
+            .filter_map(SheetTable::data_range)
+            .find(|data| data.contains((at.row, at.col)));
         let column =
             data.map(|data| CellRange { first_col: at.col, last_col: at.col, ..data }).filter(|column| {
                 column.rows() <= SHEET_LINES_AT_ONCE_MAX

@@ -24,7 +24,7 @@ impl Fixture {
     }
 
     fn enter(&mut self, cell: &str, text: &str) {
-        self.document.type_into(FIRST_SHEET, at(cell), text).unwrap();
+        self.document.enter_input(FIRST_SHEET, at(cell), text).unwrap();
     }
 
     fn input_at(&self, cell: &str) -> String {
@@ -126,7 +126,7 @@ fn reentering_the_same_text_is_a_no_op() {
                 .document
                 .set_input_context(InputContext { locale: Locale::from_name(country), year: None });
             let shown = fixture.input_at("A1");
-            let edit = fixture.document.type_into(FIRST_SHEET, at("A1"), &shown).unwrap();
+            let edit = fixture.document.enter_input(FIRST_SHEET, at("A1"), &shown).unwrap();
             assert_eq!(edit, SheetEdit::default(), "{text} is shown as {shown} in {country}");
         }
     }
@@ -191,8 +191,8 @@ fn references_are_updated_when_cells_are_cut_and_pasted() {
     ] {
         fixture.enter(cell, text);
     }
-    fixture.document.type_into(&other, at("A1"), "=Sheet1!A3").unwrap();
-    fixture.document.name_formula("Rate", "=A1").unwrap();
+    fixture.document.enter_input(&other, at("A1"), "=Sheet1!A3").unwrap();
+    fixture.document.define_named_formula("Rate", "=A1").unwrap();
     let of_other = |fixture: &Fixture| {
         let workbook = fixture.document.workbook();
         let sheet = workbook.sheet(&other).unwrap();
@@ -294,7 +294,7 @@ fn moving_a_column_updates_references_even_to_empty_cells() {
     );
     assert_eq!(fixture.inputs_at(&formulas), ["=SUM(C:C)", "=SUM($C$1:C100)+C900", "=SUM(A:B)", "=SUM(2:2)"]);
 
-    fixture.document.type_into(&other, at("A200"), "replaced").unwrap();
+    fixture.document.enter_input(&other, at("A200"), "replaced").unwrap();
     fixture.document.insert_dimension(&other, Axis::Row, 3, 1).unwrap();
     let cut = fixture.document.cut(FIRST_SHEET, column(2)).unwrap();
     fixture.document.paste(&other, range("A1", "A1"), &cut).unwrap();
@@ -384,7 +384,7 @@ fn row_inserted_above_totals_becomes_part_of_the_table() {
     fixture.enter("B2", "=A2*2");
     fixture.document.insert_dimension(FIRST_SHEET, Axis::Row, 3, 1).unwrap();
     assert_eq!(fixture.inputs_at(&["B3", "B4", "B5"]), ["=A3*2", "=A4*2", ""]);
-    assert_eq!(fixture.document.workbook().table("Costs").unwrap().1.data(), Some(range("A2", "B4")));
+    assert_eq!(fixture.document.workbook().table("Costs").unwrap().1.data_range(), Some(range("A2", "B4")));
 }
 
 #[test]
@@ -434,12 +434,13 @@ fn renaming_a_table_header_reports_a_change_to_defined_names() {
     let mut document = Fixture::new().document;
     document.paste_text(FIRST_SHEET, range("A1", "A1"), "Price\n1").unwrap();
     document.create_table(FIRST_SHEET, range("A1", "A2")).unwrap();
-    let edits = [0, 1].map(|row| document.type_into(FIRST_SHEET, Position { row, col: 0 }, "Cost").unwrap());
+    let edits =
+        [0, 1].map(|row| document.enter_input(FIRST_SHEET, Position { row, col: 0 }, "Cost").unwrap());
     assert_eq!(edits.map(|edit| edit.changes.contains(&crate::WorkbookChange::Names)), [true, false]);
 }
 
 /// Returns a list of three costs in A1:B4, with more rows below it.
-fn costs(more: &str) -> Fixture {
+fn cost_list(more: &str) -> Fixture {
     let mut fixture = Fixture::new();
     let rows = format!("Item|Cost;Rent|900;Food|300;Car|400;{more}").replace('|', "\t").replace(';', "\n");
     fixture.document.paste_text(FIRST_SHEET, range("A1", "A1"), &rows).unwrap();
@@ -470,7 +471,7 @@ fn tables_and_charts_exclude_totals_but_not_running_sums() {
         ("Bus|=COUNTA(A$2:A5)", "B5"),
         ("Bus|=B3+B4;Zoo|=B4+B5", "B6"),
     ] {
-        let mut fixture = costs(more);
+        let mut fixture = cost_list(more);
         add_chart_and_table(&mut fixture, &format!("B{}", 4 + more.split(';').count()));
         assert_eq!(table_and_chart(&fixture), [range("A1", last); 2], "{more}");
     }
@@ -479,7 +480,7 @@ fn tables_and_charts_exclude_totals_but_not_running_sums() {
 #[test]
 fn labeled_total_row_is_excluded_from_the_table() {
     for total in ["=SUM(B2:B4)", "=SUM(Table1[Cost])"] {
-        let mut fixture = costs("");
+        let mut fixture = cost_list("");
         add_chart_and_table(&mut fixture, "B4");
         fixture.enter("A5", "Total");
         fixture.enter("B5", total);
@@ -498,29 +499,29 @@ fn total_includes_number_typed_above_it() {
         ("=SUM(B2:B4)-B5", "50", "=SUM(B2:B4)-B5"),
         ("=SUMPRODUCT(B2:B4,D1:D3)", "50", "=SUMPRODUCT(B2:B4,D1:D3)"),
     ] {
-        let mut fixture = costs(&format!("|;Total|{total}"));
+        let mut fixture = cost_list(&format!("|;Total|{total}"));
         fixture.enter("B5", entry);
         assert_eq!(fixture.input_at("B6"), due);
     }
-    let mut fixture = costs("Left out|1;Total|=SUM(B2:B4)");
+    let mut fixture = cost_list("Left out|1;Total|=SUM(B2:B4)");
     fixture.enter("B5", "2");
     assert_eq!(fixture.input_at("B6"), "=SUM(B2:B4)");
 }
 
 #[test]
 fn deleting_total_row_keeps_all_data_rows() {
-    let mut document = costs("Total|1600").document;
+    let mut document = cost_list("Total|1600").document;
     let mut edit = document.create_table(FIRST_SHEET, range("A1", "B5")).unwrap();
     let table =
         crate::SheetTable { has_totals: true, ..document.workbook().table("Table1").unwrap().1.clone() };
     document.write_table(&mut edit, FIRST_SHEET, &table).unwrap();
     document.delete_dimension(FIRST_SHEET, crate::Axis::Row, 4, 1).unwrap();
-    assert_eq!(document.workbook().table("Table1").unwrap().1.data(), Some(range("A2", "B4")));
+    assert_eq!(document.workbook().table("Table1").unwrap().1.data_range(), Some(range("A2", "B4")));
 }
 
 #[test]
 fn paste_and_fill_extend_total_ranges_and_can_be_undone() {
-    let mut fixture = costs("|;|;|;|;Total|=SUM(B2:B4)");
+    let mut fixture = cost_list("|;|;|;|;Total|=SUM(B2:B4)");
     fixture.document.paste_text(FIRST_SHEET, range("B6", "B6"), "1\n2").unwrap();
     fixture
         .document
@@ -533,7 +534,7 @@ fn paste_and_fill_extend_total_ranges_and_can_be_undone() {
 
 #[test]
 fn total_row_does_not_inherit_column_formulas() {
-    let mut fixture = costs("");
+    let mut fixture = cost_list("");
     add_chart_and_table(&mut fixture, "C4");
     for (cell, text) in [("C2", "=B2*2"), ("A5", "Total"), ("B5", "=SUM(B2:B4)")] {
         fixture.enter(cell, text);
@@ -543,7 +544,7 @@ fn total_row_does_not_inherit_column_formulas() {
 
 #[test]
 fn total_rows_split_a_range_into_sections() {
-    let fixture = costs("Home|=SUM(B2:B4);Zoo|5;Bus|6;Fun|=SUM(B6:B7);All|=B5+B8");
+    let fixture = cost_list("Home|=SUM(B2:B4);Zoo|5;Bus|6;Fun|=SUM(B6:B7);All|=B5+B8");
     let workbook = fixture.document.workbook();
     let sections =
         [0, 3, 5, 6].map(|row| workbook.section(&workbook.sheets()[0], range("A1", "B9"), row).name());

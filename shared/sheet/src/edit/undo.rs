@@ -16,7 +16,7 @@ use rustidocs_document::undo::{Direction, ListUndoEntry, Undo};
 use yrs::{ArrayRef, Map, Out, ReadTxn, TransactionMut};
 
 use super::cells::shared_key;
-use super::dimensions::{DELETED, order};
+use super::dimensions::{DELETED, order_array};
 use super::{Axis, EditError};
 use crate::conflict::WriteKind;
 use crate::document::read;
@@ -52,11 +52,11 @@ impl SheetDocument {
         axis: Axis,
         change: impl FnOnce(&mut TransactionMut<'_>, &ArrayRef),
     ) -> Result<Option<ListUndoEntry>, EditError> {
-        let Some(array) = self.document.read(|txn| order(txn, &self.sheets, sheet, axis))? else {
+        let Some(array) = self.document.read(|txn| order_array(txn, &self.sheets, sheet, axis))? else {
             return Ok(None);
         };
         let mut undo = Undo::new(&self.document, &array, None);
-        self.change(edit, |txn, _| change(txn, &array)).inspect_err(|_| undo.abandon())?;
+        self.mutate(edit, |txn, _| change(txn, &array)).inspect_err(|_| undo.leak())?;
         Ok(undo.next(Direction::Undo))
     }
 
@@ -69,7 +69,7 @@ impl SheetDocument {
         is_moving: bool,
     ) -> Result<(), EnginePanic> {
         self.without_undo(|document| {
-            document.change(edit, |txn, sheets| {
+            document.mutate(edit, |txn, sheets| {
                 if let Some(sheet) = read::child_map(txn, sheets, sheet) {
                     sheet.insert(txn, key::MOVING, is_moving);
                 }
@@ -96,7 +96,7 @@ impl SheetDocument {
             None => document.swap_entries(&mut edit, &mut step),
         })?;
         if !step.writes.keys().any(|path| *path[0] == *RESOLVED_CONFLICTS) {
-            self.confirm_restored(&mut edit)?;
+            self.resolve_conflicts_after_undo(&mut edit)?;
         }
         self.undo_stacks.lock().push_inverse(direction, step);
         for (sheet, slots) in held {
@@ -173,7 +173,7 @@ impl SheetDocument {
         left: Reordering,
     ) -> Result<(), EnginePanic> {
         let Reordering { sheet, axis, moved, key, step: back } = left;
-        let array = self.document.read(|txn| order(txn, &self.sheets, &sheet, axis))?;
+        let array = self.document.read(|txn| order_array(txn, &self.sheets, &sheet, axis))?;
         let Some(array) = array else { return Ok(()) };
         self.mark_moving(edit, &sheet, true)?;
         let mut undo = Undo::new(&self.document, &array, Some(back));
@@ -194,7 +194,7 @@ impl SheetDocument {
 
     /// Swaps the values stored in an undo step with the current values in the document.
     fn swap_entries(&mut self, edit: &mut SheetEdit, step: &mut UndoEntry) -> Result<(), EnginePanic> {
-        self.change(edit, |txn, _| {
+        self.mutate(edit, |txn, _| {
             for (path, writes) in &mut step.writes {
                 let Some(map) = map_at(txn, path) else { continue };
                 for write in writes {

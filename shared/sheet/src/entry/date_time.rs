@@ -33,32 +33,32 @@ pub(super) fn read(text: &str, context: &InputContext) -> Option<(f64, Option<St
     if text.len() > DATE_TIME_BYTES_MAX || !text.bytes().any(|letter| letter.is_ascii_digit()) {
         return None;
     }
-    let (milliseconds, format) = time(text, &context.locale)
-        .or_else(|| date(text, context))
-        .or_else(|| date_and_time(text, context))
-        .or_else(|| signed_time(text, &context.locale))?;
+    let (milliseconds, format) = parse_time(text, &context.locale)
+        .or_else(|| parse_date(text, context))
+        .or_else(|| parse_date_and_time(text, context))
+        .or_else(|| parse_signed_duration(text, &context.locale))?;
     Some((DateTimeSerial { milliseconds }.to_number(), Some(format)))
 }
 
 /// Parses a signed duration, such as `-1:30` or `+0:45`.
-fn signed_time(text: &str, locale: &Locale) -> Option<(i64, String)> {
+fn parse_signed_duration(text: &str, locale: &Locale) -> Option<(i64, String)> {
     let (sign, size) = split_sign(text)?;
-    let (milliseconds, format) = time(size, locale)?;
+    let (milliseconds, format) = parse_time(size, locale)?;
     let minutes = format.find(':').filter(|_| !format.ends_with('M'))?;
     Some((if sign == '-' { -milliseconds } else { milliseconds }, format!("[h]{}", &format[minutes..])))
 }
 
-fn date_and_time(text: &str, context: &InputContext) -> Option<(i64, String)> {
+fn parse_date_and_time(text: &str, context: &InputContext) -> Option<(i64, String)> {
     text.match_indices([' ', 'T', '\u{a0}', '\u{202f}']).find_map(|(at, between)| {
-        let (time, time_format) = time(&text[at + between.len()..], &context.locale)?;
-        let (day, day_format) = date(text[..at].trim_end_matches(','), context)?;
+        let (time, time_format) = parse_time(&text[at + between.len()..], &context.locale)?;
+        let (day, day_format) = parse_date(text[..at].trim_end_matches(','), context)?;
         (time < DAY && !time_format.starts_with('['))
             .then(|| (day + time, format!("{day_format} {time_format}")))
     })
 }
 
 /// Parses a time: `14:30`, `9:05:30`, `12:30:15.250`, `3:30 PM`, `3 pm`. `27:30` is a duration.
-fn time(text: &str, locale: &Locale) -> Option<(i64, String)> {
+fn parse_time(text: &str, locale: &Locale) -> Option<(i64, String)> {
     let lower = text.to_ascii_lowercase();
     let half =
         [("am", 0), ("pm", 12)].into_iter().find_map(|(half, add)| Some((lower.strip_suffix(half)?, add)));
@@ -146,7 +146,7 @@ struct DateParts<'a> {
     year: Option<&'a str>,
 }
 
-fn date(text: &str, context: &InputContext) -> Option<(i64, String)> {
+fn parse_date(text: &str, context: &InputContext) -> Option<(i64, String)> {
     use DateToken::{Between, Number, Word};
     let pieces = tokenize(text);
     let locale = &context.locale;

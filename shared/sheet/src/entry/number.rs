@@ -49,7 +49,7 @@ struct Currency<'a> {
 
 /// Parses a number and the format it was written in, which is `None` for a plain number.
 pub(super) fn read(text: &str, locale: &Locale) -> Option<(f64, Option<String>)> {
-    if let Some((number, format)) = fraction(text) {
+    if let Some((number, format)) = parse_fraction(text) {
         return Some((number, Some(format)));
     }
     let mut marks = Affixes::default();
@@ -58,10 +58,10 @@ pub(super) fn read(text: &str, locale: &Locale) -> Option<(f64, Option<String>)>
         rest = inside;
     }
     let is_signed = marks.sign.is_some() || marks.in_brackets;
-    let without_cents = without_cents(rest, locale);
+    let without_cents = strip_cents_dash(rest, locale);
     // Accept a trailing minus as in the bank notation `123.45-`, but not in `2-`, which is a school grade.
     let minus_after = rest.strip_suffix('-').filter(|_| without_cents.is_none() && !is_signed);
-    let digits = digits(without_cents.or(minus_after).unwrap_or(rest), locale)?;
+    let digits = parse_digits(without_cents.or(minus_after).unwrap_or(rest), locale)?;
     let is_amount = marks.currency.is_some();
     let is_marked = digits.places > 0 || digits.grouped || is_amount;
     let is_phone =
@@ -133,7 +133,7 @@ fn format(digits: &Digits, marks: &Affixes<'_>) -> Option<String> {
 
 /// Parses a mixed fraction such as `1 3/4`. Rejects a bare `3/4`, which is a date in many locales, and input
 /// such as `7 24/7`, which is not a number.
-fn fraction(text: &str) -> Option<(f64, String)> {
+fn parse_fraction(text: &str) -> Option<(f64, String)> {
     let (sign, size) = split_sign(text).unwrap_or(('+', text));
     let (whole, part) = size.split_once(' ')?;
     let (over, under) = part.split_once('/')?;
@@ -184,13 +184,13 @@ fn is_currency_sign(letter: char) -> bool {
 }
 
 /// Returns the integer part of an amount such as `12,-`, `12.–` or `12,--`.
-fn without_cents<'a>(text: &'a str, locale: &Locale) -> Option<&'a str> {
+fn strip_cents_dash<'a>(text: &'a str, locale: &Locale) -> Option<&'a str> {
     let is_dash = |letter: char| matches!(letter, '-' | '–' | '—');
     text.ends_with(is_dash).then(|| text.trim_end_matches(is_dash).strip_suffix(locale.decimal))?
 }
 
 /// Parses digits with thousands and decimal separators.
-fn digits(text: &str, locale: &Locale) -> Option<Digits> {
+fn parse_digits(text: &str, locale: &Locale) -> Option<Digits> {
     let (mantissa, exponent) = match text.split_once(['e', 'E']) {
         Some((mantissa, exponent)) => {
             let digits = exponent.trim_start_matches(['+', '-']);

@@ -214,8 +214,8 @@ impl ImportedWorkbook {
                 cells,
                 styles,
                 lines: export_dimensions(sheet, &mut palette),
-                groups: groups(sheet),
-                frozen: Position { row: sheet.rows().frozen(), col: sheet.cols().frozen() },
+                groups: export_groups(sheet),
+                frozen: Position { row: sheet.rows().frozen_count(), col: sheet.cols().frozen_count() },
                 merges: sheet.merges().collect(),
                 notes: export_notes(sheet),
                 arrays: Vec::new(),
@@ -229,9 +229,9 @@ impl ImportedWorkbook {
                     })
                     .collect(),
                 lists: export_validations(workbook, sheet, |stored| shown(stored, Some(sheet.id()))),
-                charts: charts(sheet, |stored| shown(stored, None)),
+                charts: export_charts(sheet, |stored| shown(stored, None)),
                 tables: sheet.tables.clone(),
-                filter: filter(sheet),
+                filter: export_filter(sheet),
                 properties: sheet.properties.clone(),
             }
         });
@@ -277,7 +277,7 @@ fn export_rule(stored: &StoredRule, sheet: &Sheet, shown: impl Fn(&str) -> Strin
     Rule { values: values.unwrap_or_else(|| stored.rule.values.clone()), ..stored.rule.clone() }
 }
 
-fn filter(sheet: &Sheet) -> Option<ImportedFilter> {
+fn export_filter(sheet: &Sheet) -> Option<ImportedFilter> {
     let filter = sheet.shared_filter()?;
     let (first_row, cols) = filter.bounds(sheet)?;
     let last_row = sheet.used_extent().0.max(first_row + 1) - 1;
@@ -288,12 +288,12 @@ fn filter(sheet: &Sheet) -> Option<ImportedFilter> {
     Some(ImportedFilter {
         range: CellRange { first_row, last_row, first_col: *cols.start(), last_col: *cols.end() },
         conditions: conditions.collect(),
-        hidden: sheet.rows().filtered().filter_map(|row| sheet.rows().position(row)).collect(),
+        hidden: sheet.rows().filtered_rows().filter_map(|row| sheet.rows().position(row)).collect(),
     })
 }
 
 /// Returns the charts whose data still exists.
-fn charts(sheet: &Sheet, shown: impl Fn(&str) -> String) -> Vec<ImportedChart> {
+fn export_charts(sheet: &Sheet, shown: impl Fn(&str) -> String) -> Vec<ImportedChart> {
     let chart = |(_, chart): (&str, &Chart)| {
         let Chart { kind, title, layout, size, offset, stacking, mut series, picture, style, .. } =
             chart.clone();
@@ -329,7 +329,7 @@ fn export_notes(sheet: &Sheet) -> Vec<ImportedNote> {
 }
 
 /// Returns the row and column groups.
-fn groups(sheet: &Sheet) -> Vec<(DimensionRange, bool)> {
+fn export_groups(sheet: &Sheet) -> Vec<(DimensionRange, bool)> {
     let of = |axis: Axis| {
         let range = move |group: &OutlineGroup| DimensionRange {
             axis,
@@ -365,7 +365,7 @@ fn export_dimensions(sheet: &Sheet, palette: &mut StyleInterner) -> Vec<Imported
             hidden: false,
             style: None,
         };
-        for (at, said) in lines.with_attributes() {
+        for (at, said) in lines.iter_attributes() {
             let hidden = said.hidden || said.filtered && has_filter;
             by_position.insert(at, ImportedDimension { size: said.size, hidden, ..plain(at) });
         }

@@ -18,12 +18,12 @@ pub enum NumberOrigin {
 
 /// Returns a number as text.
 pub fn text(number: f64, format: Option<&str>, origin: NumberOrigin) -> String {
-    date_time(number, format).unwrap_or_else(|| digits(number, origin))
+    format_date_time(number, format).unwrap_or_else(|| digits(number, origin))
 }
 
 /// Returns a number as JSON. Dates and times become strings.
 pub fn json(number: f64, format: Option<&str>, origin: NumberOrigin) -> Value {
-    if let Some(date_time) = date_time(number, format) {
+    if let Some(date_time) = format_date_time(number, format) {
         return date_time.into();
     }
     let number = digits(number, origin).parse().unwrap_or(number);
@@ -38,7 +38,7 @@ fn digits(number: f64, origin: NumberOrigin) -> String {
 }
 
 /// Returns `2026-02-14`, `2026-02-14 12:30:00` or `14:24:00` if the format is for dates or times.
-fn date_time(number: f64, format: Option<&str>) -> Option<String> {
+fn format_date_time(number: f64, format: Option<&str>) -> Option<String> {
     let format = NumberFormat::parse(format?);
     let date_time =
         DateTimeSerial::from_number(number).filter(|_| format.number_kind() == NumberKind::DateTime)?;

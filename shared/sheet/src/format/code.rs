@@ -79,7 +79,7 @@ pub(super) struct DisplayDetail {
 }
 
 impl SectionCondition {
-    pub(super) fn holds(self, number: f64) -> bool {
+    pub(super) fn matches(self, number: f64) -> bool {
         match self.relation {
             ComparisonOperator::Less => number < self.bound,
             ComparisonOperator::LessOrEqual => number <= self.bound,
@@ -91,7 +91,7 @@ impl SectionCondition {
     }
 
     /// Returns true if only negative numbers match. The section then supplies its own minus sign.
-    pub(super) fn is_negative(self) -> bool {
+    pub(super) fn matches_only_negatives(self) -> bool {
         match self.relation {
             ComparisonOperator::Less => self.bound <= 0.0,
             ComparisonOperator::LessOrEqual => self.bound < 0.0,

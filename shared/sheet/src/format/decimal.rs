@@ -91,7 +91,7 @@ impl Decimal {
     }
 
     /// Returns the number of digits after the decimal point.
-    pub(super) fn places(&self) -> usize {
+    pub(super) fn decimal_places(&self) -> usize {
         usize::try_from(self.digits.len() as i32 - self.point).unwrap_or(0)
     }
 
@@ -102,7 +102,7 @@ impl Decimal {
         let usual =
             (-5..15).contains(&exponent) || exponent == 15 && self.integer_part() < EXACT_INTEGERS as u64;
         let digits = if usual { self.clone() } else { self.clone().shifted(-exponent) };
-        let (whole, after) = digits.split(digits.places());
+        let (whole, after) = digits.split(digits.decimal_places());
         push_digits(out, if whole.is_empty() { &[0] } else { &whole });
         if !after.is_empty() {
             out.push(decimal);

@@ -17,7 +17,7 @@ pub(super) fn format_fraction(parts: &[FormatToken], slash: usize, size: f64) ->
     let (whole, rest) = if has_whole { (size.trunc(), size.fract()) } else { (0.0, size) };
     let (mut over, under) = match fixed.parse::<u32>() {
         Ok(under) if under > 0 => ((rest * f64::from(under)).round(), f64::from(under)),
-        _ => nearest(rest, 10_u32.pow(denominator_parts.clamp(1, DIGITS_MAX) as u32) - 1),
+        _ => nearest_fraction(rest, 10_u32.pow(denominator_parts.clamp(1, DIGITS_MAX) as u32) - 1),
     };
     let mut whole = whole;
     if has_whole && over == under {
@@ -61,7 +61,7 @@ fn text(part: &FormatToken) -> Option<&str> {
 }
 
 /// Returns the nearest fraction whose denominator does not exceed `most`.
-fn nearest(number: f64, most: u32) -> (f64, f64) {
+fn nearest_fraction(number: f64, most: u32) -> (f64, f64) {
     let fractions = (1..=most).map(|under| {
         let under = f64::from(under);
         ((number * under).round(), under)

@@ -63,7 +63,7 @@ pub fn format_value(number: f64, format: Option<&str>, locale: &Locale) -> Strin
 /// Returns `None` if it does not fit.
 pub fn fit_to_width(number: f64, letters: usize, locale: &Locale) -> Option<String> {
     let decimal = Decimal::for_display(number);
-    let usual = (0..=decimal.places()).rev().map(|places| decimal.clone().rounded(places as i32));
+    let usual = (0..=decimal.decimal_places()).rev().map(|places| decimal.clone().rounded(places as i32));
     // 0.00001 must not be shown as 0.
     let usual = usual.filter(|rounded| !rounded.is_zero() || decimal.is_zero());
     let usual = usual.map(|rounded| format_signed(number, &rounded, locale.decimal));
@@ -210,11 +210,12 @@ impl NumberFormat {
     fn section(&self, number: f64) -> (&FormatSection, bool) {
         const EMPTY: &FormatSection = &FormatSection::EMPTY;
         if let Some(at) = self.sections.iter().position(|section| section.condition.is_some()) {
-            let holds =
-                |section: &&FormatSection| section.condition.is_none_or(|condition| condition.holds(number));
+            let holds = |section: &&FormatSection| {
+                section.condition.is_none_or(|condition| condition.matches(number))
+            };
             let found = self.sections.iter().find(holds).or_else(|| self.sections.get(at));
             let section = found.unwrap_or(EMPTY);
-            return (section, !section.condition.is_some_and(|condition| condition.is_negative()));
+            return (section, !section.condition.is_some_and(|condition| condition.matches_only_negatives()));
         }
         match &self.sections[..] {
             [] => (EMPTY, true),

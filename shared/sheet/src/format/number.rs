@@ -57,7 +57,7 @@ pub(super) fn format_digits(parts: &[FormatToken], size: f64, locale: &Locale) -
         return super::fraction::format_fraction(parts, slash, size);
     }
     let (decimal, exponent) = match places.exponent {
-        Some(_) => scientific(decimal, &places),
+        Some(_) => to_scientific(decimal, &places),
         None => (decimal.rounded(places.after as i32), 0),
     };
     let (whole, after) = decimal.split(places.after);
@@ -154,7 +154,7 @@ fn push_integer_digit(
 
 /// Returns the mantissa and exponent. If the format has several integer digits, as in `##0.0E+0`, the
 /// exponent is a multiple of the number of integer digits.
-fn scientific(decimal: Decimal, places: &DigitLayout) -> (Decimal, i32) {
+fn to_scientific(decimal: Decimal, places: &DigitLayout) -> (Decimal, i32) {
     let step = places.whole.max(1) as i32;
     let mut exponent = decimal.exponent().div_euclid(step) * step;
     let mut mantissa = decimal.clone().shifted(-exponent).rounded(places.after as i32);

@@ -126,10 +126,10 @@ fn currency_pattern(gap: &str, digits: &str, locale: &Locale) -> String {
 
 /// Returns the format with one decimal place added or removed. If there is no format, the number's displayed
 /// decimal places are the starting point. Returns `None` if the format has no decimal places to change.
-pub fn with_decimals(code: Option<&str>, number: f64, more: bool) -> Option<String> {
+pub fn adjust_decimal_places(code: Option<&str>, number: f64, more: bool) -> Option<String> {
     let general = code.is_none_or(|code| code.eq_ignore_ascii_case("general"));
     let Some(code) = code.filter(|_| !general) else {
-        let places = Decimal::for_display(number).places();
+        let places = Decimal::for_display(number).decimal_places();
         let places = if more { places + 1 } else { places.checked_sub(1)? };
         let places = places.min(PLACES_MAX);
         return Some(if places == 0 { "0".to_owned() } else { format!("0.{}", "0".repeat(places)) });
@@ -224,8 +224,8 @@ mod tests {
             (Some("yyyy-mm-dd"), None, None),
             (Some("@"), None, None),
         ] {
-            assert_eq!(with_decimals(code, 1.25, true).as_deref(), more, "{code:?}");
-            assert_eq!(with_decimals(code, 1.25, false).as_deref(), fewer, "{code:?}");
+            assert_eq!(adjust_decimal_places(code, 1.25, true).as_deref(), more, "{code:?}");
+            assert_eq!(adjust_decimal_places(code, 1.25, false).as_deref(), fewer, "{code:?}");
         }
     }
 }

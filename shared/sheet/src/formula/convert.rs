@@ -35,7 +35,7 @@ pub fn to_stored(typed: &str, workbook: &Workbook, sheet: &str) -> Result<String
         }
     }
     out.extend(std::iter::repeat_n(')', open));
-    let out = structured::store(out, workbook, sheet);
+    let out = structured::to_stored(out, workbook, sheet);
     if out.len() > FORMULA_STORED_BYTES_MAX { Err(FormulaError::TooLong) } else { Ok(out) }
 }
 
@@ -70,7 +70,10 @@ pub fn to_display_with(
             stored::StoredToken::Reference(reference) if out.ends_with('[') || out.ends_with("[@") => {
                 let heading = reference.sheet.and_then(|id| workbook.sheet(id)).and_then(|into| {
                     let cell = CellRange::from(&current_address(into, &reference)?);
-                    structured::heading(into, Position { row: cell.first_row, col: cell.first_col })
+                    structured::header_column_name(
+                        into,
+                        Position { row: cell.first_row, col: cell.first_col },
+                    )
                 });
                 has_heading = heading.is_some();
                 out.push_str(&heading.unwrap_or_default());
@@ -175,7 +178,7 @@ pub(crate) fn map_references(
 }
 
 fn resolve_sheet<'w>(workbook: &'w Workbook, name: Option<&str>, here: &str) -> Option<&'w Sheet> {
-    name.map_or_else(|| workbook.sheet(here), |name| workbook.sheet_named(name))
+    name.map_or_else(|| workbook.sheet(here), |name| workbook.sheet_by_name(name))
 }
 
 /// Replaces references in a stored formula with the strings that `replace` returns. `None` if nothing is

@@ -151,7 +151,7 @@ pub fn has_trait(function: &str, fact: FunctionTrait) -> bool {
 
 /// Returns true if a formula calls any function that has the given trait. Text inside a string literal can
 /// cause a false positive.
-pub fn calls_function_with(formula: &str, fact: FunctionTrait) -> bool {
+pub fn calls_function_with_trait(formula: &str, fact: FunctionTrait) -> bool {
     formula.split_inclusive('(').filter_map(|before| before.strip_suffix('(')).any(|before| {
         let name = before.rsplit(|c: char| !c.is_alphanumeric() && c != '.').next().unwrap_or_default();
         has_trait(&name.to_ascii_uppercase(), fact)

@@ -26,7 +26,7 @@ impl KnownMoves {
         let was_in_effect = |key: &str| self.0.iter().any(|log| log.get(key).is_some_and(|it| !it.is_undone));
         let follow = |lines: &Dimension, one: Option<StoredPart<'_>>, other: Option<StoredPart<'_>>| {
             let old = [lines.key_for_id(one?.id)?, lines.key_for_id(other?.id)?];
-            let new = lines.follow_moves(old, |key, moved| was_in_effect(key) == moved.is_undone);
+            let new = lines.apply_missed_moves(old, |key, moved| was_in_effect(key) == moved.is_undone);
             let prefix = if new[0] == new[1] { SLOT.to_string() } else { String::new() };
             (new != old).then(|| new.map(|slot| prefix.clone() + &lines.id(slot)))
         };

@@ -5,7 +5,7 @@ use std::ops::Range;
 use shared::limits::FORMULA_BYTES_MAX;
 
 use super::convert::store_reference;
-use super::scan::{FormulaToken, scan_unfinished};
+use super::scan::{FormulaToken, scan_incomplete};
 use crate::grid::address::{AddressPart, Corner, Reference};
 use crate::{CellRange, Sheet, SheetId, Workbook};
 
@@ -34,7 +34,7 @@ pub fn reference_highlights(typed: &str, workbook: &Workbook, home: &str) -> Vec
     for (text, piece) in tokens_with_spans(typed) {
         let FormulaToken::Reference { sheet, target, .. } = piece else { continue };
         let sheet = match sheet {
-            Some(name) => workbook.sheet_named(&name),
+            Some(name) => workbook.sheet_by_name(&name),
             None => workbook.sheet(home),
         };
         let Some(sheet) = sheet.map(Sheet::id) else { continue };
@@ -111,7 +111,7 @@ pub(crate) fn tagged_reference_to(
     };
     let target = Reference {
         first: corner(range.first_row, range.first_col),
-        last: (range.cells() > 1).then(|| corner(range.last_row, range.last_col)),
+        last: (range.cell_count() > 1).then(|| corner(range.last_row, range.last_col)),
     };
     let mut out = String::new();
     store_reference(&mut out, names_sheet.then(|| &**sheet.id()), sheet, &target, tag)?;
@@ -121,7 +121,7 @@ pub(crate) fn tagged_reference_to(
 /// A formula's tokens with their byte ranges.
 fn tokens_with_spans(typed: &str) -> impl Iterator<Item = (Range<usize>, FormulaToken<'_>)> {
     let mut end = 0;
-    scan_unfinished(typed).into_iter().map(move |piece| {
+    scan_incomplete(typed).into_iter().map(move |piece| {
         let start = end;
         end += match &piece {
             FormulaToken::Text(text) => text.len(),

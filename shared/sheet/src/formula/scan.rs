@@ -38,7 +38,7 @@ pub fn scan(formula: &str) -> Result<Vec<FormulaToken<'_>>, FormulaError> {
 }
 
 /// Splits a formula that is still being typed. Everything after an unclosed quote or `[` is text.
-pub fn scan_unfinished(formula: &str) -> Vec<FormulaToken<'_>> {
+pub fn scan_incomplete(formula: &str) -> Vec<FormulaToken<'_>> {
     let mut scan = Scanner { formula, at: 0, text_from: 0, pieces: Vec::new() };
     while let Some(c) = scan.rest().chars().next() {
         if c == '[' && bracketed_len(scan.rest()).is_none() || scan.step(c).is_err() {

@@ -76,7 +76,7 @@ pub fn tokenize(formula: &str) -> Vec<StoredToken<'_>> {
 }
 
 /// Qualifies every unqualified reference in a stored formula with this sheet.
-pub fn with_sheet(formula: &str, sheet: &str) -> String {
+pub fn qualify_with_sheet(formula: &str, sheet: &str) -> String {
     let mut out = String::with_capacity(formula.len() + sheet.len());
     for piece in tokenize(formula) {
         match piece {

@@ -47,7 +47,7 @@ pub fn replace(formula: String, mut map: impl FnMut(&StructuredReference<'_>) ->
 
 /// Replaces structured references with addresses in a display-form formula. `row` is the formula's row.
 /// `push_name` writes a sheet name and its `!`.
-pub fn with_addresses(
+pub fn expand_to_addresses(
     formula: String,
     workbook: &Workbook,
     row: Option<usize>,
@@ -66,7 +66,7 @@ pub fn with_addresses(
 
 /// Adds header cell references to structured references. A reference without a table name resolves to the
 /// only table on the sheet that has the named columns.
-pub(super) fn store(stored: String, workbook: &Workbook, here: &str) -> String {
+pub(super) fn to_stored(stored: String, workbook: &Workbook, here: &str) -> String {
     replace(stored, |reference| {
         let (sheet, table) = workbook.table(reference.table).or_else(|| {
             let sheet = workbook.sheet(here).filter(|_| reference.table.is_empty())?;
@@ -92,7 +92,7 @@ pub(super) fn store(stored: String, workbook: &Workbook, here: &str) -> String {
 }
 
 /// Returns the column name for this header cell, as written in a formula.
-pub(super) fn heading(sheet: &Sheet, at: Position) -> Option<String> {
+pub(super) fn header_column_name(sheet: &Sheet, at: Position) -> Option<String> {
     let table = sheet
         .tables()
         .iter()
@@ -108,18 +108,18 @@ impl StructuredReference<'_> {
         for item in self.items() {
             match &*self.inside[item].to_lowercase() {
                 "#all" => rows.extend([all.first_row, all.last_row]),
-                "#data" => rows.extend([table.data()?.first_row, table.data()?.last_row]),
+                "#data" => rows.extend([table.data_range()?.first_row, table.data_range()?.last_row]),
                 "#headers" => rows.push(all.first_row),
                 "#totals" => rows.push(table.has_totals.then_some(all.last_row)?),
                 _ => {}
             }
         }
         if is_own_row {
-            rows.push(
-                row.filter(|row| table.data().is_some_and(|data| data.contains((*row, data.first_col))))?,
-            );
+            rows.push(row.filter(|row| {
+                table.data_range().is_some_and(|data| data.contains((*row, data.first_col)))
+            })?);
         } else if rows.is_empty() {
-            rows.extend([table.data()?.first_row, table.data()?.last_row]);
+            rows.extend([table.data_range()?.first_row, table.data_range()?.last_row]);
         }
         let cols = self.cols(table)?;
         let corner = |row: &usize, col| {

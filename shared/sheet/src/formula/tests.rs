@@ -42,7 +42,7 @@ fn references_are_stored_as_ids_and_shown_as_addresses() {
 fn formula_tracks_cells_through_insert_delete_and_restore() {
     let mut document = sheet();
     let formula = stored_form(document.workbook(), "=SUM(A2:A5)+A3");
-    document.type_into(FIRST_SHEET, Position { row: 0, col: 1 }, "=SUM(A2:A5)+A3").unwrap();
+    document.enter_input(FIRST_SHEET, Position { row: 0, col: 1 }, "=SUM(A2:A5)+A3").unwrap();
     document.insert_dimension(FIRST_SHEET, Axis::Row, 0, 2).unwrap();
     assert_eq!(display_form(document.workbook(), &formula), "=SUM(A4:A7)+A5");
     document.delete_dimension(FIRST_SHEET, Axis::Row, 6, 1).unwrap();

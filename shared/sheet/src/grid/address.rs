@@ -73,9 +73,9 @@ impl Reference {
         match range {
             Some((last, last_len)) => {
                 let len = len + 1 + last_len;
-                ends_word(&text[len..]).then_some((Reference { first, last: Some(last) }, len))
+                is_at_word_boundary(&text[len..]).then_some((Reference { first, last: Some(last) }, len))
             }
-            None if first.row.is_some() && first.col.is_some() && ends_word(&text[len..]) => {
+            None if first.row.is_some() && first.col.is_some() && is_at_word_boundary(&text[len..]) => {
                 Some((Reference { first, last: None }, len))
             }
             None => None,
@@ -147,7 +147,7 @@ fn column_position(letters: &[u8]) -> Option<usize> {
 
 /// Returns true if `rest` starts at a word boundary, meaning that it does not start with a letter, a digit or
 /// the `(` of a function call.
-fn ends_word(rest: &str) -> bool {
+fn is_at_word_boundary(rest: &str) -> bool {
     !rest.starts_with(|c: char| c.is_alphanumeric() || matches!(c, '_' | '.' | '(' | '!' | '$' | '\\'))
 }
 

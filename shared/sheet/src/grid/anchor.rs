@@ -99,8 +99,10 @@ impl Dimension {
     /// `None` if an id is unknown or there are more than [`RANGE_MARKS_MAX`] growth marks.
     pub(crate) fn resolve(&self, one: &str, other: &str, column: &str) -> Option<[DimensionKey; 2]> {
         if one != other {
-            return self
-                .extend_to_marks([self.resolve_slot(one)?, self.resolve_slot(&without_tags(other))?], other);
+            return self.extend_to_growth_marks(
+                [self.resolve_slot(one)?, self.resolve_slot(&without_tags(other))?],
+                other,
+            );
         }
         let cell = self.key_for_id(one).filter(|_| !one.starts_with(SLOT));
         let cell = cell.map(|stored| self.arrangement().display_row(stored, column));
@@ -108,13 +110,13 @@ impl Dimension {
     }
 
     /// Extends a range so that it includes the growth marks of every tag in `anchor`.
-    pub(crate) fn extend_to_marks(
+    pub(crate) fn extend_to_growth_marks(
         &self,
         mut ends: [DimensionKey; 2],
         anchor: &str,
     ) -> Option<[DimensionKey; 2]> {
         let arrangement = self.arrangement();
-        let marks = || tags(anchor).flat_map(|tag| self.marks(tag));
+        let marks = || tags(anchor).flat_map(|tag| self.growth_marks(tag));
         if marks().nth(RANGE_MARKS_MAX).is_some() {
             return None;
         }
@@ -141,26 +143,26 @@ impl Dimension {
 
     /// Returns the slots that have a growth mark with this tag, and whether each mark is at the bottom of the
     /// range.
-    pub(crate) fn marks(&self, tag: &str) -> impl Iterator<Item = (DimensionKey, bool)> + use<'_> {
+    pub(crate) fn growth_marks(&self, tag: &str) -> impl Iterator<Item = (DimensionKey, bool)> + use<'_> {
         self.growth_marks.get(tag).into_iter().flatten().map(|(slot, is_bottom)| (*slot, *is_bottom))
     }
 
     /// Returns the key of a growth mark in the document.
-    pub(crate) fn mark_key(&self, slot: DimensionKey, tag: &str) -> String {
+    pub(crate) fn growth_mark_key(&self, slot: DimensionKey, tag: &str) -> String {
         with_tag(&self.id(slot), tag) + MARK
     }
 
     /// Returns a tag that starts with `prefix` and has no growth marks yet. Clients that edit concurrently
     /// compute the same tag.
     pub(crate) fn unused_tag(&self, mut prefix: String) -> String {
-        while self.marks(&prefix).next().is_some() {
+        while self.growth_marks(&prefix).next().is_some() {
             prefix.push('.');
         }
         prefix
     }
 
     /// Adds or removes the growth mark for a tagged slot.
-    pub(crate) fn set_mark(&mut self, anchor: &str, is_bottom: Option<bool>) {
+    pub(crate) fn set_growth_mark(&mut self, anchor: &str, is_bottom: Option<bool>) {
         let Some(tag) = tags(anchor).next() else { return };
         let slot = self.intern(&without_tags(anchor));
         let marks = self.growth_marks.entry(tag.to_owned()).or_default();

@@ -245,7 +245,7 @@ impl Dimension {
     }
 
     /// Returns the position and attributes of each non-deleted row or column that has attributes, in order.
-    pub fn with_attributes(&self) -> Vec<(usize, DimensionProperties)> {
+    pub fn iter_attributes(&self) -> Vec<(usize, DimensionProperties)> {
         let shown = |(line, said): (&DimensionKey, &DimensionProperties)| {
             (*said != DimensionProperties::default()).then(|| Some((self.position(*line)?, *said))).flatten()
         };
@@ -267,7 +267,7 @@ impl Dimension {
         let own = own.filter_map(|line| Some((self.position(*line)?, 0.0)));
         let own = own.chain(self.collapsed().map(|position| (position, 0.0)));
         let mut sizes: Vec<(usize, f64)> =
-            own.chain(self.with_attributes().into_iter().filter_map(sized)).collect();
+            own.chain(self.iter_attributes().into_iter().filter_map(sized)).collect();
         // The sort is stable, so collapsed and filtered-out entries keep their size of 0.
         sizes.sort_by_key(|(position, _)| *position);
         sizes.dedup_by_key(|(position, _)| *position);
@@ -275,7 +275,7 @@ impl Dimension {
     }
 
     /// Returns the number of frozen rows or columns, which stay in view when scrolling.
-    pub fn frozen(&self) -> usize {
+    pub fn frozen_count(&self) -> usize {
         let line = |slot| self.arrangement().rows.row(slot);
         let end = |slot: &DimensionKey| Some(self.span(line(self.placed.first()?.start), line(*slot))?.1 + 1);
         self.frozen.iter().filter_map(end).max().unwrap_or(0).min(FROZEN_LINES_MAX)
@@ -297,7 +297,7 @@ impl Dimension {
     }
 
     /// Returns the positions in a range that are not filtered out.
-    pub fn unfiltered(&self, positions: Range<usize>) -> impl DoubleEndedIterator<Item = usize> {
+    pub fn unfiltered_positions(&self, positions: Range<usize>) -> impl DoubleEndedIterator<Item = usize> {
         let has_filter = self.has_filter();
         positions.filter(move |at| !has_filter || !self.at(*at).is_some_and(|line| self.is_filtered(line)))
     }
@@ -350,7 +350,7 @@ impl Dimension {
     }
 
     /// Returns the keys that mark the end of the frozen pane.
-    pub(crate) fn frozen_ends(&self) -> impl Iterator<Item = DimensionKey> {
+    pub(crate) fn frozen_end_keys(&self) -> impl Iterator<Item = DimensionKey> {
         self.frozen.iter().copied()
     }
 
@@ -367,7 +367,7 @@ impl Dimension {
     }
 
     /// Returns the rows hidden by the shared filter.
-    pub(crate) fn filtered(&self) -> impl Iterator<Item = DimensionKey> {
+    pub(crate) fn filtered_rows(&self) -> impl Iterator<Item = DimensionKey> {
         self.attributes.iter().filter(|(_, said)| said.filtered).map(|(line, _)| *line)
     }
 
@@ -443,7 +443,7 @@ impl Dimension {
     }
 
     /// Returns a key's index in the shared array, if it can be determined without reading the array.
-    pub(crate) fn entry(&self, line: DimensionKey) -> Option<usize> {
+    pub(crate) fn array_index(&self, line: DimensionKey) -> Option<usize> {
         let at = self.placed.iter().position(|lines| lines.contains(&line))?;
         let before: usize = self.placed[..at].iter().map(ExactSizeIterator::len).sum();
         Some(before + (line - self.placed[at].start) as usize)
@@ -530,7 +530,7 @@ mod tests {
                 }
                 prop_assert_eq!(order(&rows), order(&read(&ids)));
                 for id in &ids {
-                    let known = rows.entry(rows.key_for_id(id).unwrap());
+                    let known = rows.array_index(rows.key_for_id(id).unwrap());
                     prop_assert!(known.is_none() || known == ids.iter().position(|other| other == id));
                 }
             }

@@ -24,7 +24,7 @@ impl Merges {
     /// Builds the set from ranges in any order. If two users concurrently merge overlapping ranges, the range
     /// that sorts first wins on every replica.
     pub fn new(ranges: impl Iterator<Item = CellRange>) -> Merges {
-        let mut sorted: Vec<CellRange> = ranges.filter(|range| range.cells() > 1).collect();
+        let mut sorted: Vec<CellRange> = ranges.filter(|range| range.cell_count() > 1).collect();
         sorted
             .sort_unstable_by_key(|range| (range.first_row, range.first_col, range.last_row, range.last_col));
         let mut merges = Merges::default();

@@ -109,7 +109,7 @@ impl Dimension {
     }
 
     /// Returns a range's endpoints after applying every move for which `has_missed` returns true.
-    pub(crate) fn follow_moves(
+    pub(crate) fn apply_missed_moves(
         &self,
         ends: [DimensionKey; 2],
         has_missed: impl Fn(&str, &Move) -> bool,

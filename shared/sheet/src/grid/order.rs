@@ -123,7 +123,7 @@ impl Order {
     }
 
     /// Returns the first and last position at which two orders differ.
-    pub(crate) fn difference(&self, other: &Order) -> Option<(usize, usize)> {
+    pub(crate) fn differing_span(&self, other: &Order) -> Option<(usize, usize)> {
         // Between these boundaries, keys are consecutive in both orders.
         let starts = self.runs.iter().chain(&other.runs).map(|run| run.before as usize);
         let mut starts: Vec<usize> = starts.collect();

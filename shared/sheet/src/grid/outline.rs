@@ -157,7 +157,7 @@ impl Dimension {
     }
 
     /// Returns whether a group is collapsed, or `None` if no group has these endpoints.
-    pub(crate) fn stored_group(&self, ends: (DimensionKey, DimensionKey)) -> Option<bool> {
+    pub(crate) fn stored_collapsed_state(&self, ends: (DimensionKey, DimensionKey)) -> Option<bool> {
         self.outline.stored.get(&ends).copied()
     }
 

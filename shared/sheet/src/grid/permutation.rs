@@ -23,16 +23,16 @@ pub(crate) struct Permutation {
 impl Permutation {
     /// Returns the row in a slot.
     pub(crate) fn row(&self, slot: DimensionKey) -> DimensionKey {
-        look_up(&self.by_slot, slot)
+        lookup(&self.by_slot, slot)
     }
 
     /// Returns the slot of a row.
     pub(crate) fn slot(&self, row: DimensionKey) -> DimensionKey {
-        look_up(&self.by_row, row)
+        lookup(&self.by_row, row)
     }
 
     /// Returns the slots that contain a row that was moved by a sort.
-    pub(crate) fn displaced(&self) -> impl ExactSizeIterator<Item = DimensionKey> {
+    pub(crate) fn displaced_slots(&self) -> impl ExactSizeIterator<Item = DimensionKey> {
         self.by_slot.iter().map(|(slot, _)| *slot)
     }
 
@@ -72,7 +72,7 @@ impl Permutation {
     }
 }
 
-fn look_up(pairs: &[(DimensionKey, DimensionKey)], key: DimensionKey) -> DimensionKey {
+fn lookup(pairs: &[(DimensionKey, DimensionKey)], key: DimensionKey) -> DimensionKey {
     let guess = pairs.first().map_or(0, |first| key.saturating_sub(first.0));
     let index = partition_point_near(pairs, guess as usize, |pair| pair.0 < key);
     pairs.get(index).filter(|pair| pair.0 == key).map_or(key, |pair| pair.1)

@@ -72,7 +72,7 @@ impl CellRange {
     /// Returns the address of the range, such as `A1:C5`, or `B7` for a single cell.
     pub fn name(&self) -> String {
         let first = address::cell_name(self.first_row, self.first_col);
-        if self.cells() == 1 {
+        if self.cell_count() == 1 {
             first
         } else {
             format!("{first}:{}", address::cell_name(self.last_row, self.last_col))
@@ -103,7 +103,7 @@ impl CellRange {
     }
 
     /// Returns the number of cells.
-    pub fn cells(&self) -> usize {
+    pub fn cell_count(&self) -> usize {
         self.rows().saturating_mul(self.cols())
     }
 
@@ -137,7 +137,7 @@ impl CellRange {
     }
 
     /// Subtracts another range from this one, returning up to four ranges.
-    pub fn without(&self, other: &CellRange) -> Vec<CellRange> {
+    pub fn subtract(&self, other: &CellRange) -> Vec<CellRange> {
         if !self.overlaps(other) {
             return vec![*self];
         }

@@ -100,7 +100,7 @@ impl SortLog {
         }
         for (sort, held) in &plan[self.replayed.len()..] {
             if self.work <= SORT_LOG_WORK_MAX {
-                self.work = self.work.saturating_add(self.cost(sort));
+                self.work = self.work.saturating_add(self.replay_cost(sort));
             }
             if self.work <= SORT_LOG_WORK_MAX {
                 self.apply(sort, held);
@@ -126,7 +126,10 @@ impl SortLog {
 
     /// Groups the columns by their current permutation and by the row list that the sort specifies for them,
     /// if any.
-    fn groups<'a>(&'a self, sort: &'a LogEntry) -> impl Iterator<Item = (Vec<&'a String>, Option<usize>)> {
+    fn column_groups<'a>(
+        &'a self,
+        sort: &'a LogEntry,
+    ) -> impl Iterator<Item = (Vec<&'a String>, Option<usize>)> {
         let mut lists: BTreeMap<_, _> = self.arrangement.columns.keys().map(|id| (id, None)).collect();
         for (index, (ids, _)) in sort.columns.iter().enumerate() {
             lists.extend(ids.iter().map(|id| (id, Some(index))));
@@ -139,11 +142,12 @@ impl SortLog {
     }
 
     /// Returns the cost of replaying a sort in the current state, measured in rows visited.
-    fn cost(&self, sort: &LogEntry) -> usize {
+    fn replay_cost(&self, sort: &LogEntry) -> usize {
         let lists = sort.columns.iter().map(|(_, rows)| rows).chain([&sort.slots, &sort.rows]);
         let listed = lists.map(Vec::len).max().unwrap_or(0);
-        let columns = self.groups(sort).map(|(ids, _)| self.arrangement.column(ids[0]));
-        let rows = columns.chain([&self.arrangement.rows]).map(|current| current.displaced().len() + listed);
+        let columns = self.column_groups(sort).map(|(ids, _)| self.arrangement.column(ids[0]));
+        let rows =
+            columns.chain([&self.arrangement.rows]).map(|current| current.displaced_slots().len() + listed);
         rows.sum::<usize>() + self.arrangement.columns.len()
     }
 
@@ -151,7 +155,7 @@ impl SortLog {
         let slots: Vec<_> = sort.slots.iter().copied().filter(|slot| !held.contains(slot)).collect();
         let rows = Arc::new(self.arrangement.rows.sorted(&slots, &sort.rows));
         let mut columns = BTreeMap::new();
-        for (ids, list) in self.groups(sort) {
+        for (ids, list) in self.column_groups(sort) {
             let order = list.map_or(&sort.rows, |index| &sort.columns[index].1);
             let order = if order.is_empty() { &sort.slots } else { order };
             let own = Arc::new(self.arrangement.column(ids[0]).sorted(&slots, order));
@@ -164,7 +168,7 @@ impl SortLog {
 
     /// Creates the log entry for a sort that moves the contents of `sources[i]` to `slots[i]`, except in
     /// `pinned` columns.
-    pub(crate) fn sort(
+    pub(crate) fn sort_entry(
         &self,
         slots: &[DimensionKey],
         sources: &[DimensionKey],
@@ -175,7 +179,7 @@ impl SortLog {
         let rows = contents(&self.arrangement.rows, sources);
         let pins =
             LogEntry { columns: vec![(pinned.iter().cloned().collect(), vec![])], ..LogEntry::default() };
-        let columns = self.groups(&pins).map(|(ids, pin)| {
+        let columns = self.column_groups(&pins).map(|(ids, pin)| {
             let own = contents(self.arrangement.column(ids[0]), if pin.is_some() { slots } else { sources });
             (ids.into_iter().cloned().collect(), own)
         });
@@ -197,7 +201,7 @@ impl SortLog {
     }
 
     /// Creates a hold entry, which makes concurrent sorts skip these slots.
-    pub(crate) fn hold(&self, slots: Vec<DimensionKey>) -> LogEntry {
+    pub(crate) fn hold_entry(&self, slots: Vec<DimensionKey>) -> LogEntry {
         let after = self.entries.keys().filter(|key| key.ends_with(SORT)).cloned().collect();
         let time = self.sorts().first().filter(|(_, first)| first.checkpoint).map_or(0, |(_, it)| it.time);
         LogEntry { time, after, slots, ..LogEntry::default() }
@@ -211,20 +215,20 @@ impl SortLog {
             return None;
         }
         let all = LogEntry::default();
-        let columns = self.groups(&all).map(|(ids, _)| self.arrangement.column(ids[0]));
+        let columns = self.column_groups(&all).map(|(ids, _)| self.arrangement.column(ids[0]));
         let slots: BTreeSet<_> =
-            columns.chain([&self.arrangement.rows]).flat_map(|it| it.displaced()).collect();
+            columns.chain([&self.arrangement.rows]).flat_map(|it| it.displaced_slots()).collect();
         let slots = Vec::from_iter(slots);
         Some(LogEntry {
             checkpoint: true,
             time: time.unwrap_or(0),
-            ..self.sort(&slots, &slots, &BTreeSet::new())
+            ..self.sort_entry(&slots, &slots, &BTreeSet::new())
         })
     }
 
     /// Returns false if this sort is so expensive that it would be skipped during replay.
     pub(crate) fn is_within_budget(&self, checkpoint: Option<&LogEntry>, sort: &LogEntry) -> bool {
-        checkpoint.map_or(self.work, |it| self.cost(it)) + self.cost(sort) <= SORT_LOG_WORK_MAX
+        checkpoint.map_or(self.work, |it| self.replay_cost(it)) + self.replay_cost(sort) <= SORT_LOG_WORK_MAX
     }
 }
 

@@ -194,12 +194,12 @@ impl Borders {
 
 impl Style {
     /// Returns the font size relative to the default.
-    pub fn scale(&self) -> f64 {
+    pub fn font_scale(&self) -> f64 {
         f64::from(self.size.unwrap_or(USUAL_SIZE).clamp(2, 400)) / f64::from(USUAL_SIZE)
     }
 
     /// Returns the font name, provided that it is short and contains no special characters.
-    pub fn family(&self) -> Option<&str> {
+    pub fn font_family(&self) -> Option<&str> {
         self.font
             .as_deref()
             .filter(|name| name.len() <= 64 && name.chars().all(|c| c.is_alphanumeric() || " -_".contains(c)))

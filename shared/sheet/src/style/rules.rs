@@ -350,7 +350,7 @@ impl Sheet {
     /// Returns the distinct ranges that rules scan for duplicates, with at most [`SHEET_REPEATED_CELLS_MAX`]
     /// non-empty cells in total. `filled` returns the sheet's non-empty cells, and `new` is the range of an
     /// additional rule.
-    pub fn searched_ranges<K: Iterator<Item = CellKey>>(
+    pub fn duplicate_check_ranges<K: Iterator<Item = CellKey>>(
         &self,
         new: Option<CellRange>,
         filled: impl Fn() -> K,
@@ -363,7 +363,7 @@ impl Sheet {
             }
         }
         let all = filled().count();
-        let mut counts: Vec<usize> = ranges.iter().map(|range| range.cells().min(all)).collect();
+        let mut counts: Vec<usize> = ranges.iter().map(|range| range.cell_count().min(all)).collect();
         if counts.iter().sum::<usize>() > SHEET_REPEATED_CELLS_MAX {
             counts.fill(0);
             for at in filled().filter_map(|key| self.position(key)) {
@@ -431,7 +431,7 @@ impl StoredRule {
     pub fn is_column_independent(&self) -> bool {
         let [Operand::Text(kept)] = &self.rule.values[..] else { return false };
         let mut is_same = !kept.to_ascii_uppercase().contains("COLUMN(") && !kept.contains('@');
-        map_parts(kept, |part, axis, _| {
+        map_ids(kept, |part, axis, _| {
             is_same &= axis == Axis::Row || part.absolute;
             None
         });
@@ -462,7 +462,7 @@ pub(crate) fn with_offsets(stored: &str, sheet: &Sheet, first: Position) -> Stri
         };
         Some(reference.with_rows(&anchor(0)?, &anchor(1)?).to_text())
     });
-    map_parts(with_rows.as_deref().unwrap_or(stored), |part, axis, into| {
+    map_ids(with_rows.as_deref().unwrap_or(stored), |part, axis, into| {
         let is_relative = axis == Axis::Col && !part.absolute && into.is_none();
         (is_relative && sheet.cols().key_for_id(part.id) == sheet.cols().at(first.col))
             .then(|| format!("{OFFSET}0"))
@@ -482,11 +482,11 @@ fn without_offsets(kept: &str, sheet: &Sheet, first: Position) -> String {
         let prefix = if one == other { SLOT.to_string() } else { String::new() };
         Some(reference.with_rows(&(prefix.clone() + &one), &(prefix + &other)).to_text())
     });
-    map_parts(with_rows.as_deref().unwrap_or(kept), |part, axis, _| slot(axis, part.id))
+    map_ids(with_rows.as_deref().unwrap_or(kept), |part, axis, _| slot(axis, part.id))
 }
 
 /// Replaces ids in a stored formula. `map` also receives the sheet id for cross-sheet references.
-fn map_parts(
+fn map_ids(
     formula: &str,
     mut map: impl FnMut(StoredPart<'_>, Axis, Option<&str>) -> Option<String>,
 ) -> String {

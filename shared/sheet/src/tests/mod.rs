@@ -62,7 +62,7 @@ pub(super) fn visible_workbook_state(workbook: &Workbook) -> Vec<String> {
             let shown = (0..SEEN).filter_map(|position| lines.at(position));
             let shown: Vec<_> = shown.map(|line| lines.id(line)).collect();
             seen.push(format!("{axis:?} {} {} {:?}", lines.len(), shown.join(" "), lines.groups()));
-            seen.push(format!("{:?}", lines.with_attributes()));
+            seen.push(format!("{:?}", lines.iter_attributes()));
         }
         let mut cells = BTreeMap::new();
         for (key, at) in sheet.cells().filter_map(|(key, _)| Some((key, sheet.position(key)?))) {
@@ -85,7 +85,7 @@ pub(super) fn visible_workbook_state(workbook: &Workbook) -> Vec<String> {
             (filter.bounds(sheet), filter.conditions.into_iter().map(col).collect::<BTreeMap<_, _>>())
         };
         seen.push(format!("{:?}", sheet.shared_filter().map(filter)));
-        seen.push(format!("{:?}", [Axis::Row, Axis::Col].map(|axis| sheet.dimension(axis).frozen())));
+        seen.push(format!("{:?}", [Axis::Row, Axis::Col].map(|axis| sheet.dimension(axis).frozen_count())));
     }
     seen.push(format!("{:?}", workbook.names().collect::<Vec<_>>()));
     let list = |(id, list): (&String, &validation::DataValidation)| {
@@ -117,7 +117,7 @@ pub(super) fn sync_all(all: &mut [SheetDocument]) {
 fn remote_edit_reports_which_cells_changed() {
     let mut all = new_replicas(2);
     let edit = all[0]
-        .type_all(FIRST_SHEET, &[(at(0, 0), "12"), (at(1, 0), "50%"), (at(2, 1), "=SUM(A1:A2)")])
+        .enter_inputs(FIRST_SHEET, &[(at(0, 0), "12"), (at(1, 0), "50%"), (at(2, 1), "=SUM(A1:A2)")])
         .unwrap();
     for update in &edit.updates {
         let (_, results) = all[1].apply(&[update]);
@@ -138,8 +138,8 @@ fn remote_edit_reports_which_cells_changed() {
 #[test]
 fn creating_a_spreadsheet_concurrently_yields_a_single_sheet() {
     let mut all = new_replicas(2);
-    all[0].type_into(FIRST_SHEET, at(0, 0), "ana").unwrap();
-    all[1].type_into(FIRST_SHEET, at(0, 1), "ben").unwrap();
+    all[0].enter_input(FIRST_SHEET, at(0, 0), "ana").unwrap();
+    all[1].enter_input(FIRST_SHEET, at(0, 1), "ben").unwrap();
     sync_all(&mut all);
     for person in &all {
         assert_eq!(
@@ -166,22 +166,22 @@ fn entire_grid_is_usable_but_only_nonempty_cells_are_stored() {
     let mut all = new_replicas(2);
     let empty = stored_rows(&all[0]);
     let (row, col) = (shared::limits::SHEET_ROWS_MAX - 1, shared::limits::SHEET_COLS_MAX - 1);
-    all[0].type_into(FIRST_SHEET, at(row, col), "ana").unwrap();
-    all[1].type_into(FIRST_SHEET, at(120, 30), "=SUM(A1:A1048576)&XFD1048576").unwrap();
+    all[0].enter_input(FIRST_SHEET, at(row, col), "ana").unwrap();
+    all[1].enter_input(FIRST_SHEET, at(120, 30), "=SUM(A1:A1048576)&XFD1048576").unwrap();
     sync_all(&mut all);
     for person in &all {
         assert_eq!(text(person, row, col), "ana");
         assert_eq!(text(person, 120, 30), "=SUM(A1:A1048576)&XFD1048576");
         assert!(stored_rows(person) < empty + 300, "{} bytes", stored_rows(person) - empty);
     }
-    assert_eq!(all[0].type_into(FIRST_SHEET, at(row + 1, 0), "x"), Err(EditError::Beyond));
-    assert_eq!(all[0].type_into(FIRST_SHEET, at(0, col + 1), "x"), Err(EditError::Beyond));
+    assert_eq!(all[0].enter_input(FIRST_SHEET, at(row + 1, 0), "x"), Err(EditError::Beyond));
+    assert_eq!(all[0].enter_input(FIRST_SHEET, at(0, col + 1), "x"), Err(EditError::Beyond));
     assert_eq!(
         all[0].insert_dimension(FIRST_SHEET, Axis::Row, 5, 1),
         Err(EditError::Beyond),
         "it would push a cell out"
     );
-    assert_eq!(all[0].type_into("nowhere", at(0, 0), "x"), Err(EditError::NoSheet));
+    assert_eq!(all[0].enter_input("nowhere", at(0, 0), "x"), Err(EditError::NoSheet));
 }
 
 #[test]
@@ -189,11 +189,11 @@ fn concurrent_inserts_between_implicit_rows_keep_their_positions() {
     let mut all = new_replicas(2);
     let rows: Vec<(Position, String)> = (0..400).map(|row| (at(row, 0), row.to_string())).collect();
     let rows: Vec<(Position, &str)> = rows.iter().map(|(at, text)| (*at, &text[..])).collect();
-    all[0].type_all(FIRST_SHEET, &rows).unwrap();
+    all[0].enter_inputs(FIRST_SHEET, &rows).unwrap();
     sync_all(&mut all);
     for (person, row, text) in [(0, 300, "ana"), (1, 200, "ben")] {
         all[person].insert_dimension(FIRST_SHEET, Axis::Row, row, 1).unwrap();
-        all[person].type_into(FIRST_SHEET, at(row, 0), text).unwrap();
+        all[person].enter_input(FIRST_SHEET, at(row, 0), text).unwrap();
     }
     sync_all(&mut all);
     for person in &all {
@@ -207,11 +207,11 @@ fn concurrent_inserts_between_implicit_rows_keep_their_positions() {
 #[test]
 fn rows_appended_by_older_clients_line_up_with_implicit_rows() {
     let mut all = new_replicas(2);
-    all[0].type_into(FIRST_SHEET, at(110, 0), "new").unwrap();
-    all[1].type_into(FIRST_SHEET, at(90, 0), "old").unwrap();
+    all[0].enter_input(FIRST_SHEET, at(110, 0), "new").unwrap();
+    all[1].enter_input(FIRST_SHEET, at(90, 0), "old").unwrap();
     // Simulate an older client that is unaware of implied rows.
     let mut edit = all[1].begin();
-    let grown = all[1].change(&mut edit, |txn, sheets| {
+    let grown = all[1].mutate(&mut edit, |txn, sheets| {
         use yrs::{Array, Map, Out};
         let sheet = read::child_map(txn, sheets, FIRST_SHEET).unwrap();
         let Some(Out::YArray(rows)) = sheet.get(txn, key::ROWS) else { panic!("no rows") };
@@ -222,7 +222,7 @@ fn rows_appended_by_older_clients_line_up_with_implicit_rows() {
     all[0].insert_dimension(FIRST_SHEET, Axis::Row, 50, 1).unwrap();
     sync_all(&mut all);
     all[0].insert_dimension(FIRST_SHEET, Axis::Row, 112, 1).unwrap();
-    all[0].type_into(FIRST_SHEET, at(300, 0), "further down").unwrap();
+    all[0].enter_input(FIRST_SHEET, at(300, 0), "further down").unwrap();
     all[0].insert_dimension(FIRST_SHEET, Axis::Row, 200, 1).unwrap();
     sync_all(&mut all);
     assert_eq!(visible_state(&all[0]), visible_state(&all[1]));
@@ -269,7 +269,7 @@ fn deleting_and_hiding_produce_small_updates() {
     let mut all = new_replicas(1);
     let document = &mut all[0];
     document
-        .type_all(FIRST_SHEET, &[(at(0, 0), "=A31"), (at(1, 0), "=SUM(A5:A1048576)"), (at(9, 0), "9")])
+        .enter_inputs(FIRST_SHEET, &[(at(0, 0), "=A31"), (at(1, 0), "=SUM(A5:A1048576)"), (at(9, 0), "9")])
         .unwrap();
     let before = stored_rows(document);
     document.delete_dimension(FIRST_SHEET, Axis::Row, 20, shared::limits::SHEET_ROWS_MAX - 20).unwrap();
@@ -282,7 +282,7 @@ fn deleting_and_hiding_produce_small_updates() {
     assert_eq!((text(document, 0, 0), text(document, 1, 0)), ("=A31".into(), "=SUM(A5:A1048576)".into()));
     document.hide_dimension(FIRST_SHEET, Axis::Row, 300, 2, true).unwrap();
     document.hide_dimension(FIRST_SHEET, Axis::Row, 0, shared::limits::SHEET_ROWS_MAX, false).unwrap();
-    assert_eq!(document.workbook().sheets()[0].rows().with_attributes(), []);
+    assert_eq!(document.workbook().sheets()[0].rows().iter_attributes(), []);
     assert_eq!(
         document.hide_dimension(FIRST_SHEET, Axis::Row, 300, shared::limits::SHEET_ROWS_MAX, true),
         Err(EditError::TooLarge)
@@ -292,11 +292,11 @@ fn deleting_and_hiding_produce_small_updates() {
 #[test]
 fn concurrent_moves_do_not_duplicate_a_row() {
     let mut all = new_replicas(3);
-    all[0].type_into(FIRST_SHEET, at(5, 0), "moved").unwrap();
+    all[0].enter_input(FIRST_SHEET, at(5, 0), "moved").unwrap();
     sync_all(&mut all);
     all[0].move_dimension(FIRST_SHEET, Axis::Row, 5, 1, 0).unwrap();
     all[1].move_dimension(FIRST_SHEET, Axis::Row, 5, 1, 10).unwrap();
-    all[2].type_into(FIRST_SHEET, at(5, 1), "edited").unwrap();
+    all[2].enter_input(FIRST_SHEET, at(5, 1), "edited").unwrap();
     assert_eq!(all[0].workbook().sheets()[0].cell_at(0, 0), Some(&Cell::Text("moved".into())));
     assert_eq!(all[1].workbook().sheets()[0].cell_at(9, 0), Some(&Cell::Text("moved".into())));
     sync_all(&mut all);
@@ -310,10 +310,10 @@ fn concurrent_moves_do_not_duplicate_a_row() {
 #[test]
 fn undo_reverts_only_local_edits() {
     let mut all = new_replicas(2);
-    all[0].type_into(FIRST_SHEET, at(0, 0), "1").unwrap();
-    all[0].type_into(FIRST_SHEET, at(0, 0), "2").unwrap();
+    all[0].enter_input(FIRST_SHEET, at(0, 0), "1").unwrap();
+    all[0].enter_input(FIRST_SHEET, at(0, 0), "2").unwrap();
     sync(&mut all, 0, 1);
-    all[1].type_into(FIRST_SHEET, at(0, 1), "other").unwrap();
+    all[1].enter_input(FIRST_SHEET, at(0, 1), "other").unwrap();
     sync(&mut all, 1, 0);
     let edit = all[0].undo().unwrap();
     assert_eq!(edit.updates.len(), 1);
@@ -329,7 +329,9 @@ fn undo_reverts_only_local_edits() {
 #[test]
 fn paste_adjusts_copied_formulas() {
     let mut document = new_replicas(1).remove(0);
-    document.type_all(FIRST_SHEET, &[(at(0, 0), "1"), (at(0, 1), "=A1*$A$1"), (at(1, 0), "a\tb")]).unwrap();
+    document
+        .enter_inputs(FIRST_SHEET, &[(at(0, 0), "1"), (at(0, 1), "=A1*$A$1"), (at(1, 0), "a\tb")])
+        .unwrap();
     document.restyle(FIRST_SHEET, range(0, 0, 0, 0), |style| style.bold = true).unwrap();
     let copied = document.copy(FIRST_SHEET, range(0, 0, 1, 1)).unwrap();
     document.paste(FIRST_SHEET, range(3, 2, 3, 2), &copied).unwrap();

@@ -2,7 +2,7 @@
 
 use shared::limits::MOVE_LOG_ENTRIES_MAX;
 
-use super::sorts::{column, users_with};
+use super::sorts::{column, users_with_rows};
 use super::*;
 use crate::conflict::ConflictSide;
 
@@ -39,7 +39,7 @@ fn range_broken_by_concurrent_move_can_be_restored() {
     for (axis, (from, count, to)) in AXES.into_iter().flat_map(|axis| all_moves().map(move |it| (axis, it))) {
         let (mut all, mut alone) = (new_replicas(2), SheetDocument::new(1).unwrap());
         for user in [&mut all[0], &mut alone] {
-            user.type_into(FIRST_SHEET, at(9, 9), "=SUM(B2:E5)").unwrap();
+            user.enter_input(FIRST_SHEET, at(9, 9), "=SUM(B2:E5)").unwrap();
         }
         for user in [&mut all[1], &mut alone] {
             user.move_dimension(FIRST_SHEET, axis, from, count, to).unwrap();
@@ -53,10 +53,10 @@ fn range_broken_by_concurrent_move_can_be_restored() {
 
 #[test]
 fn broken_range_is_reported_until_resolved() {
-    let mut all = users_with("1\n2\n3");
+    let mut all = users_with_rows("1\n2\n3");
     all[0].move_dimension(FIRST_SHEET, Axis::Row, 2, 1, 1).unwrap();
-    all[1].type_into(FIRST_SHEET, at(3, 0), "=SUM(A1:A3)").unwrap();
-    all[1].name_formula("amounts", "=Sheet1!A1:A3").unwrap();
+    all[1].enter_input(FIRST_SHEET, at(3, 0), "=SUM(A1:A3)").unwrap();
+    all[1].define_named_formula("amounts", "=Sheet1!A1:A3").unwrap();
     for keep in [ConflictSide::Lost, ConflictSide::Current] {
         assert_eq!(conflicts(&mut all), ["A4 A1:A2 A1:A3"]);
         resolve(&mut all[0], keep);
@@ -73,10 +73,10 @@ fn broken_range_is_reported_until_resolved() {
 
 #[test]
 fn undoing_a_move_reports_broken_range() {
-    let mut all = users_with("1\n2\n3");
+    let mut all = users_with_rows("1\n2\n3");
     all[0].move_dimension(FIRST_SHEET, Axis::Row, 0, 1, 3).unwrap();
     sync_all(&mut all);
-    all[1].type_into(FIRST_SHEET, at(3, 0), "=SUM(A1:A3)").unwrap();
+    all[1].enter_input(FIRST_SHEET, at(3, 0), "=SUM(A1:A3)").unwrap();
     assert_eq!(conflicts(&mut all), [""; 0]);
     all[0].undo().unwrap();
     assert_eq!(conflicts(&mut all), ["A4 A1:A2 A1:A3"]);
@@ -88,8 +88,8 @@ fn undoing_a_move_reports_broken_range() {
 fn concurrent_moves_never_silently_change_a_range() {
     let pairs = all_moves().flat_map(|one| all_moves().map(move |other| [one, other]));
     for moves in pairs.step_by(rustidocs_runtime::testing::cases(13, 1)) {
-        let mut all = users_with("0\t1\t2\t3\t4\t5\t6");
-        all[0].type_into(FIRST_SHEET, at(9, 9), "=SUM(B1:E1)").unwrap();
+        let mut all = users_with_rows("0\t1\t2\t3\t4\t5\t6");
+        all[0].enter_input(FIRST_SHEET, at(9, 9), "=SUM(B1:E1)").unwrap();
         sync_all(&mut all);
         for (user, (from, count, to)) in all.iter_mut().zip(moves) {
             user.move_dimension(FIRST_SHEET, Axis::Col, from, count, to).unwrap();
@@ -113,7 +113,7 @@ fn concurrent_moves_never_silently_change_a_range() {
 #[test]
 fn adding_a_row_during_table_move_creates_a_conflict() {
     for (row, is_inserted) in [(2, true), (3, true), (3, false)] {
-        let mut all = users_with("price\n1\n2");
+        let mut all = users_with_rows("price\n1\n2");
         all[0].create_table(FIRST_SHEET, range(0, 0, 2, 0)).unwrap();
         sync_all(&mut all);
         all[0].move_dimension(FIRST_SHEET, Axis::Row, 0, 3, 8).unwrap();
@@ -135,7 +135,7 @@ fn moves_by_a_single_user_never_conflict() {
             let sum = format!("=SUM({})", CellRange::between(at(from, from), at(to, to)).name());
             match step {
                 0..3 => all[0].move_dimension(FIRST_SHEET, axis, from, count, to).unwrap(),
-                3..5 => all[0].type_into(FIRST_SHEET, at(19 + count, 20), &sum).unwrap(),
+                3..5 => all[0].enter_input(FIRST_SHEET, at(19 + count, 20), &sum).unwrap(),
                 5..8 => all[0].undo().unwrap(),
                 8 => all[0].redo().unwrap(),
                 _ if count == 1 => all[0].insert_dimension(FIRST_SHEET, axis, to, 1).unwrap(),
@@ -149,7 +149,7 @@ fn moves_by_a_single_user_never_conflict() {
 
 #[test]
 fn row_move_preserves_rolling_sums_and_closing_balance() {
-    let mut all = users_with("1\t=B6\n2\n3\t=A1+A2+A3\n4\t=A2+A3+A4\n5\t=A3+A4+A5\n6\t=A4+A5+A6");
+    let mut all = users_with_rows("1\t=B6\n2\n3\t=A1+A2+A3\n4\t=A2+A3+A4\n5\t=A3+A4+A5\n6\t=A4+A5+A6");
     let before = inputs_in(&all[0], range(0, 1, 5, 1));
     for (from, to) in [(4, 3), (5, 2)] {
         all[0].move_dimension(FIRST_SHEET, Axis::Row, from, 1, to).unwrap();
@@ -160,9 +160,9 @@ fn row_move_preserves_rolling_sums_and_closing_balance() {
 #[test]
 fn repeated_moves_create_only_one_conflict() {
     for keep in [ConflictSide::Lost, ConflictSide::Current] {
-        let mut all = users_with("1\n2\n3\n4");
+        let mut all = users_with_rows("1\n2\n3\n4");
         (0..2).for_each(|row| _ = all[0].move_dimension(FIRST_SHEET, Axis::Row, row, 1, row + 2).unwrap());
-        all[1].type_into(FIRST_SHEET, at(4, 0), "=SUM(A1:A4)").unwrap();
+        all[1].enter_input(FIRST_SHEET, at(4, 0), "=SUM(A1:A4)").unwrap();
         assert_eq!(conflicts(&mut all), ["A5 A3:A4 A1:A4"]);
         resolve(&mut all[0], keep);
         assert_eq!(conflicts(&mut all), [""; 0]);

@@ -4,12 +4,12 @@ use super::*;
 use crate::style::rules::{Operand, Rule, Test};
 
 /// Returns two users who share a spreadsheet filled with these tab-separated rows.
-pub(super) fn users_with(rows: &str) -> Vec<SheetDocument> {
+pub(super) fn users_with_rows(rows: &str) -> Vec<SheetDocument> {
     let mut all = new_replicas(2);
     let rows = rows.lines().enumerate();
     let cells =
         rows.flat_map(|(row, line)| line.split('\t').zip(0..).map(move |(text, col)| (at(row, col), text)));
-    all[0].type_all(FIRST_SHEET, &cells.collect::<Vec<_>>()).unwrap();
+    all[0].enter_inputs(FIRST_SHEET, &cells.collect::<Vec<_>>()).unwrap();
     sync_all(&mut all);
     all
 }
@@ -28,10 +28,10 @@ fn sort(user: &mut SheetDocument, last_col: usize, order: [usize; 3]) -> SheetEd
 
 #[test]
 fn sort_leaves_adjacent_cells_in_place() {
-    let mut all = users_with("c\tx\na\ty\nb\tz");
+    let mut all = users_with_rows("c\tx\na\ty\nb\tz");
     sort(&mut all[0], 0, [1, 2, 0]);
     all[1]
-        .type_all(FIRST_SHEET, &[(at(0, 0), "C"), (at(0, 1), "X"), (at(3, 1), "=B1&COUNTA(A1:A3)")])
+        .enter_inputs(FIRST_SHEET, &[(at(0, 0), "C"), (at(0, 1), "X"), (at(3, 1), "=B1&COUNTA(A1:A3)")])
         .unwrap();
     assert_eq!([0, 1].map(|col| column(&mut all, col)), ["a,b,C,", "X,y,z,=B1&COUNTA(A1:A3)"]);
     assert!(!all[0].undo().unwrap().is_partial);
@@ -40,7 +40,7 @@ fn sort_leaves_adjacent_cells_in_place() {
 
 #[test]
 fn concurrent_sorts_do_not_change_references() {
-    let mut all = users_with("3\t=A1/$A$1\n1\t=A2/$A$1\n2\t=A3/$A$1\n=A1+A2");
+    let mut all = users_with_rows("3\t=A1/$A$1\n1\t=A2/$A$1\n2\t=A3/$A$1\n=A1+A2");
     let first = sort(&mut all[0], 1, [1, 2, 0]);
     sort(&mut all[1], 1, [0, 2, 1]);
     assert_eq!(deliver(&first, &mut all[1]), []);
@@ -51,8 +51,9 @@ fn concurrent_sorts_do_not_change_references() {
 fn running_totals_survive_concurrent_sorts_and_moves() {
     let orders = [[1, 3, 2], [2, 1, 3], [2, 3, 1], [3, 1, 2], [3, 2, 1]];
     for (one, other) in orders.iter().flat_map(|one| (0..=orders.len()).map(move |index| (one, index))) {
-        let mut all =
-            users_with("\t\t0\n3\t=SUM(A$2:A2)\t=C1+A2\n1\t=SUM(A$2:A3)\t=C2+A3\n2\t=SUM(A$2:A4)\t=C3+A4");
+        let mut all = users_with_rows(
+            "\t\t0\n3\t=SUM(A$2:A2)\t=C1+A2\n1\t=SUM(A$2:A3)\t=C2+A3\n2\t=SUM(A$2:A4)\t=C3+A4",
+        );
         all[0].sort_rows(FIRST_SHEET, range(1, 0, 3, 2), one).unwrap();
         match orders.get(other) {
             Some(order) => all[1].sort_rows(FIRST_SHEET, range(1, 0, 3, 2), order).unwrap(),
@@ -65,9 +66,9 @@ fn running_totals_survive_concurrent_sorts_and_moves() {
 
 #[test]
 fn running_total_can_be_filled_down_during_a_sort() {
-    let mut all = users_with("3\n1\n2");
+    let mut all = users_with_rows("3\n1\n2");
     sort(&mut all[0], 0, [1, 2, 0]);
-    all[1].type_into(FIRST_SHEET, at(0, 1), "=SUM(A$1:A1)").unwrap();
+    all[1].enter_input(FIRST_SHEET, at(0, 1), "=SUM(A$1:A1)").unwrap();
     all[1].autofill(FIRST_SHEET, range(0, 1, 0, 1), range(0, 1, 2, 1), true).unwrap();
     assert_eq!(column(&mut all, 1), "=SUM(A$1:A1),=SUM(A$1:A2),=SUM(A$1:A3),");
 
@@ -80,7 +81,7 @@ fn running_total_can_be_filled_down_during_a_sort() {
 
 #[test]
 fn total_excludes_row_moved_out_during_a_sort() {
-    let mut all = users_with("3\n1\n2\n=SUM(A1:A3)");
+    let mut all = users_with_rows("3\n1\n2\n=SUM(A1:A3)");
     sort(&mut all[0], 0, [2, 1, 0]);
     all[1].move_dimension(FIRST_SHEET, Axis::Row, 0, 1, 4).unwrap();
     assert_eq!(column(&mut all, 0), "2,1,=SUM(A1:A2),3");
@@ -88,8 +89,8 @@ fn total_excludes_row_moved_out_during_a_sort() {
 
 #[test]
 fn checkpoints_limit_the_size_of_the_sort_log() {
-    let mut all = users_with("c\tx\na\ty\nb\tz");
-    all[1].type_into(FIRST_SHEET, at(0, 1), "offline").unwrap();
+    let mut all = users_with_rows("c\tx\na\ty\nb\tz");
+    all[1].enter_input(FIRST_SHEET, at(0, 1), "offline").unwrap();
     (0..70).for_each(|_| _ = sort(&mut all[0], 0, [1, 2, 0]));
     let state = all[0].document().snapshot().unwrap();
     assert!(state.len() < 6_000, "{} bytes", state.len());
@@ -100,7 +101,7 @@ fn checkpoints_limit_the_size_of_the_sort_log() {
 
 #[test]
 fn cut_and_paste_updates_references_after_a_sort() {
-    let mut all = users_with("3\n1\n2\n=SUM(A1:A2)+A1+A3");
+    let mut all = users_with_rows("3\n1\n2\n=SUM(A1:A2)+A1+A3");
     sort(&mut all[0], 0, [1, 2, 0]);
     let cut = all[0].cut(FIRST_SHEET, range(0, 0, 1, 0)).unwrap();
     all[0].paste(FIRST_SHEET, range(1, 2, 1, 2), &cut).unwrap();
@@ -109,19 +110,20 @@ fn cut_and_paste_updates_references_after_a_sort() {
 
 #[test]
 fn table_growth_does_not_extend_rolling_ranges() {
-    let mut all = users_with("a\tb\tc\n1\t=SUM(A$2:A2)\t=AVERAGE(A1:A2)\n2\t=SUM(A$2:A3)\t=AVERAGE(A2:A3)");
+    let mut all =
+        users_with_rows("a\tb\tc\n1\t=SUM(A$2:A2)\t=AVERAGE(A1:A2)\n2\t=SUM(A$2:A3)\t=AVERAGE(A2:A3)");
     all[0].create_table(FIRST_SHEET, range(0, 0, 2, 2)).unwrap();
-    all[0].type_into(FIRST_SHEET, at(3, 0), "3").unwrap();
+    all[0].enter_input(FIRST_SHEET, at(3, 0), "3").unwrap();
     assert_eq!(column(&mut all, 1), "b,=SUM(A$2:A2),=SUM(A$2:A3),=SUM(A$2:A4)");
     assert_eq!(column(&mut all, 2), "c,=AVERAGE(A1:A2),=AVERAGE(A2:A3),=AVERAGE(A3:A4)");
 }
 
 #[test]
 fn table_stored_without_a_tag_expands_when_rows_are_added_concurrently() {
-    let mut all = users_with("price\t\t=SUM(A2:A3)\n10\n20");
+    let mut all = users_with_rows("price\t\t=SUM(A2:A3)\n10\n20");
     let (names, stored) = (all[0].names.clone(), r#"=TABLE(⟦s0!$r0:$c0,$r2:$c0⟧,FALSE,"","")"#);
     all[0]
-        .change(&mut SheetEdit::default(), |txn, _| _ = yrs::Map::insert(&names, txn, "Old", stored))
+        .mutate(&mut SheetEdit::default(), |txn, _| _ = yrs::Map::insert(&names, txn, "Old", stored))
         .unwrap();
     sync_all(&mut all);
     for user in &mut all {
@@ -134,7 +136,7 @@ fn table_stored_without_a_tag_expands_when_rows_are_added_concurrently() {
 
 /// Returns two users who share a spreadsheet with a table in A1:B3.
 fn users_with_table(rows: &str) -> Vec<SheetDocument> {
-    let mut all = users_with(rows);
+    let mut all = users_with_rows(rows);
     all[0].create_table(FIRST_SHEET, range(0, 0, 2, 1)).unwrap();
     all
 }
@@ -143,7 +145,7 @@ fn users_with_table(rows: &str) -> Vec<SheetDocument> {
 fn new_formula_in_a_table_excludes_its_own_row() {
     let mut all = users_with_table("a\tb\n1\t1\n2\t2");
     all[0]
-        .type_all(FIRST_SHEET, &[(at(3, 0), "3"), (at(3, 1), "=COUNTIF(A2:A3,A4)/SUM($A$2:$A$3)")])
+        .enter_inputs(FIRST_SHEET, &[(at(3, 0), "3"), (at(3, 1), "=COUNTIF(A2:A3,A4)/SUM($A$2:$A$3)")])
         .unwrap();
     assert_eq!(column(&mut all, 1), "b,1,2,=COUNTIF(A2:A3,A4)/SUM($A$2:$A$4)");
 
@@ -156,7 +158,7 @@ fn new_formula_in_a_table_excludes_its_own_row() {
 fn ranges_in_a_formula_keep_equal_heights_when_a_table_grows() {
     let mut all =
         users_with_table("a\tb\t\t=SUMPRODUCT(A2:A3,F2:F3)\n1\t1\t\t=SUMPRODUCT(A2:A3,B2:B3)\n2\t2");
-    all[0].type_into(FIRST_SHEET, at(3, 0), "3").unwrap();
+    all[0].enter_input(FIRST_SHEET, at(3, 0), "3").unwrap();
     assert_eq!(column(&mut all, 3), "=SUMPRODUCT(A2:A3,F2:F3),=SUMPRODUCT(A2:A4,B2:B4),,");
 }
 
@@ -164,7 +166,7 @@ fn ranges_in_a_formula_keep_equal_heights_when_a_table_grows() {
 fn moved_table_excludes_deleted_row() {
     let user = &mut users_with_table("a\tb\n1\t1\n2\t2")[0];
     user.insert_dimension(FIRST_SHEET, Axis::Row, 0, 5).unwrap();
-    user.type_into(FIRST_SHEET, at(8, 0), "3").unwrap();
+    user.enter_input(FIRST_SHEET, at(8, 0), "3").unwrap();
     user.delete_dimension(FIRST_SHEET, Axis::Row, 8, 1).unwrap();
     user.move_dimension(FIRST_SHEET, Axis::Row, 5, 3, 0).unwrap();
     assert_eq!(user.workbook().table("Table1").unwrap().1.range.name(), "A1:B3");
@@ -172,7 +174,7 @@ fn moved_table_excludes_deleted_row() {
 
 #[test]
 fn undoing_overlapping_sorts_restores_formulas() {
-    let mut all = users_with("3\t=A1\n1\t=A2\n2\t=A3");
+    let mut all = users_with_rows("3\t=A1\n1\t=A2\n2\t=A3");
     for last_col in [1, 0] {
         sort(&mut all[0], last_col, [1, 2, 0]);
     }
@@ -182,7 +184,7 @@ fn undoing_overlapping_sorts_restores_formulas() {
 
 #[test]
 fn undoing_a_sort_checkpoint_restores_sorts_by_other_users() {
-    let mut all = users_with("a\nb\nc");
+    let mut all = users_with_rows("a\nb\nc");
     (0..32).for_each(|_| _ = sort(&mut all[1], 0, [1, 2, 0]));
     let before = column(&mut all, 0);
     sort(&mut all[0], 0, [2, 1, 0]);
@@ -193,7 +195,7 @@ fn undoing_a_sort_checkpoint_restores_sorts_by_other_users() {
 
 #[test]
 fn running_balance_survives_sort() {
-    let mut all = users_with("\t100\n3\t=B1+A2\n1\t=B2+A3\n2\t=B3+A4");
+    let mut all = users_with_rows("\t100\n3\t=B1+A2\n1\t=B2+A3\n2\t=B3+A4");
     all[0].sort_rows(FIRST_SHEET, range(1, 0, 3, 1), &[2, 3, 1]).unwrap();
     assert_eq!([0, 1].map(|col| column(&mut all, col)), [",1,2,3", "100,=B1+A2,=B2+A3,=B3+A4"]);
 }
@@ -202,7 +204,8 @@ fn running_balance_survives_sort() {
 fn rule_formula_survives_sort_and_grows_with_its_table() {
     for is_older_than_table in [false, true] {
         let user =
-            &mut (if is_older_than_table { users_with } else { users_with_table })("a\tb\n1\t1\n2\t2")[0];
+            &mut (if is_older_than_table { users_with_rows } else { users_with_table })("a\tb\n1\t1\n2\t2")
+                [0];
         user.sort_rows(FIRST_SHEET, range(1, 0, 2, 1), &[2, 1]).unwrap();
         let values = vec![Operand::Text("=$B2>AVERAGE($B$2:$B$3)".into())];
         user.add_rule(
@@ -212,7 +215,7 @@ fn rule_formula_survives_sort_and_grows_with_its_table() {
         )
         .unwrap();
         is_older_than_table.then(|| user.create_table(FIRST_SHEET, range(0, 0, 2, 1)).unwrap());
-        user.type_into(FIRST_SHEET, at(3, 1), "3").unwrap();
+        user.enter_input(FIRST_SHEET, at(3, 1), "3").unwrap();
         user.sort_rows(FIRST_SHEET, range(1, 0, 3, 1), &[3, 1, 2]).unwrap();
         let sheet = &user.workbook().sheets()[0];
         assert_eq!(sheet.rules()[0].display_values(user.workbook(), sheet), ["=$B2>AVERAGE($B$2:$B$4)"]);
@@ -221,9 +224,9 @@ fn rule_formula_survives_sort_and_grows_with_its_table() {
 
 #[test]
 fn running_balance_skips_an_empty_row_inserted_after_a_sort() {
-    let mut all = users_with("\t100\n3\n1");
+    let mut all = users_with_rows("\t100\n3\n1");
     all[0].sort_rows(FIRST_SHEET, range(1, 0, 2, 1), &[2, 1]).unwrap();
-    all[1].type_all(FIRST_SHEET, &[(at(1, 1), "=B1+A2"), (at(2, 1), "=B2+A3")]).unwrap();
+    all[1].enter_inputs(FIRST_SHEET, &[(at(1, 1), "=B1+A2"), (at(2, 1), "=B2+A3")]).unwrap();
     sync_all(&mut all);
     all[0].insert_dimension(FIRST_SHEET, Axis::Row, 2, 1).unwrap();
     assert_eq!(column(&mut all, 1), "100,=B1+A2,,=B2+A4");

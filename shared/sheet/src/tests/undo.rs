@@ -98,7 +98,7 @@ fn undo_keeps_a_new_sheet_that_another_user_has_edited() {
     let (new, _) = all[ANA].add_sheet(None).unwrap();
     sync_all(&mut all);
     // Ana has not received this yet.
-    all[BEN].type_into(&new, at(0, 0), "7").unwrap();
+    all[BEN].enter_input(&new, at(0, 0), "7").unwrap();
     assert!(!undo(&mut all));
     assert!(all[BEN].workbook().sheet(&new).is_none());
     all[ANA].redo().unwrap();
@@ -152,7 +152,7 @@ fn undo_keeps_map_replaced_by_another_client() {
         let sheet = read::child_map(txn, sheets, FIRST_SHEET).unwrap();
         sheet.insert(txn, key::CELLS, MapPrelim::from([("r0:c0", "new")]));
     };
-    all[BEN].change(&mut SheetEdit::default(), replace).unwrap();
+    all[BEN].mutate(&mut SheetEdit::default(), replace).unwrap();
     sync_all(&mut all);
     assert!(undo(&mut all));
     assert_eq!(column(&all), "new,,,");
@@ -162,7 +162,7 @@ fn undo_keeps_map_replaced_by_another_client() {
 fn full_undo_stack_drops_only_the_oldest_steps() {
     let mut all = new_replicas(1);
     for number in 0..UNDO_STEPS_MAX + 2 {
-        all[0].type_into(FIRST_SHEET, at(number, 0), "x").unwrap();
+        all[0].enter_input(FIRST_SHEET, at(number, 0), "x").unwrap();
     }
     while all[0].can_undo() {
         all[0].undo().unwrap();

@@ -52,7 +52,7 @@ fn real_updates(kind: DocumentKind) -> Vec<Vec<u8>> {
         let at = |row, col| Position { row, col };
         for n in 0..12 {
             let typed = ["1", "text", "=A1+B2", "=SUM(A1:C9)", "50%", "TRUE"][n % 6];
-            updates.extend(sheet.type_into(FIRST_SHEET, at(n, n % 5), typed).unwrap().updates);
+            updates.extend(sheet.enter_input(FIRST_SHEET, at(n, n % 5), typed).unwrap().updates);
         }
         updates.extend(sheet.insert_dimension(FIRST_SHEET, Axis::Row, 2, 2).unwrap().updates);
         updates.extend(sheet.delete_dimension(FIRST_SHEET, Axis::Col, 1, 1).unwrap().updates);
@@ -284,7 +284,7 @@ impl Receivers {
         Ok(relayed.0)
     }
 
-    fn receive_hostile(&mut self, hostile: &[u8], context: &str) {
+    fn receive_malicious(&mut self, hostile: &[u8], context: &str) {
         let (one, other) = (self.relay(hostile, context), self.peer.apply(hostile));
         assert_eq!(one, other, "{context}");
         assert!(!self.service.is_broken() && !self.peer.is_broken(), "{context}: {hostile:?}");
@@ -348,10 +348,10 @@ fn fuzz_text_document(seed: u64) {
             } else {
                 mutated_update(&mut rng, &real)
             };
-            all.receive_hostile(&hostile, &context);
+            all.receive_malicious(&hostile, &context);
             ana.apply(&[&hostile]);
             assert!(!ana.document().is_broken(), "{context}: {hostile:?}");
-            if ana.document().is_impersonated() {
+            if ana.document().has_client_id_conflict() {
                 clients += 1;
                 ana = TextDocument::load(clients, &all.service.snapshot().expect(&context)).expect(&context);
                 ana.apply(&all.service.pending_updates().collect::<Vec<_>>());
@@ -370,7 +370,7 @@ fn fuzz_text_document(seed: u64) {
             if step % 25 == 0 {
                 let undone = ana.undo().expect(&context);
                 let undone = undone.map(|change| change.update);
-                undone.iter().for_each(|update| all.receive_hostile(update, &context));
+                undone.iter().for_each(|update| all.receive_malicious(update, &context));
                 all.check(&context, |document| text::plain_text(&document).unwrap());
                 ana.document().snapshot().expect(&context);
             }
@@ -414,17 +414,17 @@ fn fuzz_spreadsheet(seed: u64) {
             } else {
                 mutated_update(&mut rng, &real)
             };
-            all.receive_hostile(&hostile, &context);
+            all.receive_malicious(&hostile, &context);
             ana.apply(&[&hostile]);
             assert!(!ana.document().is_broken(), "{context}: {hostile:?}");
-            if ana.document().is_impersonated() {
+            if ana.document().has_client_id_conflict() {
                 clients += 1;
                 ana = SheetDocument::load(clients, &all.service.snapshot().expect(&context)).expect(&context);
                 ana.apply(&all.service.pending_updates().collect::<Vec<_>>());
             }
             all.check_desktop_client(ana.document(), &context, &hostile);
             let at = Position { row: rng.below(9), col: rng.below(9) };
-            match ana.type_into(FIRST_SHEET, at, &format!("{step}")) {
+            match ana.enter_input(FIRST_SHEET, at, &format!("{step}")) {
                 Ok(edit) => edit.updates.iter().for_each(|update| all.receive_valid(update, &context)),
                 // A hostile client with edit access can also delete the sheet or all of its rows.
                 Err(EditError::NoSheet | EditError::Beyond) => break,

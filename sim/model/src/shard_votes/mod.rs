@@ -95,7 +95,7 @@ impl Model for ShardVotes {
 }
 
 /// The nodes of the other shards.
-pub(crate) fn others(shard: usize) -> impl Iterator<Item = usize> {
+pub(crate) fn nodes_in_other_shards(shard: usize) -> impl Iterator<Item = usize> {
     (0..NODES).filter(move |&node| shard_of(node) != shard)
 }
 

@@ -1,9 +1,9 @@
 //! The steps, with their conditions and effects.
 
 use super::state::{
-    ElectionState, Elections, InSyncSet, ModelNode, SHARDS, ShardRole, Vote, bit, other_copy, shard_of,
+    ElectionState, Elections, InSyncSet, ModelNode, SHARDS, ShardRole, Vote, bit, shard_of, shard_peer,
 };
-use super::{ElectionFault, ShardVotes, has_vote, others};
+use super::{ElectionFault, ShardVotes, has_vote, nodes_in_other_shards};
 
 /// A step. Nodes 0, 1 and 2 are the initial primaries, and 3, 4 and 5 their replicas.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,11 +54,11 @@ pub(super) fn enabled_actions(model: &ShardVotes, state: &ElectionState, actions
         if node.candidate_epoch != 0 {
             actions.push(ElectionAction::GiveUp(at));
             actions.extend(
-                others(shard)
+                nodes_in_other_shards(shard)
                     .filter(|&voter| can_vote(state, voter, at))
                     .map(|voter| ElectionAction::Vote(voter, at)),
             );
-            if electors(model, node, shard).is_some() {
+            if winning_votes(model, node, shard).is_some() {
                 actions.push(ElectionAction::Win(at));
             }
         }
@@ -85,7 +85,7 @@ fn gossip_actions(state: &ElectionState, at: usize, actions: &mut Vec<ElectionAc
         let news = (usize::from(known) + 1..elected.len()).filter(|&epoch| elected[epoch] != 0);
         actions.extend(news.map(|epoch| ElectionAction::Hear(at, shard, epoch)));
     }
-    for candidate in others(shard_of(at)) {
+    for candidate in nodes_in_other_shards(shard_of(at)) {
         let vote = vote_for(node, candidate);
         if vote != 0 && state.nodes[candidate].candidate_epoch != vote {
             actions.push(ElectionAction::Withdraw(at, candidate));
@@ -101,7 +101,7 @@ fn primary_actions(model: &ShardVotes, state: &ElectionState, at: usize, actions
     let node = &state.nodes[at];
     let proposes = node.recorded_by != 0;
     if !proposes && state.changes < model.changes {
-        let replica = &state.nodes[other_copy(at)];
+        let replica = &state.nodes[shard_peer(at)];
         let follows =
             replica.role == ShardRole::Follows && replica.candidate_epoch == 0 && replica.term <= node.term;
         actions.push(ElectionAction::Propose(at, false));
@@ -111,11 +111,14 @@ fn primary_actions(model: &ShardVotes, state: &ElectionState, at: usize, actions
         let records = |voter: &usize| {
             let voter = &state.nodes[*voter];
             has_vote(voter)
-                && node.recorded.term >= voter.elections[0].least_term()
+                && node.recorded.term >= voter.elections[0].max_possible_term()
                 && node.recorded > voter.recorded
         };
-        actions.extend(others(0).filter(records).map(|voter| ElectionAction::Record(voter, at)));
-        if others(0).any(|voter| node.recorded_by & 1 << voter != 0 && relies_on(model, state, at, voter)) {
+        actions
+            .extend(nodes_in_other_shards(0).filter(records).map(|voter| ElectionAction::Record(voter, at)));
+        if nodes_in_other_shards(0)
+            .any(|voter| node.recorded_by & 1 << voter != 0 && can_rely_on_voter(model, state, at, voter))
+        {
             actions.push(ElectionAction::Commit(at));
         }
     }
@@ -126,23 +129,26 @@ fn primary_actions(model: &ShardVotes, state: &ElectionState, at: usize, actions
     if model.lease {
         let promises = |voter: &usize| {
             let voter = &state.nodes[*voter];
-            has_vote(voter) && node.term >= voter.elections[0].least_term() && voter.promised == 0
+            has_vote(voter) && node.term >= voter.elections[0].max_possible_term() && voter.promised == 0
         };
-        actions.extend(others(0).filter(promises).map(|voter| ElectionAction::Promise(voter, at)));
+        actions.extend(
+            nodes_in_other_shards(0).filter(promises).map(|voter| ElectionAction::Promise(voter, at)),
+        );
     }
 }
 
 /// Returns true if a primary can rely on the sets recorded and leases granted by a voter. This is false if
 /// the voter may have been replaced.
-fn relies_on(model: &ShardVotes, state: &ElectionState, at: usize, voter: usize) -> bool {
-    let least = state.nodes[at].elections[shard_of(voter)].least_term();
+fn can_rely_on_voter(model: &ShardVotes, state: &ElectionState, at: usize, voter: usize) -> bool {
+    let least = state.nodes[at].elections[shard_of(voter)].max_possible_term();
     model.has_fault(ElectionFault::CountsOnTheDeposed) || state.nodes[voter].term >= least
 }
 
 /// Returns true if a node in the first shard holds a lease, so it can reply without contacting other nodes.
 pub(super) fn has_lease(model: &ShardVotes, state: &ElectionState, at: usize) -> bool {
     state.nodes[at].role == ShardRole::Serves
-        && others(0).any(|voter| state.nodes[voter].promised == bit(at) && relies_on(model, state, at, voter))
+        && nodes_in_other_shards(0)
+            .any(|voter| state.nodes[voter].promised == bit(at) && can_rely_on_voter(model, state, at, voter))
 }
 
 fn can_vote(state: &ElectionState, voter: usize, candidate: usize) -> bool {
@@ -152,18 +158,18 @@ fn can_vote(state: &ElectionState, voter: usize, candidate: usize) -> bool {
     has_vote(node)
         && epoch > node.last_vote
         && epoch >= node.epoch
-        && epoch > node.elections[shard].least_term()
+        && epoch > node.elections[shard].max_possible_term()
         && !(first && node.recorded.copies & bit(candidate) == 0)
         && !(first && node.promised != 0 && node.promised != bit(candidate))
 }
 
 /// Returns the votes that elect a candidate. Both other shards must have voted, and neither vote may indicate
 /// that the other voter might have been replaced.
-fn electors(model: &ShardVotes, candidate: &ModelNode, shard: usize) -> Option<[Vote; 2]> {
+fn winning_votes(model: &ShardVotes, candidate: &ModelNode, shard: usize) -> Option<[Vote; 2]> {
     let [one, other] = [1, 2].map(|step| (shard + step) % SHARDS);
     let votes = [candidate.votes[one]?, candidate.votes[other]?];
-    let agree = votes[0].elections[other].least_term() <= votes[1].term
-        && votes[1].elections[one].least_term() <= votes[0].term;
+    let agree = votes[0].elections[other].max_possible_term() <= votes[1].term
+        && votes[1].elections[one].max_possible_term() <= votes[0].term;
     (agree || model.has_fault(ElectionFault::CountsVotesOfTheDeposed)).then_some(votes)
 }
 
@@ -205,7 +211,7 @@ pub(super) fn perform(model: &ShardVotes, state: &mut ElectionState, action: Ele
             (node.waits_for, node.recorded_by) = (node.recorded.copies, 0);
         }
         ElectionAction::SaveAlone(at) => {
-            state.lacks = bit(other_copy(at));
+            state.lacks = bit(shard_peer(at));
             state.lost |= state.elected[0]
                 .iter()
                 .skip(usize::from(state.nodes[at].term) + 1)
@@ -235,7 +241,7 @@ fn vote(state: &mut ElectionState, voter: usize, candidate: usize) {
 /// Promotes a candidate to primary, merging in the election state and recorded in-sync sets from its votes.
 fn win(model: &ShardVotes, state: &mut ElectionState, at: usize) {
     let shard = shard_of(at);
-    let Some(votes) = electors(model, &state.nodes[at], shard) else { return };
+    let Some(votes) = winning_votes(model, &state.nodes[at], shard) else { return };
     state.elected_after_vain_vote |= state.withdrawn;
     let node = &mut state.nodes[at];
     let epoch = node.candidate_epoch;
@@ -243,7 +249,7 @@ fn win(model: &ShardVotes, state: &mut ElectionState, at: usize) {
     (node.role, node.term) = (ShardRole::Serves, epoch);
     if !model.has_fault(ElectionFault::VotesSayNothing) {
         for vote in &votes {
-            node.elections.iter_mut().zip(&vote.elections).for_each(|(mine, theirs)| mine.learn(theirs));
+            node.elections.iter_mut().zip(&vote.elections).for_each(|(mine, theirs)| mine.merge(theirs));
             node.recorded = vote.recorded.max(node.recorded);
         }
     }
@@ -274,7 +280,7 @@ fn propose(state: &mut ElectionState, at: usize, with: bool) {
     state.changes += 1;
     if with {
         // The replica has caught up. From now on, the primary waits for it.
-        state.lacks &= !bit(other_copy(at));
+        state.lacks &= !bit(shard_peer(at));
     }
     let node = &mut state.nodes[at];
     let copies = if with { 0b11 } else { bit(at) };

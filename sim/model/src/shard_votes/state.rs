@@ -19,7 +19,7 @@ pub(crate) fn bit(node: usize) -> u8 {
 }
 
 /// The other node in the same shard.
-pub(crate) fn other_copy(node: usize) -> usize {
+pub(crate) fn shard_peer(node: usize) -> usize {
     (node + SHARDS) % NODES
 }
 
@@ -46,7 +46,7 @@ pub struct Elections {
 
 impl Elections {
     /// Returns the highest term that the shard may have reached.
-    pub fn least_term(&self) -> u8 {
+    pub fn max_possible_term(&self) -> u8 {
         self.votes.into_iter().fold(self.term, u8::max)
     }
 
@@ -55,7 +55,7 @@ impl Elections {
         self.votes.iter_mut().filter(|vote| **vote <= self.term).for_each(|vote| *vote = 0);
     }
 
-    pub(crate) fn learn(&mut self, other: &Elections) {
+    pub(crate) fn merge(&mut self, other: &Elections) {
         for (mine, theirs) in self.votes.iter_mut().zip(other.votes) {
             *mine = theirs.max(*mine);
         }

@@ -21,7 +21,7 @@ macro_rules! found {
     ($($name:ident: $fault:ident, $config:expr, $invariant:expr;)*) => {$(
         #[test]
         fn $name() {
-            assert_violates(ProtocolFault::$fault, $config.with(ProtocolFault::$fault), $invariant);
+            assert_violates(ProtocolFault::$fault, $config.with_fault(ProtocolFault::$fault), $invariant);
         }
     )*};
 }

@@ -123,19 +123,19 @@ fn invariants_hold_for_three_node_shard_with_new_histories() {
 
 #[test]
 fn replica_logs_can_be_safely_truncated_when_a_new_history_starts() {
-    let config = Config { crashes: 1, isr_changes: 1, ..HISTORIES }.without(RelaxedRule::HistoryMayCut);
+    let config = Config { crashes: 1, isr_changes: 1, ..HISTORIES }.without_rule(RelaxedRule::HistoryMayCut);
     assert_holds("two copies, a crash, a new history cuts", config, &[goals::FAILOVER]);
 }
 
 #[test]
 fn candidate_can_keep_acknowledging_writes_until_elected() {
-    let config = Config { crashes: 1, ..TWO }.without(RelaxedRule::AcksAsCandidate);
+    let config = Config { crashes: 1, ..TWO }.without_rule(RelaxedRule::AcksAsCandidate);
     assert_holds("two copies, a crash, candidates acknowledge", config, &[goals::FAILOVER]);
 }
 
 #[test]
 fn invariants_hold_without_candidate_config_epoch_check() {
-    let config = Config { writes: 1, isr_changes: 2, ..THREE }.without(RelaxedRule::CandidateKnowsLess);
+    let config = Config { writes: 1, isr_changes: 2, ..THREE }.without_rule(RelaxedRule::CandidateKnowsLess);
     assert_holds("three copies, candidates know less", config, &[goals::FAILOVER]);
 }
 
@@ -191,7 +191,7 @@ mod deep {
 
     #[test]
     fn invariants_hold_without_candidate_config_epoch_check() {
-        let config = THREE.without(RelaxedRule::CandidateKnowsLess);
+        let config = THREE.without_rule(RelaxedRule::CandidateKnowsLess);
         assert_holds("deep: three copies, candidates know less", config, &[goals::FAILOVER]);
     }
 }

@@ -37,7 +37,7 @@ fn verify_words(authors: &Authors, text: &str) -> Result<usize, String> {
             return Err(format!("word {lost} by author {author} was lost ({} were journaled)", known.kept));
         }
     }
-    let typed = |author: usize| authors.authors.get(author).map_or(0, |author| author.words());
+    let typed = |author: usize| authors.authors.get(author).map_or(0, |author| author.word_count());
     match words.iter().find(|(author, number)| *number == 0 || *number > typed(*author)) {
         Some((author, number)) => {
             Err(format!("word {number} is attributed to author {author} but was never typed"))

@@ -73,7 +73,7 @@ pub(crate) async fn check(world: &Rc<World>) -> Option<String> {
 
 /// Has the script overwrite the document while no user is typing. All copies of the document must then match
 /// the written text.
-pub(crate) async fn check_set(world: &Rc<World>) {
+pub(crate) async fn check_overwrite(world: &Rc<World>) {
     let Some(written) = Script::new(Rc::clone(world)).update_markers(0).await else { return };
     if let Some(text) = check(world).await.filter(|text| *text != written) {
         world.report_failure(format!("the script wrote {written:?}, but the document is {text:?}"));

@@ -39,7 +39,7 @@ fn inject(shards: &mut Shards, node: usize, trouble: Disruption, wiped: &mut Vec
     match trouble {
         Disruption::Crash => shards.crash(node),
         // Wiping the last in-sync node would lose data, and counts as more than a single fault.
-        Disruption::Wipe if shards.copies_in_sync(node) > 1 && !wiped.contains(&(node % shards.count)) => {
+        Disruption::Wipe if shards.in_sync_count(node) > 1 && !wiped.contains(&(node % shards.count)) => {
             wiped.push(node % shards.count);
             shards.wipe(node);
         }
@@ -60,7 +60,7 @@ fn inject(shards: &mut Shards, node: usize, trouble: Disruption, wiped: &mut Vec
             // A command that does not apply right now is rejected.
             let _ = shards.network.execute(node, |engine, now, rng| engine.fail_over(mode, now, rng));
         }
-        Disruption::Move(target) => shards.begin_move(target % shards.nodes()),
+        Disruption::Move(target) => shards.begin_transfer(target % shards.nodes()),
         Disruption::Calm => {
             shards.network.silent.fill(false);
             shards.network.blocked.clear();
@@ -82,18 +82,18 @@ fn run_with_disruptions(mut shards: Shards, seed: u64, troubles: &[(usize, Disru
         while shards.network.now < end {
             let writer = shards.rng.below(shards.nodes() as u64) as usize;
             shards.write(writer);
-            (0..shards.nodes()).for_each(|node| shards.write_to_moving_slots(node));
+            (0..shards.nodes()).for_each(|node| shards.write_to_migrating_slots(node));
             shards.step();
         }
     }
     inject(&mut shards, 0, Disruption::Calm, &mut wiped);
-    let healed = shards.run_until(60_000, |shards| shards.all_in_sync() && shards.all_moved());
+    let healed = shards.run_until(60_000, |shards| shards.all_in_sync() && shards.all_transfers_complete());
     assert!(healed, "seed {seed}: not healed\n{}", shards.dump_state());
     for (&shard, saved) in &shards.saved {
         let primary = shards.primary(shard).unwrap();
         assert!(shards.log(primary).starts_with(saved));
     }
-    shards.check_moved();
+    shards.check_transferred_writes();
 }
 
 proptest! {

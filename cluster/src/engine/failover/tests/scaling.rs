@@ -117,7 +117,7 @@ fn fail_over(shards: &mut Shards, timeout_ms: u64) {
     shards.network.cut_links(VICTIM);
     let is_over = |shards: &Shards| {
         let (network, engine) = (&shards.network, &shards.network.engines[successor]);
-        let leased = engine.leased_until().is_some_and(|until| until > shards.now());
+        let leased = engine.lease_expiry().is_some_and(|until| until > shards.now());
         engine.may_serve() && leased && network.all_up() && network.all_agree()
     };
     assert!(shards.run_until(5 * timeout_ms, is_over), "seed {SEED}: {}", shards.dump_state());

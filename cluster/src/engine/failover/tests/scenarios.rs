@@ -14,7 +14,7 @@ use crate::topology::{CopyId, TransferId};
 #[test]
 fn replica_is_elected_within_two_node_timeouts_of_primary_failure() {
     let mut shards = Shards::new(1, 1);
-    shards.save(0, 5);
+    shards.write_until_saved(0, 5);
     let shard = shards.shard(0);
     shards.network.silent[0] = true;
     let fell = shards.network.now;
@@ -30,7 +30,7 @@ fn replica_is_elected_within_two_node_timeouts_of_primary_failure() {
 fn replica_with_the_longer_log_wins_the_election() {
     for seed in 0..4 {
         let mut shards = Shards::new(2, seed);
-        shards.save(0, 5);
+        shards.write_until_saved(0, 5);
         // Isolate one replica from the primary. The primary keeps writing, but not long enough to drop the
         // replica from the set.
         shards.network.blocked.insert((0, 3));
@@ -51,7 +51,7 @@ fn lower_priority_number_breaks_election_tie() {
     for (seed, first) in [(1, 3), (2, 6), (3, 3), (4, 6)] {
         let mut shards = Shards::new(2, seed);
         shards.network.configure(first, |settings| settings.replica_priority = 10);
-        shards.save(0, 5);
+        shards.write_until_saved(0, 5);
         // Both replicas are caught up and have exchanged priorities.
         shards.run(5_000);
         shards.network.silent[0] = true;
@@ -65,7 +65,7 @@ fn lower_priority_number_breaks_election_tie() {
 #[test]
 fn wiped_primary_stops_serving_and_replica_takes_over() {
     let mut shards = Shards::new(1, 2);
-    shards.save(1, 5);
+    shards.write_until_saved(1, 5);
     let shard = shards.shard(1);
     shards.wipe(1);
     assert!(!shards.network.engines[1].is_active_primary());
@@ -77,9 +77,9 @@ fn wiped_primary_stops_serving_and_replica_takes_over() {
 #[test]
 fn wiped_primary_does_not_wipe_its_stale_replica() {
     let mut shards = Shards::new(1, 8);
-    shards.save(0, 5);
+    shards.write_until_saved(0, 5);
     shards.network.silent[3] = true;
-    shards.save(0, 8);
+    shards.write_until_saved(0, 8);
     shards.wipe(0);
     shards.network.silent[3] = false;
     shards.taken_over = true;
@@ -99,7 +99,7 @@ fn wiped_primary_does_not_wipe_its_stale_replica() {
 #[test]
 fn primary_that_was_rolled_back_is_replaced_by_newer_replica() {
     let mut shards = Shards::new(1, 3);
-    shards.save(2, 6);
+    shards.write_until_saved(2, 6);
     let shard = shards.shard(2);
     shards.roll_back(2, 4);
     assert!(shards.run_until(20_000, |shards| shards.primary(shard) == Some(5)), "{}", shards.dump_state());
@@ -110,7 +110,7 @@ fn primary_that_was_rolled_back_is_replaced_by_newer_replica() {
 #[test]
 fn wiped_replica_is_not_elected() {
     let mut shards = Shards::new(1, 4);
-    shards.save(0, 5);
+    shards.write_until_saved(0, 5);
     shards.network.blocked.insert((0, 3));
     shards.wipe(3);
     shards.network.silent[0] = true;
@@ -129,9 +129,9 @@ fn wiped_replica_is_not_elected() {
 #[test]
 fn writes_survive_removal_of_stalled_replica_from_in_sync_set() {
     let mut shards = Shards::new(2, 5);
-    shards.save(0, 3);
+    shards.write_until_saved(0, 3);
     shards.stall(3, true);
-    shards.save(0, 6);
+    shards.write_until_saved(0, 6);
     shards.network.silent[0] = true;
     let shard = shards.shard(3);
     assert!(shards.run_until(20_000, |shards| shards.primary(shard) == Some(6)), "{}", shards.dump_state());
@@ -143,7 +143,7 @@ fn writes_survive_removal_of_stalled_replica_from_in_sync_set() {
 #[test]
 fn handover_and_forced_failover_replace_live_primary() {
     let mut shards = Shards::new(1, 6);
-    shards.save(0, 5);
+    shards.write_until_saved(0, 5);
     let shard = shards.shard(0);
     for (mode, from, to) in
         [(FailoverMode::HandOver, 0, 3), (FailoverMode::Force, 3, 0), (FailoverMode::HandOver, 0, 3)]
@@ -168,7 +168,7 @@ fn handover_and_forced_failover_replace_live_primary() {
 fn resigned_primary_is_reelected_if_its_successor_fails() {
     for seed in 0..20 {
         let mut shards = Shards::new(1, seed);
-        shards.save(0, 5);
+        shards.write_until_saved(0, 5);
         let (shard, slot, to) = (shards.shard(0), Slot::new(7).unwrap(), shards.network.id(1));
         shards.network.execute(0, |engine, _, _| engine.migrate_slot(slot, to)).unwrap();
         let knows =
@@ -196,7 +196,7 @@ fn resigned_primary_is_reelected_if_its_successor_fails() {
 #[test]
 fn new_voter_reelects_resigned_primary_if_successor_fails() {
     let mut shards = Shards::new(1, 9);
-    shards.save(0, 5);
+    shards.write_until_saved(0, 5);
     let (shard, other) = (shards.shard(0), shards.shard(1));
     shards.network.execute(3, |engine, now, rng| engine.fail_over(FailoverMode::HandOver, now, rng)).unwrap();
     assert!(shards.run_until(5_000, |shards| shards.primary(shard) == Some(3)), "{}", shards.dump_state());
@@ -220,12 +220,12 @@ fn new_voter_reelects_resigned_primary_if_successor_fails() {
 #[test]
 fn primary_in_minority_partition_loses_lease_within_node_timeout() {
     let mut shards = Shards::new(1, 7);
-    shards.save(0, 3);
+    shards.write_until_saved(0, 3);
     for other in (1..6).filter(|other| *other != 3) {
         shards.network.blocked.extend([(0, other), (other, 0), (3, other), (other, 3)]);
     }
     shards.run(TIMEOUT_MS);
-    let leased = shards.network.engines[0].leased_until().unwrap();
+    let leased = shards.network.engines[0].lease_expiry().unwrap();
     assert!(leased <= shards.now());
     shards.run(5 * TIMEOUT_MS);
     assert_eq!(
@@ -240,11 +240,11 @@ fn primary_in_minority_partition_loses_lease_within_node_timeout() {
 #[test]
 fn primary_hands_over_to_replica_after_disk_failure() {
     let mut shards = Shards::new(1, 9);
-    shards.save(0, 5);
+    shards.write_until_saved(0, 5);
     let shard = shards.shard(0);
     shards.break_disk(0);
     assert!(shards.run_until(10_000, |shards| shards.primary(shard) == Some(3)), "{}", shards.dump_state());
-    shards.save(3, 6);
+    shards.write_until_saved(3, 6);
 }
 
 /// Creates three shards of three nodes each, where the first shard has lost its replicas. Each primary must
@@ -256,7 +256,7 @@ fn with_orphaned_primary(migration_barrier: usize) -> Shards {
             (settings.allow_replica_migration, settings.migration_barrier) = (true, migration_barrier);
         });
     }
-    shards.save(0, 5);
+    shards.write_until_saved(0, 5);
     let lost = [3, 6].map(|node| {
         shards.network.silent[node] = true;
         shards.network.id(node)
@@ -288,7 +288,7 @@ fn orphaned_primary_gets_spare_replica() {
     let moved =
         |shards: &Shards| [4, 5, 7, 8].into_iter().filter(|&node| shards.shard(node) == shard).count();
     let spared =
-        shards.run_until(10 * TIMEOUT_MS, |shards| moved(shards) == 1 && shards.copies_in_sync(0) == 2);
+        shards.run_until(10 * TIMEOUT_MS, |shards| moved(shards) == 1 && shards.in_sync_count(0) == 2);
     assert!(spared, "{}", shards.dump_state());
     // One replica migrated, and its old shard keeps the other.
     shards.run(10 * TIMEOUT_MS);
@@ -302,7 +302,7 @@ fn orphaned_primary_gets_spare_replica() {
 #[test]
 fn shrinking_the_in_sync_set_requires_a_majority() {
     let mut shards = Shards::new(1, 11);
-    shards.save(0, 3);
+    shards.write_until_saved(0, 3);
     shards.network.blocked.extend([(0, 1), (0, 2)]);
     shards.stall(3, true);
     let shard = shards.shard(0);
@@ -320,7 +320,7 @@ fn shrinking_the_in_sync_set_requires_a_majority() {
 #[test]
 fn election_requires_a_strict_majority() {
     let mut shards = Shards::new(1, 12);
-    shards.save(0, 3);
+    shards.write_until_saved(0, 3);
     let (shard, voted) = (shards.shard(3), shards.network.engines[1].topology().last_vote_epoch);
     shards.network.blocked.extend([(3, 2), (2, 3)]);
     shards.network.silent[0] = true;
@@ -369,7 +369,7 @@ fn slots_can_be_reclaimed_from_a_dead_shard() {
 #[test]
 fn slot_with_temporarily_unknown_owner_is_not_claimed() {
     let mut shards = Shards::new(1, 16);
-    shards.save(0, 5);
+    shards.write_until_saved(0, 5);
     let (slot, claim) = (Slot::new(7).unwrap(), TransferId(NodeId::from_bytes([5; 20])));
     let [from, to] = [0, 1].map(|node| shards.network.id(node));
     shards.network.execute(1, |engine, _, _| engine.import_slot(slot, from)).unwrap();
@@ -387,7 +387,7 @@ fn slot_with_temporarily_unknown_owner_is_not_claimed() {
     for _ in 0..200 {
         shards.network.run(10);
         assert_ne!(owner(&shards), Some(to), "{}", shards.dump_state());
-        shards.network.execute(1, |engine, _, _| engine.complete(claim)).unwrap_err();
+        shards.network.execute(1, |engine, _, _| engine.complete_transfer(claim)).unwrap_err();
     }
     assert_eq!(owner(&shards), None, "{}", shards.dump_state());
     shards.network.blocked.clear();
@@ -396,7 +396,7 @@ fn slot_with_temporarily_unknown_owner_is_not_claimed() {
     let asks = |shards: &mut Shards| {
         shards.network.execute(1, |engine, _, _| engine.send_claim_request(claim));
         shards.run(200);
-        shards.network.execute(1, |engine, _, _| engine.complete(claim)).is_ok()
+        shards.network.execute(1, |engine, _, _| engine.complete_transfer(claim)).is_ok()
     };
     assert!((0..20).any(|_| asks(&mut shards)) && claims(&shards), "{}", shards.dump_state());
 }
@@ -404,7 +404,7 @@ fn slot_with_temporarily_unknown_owner_is_not_claimed() {
 #[test]
 fn new_primary_accepts_claim_on_released_slot() {
     let mut shards = Shards::new(1, 12);
-    shards.save(0, 5);
+    shards.write_until_saved(0, 5);
     let slot = Slot::new(7).unwrap();
     let [from, to, successor] = [0, 1, 3].map(|node| shards.network.id(node));
     let claim = TransferId(NodeId::from_bytes([5; 20]));
@@ -414,14 +414,14 @@ fn new_primary_accepts_claim_on_released_slot() {
         engine.claim_imported(claim, slot).unwrap();
         engine.send_claim_request(claim);
     });
-    let answered = |shards: &Shards| !shards.network.engines[1].awaits_claim_reply(claim);
+    let answered = |shards: &Shards| !shards.network.engines[1].is_awaiting_claim_reply(claim);
     assert!(shards.run_until(5_000, answered), "{}", shards.dump_state());
     let knows = |shards: &Shards| shards.network.engines[3].topology().primary_moves.let_go.contains(&slot);
     assert!(shards.run_until(5_000, knows), "{}", shards.dump_state());
     // The importing node claims the slot while isolated, so the claim has a lower epoch than that of the
     // replica elected in the meantime.
     shards.network.silent[1] = true;
-    shards.network.execute(1, |engine, _, _| engine.complete(claim)).unwrap();
+    shards.network.execute(1, |engine, _, _| engine.complete_transfer(claim)).unwrap();
     shards.network.silent[0] = true;
     shards.run(TIMEOUT_MS);
     shards.network.silent[1] = false;
@@ -437,7 +437,7 @@ fn new_primary_accepts_claim_on_released_slot() {
 #[test]
 fn new_primary_completes_pending_slot_claim() {
     let mut shards = Shards::new(1, 11);
-    shards.save(1, 5);
+    shards.write_until_saved(1, 5);
     let (slot, from) = (Slot::new(7).unwrap(), shards.network.id(0));
     let claim = TransferId(NodeId::from_bytes([5; 20]));
     let to = shards.network.id(1);
@@ -452,12 +452,12 @@ fn new_primary_completes_pending_slot_claim() {
     assert!(shards.run_until(20_000, elected), "{}", shards.dump_state());
     assert_eq!(shards.network.engines[4].unfinished_transfers(), [claim]);
     // The new primary resends the claim request to the old owner.
-    let asked = shards.network.execute(4, |engine, _, _| engine.complete(claim));
+    let asked = shards.network.execute(4, |engine, _, _| engine.complete_transfer(claim));
     assert_eq!(asked, Err(ClusterAdminError::NotLetGo(slot.number())));
     shards.network.execute(4, |engine, _, _| engine.send_claim_request(claim));
-    let answered = |shards: &Shards| !shards.network.engines[4].awaits_claim_reply(claim);
+    let answered = |shards: &Shards| !shards.network.engines[4].is_awaiting_claim_reply(claim);
     assert!(shards.run_until(5_000, answered), "{}", shards.dump_state());
-    shards.network.execute(4, |engine, _, _| engine.complete(claim)).unwrap();
+    shards.network.execute(4, |engine, _, _| engine.complete_transfer(claim)).unwrap();
     let successor = shards.network.id(4);
     let has = |engine: &crate::engine::Engine| {
         engine.topology().owner(slot).map(|owner| owner.id) == Some(successor)
@@ -470,7 +470,7 @@ fn new_primary_completes_pending_slot_claim() {
 #[test]
 fn primary_does_not_resign_if_election_is_impossible() {
     let mut shards = Shards::new(1, 16);
-    shards.save(0, 3);
+    shards.write_until_saved(0, 3);
     (shards.network.silent[2], shards.network.silent[5]) = (true, true);
     assert!(shards.run_until(5 * TIMEOUT_MS, |shards| shards.network.is_failed(3, 2)));
     let refused =

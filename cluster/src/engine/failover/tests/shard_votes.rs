@@ -7,7 +7,7 @@ use crate::engine::failover::handover::FailoverMode;
 use crate::engine::tests::network::{Network, TIMEOUT_MS};
 
 /// Partitions these nodes from the rest.
-fn split(shards: &mut Shards, side: &[usize]) {
+fn partition_nodes(shards: &mut Shards, side: &[usize]) {
     for node in 0..shards.nodes() {
         if !side.contains(&node) {
             shards.network.blocked.extend(side.iter().flat_map(|&at| [(at, node), (node, at)]));
@@ -35,19 +35,19 @@ fn become_candidate_with_one_vote(shards: &mut Shards, candidate: usize, voter: 
 #[test]
 fn quorum_excludes_nodes_that_voted_to_replace_the_voter() {
     let mut shards = Shards::new(1, 21);
-    shards.save(0, 3);
+    shards.write_until_saved(0, 3);
     become_candidate_with_one_vote(&mut shards, 4, 2);
     // Node 0 casts the deciding vote while partitioned with the candidate. The replaced primary and the
     // earlier voter keep running on the other side of the partition.
-    split(&mut shards, &[0, 4]);
+    partition_nodes(&mut shards, &[0, 4]);
     assert!(
         shards.run_until(5_000, |shards| shards.network.engines[4].is_active_primary()),
         "{}",
         shards.dump_state()
     );
-    let alone = |shards: &Shards| shards.copies_in_sync(0) == 1;
+    let alone = |shards: &Shards| shards.in_sync_count(0) == 1;
     assert!(shards.run_until(5_000, alone), "{}", shards.dump_state());
-    shards.save(0, 6);
+    shards.write_until_saved(0, 6);
     shards.run(10 * TIMEOUT_MS);
     assert_eq!(
         shards.primary(shards.shard(0)),
@@ -62,12 +62,12 @@ fn quorum_excludes_nodes_that_voted_to_replace_the_voter() {
 #[test]
 fn primary_ignores_acks_from_a_node_it_voted_to_replace() {
     let mut shards = Shards::new(1, 22);
-    shards.save(0, 3);
+    shards.write_until_saved(0, 3);
     let shard = shards.shard(0);
     become_candidate_with_one_vote(&mut shards, 4, 0);
     // The third primary casts the deciding vote. The first primary, which voted earlier, is isolated and
     // never receives the result.
-    split(&mut shards, &[0, 1]);
+    partition_nodes(&mut shards, &[0, 1]);
     assert!(
         shards.run_until(5_000, |shards| shards.network.engines[4].is_active_primary()),
         "{}",
@@ -89,7 +89,7 @@ fn primary_ignores_acks_from_a_node_it_voted_to_replace() {
 #[test]
 fn unsuccessful_vote_is_discarded_when_candidate_concedes() {
     let mut shards = Shards::new(1, 23);
-    shards.save(0, 3);
+    shards.write_until_saved(0, 3);
     become_candidate_with_one_vote(&mut shards, 4, 0);
     shards.network.blocked.extend([(4, 2), (2, 4)]);
     shards.run(10 * TIMEOUT_MS);
@@ -104,7 +104,7 @@ fn unsuccessful_vote_is_discarded_when_candidate_concedes() {
 #[test]
 fn vote_for_forgotten_node_is_discarded() {
     let mut shards = Shards::new(1, 25);
-    shards.save(0, 3);
+    shards.write_until_saved(0, 3);
     become_candidate_with_one_vote(&mut shards, 4, 0);
     shards.network.silent[4] = true;
     let gone = shards.network.id(4);
@@ -120,33 +120,33 @@ fn vote_for_forgotten_node_is_discarded() {
 #[test]
 fn conflicting_vote_blocks_quorum_until_it_is_discarded() {
     let mut shards = Shards::with_count(5, 1, 24);
-    shards.save(0, 3);
+    shards.write_until_saved(0, 3);
     become_candidate_with_one_vote(&mut shards, 6, 2);
     shards.network.silent[6] = true;
     // The first primary has no record of that vote. It can reach only the voter and the primary that the vote
     // was cast against.
     shards.network.blocked.extend([3, 4, 5].into_iter().flat_map(|other| [(0, other), (other, 0)]));
     let is_leased =
-        |shards: &Shards| shards.network.engines[0].leased_until().is_some_and(|until| until > shards.now());
+        |shards: &Shards| shards.network.engines[0].lease_expiry().is_some_and(|until| until > shards.now());
     shards.run(5 * TIMEOUT_MS);
     assert!(!is_leased(&shards), "{}", shards.dump_state());
-    assert_eq!(shards.copies_in_sync(0), 0, "a set without its replica waits: {}", shards.dump_state());
+    assert_eq!(shards.in_sync_count(0), 0, "a set without its replica waits: {}", shards.dump_state());
     shards.network.silent[6] = false;
-    let settled = |shards: &Shards| is_leased(shards) && shards.copies_in_sync(0) == 1;
+    let settled = |shards: &Shards| is_leased(shards) && shards.in_sync_count(0) == 1;
     assert!(shards.run_until(5 * TIMEOUT_MS, settled), "{}", shards.dump_state());
 }
 
 #[test]
 fn new_primary_inherits_in_sync_sets_from_its_voters() {
     let mut shards = Shards::new(1, 13);
-    shards.save(0, 3);
+    shards.write_until_saved(0, 3);
     // Of the surviving nodes, only the third shard's primary learns that the replica is out of sync.
     shards.network.blocked.extend([(0, 1), (0, 3)]);
     for _ in 0..100 {
         shards.write(0);
         shards.step();
     }
-    assert_eq!(shards.copies_in_sync(0), 1, "{}", shards.dump_state());
+    assert_eq!(shards.in_sync_count(0), 1, "{}", shards.dump_state());
     // The third shard's primary hands over to its replica, which receives no further messages from the first
     // shard's primary.
     shards.network.execute(5, |engine, now, rng| engine.fail_over(FailoverMode::HandOver, now, rng)).unwrap();

@@ -137,7 +137,7 @@ impl Shards {
     }
 
     /// Number of in-sync nodes in the given node's shard, according to its serving primary.
-    pub(super) fn copies_in_sync(&self, node: usize) -> usize {
+    pub(super) fn in_sync_count(&self, node: usize) -> usize {
         let primary = self.primary(self.shard(node));
         primary
             .and_then(|primary| self.network.engines[primary].in_sync_summary())
@@ -185,7 +185,7 @@ impl Shards {
     /// Advances time: streams, syncs and acknowledges logs, and checks the invariants.
     pub(super) fn step(&mut self) {
         self.network.run(STEP_MS);
-        self.perform_moves();
+        self.apply_pending_effects();
         for node in 0..self.nodes() {
             self.replicate(node);
             let disk = &mut self.disks[node];
@@ -201,8 +201,8 @@ impl Shards {
             self.network.logs[node] = self.status(node);
             self.report_saved(node);
         }
-        self.drive_moves();
-        self.check();
+        self.drive_transfers();
+        self.check_invariants();
     }
 
     /// Writes to a node, if it is serving.
@@ -216,7 +216,7 @@ impl Shards {
     }
 
     /// Writes to a shard's primary until this many writes are saved.
-    pub(super) fn save(&mut self, primary: usize, count: usize) {
+    pub(super) fn write_until_saved(&mut self, primary: usize, count: usize) {
         let shard = self.shard(primary);
         for _ in 0..count {
             self.write(primary);
@@ -275,7 +275,7 @@ impl Shards {
         self.disks[node].acked.clear();
     }
 
-    fn perform_moves(&mut self) {
+    fn apply_pending_effects(&mut self) {
         for (node, effect) in std::mem::take(&mut self.network.moves) {
             match effect {
                 Effect::Promote => {
@@ -310,14 +310,14 @@ impl Shards {
             return;
         }
         let Some((id, term)) = self.network.engines[from].active_primary() else { return };
-        if !self.network.engines[node].follows(id, term) {
+        if !self.network.engines[node].is_following(id, term) {
             self.disks[node].link = None;
             return;
         }
         if self.disks[node].link != Some((from, term)) {
             let (mine, theirs) = (&self.disks[node].log, &self.disks[from].log);
             let shared = mine.iter().zip(theirs).take_while(|(a, b)| a == b).count();
-            if shared < mine.len() && !self.network.engines[node].may_replace(term) {
+            if shared < mine.len() && !self.network.engines[node].can_replace_data(term) {
                 self.network.execute(node, |engine, now, rng| engine.handle_primary_behind(now, rng));
                 let copy = CopyId { node: self.network.id(node), store: self.disks[node].store };
                 let log_term = self.network.engines[node].log_term().unwrap();
@@ -347,7 +347,9 @@ impl Shards {
     fn acknowledge(&mut self, node: usize) {
         let Some((from, term)) = self.disks[node].link else { return };
         let id = self.network.id(from);
-        if self.network.engines[node].follows(id, term) && self.can_reach(node, from) && self.rng.below(4) > 0
+        if self.network.engines[node].is_following(id, term)
+            && self.can_reach(node, from)
+            && self.rng.below(4) > 0
         {
             let synced = self.disks[node].synced;
             self.disks[from].acked.insert(node, synced);
@@ -373,8 +375,8 @@ impl Shards {
     }
 
     /// Number of a primary's log entries that all electable nodes have persisted.
-    pub(super) fn saved_up_to(&self, node: usize) -> usize {
-        let Some(waits) = self.network.engines[node].required_copies() else { return 0 };
+    pub(super) fn saved_entry_count(&self, node: usize) -> usize {
+        let Some(waits) = self.network.engines[node].required_replicas() else { return 0 };
         let disk = &self.disks[node];
         let acked = |copy: &CopyId| {
             let replica = (0..self.nodes())
@@ -398,14 +400,14 @@ impl Shards {
     /// Reports newly saved writes to a primary's clients.
     fn report_saved(&mut self, node: usize) {
         let engine = &self.network.engines[node];
-        if engine.required_copies().is_none()
+        if engine.required_replicas().is_none()
             || !engine.is_active_primary()
             || !engine.may_serve()
             || self.network.silent[node]
         {
             return;
         }
-        let safe = self.saved_up_to(node);
+        let safe = self.saved_entry_count(node);
         let shard = self.shard(node);
         let told = &self.disks[node].log[..safe];
         let saved = self.saved.entry(shard).or_default();
@@ -421,7 +423,7 @@ impl Shards {
         disk.floor = disk.floor.max(safe);
     }
 
-    fn check(&mut self) {
+    fn check_invariants(&mut self) {
         for node in 0..self.nodes() {
             let topology = self.network.engines[node].topology();
             let (me, shard) = (topology.me(), topology.me().shard);
@@ -448,7 +450,7 @@ impl Shards {
             for node in (0..self.nodes()).filter(|&node| node != primary && self.shard(node) == shard) {
                 let engine = &self.network.engines[node];
                 let alone =
-                    engine.may_serve() && engine.leased_until().is_none_or(|until| until > self.now());
+                    engine.may_serve() && engine.lease_expiry().is_none_or(|until| until > self.now());
                 let ordered = self.taken_over;
                 assert!(
                     !alone || ordered,

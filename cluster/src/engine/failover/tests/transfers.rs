@@ -57,19 +57,19 @@ fn first_slot() -> Slot {
 
 impl Shards {
     /// True if a node serves the migrating slots and holds a valid lease.
-    fn serves_moving_slots(&self, node: usize) -> bool {
+    fn serves_migrating_slots(&self, node: usize) -> bool {
         let engine = &self.network.engines[node];
         let topology = engine.topology();
         engine.may_serve()
-            && engine.leased_until().is_none_or(|until| until > self.now())
+            && engine.lease_expiry().is_none_or(|until| until > self.now())
             && topology.me().slots().contains(first_slot())
             && !topology.outgoing_slots().contains(first_slot())
     }
 
     /// Writes to the migrating slots on the given node, if it serves them.
-    pub(super) fn write_to_moving_slots(&mut self, node: usize) {
+    pub(super) fn write_to_migrating_slots(&mut self, node: usize) {
         let before = self.log(node).len();
-        if self.serves_moving_slots(node) {
+        if self.serves_migrating_slots(node) {
             self.write(node);
             let new = self.log(node)[before..].to_vec();
             let shard = self.shard(node);
@@ -86,8 +86,8 @@ impl Shards {
     }
 
     /// Starts moving the slots to another shard's primary, if possible.
-    pub(super) fn begin_move(&mut self, target: usize) {
-        let source = (0..self.nodes()).find(|node| self.serves_moving_slots(*node));
+    pub(super) fn begin_transfer(&mut self, target: usize) {
+        let source = (0..self.nodes()).find(|node| self.serves_migrating_slots(*node));
         let target = self.primary(self.shard(target));
         let (Some(source), Some(target), None) = (source, target, &self.moving.run) else { return };
         self.moving.runs += 1;
@@ -111,9 +111,11 @@ impl Shards {
     }
 
     /// True if a node's current state has reached all electable replicas in its shard.
-    fn is_recorded(&self, node: usize) -> bool {
+    fn is_state_replicated(&self, node: usize) -> bool {
         let engine = &self.network.engines[node];
-        let (Some(waits), Some(now)) = (engine.required_copies(), engine.shard_slots()) else { return false };
+        let (Some(waits), Some(now)) = (engine.required_replicas(), engine.shard_slots()) else {
+            return false;
+        };
         let knows = |copy: &crate::topology::CopyId| {
             let replica =
                 (0..self.nodes()).find(|&n| self.network.id(n) == copy.node && self.store(n) == copy.store);
@@ -123,18 +125,19 @@ impl Shards {
     }
 
     /// Advances the active transfer, and completes any transfers that no longer have a running task.
-    pub(super) fn drive_moves(&mut self) {
+    pub(super) fn drive_transfers(&mut self) {
         if let Some(run) = self.moving.run.take() {
-            self.moving.run = self.drive(run);
+            self.moving.run = self.drive_transfer(run);
         }
         for node in 0..self.nodes() {
             for id in self.network.engines[node].unfinished_transfers() {
-                if !self.network.silent[node] && self.is_recorded(node) {
-                    let _ = self.network.execute(node, |engine, _, _| engine.complete(id));
+                if !self.network.silent[node] && self.is_state_replicated(node) {
+                    let _ = self.network.execute(node, |engine, _, _| engine.complete_transfer(id));
                 }
             }
         }
-        let serving: Vec<usize> = (0..self.nodes()).filter(|node| self.serves_moving_slots(*node)).collect();
+        let serving: Vec<usize> =
+            (0..self.nodes()).filter(|node| self.serves_migrating_slots(*node)).collect();
         assert!(
             serving.len() <= 1 || self.taken_over,
             "two serve one slot: {serving:?}\n{}",
@@ -142,7 +145,7 @@ impl Shards {
         );
     }
 
-    fn drive(&mut self, mut run: ActiveTransfer) -> Option<ActiveTransfer> {
+    fn drive_transfer(&mut self, mut run: ActiveTransfer) -> Option<ActiveTransfer> {
         let ActiveTransfer { id, source, target, starts, .. } = run;
         let alive = (self.starts[source] == starts.0, self.starts[target] == starts.1);
         let engines = &self.network.engines;
@@ -164,15 +167,15 @@ impl Shards {
                 Some(Stage::Offers(epoch, self.log(target).len()))
             }
             Stage::Offers(epoch, length)
-                if self.is_recorded(source) && self.saved_up_to(target) >= length =>
+                if self.is_state_replicated(source) && self.saved_entry_count(target) >= length =>
             {
                 let taken = self
                     .network
                     .execute(target, |engine, _, _| engine.accept_slots(id, from, slots(), epoch));
                 taken.ok().map(|()| Stage::Takes)
             }
-            Stage::Takes if self.is_recorded(target) => {
-                if let Ok(epoch) = self.network.execute(target, |engine, _, _| engine.complete(id)) {
+            Stage::Takes if self.is_state_replicated(target) => {
+                if let Ok(epoch) = self.network.execute(target, |engine, _, _| engine.complete_transfer(id)) {
                     self.network
                         .execute(source, |engine, _, _| engine.handle_transfer_completed(id, to, epoch));
                 }
@@ -208,7 +211,7 @@ impl Shards {
     }
 
     /// True if no transfer is in progress and all nodes agree on who owns the slots.
-    pub(super) fn all_moved(&self) -> bool {
+    pub(super) fn all_transfers_complete(&self) -> bool {
         let owner = |node: usize| {
             let topology = self.network.engines[node].topology();
             let settled = !topology.transfers.values().any(|transfer| transfer.side.is_open());
@@ -217,7 +220,7 @@ impl Shards {
         self.moving.run.is_none()
             && owner(0).is_some()
             && (0..self.nodes()).all(|node| owner(node) == owner(0))
-            && (0..self.nodes()).any(|node| self.serves_moving_slots(node))
+            && (0..self.nodes()).any(|node| self.serves_migrating_slots(node))
     }
 
     /// A node's view of the slots' owner and transfers.
@@ -229,13 +232,13 @@ impl Shards {
             .iter()
             .map(|(id, transfer)| format!("{} {:.4}", transfer.side.keyword(), id.to_string()))
             .collect();
-        let (disclaimed, epoch) = (topology.is_disclaimed(first_slot()), topology.me().config_epoch);
+        let (disclaimed, epoch) = (topology.is_claim_withdrawn(first_slot()), topology.me().config_epoch);
         format!("owner {owner:?} disclaimed {disclaimed} config epoch {epoch} {transfers:?}")
     }
 
     /// Checks that the owner of the slots has every saved write to them.
-    pub(super) fn check_moved(&self) {
-        let holder = (0..self.nodes()).find(|node| self.serves_moving_slots(*node)).unwrap();
+    pub(super) fn check_transferred_writes(&self) {
+        let holder = (0..self.nodes()).find(|node| self.serves_migrating_slots(*node)).unwrap();
         let there: BTreeSet<u32> = self.log(holder).iter().copied().collect();
         let lost: Vec<_> = self.moving.saved.difference(&there).collect();
         assert!(lost.is_empty(), "node {holder} has the slots and lacks {lost:?}\n{}", self.dump_state());

@@ -197,7 +197,7 @@ fn voter_rejects_stale_in_sync_sets_and_lease_requests() {
     // Otherwise the candidate could announce that it has withdrawn.
     shards.network.blocked.insert((CANDIDATE, VOTER));
     let leased = |shards: &Shards| {
-        let until = shards.network.engines[PRIMARY].leased_until();
+        let until = shards.network.engines[PRIMARY].lease_expiry();
         until.is_some_and(|until| until > shards.now())
     };
     shards.run(2 * TIMEOUT_MS);

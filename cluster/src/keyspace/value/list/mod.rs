@@ -14,7 +14,7 @@ mod tests;
 use shared::limits::LIST_NODE_BYTES_MAX;
 
 use self::iter::ListIter;
-use self::node::{drop_entries, fits, push, remove_equal};
+use self::node::{drop_entries, fits, push, remove_matching};
 use self::nodes::Nodes;
 use super::codec::{self, DecodeError, ValueReader, put_bytes, put_varint};
 use super::heap::vec_allocation_size;
@@ -98,7 +98,7 @@ impl List {
     /// Removes and returns the element at the given end.
     pub fn pop(&mut self, end: ListEnd) -> Option<Vec<u8>> {
         let element = self.peek(end)?.to_vec();
-        self.drop_at(end, 1);
+        self.drop_from_end(end, 1);
         Some(element)
     }
 
@@ -116,12 +116,12 @@ impl List {
     }
 
     /// Removes up to `count` elements from the given end.
-    pub fn drop_at(&mut self, end: ListEnd, count: usize) {
+    pub fn drop_from_end(&mut self, end: ListEnd, count: usize) {
         let count = count.min(self.len);
         self.len -= count;
         match &mut self.repr {
             Repr::One(node) => drop_entries(node, end, count),
-            Repr::Many(nodes) => nodes.drop_at(end, count),
+            Repr::Many(nodes) => nodes.drop_from_end(end, count),
         }
         self.collapse_if_small();
     }
@@ -170,16 +170,16 @@ impl List {
 
     /// Removes up to `limit` elements equal to `wanted`, starting at the given end. Returns the number
     /// removed.
-    pub fn remove_equal(&mut self, wanted: &[u8], limit: usize, from: ListEnd) -> usize {
+    pub fn remove_matching(&mut self, wanted: &[u8], limit: usize, from: ListEnd) -> usize {
         let mut removed = 0;
         match &mut self.repr {
-            Repr::One(node) => remove_equal(node, wanted, limit, from, &mut removed),
+            Repr::One(node) => remove_matching(node, wanted, limit, from, &mut removed),
             Repr::Many(nodes) => {
                 let count = nodes.ring.len();
                 for step in 0..count {
                     let at = if from == ListEnd::Left { step } else { count - 1 - step };
                     if let Some(node) = nodes.ring.get_mut(at) {
-                        remove_equal(node, wanted, limit, from, &mut removed);
+                        remove_matching(node, wanted, limit, from, &mut removed);
                     }
                     if removed == limit {
                         break;
@@ -207,7 +207,7 @@ impl List {
     }
 
     /// Iterates from tail to head.
-    pub fn iter_back(&self) -> impl Iterator<Item = &[u8]> {
+    pub fn iter_rev(&self) -> impl Iterator<Item = &[u8]> {
         let (one, many) = match &self.repr {
             Repr::One(node) => (Some(node.iter().rev()), None),
             Repr::Many(nodes) => (None, Some(nodes.ring.iter().rev().flat_map(|node| node.iter().rev()))),

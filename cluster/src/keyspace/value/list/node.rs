@@ -7,7 +7,7 @@ use crate::keyspace::value::packed::Packed;
 
 /// Returns true if the element fits in the node. An empty node accepts any size.
 pub(super) fn fits(node: &Packed, element: &[u8]) -> bool {
-    node.is_empty() || node.entry_bytes() + Packed::entry_bytes_of(element.len()) <= LIST_NODE_BYTES_MAX
+    node.is_empty() || node.entry_bytes() + Packed::encoded_len(element.len()) <= LIST_NODE_BYTES_MAX
 }
 
 /// Pushes an element onto the given end.
@@ -28,7 +28,7 @@ pub(super) fn drop_entries(node: &mut Packed, end: ListEnd, count: usize) {
 
 /// Removes elements equal to `wanted`, starting at the given end. `removed` is a running total across all
 /// nodes, and removal stops when it reaches `limit`.
-pub(super) fn remove_equal(
+pub(super) fn remove_matching(
     node: &mut Packed,
     wanted: &[u8],
     limit: usize,

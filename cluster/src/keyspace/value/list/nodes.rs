@@ -43,7 +43,7 @@ impl Nodes {
         }
     }
 
-    pub(super) fn drop_at(&mut self, end: ListEnd, mut count: usize) {
+    pub(super) fn drop_from_end(&mut self, end: ListEnd, mut count: usize) {
         while count > 0 {
             let at = if end == ListEnd::Left { 0 } else { self.ring.len().saturating_sub(1) };
             let Some(node) = self.ring.get(at) else { return };

@@ -39,7 +39,7 @@ fn end(left: bool) -> ListEnd {
     if left { ListEnd::Left } else { ListEnd::Right }
 }
 
-fn drop_model(model: &mut VecDeque<Vec<u8>>, left: bool, count: usize) {
+fn drop_from_model(model: &mut VecDeque<Vec<u8>>, left: bool, count: usize) {
     for _ in 0..count {
         if left {
             model.pop_front()
@@ -66,7 +66,7 @@ proptest! {
                     let expected = if left { model.pop_front() } else { model.pop_back() };
                     prop_assert_eq!(list.pop(end(left)), expected);
                 }
-                Step::Drop(left, count) => { list.drop_at(end(left), count); drop_model(&mut model, left, count); }
+                Step::Drop(left, count) => { list.drop_from_end(end(left), count); drop_from_model(&mut model, left, count); }
                 Step::Set(at, n) => {
                     prop_assert_eq!(list.set(at, &element(n)), at < model.len());
                     if let Some(place) = model.get_mut(at) { *place = element(n); }
@@ -82,7 +82,7 @@ proptest! {
                         model.remove(at);
                         removed += 1;
                     }
-                    prop_assert_eq!(list.remove_equal(&element(n), limit, end(left)), removed);
+                    prop_assert_eq!(list.remove_matching(&element(n), limit, end(left)), removed);
                 }
                 Step::Recode => {
                     let mut bytes = vec![];
@@ -92,7 +92,7 @@ proptest! {
             }
             prop_assert_eq!(list.len(), model.len());
             prop_assert!(list.iter_from(0).eq(model.iter().map(Vec::as_slice)));
-            prop_assert!(list.iter_back().eq(model.iter().rev().map(Vec::as_slice)));
+            prop_assert!(list.iter_rev().eq(model.iter().rev().map(Vec::as_slice)));
             prop_assert_eq!(list.peek(ListEnd::Left), model.front().map(Vec::as_slice));
             prop_assert_eq!(list.peek(ListEnd::Right), model.back().map(Vec::as_slice));
             if let Repr::Many(nodes) = &list.repr {
@@ -130,8 +130,8 @@ fn drained_list_releases_memory() {
     let mut list = List::new();
     (0..100_000).for_each(|n: u32| list.push(ListEnd::Right, &n.to_le_bytes()));
     assert!(list.memory_bytes() < 100_000 * 7, "{}", list.memory_bytes());
-    list.drop_at(ListEnd::Left, 99_999);
+    list.drop_from_end(ListEnd::Left, 99_999);
     assert!(list.memory_bytes() <= 2 * LIST_NODE_BYTES_MAX);
-    list.drop_at(ListEnd::Left, 1);
+    list.drop_from_end(ListEnd::Left, 1);
     assert_eq!(list.memory_bytes(), 0);
 }

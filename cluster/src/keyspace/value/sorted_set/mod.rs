@@ -220,11 +220,11 @@ impl SortedSet {
 
     /// Iterates over all members in ascending score order.
     pub fn iter(&self) -> RankIter<'_> {
-        self.ranks(0..self.len())
+        self.range_by_rank(0..self.len())
     }
 
     /// Iterates over a rank range in ascending score order.
-    pub fn ranks(&self, ranks: Range<usize>) -> RankIter<'_> {
+    pub fn range_by_rank(&self, ranks: Range<usize>) -> RankIter<'_> {
         let end = ranks.end.min(self.len());
         let source = match &self.repr {
             Repr::Compact(compact) => IterInner::Compact(compact.iter_from(ranks.start)),
@@ -234,12 +234,12 @@ impl SortedSet {
     }
 
     /// Iterates over a rank range in descending score order.
-    pub fn ranks_rev(&self, ranks: Range<usize>) -> RevRankIter<'_> {
+    pub fn range_by_rank_rev(&self, ranks: Range<usize>) -> RevRankIter<'_> {
         let end = ranks.end.min(self.len());
         let start = ranks.start.min(end);
         match &self.repr {
             Repr::Compact(_) => {
-                RevRankIter { source: RevIterInner::Compact(self.ranks(start..end).collect()) }
+                RevRankIter { source: RevIterInner::Compact(self.range_by_rank(start..end).collect()) }
             }
             Repr::Indexed(indexed) => {
                 RevRankIter { source: RevIterInner::Indexed { indexed, run: None, from: start, to: end } }
@@ -368,7 +368,7 @@ impl IndexedSortedSet {
             .then(|| self.rank(SortedSetEntry { member: &moved.member, score: moved.score }));
         let removed = self.members.remove(member);
         if let (Some(rank), Some(removed)) = (of_moved, removed) {
-            self.order.renumber(rank, removed.at as u32);
+            self.order.set_record_index(rank, removed.at as u32);
         }
     }
 }

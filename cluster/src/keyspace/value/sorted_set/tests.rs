@@ -44,15 +44,15 @@ fn compare(set: &SortedSet, model: &Model) {
     let entry = |(member, score): &(Vec<u8>, f64)| (member.clone(), *score);
     let own = |entry: SortedSetEntry<'_>| (entry.member.to_vec(), entry.score);
     assert!(set.iter().map(own).eq(model.iter().map(entry)));
-    assert!(set.ranks_rev(0..set.len()).map(own).eq(model.iter().rev().map(entry)));
+    assert!(set.range_by_rank_rev(0..set.len()).map(own).eq(model.iter().rev().map(entry)));
     for (rank, (member, score)) in model.iter().enumerate() {
         assert_eq!(set.rank(member), Some(rank));
         assert_eq!(set.score(member), Some(*score));
         assert_eq!(set.at(rank).map(own), Some((member.clone(), *score)));
     }
     let (third, half) = (model.len() / 3, model.len() / 2);
-    assert!(set.ranks(third..half).map(own).eq(model[third..half].iter().map(entry)));
-    assert!(set.ranks_rev(third..half).map(own).eq(model[third..half].iter().rev().map(entry)));
+    assert!(set.range_by_rank(third..half).map(own).eq(model[third..half].iter().map(entry)));
+    assert!(set.range_by_rank_rev(third..half).map(own).eq(model[third..half].iter().rev().map(entry)));
 }
 
 proptest! {
@@ -101,7 +101,7 @@ proptest! {
             set.insert(&member(n as u16), *score);
         }
         let range = ScoreRange { min, min_exclusive, max, max_exclusive };
-        let found: Vec<_> = set.ranks(range.ranks(&set)).collect();
+        let found: Vec<_> = set.range_by_rank(range.ranks(&set)).collect();
         let inside = |s: f64| {
             (s > min || (s == min && !min_exclusive)) && (s < max || (s == max && !max_exclusive))
         };
@@ -125,7 +125,9 @@ fn lex_ranges_filter_members_with_equal_scores() {
     }
     let names = |min, max| -> Vec<String> {
         let range = LexRange { min, max };
-        set.ranks(range.ranks(&set)).map(|entry| String::from_utf8_lossy(entry.member).into_owned()).collect()
+        set.range_by_rank(range.ranks(&set))
+            .map(|entry| String::from_utf8_lossy(entry.member).into_owned())
+            .collect()
     };
     assert_eq!(names(LexBound::Lowest, LexBound::Highest).len(), 5);
     assert_eq!(names(LexBound::Included(b"b"), LexBound::Excluded(b"d")), ["b", "c"]);

@@ -128,7 +128,7 @@ impl Tree {
                     return (rest < len).then_some(run);
                 }
                 Node::Inner(children) => {
-                    let (at, within) = child_of(children, rest, false)?;
+                    let (at, within) = child_at_rank(children, rest, false)?;
                     rest = within;
                     node = &children.get(at)?.node;
                 }
@@ -166,8 +166,8 @@ impl Tree {
     }
 
     /// Updates the record index of the item at `rank`.
-    pub(super) fn renumber(&mut self, rank: usize, record: u32) {
-        self.root.renumber(rank, record);
+    pub(super) fn set_record_index(&mut self, rank: usize, record: u32) {
+        self.root.set_record_index(rank, record);
     }
 }
 
@@ -223,20 +223,20 @@ impl Leaf {
 
 impl Child {
     fn new(node: Node) -> Option<Child> {
-        Some(Child { low: node.low()?, count: node.count(), node })
+        Some(Child { low: node.first_item()?, count: node.count(), node })
     }
 
     /// Updates `low` and `count` after the node has changed.
     fn refresh(&mut self) {
         self.count = self.node.count();
-        if let Some(low) = self.node.low() {
+        if let Some(low) = self.node.first_item() {
             self.low = low;
         }
     }
 }
 
 impl Node {
-    fn low(&self) -> Option<TreeItem> {
+    fn first_item(&self) -> Option<TreeItem> {
         match self {
             Node::Leaf(leaf) => (leaf.len > 0).then(|| leaf.item(0)),
             Node::Inner(children) => children.first().map(|child| child.low),
@@ -277,7 +277,7 @@ impl Node {
                 Some(Node::Leaf(right))
             }
             Node::Inner(children) => {
-                let (at, within) = child_of(children, rank, true)?;
+                let (at, within) = child_at_rank(children, rank, true)?;
                 let last = children.len() - 1;
                 let child = children.get_mut(at)?;
                 let split = child.node.insert(within, item, rightmost && at == last, census);
@@ -300,7 +300,7 @@ impl Node {
         match self {
             Node::Leaf(leaf) => (rank < usize::from(leaf.len)).then(|| leaf.remove(rank)),
             Node::Inner(children) => {
-                let (at, within) = child_of(children, rank, false)?;
+                let (at, within) = child_at_rank(children, rank, false)?;
                 let child = children.get_mut(at)?;
                 let removed = child.node.remove(within, census)?;
                 child.refresh();
@@ -310,7 +310,7 @@ impl Node {
         }
     }
 
-    fn renumber(&mut self, rank: usize, record: u32) {
+    fn set_record_index(&mut self, rank: usize, record: u32) {
         match self {
             Node::Leaf(leaf) => {
                 if let Some(place) = leaf.records.get_mut(rank) {
@@ -318,10 +318,10 @@ impl Node {
                 }
             }
             Node::Inner(children) => {
-                if let Some((at, within)) = child_of(children, rank, false)
+                if let Some((at, within)) = child_at_rank(children, rank, false)
                     && let Some(child) = children.get_mut(at)
                 {
-                    child.node.renumber(within, record);
+                    child.node.set_record_index(within, record);
                     child.refresh();
                 }
             }
@@ -339,7 +339,7 @@ impl Node {
 
 /// Returns the child containing `rank` and the rank within it. For insertions, a child also covers the rank
 /// just past its last item.
-fn child_of(children: &[Child], rank: usize, insertion: bool) -> Option<(usize, usize)> {
+fn child_at_rank(children: &[Child], rank: usize, insertion: bool) -> Option<(usize, usize)> {
     let mut rest = rank;
     for (at, child) in children.iter().enumerate() {
         let count = child.count as usize;
@@ -405,7 +405,7 @@ mod tests {
                 assert!(!children.is_empty() && children.len() <= CHILDREN);
                 let (mut depths, mut leaves, mut inners) = (vec![], 0, 1);
                 for child in children {
-                    assert_eq!((Some(child.low), child.count), (child.node.low(), child.node.count()));
+                    assert_eq!((Some(child.low), child.count), (child.node.first_item(), child.node.count()));
                     let (depth, l, i) = check(&child.node, false);
                     depths.push(depth);
                     leaves += l;
@@ -443,7 +443,7 @@ mod tests {
                     model.insert(rank, item);
                 } else if kind == 9 {
                     let rank = at as usize % model.len();
-                    tree.renumber(rank, 7);
+                    tree.set_record_index(rank, 7);
                     model[rank].record = 7;
                 } else {
                     let rank = at as usize % model.len();

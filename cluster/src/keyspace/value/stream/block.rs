@@ -59,7 +59,7 @@ impl StreamBlock {
     }
 
     /// Returns a lower bound on this block's IDs that is greater than every ID in the previous block.
-    pub(super) const fn base(&self) -> StreamId {
+    pub(super) const fn base_id(&self) -> StreamId {
         self.base
     }
 

@@ -202,8 +202,9 @@ impl Stream {
     /// Returns the number of entries added after the group's last read entry. May be unknown after deletions,
     /// or negative if a client set `entries_read` too high.
     pub fn lag(&self, group: &ConsumerGroup) -> Option<i64> {
-        let counted = group.entries_read.filter(|_| self.entries_added > 0 && !self.has_gap(group.last_id));
-        let read = counted.or_else(|| self.added_up_to(group.last_id))?;
+        let counted =
+            group.entries_read.filter(|_| self.entries_added > 0 && !self.has_deletions_from(group.last_id));
+        let read = counted.or_else(|| self.entries_added_up_to(group.last_id))?;
         Some(self.entries_added.wrapping_sub(read).cast_signed())
     }
 
@@ -214,8 +215,10 @@ impl Stream {
         for &id in ids {
             read = match read {
                 // Nothing was trimmed or deleted between the two entries.
-                Some(read) if last_id >= first_id && !self.has_gap(last_id) => Some(read.saturating_add(1)),
-                _ if self.entries_added > 0 => self.added_up_to(id),
+                Some(read) if last_id >= first_id && !self.has_deletions_from(last_id) => {
+                    Some(read.saturating_add(1))
+                }
+                _ if self.entries_added > 0 => self.entries_added_up_to(id),
                 _ => read,
             };
             last_id = id;
@@ -224,13 +227,13 @@ impl Stream {
     }
 
     /// Returns true if an entry at or after `from` was deleted.
-    fn has_gap(&self, from: StreamId) -> bool {
+    fn has_deletions_from(&self, from: StreamId) -> bool {
         !self.is_empty() && self.max_deleted_id != StreamId::MIN && from <= self.max_deleted_id
     }
 
     /// Returns the total number of entries added to the stream up to and including `id`. This can only be
     /// determined if `id` is at the start or end of the stream.
-    pub fn added_up_to(&self, id: StreamId) -> Option<u64> {
+    pub fn entries_added_up_to(&self, id: StreamId) -> Option<u64> {
         if self.entries_added == 0 || id == self.last_id || self.is_empty() && id < self.last_id {
             return Some(self.entries_added);
         }

@@ -89,7 +89,7 @@ impl Stream {
     }
 
     /// Returns the number of blocks, which XINFO STREAM reports as radix tree keys.
-    pub fn blocks(&self) -> usize {
+    pub fn block_count(&self) -> usize {
         self.blocks.len()
     }
 
@@ -148,7 +148,7 @@ impl Stream {
 
     /// Deletes an entry. Returns true if it existed.
     pub fn delete(&mut self, id: StreamId) -> bool {
-        let Some(at) = self.block_of(id) else { return false };
+        let Some(at) = self.block_index(id) else { return false };
         if !self.modify_block(at, |block| block.delete(id)).unwrap_or(false) {
             return false;
         }
@@ -236,7 +236,7 @@ impl Stream {
 
     /// Iterates backward from `end` to `start`, inclusive.
     pub fn range_rev(&self, start: StreamId, end: StreamId) -> RevRange<'_> {
-        let behind = self.blocks.partition_point(|block| block.base() <= end);
+        let behind = self.blocks.partition_point(|block| block.base_id() <= end);
         RevRange { blocks: self.blocks.range(..behind), left: vec![], start, end }
     }
 
@@ -269,7 +269,7 @@ impl Stream {
         stream.blocks.reserve_exact(count);
         for _ in 0..count {
             let block = StreamBlock::decode(&mut reader)?;
-            let ascends = stream.blocks.back().is_none_or(|before| before.last() < block.base());
+            let ascends = stream.blocks.back().is_none_or(|before| before.last() < block.base_id());
             if !ascends || block.last() > stream.last_id {
                 return Err(DecodeError::Damaged("stream IDs are out of order"));
             }
@@ -283,9 +283,9 @@ impl Stream {
     }
 
     /// Returns the index of the only block that could contain `id`.
-    fn block_of(&self, id: StreamId) -> Option<usize> {
+    fn block_index(&self, id: StreamId) -> Option<usize> {
         let at = self.blocks.partition_point(|block| block.last() < id);
-        self.blocks.get(at).is_some_and(|block| block.base() <= id).then_some(at)
+        self.blocks.get(at).is_some_and(|block| block.base_id() <= id).then_some(at)
     }
 
     /// Modifies a block and updates the memory total.

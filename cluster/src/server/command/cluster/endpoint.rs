@@ -39,11 +39,11 @@ pub fn rewrite_redirect(
         CommandError::Ask(slot, to) => ("ASK", slot, to),
         error => return error,
     };
-    let host = host_at(node, to, preferred);
+    let host = host_for_address(node, to, preferred);
     CommandError::owned(format!("{word} {slot} {host}:{}", to.for_transport(encrypted).port))
 }
 
-fn host_at(node: &Node, address: Address, preferred: EndpointType) -> String {
+fn host_for_address(node: &Node, address: Address, preferred: EndpointType) -> String {
     let announced = node.bus.as_ref().and_then(|bus| {
         bus.read(|engine| {
             let there = engine.topology().members().find(|member| member.address == Some(address));

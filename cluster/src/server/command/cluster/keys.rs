@@ -53,7 +53,7 @@ pub(super) const CURSOR: KeySpec = KeySpec::Found {
 
 /// True if this node has all of a slot's keys. Call with the slot locked.
 fn has_all_keys(node: &Node, slot: Slot) -> bool {
-    node.view.is_mine(slot) || node.view.follows(slot)
+    node.view.serves_slot(slot) || node.view.replicates_slot(slot)
 }
 
 /// CLUSTERSCAN options.
@@ -70,22 +70,22 @@ impl<'a> ScanOptions<'a> {
             ScanOptions { pattern: None, type_name: None, count: SCAN_COUNT_DEFAULT, slot: None };
         for at in (2..args.len()).step_by(2) {
             let value = args.get(at + 1).ok_or(CommandError::Syntax)?;
-            if args.is(at, "match") {
+            if args.is_keyword(at, "match") {
                 options.pattern = Some(value).filter(|pattern| *pattern != b"*");
-            } else if args.is(at, "type") {
+            } else if args.is_keyword(at, "type") {
                 let types = ["string", "list", "set", "zset", "hash", "stream"];
-                if !types.iter().any(|name| args.is(at + 1, name)) {
+                if !types.iter().any(|name| args.is_keyword(at + 1, name)) {
                     let name = String::from_utf8_lossy(value);
                     return Err(CommandError::owned(format!("ERR unknown type name '{name}'")));
                 }
                 options.type_name = Some(value);
-            } else if args.is(at, "count") {
+            } else if args.is_keyword(at, "count") {
                 let count = usize::try_from(args.int(at + 1)?).ok();
                 options.count = count.filter(|count| *count > 0).ok_or(CommandError::Syntax)?;
-            } else if !args.is(at, "slot") {
+            } else if !args.is_keyword(at, "slot") {
                 return Err(CommandError::Syntax);
             } else if options.slot.replace(parse_slot(value)?).is_some() {
-                return Err(CommandError::text("ERR SLOT option can only be specified once"));
+                return Err(CommandError::from_static("ERR SLOT option can only be specified once"));
             }
         }
         Ok(options)
@@ -118,11 +118,11 @@ pub(super) fn clusterscan(
     let next = match args.at(1) {
         ENDS => options.slot.or(Slot::new(0)).map(|slot| (slot, 0)),
         cursor => {
-            let start = parse_cursor(cursor, order).ok_or(CommandError::text("ERR Invalid cursor"))?;
+            let start = parse_cursor(cursor, order).ok_or(CommandError::from_static("ERR Invalid cursor"))?;
             if options.slot.is_some_and(|slot| slot != start.0) {
-                return Err(CommandError::text("ERR Cursor slot mismatch with SLOT argument"));
+                return Err(CommandError::from_static("ERR Cursor slot mismatch with SLOT argument"));
             }
-            walk(node, start, &options, &mut |entry| {
+            scan_local_slots(node, start, &options, &mut |entry| {
                 if options.matches(entry, context.session.database, context.clock.now_ms) {
                     found.push(entry.key().to_vec());
                 }
@@ -148,7 +148,7 @@ fn parse_cursor(cursor: &[u8], own_order: u64) -> Option<(Slot, u64)> {
 
 /// Scans from a position until it has visited enough entries or reaches a remote slot. Returns the next
 /// position, or `None` when done.
-fn walk(
+fn scan_local_slots(
     node: &Node,
     (first, mut from): (Slot, u64),
     options: &ScanOptions<'_>,
@@ -187,7 +187,7 @@ pub(super) fn stats(
     let node = context.node;
     let own = Slot::all().filter(|slot| has_all_keys(node, *slot) || node.view.is_migrating(*slot));
     let counted = |slot: Slot| (slot, node.keyspace.lock(slot.partition()).count_in_slot(slot));
-    let rows: Vec<_> = if args.is(2, "slotsrange") && args.len() == 5 {
+    let rows: Vec<_> = if args.is_keyword(2, "slotsrange") && args.len() == 5 {
         let (first, last) = (parse_slot(args.at(3))?, parse_slot(args.at(4))?);
         if first > last {
             return Err(CommandError::owned(format!(
@@ -195,7 +195,7 @@ pub(super) fn stats(
             )));
         }
         own.filter(|slot| (first..=last).contains(slot)).map(counted).collect()
-    } else if args.is(2, "orderby") {
+    } else if args.is_keyword(2, "orderby") {
         let (limit, ascending) = parse_order_by(&args)?;
         let mut rows: Vec<_> = own.map(counted).collect();
         if ascending {
@@ -221,19 +221,19 @@ pub(super) fn stats(
 
 /// Parses the ORDERBY arguments. Returns the slot limit and whether the order is ascending.
 fn parse_order_by(args: &Args<'_>) -> Result<(usize, bool), CommandError> {
-    if !args.is(3, "key-count") {
-        return Err(CommandError::text("ERR Unrecognized sort metric for ORDERBY."));
+    if !args.is_keyword(3, "key-count") {
+        return Err(CommandError::from_static("ERR Unrecognized sort metric for ORDERBY."));
     }
     let (mut limit, mut ascending, mut at) = (STATS_LIMIT_DEFAULT, false, 4);
     while at < args.len() {
-        if args.is(at, "limit") && at + 1 < args.len() {
+        if args.is_keyword(at, "limit") && at + 1 < args.len() {
             at += 1;
             let number = args.int(at).ok().filter(|number| (1..=SLOTS as i64).contains(number));
-            limit = number.ok_or(CommandError::text(
+            limit = number.ok_or(CommandError::from_static(
                 "ERR Limit has to lie in between 1 and 16384 (maximum number of slots).",
             ))? as usize;
-        } else if args.is(at, "asc") || args.is(at, "desc") {
-            ascending = args.is(at, "asc");
+        } else if args.is_keyword(at, "asc") || args.is_keyword(at, "desc") {
+            ascending = args.is_keyword(at, "asc");
         } else {
             return Err(CommandError::Syntax);
         }
@@ -254,20 +254,20 @@ pub(super) fn flush(
 ) -> CommandResult {
     bus(context)?;
     let (node, route) = (context.node, Route::Slot(parse_slot(args.at(2))?));
-    if args.len() > 4 || args.len() == 4 && !args.is(3, "async") && !args.is(3, "sync") {
+    if args.len() > 4 || args.len() == 4 && !args.is_keyword(3, "async") && !args.is_keyword(3, "sync") {
         return Err(CommandError::Syntax);
     }
     let Some(effects) = &mut context.effects else {
-        return Err(CommandError::text("ERR CLUSTER FLUSHSLOT cannot run in a transaction"));
+        return Err(CommandError::from_static("ERR CLUSTER FLUSHSLOT cannot run in a transaction"));
     };
     if node.clients.current_pause().is_some() {
-        return Err(CommandError::text("TRYAGAIN Writes are paused"));
+        return Err(CommandError::from_static("TRYAGAIN Writes are paused"));
     }
     node.check_state(&FLUSHSLOT, context.config)?;
-    commit::run(node, effects, (&FLUSHSLOT, empty_slot, args), &route, context.clock, reply).map(drop)
+    commit::run(node, effects, (&FLUSHSLOT, clear_slot, args), &route, context.clock, reply).map(drop)
 }
 
-fn empty_slot(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn clear_slot(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let slot = parse_slot(args.at(2))?;
     drop(context.partitions().partition(slot.partition()).take_slot(slot));
     // In a slot's log, this flushes only that slot.

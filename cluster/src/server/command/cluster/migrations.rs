@@ -26,7 +26,7 @@ pub(super) fn migrate(
     let bus = bus(context)?;
     let migrations = &context.node.slot_migrations;
     if context.node.log.store().is_none() {
-        return Err(CommandError::text("ERR slot migration requires the log: appendonly must be yes"));
+        return Err(CommandError::from_static("ERR slot migration requires the log: appendonly must be yes"));
     }
     let (mut jobs, mut all) = (Vec::new(), SlotSet::new());
     let mut at = 2;
@@ -52,11 +52,11 @@ fn parse_group(
     at: usize,
     all: &mut SlotSet,
 ) -> Result<(SlotSet, NodeId, usize), CommandError> {
-    if !args.is(at, "slotsrange") {
+    if !args.is_keyword(at, "slotsrange") {
         return Err(CommandError::Syntax);
     }
     let (mut slots, mut at) = (SlotSet::new(), at + 1);
-    while at + 1 < args.len() && !args.is(at, "node") {
+    while at + 1 < args.len() && !args.is_keyword(at, "node") {
         let (first, last) = (parse_slot(args.at(at))?, parse_slot(args.at(at + 1))?);
         if first > last {
             return Err(CommandError::owned(format!(
@@ -71,7 +71,7 @@ fn parse_group(
         }
         at += 2;
     }
-    if slots.is_empty() || !args.is(at, "node") || at + 1 >= args.len() {
+    if slots.is_empty() || !args.is_keyword(at, "node") || at + 1 >= args.len() {
         return Err(CommandError::Syntax);
     }
     let name = String::from_utf8_lossy(args.at(at + 1)).into_owned();
@@ -139,7 +139,7 @@ pub fn slotsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
         return Err(CommandError::Arity("slotsync".to_owned()));
     }
     if context.node.log.store().is_none() {
-        return Err(CommandError::text("ERR slot migration requires the log: appendonly must be yes"));
+        return Err(CommandError::from_static("ERR slot migration requires the log: appendonly must be yes"));
     }
     let text = |index| std::str::from_utf8(args.at(index)).unwrap_or_default();
     let id: TransferId = text(2).parse().map_err(rejection_error)?;

@@ -252,7 +252,7 @@ fn cluster(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'
 
 /// Returns the cluster bus, or an error if the node is not in cluster mode.
 fn bus(context: &SessionContext<'_>) -> Result<Arc<Bus>, CommandError> {
-    let disabled = || CommandError::text("ERR This instance has cluster support disabled");
+    let disabled = || CommandError::from_static("ERR This instance has cluster support disabled");
     context.node.bus.as_ref().map(Arc::clone).ok_or_else(disabled)
 }
 

@@ -47,7 +47,7 @@ pub(super) fn forget(
     reply: &mut Reply<'_>,
 ) -> CommandResult {
     let bus = bus(context)?;
-    let id = parse_name(args.at(2))?;
+    let id = parse_node_id(args.at(2))?;
     bus.execute(|engine, now, _| engine.forget(id, now)).map_err(save_error)?.map_err(rejection_error)?;
     reply.ok();
     Ok(())
@@ -65,7 +65,7 @@ pub(super) fn replicas(
     bus.read(|engine| {
         let topology = engine.topology();
         if !topology.member(id).is_some_and(Member::is_primary) {
-            return Err(CommandError::text("ERR The specified node is not a master"));
+            return Err(CommandError::from_static("ERR The specified node is not a master"));
         }
         let replicas: Vec<_> = topology.replicas(id).collect();
         reply.array(replicas.len());
@@ -83,9 +83,9 @@ pub(super) fn replicate(
     reply: &mut Reply<'_>,
 ) -> CommandResult {
     let bus = bus(context)?;
-    let id = parse_name(args.at(2))?;
+    let id = parse_node_id(args.at(2))?;
     if context.node.log.store().is_none() {
-        return Err(CommandError::text("ERR a replica requires a log: appendonly must be yes"));
+        return Err(CommandError::from_static("ERR a replica requires a log: appendonly must be yes"));
     }
     let is_empty = context.node.keyspace.is_empty();
     bus.execute(|engine, now, rng| engine.replicate(id, is_empty, now, rng))
@@ -110,8 +110,8 @@ pub(super) fn failover(
     }
     let mode = match args.get(2) {
         None => FailoverMode::HandOver,
-        Some(_) if args.is(2, "force") => FailoverMode::Force,
-        Some(_) if args.is(2, "takeover") => FailoverMode::TakeOver,
+        Some(_) if args.is_keyword(2, "force") => FailoverMode::Force,
+        Some(_) if args.is_keyword(2, "takeover") => FailoverMode::TakeOver,
         Some(_) => return Err(CommandError::Syntax),
     };
     bus.execute(|engine, now, rng| engine.fail_over(mode, now, rng))
@@ -180,18 +180,18 @@ pub(super) fn reset(
     }
     let hard = match args.get(2) {
         None => false,
-        Some(_) if args.is(2, "soft") => false,
-        Some(_) if args.is(2, "hard") => true,
+        Some(_) if args.is_keyword(2, "soft") => false,
+        Some(_) if args.is_keyword(2, "hard") => true,
         Some(_) => return Err(CommandError::Syntax),
     };
     let replica = context.node.replication.is_replica();
     if !replica && !context.node.keyspace.is_empty() {
-        return Err(CommandError::text(
+        return Err(CommandError::from_static(
             "ERR CLUSTER RESET can't be called with master nodes containing keys",
         ));
     }
     if replica && context.in_transaction() {
-        return Err(CommandError::text("ERR a replica cannot be reset inside a transaction"));
+        return Err(CommandError::from_static("ERR a replica cannot be reset inside a transaction"));
     }
     bus.execute(|engine, now, rng| engine.reset(hard.then(random_node_id), now, rng)).map_err(save_error)?;
     if !replica {
@@ -213,14 +213,14 @@ pub(super) fn reset(
 
 fn parse_known_node(context: &SessionContext<'_>, args: Args<'_>) -> Result<NodeId, CommandError> {
     let bus = bus(context)?;
-    let id = parse_name(args.at(2))?;
+    let id = parse_node_id(args.at(2))?;
     if bus.read(|engine| engine.topology().member(id).is_none()) {
         return Err(rejection_error(ClusterAdminError::UnknownNode(id.to_string())));
     }
     Ok(id)
 }
 
-fn parse_name(word: &[u8]) -> Result<NodeId, CommandError> {
+fn parse_node_id(word: &[u8]) -> Result<NodeId, CommandError> {
     let text = String::from_utf8_lossy(word);
     text.parse().map_err(|_| rejection_error(ClusterAdminError::UnknownNode(text.into_owned())))
 }

@@ -42,7 +42,7 @@ fn state(engine: &Engine) -> String {
         slots_where(|m| m.health == Health::Suspected),
         slots_where(|m| matches!(m.health, Health::Failed { .. })),
         topology.len(),
-        topology.size(),
+        topology.voter_count(),
         topology.current_epoch,
         topology.me().config_epoch,
     )
@@ -67,15 +67,16 @@ pub(super) fn nodes(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut R
     let encrypted = context.session.client.encrypted;
     let nodes =
         move |bus: &Bus| bus.read(|engine| describe::nodes(engine.topology(), bus.clock(), encrypted));
-    if context.in_transaction() || !bus.read(Engine::awaits_claims) {
+    if context.in_transaction() || !bus.read(Engine::is_awaiting_claims) {
         reply.verbatim(&nodes(&bus));
         return Ok(());
     }
     // `redis-cli --cluster check` and similar tools expect to see the slots they just moved manually.
     let (node, protocol) = (Arc::clone(context.node), context.session.protocol);
     context.block_on(BlockReason::Reply(Box::pin(async move {
-        let mut changes = node.view.changes();
-        let claimed = async { while bus.read(Engine::awaits_claims) && changes.changed().await.is_ok() {} };
+        let mut changes = node.view.watch_changes();
+        let claimed =
+            async { while bus.read(Engine::is_awaiting_claims) && changes.changed().await.is_ok() {} };
         time::timeout(Duration::from_millis(CLAIMS_MS), claimed).await.ok();
         let mut text = Vec::new();
         write::verbatim(&mut text, protocol, *b"txt", nodes(&bus).as_bytes());
@@ -226,18 +227,18 @@ pub(super) fn links(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut R
     let incoming = bus.messages.incoming.all();
     reply.array(named.len() + outgoing.len() + incoming.len());
     for (peer, direction, link) in named {
-        link_map((peer, direction), link.since_unix_ms, link.queue.bytes(), reply);
+        write_link((peer, direction), link.since_unix_ms, link.queue.bytes(), reply);
     }
     for link in outgoing {
-        link_map((link.peer, "to"), link.since_unix_ms, link.queue.bytes(), reply);
+        write_link((link.peer, "to"), link.since_unix_ms, link.queue.bytes(), reply);
     }
     for link in incoming {
-        link_map((link.peer, "from"), link.since_unix_ms, 0, reply);
+        write_link((link.peer, "from"), link.since_unix_ms, 0, reply);
     }
     Ok(())
 }
 
-fn link_map((peer, direction): (NodeId, &str), since_unix_ms: u64, waiting: usize, reply: &mut Reply<'_>) {
+fn write_link((peer, direction): (NodeId, &str), since_unix_ms: u64, waiting: usize, reply: &mut Reply<'_>) {
     reply.map(6);
     reply.bulk(b"direction");
     reply.bulk(direction.as_bytes());

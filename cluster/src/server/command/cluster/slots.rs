@@ -33,7 +33,7 @@ enum SlotOperation {
 
 pub(super) fn add(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let slots = args.from(2).map(parse_slot).collect::<Result<Vec<_>, _>>()?;
-    change(context, &slots, SlotOperation::Add, reply)
+    update_slots(context, &slots, SlotOperation::Add, reply)
 }
 
 pub(super) fn delete(
@@ -42,7 +42,7 @@ pub(super) fn delete(
     reply: &mut Reply<'_>,
 ) -> CommandResult {
     let slots = args.from(2).map(parse_slot).collect::<Result<Vec<_>, _>>()?;
-    change(context, &slots, SlotOperation::Delete, reply)
+    update_slots(context, &slots, SlotOperation::Delete, reply)
 }
 
 pub(super) fn add_range(
@@ -51,7 +51,7 @@ pub(super) fn add_range(
     reply: &mut Reply<'_>,
 ) -> CommandResult {
     let slots = parse_ranges(args, "cluster|addslotsrange")?;
-    change(context, &slots, SlotOperation::Add, reply)
+    update_slots(context, &slots, SlotOperation::Add, reply)
 }
 
 pub(super) fn delete_range(
@@ -60,10 +60,10 @@ pub(super) fn delete_range(
     reply: &mut Reply<'_>,
 ) -> CommandResult {
     let slots = parse_ranges(args, "cluster|delslotsrange")?;
-    change(context, &slots, SlotOperation::Delete, reply)
+    update_slots(context, &slots, SlotOperation::Delete, reply)
 }
 
-fn change(
+fn update_slots(
     context: &SessionContext<'_>,
     slots: &[Slot],
     change: SlotOperation,
@@ -102,30 +102,30 @@ pub(super) fn set(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut 
     let slot = parse_slot(args.at(2))?;
     let is_claiming = || bus.read(|engine| engine.topology().pending_claims().any(|at| at == slot));
     let in_transfer = context.node.view.owner(slot) == Ownership::InTransfer;
-    if in_transfer && !context.in_transaction() && !args.is(3, "stable") && is_claiming() {
+    if in_transfer && !context.in_transaction() && !args.is_keyword(3, "stable") && is_claiming() {
         // The claim from an earlier SETSLOT must finish first.
         return Err(CommandError::InTransfer(slot));
     }
-    let with_node = |word: &str| args.is(3, word) && args.len() == 5;
-    if args.is(3, "stable") && args.len() == 4 {
+    let with_node = |word: &str| args.is_keyword(3, word) && args.len() == 5;
+    if args.is_keyword(3, "stable") && args.len() == 4 {
         bus.execute(|engine, _, _| engine.set_slot_stable(slot))
             .map_err(save_error)?
             .map_err(rejection_error)?;
     } else if with_node("migrating") {
         send_to_engine(&bus, args.at(4), ClusterAdminError::Stranger, |engine, node| {
-            check_not_streaming(context.node, slot)?;
+            check_no_atomic_migration(context.node, slot)?;
             engine.migrate_slot(slot, node)
         })?;
     } else if with_node("importing") {
         slot_migration::purge_slot(context.node, slot);
         send_to_engine(&bus, args.at(4), ClusterAdminError::Stranger, |engine, node| {
-            check_not_streaming(context.node, slot)?;
+            check_no_atomic_migration(context.node, slot)?;
             engine.import_slot(slot, node)
         })?;
     } else if with_node("node") {
         return assign(context, bus, slot, args.at(4), reply);
     } else {
-        return Err(CommandError::text(
+        return Err(CommandError::from_static(
             "ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP",
         ));
     }
@@ -135,7 +135,7 @@ pub(super) fn set(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut 
 
 /// Rejects a slot that is part of an active or queued atomic migration, because that migration would delete
 /// any keys that were imported individually.
-fn check_not_streaming(node: &Node, slot: Slot) -> Result<(), ClusterAdminError> {
+fn check_no_atomic_migration(node: &Node, slot: Slot) -> Result<(), ClusterAdminError> {
     let slots = [slot].into_iter().collect();
     node.slot_migrations
         .first_overlap(&slots)
@@ -182,7 +182,7 @@ fn assign(
 fn claim(node: &Node, bus: &Bus, slot: Slot, room: OwnedSemaphorePermit) -> CommandResult {
     let id = TransferId(random_node_id());
     let recorded = bus.execute(|engine, _, _| {
-        check_not_streaming(node, slot)?;
+        check_no_atomic_migration(node, slot)?;
         engine.claim_imported(id, slot)
     });
     match recorded {
@@ -205,7 +205,7 @@ fn hand_over(node: &Node, bus: &Bus, slot: Slot, to: &[u8]) -> CommandResult {
     // locks all partitions.
     let mut held = None;
     send_to_engine(bus, to, ClusterAdminError::UnknownNode, |engine, to| {
-        check_not_streaming(node, slot)?;
+        check_no_atomic_migration(node, slot)?;
         let partition = held.insert(node.keyspace.lock(slot.partition()));
         engine.set_slot_node(slot, to, partition.slot_keys(slot))
     })
@@ -226,7 +226,7 @@ fn send_to_engine(
 pub(super) fn flush(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let bus = bus(context)?;
     if !context.node.keyspace.is_empty() {
-        return Err(CommandError::text("ERR DB must be empty to perform CLUSTER FLUSHSLOTS."));
+        return Err(CommandError::from_static("ERR DB must be empty to perform CLUSTER FLUSHSLOTS."));
     }
     bus.execute(|engine, _, _| engine.flush_slots()).map_err(save_error)?;
     reply.ok();
@@ -250,7 +250,7 @@ pub(super) fn count_keys(
     reply: &mut Reply<'_>,
 ) -> CommandResult {
     let number = args.int(2)?;
-    let slot = slot_from_number(number).ok_or(CommandError::text("ERR Invalid slot"))?;
+    let slot = slot_from_number(number).ok_or(CommandError::from_static("ERR Invalid slot"))?;
     let imports = bus(context)?.read(|engine| engine.topology().moves.importing.contains_key(&slot));
     reply.count(if imports {
         0
@@ -265,7 +265,7 @@ pub(super) fn keys(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut
     let (number, limit) = (args.int(2)?, args.int(3)?);
     let (Some(slot), Ok(limit)) = (slot_from_number(number), usize::try_from(limit.min(KEYS_ANSWERED_MAX)))
     else {
-        return Err(CommandError::text("ERR Invalid slot or number of keys"));
+        return Err(CommandError::from_static("ERR Invalid slot or number of keys"));
     };
     let keys = context.node.keyspace.keys_in_slot(slot, context.session.database, limit);
     reply.array(keys.len());
@@ -278,7 +278,7 @@ fn slot_from_number(number: i64) -> Option<Slot> {
 }
 
 pub(super) fn parse_slot(word: &[u8]) -> Result<Slot, CommandError> {
-    let bad = CommandError::text("ERR Invalid or out of range slot");
+    let bad = CommandError::from_static("ERR Invalid or out of range slot");
     parse_int(word).and_then(slot_from_number).ok_or(bad)
 }
 

@@ -27,7 +27,7 @@ pub fn auth(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
         _ => return Err(CommandError::Syntax),
     };
     if args.len() == 2 && access::user(context.node, DEFAULT).is_some_and(|user| user.passwords().is_none()) {
-        return Err(CommandError::text(
+        return Err(CommandError::from_static(
             "ERR AUTH <password> called without any password configured for the default user. Are you sure your \
              configuration is correct?",
         ));
@@ -48,12 +48,14 @@ fn authenticate(context: &mut SessionContext<'_>, command: &[u8], user: &[u8], p
             object: command.to_vec(),
             user: user.to_vec(),
         };
-        access::record(
+        access::record_denial(
             node,
             super::list::format_line(node, &context.session.client, context.clock.now_ms),
             refusal,
         );
-        return Err(CommandError::text("WRONGPASS invalid username-password pair or user is disabled."));
+        return Err(CommandError::from_static(
+            "WRONGPASS invalid username-password pair or user is disabled.",
+        ));
     }
     access::log_in(node, context.session, user);
     Ok(())
@@ -80,17 +82,18 @@ pub fn hello(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply
         Some(b"2") => Protocol::Resp2,
         Some(b"3") => Protocol::Resp3,
         Some(_) => {
-            args.int(1)
-                .map_err(|_| CommandError::text("ERR Protocol version is not an integer or out of range"))?;
-            return Err(CommandError::text("NOPROTO unsupported protocol version"));
+            args.int(1).map_err(|_| {
+                CommandError::from_static("ERR Protocol version is not an integer or out of range")
+            })?;
+            return Err(CommandError::from_static("NOPROTO unsupported protocol version"));
         }
     };
     let (mut at, mut credentials, mut name) = (2, None, None);
     while at < args.len() {
-        if args.is(at, "auth") && at + 2 < args.len() {
+        if args.is_keyword(at, "auth") && at + 2 < args.len() {
             credentials = Some((args.at(at + 1), args.at(at + 2)));
             at += 3;
-        } else if args.is(at, "setname") && at + 1 < args.len() {
+        } else if args.is_keyword(at, "setname") && at + 1 < args.len() {
             name = Some(super::client::validate_name(args.at(at + 1))?);
             at += 2;
         } else {
@@ -102,7 +105,7 @@ pub fn hello(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply
         authenticate(context, args.at(0), user, password)?;
     }
     if !context.session.authenticated {
-        return Err(CommandError::text(
+        return Err(CommandError::from_static(
             "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> \
              <pass> option can be used to authenticate the client and select the RESP protocol version at the same time",
         ));

@@ -22,7 +22,7 @@ pub fn ping(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
     if args.len() > 2 {
         return Err(CommandError::Arity("ping".into()));
     }
-    if context.session.is_subscribed() && !reply.resp3() {
+    if context.session.is_subscribed() && !reply.is_resp3() {
         reply.array(2);
         reply.bulk(b"pong");
         reply.bulk(args.get(1).unwrap_or_default());
@@ -106,7 +106,7 @@ pub fn select(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Repl
 /// Fails if the node is not in cluster mode.
 pub fn asking(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if !context.config.cluster_enabled {
-        return Err(CommandError::text("ERR This instance has cluster support disabled"));
+        return Err(CommandError::from_static("ERR This instance has cluster support disabled"));
     }
     context.session.flags.asking = true;
     reply.ok();
@@ -121,7 +121,7 @@ pub fn asking(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'
 /// Never fails.
 pub fn readonly(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let session = &mut *context.session;
-    session.flags.readonly = args.is(0, "readonly");
+    session.flags.readonly = args.is_keyword(0, "readonly");
     session.client.readonly.store(session.flags.readonly, Ordering::Relaxed);
     reply.ok();
     Ok(())

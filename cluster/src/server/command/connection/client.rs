@@ -71,7 +71,7 @@ fn id(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> R
 pub fn validate_name(name: &[u8]) -> Result<String> {
     let allowed = |byte: &u8| (b'!'..=b'~').contains(byte);
     if !name.iter().all(allowed) || name.len() > NAME_BYTES_MAX {
-        return Err(CommandError::text(
+        return Err(CommandError::from_static(
             "ERR Client names cannot contain spaces, newlines or special characters.",
         ));
     }
@@ -91,7 +91,7 @@ fn getname(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>)
 }
 
 fn setinfo(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let (is_name, is_version) = (args.is(2, "lib-name"), args.is(2, "lib-ver"));
+    let (is_name, is_version) = (args.is_keyword(2, "lib-name"), args.is_keyword(2, "lib-ver"));
     if !is_name && !is_version {
         let option = String::from_utf8_lossy(args.at(2));
         return Err(CommandError::owned(format!("ERR Unrecognized option '{option}'")));
@@ -108,7 +108,7 @@ fn setinfo(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'
 
 /// Unknown capabilities are ignored, as in Valkey, so newer clients can announce them.
 fn capa(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    if (2..args.len()).any(|index| args.is(index, "redirect")) {
+    if (2..args.len()).any(|index| args.is_keyword(index, "redirect")) {
         context.session.client.follows_redirects.store(true, Ordering::Relaxed);
     }
     reply.ok();
@@ -134,14 +134,14 @@ pub fn redirect_to_primary(node: &Node, spec: &CommandSpec, session: &Session) -
 
 fn reply_mode(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let replies = match () {
-        () if args.is(2, "on") => ReplyMode::On,
-        () if args.is(2, "off") => ReplyMode::Off,
-        () if args.is(2, "skip") => ReplyMode::SkipNext,
+        () if args.is_keyword(2, "on") => ReplyMode::On,
+        () if args.is_keyword(2, "off") => ReplyMode::Off,
+        () if args.is_keyword(2, "skip") => ReplyMode::SkipNext,
         () => return Err(CommandError::Syntax),
     };
     if replies != ReplyMode::On && context.in_transaction() {
         // The client would mistake a later reply for the missing one.
-        return Err(CommandError::text(
+        return Err(CommandError::from_static(
             "ERR CLIENT REPLY OFF and SKIP cannot run in a transaction: EXEC must reply to every command",
         ));
     }
@@ -156,7 +156,7 @@ fn reply_mode(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Repl
 }
 
 fn parse_on_off(args: &Args<'_>) -> Result<bool> {
-    match (args.is(2, "on"), args.is(2, "off")) {
+    match (args.is_keyword(2, "on"), args.is_keyword(2, "off")) {
         (true, _) => Ok(true),
         (_, true) => Ok(false),
         _ => Err(CommandError::Syntax),
@@ -178,9 +178,9 @@ fn no_touch(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
 
 fn consistency(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let level = Consistency::parse(args.at(2))
-        .ok_or(CommandError::text("ERR CLIENT CONSISTENCY must be ONE, QUORUM or ALL"))?;
+        .ok_or(CommandError::from_static("ERR CLIENT CONSISTENCY must be ONE, QUORUM or ALL"))?;
     if level != Consistency::One && context.node.log.store().is_none() {
-        return Err(CommandError::text("ERR persistence is disabled: appendonly must be yes"));
+        return Err(CommandError::from_static("ERR persistence is disabled: appendonly must be yes"));
     }
     context.session.asked_consistency = Some(level);
     context.session.consistency = level;
@@ -189,16 +189,16 @@ fn consistency(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Rep
 }
 
 fn pause(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let bad = CommandError::text("ERR timeout is not an integer or out of range");
+    let bad = CommandError::from_static("ERR timeout is not an integer or out of range");
     let timeout = args.int(2).map_err(|_| bad)?;
     let all = match args.len() {
         3 => true,
-        4 if args.is(3, "all") => true,
-        4 if args.is(3, "write") => false,
-        _ => return Err(CommandError::text("ERR CLIENT PAUSE mode must be WRITE or ALL")),
+        4 if args.is_keyword(3, "all") => true,
+        4 if args.is_keyword(3, "write") => false,
+        _ => return Err(CommandError::from_static("ERR CLIENT PAUSE mode must be WRITE or ALL")),
     };
     let timeout = u64::try_from(timeout.min(PAUSE_MS_MAX))
-        .map_err(|_| CommandError::text("ERR timeout is negative"))?;
+        .map_err(|_| CommandError::from_static("ERR timeout is negative"))?;
     context.node.clients.pause(Instant::now() + Duration::from_millis(timeout), all);
     reply.ok();
     Ok(())
@@ -214,9 +214,9 @@ fn unblock(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'
     let id = args.int(2)?;
     let with_error = match args.len() {
         3 => false,
-        4 if args.is(3, "timeout") => false,
-        4 if args.is(3, "error") => true,
-        _ => return Err(CommandError::text("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")),
+        4 if args.is_keyword(3, "timeout") => false,
+        4 if args.is_keyword(3, "error") => true,
+        _ => return Err(CommandError::from_static("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")),
     };
     let client = u64::try_from(id).ok().and_then(|id| context.node.clients.get(id));
     let unblock = client.and_then(|client| client.unblock.lock().take());

@@ -32,8 +32,8 @@ impl<'a> Filter<'a> {
             let (name, wanted) = name.strip_prefix(b"not-").map_or((&name[..], true), |name| (name, false));
             let mut values = 1;
             match (name, wanted) {
-                (b"skipme", true) if args.is(at + 1, "yes") || args.is(at + 1, "no") => {
-                    skips_me = args.is(at + 1, "yes");
+                (b"skipme", true) if args.is_keyword(at + 1, "yes") || args.is_keyword(at + 1, "no") => {
+                    skips_me = args.is_keyword(at + 1, "yes");
                 }
                 (b"maxage" | b"idle", false) => return Err(CommandError::Syntax),
                 (b"id", _) => {
@@ -67,8 +67,8 @@ fn parse_ids(args: &Args<'_>, first: usize) -> Result<Vec<u64>> {
     ids.sort_unstable();
     match ids.first() {
         Some(1..) => Ok(ids.into_iter().map(i64::unsigned_abs).collect()),
-        None if args.is(1, "list") => Err(CommandError::text("ERR Invalid client ID")),
-        _ => Err(CommandError::text("ERR client-id should be greater than 0")),
+        None if args.is_keyword(1, "list") => Err(CommandError::from_static("ERR Invalid client ID")),
+        _ => Err(CommandError::from_static("ERR client-id should be greater than 0")),
     }
 }
 
@@ -98,7 +98,7 @@ fn build_predicate<'a>(
                 "master" | "primary" => "primary",
                 _ => return Err(refused(format!("Unknown client type '{text}'"))),
             };
-            Box::new(move |client| type_of(client) == kind)
+            Box::new(move |client| client_type(client) == kind)
         }
         b"flags" if value.iter().all(|letter| FLAGS.contains(letter)) => {
             Box::new(move |client| text.chars().all(|letter| flags(client).contains(letter)))
@@ -133,7 +133,7 @@ fn build_predicate<'a>(
 }
 
 /// A client's TYPE. The link to this node's primary does not count as a client.
-fn type_of(client: &ClientInfo) -> &'static str {
+fn client_type(client: &ClientInfo) -> &'static str {
     match () {
         () if client.is_replica.load(Ordering::Relaxed) => "replica",
         () if client.is_subscribed() => "pubsub",

@@ -59,7 +59,7 @@ pub(crate) fn format_line(node: &Node, client: &ClientInfo, now_ms: u64) -> Stri
         client.name.lock(),
         now_ms.saturating_sub(client.since_ms) / 1_000,
         now_ms.saturating_sub(client.last_ms.load(Ordering::Relaxed)) / 1_000,
-        client.redirection(),
+        client.redirect_id(),
         if client.resp3.load(Ordering::Relaxed) { 3 } else { 2 },
     )
 }
@@ -111,7 +111,7 @@ pub fn kill(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
         }
     }
     match (old_form, killed) {
-        (true, 0) => return Err(CommandError::text("ERR No such client")),
+        (true, 0) => return Err(CommandError::from_static("ERR No such client")),
         (true, _) => reply.ok(),
         (false, _) => reply.int(killed),
     }

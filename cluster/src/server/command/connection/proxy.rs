@@ -23,19 +23,19 @@ pub fn proxy(
     reply: &mut Reply<'_>,
 ) -> Result<(), CommandError> {
     let (node, session) = (context.node, &mut *context.session);
-    let is_shared = args.is(2, "shared");
+    let is_shared = args.is_keyword(2, "shared");
     match args.len() {
-        3 if is_shared || args.is(2, "on") => {
+        3 if is_shared || args.is_keyword(2, "on") => {
             session.forwarded = Some(Box::new(ForwardedSession::new(is_shared)));
             "cluster-proxy".clone_into(&mut session.client.name.lock());
-            reply.bulk(forwarded_session::token(node, node.replication.promotions()).as_bytes());
+            reply.bulk(forwarded_session::term_token(node, node.replication.promotion_count()).as_bytes());
         }
-        3 if args.is(2, "resume") => {
+        3 if args.is_keyword(2, "resume") => {
             session.forwarded.iter_mut().for_each(|forwarded| forwarded.resume());
             reply.ok();
         }
-        4 if args.is(2, "claim") => {
-            session.promotions = forwarded_session::check(node, args.at(3))?;
+        4 if args.is_keyword(2, "claim") => {
+            session.promotions = forwarded_session::validate_token(node, args.at(3))?;
             session.generation = node.log.store().map(Store::generation);
             reply.ok();
         }

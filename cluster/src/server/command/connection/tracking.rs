@@ -33,7 +33,7 @@ impl<'a> Options<'a> {
             let has_value = at + 1 < args.len();
             match args.at(at).to_ascii_lowercase().as_slice() {
                 b"redirect" if has_value && options.redirect != 0 => {
-                    return Err(CommandError::text(
+                    return Err(CommandError::from_static(
                         "ERR A client can only redirect to a single other client",
                     ));
                 }
@@ -42,7 +42,8 @@ impl<'a> Options<'a> {
                     let id = u64::try_from(args.int(at)?)
                         .ok()
                         .filter(|id| context.node.clients.get(*id).is_some());
-                    let unknown = CommandError::text("ERR The client ID you want redirect to does not exist");
+                    let unknown =
+                        CommandError::from_static("ERR The client ID you want redirect to does not exist");
                     options.redirect = id.ok_or(unknown)?;
                 }
                 b"prefix" if has_value => {
@@ -68,16 +69,18 @@ impl<'a> Options<'a> {
             ))
         };
         if !self.bcast && !self.prefixes.is_empty() {
-            return Err(CommandError::text("ERR PREFIX option requires BCAST mode to be enabled"));
+            return Err(CommandError::from_static("ERR PREFIX option requires BCAST mode to be enabled"));
         }
         if old.is_some_and(|old| (old == TrackingMode::Broadcast) != self.bcast) {
             return Err(switch("BCAST mode on/off"));
         }
         match (self.bcast, self.optin, self.optout, old) {
             (true, false, false, _) => Ok(TrackingMode::Broadcast),
-            (true, ..) => Err(CommandError::text("ERR OPTIN and OPTOUT are not compatible with BCAST")),
+            (true, ..) => {
+                Err(CommandError::from_static("ERR OPTIN and OPTOUT are not compatible with BCAST"))
+            }
             (_, true, true, _) => {
-                Err(CommandError::text("ERR You can't specify both OPTIN mode and OPTOUT mode"))
+                Err(CommandError::from_static("ERR You can't specify both OPTIN mode and OPTOUT mode"))
             }
             (_, true, _, Some(TrackingMode::OptOut)) | (_, _, true, Some(TrackingMode::OptIn)) => {
                 Err(switch("OPTIN/OPTOUT mode"))
@@ -118,17 +121,17 @@ impl<'a> Options<'a> {
 /// adds prefixes and replaces the other options.
 pub(super) fn tracking(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let mut options = Options::parse(context, &args)?;
-    if args.is(2, "off") {
+    if args.is_keyword(2, "off") {
         context.session.stop_tracking();
         reply.ok();
         return Ok(());
     }
-    if !args.is(2, "on") {
+    if !args.is_keyword(2, "on") {
         return Err(CommandError::Syntax);
     }
     if options.bcast && context.in_transaction() {
         // This takes every partition lock, and the transaction may hold one.
-        return Err(CommandError::text("ERR CLIENT TRACKING with BCAST cannot run in a transaction"));
+        return Err(CommandError::from_static("ERR CLIENT TRACKING with BCAST cannot run in a transaction"));
     }
     let session = &mut *context.session;
     let mode = options.mode(session.tracking.as_ref().map(|old| old.mode))?;
@@ -156,12 +159,12 @@ fn prefixes(tracking: Option<&Tracking>) -> Vec<Vec<u8>> {
 
 /// `CLIENT CACHING YES|NO`
 pub(super) fn caching(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let tracking = context.session.tracking.as_mut().ok_or(CommandError::text(
+    let tracking = context.session.tracking.as_mut().ok_or(CommandError::from_static(
         "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled",
     ))?;
     let (word, mode, option) = match () {
-        () if args.is(2, "yes") => ("YES", TrackingMode::OptIn, "OPTIN"),
-        () if args.is(2, "no") => ("NO", TrackingMode::OptOut, "OPTOUT"),
+        () if args.is_keyword(2, "yes") => ("YES", TrackingMode::OptIn, "OPTIN"),
+        () if args.is_keyword(2, "no") => ("NO", TrackingMode::OptOut, "OPTOUT"),
         () => return Err(CommandError::Syntax),
     };
     if tracking.mode != mode {
@@ -205,6 +208,6 @@ pub(super) fn info(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut
 
 /// `CLIENT GETREDIR`
 pub(super) fn getredir(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.int(context.session.client.redirection());
+    reply.int(context.session.client.redirect_id());
     Ok(())
 }

@@ -19,7 +19,7 @@ pub fn key_flags(facts: &CommandMetadata, args: &Args<'_>, index: usize) -> Vec<
 fn covers(keys: &KeyMetadata, args: &Args<'_>, index: usize) -> bool {
     let number = |words: &[&str], at: usize| words.get(at).and_then(|word| word.parse::<i64>().ok());
     let first = match keys.begin.as_slice() {
-        ["keyword", word, _] => (0..args.len()).find(|&at| args.is(at, word)).map(|at| at + 1),
+        ["keyword", word, _] => (0..args.len()).find(|&at| args.is_keyword(at, word)).map(|at| at + 1),
         begin => number(begin, 1).and_then(|at| usize::try_from(at).ok()),
     };
     let Some(first) = first.filter(|first| *first <= index) else { return false };
@@ -49,15 +49,15 @@ fn variable_flags(name: &str, args: &Args<'_>) -> &'static [&'static str] {
     const WRITES: &[&str] = &["OW", "update"];
     const BOTH: &[&str] = &["RW", "access", "update"];
     match name {
-        "set" if (3..args.len()).any(|at| args.is(at, "get")) => BOTH,
+        "set" if (3..args.len()).any(|at| args.is_keyword(at, "get")) => BOTH,
         "set" => WRITES,
         "bitfield" => {
             let mut at = 2;
             while at < args.len() {
                 let more = args.len() - 1 - at;
                 at += match () {
-                    () if args.is(at, "get") && more >= 2 => 3,
-                    () if args.is(at, "overflow") && more >= 1 => 2,
+                    () if args.is_keyword(at, "get") && more >= 2 => 3,
+                    () if args.is_keyword(at, "overflow") && more >= 1 => 2,
                     () => return BOTH,
                 };
             }

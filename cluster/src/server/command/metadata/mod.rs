@@ -92,7 +92,7 @@ pub fn subcommands(name: &str) -> impl Iterator<Item = &'static CommandMetadata>
 
 /// Returns the request's subcommand and its index in [`subcommands`].
 pub fn find_subcommand(name: &str, args: &Args<'_>) -> Option<(usize, &'static CommandMetadata)> {
-    subcommands(name).enumerate().find(|(_, facts)| args.is(1, &facts.name[name.len() + 1..]))
+    subcommands(name).enumerate().find(|(_, facts)| args.is_keyword(1, &facts.name[name.len() + 1..]))
 }
 
 /// Returns true if the request's subcommand has this COMMAND flag. If there is no subcommand, checks the

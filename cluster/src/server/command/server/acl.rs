@@ -61,7 +61,7 @@ fn names(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -
 fn list(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let users = context.node.users.all(&context.node.keyspace.globals);
     reply.array(users.len());
-    users.values().for_each(|user| reply.bulk(&user.line()));
+    users.values().for_each(|user| reply.bulk(&user.to_acl_line()));
     Ok(())
 }
 
@@ -115,7 +115,7 @@ fn cat(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Res
     let names: Vec<&str> = match args.get(2) {
         None => CATEGORIES.to_vec(),
         Some(_) if args.len() > 3 => return Err(subcommand::syntax_error("acl", args.at(1))),
-        Some(category) if CATEGORIES.iter().any(|known| args.is(2, known)) => metadata::all()
+        Some(category) if CATEGORIES.iter().any(|known| args.is_keyword(2, known)) => metadata::all()
             .iter()
             .filter(|facts| facts.is_in_category(category))
             .map(|facts| facts.name)
@@ -150,9 +150,10 @@ fn genpass(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
 fn dryrun(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let missing = |kind, at| CommandError::owned(format!("ERR {kind} '{}' not found", quoted(args.at(at))));
     let user = access::user(context.node, args.at(2)).ok_or_else(|| missing("User", 2))?;
-    let (found, request) = (table::find(args.at(3)).ok_or_else(|| missing("Command", 3))?, args.after(3));
-    let facts =
-        &metadata::all()[requirements::command(found, &request).ok_or_else(|| missing("Command", 3))?];
+    let (found, request) =
+        (table::find(args.at(3)).ok_or_else(|| missing("Command", 3))?, args.subrequest(3));
+    let facts = &metadata::all()
+        [requirements::command_index(found, &request).ok_or_else(|| missing("Command", 3))?];
     if request.len() > 1 && metadata::subcommands(facts.name).next().is_some() {
         return Err(missing("Command", 3));
     }
@@ -177,7 +178,7 @@ fn dryrun(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 fn log(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let count = match args.len() {
         2 => LOG_ENTRIES,
-        3 if args.is(2, "reset") => {
+        3 if args.is_keyword(2, "reset") => {
             context.node.users.log.clear();
             reply.ok();
             return Ok(());

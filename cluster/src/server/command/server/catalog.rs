@@ -219,13 +219,13 @@ fn list(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Re
         commands.flat_map(|facts| std::iter::once(facts).chain(metadata::subcommands(facts.name))).collect();
     match args.len() {
         2 => {}
-        5 if args.is(2, "filterby") => {
+        5 if args.is_keyword(2, "filterby") => {
             let wanted = args.at(4);
-            if args.is(3, "pattern") {
+            if args.is_keyword(3, "pattern") {
                 shown.retain(|facts| glob::matches_ignoring_case(wanted, facts.name.as_bytes()));
-            } else if args.is(3, "aclcat") {
+            } else if args.is_keyword(3, "aclcat") {
                 shown.retain(|facts| facts.is_in_category(wanted));
-            } else if args.is(3, "module") {
+            } else if args.is_keyword(3, "module") {
                 shown.clear();
             } else {
                 return Err(CommandError::Syntax);
@@ -239,14 +239,14 @@ fn list(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Re
 }
 
 fn getkeys(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let (inner, keys) = (args.after(2), key_positions(&args.after(2))?);
+    let (inner, keys) = (args.subrequest(2), key_positions(&args.subrequest(2))?);
     reply.array(keys.len());
     keys.iter().for_each(|index| reply.bulk(inner.at(*index)));
     Ok(())
 }
 
 fn getkeysandflags(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let (inner, keys) = (args.after(2), key_positions(&args.after(2))?);
+    let (inner, keys) = (args.subrequest(2), key_positions(&args.subrequest(2))?);
     // A container command's keys are determined by its subcommand.
     let member = [inner.at(0), b"|", inner.at(1)].concat();
     let facts = find_metadata(&member).or_else(|| find_metadata(inner.at(0)));
@@ -261,12 +261,13 @@ fn getkeysandflags(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply
 
 /// Returns a request's key positions.
 fn key_positions(request: &Args<'_>) -> Result<Vec<usize>> {
-    let found = table::find(request.at(0)).ok_or(CommandError::text("ERR Invalid command specified"))?;
+    let found =
+        table::find(request.at(0)).ok_or(CommandError::from_static("ERR Invalid command specified"))?;
     if matches!(found.spec.keys, KeySpec::None) {
-        return Err(CommandError::text("ERR The command has no key arguments"));
+        return Err(CommandError::from_static("ERR The command has no key arguments"));
     }
     if !found.spec.accepts_arity(request.len()) {
-        return Err(CommandError::text("ERR Invalid number of arguments specified for command"));
+        return Err(CommandError::from_static("ERR Invalid number of arguments specified for command"));
     }
     let mut keys = Vec::new();
     found.spec.keys.for_each_key(request, &mut |index| keys.push(index));
@@ -276,7 +277,7 @@ fn key_positions(request: &Args<'_>) -> Result<Vec<usize>> {
         return Ok(keys);
     }
     if keys.is_empty() || !found.spec.keys.has_all_keys(request) {
-        return Err(CommandError::text("ERR Invalid arguments specified for command"));
+        return Err(CommandError::from_static("ERR Invalid arguments specified for command"));
     }
     Ok(keys)
 }

@@ -46,10 +46,10 @@ pub fn commandlog(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut 
 fn select_log<'c>(context: &'c SessionContext<'_>, args: &Args<'_>) -> Result<&'c CommandLog> {
     let (logs, last) = (&context.node.command_logs, args.len() - 1);
     match () {
-        () if args.is(0, "slowlog") || args.is(last, "slow") => Ok(&logs.slow),
-        () if args.is(last, "large-request") => Ok(&logs.large_request),
-        () if args.is(last, "large-reply") => Ok(&logs.large_reply),
-        () => Err(CommandError::text(
+        () if args.is_keyword(0, "slowlog") || args.is_keyword(last, "slow") => Ok(&logs.slow),
+        () if args.is_keyword(last, "large-request") => Ok(&logs.large_request),
+        () if args.is_keyword(last, "large-reply") => Ok(&logs.large_reply),
+        () => Err(CommandError::from_static(
             "ERR type should be one of the following: slow, large-request, large-reply",
         )),
     }
@@ -62,7 +62,7 @@ fn get(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
             .int(2)
             .ok()
             .filter(|count| *count >= -1)
-            .ok_or(CommandError::text("ERR count should be greater than or equal to -1"))?,
+            .ok_or(CommandError::from_static("ERR count should be greater than or equal to -1"))?,
     };
     let entries = select_log(context, &args)?.newest(usize::try_from(count).unwrap_or(usize::MAX));
     reply.array(entries.len());

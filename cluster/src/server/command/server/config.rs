@@ -60,7 +60,7 @@ fn set(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
         .step_by(2)
         .map(|index| (text(args.at(index)).to_lowercase(), text(args.at(index + 1))))
         .collect();
-    context.node.set(&pairs).map_err(|error| CommandError::owned(error.to_string()))?;
+    context.node.update_settings(&pairs).map_err(|error| CommandError::owned(error.to_string()))?;
     if pairs.iter().any(|(name, _)| name == "requirepass") {
         users::apply_requirepass(context);
     }
@@ -92,11 +92,11 @@ fn rewrite(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>)
             ReplicationRole::Primary => ["no".to_owned(), "one".to_owned()],
         };
         if host != "no" || settings.get("replicaof") != Some("") {
-            settings.put("replicaof", &[&host, &port]).map_err(CommandError::owned)?;
+            settings.force_set("replicaof", &[&host, &port]).map_err(CommandError::owned)?;
         }
     }
     let Some(file) = &settings.file else {
-        return Err(CommandError::text("ERR The server is running without a config file"));
+        return Err(CommandError::from_static("ERR The server is running without a config file"));
     };
     let failed = |error: std::io::Error| CommandError::owned(format!("ERR Rewriting config file: {error}"));
     let old = fs::read_to_string(file).map_err(failed)?;

@@ -13,8 +13,8 @@ use crate::server::command::SessionContext;
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// Returns the log for persistence commands.
-fn store(node: &Node) -> Result<&Store> {
-    node.log.store().ok_or(CommandError::text("ERR persistence is disabled: appendonly is no"))
+fn require_store(node: &Node) -> Result<&Store> {
+    node.log.store().ok_or(CommandError::from_static("ERR persistence is disabled: appendonly is no"))
 }
 
 /// `SAVE`: replies once all prior writes are on disk.
@@ -23,7 +23,7 @@ fn store(node: &Node) -> Result<&Store> {
 ///
 /// Fails if the log is disabled. Disk failures are reported later, in the reply.
 pub fn save(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) -> Result {
-    let store = store(context.node)?;
+    let store = require_store(context.node)?;
     let (node, generation) = (Arc::clone(context.node), store.generation());
     context.block_on(BlockReason::Reply(Box::pin(async move {
         let mut reply = Vec::new();
@@ -45,10 +45,10 @@ pub fn save(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) ->
 ///
 /// Returns [`CommandError::Syntax`] for any other argument. Also fails if the log is disabled.
 pub fn bgsave(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    if args.len() > 2 || args.len() == 2 && !args.is(1, "schedule") {
+    if args.len() > 2 || args.len() == 2 && !args.is_keyword(1, "schedule") {
         return Err(CommandError::Syntax);
     }
-    store(context.node)?;
+    require_store(context.node)?;
     context.node.log.request_rewrite();
     reply.simple("Background saving started");
     Ok(())
@@ -60,7 +60,7 @@ pub fn bgsave(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Repl
 ///
 /// Fails if the log is disabled.
 pub fn bgrewriteaof(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    store(context.node)?;
+    require_store(context.node)?;
     context.node.log.request_rewrite();
     reply.simple("Background append only file rewriting started");
     Ok(())
@@ -72,7 +72,7 @@ pub fn bgrewriteaof(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut R
 ///
 /// Fails if the log is disabled.
 pub fn lastsave(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    store(context.node)?;
+    require_store(context.node)?;
     reply.int(context.node.log.last_save_s() as i64);
     Ok(())
 }
@@ -84,15 +84,15 @@ pub fn lastsave(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply
 /// Fails if an option is unknown, or `SAVE` is given with the log disabled. `ABORT` always fails, since a
 /// shutdown is never pending.
 pub fn shutdown(context: &mut SessionContext<'_>, args: Args<'_>, _: &mut Reply<'_>) -> Result {
-    if args.len() == 2 && args.is(1, "abort") {
-        return Err(CommandError::text("ERR No shutdown in progress."));
+    if args.len() == 2 && args.is_keyword(1, "abort") {
+        return Err(CommandError::from_static("ERR No shutdown in progress."));
     }
     let known = ["nosave", "save", "now", "force"];
-    if (1..args.len()).any(|index| !known.iter().any(|word| args.is(index, word))) {
+    if (1..args.len()).any(|index| !known.iter().any(|word| args.is_keyword(index, word))) {
         return Err(CommandError::Syntax);
     }
-    if (1..args.len()).any(|index| args.is(index, "save")) {
-        store(context.node)?;
+    if (1..args.len()).any(|index| args.is_keyword(index, "save")) {
+        require_store(context.node)?;
     }
     context.node.workers.request_shutdown();
     context.close();

@@ -30,7 +30,7 @@ fn list(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
         _ => return Err(subcommand::syntax_error("hotkeys", args.at(1))),
     };
     if context.config.hot_keys_ratio == 0 {
-        return Err(CommandError::text(
+        return Err(CommandError::from_static(
             "ERR hot key tracking is disabled: enable it with CONFIG SET hotkeys-sample-ratio 100",
         ));
     }

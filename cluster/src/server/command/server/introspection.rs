@@ -52,8 +52,8 @@ pub fn time(_: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> R
 ///
 /// Fails for any subcommand other than LIST.
 pub fn module(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    if ["load", "loadex", "unload"].iter().any(|name| args.is(1, name)) {
-        return Err(CommandError::text("ERR this server cannot load modules"));
+    if ["load", "loadex", "unload"].iter().any(|name| args.is_keyword(1, name)) {
+        return Err(CommandError::from_static("ERR this server cannot load modules"));
     }
     subcommand::run("module", MODULE, context, args, reply)
 }
@@ -69,10 +69,10 @@ fn module_list(_: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -
 ///
 /// Fails if the version is not an integer.
 pub fn lolwut(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    if args.is(1, "version") && args.len() > 2 {
+    if args.is_keyword(1, "version") && args.len() > 2 {
         args.int(2)?;
     }
-    let keys: Vec<_> = context.node.keyspace.stats().map(|stats| stats.keys()).collect();
+    let keys: Vec<_> = context.node.keyspace.stats().map(|stats| stats.key_count()).collect();
     let columns: Vec<usize> = keys.chunks(4).map(|partitions| partitions.iter().sum()).collect();
     let highest = columns.iter().copied().max().unwrap_or(0).max(1);
     let bars = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
@@ -93,13 +93,13 @@ pub fn debug(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply
     if !(context.config.debug_for == DebugAccess::All
         || context.config.debug_for == DebugAccess::Local && is_local)
     {
-        return Err(CommandError::text(
+        return Err(CommandError::from_static(
             "ERR DEBUG command not allowed: set enable-debug-command and restart the node",
         ));
     }
-    if context.in_transaction() && !args.is(1, "sleep") && !args.is(1, "protocol") {
+    if context.in_transaction() && !args.is_keyword(1, "sleep") && !args.is_keyword(1, "protocol") {
         // Most other DEBUG subcommands take locks that the transaction may already hold.
-        return Err(CommandError::text("ERR only DEBUG SLEEP and PROTOCOL can run in a transaction"));
+        return Err(CommandError::from_static("ERR only DEBUG SLEEP and PROTOCOL can run in a transaction"));
     }
     subcommand::run("debug", DEBUG, context, args, reply)
 }
@@ -161,7 +161,7 @@ fn protocol(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
             }
         }
         b"attrib" => {
-            if reply.resp3() {
+            if reply.is_resp3() {
                 reply.encoded(b"|1\r\n$14\r\nkey-popularity\r\n*2\r\n$7\r\nkey:123\r\n:90\r\n");
             }
             reply.bulk(b"Some real reply following the attribute");
@@ -169,7 +169,7 @@ fn protocol(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
         b"verbatim" => reply.verbatim("This is a verbatim\nstring"),
         kind @ (b"true" | b"false") => reply.bool(kind == b"true"),
         _ => {
-            return Err(CommandError::text(
+            return Err(CommandError::from_static(
                 "ERR valid types are string, integer, double, bignum, null, array, set, map, attrib, \
                  verbatim, true and false",
             ));

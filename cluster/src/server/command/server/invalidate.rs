@@ -35,7 +35,7 @@ fn start(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
     }
     let client = &context.session.client;
     let id = context.node.invalidations.add(context.session.database, args.at(2), client.peer, client.local);
-    reply.bulk(id.ok_or(CommandError::text("BUSY too many invalidations are queued"))?.as_bytes());
+    reply.bulk(id.ok_or(CommandError::from_static("BUSY too many invalidations are queued"))?.as_bytes());
     Ok(())
 }
 
@@ -69,5 +69,5 @@ fn cancel(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 fn find(context: &SessionContext<'_>, id: &[u8]) -> Result<Arc<Invalidation>> {
     const UNKNOWN: &str = "NOTFOUND no such invalidation: only the node that started an invalidation \
          tracks it, and the record is lost on restart";
-    context.node.invalidations.find(id).ok_or(CommandError::text(UNKNOWN))
+    context.node.invalidations.find(id).ok_or(CommandError::from_static(UNKNOWN))
 }

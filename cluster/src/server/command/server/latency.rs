@@ -35,7 +35,7 @@ pub fn latency(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Rep
 
 /// True if the request includes `name` or does not specify any names.
 fn is_selected(args: &Args<'_>, name: &str) -> bool {
-    args.len() == 2 || (2..args.len()).any(|index| args.is(index, name))
+    args.len() == 2 || (2..args.len()).any(|index| args.is_keyword(index, name))
 }
 
 fn histogram(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -72,12 +72,12 @@ fn latest(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) 
 }
 
 /// Returns the requested event if any latency spikes were recorded for it.
-fn event(context: &SessionContext<'_>, args: &Args<'_>) -> Option<(&'static str, LatencyHistory)> {
-    context.node.latency.all().into_iter().find(|(name, _)| args.is(2, name))
+fn find_event(context: &SessionContext<'_>, args: &Args<'_>) -> Option<(&'static str, LatencyHistory)> {
+    context.node.latency.all().into_iter().find(|(name, _)| args.is_keyword(2, name))
 }
 
 fn history(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let (_, history) = event(context, &args).unwrap_or_default();
+    let (_, history) = find_event(context, &args).unwrap_or_default();
     reply.array(history.spikes.len());
     for spike in history.spikes {
         reply.array(2);
@@ -93,7 +93,7 @@ fn reset(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
 }
 
 fn graph(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let Some((name, history)) = event(context, &args) else {
+    let Some((name, history)) = find_event(context, &args) else {
         let name = String::from_utf8_lossy(args.at(2));
         return Err(CommandError::owned(format!("ERR No samples available for event '{name}'")));
     };

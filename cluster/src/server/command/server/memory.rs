@@ -30,8 +30,8 @@ pub fn memory(
     reply: &mut Reply<'_>,
 ) -> Result<(), CommandError> {
     match args.len() {
-        3 | 5 if args.is(1, "usage") => {
-            if args.len() == 5 && (!args.is(3, "samples") || args.int(4)? < 0) {
+        3 | 5 if args.is_keyword(1, "usage") => {
+            if args.len() == 5 && (!args.is_keyword(3, "samples") || args.int(4)? < 0) {
                 return Err(CommandError::Syntax);
             }
             match context.peek(args.at(2)) {
@@ -39,10 +39,10 @@ pub fn memory(
                 None => reply.null(),
             }
         }
-        2 if args.is(1, "stats") => stats(context, reply),
-        2 if args.is(1, "doctor") => reply.verbatim("Sam, I detected no issues in this instance."),
-        2 if args.is(1, "purge") => reply.ok(),
-        2 if args.is(1, "help") => {
+        2 if args.is_keyword(1, "stats") => stats(context, reply),
+        2 if args.is_keyword(1, "doctor") => reply.verbatim("Sam, I detected no issues in this instance."),
+        2 if args.is_keyword(1, "purge") => reply.ok(),
+        2 if args.is_keyword(1, "help") => {
             reply.array(HELP.len());
             HELP.iter().for_each(|line| reply.simple(line));
         }

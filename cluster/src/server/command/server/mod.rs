@@ -32,7 +32,7 @@ use crate::server::monitor;
 
 /// Finds the key argument of MEMORY USAGE.
 fn memory_key(args: &Args<'_>, found: &mut dyn FnMut(usize)) {
-    if args.is(1, "usage") && args.len() > 2 {
+    if args.is_keyword(1, "usage") && args.len() > 2 {
         found(2);
     }
 }

@@ -34,18 +34,18 @@ const PROMOTION_TIMEOUT: Duration = Duration::from_secs(60);
 /// incomplete.
 pub fn replicaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if context.config.cluster_enabled {
-        return Err(CommandError::text("ERR REPLICAOF not allowed in cluster mode."));
+        return Err(CommandError::from_static("ERR REPLICAOF not allowed in cluster mode."));
     }
     let replication = &context.node.replication;
-    if args.is(1, "no") && args.is(2, "one") {
+    if args.is_keyword(1, "no") && args.is_keyword(2, "one") {
         if replication.is_replica() {
             if replication.is_partial() {
-                return Err(CommandError::text(
+                return Err(CommandError::from_static(
                     "ERR this replica has only part of its primary's data because the sync did not finish. \
                      Restart it to continue with the partial data",
                 ));
             }
-            replication.warn_of_incomplete_import()?;
+            replication.warn_about_incomplete_import()?;
             let link = replication.link.lock().clone();
             let (state, offset) = (link.state.name(), offset(context.node));
             tracing::info!(link = state, trouble = link.trouble, offset, "REPLICAOF NO ONE: taking over");
@@ -59,9 +59,9 @@ pub fn replicaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut R
         return Ok(());
     }
     let port = args.int(2).ok().and_then(|port| u16::try_from(port).ok());
-    let port = port.ok_or(CommandError::text("ERR Invalid master port"))?;
+    let port = port.ok_or(CommandError::from_static("ERR Invalid master port"))?;
     if context.node.log.store().is_none() {
-        return Err(CommandError::text("ERR a replica requires a log: appendonly must be yes"));
+        return Err(CommandError::from_static("ERR a replica requires a log: appendonly must be yes"));
     }
     let source = PrimaryAddress { host: String::from_utf8_lossy(args.at(1)).into_owned(), port };
     reply.simple(become_replica(context.node, source));
@@ -110,44 +110,48 @@ pub fn replsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
         return Err(CommandError::Arity("replsync".to_owned()));
     }
     let port = args.int(2).ok().and_then(|port| u16::try_from(port).ok());
-    let port = port.ok_or(CommandError::text("ERR invalid port"))?;
+    let port = port.ok_or(CommandError::from_static("ERR invalid port"))?;
     let history = LogHistory::decode(args.at(3))
         .map_err(|what| CommandError::owned(format!("ERR invalid log history: {what}")))?;
-    let ends = parse_offsets(args.at(4)).ok_or(CommandError::text("ERR invalid offsets"))?;
+    let ends = parse_offsets(args.at(4)).ok_or(CommandError::from_static("ERR invalid offsets"))?;
     if context.node.log.store().is_none() {
-        return Err(CommandError::text("ERR a primary with replicas requires a log: appendonly must be yes"));
+        return Err(CommandError::from_static(
+            "ERR a primary with replicas requires a log: appendonly must be yes",
+        ));
     }
     if context.node.replication.is_replica() {
-        return Err(CommandError::text("ERR this node is itself a replica"));
+        return Err(CommandError::from_static("ERR this node is itself a replica"));
     }
     if !context.node.replication.can_feed_replicas() {
-        return Err(CommandError::text(
+        return Err(CommandError::from_static(
             "ERR this node cannot accept replicas: it failed to record itself on disk as the log writer",
         ));
     }
     let copy = match (args.at(5), args.at(6)) {
         (b"-", _) => None,
-        (node, store) => Some(parse_copy_id(node, store).ok_or(CommandError::text("ERR invalid copy"))?),
+        (node, store) => {
+            Some(parse_copy_id(node, store).ok_or(CommandError::from_static("ERR invalid copy"))?)
+        }
     };
     match &context.node.bus {
         None => reply.simple("SYNC - 0"),
         Some(bus) => {
             let run = std::str::from_utf8(args.at(8)).ok().and_then(|run| run.parse().ok());
-            let run = RunId(run.ok_or(CommandError::text("ERR invalid run ID"))?);
+            let run = RunId(run.ok_or(CommandError::from_static("ERR invalid run ID"))?);
             let peer = context.session.client.peer;
             let from = SocketAddr::new(peer.ip().to_canonical(), port);
             if copy.is_some_and(|copy| !bus.read(|engine| engine.is_genuine_replica(copy.node, run, from))) {
-                return Err(CommandError::text("ERR this ID is already used by another node"));
+                return Err(CommandError::from_static("ERR this ID is already used by another node"));
             }
             let term = args.int(7).ok().and_then(|term| u64::try_from(term).ok());
             if let (Some(copy), Some(term), Some(store)) = (copy, term, context.node.log.store())
-                && replica_is_ahead(store, &history, &ends)
+                && is_replica_ahead(store, &history, &ends)
             {
                 bus.execute(|engine, now, _| engine.handle_replica_ahead(copy, Epoch(term), now))
                     .map_err(CommandError::owned)?;
             }
             let active = bus.read(|engine| engine.active_primary());
-            let (node, term) = active.ok_or(CommandError::text(
+            let (node, term) = active.ok_or(CommandError::from_static(
                 "ERR this primary is not serving requests: it has lost data since it was elected",
             ))?;
             reply.simple(&format!("SYNC {node} {term}"));
@@ -158,9 +162,9 @@ pub fn replsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
 }
 
 /// Returns true if a replica has log records that this node wrote but no longer has.
-fn replica_is_ahead(store: &persistence::Store, history: &LogHistory, ends: &Offsets) -> bool {
-    let (mine, my_ends) = (store.history(), store.ends());
-    let is_mine = mine.stretches().iter().any(|stretch| stretch.id == history.id());
+fn is_replica_ahead(store: &persistence::Store, history: &LogHistory, ends: &Offsets) -> bool {
+    let (mine, my_ends) = (store.history(), store.end_offsets());
+    let is_mine = mine.segments().iter().any(|stretch| stretch.id == history.id());
     is_mine
         && mine
             .common_prefix(&my_ends, history, ends)
@@ -282,7 +286,7 @@ pub fn info(node: &Node) -> Vec<(String, String)> {
     if config.min_replicas_to_write > 0 && config.min_replicas_max_lag_s > 0 {
         line(
             "min_slaves_good_slaves",
-            replication.feeds.count_good(config.min_replicas_max_lag_s).to_string(),
+            replication.feeds.count_healthy(config.min_replicas_max_lag_s).to_string(),
         );
     }
     for (number, feed) in feeds.iter().enumerate() {
@@ -295,7 +299,7 @@ pub fn info(node: &Node) -> Vec<(String, String)> {
         );
     }
     let history = node.log.store().map(persistence::Store::history).unwrap_or_default();
-    let stretches = history.stretches();
+    let stretches = history.segments();
     let id =
         |back: usize| stretches.len().checked_sub(back).map_or("0".repeat(40), |at| stretches[at].id.clone());
     line("master_failover_state", "no-failover".into());
@@ -318,13 +322,13 @@ pub fn info(node: &Node) -> Vec<(String, String)> {
     lines
 }
 
-fn timeout(args: &Args<'_>, index: usize) -> Result<Option<Duration>> {
-    let bad = || CommandError::text("ERR timeout is not an integer or out of range");
+fn parse_timeout(args: &Args<'_>, index: usize) -> Result<Option<Duration>> {
+    let bad = || CommandError::from_static("ERR timeout is not an integer or out of range");
     match args.int(index).map_err(|_| bad())? {
         0 => Ok(None),
         number => match u64::try_from(number) {
             Ok(number) => Ok(Some(Duration::from_millis(number))),
-            Err(_) => Err(CommandError::text("ERR timeout is negative")),
+            Err(_) => Err(CommandError::from_static("ERR timeout is negative")),
         },
     }
 }
@@ -333,7 +337,7 @@ fn timeout(args: &Args<'_>, index: usize) -> Result<Option<Duration>> {
 ///
 /// # Errors
 /// Fails if the node has not been a primary continuously since the writes, because they may have been lost.
-fn generation(context: &SessionContext<'_>) -> Result<Generation> {
+fn last_write_generation(context: &SessionContext<'_>) -> Result<Generation> {
     let session = &context.session;
     match session.generation {
         None => Ok(Generation::NONE),
@@ -343,13 +347,13 @@ fn generation(context: &SessionContext<'_>) -> Result<Generation> {
 }
 
 fn unknown_writes_error() -> CommandError {
-    CommandError::text(
+    CommandError::from_static(
         "ERR this node stopped being the primary after the write was sent: the outcome is unknown",
     )
 }
 
 /// Waits for a timeout, or forever if there is none.
-async fn wait_for(timeout: Option<Duration>) {
+async fn wait_for_timeout(timeout: Option<Duration>) {
     match timeout {
         Some(timeout) => time::sleep(timeout).await,
         None => std::future::pending().await,
@@ -365,13 +369,13 @@ async fn wait_for(timeout: Option<Duration>) {
 /// were made.
 pub fn wait(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if context.node.replication.is_replica() {
-        return Err(CommandError::text(
+        return Err(CommandError::from_static(
             "ERR WAIT cannot be used with replica instances. Please also note that since Redis 4.0 if a replica is configured to be writable (which is not the default) writes to replicas are just local and are not propagated.",
         ));
     }
     let replicas = args.int(1)?;
-    let timeout = timeout(&args, 2)?;
-    let generation = generation(context)?;
+    let timeout = parse_timeout(&args, 2)?;
+    let generation = last_write_generation(context)?;
     let promotions = context.session.promotions;
     let held = context.node.replication.feeds.count_applied(generation) as i64;
     if held >= replicas || context.in_transaction() {
@@ -393,7 +397,7 @@ pub fn wait(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
         tokio::select! {
             biased;
             () = held => {}
-            () = wait_for(timeout) => {}
+            () = wait_for_timeout(timeout) => {}
         }
         let mut reply = Vec::new();
         match generation == Generation::NONE || node.replication.is_primary_since(promotions) {
@@ -418,28 +422,28 @@ pub fn wait(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
 /// were made. Also fails if the log has failed, or if `numlocal` is 1 and the log is disabled.
 pub fn waitaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if context.node.replication.is_replica() {
-        return Err(CommandError::text(
+        return Err(CommandError::from_static(
             "ERR WAITAOF cannot be used with replica instances. Please also note that writes to replicas are just local and are not propagated.",
         ));
     }
     let local = args.int(1)?;
     if !(0..=1).contains(&local) {
-        return Err(CommandError::text("ERR value is out of range, must be between 0 and 1"));
+        return Err(CommandError::from_static("ERR value is out of range, must be between 0 and 1"));
     }
     let replicas = args.int(2)?;
     if replicas < 0 {
-        return Err(CommandError::text("ERR value is out of range, must be positive"));
+        return Err(CommandError::from_static("ERR value is out of range, must be positive"));
     }
-    let timeout = timeout(&args, 3)?;
+    let timeout = parse_timeout(&args, 3)?;
     let Some(store) = context.node.log.store() else {
         if local == 1 {
-            return Err(CommandError::text(
+            return Err(CommandError::from_static(
                 "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.",
             ));
         }
         return waitaof_without_log(context, replicas, timeout, reply);
     };
-    let generation = generation(context)?;
+    let generation = last_write_generation(context)?;
     let promotions = context.session.promotions;
     let (durable, copies) = durability_status(context.node, generation);
     let enough = (local == 0 || durable) && copies >= replicas;
@@ -469,7 +473,7 @@ pub fn waitaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Rep
         let result = tokio::select! {
             biased;
             result = enough => result,
-            () = wait_for(timeout) => Ok(()),
+            () = wait_for_timeout(timeout) => Ok(()),
         };
         let (durable, copies) = durability_status(&node, generation);
         let known = generation == Generation::NONE || node.replication.is_primary_since(promotions);
@@ -510,7 +514,7 @@ fn waitaof_without_log(
         return Ok(());
     }
     context.block_on(BlockReason::Reply(Box::pin(async move {
-        wait_for(timeout).await;
+        wait_for_timeout(timeout).await;
         let mut reply = Vec::new();
         write::array(&mut reply, 2);
         write::integer(&mut reply, 0);

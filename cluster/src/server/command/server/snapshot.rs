@@ -30,7 +30,7 @@ pub fn replconf(
     for at in (1..args.len()).step_by(2) {
         match &args.at(at).to_ascii_lowercase()[..] {
             b"rdb-only" => wish.rdb_only = args.int(at + 1)? != 0,
-            b"rdb-filter-only" if args.is(at + 1, "functions") => wish.functions_only = true,
+            b"rdb-filter-only" if args.is_keyword(at + 1, "functions") => wish.functions_only = true,
             // Client details. Ignored, since any client can read our format.
             b"capa" | b"listening-port" | b"ip-address" | b"version" => {}
             _ => {
@@ -52,7 +52,7 @@ pub fn replconf(
 pub fn sync(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) -> Result<(), CommandError> {
     let (node, wish) = (Arc::clone(context.node), context.session.snapshot);
     if !wish.rdb_only {
-        return Err(CommandError::text(
+        return Err(CommandError::from_static(
             "ERR only another rustidocs-node can replicate from this node. For a snapshot, use \
              redis-cli --rdb",
         ));

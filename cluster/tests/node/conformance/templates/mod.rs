@@ -106,8 +106,8 @@ impl Generator {
     }
 
     /// Returns the next command without any deliberate errors.
-    pub(crate) fn unmangled(&mut self) -> Vec<Vec<u8>> {
-        let at = self.below(self.templates.len());
+    pub(crate) fn well_formed_command(&mut self) -> Vec<Vec<u8>> {
+        let at = self.random_below(self.templates.len());
         let template = self.templates[at].clone();
         let mut words = vec![];
         for word in template {
@@ -124,7 +124,7 @@ impl Generator {
 
     /// Returns the next command, which is occasionally malformed on purpose.
     pub(crate) fn command(&mut self) -> Vec<Vec<u8>> {
-        let mut words = self.unmangled();
+        let mut words = self.well_formed_command();
         if self.rng.below(MANGLED) == 0 {
             self.mangle(&mut words);
         }
@@ -134,60 +134,60 @@ impl Generator {
     }
 
     fn token(&mut self, token: &str, words: &mut Vec<Vec<u8>>) {
-        let odd = NUMBERS.contains(&token) && self.below(ODD) == 0;
+        let odd = NUMBERS.contains(&token) && self.random_below(ODD) == 0;
         let word = match token {
             _ if odd => {
-                let exclusive = if token == "b" && self.below(4) == 0 { "(" } else { "" };
-                format!("{exclusive}{}", SPELLINGS[self.below(SPELLINGS.len())])
+                let exclusive = if token == "b" && self.random_below(4) == 0 { "(" } else { "" };
+                format!("{exclusive}{}", SPELLINGS[self.random_below(SPELLINGS.len())])
             }
             "h" | "l" | "s" | "z" | "y" | "x" => self.key(token),
             "k" => self.any_key(8),
             "o" => self.any_key(1),
             "w" => return self.number_or_value(words),
-            "a" | "p" => format!("{{tag}}{token}{}", self.below(2)),
-            "j" => format!("j{}", self.below(2)),
-            "gr" => format!("g{}", self.skewed(1, 3)),
-            "co" => format!("c{}", self.below(3)),
+            "a" | "p" => format!("{{tag}}{token}{}", self.random_below(2)),
+            "j" => format!("j{}", self.random_below(2)),
+            "gr" => format!("g{}", self.skewed_random(1, 3)),
+            "co" => format!("c{}", self.random_below(3)),
             "new" => {
                 self.next_id += 1;
                 format!("{}-0", self.next_id)
             }
             "old" => format!("{}-0", self.next_id.saturating_sub(self.rng.below(16))),
-            "pf" => format!("pf{}", self.below(3)),
-            "g" => format!("g{}", self.below(2)),
-            "q" => format!("q{}", self.below(3)),
-            "u" => (0..self.below(16)).map(|_| ['a', 'b', 'c'][self.below(3)]).collect(),
-            "wide" => format!("{}{}", ["i", "u"][self.below(2)], self.skewed(17, 66)),
+            "pf" => format!("pf{}", self.random_below(3)),
+            "g" => format!("g{}", self.random_below(2)),
+            "q" => format!("q{}", self.random_below(3)),
+            "u" => (0..self.random_below(16)).map(|_| ['a', 'b', 'c'][self.random_below(3)]).collect(),
+            "wide" => format!("{}{}", ["i", "u"][self.random_below(2)], self.skewed_random(17, 66)),
             // Redis's own arithmetic overflows near the 64-bit limits, so it picks the wrong limit.
-            "much" => format!("{}", self.below(70_000) as i64 - 35_000),
-            "nth" => format!("#{}", self.below(20)),
+            "much" => format!("{}", self.random_below(70_000) as i64 - 35_000),
+            "nth" => format!("#{}", self.random_below(20)),
             "sec" => self.expiry(0, 1),
             "ms" => self.expiry(0, 1_000),
             "at" => self.expiry(self.began_s, 1),
             "atms" => self.expiry(self.began_s, 1_000),
-            "f" => format!("f{}", self.skewed(12, 700)),
-            "m" => format!("m{}", self.skewed(12, 300)),
-            "num" => format!("{}", self.below(4_000)),
+            "f" => format!("f{}", self.skewed_random(12, 700)),
+            "m" => format!("m{}", self.skewed_random(12, 300)),
+            "num" => format!("{}", self.random_below(4_000)),
             "v" => return words.push(self.value()),
             "i" => self.index(),
-            "c" => format!("{}", self.below(12) as i64 - 5),
-            "n" => format!("{}", self.skewed(5, 150)),
+            "c" => format!("{}", self.random_below(12) as i64 - 5),
+            "n" => format!("{}", self.skewed_random(5, 150)),
             "d" => self.score(),
             "b" => self.score_bound(),
             "e" => self.member_bound(),
             "id" => self.id(),
             "r" => self.id_bound(),
             "t" => ["0.005", "0.01", "0.002", "-1", "x", "+.002", "2e-3", "0x.01", "", " 0.002", "nan"]
-                [self.skewed(3, 11)]
+                [self.skewed_random(3, 11)]
             .to_owned(),
             "fv" => {
                 self.token("f", words);
                 return self.token("v", words);
             }
-            "places" => format!("places{}", self.below(4)),
+            "places" => format!("places{}", self.random_below(4)),
             "point" => {
-                words.push(format!("{}", self.below(2_000_000) as f64 / 1e5 - 5.0).into_bytes());
-                format!("{}", self.below(1_200_000) as f64 / 1e5 + 40.0)
+                words.push(format!("{}", self.random_below(2_000_000) as f64 / 1e5 - 5.0).into_bytes());
+                format!("{}", self.random_below(1_200_000) as f64 / 1e5 + 40.0)
             }
             "place" => {
                 self.token("point", words);
@@ -195,8 +195,8 @@ impl Generator {
             }
             "far" => {
                 let (unit, most) =
-                    [("km", 900), ("mi", 500), ("M", 300_000), ("ft", 2_000_000)][self.below(4)];
-                words.push(self.below(most).to_string().into_bytes());
+                    [("km", 900), ("mi", 500), ("M", 300_000), ("ft", 2_000_000)][self.random_below(4)];
+                words.push(self.random_below(most).to_string().into_bytes());
                 unit.to_owned()
             }
             "dm" => {
@@ -208,43 +208,43 @@ impl Generator {
         words.push(word.into_bytes());
     }
 
-    fn below(&mut self, bound: usize) -> usize {
+    fn random_below(&mut self, bound: usize) -> usize {
         self.rng.below(bound as u64) as usize
     }
 
     /// A random number, usually below `small` and occasionally up to `large` (exclusive).
-    fn skewed(&mut self, small: usize, large: usize) -> usize {
-        if self.below(8) == 0 { self.below(large) } else { self.below(small) }
+    fn skewed_random(&mut self, small: usize, large: usize) -> usize {
+        if self.random_below(8) == 0 { self.random_below(large) } else { self.random_below(small) }
     }
 
     fn key(&mut self, kind: &str) -> String {
-        let other = self.below(25) == 0;
+        let other = self.random_below(25) == 0;
         let kind = match kind {
             // Lexicographic ranges are only defined when all scores are equal, so the alternative keys for
             // these commands never hold a sorted set.
-            "y" if other => return format!("{{tag}}a{}", self.below(2)),
-            _ if other => ["h", "l", "s", "x", "z", "none"][self.below(6)],
+            "y" if other => return format!("{{tag}}a{}", self.random_below(2)),
+            _ if other => ["h", "l", "s", "x", "z", "none"][self.random_below(6)],
             kind => kind,
         };
-        format!("{{tag}}{kind}{}", self.below(4))
+        format!("{{tag}}{kind}{}", self.random_below(4))
     }
 
     /// Returns a key in one of many slots. With a probability of 1/`others`, the key is not a string.
     fn any_key(&mut self, others: usize) -> String {
-        match self.below(others) {
-            0 => format!("o{}", self.below(3)),
-            n if n % 2 == 0 => format!("{{tag}}k{}", self.below(3)),
-            _ => format!("k{}", self.below(4)),
+        match self.random_below(others) {
+            0 => format!("o{}", self.random_below(3)),
+            n if n % 2 == 0 => format!("{{tag}}k{}", self.random_below(3)),
+            _ => format!("k{}", self.random_below(4)),
         }
     }
 
     fn number_or_value(&mut self, words: &mut Vec<Vec<u8>>) {
-        let word = match self.below(10) {
+        let word = match self.random_below(10) {
             0 => "9223372036854775807".into(),
             1 => "-9223372036854775808".into(),
             2 => "01".into(),
-            3 => format!("{}.{}", self.below(100), self.below(100)),
-            n if n < 7 => format!("{}", self.below(1_000)),
+            3 => format!("{}.{}", self.random_below(100), self.random_below(100)),
+            n if n < 7 => format!("{}", self.random_below(1_000)),
             _ => return words.push(self.value()),
         };
         words.push(word.into_bytes());
@@ -254,7 +254,7 @@ impl Generator {
     /// returns a past or invalid time instead.
     fn expiry(&mut self, from: u64, per_second: u64) -> String {
         self.deadlines += 1;
-        match self.below(30) {
+        match self.random_below(30) {
             0 => "0".into(),
             1 => "-1".into(),
             2 => "abc".into(),
@@ -282,31 +282,31 @@ impl Generator {
     }
 
     fn value(&mut self) -> Vec<u8> {
-        match self.below(12) {
+        match self.random_below(12) {
             0 => vec![],
             1 => vec![b'x'; 64],
-            2 => vec![b'y'; 65 + self.below(40)],
+            2 => vec![b'y'; 65 + self.random_below(40)],
             3 => vec![0, 13, 10, 255],
             4 => vec![b'z'; 3_000],
             5 | 6 => self.score().into_bytes(),
-            _ => format!("v{}", self.below(6)).into_bytes(),
+            _ => format!("v{}", self.random_below(6)).into_bytes(),
         }
     }
 
     fn index(&mut self) -> String {
-        match self.below(20) {
+        match self.random_below(20) {
             0 => "9223372036854775807".into(),
             1 => "-9223372036854775806".into(),
             2 => "abc".into(),
             3 => "1.5".into(),
-            4 => format!("{}", self.below(2_000)),
-            n if n < 12 => format!("-{}", self.below(6)),
-            _ => format!("{}", self.below(8)),
+            4 => format!("{}", self.random_below(2_000)),
+            n if n < 12 => format!("-{}", self.random_below(6)),
+            _ => format!("{}", self.random_below(8)),
         }
     }
 
     fn score(&mut self) -> String {
-        match self.below(24) {
+        match self.random_below(24) {
             0 => "inf".into(),
             1 => "-inf".into(),
             2 => "+inf".into(),
@@ -317,54 +317,54 @@ impl Generator {
             7 => "1.5e3".into(),
             8 => "3.25".into(),
             9 => "0.1".into(),
-            n if n < 14 => format!("-{}", self.below(9)),
-            _ => format!("{}", self.below(9)),
+            n if n < 14 => format!("-{}", self.random_below(9)),
+            _ => format!("{}", self.random_below(9)),
         }
     }
 
     fn score_bound(&mut self) -> String {
-        let exclusive = if self.below(4) == 0 { "(" } else { "" };
+        let exclusive = if self.random_below(4) == 0 { "(" } else { "" };
         format!("{exclusive}{}", self.score())
     }
 
     fn member_bound(&mut self) -> String {
-        match self.below(8) {
+        match self.random_below(8) {
             0 | 1 => "-".into(),
             2 | 3 => "+".into(),
-            4 => format!("m{}", self.below(9)),
-            5 => format!("(m{}", self.below(9)),
-            _ => format!("[m{}", self.below(9)),
+            4 => format!("m{}", self.random_below(9)),
+            5 => format!("(m{}", self.random_below(9)),
+            _ => format!("[m{}", self.random_below(9)),
         }
     }
 
     fn id(&mut self) -> String {
         self.next_id += self.rng.below(2);
-        match self.below(16) {
+        match self.random_below(16) {
             0 => "0-0".into(),
             1 => "18446744073709551615-18446744073709551614".into(),
             2 => "1-x".into(),
             3 => format!("{}", self.next_id),
-            4 | 5 => format!("{}-{}", self.skewed(40, 400), self.below(3)),
+            4 | 5 => format!("{}-{}", self.skewed_random(40, 400), self.random_below(3)),
             6..=8 => format!("{}-*", self.next_id),
             n => format!("{}-{}", self.next_id, n % 5),
         }
     }
 
     fn id_bound(&mut self) -> String {
-        match self.below(8) {
+        match self.random_below(8) {
             0 => "-".into(),
             1 => "+".into(),
-            2 => format!("({}", self.below(60)),
-            3 => format!("({}-1", self.below(60)),
-            4 => format!("{}", self.below(60)),
+            2 => format!("({}", self.random_below(60)),
+            3 => format!("({}-1", self.random_below(60)),
+            4 => format!("{}", self.random_below(60)),
             5 => "(-".into(),
-            _ => format!("{}-{}", self.below(200), self.below(4)),
+            _ => format!("{}-{}", self.random_below(200), self.random_below(4)),
         }
     }
 
     fn mangle(&mut self, words: &mut Vec<Vec<u8>>) {
-        let at = 1 + self.below(words.len().max(2) - 1);
-        match self.below(3) {
+        let at = 1 + self.random_below(words.len().max(2) - 1);
+        match self.random_below(3) {
             0 if words.len() > at => drop(words.remove(at)),
             1 if words.len() > at => words.insert(at, words[at].clone()),
             _ => words.push(b"extra".to_vec()),

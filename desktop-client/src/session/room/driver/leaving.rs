@@ -14,16 +14,16 @@ impl Driver {
     /// edits.
     pub(super) fn hide(&mut self) {
         self.is_hidden = true;
-        self.room.presence.set_away(true);
+        self.room.presence.set_hidden(true);
         self.is_copy_final = self.room.is_ready();
         if self.is_copy_final && self.copy_at.take().is_some() {
-            self.write_copy();
+            self.write_local_copy();
         }
     }
 
     pub(super) fn show(&mut self) {
         (self.is_hidden, self.is_copy_final, self.has_warned) = (false, false, false);
-        self.room.presence.set_away(false);
+        self.room.presence.set_hidden(false);
         self.attempt_at = Instant::now();
         // New edits may depend on updates that arrived after the local copy was written.
         self.copy_at = Some(Instant::now());
@@ -58,7 +58,7 @@ impl Driver {
     pub(super) async fn leave(mut self) {
         self.disconnect().await;
         if self.copy_at.is_some() {
-            self.write_copy();
+            self.write_local_copy();
         }
         if let Some(journal) = self.journal.take()
             && let Err(error) = journal.close()

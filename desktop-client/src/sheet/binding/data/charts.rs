@@ -19,7 +19,7 @@ use crate::sheet::binding::Binding;
 use crate::sheet::chart_dialog::{self, kind_name};
 use crate::sheet::chart_view::{ChartContent, ChartEvent, ChartView};
 use crate::sheet::selection::{Position, Selection};
-use crate::ui::accessible::named;
+use crate::ui::accessible::with_accessible_name;
 use crate::ui::controls;
 use crate::ui::pixels::Pixels;
 
@@ -114,11 +114,11 @@ impl Binding {
     }
 
     fn new_chart_view(self: &Rc<Self>, id: String) -> ChartView {
-        let view: ChartView = named(tr("Chart"));
+        let view: ChartView = with_accessible_name(tr("Chart"));
         let binding = Rc::downgrade(self);
         view.connect_event(move |event| {
             if let Some(binding) = binding.upgrade() {
-                binding.chart_event(&id, event);
+                binding.handle_chart_event(&id, event);
             }
         });
         view
@@ -160,7 +160,7 @@ impl Binding {
         let before: Vec<String> = self.charts.shown.borrow().keys().cloned().collect();
         let sheet = self.shown.borrow().clone();
         let on = sheet.clone();
-        self.run_then(
+        self.run_with_callback(
             &sheet,
             Operation::InsertChart { range: self.range_ref(), more: self.extra_ranges() },
             move |binding| {
@@ -172,8 +172,8 @@ impl Binding {
                     shown.iter().find(|(id, _)| !before.contains(id)).map(|(_, shown)| shown.view.clone());
                 drop(shown);
                 if let Some(view) = new {
-                    binding.parts.grid.reveal(view.end(&binding.parts.grid));
-                    binding.parts.grid.reveal(view.at());
+                    binding.parts.grid.reveal(view.bottom_right_cell(&binding.parts.grid));
+                    binding.parts.grid.reveal(view.top_left_cell());
                     view.grab_focus();
                 }
             },
@@ -193,7 +193,7 @@ impl Binding {
         !self.charts.shown.borrow().is_empty()
     }
 
-    fn chart_event(self: &Rc<Self>, id: &str, event: ChartEvent) {
+    fn handle_chart_event(self: &Rc<Self>, id: &str, event: ChartEvent) {
         let known = self.charts.shown.borrow().get(id).map(|shown| shown.view.clone());
         let chart = self.with_sheet(|_, sheet| {
             let chart = sheet.chart(id)?;
@@ -215,8 +215,11 @@ impl Binding {
             }
             ChartEvent::Move(across, down) => {
                 let moved = self.parts.grid.read(|model| Position {
-                    row: nearest(&model.rows, model.rows.offset(at.row) + f64::from(chart.offset[1]) + down),
-                    col: nearest(
+                    row: nearest_index(
+                        &model.rows,
+                        model.rows.offset(at.row) + f64::from(chart.offset[1]) + down,
+                    ),
+                    col: nearest_index(
                         &model.cols,
                         model.cols.offset(at.col) + f64::from(chart.offset[0]) + across,
                     ),
@@ -276,7 +279,7 @@ impl Binding {
             let (binding, id) = (Rc::downgrade(self), id.to_owned());
             action.connect_activate(move |_, _| {
                 if let Some(binding) = binding.upgrade() {
-                    binding.chart_event(&id, event);
+                    binding.handle_chart_event(&id, event);
                 }
             });
             group.add_action(&action);
@@ -335,7 +338,7 @@ fn describe_chart(plot: &Result<Plot, PlotError>) -> String {
 }
 
 /// Returns the row or column whose leading edge is closest to the given pixel offset.
-fn nearest(lines: &Axis, pixels: f64) -> usize {
+fn nearest_index(lines: &Axis, pixels: f64) -> usize {
     let line = lines.index_at(pixels).unwrap_or(0);
     let is_past = pixels - lines.offset(line) > lines.size(line) / 2.0;
     if is_past { (line + 1).min(lines.count().saturating_sub(1)) } else { line }

@@ -5,7 +5,7 @@ use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use super::*;
 use crate::sheet::binding::testing::{SheetFixture, at};
 use crate::sheet::selection::Direction;
-use crate::ui::testing::{on_display, wait_for};
+use crate::ui::testing::{run_on_display, wait_for};
 
 /// Returns the images of all charts, or `None` if any chart has no image.
 fn chart_images(fixture: &SheetFixture) -> Option<Vec<gdk::Texture>> {
@@ -25,7 +25,7 @@ fn remote_anchors(fixture: &mut SheetFixture) -> Vec<Position> {
 
 #[test]
 fn chart_updates_after_every_edit() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         for (cell, text) in [("A1", "Tea"), ("B1", "3"), ("A2", "Milk"), ("B2", "=B1+1")] {
             fixture.type_into(cell, text);
@@ -43,9 +43,9 @@ fn chart_updates_after_every_edit() {
         });
 
         let id = fixture.binding.charts.shown.borrow().keys().next().cloned().unwrap();
-        fixture.binding.chart_event(&id, ChartEvent::Step(Direction::Down));
+        fixture.binding.handle_chart_event(&id, ChartEvent::Step(Direction::Down));
         assert_eq!(remote_anchors(&mut fixture), [at("D2")]);
-        fixture.binding.chart_event(&id, ChartEvent::Delete);
+        fixture.binding.handle_chart_event(&id, ChartEvent::Delete);
         assert_eq!((chart_images(&fixture), remote_anchors(&mut fixture)), (Some(vec![]), vec![]));
         fixture.binding.undo();
         assert_eq!(remote_anchors(&mut fixture), [at("D2")]);

@@ -106,7 +106,7 @@ impl Binding {
             let id = self.replica.borrow().workbook().sheets().get(sheet).map(|sheet| sheet.id().clone());
             id.iter().for_each(|id| self.go_to(id, CellRange::cell(at)));
         }
-        let hidden = matches.hidden();
+        let hidden = matches.hidden_count();
         self.finding.borrow_mut().matches = Some(matches);
         match found {
             Some(Match { number, count, .. }) => {

@@ -11,7 +11,7 @@ use rustidocs_sheet::data::names::is_valid_name;
 use crate::i18n::tr;
 use crate::sheet::binding::{Binding, BindingEvent};
 use crate::sheet::selection::{CellRange, Position};
-use crate::ui::accessible::{icon_button, named};
+use crate::ui::accessible::{icon_button, with_accessible_name};
 
 /// Maximum number of names listed. A longer list would be impractical.
 const LISTED_MAX: usize = 500;
@@ -59,7 +59,7 @@ impl Binding {
     /// Connects the button next to the name box to the list of names.
     pub(crate) fn attach_names(self: &Rc<Self>) {
         let binding = Rc::downgrade(self);
-        self.parts.bar.names().set_create_popup_func(move |button| {
+        self.parts.bar.names_button().set_create_popup_func(move |button| {
             if let Some(binding) = binding.upgrade() {
                 button.set_popover(Some(&binding.names_popover()));
             }
@@ -67,8 +67,9 @@ impl Binding {
     }
 
     /// Adds the list row for defining a new name.
-    fn add_new_name(self: &Rc<Self>, rows: &gtk::Grid, row: i32, popover: &gtk::Popover) {
-        let (name, cells): (gtk::Entry, gtk::Entry) = (named(tr("New name")), named(tr("Range")));
+    fn add_define_name_row(self: &Rc<Self>, rows: &gtk::Grid, row: i32, popover: &gtk::Popover) {
+        let (name, cells): (gtk::Entry, gtk::Entry) =
+            (with_accessible_name(tr("New name")), with_accessible_name(tr("Range")));
         name.set_placeholder_text(Some(tr("New name")));
         name.set_width_chars(12);
         cells.set_text(&format!("={}", self.range().name()));
@@ -106,11 +107,11 @@ impl Binding {
         }
         let rows = gtk::Grid::builder().row_spacing(4).column_spacing(6).build();
         if self.editable.get() {
-            self.add_new_name(&rows, names.len() as i32, &popover);
+            self.add_define_name_row(&rows, names.len() as i32, &popover);
         }
         for (at, (name, formula)) in names.into_iter().enumerate() {
             let go = gtk::Button::builder().label(&name).css_classes(["flat"]).build();
-            let cells: gtk::Entry = named(&tr!("Range for {name}", name));
+            let cells: gtk::Entry = with_accessible_name(&tr!("Range for {name}", name));
             cells.set_text(&formula);
             cells.set_width_chars(22);
             cells.set_editable(self.editable.get());

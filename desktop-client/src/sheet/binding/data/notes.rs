@@ -17,7 +17,7 @@ use crate::sheet::binding::editing::background::{NOT_DONE, OrderSnapshot};
 use crate::sheet::binding::editing::typing::DELETED;
 use crate::sheet::binding::{Binding, BindingEvent};
 use crate::sheet::selection::Position;
-use crate::ui::accessible::named;
+use crate::ui::accessible::with_accessible_name;
 use crate::ui::controls;
 
 /// Size of the note field, in pixels.
@@ -88,7 +88,7 @@ impl Binding {
             );
         }
         let own = gtk::Label::builder().label(&person).xalign(0.0).css_classes(["heading"]).build();
-        let field: gtk::TextView = named(tr("Your note"));
+        let field: gtk::TextView = with_accessible_name(tr("Your note"));
         field.set_wrap_mode(gtk::WrapMode::WordChar);
         field.buffer().set_text(note.get(&person).map_or("", |text| text));
         let scroll = gtk::ScrolledWindow::builder().child(&field).has_frame(true).build();
@@ -115,7 +115,7 @@ impl Binding {
             let at = binding.replica.borrow().workbook().sheet(&sheet).and_then(|sheet| sheet.position(key));
             match at {
                 Some((row, col)) if binding.editable.get() => {
-                    binding.run_then(
+                    binding.run_with_callback(
                         &sheet,
                         Operation::Note { at: Position { row, col }.into(), text },
                         |_| {},
@@ -178,7 +178,7 @@ impl Binding {
             let at = binding.replica.borrow().workbook().sheet(&sheet).and_then(|sheet| sheet.position(key));
             if let Some((row, col)) = at {
                 let (at, text) = (Position { row, col }.into(), word.typed.clone());
-                binding.run_then(&sheet, Operation::Type { at, text }, |_| {});
+                binding.run_with_callback(&sheet, Operation::Type { at, text }, |_| {});
             }
         });
         let binding = Rc::downgrade(self);
@@ -193,7 +193,7 @@ impl Binding {
     /// Prompts for the items to show in the drop-down list for the selected cells.
     pub(crate) fn prompt_choices(self: &Rc<Self>) {
         let known = self.active_dropdown();
-        let words: gtk::Entry = named(tr("Dropdown options"));
+        let words: gtk::Entry = with_accessible_name(tr("Dropdown options"));
         words.set_text(known.as_ref().map_or("", |known| &known.source));
         words.set_placeholder_text(Some("yes, no, maybe"));
         words.set_width_chars(30);

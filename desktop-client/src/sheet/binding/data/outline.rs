@@ -32,7 +32,7 @@ impl Binding {
     /// Groups or ungroups the selected rows or columns.
     pub(crate) fn group(self: &Rc<Self>, axis: Axis, grouped: bool) {
         let change = if grouped { OutlineChange::Group } else { OutlineChange::Ungroup };
-        self.run_table(TableOperation::Outline { range: self.range_ref(), axis, change });
+        self.run_table_operation(TableOperation::Outline { range: self.range_ref(), axis, change });
     }
 
     /// Collapses or expands the group that contains `lines`, which defaults to the selected rows or columns.
@@ -40,7 +40,7 @@ impl Binding {
         let selection = self.selection();
         let lines = lines.unwrap_or_else(|| DimensionRange::from_selection(self.selected_axis(), &selection));
         let change = if collapsed { OutlineChange::Collapse } else { OutlineChange::Expand };
-        self.run_table(TableOperation::Outline { range: lines.into(), axis: lines.axis, change });
+        self.run_table_operation(TableOperation::Outline { range: lines.into(), axis: lines.axis, change });
     }
 
     /// The row and column groups shown in the grid.

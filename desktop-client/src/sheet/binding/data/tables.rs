@@ -25,8 +25,8 @@ use crate::sheet::sort_dialog::{self, SortTable};
 
 /// Handlers for cell menu items.
 pub(crate) const ACTIONS: [(&str, ActionFn); 16] = [
-    ("sortUp", |binding| binding.sort_by_active(false)),
-    ("sortDown", |binding| binding.sort_by_active(true)),
+    ("sortUp", |binding| binding.sort_by_active_column(false)),
+    ("sortDown", |binding| binding.sort_by_active_column(true)),
     ("sort", |binding| binding.with_values(binding.selection(), Binding::open_sort_dialog)),
     ("filter", |binding| binding.toggle_filter()),
     ("insertRowsBelow", |binding| binding.insert_after(Axis::Row)),
@@ -44,23 +44,25 @@ pub(crate) const ACTIONS: [(&str, ActionFn); 16] = [
 ];
 
 impl Binding {
-    pub(crate) fn dimension_event(self: &Rc<Self>, event: DimensionEvent) {
+    pub(crate) fn handle_dimension_event(self: &Rc<Self>, event: DimensionEvent) {
         self.end_typing();
         match event {
             DimensionEvent::FillTo { into, copies } => {
-                self.run_table(TableOperation::Autofill {
+                self.run_table_operation(TableOperation::Autofill {
                     from: self.range_ref(),
                     into: Some(into.into()),
                     copies,
                 });
             }
-            DimensionEvent::FillDown => {
-                self.run_table(TableOperation::Autofill { from: self.range_ref(), into: None, copies: false })
-            }
+            DimensionEvent::FillDown => self.run_table_operation(TableOperation::Autofill {
+                from: self.range_ref(),
+                into: None,
+                copies: false,
+            }),
             DimensionEvent::Copy(axis) => self.fill_from_first(axis),
             DimensionEvent::MoveTo(axis, to) => {
                 let (range, to) = (self.range_ref(), Some(to.into()));
-                self.run_table(TableOperation::Move { range, axis, to, back: false });
+                self.run_table_operation(TableOperation::Move { range, axis, to, back: false });
             }
             DimensionEvent::Step { axis, forward } => self.move_by_one(axis, forward),
             DimensionEvent::Group(grouped) => self.group(self.selected_axis(), grouped),
@@ -70,7 +72,9 @@ impl Binding {
             }
             DimensionEvent::Fit(row) => self.resize(row, Axis::Row.default_size()),
             DimensionEvent::Filter => self.toggle_filter(),
-            DimensionEvent::OpenFilter(col) => self.with_values(self.cell_in(col), Binding::open_filter),
+            DimensionEvent::OpenFilter(col) => {
+                self.with_values(self.active_row_cell(col), Binding::open_filter)
+            }
         }
     }
 
@@ -88,7 +92,7 @@ impl Binding {
         self.parts.filter.connect(change(TableOperation::Again), change(TableOperation::ShowAll));
     }
 
-    pub(crate) fn run_table(self: &Rc<Self>, operation: TableOperation) {
+    pub(crate) fn run_table_operation(self: &Rc<Self>, operation: TableOperation) {
         self.run(Operation::Table(operation));
     }
 
@@ -98,7 +102,7 @@ impl Binding {
         cells: Selection,
         operation: impl FnOnce(Selection) -> TableOperation + 'static,
     ) {
-        self.with_values(cells, |binding, _, cells| binding.run_table(operation(cells)));
+        self.with_values(cells, |binding, _, cells| binding.run_table_operation(operation(cells)));
     }
 
     fn fill_from_first(self: &Rc<Self>, axis: Axis) {
@@ -106,26 +110,31 @@ impl Binding {
     }
 
     fn insert_after(self: &Rc<Self>, axis: Axis) {
-        self.run_table(TableOperation::InsertAfter { range: self.range_ref(), axis });
+        self.run_table_operation(TableOperation::InsertAfter { range: self.range_ref(), axis });
     }
 
     fn move_by_one(self: &Rc<Self>, axis: Axis, forward: bool) {
-        self.run_table(TableOperation::Move { range: self.range_ref(), axis, to: None, back: !forward });
+        self.run_table_operation(TableOperation::Move {
+            range: self.range_ref(),
+            axis,
+            to: None,
+            back: !forward,
+        });
     }
 
     pub(crate) fn freeze(self: &Rc<Self>, axis: Axis) {
         let lines = DimensionRange::from_selection(axis, &self.selection());
-        self.run_table(TableOperation::Freeze { axis, count: lines.at + lines.count });
+        self.run_table_operation(TableOperation::Freeze { axis, count: lines.at + lines.count });
     }
 
     fn unfreeze(self: &Rc<Self>) {
-        self.run_table(TableOperation::Freeze { axis: Axis::Row, count: 0 });
-        self.run_table(TableOperation::Freeze { axis: Axis::Col, count: 0 });
+        self.run_table_operation(TableOperation::Freeze { axis: Axis::Row, count: 0 });
+        self.run_table_operation(TableOperation::Freeze { axis: Axis::Col, count: 0 });
     }
 
     // Sorting
 
-    pub(crate) fn sort_by_active(self: &Rc<Self>, down: bool) {
+    pub(crate) fn sort_by_active_column(self: &Rc<Self>, down: bool) {
         self.run_with_values(self.selection(), move |cells| {
             let by = vec![SortBy { col: cells.active.col.into(), down }];
             TableOperation::Sort { range: cells.into(), by, header: None }
@@ -181,7 +190,7 @@ impl Binding {
         condition: Option<TypedCondition>,
         everybody: bool,
     ) {
-        self.run_with_values(self.cell_in(col), move |cell| TableOperation::Condition {
+        self.run_with_values(self.active_row_cell(col), move |cell| TableOperation::Condition {
             col: cell.active.col.into(),
             condition,
             everybody,
@@ -189,7 +198,7 @@ impl Binding {
     }
 
     /// Returns the cell in the active row and the given column.
-    fn cell_in(&self, col: usize) -> Selection {
+    fn active_row_cell(&self, col: usize) -> Selection {
         Selection::cell(Position { col, ..self.selection().active })
     }
 
@@ -207,7 +216,7 @@ impl Binding {
                 Some(Condition::Between(one, other)) => [limit(*one), limit(*other)],
                 _ => Default::default(),
             };
-            let choices = values.choices(sheet, &filter, col);
+            let choices = values.filter_choices(sheet, &filter, col);
             let (for_all, editable) = (!is_own, self.editable.get());
             Some((row, ColumnFilter { condition, limits, choices, for_all, editable }))
         };
@@ -236,12 +245,12 @@ impl Binding {
     pub(crate) fn show_decorations(&self) {
         let values = self.values.borrow();
         let marks = self.with_sheet(|_, sheet| {
-            let frozen = Position { row: sheet.rows().frozen(), col: sheet.cols().frozen() };
+            let frozen = Position { row: sheet.rows().frozen_count(), col: sheet.cols().frozen_count() };
             let filter = sheet.filter().and_then(|(filter, is_own)| {
                 let (row, cols) = filter.bounds(sheet)?;
                 let set = filter.conditions.keys().filter_map(|col| sheet.cols().position(*col)).collect();
                 let rows = values.filter_body_rows(sheet, &filter);
-                let (all, shown) = (rows.len(), sheet.rows().unfiltered(rows).count());
+                let (all, shown) = (rows.len(), sheet.rows().unfiltered_positions(rows).count());
                 let whose = if is_own { tr("filtered just for you") } else { tr("filtered for everyone") };
                 let words = (!filter.conditions.is_empty() || shown < all)
                     .then(|| tr!("{shown} of {all} rows, {whose}", shown, all, whose));
@@ -266,12 +275,12 @@ impl Binding {
     fn autofit(self: &Rc<Self>, cols: DimensionRange) {
         let values = self.values.borrow().clone();
         let measure = |col: usize| {
-            let longest = self.with_sheet(|_, sheet| values.longest(sheet, col, FITTED_CELLS_MAX));
+            let longest = self.with_sheet(|_, sheet| values.longest_cells(sheet, col, FITTED_CELLS_MAX));
             let widths =
                 longest.into_iter().flatten().map(|look| self.parts.grid.width_for(&DisplayCell::from(look)));
             (col.into(), widths.fold(0.0, f64::max))
         };
         let widths = (cols.at..).take(cols.count.min(FITTED_COLS_MAX)).map(measure).collect();
-        self.run_table(TableOperation::Fit { widths });
+        self.run_table_operation(TableOperation::Fit { widths });
     }
 }

@@ -8,7 +8,7 @@ use crate::sheet::selection::Selection;
 
 impl Binding {
     /// Updates the grid's accessible description.
-    pub(crate) fn describe(&self) {
+    pub(crate) fn update_accessible_description(&self) {
         let active = self.selection().active;
         let shown = self.with_sheet(|_, sheet| {
             let key = sheet.key_at(active.row, active.col)?;
@@ -30,15 +30,17 @@ fn description(selection: &Selection, shown: &str, peers: &[PeerSelection]) -> S
     let shown = if shown.is_empty() { "empty" } else { shown };
     let mut parts = vec![format!("{}: {shown}", selection.active.name())];
     if !selection.is_single() {
-        parts.push(tr!("{cells} selected", cells = span(selection)));
+        parts.push(tr!("{cells} selected", cells = format_selection(selection)));
     }
     parts.extend(
-        peers.iter().map(|peer| tr!("{name} at {cells}", name = peer.name, cells = span(&peer.selection))),
+        peers.iter().map(|peer| {
+            tr!("{name} at {cells}", name = peer.name, cells = format_selection(&peer.selection))
+        }),
     );
     parts.join("; ")
 }
 
-fn span(selection: &Selection) -> String {
+fn format_selection(selection: &Selection) -> String {
     let active = selection.active.name();
     if selection.is_single() {
         active

@@ -33,11 +33,12 @@ impl CommentTarget for Rc<Binding> {
     }
 
     fn mark(&self, threads: &[&Thread]) -> Vec<Option<CommentLocation>> {
-        self.commented
-            .replace(threads.iter().filter_map(|it| Some((it.id.clone(), cell(it)?.clone()))).collect());
+        self.commented.replace(
+            threads.iter().filter_map(|it| Some((it.id.clone(), cell_anchor(it)?.clone()))).collect(),
+        );
         self.show_comments();
         let replica = self.replica.borrow();
-        threads.iter().map(|thread| cell(thread)?.location(replica.workbook())).collect()
+        threads.iter().map(|thread| cell_anchor(thread)?.location(replica.workbook())).collect()
     }
 
     fn at_caret(&self) -> Option<String> {
@@ -46,7 +47,7 @@ impl CommentTarget for Rc<Binding> {
     }
 
     fn reveal(&self, thread: &Thread) {
-        let place = cell(thread).and_then(|anchor| {
+        let place = cell_anchor(thread).and_then(|anchor| {
             anchor.position(self.replica.borrow().workbook()).map(|(sheet, at)| (sheet.id().clone(), at))
         });
         if let Some((sheet, at)) = place {
@@ -59,6 +60,6 @@ impl CommentTarget for Rc<Binding> {
     }
 }
 
-fn cell(thread: &Thread) -> Option<&CellAnchor> {
+fn cell_anchor(thread: &Thread) -> Option<&CellAnchor> {
     if let CommentAnchor::Cell(anchor) = &thread.anchor { Some(anchor) } else { None }
 }

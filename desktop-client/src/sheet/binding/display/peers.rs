@@ -19,7 +19,7 @@ impl Binding {
     pub(in crate::sheet) fn set_peers(self: &Rc<Self>, peers: Vec<Peer>) {
         self.peers.replace(peers);
         self.show_peers();
-        self.describe();
+        self.update_accessible_description();
     }
 
     /// Draws remote selections on the current sheet.

@@ -101,21 +101,21 @@ impl Binding {
             self.parts.grid.update(|model| model.used = used);
         }
         if sheets || lines || whole || many {
-            self.fill(true);
+            self.load_cells(true);
         } else {
-            self.refill(&cells);
+            self.refresh_cells(&cells);
             if self.parts.grid.read(|model| model.marks.filter.is_some()) {
                 self.show_decorations();
             }
         }
         self.clear_matches();
-        self.show_target();
+        self.update_formula_bar();
         self.show_peers();
-        self.show_cut();
+        self.show_cut_outline();
         self.show_notes();
         self.show_comments();
         self.show_charts();
-        self.describe();
+        self.update_accessible_description();
         self.update_toolbar();
         (self.report)(BindingEvent::Changed);
     }
@@ -142,7 +142,7 @@ impl Binding {
         // The grid clamps its selection to its bounds and around merged cells, so load this sheet's layout
         // first.
         self.show_dimensions();
-        let merges = self.with_sheet(|_, sheet| sheet.merged().clone()).unwrap_or_default();
+        let merges = self.with_sheet(|_, sheet| sheet.merged_ranges().clone()).unwrap_or_default();
         let at = cell.and_then(|cell| self.with_sheet(|_, sheet| sheet.position(cell)).flatten());
         let active = at.map_or_else(Position::default, |(row, col)| Position { row, col });
         self.parts.grid.update(|model| {
@@ -165,7 +165,7 @@ impl Binding {
         let replica = self.replica.borrow();
         let workbook = replica.workbook();
         if !workbook.is_visible(&self.shown.borrow())
-            && let Some(first) = workbook.first_visible()
+            && let Some(first) = workbook.first_visible_sheet()
         {
             // Someone deleted or hid the current sheet.
             self.shown.replace(first.id().clone());
@@ -207,7 +207,7 @@ impl Binding {
 
     /// Loads cells into the grid. If `anew` is true, all cells are reloaded. Otherwise only missing cells are
     /// loaded, so scrolling only processes newly exposed rows and columns.
-    pub(crate) fn fill(&self, anew: bool) {
+    pub(crate) fn load_cells(&self, anew: bool) {
         let (rows, cols) = self.parts.grid.viewport();
         let before = if anew { LoadedRegion::default() } else { self.filled.borrow().clone() };
         if !anew && before.covers(&rows, &cols) {
@@ -215,12 +215,12 @@ impl Binding {
         }
         let filled = LoadedRegion::around(rows, cols, self.parts.grid.read(|model| model.marks.frozen));
         let values = self.values.borrow();
-        let merges = self.with_sheet(|_, sheet| sheet.merged().clone()).unwrap_or_default();
+        let merges = self.with_sheet(|_, sheet| sheet.merged_ranges().clone()).unwrap_or_default();
         // A filter may hide thousands of rows between two visible ones.
         let rows: Vec<usize> = self.parts.grid.read(|model| {
             let Range { start, end } = filled.rows;
-            let frozen = model.rows.unhidden(0..filled.frozen.row.min(start));
-            frozen.chain(model.rows.unhidden(start..end.min(model.rows.count()))).collect()
+            let frozen = model.rows.unhidden_indexes(0..filled.frozen.row.min(start));
+            frozen.chain(model.rows.unhidden_indexes(start..end.min(model.rows.count()))).collect()
         });
         let cells: Option<Vec<(Position, DisplayCell)>> = self.with_sheet(|_, sheet| {
             let Range { start, end } = filled.cols;
@@ -246,7 +246,7 @@ impl Binding {
     }
 
     /// Refreshes any of these cells that are loaded in the grid.
-    fn refill(&self, keys: &[CellKey]) {
+    fn refresh_cells(&self, keys: &[CellKey]) {
         if keys.is_empty() {
             return;
         }

@@ -16,7 +16,7 @@ impl Binding {
             return String::new();
         }
         let range = self.range();
-        if range.cells() < 2 {
+        if range.cell_count() < 2 {
             return self.error_explanation().unwrap_or_default();
         }
         let size = format!("{} × {}", range.rows(), range.cols());

@@ -17,9 +17,9 @@ impl Binding {
         self.with_sheet(|_, sheet| {
             let lines = [(Axis::Row, rows), (Axis::Col, cols)].map(|(axis, visible)| {
                 let anchor = |line| Some((sheet.dimension(axis).at(line)?, self.line_offset(axis, line)));
-                self.parts
-                    .grid
-                    .read(|model| (axis, model.axis(axis).unhidden(visible).filter_map(anchor).collect()))
+                self.parts.grid.read(|model| {
+                    (axis, model.axis(axis).unhidden_indexes(visible).filter_map(anchor).collect())
+                })
             });
             AnchoredViewport { sheet: sheet.id().clone(), lines }
         })
@@ -39,7 +39,7 @@ impl Binding {
             let (lines, shifts): (Vec<usize>, Vec<f64>) = lines.into_iter().filter_map(locate).unzip();
             let shift = shifts.into_iter().min_by(|a, b| a.abs().total_cmp(&b.abs()));
             if let Some(shift) = shift.filter(|shift| *shift != 0.0 && lines.is_sorted()) {
-                self.parts.grid.follow_shift(axis, shift);
+                self.parts.grid.adjust_scroll_for_shift(axis, shift);
             }
         }
     }

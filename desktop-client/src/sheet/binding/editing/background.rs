@@ -109,12 +109,14 @@ impl Binding {
 
     /// A sheet's current row and column order.
     pub(crate) fn order_snapshot(&self, sheet: &SheetId) -> OrderSnapshot {
-        OrderSnapshot(self.replica.borrow().workbook().sheet(sheet).map(orders).into_iter().collect())
+        OrderSnapshot(
+            self.replica.borrow().workbook().sheet(sheet).map(row_and_column_order).into_iter().collect(),
+        )
     }
 
     /// Captures the row and column order of every sheet, since formulas can reference any sheet.
     pub(crate) fn full_order_snapshot(&self) -> OrderSnapshot {
-        OrderSnapshot(self.replica.borrow().workbook().sheets().iter().map(orders).collect())
+        OrderSnapshot(self.replica.borrow().workbook().sheets().iter().map(row_and_column_order).collect())
     }
 
     /// Returns true if positions still refer to the same cells.
@@ -136,7 +138,7 @@ impl Binding {
         if self.is_busy() {
             self.background.waiting.borrow_mut().push_back((places, Box::new(act)));
         } else {
-            self.run_if_unmoved(&places, act);
+            self.run_if_order_unchanged(&places, act);
         }
     }
 
@@ -153,7 +155,7 @@ impl Binding {
         });
     }
 
-    fn run_if_unmoved(self: &Rc<Self>, places: &OrderSnapshot, act: impl FnOnce(&Rc<Binding>)) {
+    fn run_if_order_unchanged(self: &Rc<Self>, places: &OrderSnapshot, act: impl FnOnce(&Rc<Binding>)) {
         match self.is_order_unchanged(places) {
             true => act(self),
             false => (self.report)(BindingEvent::Message(tr(MOVED).into())),
@@ -177,7 +179,7 @@ impl Binding {
         job: impl FnOnce(&mut SheetDocument) -> T + Send + 'static,
         then: impl FnOnce(&Rc<Binding>, T) + 'static,
     ) {
-        self.set_year();
+        self.set_default_year();
         let Some(mut document) = self.replica.borrow_mut().lend() else { return };
         let (back, outcome) = mpsc::sync_channel(1);
         let (wake, woken) = oneshot::channel::<()>();
@@ -188,10 +190,10 @@ impl Binding {
         }));
         let end = move |binding: &Rc<Binding>, done: Option<(SheetDocument, T)>| {
             let Some((document, result)) = done else { return (binding.report)(BindingEvent::Failed) };
-            binding.pin_formula();
+            binding.capture_formula_layout();
             let before = binding.replica.borrow_mut().reclaim(document);
             binding.background.run(Box::new(move || drop(before)));
-            binding.follow_formula_if_idle();
+            binding.update_references_if_idle();
             then(binding, result);
         };
         match outcome.recv_timeout(self.background.timeout.get()) {
@@ -259,7 +261,7 @@ impl Binding {
         while !self.is_busy() {
             let next = self.background.waiting.borrow_mut().pop_front();
             match next {
-                Some((places, act)) => self.run_if_unmoved(&places, act),
+                Some((places, act)) => self.run_if_order_unchanged(&places, act),
                 None => break,
             }
         }
@@ -287,6 +289,6 @@ fn worker_loop(jobs: &mpsc::Receiver<Job>) {
     }
 }
 
-fn orders(sheet: &Sheet) -> (SheetId, Arc<Order>, Arc<Order>) {
+fn row_and_column_order(sheet: &Sheet) -> (SheetId, Arc<Order>, Arc<Order>) {
     (sheet.id().clone(), sheet.rows().order().clone(), sheet.cols().order().clone())
 }

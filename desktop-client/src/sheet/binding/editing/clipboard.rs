@@ -33,7 +33,7 @@ impl Binding {
     }
 
     /// Puts copied cells on the clipboard.
-    pub(crate) fn put_on_clipboard(&self, ClipboardContent { text, html }: ClipboardContent) {
+    pub(crate) fn write_to_clipboard(&self, ClipboardContent { text, html }: ClipboardContent) {
         let html = gdk::ContentProvider::for_bytes(HTML, &glib::Bytes::from_owned(html.into_bytes()));
         let both =
             gdk::ContentProvider::new_union(&[html, gdk::ContentProvider::for_value(&text.to_value())]);
@@ -43,7 +43,7 @@ impl Binding {
     }
 
     /// Draws an outline around the cells that were cut.
-    pub(crate) fn show_cut(&self) {
+    pub(crate) fn show_cut_outline(&self) {
         let copied = self.copied.borrow();
         let range = self.with_sheet(|_, sheet| copied.as_ref()?.cut_range(sheet)).flatten();
         let cut = range.map(Selection::from);
@@ -69,7 +69,7 @@ impl Binding {
         let read = async move {
             let text = glib::future_with_timeout(ANSWER_WAIT, clipboard.read_text_future()).await.ok()?;
             let text: String = text.ok().flatten().unwrap_or_default().into();
-            if binding.upgrade().is_some_and(|binding| binding.is_own(&text)) {
+            if binding.upgrade().is_some_and(|binding| binding.matches_last_copy(&text)) {
                 // The copied cells may be empty.
                 return Some(Some((text, None)));
             }
@@ -96,7 +96,7 @@ impl Binding {
             return;
         }
         self.edit_when_idle(places, move |binding| {
-            binding.run_then(&sheet, Operation::Paste { range: range.into(), text, html }, |_| {});
+            binding.run_with_callback(&sheet, Operation::Paste { range: range.into(), text, html }, |_| {});
         });
     }
 
@@ -108,7 +108,7 @@ impl Binding {
         self.paste_into(sheet, self.range(), places, text.to_owned(), html.map(str::to_owned));
     }
 
-    fn is_own(&self, text: &str) -> bool {
+    fn matches_last_copy(&self, text: &str) -> bool {
         self.copied.borrow().as_ref().is_some_and(|copied| copied.text() == text)
     }
 }

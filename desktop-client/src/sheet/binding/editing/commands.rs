@@ -22,12 +22,12 @@ impl Binding {
     /// Runs an operation on the current sheet.
     pub(crate) fn run(self: &Rc<Self>, operation: Operation) {
         let sheet = self.shown.borrow().clone();
-        self.run_then(&sheet, operation, |_| {});
+        self.run_with_callback(&sheet, operation, |_| {});
     }
 
     /// Runs an operation, shows the result, and calls `then` unless the operation was rejected. A slow
     /// operation completes asynchronously.
-    pub(crate) fn run_then(
+    pub(crate) fn run_with_callback(
         self: &Rc<Self>,
         sheet: &SheetId,
         mut operation: Operation,
@@ -48,7 +48,7 @@ impl Binding {
         let seen = self.seen.borrow().clone().filter(|_| self.is_busy());
         let run = move |binding: &Rc<Binding>| {
             let (mut user, values, command) =
-                (EditorUser { seen, ..binding.user() }, binding.latest_values(), operation.on(&sheet));
+                (EditorUser { seen, ..binding.user() }, binding.latest_values(), operation.on_sheet(&sheet));
             binding.run_job(
                 move |document| (apply(document, &values, &mut user, command), user),
                 move |binding, (outcome, user)| {
@@ -57,7 +57,8 @@ impl Binding {
                         Ok(outcome) => {
                             let next = outcome.selection;
                             binding.show_outcome(outcome);
-                            next.into_iter().for_each(|next| binding.select_next(&sheet, selection, next));
+                            next.into_iter()
+                                .for_each(|next| binding.apply_command_selection(&sheet, selection, next));
                             then(binding);
                         }
                         Err(refusal) => binding.show_rejection(&refusal),
@@ -75,11 +76,11 @@ impl Binding {
         sheet: &SheetId,
         operation: Operation,
     ) -> Result<CommandOutcome, CommandRejection> {
-        self.run_as_seen(sheet, operation, None)
+        self.run_with_seen_token(sheet, operation, None)
     }
 
     /// Like [`Self::run_now`], but for an operation that the user started before the latest edits arrived.
-    pub(crate) fn run_as_seen(
+    pub(crate) fn run_with_seen_token(
         self: &Rc<Self>,
         sheet: &SheetId,
         operation: Operation,
@@ -96,7 +97,7 @@ impl Binding {
             replica.document().ok_or(EditError::Broken(EnginePanic))?,
             &values,
             &mut user,
-            operation.on(sheet),
+            operation.on_sheet(sheet),
         )
     }
 
@@ -105,14 +106,14 @@ impl Binding {
         let CommandOutcome { edit, notices, copied, is_filtered_anew, selection: _, pages: _ } = outcome;
         self.publish(edit);
         if let Some(copied) = copied {
-            self.put_on_clipboard(copied);
+            self.write_to_clipboard(copied);
         }
         if is_filtered_anew {
             self.show_dimensions();
-            self.fill(true);
+            self.load_cells(true);
             self.show_charts();
         }
-        self.show_cut();
+        self.show_cut_outline();
         for words in notices.into_iter().filter_map(notice_message) {
             (self.report)(BindingEvent::Message(words));
         }
@@ -129,7 +130,7 @@ impl Binding {
 
     /// Returns the local user's details in the form that the editor expects.
     fn user(&self) -> EditorUser {
-        self.set_year();
+        self.set_default_year();
         EditorUser {
             role: if self.editable.get() { AccessRole::Write } else { AccessRole::Read },
             context: *self.replica.borrow().workbook().input_context(),
@@ -151,11 +152,11 @@ impl Binding {
         if edit.updates.is_empty() && edit.changes.is_empty() {
             return;
         }
-        self.replica.borrow_mut().touch();
+        self.replica.borrow_mut().mark_modified();
         for update in edit.updates {
             self.outgoing.push(update.into());
         }
-        if self.outgoing.has_ended() {
+        if self.outgoing.is_session_closed() {
             (self.report)(BindingEvent::Ended);
         }
         self.show(&edit.changes);
@@ -163,13 +164,13 @@ impl Binding {
 
     /// Applies the selection requested by a command, provided that the user's selection still equals
     /// `before`.
-    fn select_next(self: &Rc<Self>, sheet: &SheetId, before: Selection, next: Selection) {
+    fn apply_command_selection(self: &Rc<Self>, sheet: &SheetId, before: Selection, next: Selection) {
         if *self.shown.borrow() == *sheet && self.selection() == before && !self.parts.editor.is_editing() {
             // `Grid::select` would scroll to the last column when entire rows are selected.
             self.parts.grid.update(|model| model.selection = model.merges.snap_selection(next));
             self.parts.grid.reveal(next.active);
             self.parts.grid.queue_draw();
-            self.grid_event(GridEvent::Selected(next));
+            self.handle_grid_event(GridEvent::Selected(next));
         }
     }
 }

@@ -20,16 +20,18 @@ impl Binding {
         let binding = Rc::downgrade(self);
         self.parts.grid.connect_event(move |_, event| {
             if let Some(binding) = binding.upgrade() {
-                binding.grid_event(event);
+                binding.handle_grid_event(event);
             }
         });
         let binding = Rc::downgrade(self);
-        self.parts.grid.connect_point(move |at| binding.upgrade().is_some_and(|binding| binding.point(at)));
+        self.parts.grid.connect_reference_pick(move |at| {
+            binding.upgrade().is_some_and(|binding| binding.insert_reference(at))
+        });
         self.attach_tools();
         let binding = Rc::downgrade(self);
         self.parts.tabs.connect_event(move |event| {
             if let Some(binding) = binding.upgrade() {
-                binding.tab_event(event);
+                binding.handle_tab_event(event);
                 // After picking a sheet, the user expects to type into it. A formula being edited keeps the
                 // focus.
                 if !binding.parts.editor.is_editing() {
@@ -38,7 +40,7 @@ impl Binding {
             }
         });
         let binding = Rc::downgrade(self);
-        self.parts.bar.connect_go(move |name| {
+        self.parts.bar.connect_navigate(move |name| {
             if let Some(binding) = binding.upgrade() {
                 binding.go_to_name(name);
             }
@@ -58,24 +60,24 @@ impl Binding {
         self.attach_names();
     }
 
-    pub(crate) fn grid_event(self: &Rc<Self>, event: GridEvent) {
+    pub(crate) fn handle_grid_event(self: &Rc<Self>, event: GridEvent) {
         match event {
             GridEvent::Selected(_) => {
                 self.end_typing();
-                self.show_target();
+                self.update_formula_bar();
                 self.show_dropdown_indicator();
                 self.publish_selection();
-                self.describe();
+                self.update_accessible_description();
                 self.update_toolbar();
                 (self.report)(BindingEvent::Changed);
             }
-            GridEvent::Viewport => self.fill(false),
+            GridEvent::Viewport => self.load_cells(false),
             GridEvent::Edit(typed) => self.begin_typing(typed.as_deref()),
             GridEvent::Jump { direction, extend } => self.jump(direction, extend),
             GridEvent::End { last_row, extend } => {
                 self.parts.grid.select_end(self.used_extent(), last_row, extend)
             }
-            GridEvent::Clear => self.run_on_all(|range| Operation::Clear { range }),
+            GridEvent::Clear => self.run_on_selected_ranges(|range| Operation::Clear { range }),
             GridEvent::Now(is_time) => {
                 let text =
                     glib::DateTime::now_local().and_then(|now| now.format(if is_time { "%R" } else { "%F" }));
@@ -89,16 +91,16 @@ impl Binding {
             GridEvent::Paste => self.paste(),
             GridEvent::Undo => self.undo(),
             GridEvent::Redo => self.redo(),
-            GridEvent::Bold => self.run_on_all(|range| Operation::Bold { range }),
-            GridEvent::Italic => self.run_on_all(|range| Operation::Italic { range }),
-            GridEvent::Tool(event) => self.tool_event(event),
+            GridEvent::Bold => self.run_on_selected_ranges(|range| Operation::Bold { range }),
+            GridEvent::Italic => self.run_on_selected_ranges(|range| Operation::Italic { range }),
+            GridEvent::Tool(event) => self.handle_tool_event(event),
             GridEvent::Resize(part, pixels) => self.resize(part, pixels),
             GridEvent::Menu(part, x, y) => self.open_menu(part, x, y),
             GridEvent::Note => self.open_note(),
             GridEvent::Choose => self.open_dropdown(),
             GridEvent::AskCell => self.parts.bar.focus_name_box(),
-            GridEvent::Dimension(event) => self.dimension_event(event),
-            GridEvent::NewSheet => self.tab_event(TabEvent::Add),
+            GridEvent::Dimension(event) => self.handle_dimension_event(event),
+            GridEvent::NewSheet => self.handle_tab_event(TabEvent::Add),
             GridEvent::OtherSheet(by) => {
                 let places = std::iter::successors(Some(self.tab_index()), |place| {
                     place.checked_add_signed(by as isize)
@@ -110,13 +112,13 @@ impl Binding {
         }
     }
 
-    pub(crate) fn tab_event(self: &Rc<Self>, event: TabEvent) {
+    pub(crate) fn handle_tab_event(self: &Rc<Self>, event: TabEvent) {
         match event {
             TabEvent::Show(place) => self.switch_to_tab(place),
             TabEvent::Add => {
                 let before = self.replica.borrow().workbook().sheets().len();
                 let shown = self.shown.borrow().clone();
-                self.run_then(&shown, Operation::AddSheet, move |binding| {
+                self.run_with_callback(&shown, Operation::AddSheet, move |binding| {
                     let sheets = binding.replica.borrow().workbook().sheets().len();
                     if sheets > before && !binding.parts.editor.is_editing() {
                         binding.switch_to_tab(sheets - 1);
@@ -131,7 +133,7 @@ impl Binding {
             }
             TabEvent::Delete(place) => {
                 if let Some((id, name)) = self.sheet_at(place) {
-                    self.run_then(&id, Operation::DeleteSheet, move |binding| {
+                    self.run_with_callback(&id, Operation::DeleteSheet, move |binding| {
                         let words = tr!("“{name}” was deleted. Undo to restore it.", name);
                         (binding.report)(BindingEvent::Message(words));
                     });
@@ -147,11 +149,11 @@ impl Binding {
 
     /// Renames a sheet.
     pub(in crate::sheet) fn rename(self: &Rc<Self>, sheet: &SheetId, name: &str) {
-        self.run_then(sheet, Operation::RenameSheet { name: name.to_owned() }, |_| {});
+        self.run_with_callback(sheet, Operation::RenameSheet { name: name.to_owned() }, |_| {});
     }
 
     /// Sets the default year for date input to the current year in local time.
-    pub(crate) fn set_year(&self) {
+    pub(crate) fn set_default_year(&self) {
         let mut replica = self.replica.borrow_mut();
         let year = glib::DateTime::now_local().ok().map(|now| now.year());
         let locale = replica.workbook().input_context().locale;
@@ -172,7 +174,7 @@ impl Binding {
     fn jump(self: &Rc<Self>, direction: Direction, extend: bool) {
         let selection = self.selection();
         let moved = self.with_sheet(|_, sheet| sheet.jump(selection, direction, extend));
-        let moved = moved.map(|moved| self.parts.grid.visible_from(moved, direction, extend));
+        let moved = moved.map(|moved| self.parts.grid.skip_hidden(moved, direction, extend));
         if let Some(moved) = moved {
             self.parts.grid.select(moved);
         }

@@ -45,7 +45,7 @@ impl Binding {
     }
 
     /// Focuses the cell editor, or the grid if no cell is being edited.
-    pub(in crate::sheet) fn focus_typing(&self) {
+    pub(in crate::sheet) fn focus_editor_or_grid(&self) {
         if self.parts.editor.is_editing() {
             self.focused_entry().grab_focus_without_selecting();
         } else {
@@ -60,17 +60,17 @@ impl Binding {
             CellEditOutcome::Cancel => {
                 self.end_edit();
                 self.return_to_edited_cell(home);
-                self.show_target();
+                self.update_formula_bar();
                 self.focus();
             }
             CellEditOutcome::Arrow { way, extend } => {
-                if !self.point_at_next(way, extend) && self.commit() {
+                if !self.insert_adjacent_reference(way, extend) && self.commit() {
                     self.return_to_edited_cell(home);
                     self.focus();
                     let moved = self.parts.grid.read(|model| {
                         model.merges.move_selection(model.selection, way, 1, false, model.size())
                     });
-                    self.parts.grid.select(self.parts.grid.visible_from(moved, way, false));
+                    self.parts.grid.select(self.parts.grid.skip_hidden(moved, way, false));
                 }
             }
             CellEditOutcome::Commit(way) => {
@@ -96,7 +96,7 @@ impl Binding {
     fn end_edit(self: &Rc<Self>) {
         self.formula_layout.take();
         self.parts.editor.end();
-        self.clear_pointed();
+        self.clear_last_reference();
         self.show_formula();
     }
 
@@ -116,17 +116,17 @@ impl Binding {
 
     /// Commits the editor's text. Returns false on failure.
     fn commit(self: &Rc<Self>) -> bool {
-        self.follow_formula();
+        self.update_references();
         let typed = self.parts.text.text().to_string();
         // If the user changed nothing, concurrent remote changes to the cell are preserved.
         let is_changed = self.offered.borrow().as_deref() != Some(&typed);
         let Some((sheet, at, before)) = self.current_target() else {
             if !typed.is_empty() && is_changed {
                 // If the row or column was deleted, the typed text is recorded as a conflict.
-                self.store_later(typed);
+                self.defer_commit(typed);
             }
             self.end_edit();
-            self.show_target();
+            self.update_formula_bar();
             return true;
         };
         // Pending edits are not reflected in `before`.
@@ -138,14 +138,14 @@ impl Binding {
             return false;
         }
         if is_new && self.is_busy() && typed.len() < ENTRY_BYTES_MAX {
-            self.store_later(typed);
+            self.defer_commit(typed);
             return true;
         }
         if is_new {
             let seen = self.seen.borrow().clone();
             let edited = match typed.len() {
                 ..ENTRY_BYTES_MAX => {
-                    self.run_as_seen(&sheet, Operation::Type { at: at.into(), text: typed }, seen)
+                    self.run_with_seen_token(&sheet, Operation::Type { at: at.into(), text: typed }, seen)
                 }
                 _ => Err(EditError::TooLarge.into()),
             };
@@ -162,12 +162,12 @@ impl Binding {
             }
         }
         self.end_edit();
-        self.show_target();
+        self.update_formula_bar();
         true
     }
 
     /// Ends the edit and stores the text after the background job finishes.
-    fn store_later(self: &Rc<Self>, typed: String) {
+    fn defer_commit(self: &Rc<Self>, typed: String) {
         let Some((sheet, key)) = self.target.borrow().clone() else { return };
         // Only formulas refer to cells by position.
         let places =
@@ -187,7 +187,7 @@ impl Binding {
                     Err(rejection_message(&EditError::Moved.into()))
                 }
                 Some(at) => binding
-                    .run_as_seen(&sheet, Operation::Type { at, text: typed.clone() }, seen)
+                    .run_with_seen_token(&sheet, Operation::Type { at, text: typed.clone() }, seen)
                     .inspect_err(|error| {
                         if let CommandRejection::Edit(EditError::Broken(_)) = error {
                             (binding.report)(BindingEvent::Failed);
@@ -203,7 +203,7 @@ impl Binding {
                 }
             }
         });
-        self.show_target();
+        self.update_formula_bar();
     }
 
     /// Returns the sheet, current position and raw input of the cell shown in the formula bar, or `None` if
@@ -218,14 +218,14 @@ impl Binding {
     }
 
     /// Shows the active cell in the formula bar, unless a cell is being edited.
-    pub(crate) fn show_target(self: &Rc<Self>) {
+    pub(crate) fn update_formula_bar(self: &Rc<Self>) {
         let active = self.parts.grid.read(|model| model.selection.active);
         self.parts.bar.set_name(&active.name());
         if self.parts.editor.is_editing() {
             return self.show_formula();
         }
         if let Some(document) = self.replica.borrow_mut().document() {
-            self.seen.replace(Some(document.seen()));
+            self.seen.replace(Some(document.seen_token()));
         }
         let target: Option<(CellKey, String)> = self
             .with_sheet(|workbook, sheet| {

@@ -36,7 +36,7 @@ impl Binding {
     }
 
     fn when_computed(self: &Rc<Self>, cells: SheetCursor, act: ValuesCallback) {
-        let Some(values) = self.settled_values() else {
+        let Some(values) = self.up_to_date_values() else {
             let limit = Duration::from_secs(VALUES_WAIT_SECONDS_MAX);
             let computed = glib::future_with_timeout(limit, wait_until_computed(Rc::downgrade(self)));
             return self.await_external(computed, |binding, computed| match computed {
@@ -56,7 +56,7 @@ impl Binding {
     }
 
     /// Returns all formula values if they are up to date with every edit.
-    fn settled_values(&self) -> Option<Arc<Values>> {
+    fn up_to_date_values(&self) -> Option<Arc<Values>> {
         let evaluator = self.evaluator.borrow();
         evaluator.as_ref().map_or_else(|| Some(Arc::default()), |one| one.wait(Duration::ZERO))
     }
@@ -64,7 +64,7 @@ impl Binding {
 
 /// Waits until the formulas are calculated or the page is closed.
 async fn wait_until_computed(binding: Weak<Binding>) {
-    while binding.upgrade().is_some_and(|binding| binding.settled_values().is_none()) {
+    while binding.upgrade().is_some_and(|binding| binding.up_to_date_values().is_none()) {
         glib::timeout_future(LOOK_EVERY).await;
     }
 }

@@ -37,7 +37,7 @@ impl Binding {
                 binding.show_formula();
                 if binding.formula_layout.borrow().is_some() {
                     // Defer this, because the entry widget is still processing the change.
-                    gtk::glib::idle_add_local_once(move || binding.follow_formula_if_idle());
+                    gtk::glib::idle_add_local_once(move || binding.update_references_if_idle());
                 }
             }
         };
@@ -69,7 +69,7 @@ impl Binding {
     fn color_references(&self, marks: &[ReferenceHighlight]) {
         let letters = pango::AttrList::new();
         for mark in marks {
-            let color = colors::reference(&self.parts.grid, mark.color);
+            let color = colors::reference_color(&self.parts.grid, mark.color);
             let part = |part: f32| (part * f32::from(u16::MAX)) as u16;
             let mut letter =
                 pango::AttrColor::new_foreground(part(color.red()), part(color.green()), part(color.blue()));

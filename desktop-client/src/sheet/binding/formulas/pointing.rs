@@ -26,7 +26,7 @@ pub(crate) struct PointedReference {
 impl Binding {
     /// Inserts a reference to these cells into the formula being typed. Returns false if there is no formula
     /// or it does not expect an operand here.
-    pub(crate) fn point(self: &Rc<Self>, at: Selection) -> bool {
+    pub(crate) fn insert_reference(self: &Rc<Self>, at: Selection) -> bool {
         let Some((start, end)) = self.reference_span() else { return false };
         let Some(reference) = self.reference(at) else { return false };
         let text = &self.parts.text;
@@ -42,12 +42,12 @@ impl Binding {
 
     /// Inserts a reference to the next cell in the given direction, starting from the last reference or the
     /// edited cell. Returns false if the formula does not expect a reference.
-    pub(crate) fn point_at_next(self: &Rc<Self>, way: Direction, extend: bool) -> bool {
+    pub(crate) fn insert_adjacent_reference(self: &Rc<Self>, way: Direction, extend: bool) -> bool {
         let from = self.parts.grid.read(|model| model.pointed.unwrap_or(model.selection));
         let size = self.parts.grid.read(|model| model.size());
         // Unless it is being extended, a range collapses to the cell at its moving end.
         let from = if extend { from } else { Selection::cell(from.extent) };
-        self.point(from.move_by(way, 1, extend, size))
+        self.insert_reference(from.move_by(way, 1, extend, size))
     }
 
     /// Returns true if clicking a cell would insert a reference into the formula being typed.
@@ -56,7 +56,7 @@ impl Binding {
     }
 
     /// Clears the last reference and its outline in the grid.
-    pub(crate) fn clear_pointed(&self) {
+    pub(crate) fn clear_last_reference(&self) {
         if self.pointed.take().is_some() {
             self.parts.grid.update(|model| model.pointed = None);
         }

@@ -70,15 +70,15 @@ impl Binding {
     /// Moves the selection without scrolling or ending the current edit.
     pub(crate) fn move_selection(self: &Rc<Self>, to: Selection) {
         self.parts.grid.update(|model| model.selection = to);
-        self.show_target();
+        self.update_formula_bar();
         self.update_toolbar();
-        self.describe();
+        self.update_accessible_description();
         self.publish_selection();
         (self.report)(BindingEvent::Changed);
     }
 
     /// Records the sheet layout that the formula being edited refers to. Called before the workbook changes.
-    pub(crate) fn pin_formula(&self) {
+    pub(crate) fn capture_formula_layout(&self) {
         if self.parts.editor.is_editing() && self.parts.text.text().starts_with('=') {
             self.formula_layout.borrow_mut().get_or_insert_with(|| self.replica.borrow().workbook().clone());
         }
@@ -86,7 +86,7 @@ impl Binding {
 
     /// Updates the references in the formula being edited, unless the user is in the middle of typing a
     /// reference.
-    pub(crate) fn follow_formula_if_idle(&self) {
+    pub(crate) fn update_references_if_idle(&self) {
         let is_typing = |layout: &Workbook| {
             let (text, caret) =
                 (self.parts.text.text(), usize::try_from(self.focused_entry().position()).unwrap_or(0));
@@ -98,19 +98,21 @@ impl Binding {
                     .is_some_and(|(home, _)| Draft::is_in_reference(&text, caret, layout, home))
         };
         if !self.formula_layout.borrow().as_ref().is_some_and(is_typing) {
-            self.follow_formula();
+            self.update_references();
         }
     }
 
     /// Updates the references in the formula being edited to the cells' current addresses.
-    pub(crate) fn follow_formula(&self) {
-        if let Some(formula) = self.formula_layout.take().and_then(|layout| self.formula_in(&layout)) {
-            self.follow_cells(&formula);
+    pub(crate) fn update_references(&self) {
+        if let Some(formula) =
+            self.formula_layout.take().and_then(|layout| self.parse_formula_with_layout(&layout))
+        {
+            self.rewrite_moved_references(&formula);
         }
     }
 
     /// Parses the formula being edited, resolving addresses against `layout`.
-    fn formula_in(&self, layout: &Workbook) -> Option<FormulaDraft> {
+    fn parse_formula_with_layout(&self, layout: &Workbook) -> Option<FormulaDraft> {
         let text = self.parts.text.text();
         let (home, _) = self.target.borrow().clone()?;
         let caret = usize::try_from(self.focused_entry().position()).ok()?;
@@ -126,7 +128,7 @@ impl Binding {
     }
 
     /// Rewrites the formula if its cells' addresses have changed.
-    fn follow_cells(&self, formula: &FormulaDraft) {
+    fn rewrite_moved_references(&self, formula: &FormulaDraft) {
         let Some((text, marks)) = formula.draft.rebase(self.replica.borrow().workbook()) else { return };
         let [caret, start, end] = marks[..] else { return };
         let is_unchanged = self.offered.borrow().as_deref() == Some(&*self.parts.text.text());

@@ -7,11 +7,11 @@ use crate::sheet::grid::{GridEvent, GridPart};
 use crate::sheet::selection::{Direction, Selection};
 use crate::sheet::tabs::TabEvent;
 use crate::ui::find_bar::FindEvent;
-use crate::ui::testing::on_display;
+use crate::ui::testing::run_on_display;
 
 #[test]
 fn clear_action_affects_only_selected_cells() {
-    on_display(|| {
+    run_on_display(|| {
         let fixture = SheetFixture::new();
         for cell in ["A1", "B1", "B2", "C1"] {
             fixture.type_into(cell, "x");
@@ -25,7 +25,7 @@ fn clear_action_affects_only_selected_cells() {
 
 #[test]
 fn row_and_column_actions_apply_to_the_selection() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("B2", "here");
         fixture.select(range("A1", "A2"));
@@ -60,7 +60,7 @@ fn row_and_column_actions_apply_to_the_selection() {
 
 #[test]
 fn deleting_all_rows_leaves_empty_rows() {
-    on_display(|| {
+    run_on_display(|| {
         let fixture = SheetFixture::new();
         fixture.type_into("A3", "x");
         let last = fixture.binding.parts.grid.read(|model| model.size().row);
@@ -74,7 +74,7 @@ fn deleting_all_rows_leaves_empty_rows() {
 
 #[test]
 fn ctrl_arrow_jumps_to_edge_of_data() {
-    on_display(|| {
+    run_on_display(|| {
         let fixture = SheetFixture::new();
         for cell in ["A2", "A3", "A4"] {
             fixture.type_into(cell, "x");
@@ -89,10 +89,10 @@ fn ctrl_arrow_jumps_to_edge_of_data() {
 
 #[test]
 fn sheets_can_be_added_renamed_and_deleted() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A1", "20");
-        fixture.binding.tab_event(TabEvent::Add);
+        fixture.binding.handle_tab_event(TabEvent::Add);
         assert_eq!((fixture.binding.tab_index(), fixture.text("A1")), (1, String::new()));
         fixture.type_into("A1", "=Sheet1!A1*2");
         fixture.recalculate();
@@ -109,7 +109,7 @@ fn sheets_can_be_added_renamed_and_deleted() {
 
         // Ben deletes the sheet Ana is viewing.
         fixture.sync_to_ben();
-        fixture.binding.tab_event(TabEvent::Show(1));
+        fixture.binding.handle_tab_event(TabEvent::Show(1));
         fixture.remote_edit(|document, _| document.delete_sheet(&second));
         fixture.sync_from_ben();
         fixture.recalculate();
@@ -117,14 +117,14 @@ fn sheets_can_be_added_renamed_and_deleted() {
             (fixture.binding.tab_index(), fixture.text("A1"), fixture.text("B1")),
             (0, "20".into(), "#REF!".into())
         );
-        fixture.binding.tab_event(TabEvent::Delete(0));
+        fixture.binding.handle_tab_event(TabEvent::Delete(0));
         assert_eq!(fixture.take_messages(), ["Cannot delete or hide the only visible sheet."]);
     });
 }
 
 #[test]
 fn find_matches_displayed_text_and_wraps_around() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         for (cell, typed) in [("B2", "Apple pie"), ("A5", "=40+2"), ("C3", "PINEAPPLE"), ("A1", "pear")] {
             fixture.type_into(cell, typed);
@@ -152,7 +152,7 @@ fn find_matches_displayed_text_and_wraps_around() {
 
 #[test]
 fn shows_summary_of_selected_cells() {
-    on_display(|| {
+    run_on_display(|| {
         let fixture = SheetFixture::new();
         for (cell, typed) in [("A1", "1"), ("A2", "=2+2"), ("A3", "words")] {
             fixture.type_into(cell, typed);
@@ -169,7 +169,7 @@ fn shows_summary_of_selected_cells() {
 
 #[test]
 fn toggle_removes_style_if_active_cell_already_has_it() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A1", "x");
         let bold =
@@ -185,7 +185,7 @@ fn toggle_removes_style_if_active_cell_already_has_it() {
 
 #[test]
 fn cell_errors_include_an_explanation() {
-    on_display(|| {
+    run_on_display(|| {
         let fixture = SheetFixture::new();
         for (cell, typed, words) in [
             ("A1", "=1+", "#ERROR! Invalid formula"),
@@ -207,15 +207,15 @@ fn cell_errors_include_an_explanation() {
             fixture.binding.summary(),
             "#ERROR! Invalid formula. Use a period for decimals (1.5) and commas between arguments"
         );
-        fixture.binding.tab_event(TabEvent::Add);
+        fixture.binding.handle_tab_event(TabEvent::Add);
         fixture.type_into("A1", "kept");
-        fixture.binding.tab_event(TabEvent::Delete(1));
+        fixture.binding.handle_tab_event(TabEvent::Delete(1));
         assert_eq!(
             (fixture.binding.tab_index(), fixture.take_messages()),
             (0, vec!["“Sheet2” was deleted. Undo to restore it.".to_owned()])
         );
         fixture.emit(GridEvent::Undo);
-        fixture.binding.tab_event(TabEvent::Show(1));
+        fixture.binding.handle_tab_event(TabEvent::Show(1));
         assert_eq!((fixture.binding.tab_index(), fixture.text("A1")), (1, "kept".into()));
     });
 }

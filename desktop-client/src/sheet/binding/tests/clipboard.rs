@@ -7,7 +7,7 @@ use relm4::gtk::{gdk, glib};
 use crate::sheet::binding::testing::{SheetFixture, at, range};
 use crate::sheet::grid::GridEvent;
 use crate::sheet::selection::Selection;
-use crate::ui::testing::{on_display, wait_for};
+use crate::ui::testing::{run_on_display, wait_for};
 
 fn displayed_texts(fixture: &SheetFixture, cells: &[&str]) -> Vec<String> {
     cells.iter().map(|cell| fixture.text(cell)).collect()
@@ -15,7 +15,7 @@ fn displayed_texts(fixture: &SheetFixture, cells: &[&str]) -> Vec<String> {
 
 #[test]
 fn copied_formula_is_pasted_into_every_selected_cell() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         for (cell, typed) in [("A1", "2"), ("A2", "5"), ("A3", "7"), ("A4", "9"), ("B1", "=A1*3")] {
             fixture.type_into(cell, typed);
@@ -37,7 +37,7 @@ fn copied_formula_is_pasted_into_every_selected_cell() {
 
 #[test]
 fn cut_cells_are_not_moved_until_pasted() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         for (cell, typed) in [("A1", "2"), ("B1", "=A1*3"), ("C1", "=B1+1")] {
             fixture.type_into(cell, typed);
@@ -82,7 +82,7 @@ fn cut_cells_are_not_moved_until_pasted() {
 
 #[test]
 fn cells_pasted_from_other_apps_keep_exact_values() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         // These cells were copied here, but then another app replaces the clipboard.
         fixture.type_into("A1", "old");
@@ -109,7 +109,7 @@ fn cells_pasted_from_other_apps_keep_exact_values() {
 
 #[test]
 fn text_pasted_from_other_apps_is_parsed_like_typed_input() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.select(range("B2", "C3"));
         fixture.binding.paste_content("1\tzwei\n=B2+1\t\"a\tb\"\n", None);
@@ -127,7 +127,7 @@ fn text_pasted_from_other_apps_is_parsed_like_typed_input() {
 
 #[test]
 fn other_apps_receive_displayed_text_and_exact_values() {
-    on_display(|| {
+    run_on_display(|| {
         let fixture = SheetFixture::new();
         for (cell, typed) in [("A1", "$1,234.50"), ("B1", "007"), ("A2", "=A1/4"), ("B2", "a \"b\" & <c>")] {
             fixture.type_into(cell, typed);
@@ -152,7 +152,7 @@ fn other_apps_receive_displayed_text_and_exact_values() {
 
 #[test]
 fn clipboard_values_respect_user_locale() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.set_locale("de_DE");
         let typed = [
@@ -171,9 +171,9 @@ fn clipboard_values_respect_user_locale() {
             ["1.234,50 €", "39,5", "1.274,00 €", "14.05.2026", "21.05.2026"]
         );
         fixture.select(Selection::cell(at("A1")));
-        assert_eq!(fixture.bar(), "1234,5");
+        assert_eq!(fixture.formula_bar_text(), "1234,5");
         fixture.select(Selection::cell(at("B1")));
-        assert_eq!(fixture.bar(), "14.05.2026");
+        assert_eq!(fixture.formula_bar_text(), "14.05.2026");
         fixture.sync_to_ben();
         assert_eq!(
             (fixture.remote_input("A1"), fixture.remote_input("B1")),

@@ -8,7 +8,7 @@ use crate::sheet::grid::GridEvent;
 use crate::sheet::replace_bar::ReplaceEvent;
 use crate::sheet::selection::{Direction, Selection};
 use crate::ui::find_bar::FindEvent;
-use crate::ui::testing::on_display;
+use crate::ui::testing::run_on_display;
 
 impl SheetFixture {
     /// Simulates Ana pressing a key in the cell editor. Returns true if the key was intercepted.
@@ -26,7 +26,7 @@ const NONE: ModifierType = ModifierType::empty();
 
 #[test]
 fn formula_editor_offers_highlighting_and_completion() {
-    on_display(|| {
+    run_on_display(|| {
         let fixture = SheetFixture::new();
         fixture.select(range("B1", "B3"));
         fixture.binding.go_to_name("Rates");
@@ -34,16 +34,16 @@ fn formula_editor_offers_highlighting_and_completion() {
         fixture.begin_edit("=A1+A1*r");
         assert_eq!(fixture.highlighted_references(), [(range("A1", "A1"), 0), (range("A1", "A1"), 0)]);
         assert!(fixture.press(Key::Tab, NONE));
-        assert_eq!(fixture.bar(), "=A1+A1*Rates", "own names come first");
+        assert_eq!(fixture.formula_bar_text(), "=A1+A1*Rates", "own names come first");
         assert!(!fixture.press(Key::Return, NONE), "the name is complete, so Return ends the formula");
         fixture.type_more("+su");
         assert!(fixture.press(Key::Down, NONE) && fixture.press(Key::Up, NONE));
         assert!(fixture.press(Key::Return, NONE));
-        assert_eq!(fixture.bar(), "=A1+A1*Rates+SUM(");
+        assert_eq!(fixture.formula_bar_text(), "=A1+A1*Rates+SUM(");
         fixture.type_more("C2");
         assert!(!fixture.press(Key::Return, NONE), "nothing is offered for a cell");
         assert!(fixture.press(Key::F4, NONE) && fixture.press(Key::F4, NONE));
-        assert_eq!(fixture.bar(), "=A1+A1*Rates+SUM(C$2");
+        assert_eq!(fixture.formula_bar_text(), "=A1+A1*Rates+SUM(C$2");
         fixture.end_edit(CellEditOutcome::Cancel);
         assert_eq!(fixture.highlighted_references(), []);
 
@@ -51,13 +51,13 @@ fn formula_editor_offers_highlighting_and_completion() {
         assert!(fixture.press(Key::Return, ModifierType::ALT_MASK));
         fixture.type_more("lines");
         fixture.end_edit(CellEditOutcome::Commit(None));
-        assert_eq!(fixture.bar(), "two\nlines");
+        assert_eq!(fixture.formula_bar_text(), "two\nlines");
     });
 }
 
 #[test]
 fn pressing_enter_after_tab_returns_to_the_starting_column() {
-    on_display(|| {
+    run_on_display(|| {
         let fixture = SheetFixture::new();
         fixture.select(Selection::cell(at("B2")));
         for (text, way) in [("1", Direction::Right), ("2", Direction::Right), ("3", Direction::Down)] {
@@ -74,12 +74,12 @@ fn pressing_enter_after_tab_returns_to_the_starting_column() {
 
 #[test]
 fn named_range_navigation_works_across_sheets() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.select(range("C2", "C4"));
         fixture.binding.go_to_name("Prices");
         assert_eq!(fixture.take_messages(), ["The selected range is now named “Prices”."]);
-        fixture.binding.tab_event(crate::sheet::tabs::TabEvent::Add);
+        fixture.binding.handle_tab_event(crate::sheet::tabs::TabEvent::Add);
         fixture.binding.go_to_name("prices");
         assert_eq!((fixture.binding.tab_index(), fixture.binding.selection()), (0, range("C2", "C4")));
         fixture.binding.go_to_name("Sheet2!B7");
@@ -95,7 +95,7 @@ fn named_range_navigation_works_across_sheets() {
 
 #[test]
 fn replace_preserves_concurrent_edits() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         for (cell, text) in [("A1", "red door"), ("A2", "Red wall"), ("A3", "red")] {
             fixture.type_into(cell, text);
@@ -116,7 +116,7 @@ fn replace_preserves_concurrent_edits() {
 
 #[test]
 fn dropdown_restricts_input_to_its_items() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.remote_edit(|document, sheet| document.write_note(sheet, at("B2"), "Ben", "Really?"));
         fixture.remote_edit(|document, sheet| {
@@ -129,7 +129,7 @@ fn dropdown_restricts_input_to_its_items() {
         fixture.begin_edit("pine");
         fixture.end_edit(CellEditOutcome::Commit(Some(Direction::Down)));
         assert_eq!(
-            (fixture.take_messages().len(), fixture.bar(), fixture.active()),
+            (fixture.take_messages().len(), fixture.formula_bar_text(), fixture.active()),
             (1, "pine".into(), at("B2"))
         );
         fixture.replace_text("oak");

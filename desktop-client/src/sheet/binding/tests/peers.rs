@@ -9,7 +9,7 @@ use crate::session::presence::SHEET;
 use crate::sheet::binding::testing::{SheetFixture, at, range};
 use crate::sheet::selection::Selection;
 use crate::sheet::tabs::TabEvent;
-use crate::ui::testing::{on_display, wait_for};
+use crate::ui::testing::{run_on_display, wait_for};
 
 /// Builds the peer entry that Ana's session would report for Ben with the given selection.
 fn ben(selection: Value) -> Peer {
@@ -35,7 +35,7 @@ fn drawn_selections(fixture: &SheetFixture) -> Vec<(String, Selection)> {
 
 #[test]
 fn local_selection_is_sent_as_row_and_column_ids() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.select(range("B3", "D5"));
         let (_, presence) = fixture.sync_to_ben();
@@ -58,7 +58,7 @@ fn local_selection_is_sent_as_row_and_column_ids() {
 
 #[test]
 fn remote_selection_moves_and_disappears_with_its_cells() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.binding.set_peers(vec![ben_at("r4", "c2")]);
         assert_eq!(drawn_selections(&fixture), [("Ben".to_owned(), Selection::cell(at("C5")))]);
@@ -82,7 +82,7 @@ fn remote_selection_moves_and_disappears_with_its_cells() {
 
 #[test]
 fn visible_cells_stay_in_place_when_rows_above_them_change() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.remote_type_into("A90", "watched");
         fixture.sync_from_ben();
@@ -101,12 +101,12 @@ fn visible_cells_stay_in_place_when_rows_above_them_change() {
 
 #[test]
 fn remote_selections_are_drawn_only_on_their_own_sheet() {
-    on_display(|| {
+    run_on_display(|| {
         let fixture = SheetFixture::new();
         fixture.binding.set_peers(vec![ben_at("r0", "c0")]);
-        fixture.binding.tab_event(TabEvent::Add);
+        fixture.binding.handle_tab_event(TabEvent::Add);
         assert_eq!(drawn_selections(&fixture), []);
-        fixture.binding.tab_event(TabEvent::Show(0));
+        fixture.binding.handle_tab_event(TabEvent::Show(0));
         assert_eq!(drawn_selections(&fixture).len(), 1);
         fixture.binding.set_peers(Vec::new());
         assert_eq!(drawn_selections(&fixture), []);
@@ -115,7 +115,7 @@ fn remote_selections_are_drawn_only_on_their_own_sheet() {
 
 #[test]
 fn invalid_remote_selections_are_handled_safely() {
-    on_display(|| {
+    run_on_display(|| {
         let fixture = SheetFixture::new();
         let place = json!({ "row": "r1", "col": "nowhere" });
         let hostile = [
@@ -131,7 +131,7 @@ fn invalid_remote_selections_are_handled_safely() {
 
 #[test]
 fn undo_keeps_remote_edits_and_notifies_the_user() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A1", "Ana");
         fixture.sync_to_ben();

@@ -7,21 +7,21 @@ use crate::sheet::cell_editor::CellEditOutcome;
 use crate::sheet::grid::GridEvent;
 use crate::sheet::selection::{Direction, Selection};
 use crate::sheet::tabs::TabEvent;
-use crate::ui::testing::on_display;
+use crate::ui::testing::run_on_display;
 
 #[test]
 fn clicking_a_cell_inserts_a_reference_without_ending_the_edit() {
-    on_display(|| {
+    run_on_display(|| {
         let fixture = SheetFixture::new();
         fixture.type_into("A1", "2");
         fixture.type_into("A2", "3");
         fixture.select(Selection::cell(at("C1")));
         fixture.begin_edit("=SUM(");
         assert!(fixture.point_at("B7", "B7") && fixture.point_at("A1", "A1") && fixture.point_at("A1", "A2"));
-        assert_eq!(fixture.bar(), "=SUM(A1:A2", "the last click counts");
+        assert_eq!(fixture.formula_bar_text(), "=SUM(A1:A2", "the last click counts");
         fixture.type_more(",");
         assert!(fixture.point_at("B1", "B1048576"));
-        assert_eq!(fixture.bar(), "=SUM(A1:A2,B:B");
+        assert_eq!(fixture.formula_bar_text(), "=SUM(A1:A2,B:B");
         fixture.type_more(")");
         assert!(!fixture.point_at("D4", "D4"), "the formula is complete");
         fixture.select(Selection::cell(at("D4")));
@@ -35,20 +35,20 @@ fn clicking_a_cell_inserts_a_reference_without_ending_the_edit() {
 
 #[test]
 fn editor_returns_to_original_cell_after_referencing_another_sheet() {
-    on_display(|| {
+    run_on_display(|| {
         let fixture = SheetFixture::new();
-        fixture.binding.tab_event(TabEvent::Add);
+        fixture.binding.handle_tab_event(TabEvent::Add);
         fixture.type_into("B3", "20");
-        fixture.binding.tab_event(TabEvent::Show(0));
+        fixture.binding.handle_tab_event(TabEvent::Show(0));
         fixture.select(Selection::cell(at("C5")));
         fixture.begin_edit("=2*");
-        fixture.binding.tab_event(TabEvent::Show(1));
+        fixture.binding.handle_tab_event(TabEvent::Show(1));
         assert!(fixture.point_at("B3", "B3"));
         fixture.type_more("+");
-        fixture.binding.tab_event(TabEvent::Show(0));
+        fixture.binding.handle_tab_event(TabEvent::Show(0));
         assert!(fixture.point_at("A1", "A1"));
-        assert_eq!(fixture.bar(), "=2*Sheet2!B3+A1");
-        fixture.binding.tab_event(TabEvent::Show(1));
+        assert_eq!(fixture.formula_bar_text(), "=2*Sheet2!B3+A1");
+        fixture.binding.handle_tab_event(TabEvent::Show(1));
         fixture.end_edit(CellEditOutcome::Commit(Some(Direction::Down)));
         fixture.recalculate();
         assert_eq!(
@@ -60,7 +60,7 @@ fn editor_returns_to_original_cell_after_referencing_another_sheet() {
 
 #[test]
 fn arrow_keys_select_cells_when_a_reference_is_expected() {
-    on_display(|| {
+    run_on_display(|| {
         let fixture = SheetFixture::new();
         fixture.select(Selection::cell(at("B2")));
         let arrow = |way, extend| fixture.end_edit(CellEditOutcome::Arrow { way, extend });
@@ -68,7 +68,7 @@ fn arrow_keys_select_cells_when_a_reference_is_expected() {
         arrow(Direction::Up, false);
         arrow(Direction::Left, false);
         arrow(Direction::Down, true);
-        assert_eq!(fixture.bar(), "=SUM(A1:A2");
+        assert_eq!(fixture.formula_bar_text(), "=SUM(A1:A2");
         fixture.type_more(")");
         arrow(Direction::Right, false);
         assert_eq!(fixture.active(), at("C2"));
@@ -78,7 +78,7 @@ fn arrow_keys_select_cells_when_a_reference_is_expected() {
 
 #[test]
 fn scroll_range_is_limited_to_used_cells() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         let scrolled = |fixture: &SheetFixture| {
             use relm4::gtk::prelude::*;
@@ -87,7 +87,7 @@ fn scroll_range_is_limited_to_used_cells() {
         };
         let all = CellRange::between(Position { row: 0, col: 0 }, Position { row: 49_999, col: 0 });
         let typed: Vec<(Position, &str)> = all.positions().map(|at| (at, "1")).collect();
-        fixture.remote_edit(|document, sheet| document.type_all(sheet, &typed));
+        fixture.remote_edit(|document, sheet| document.enter_inputs(sheet, &typed));
         assert!(scrolled(&fixture).1 < 5_000.0, "{:?}", scrolled(&fixture));
         fixture.sync_from_ben();
         let (_, end) = scrolled(&fixture);

@@ -10,7 +10,7 @@ use crate::sheet::binding::testing::{SheetFixture, at};
 use crate::sheet::cell_editor::CellEditOutcome;
 use crate::sheet::grid::{DisplayCell, GridEvent};
 use crate::sheet::selection::{Direction, Position, Selection};
-use crate::ui::testing::{on_display, settle};
+use crate::ui::testing::{run_on_display, settle};
 
 /// The next action.
 #[derive(Debug, Clone)]
@@ -90,7 +90,7 @@ fn apply_step(fixture: &mut SheetFixture, step: Step) {
         Step::Undo => fixture.emit(GridEvent::Undo),
         Step::Redo => fixture.emit(GridEvent::Redo),
         Step::BenTypes(Position { row, col }, text) => {
-            fixture.remote_edit(|document, sheet| document.type_into(sheet, Position { row, col }, text));
+            fixture.remote_edit(|document, sheet| document.enter_input(sheet, Position { row, col }, text));
         }
         Step::BenInserts(axis, at) => {
             fixture.remote_edit(|document, sheet| document.insert_dimension(sheet, axis, at, 1))
@@ -123,7 +123,7 @@ fn assert_view_matches(fixture: &SheetFixture) {
     if !fixture.binding.parts.editor.is_editing() {
         let Position { row, col } = fixture.active();
         let typed = sheet.key_at(row, col).map(|key| workbook.input_text(sheet, key));
-        assert_eq!(Some(fixture.bar()), typed);
+        assert_eq!(Some(fixture.formula_bar_text()), typed);
     }
 }
 
@@ -141,13 +141,13 @@ fn assert_same(fixture: &mut SheetFixture) {
     for Position { row, col } in whole.positions() {
         let name = Position { row, col }.name();
         fixture.select(Selection::cell(at(&name)));
-        assert_eq!(fixture.bar(), fixture.remote_input(&name), "{name}");
+        assert_eq!(fixture.formula_bar_text(), fixture.remote_input(&name), "{name}");
     }
 }
 
 #[test]
 fn view_matches_document_and_replicas_converge() {
-    on_display(|| {
+    run_on_display(|| {
         let config = ProptestConfig { cases: 24, failure_persistence: None, ..ProptestConfig::default() };
         proptest!(config, |(steps in prop::collection::vec(step(), 1..40))| {
             let mut fixture = SheetFixture::new();
@@ -162,7 +162,7 @@ fn view_matches_document_and_replicas_converge() {
 
 #[test]
 fn replicas_converge_when_editing_during_background_job() {
-    on_display(|| {
+    run_on_display(|| {
         let config = ProptestConfig { cases: 24, failure_persistence: None, ..ProptestConfig::default() };
         proptest!(config, |(steps in prop::collection::vec(step(), 1..40))| {
             let mut fixture = SheetFixture::new();

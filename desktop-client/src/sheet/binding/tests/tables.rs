@@ -7,7 +7,7 @@ use rustidocs_sheet::Axis;
 use crate::sheet::binding::testing::{SheetFixture, at, range};
 use crate::sheet::grid::{DimensionEvent, GridEvent, GridPart};
 use crate::sheet::selection::Selection;
-use crate::ui::testing::on_display;
+use crate::ui::testing::run_on_display;
 
 /// A table of three people with their ages.
 fn table() -> SheetFixture {
@@ -27,10 +27,10 @@ fn names(fixture: &SheetFixture) -> String {
 
 #[test]
 fn filter_applies_only_to_the_local_user() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = table();
         fixture.select(Selection::cell(at("B3")));
-        fixture.binding.sort_by_active(true);
+        fixture.binding.sort_by_active_column(true);
         assert_eq!(names(&fixture), "Name Cem Ben Ana");
         fixture.sync_to_ben();
         assert_eq!(fixture.remote_input("A4"), "Ana");
@@ -43,14 +43,14 @@ fn filter_applies_only_to_the_local_user() {
             |fixture: &SheetFixture, row| fixture.binding.parts.grid.read(|model| model.rows.size(row));
         assert_eq!((size(&fixture, 1), size(&fixture, 2) > 0.0), (0.0, true));
         assert_eq!(fixture.sync_to_ben().0, 0, "the others see all rows");
-        fixture.binding.run_table(TableOperation::ShowAll);
+        fixture.binding.run_table_operation(TableOperation::ShowAll);
         assert!(size(&fixture, 1) > 0.0);
     });
 }
 
 #[test]
 fn collapsing_a_group_applies_to_all_users() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = table();
         fixture.select(range("A2", "A3"));
         fixture.emit(GridEvent::Dimension(DimensionEvent::Group(true)));
@@ -70,7 +70,7 @@ fn collapsing_a_group_applies_to_all_users() {
 
 #[test]
 fn supports_autofill_moving_cells_and_freezing_panes() {
-    on_display(|| {
+    run_on_display(|| {
         let fixture = table();
         fixture.type_into("C2", "1");
         fixture.type_into("C3", "2");
@@ -94,7 +94,7 @@ fn supports_autofill_moving_cells_and_freezing_panes() {
 
 #[test]
 fn sum_broken_by_concurrent_move_can_be_restored() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = table();
         fixture.sync_to_ben();
         fixture.type_into("B6", "=SUM(B2:B4)");

@@ -6,11 +6,11 @@ use crate::sheet::binding::testing::{SheetFixture, at, range};
 use crate::sheet::grid::GridEvent;
 use crate::sheet::selection::Selection;
 use crate::sheet::tools::ToolEvent;
-use crate::ui::testing::on_display;
+use crate::ui::testing::run_on_display;
 
 #[test]
 fn merged_cells_behave_as_a_single_cell() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A1", "7");
         fixture.type_into("B1", "x");

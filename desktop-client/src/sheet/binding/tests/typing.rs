@@ -8,11 +8,11 @@ use crate::sheet::binding::testing::{SheetFixture, at};
 use crate::sheet::cell_editor::CellEditOutcome;
 use crate::sheet::grid::GridEvent;
 use crate::sheet::selection::{Direction, Selection};
-use crate::ui::testing::on_display;
+use crate::ui::testing::run_on_display;
 
 #[test]
 fn typing_in_a_cell_produces_a_single_edit() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.begin_edit("12.50");
         assert_eq!(fixture.sync_to_ben().0, 0, "nothing is told before the edit ends");
@@ -22,12 +22,12 @@ fn typing_in_a_cell_produces_a_single_edit() {
             (fixture.text("A1"), fixture.remote_input("A1"), fixture.active()),
             ("12.5".into(), "12.5".into(), at("A2"))
         );
-        assert_eq!(fixture.bar(), "", "the next cell is empty");
+        assert_eq!(fixture.formula_bar_text(), "", "the next cell is empty");
 
         // A no-op edit does not send an update.
         fixture.select(Selection::cell(at("A1")));
         fixture.emit(GridEvent::Edit(None));
-        assert_eq!(fixture.bar(), "12.5");
+        assert_eq!(fixture.formula_bar_text(), "12.5");
         fixture.end_edit(CellEditOutcome::Commit(Some(Direction::Right)));
         assert_eq!((fixture.sync_to_ben().0, fixture.active()), (0, at("B1")));
     });
@@ -35,14 +35,14 @@ fn typing_in_a_cell_produces_a_single_edit() {
 
 #[test]
 fn pressing_escape_restores_previous_cell_content() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("B2", "kept");
         fixture.sync_to_ben();
         fixture.begin_edit("typed over");
         fixture.end_edit(CellEditOutcome::Cancel);
         assert_eq!(
-            (fixture.text("B2"), fixture.bar(), fixture.sync_to_ben().0),
+            (fixture.text("B2"), fixture.formula_bar_text(), fixture.sync_to_ben().0),
             ("kept".into(), "kept".into(), 0)
         );
     });
@@ -50,7 +50,7 @@ fn pressing_escape_restores_previous_cell_content() {
 
 #[test]
 fn oversized_input_is_never_truncated() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         let long = "letters".repeat(10_000);
         fixture.remote_type_into("A1", &long);
@@ -73,7 +73,7 @@ fn oversized_input_is_never_truncated() {
 
 #[test]
 fn selecting_another_cell_commits_edit() {
-    on_display(|| {
+    run_on_display(|| {
         let fixture = SheetFixture::new();
         fixture.begin_edit("left behind");
         fixture.select(Selection::cell(at("C5")));
@@ -83,7 +83,7 @@ fn selecting_another_cell_commits_edit() {
 
 #[test]
 fn edit_applies_to_the_same_cell_after_another_user_moves_it() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A3", "old");
         fixture.sync_to_ben();
@@ -91,7 +91,7 @@ fn edit_applies_to_the_same_cell_after_another_user_moves_it() {
         fixture.remote_edit(|document, sheet| document.insert_dimension(sheet, Axis::Row, 0, 2));
         fixture.remote_edit(|document, sheet| document.insert_dimension(sheet, Axis::Col, 0, 1));
         fixture.sync_from_ben();
-        assert_eq!(fixture.bar(), "new", "what is being typed is not replaced");
+        assert_eq!(fixture.formula_bar_text(), "new", "what is being typed is not replaced");
         assert_eq!(fixture.active(), at("B5"), "the next entry goes on from there");
         fixture.end_edit(CellEditOutcome::Commit(None));
         fixture.sync_to_ben();
@@ -102,7 +102,7 @@ fn edit_applies_to_the_same_cell_after_another_user_moves_it() {
 
 #[test]
 fn typing_into_concurrently_deleted_row_creates_conflict() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A3", "old");
         fixture.sync_to_ben();
@@ -120,12 +120,12 @@ fn typing_into_concurrently_deleted_row_creates_conflict() {
 
 #[test]
 fn remote_change_to_cell_being_edited_creates_conflict() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.begin_edit("ana");
         fixture.remote_type_into("A1", "ben");
         fixture.sync_from_ben();
-        assert_eq!((fixture.text("A1"), fixture.bar()), ("ben".into(), "ana".into()));
+        assert_eq!((fixture.text("A1"), fixture.formula_bar_text()), ("ben".into(), "ana".into()));
         fixture.end_edit(CellEditOutcome::Commit(None));
         fixture.sync_to_ben();
         assert_eq!((fixture.text("A1"), fixture.remote_input("A1")), ("ana".into(), "ana".into()));
@@ -136,7 +136,7 @@ fn remote_change_to_cell_being_edited_creates_conflict() {
 
 #[test]
 fn reference_does_not_change_while_it_is_being_typed() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("C1", "old");
         fixture.sync_to_ben();
@@ -145,7 +145,7 @@ fn reference_does_not_change_while_it_is_being_typed() {
         fixture.remote_edit(|document, sheet| document.insert_dimension(sheet, Axis::Row, 0, 1));
         fixture.sync_from_ben();
         fixture.type_more("2");
-        assert_eq!(fixture.bar(), "=A12");
+        assert_eq!(fixture.formula_bar_text(), "=A12");
         fixture.end_edit(CellEditOutcome::Commit(None));
         fixture.sync_to_ben();
         assert_eq!(fixture.remote_input("C2"), "=A13", "the cell that was A12 when the user began");
@@ -154,7 +154,7 @@ fn reference_does_not_change_while_it_is_being_typed() {
 
 #[test]
 fn no_op_edit_preserves_concurrent_remote_edit() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A1", "5");
         fixture.type_into("A3", "=A1*2");
@@ -163,7 +163,7 @@ fn no_op_edit_preserves_concurrent_remote_edit() {
         fixture.emit(GridEvent::Edit(None));
         fixture.remote_type_into("A1", "7");
         fixture.sync_from_ben();
-        assert_eq!(fixture.bar(), "5", "what is looked at is not replaced");
+        assert_eq!(fixture.formula_bar_text(), "5", "what is looked at is not replaced");
         fixture.select(Selection::cell(at("A3")));
         assert_eq!((fixture.text("A1"), fixture.sync_to_ben().0), ("7".into(), 0));
 
@@ -186,7 +186,7 @@ fn no_op_edit_preserves_concurrent_remote_edit() {
 
 #[test]
 fn references_stay_correct_while_editing_formula() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A5", "=A1*2");
         fixture.sync_to_ben();
@@ -195,7 +195,7 @@ fn references_stay_correct_while_editing_formula() {
         fixture.type_more("+SUM(A2,\"a");
         fixture.remote_edit(|document, sheet| document.insert_dimension(sheet, Axis::Row, 0, 9));
         fixture.sync_from_ben();
-        assert_eq!(fixture.bar(), "=A10*2+SUM(A11,\"a");
+        assert_eq!(fixture.formula_bar_text(), "=A10*2+SUM(A11,\"a");
         fixture.type_more("\")");
         fixture.end_edit(CellEditOutcome::Commit(None));
         fixture.sync_to_ben();
@@ -206,30 +206,34 @@ fn references_stay_correct_while_editing_formula() {
         assert!(fixture.point_at("A9", "A9"));
         fixture.remote_edit(|document, sheet| document.insert_dimension(sheet, Axis::Row, 2, 1));
         fixture.sync_from_ben();
-        assert_eq!(fixture.bar(), "=A10");
+        assert_eq!(fixture.formula_bar_text(), "=A10");
         fixture.end_edit(CellEditOutcome::Arrow { way: Direction::Down, extend: false });
-        assert_eq!(fixture.bar(), "=A11", "pointing goes on from there");
+        assert_eq!(fixture.formula_bar_text(), "=A11", "pointing goes on from there");
     });
 }
 
 #[test]
 fn formula_bar_reflects_remote_edits_to_active_cell() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.select(Selection::cell(at("B2")));
         fixture.remote_type_into("B2", "=1+1");
         fixture.sync_from_ben();
         fixture.recalculate();
-        assert_eq!((fixture.bar(), fixture.text("B2")), ("=1+1".into(), "2".into()));
+        assert_eq!((fixture.formula_bar_text(), fixture.text("B2")), ("=1+1".into(), "2".into()));
         fixture.remote_edit(|document, sheet| document.insert_dimension(sheet, Axis::Row, 0, 1));
         fixture.sync_from_ben();
-        assert_eq!((fixture.active(), fixture.bar()), (at("B3"), "=1+1".into()), "it stays selected");
+        assert_eq!(
+            (fixture.active(), fixture.formula_bar_text()),
+            (at("B3"), "=1+1".into()),
+            "it stays selected"
+        );
     });
 }
 
 #[test]
 fn formula_cells_show_results_and_error_codes() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         for (cell, typed) in
             [("A1", "4"), ("A2", "=A1*10"), ("A3", "=1/0"), ("A4", "=A4+1"), ("A5", "=B7&\"x\"")]
@@ -252,7 +256,7 @@ fn formula_cells_show_results_and_error_codes() {
 
 #[test]
 fn editor_stays_open_and_shows_error_when_formula_is_rejected() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A1", "kept");
         fixture.sync_to_ben();
@@ -261,7 +265,7 @@ fn editor_stays_open_and_shows_error_when_formula_is_rejected() {
         fixture.end_edit(CellEditOutcome::Commit(Some(Direction::Down)));
         assert_eq!(fixture.take_messages().len(), 1);
         assert_eq!(
-            (fixture.bar(), fixture.active(), fixture.sync_to_ben().0),
+            (fixture.formula_bar_text(), fixture.active(), fixture.sync_to_ben().0),
             (hostile.clone(), at("A1"), 0)
         );
         fixture.replace_text("=1+1");
@@ -272,19 +276,19 @@ fn editor_stays_open_and_shows_error_when_formula_is_rejected() {
         fixture.begin_edit(&hostile);
         fixture.select(Selection::cell(at("D4")));
         fixture.select(Selection::cell(at("A1")));
-        assert_eq!(fixture.bar(), "=1+1");
+        assert_eq!(fixture.formula_bar_text(), "=1+1");
     });
 }
 
 #[test]
 fn read_only_sheet_rejects_edits() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A1", "before");
         fixture.sync_to_ben();
         fixture.binding.set_editable(false);
         fixture.emit(GridEvent::Edit(Some("x".into())));
-        assert_eq!(fixture.bar(), "before");
+        assert_eq!(fixture.formula_bar_text(), "before");
         fixture.emit(GridEvent::Clear);
         fixture.emit(GridEvent::Bold);
         assert_eq!((fixture.sync_to_ben().0, fixture.text("A1")), (0, "before".into()));
@@ -293,7 +297,7 @@ fn read_only_sheet_rejects_edits() {
 
 #[test]
 fn typed_text_is_kept_when_permission_is_lost() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A1", "before");
         fixture.sync_to_ben();
@@ -301,7 +305,10 @@ fn typed_text_is_kept_when_permission_is_lost() {
         fixture.binding.set_editable(false);
         assert_eq!(fixture.take_messages(), [NO_RIGHT]);
         fixture.end_edit(CellEditOutcome::Commit(None));
-        assert_eq!((fixture.take_messages(), fixture.bar()), (vec![NO_RIGHT.to_owned()], "after".to_owned()));
+        assert_eq!(
+            (fixture.take_messages(), fixture.formula_bar_text()),
+            (vec![NO_RIGHT.to_owned()], "after".to_owned())
+        );
         fixture.emit(GridEvent::Undo);
         assert_eq!((fixture.sync_to_ben().0, fixture.binding.undo_state()), (0, (false, false)));
         fixture.binding.set_editable(true);
@@ -312,7 +319,7 @@ fn typed_text_is_kept_when_permission_is_lost() {
 
 #[test]
 fn name_box_jumps_to_requested_cell() {
-    on_display(|| {
+    run_on_display(|| {
         let fixture = SheetFixture::new();
         fixture.binding.go_to_name(" c40 ");
         assert_eq!(fixture.active(), at("C40"));
@@ -324,7 +331,7 @@ fn name_box_jumps_to_requested_cell() {
 
 #[test]
 fn undo_reverts_only_local_edits() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A1", "ana");
         fixture.remote_type_into("A2", "ben");
@@ -342,13 +349,13 @@ fn undo_reverts_only_local_edits() {
 
 #[test]
 fn offscreen_cells_are_drawn_when_scrolled_into_view() {
-    on_display(|| {
+    run_on_display(|| {
         let mut fixture = SheetFixture::new();
         let all = CellRange::between(Position { row: 0, col: 0 }, Position { row: 99, col: 0 });
         let typed: Vec<(Position, String)> =
             all.positions().map(|at| (at, format!("row {}", at.row))).collect();
         let typed: Vec<(Position, &str)> = typed.iter().map(|(at, text)| (*at, &text[..])).collect();
-        fixture.remote_edit(|document, sheet| document.type_all(sheet, &typed));
+        fixture.remote_edit(|document, sheet| document.enter_inputs(sheet, &typed));
         fixture.sync_from_ben();
         assert_eq!((fixture.text("A1"), fixture.text("A100")), ("row 0".into(), String::new()));
         fixture.select(Selection::cell(at("A100")));

@@ -24,7 +24,7 @@ impl GridFrame<'_> {
     /// Highlights referenced cells in the same colors as in the formula text.
     pub(super) fn draw_references(&self, widget: &gtk::Widget, snapshot: &gtk::Snapshot) {
         for (cells, number) in &self.model.referred {
-            let color = colors::reference(widget, *number);
+            let color = colors::reference_color(widget, *number);
             let (x, y, width, height) = self.selection_rect(cells);
             fill(snapshot, &with_alpha(&color, 0.10), x, y, width, height);
             outline(snapshot, &color, (x - 1.0, y - 1.0, width + 1.0, height + 1.0), 2.0);
@@ -83,8 +83,8 @@ impl GridFrame<'_> {
         let hovered = self.model.hovered.filter(|at| self.model.notes.contains_key(at));
         let shown = hovered.unwrap_or(self.model.selection.active);
         self.scroll = (
-            self.model.scroll_of(sheet::Axis::Col, shown.col, scroll.0),
-            self.model.scroll_of(sheet::Axis::Row, shown.row, scroll.1),
+            self.model.scroll_offset_for(sheet::Axis::Col, shown.col, scroll.0),
+            self.model.scroll_offset_for(sheet::Axis::Row, shown.row, scroll.1),
         );
         let Some(text) = self.model.notes.get(&shown) else { return };
         let ((left, top), (x, y, width, height)) =

@@ -164,7 +164,7 @@ pub async fn intercept(State(replicas): State<Arc<Replicas>>, request: Request, 
 }
 
 /// Returns true for paths that transfer a whole file, which may take longer than other requests.
-pub(crate) fn is_content(path: &str) -> bool {
+pub(crate) fn is_file_transfer_path(path: &str) -> bool {
     matches!(
         resource(path),
         Some((
@@ -235,7 +235,7 @@ impl<'h> WriteConditions<'h> {
         let address = parts.uri.path_and_query().map_or("", |address| address.as_str());
         let idempotency =
             self.idempotency_key.map(|key| Idempotency::new(key, &[address.as_bytes(), b"\n", body]));
-        call.options.if_match = revisions(self.if_match);
+        call.options.if_match = if_match_revisions(self.if_match);
         call.options.idempotency = idempotency.transpose()?;
         Ok(call)
     }
@@ -312,7 +312,7 @@ async fn dispatch(
             header_str(&parts.headers, CONTENT_LENGTH.as_str())?.and_then(|length| length.parse().ok());
         if length.is_none_or(|length: usize| length > HTTP_BODY_BYTES_MAX) {
             // Large queued bodies could exhaust memory.
-            _place = Some(service.files.acquire(claims.holder()).await);
+            _place = Some(service.files.acquire(claims.user_key()).await);
         }
         let too_long =
             |_| HttpError::too_large(format!("the request body is truncated or exceeds {bytes_max} bytes"));
@@ -410,7 +410,7 @@ fn write_content(parts: &Parts, body: bytes::Bytes) -> ParsedTask {
 }
 
 /// Parses the body as JSON regardless of its content type, because `curl -d` labels every body as form data.
-/// `origin::guard` blocks cross-origin requests.
+/// `origin::check_origin` blocks cross-origin requests.
 fn write_json(parts: &Parts, body: &[u8], write: impl FnOnce(Value) -> WriteOp) -> ParsedTask {
     let WriteQuery { locale } = Query::try_from_uri(&parts.uri)?.0;
     let json = serde_json::from_slice(body)
@@ -469,7 +469,7 @@ fn content_type(headers: &HeaderMap) -> Result<Format, HttpError> {
 }
 
 /// Returns the revisions listed in `If-Match`. An ETag that is not in this service's format never matches.
-fn revisions(if_match: Option<&str>) -> Option<Vec<u64>> {
+fn if_match_revisions(if_match: Option<&str>) -> Option<Vec<u64>> {
     // Proxies that compress responses turn strong ETags into weak ones.
     let revision =
         |tag: &str| u64::from_str_radix(tag.trim().trim_start_matches("W/").trim_matches('"'), 16).ok();

@@ -22,7 +22,7 @@ use utoipa::IntoParams;
 
 use super::DocumentPath;
 use crate::api::http::HttpError;
-use crate::api::http::caller::bearer;
+use crate::api::http::caller::bearer_token;
 use crate::api::http::websocket::{accept, reject_socket};
 use crate::api::sockets::incoming::InboundLimiter;
 use crate::api::sockets::rate::RateLimiter;
@@ -31,7 +31,7 @@ use crate::auth::{AccessRole, Authorization};
 use crate::replica::Replicas;
 use crate::replica::calls::{ApiCall, Problem};
 use crate::replica::events::EventFollower;
-use crate::replica::events::event::{Event, id_of};
+use crate::replica::events::event::{Event, event_id};
 use crate::runtime::outbox::CloseReason;
 
 /// Idle time before a comment or ping is sent. Proxies close connections that stay idle.
@@ -92,7 +92,7 @@ pub async fn follow(
         let header = parts.headers.get("last-event-id").and_then(|id| id.to_str().ok());
         Ok((
             id,
-            bearer(&parts.headers).map(str::to_owned).or(token),
+            bearer_token(&parts.headers).map(str::to_owned).or(token),
             header.map(str::to_owned).or(last_event_id),
         ))
     });
@@ -121,7 +121,7 @@ async fn sse_response(
 ) -> Result<Response, HttpError> {
     let permit =
         replicas.service().auth.quotas.acquire(authorization.claims(), None).map_err(Problem::from)?;
-    let follower = replicas.registry.follow(authorization.document(), after).await?;
+    let follower = replicas.registry.subscribe(authorization.document(), after).await?;
     let ended = Box::pin(async move {
         let _permit = permit;
         authorization.wait_revoked().await
@@ -135,7 +135,7 @@ async fn sse_response(
         };
         Some(match next {
             Ok(events) => (encode_sse(&events), Some((follower, ended))),
-            Err(reason) => (encode_sse(&[error(reason.into(), Value::Null)]), None),
+            Err(reason) => (encode_sse(&[encode_error(reason.into(), Value::Null)]), None),
         })
     });
     // nginx would hold events back until its buffer is full.
@@ -150,7 +150,7 @@ async fn sse_response(
 /// Encodes events as `text/event-stream` without copying. An empty list becomes a comment.
 fn encode_sse(events: &[Bytes]) -> Vec<Bytes> {
     let frame = |json: &Bytes| {
-        let head = id_of(json).map_or_else(Vec::new, |id| [b"id: ", id, b"\n"].concat());
+        let head = event_id(json).map_or_else(Vec::new, |id| [b"id: ", id, b"\n"].concat());
         [[&head[..], b"data: "].concat().into(), json.clone(), Bytes::from_static(b"\n\n")]
     };
     if events.is_empty() {
@@ -161,7 +161,7 @@ fn encode_sse(events: &[Bytes]) -> Vec<Bytes> {
 }
 
 /// Encodes the error message for a rejected request or the end of the stream.
-fn error(problem: Problem, request: Value) -> Bytes {
+fn encode_error(problem: Problem, request: Value) -> Bytes {
     let mut message = json!(problem.details());
     message["type"] = "error".into();
     if !request.is_null() {
@@ -182,7 +182,7 @@ async fn serve(
         let _permit = replicas.service().auth.quotas.acquire(authorization.claims(), None)?;
         let follower = replicas
             .registry
-            .follow(authorization.document(), after)
+            .subscribe(authorization.document(), after)
             .await
             .map_err(Problem::into_close_reason)?;
         tokio::select! {
@@ -276,6 +276,6 @@ async fn handle_message(replicas: &Replicas, authorization: &Authorization, text
             (answer["type"], answer["request"]) = ("answer".into(), request);
             answer.to_string().into()
         }
-        Err(problem) => error(problem, request),
+        Err(problem) => encode_error(problem, request),
     }
 }

@@ -86,7 +86,7 @@ pub struct ImportQuery {
 impl ImportQuery {
     /// Returns a text file's detected format, with the user's overrides applied.
     fn text_format(&self, file: &[u8], locale: &Locale) -> Result<CsvDialect, HttpError> {
-        let guessed = text::guess(file, locale);
+        let guessed = text::guess_dialect(file, locale);
         let form = CsvDialect {
             encoding: self.encoding.clone().unwrap_or(guessed.encoding),
             separator: self.separator.unwrap_or(guessed.separator),
@@ -152,7 +152,7 @@ pub async fn import(
     }
     let turn = service.acquire_work_permit(&claims).await?;
     let options = ImportOptions { locale: import.locale, text: Some(form) };
-    let weight_max = service.memory.document_max();
+    let weight_max = service.memory.document_limit();
     let read = move || {
         let _turn = turn;
         let ImportedSpreadsheet { updates, losses } =

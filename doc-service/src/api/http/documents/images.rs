@@ -44,7 +44,7 @@ pub(crate) async fn add(
     body: Body,
 ) -> Result<Response, HttpError> {
     // Large concurrent uploads could exhaust memory.
-    let _place = service.files.acquire(claims.holder()).await;
+    let _place = service.files.acquire(claims.user_key()).await;
     let bytes =
         to_bytes(body, PICTURE_BYTES_MAX).await.map_err(|_| HttpError::too_large(InvalidImage::TooLarge))?;
     // Access may have been revoked during the upload.
@@ -72,7 +72,7 @@ pub(crate) async fn read(
     ImagePath { name }: ImagePath<'_>,
 ) -> Result<Response, HttpError> {
     let bytes = image_store(service)?.image(&service.info(id).await?, name).await?;
-    let found = DocumentImage::media_type_of(name).zip(bytes);
+    let found = DocumentImage::media_type_for_name(name).zip(bytes);
     let (media_type, bytes) =
         found.ok_or_else(|| HttpError::not_found("image not found in this document"))?;
     // Images are immutable: a given name always refers to the same content.

@@ -80,7 +80,7 @@ pub async fn remove(
     }
     publish(&DocumentClient::new(&service.client, &id), updates, claims.author().encode().into()).await?;
     // Opening the document rewrites its stored state without the removed data.
-    let _ = service.directory.hold(&id).await;
+    let _ = service.directory.keep_open(&id).await;
     Ok(StatusCode::NO_CONTENT)
 }
 

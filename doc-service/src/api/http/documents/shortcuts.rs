@@ -47,7 +47,7 @@ pub async fn star(
     _: EmptyQuery,
     id: Id,
 ) -> Result<StatusCode, HttpError> {
-    mark(&service, &claims, id, DocumentMark::Star, true).await
+    set_mark(&service, &claims, id, DocumentMark::Star, true).await
 }
 
 /// Unstars a document for the caller.
@@ -63,7 +63,7 @@ pub async fn unstar(
     _: EmptyQuery,
     id: Id,
 ) -> Result<StatusCode, HttpError> {
-    mark(&service, &claims, id, DocumentMark::Star, false).await
+    set_mark(&service, &claims, id, DocumentMark::Star, false).await
 }
 
 /// Records that the caller opened a document.
@@ -79,7 +79,7 @@ pub async fn opened(
     _: EmptyQuery,
     id: Id,
 ) -> Result<StatusCode, HttpError> {
-    mark(&service, &claims, id, DocumentMark::Opened, true).await
+    set_mark(&service, &claims, id, DocumentMark::Opened, true).await
 }
 
 /// Copies a document's content to a new document. Versions, links and collaborators are not copied.
@@ -107,7 +107,7 @@ pub async fn copy(
     let meta = Meta { sharing: service.auth.initial_sharing(&claims).await?, ..Catalog::build_meta(new)? };
     let with_source = |content: EncodedDocument| {
         let source = match content.kind {
-            DocumentKind::Text => export::readable_state(DocumentKind::Text, &content.update),
+            DocumentKind::Text => export::readable_snapshot_from_state(DocumentKind::Text, &content.update),
             DocumentKind::Sheet => Ok(String::new()),
         };
         Ok((source.unwrap_or_default(), content))
@@ -126,7 +126,7 @@ pub async fn copy(
     Ok((StatusCode::CREATED, Json(made.await.map_err(HttpError::unavailable)??)))
 }
 
-async fn mark(
+async fn set_mark(
     service: &Service,
     claims: &Claims,
     id: Id,
@@ -134,7 +134,7 @@ async fn mark(
     is_set: bool,
 ) -> Result<StatusCode, HttpError> {
     let id = document_id(id)?;
-    service.auth.role_in_list(claims)?;
+    service.auth.document_list_role(claims)?;
     service.auth.require_role(claims, &id, AccessRole::Read).await?;
     mark.set(&service.client, claims, &id, is_set).await?;
     if mark == DocumentMark::Star

@@ -119,7 +119,7 @@ pub(crate) async fn create(
         metas.push(Meta { sharing: sharing.clone(), ..Catalog::build_meta(new)? });
     }
     let texts: Vec<String> = read.notes.iter_mut().map(|note| std::mem::take(&mut note.text)).collect();
-    let weight_max = service.memory.document_max();
+    let weight_max = service.memory.document_limit();
     let encode = move || texts.into_iter().map(|text| encode_text_document(&text, weight_max)).collect();
     let wholes: Vec<InitialContent> = run_with_permit(service, claims, encode).await?;
     let (service, claims) = (Arc::clone(service), claims.clone());

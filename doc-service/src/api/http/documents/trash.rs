@@ -121,7 +121,7 @@ async fn find(
 }
 
 fn role(service: &Service, claims: &Claims, trashed: &TrashedDocument) -> Option<AccessRole> {
-    service.auth.role_in_deleted(claims, &restored_meta(trashed, 0).ok()?)
+    service.auth.role_for_deleted_document(claims, &restored_meta(trashed, 0).ok()?)
 }
 
 async fn last_deleted(

@@ -127,7 +127,7 @@ pub(crate) async fn name(
         return Err(Problem::invalid(format!(
             "the name must be a single line of 1 to {VERSION_NAME_BYTES_MAX} bytes"
         ))
-        .within("/name")
+        .with_pointer("/name")
         .into());
     }
     versions::history(service)?;
@@ -138,7 +138,7 @@ pub(crate) async fn name(
         undone: None,
         author: claims.author(),
     };
-    let id = versions::mark(service, id, &marker).await?.to_string();
+    let id = versions::create_version(service, id, &marker).await?.to_string();
     Ok((StatusCode::CREATED, Json(NamedVersion { id })).into_response())
 }
 
@@ -175,7 +175,7 @@ pub(crate) async fn changes(
     parts: &Parts,
 ) -> Result<Response, HttpError> {
     let ChangesQuery { since } = Query::try_from_uri(&parts.uri)?.0;
-    Ok(Json(changes::changes(service, claims, id, version, since.as_deref()).await?).into_response())
+    Ok(Json(changes::diff_versions(service, claims, id, version, since.as_deref()).await?).into_response())
 }
 
 /// Restores a version as a new edit. The previous content is saved as a version.
@@ -233,7 +233,7 @@ async fn roll_back(
         Some(author) => format!("reverted edits by {}", author.name.as_deref().unwrap_or("somebody")),
         None => format!("version {}-{}", undone.after.0, undone.after.1),
     };
-    versions::mark(
+    versions::create_version(
         service,
         id,
         &Marker { undone: Some(undone), author: claims.author(), ..Marker::default() },

@@ -19,7 +19,7 @@ fn http_types_are_up_to_date() {
     let schemas = api["components"]["schemas"].as_object().unwrap();
     update(
         "http.ts",
-        schemas.iter().map(|(name, schema)| format!("export type {name} = {}", type_of(schema))),
+        schemas.iter().map(|(name, schema)| format!("export type {name} = {}", to_typescript_type(schema))),
     );
 }
 
@@ -63,7 +63,7 @@ fn update(name: &str, lines: impl Iterator<Item = String>) {
 }
 
 /// Converts a JSON Schema to a TypeScript type.
-fn type_of(schema: &Value) -> String {
+fn to_typescript_type(schema: &Value) -> String {
     if let Some(reference) = schema["$ref"].as_str() {
         return reference.replace("#/components/schemas/", "");
     }
@@ -71,17 +71,17 @@ fn type_of(schema: &Value) -> String {
         return join(values.iter().map(Value::to_string), " | ");
     }
     if let Some(variants) = schema["oneOf"].as_array() {
-        return join(variants.iter().map(type_of), " | ").replace("} | {", "}\n  | {");
+        return join(variants.iter().map(to_typescript_type), " | ").replace("} | {", "}\n  | {");
     }
     if let Some(parts) = schema["allOf"].as_array() {
-        return join(parts.iter().map(|part| format!("({})", type_of(part))), " & ");
+        return join(parts.iter().map(|part| format!("({})", to_typescript_type(part))), " & ");
     }
     if let Some(items) = schema["prefixItems"].as_array() {
-        return format!("[{}]", join(items.iter().map(type_of), ", "));
+        return format!("[{}]", join(items.iter().map(to_typescript_type), ", "));
     }
     let convert = |name: &Value| match name.as_str().unwrap_or("unknown") {
         "integer" => "number".to_owned(),
-        "array" => format!("Array<{}>", type_of(&schema["items"])),
+        "array" => format!("Array<{}>", to_typescript_type(&schema["items"])),
         "object" => object_type(schema),
         primitive => primitive.to_owned(),
     };
@@ -93,15 +93,15 @@ fn type_of(schema: &Value) -> String {
 
 fn object_type(schema: &Value) -> String {
     let Some(properties) = schema["properties"].as_object() else {
-        let (keys, values) = (&schema["propertyNames"], type_of(&schema["additionalProperties"]));
+        let (keys, values) = (&schema["propertyNames"], to_typescript_type(&schema["additionalProperties"]));
         return match keys.get("enum") {
-            Some(_) => format!("Partial<Record<{}, {values}>>", type_of(keys)),
+            Some(_) => format!("Partial<Record<{}, {values}>>", to_typescript_type(keys)),
             None => format!("Record<string, {values}>"),
         };
     };
     let fields = properties.iter().map(|(name, property)| {
         let is_required = schema["required"].as_array().is_some_and(|names| names.contains(&json!(name)));
-        format!("{name}{}: {}", if is_required { "" } else { "?" }, type_of(property))
+        format!("{name}{}: {}", if is_required { "" } else { "?" }, to_typescript_type(property))
     });
     format!("{{ {} }}", join(fields, ", "))
 }

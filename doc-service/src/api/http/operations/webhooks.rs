@@ -56,7 +56,7 @@ pub async fn add(
     match service.catalog.webhooks.add(body?.0).await {
         Ok(webhook) => Ok((StatusCode::CREATED, Json(webhook))),
         Err(WebhookError::Invalid(field, why)) => {
-            Err(Problem::invalid(why).within(&format!("/{field}")).into())
+            Err(Problem::invalid(why).with_pointer(&format!("/{field}")).into())
         }
         Err(full @ WebhookError::Full) => Err(HttpError::conflict(full)),
         Err(away @ WebhookError::Cluster(_)) => Err(HttpError::unavailable(away)),

@@ -39,6 +39,6 @@ pub async fn access(
             let id: DocumentId = id.parse().map_err(HttpError::bad_request)?;
             auth.access(&claims, auth.role(&claims, &id).await?)
         }
-        None => Access { links: false, ..auth.access(&claims, auth.role_in_list(&claims)?) },
+        None => Access { links: false, ..auth.access(&claims, auth.document_list_role(&claims)?) },
     }))
 }

@@ -14,7 +14,7 @@ use utoipa::{IntoParams, ToSchema};
 
 use crate::api::http::documents::{DocumentPath, document_id};
 use crate::api::http::{Caller, EmptyQuery, HttpError};
-use crate::auth::authorizer::now_s;
+use crate::auth::authorizer::now_secs;
 use crate::auth::claims::{TokenScope, is_valid_user};
 use crate::auth::links::ShareLink;
 use crate::auth::{AccessDenied, AccessRole, Claims, Identity, address, lifetime};
@@ -83,7 +83,7 @@ pub async fn list(
 ) -> Result<Json<LinkList>, HttpError> {
     let id = authorize(&service, &claims, id).await?;
     let mut links = Vec::new();
-    for link in service.auth.links.list(&id, now_s()).await? {
+    for link in service.auth.links.list(&id, now_secs()).await? {
         match service.auth.link_role(&id, &link.id).await {
             // The link's creator no longer has access.
             Err(AccessDenied::Token(_)) => _ = service.auth.links.remove(&id, &link.id).await?,
@@ -115,14 +115,14 @@ pub async fn make(
             "the name must be a single line of 1 to {PERSON_BYTES_MAX} bytes"
         )));
     }
-    let created = now_s();
+    let created = now_secs();
     let expires =
         expires.map(|time| lifetime::parse_seconds(&time)).transpose().map_err(HttpError::bad_request)?;
     let expires = expires.map(|seconds| created + seconds);
     // The document must exist, because links are deleted with it.
     let title = service.info(&id).await?.title;
     let link = ShareLink { id: String::new(), role, name, created, expires, by_member: None, by_link: None }
-        .created_by(&claims);
+        .with_creator(&claims);
     let link = service.auth.links.add(&id, link).await.map_err(HttpError::unavailable)?;
     let link = link.ok_or_else(|| {
         HttpError::conflict(format!(

@@ -137,7 +137,7 @@ pub async fn add(
         true => (MemberState::Program, MemberCredential::default()),
         false => (MemberState::Invited, invitation(&claims)),
     };
-    issue(&service, &claims, |team| {
+    issue_credential(&service, &claims, |team| {
         Ok(team.add(name.trim(), email.as_deref(), role, state)?.issue(pass.clone()))
     })
     .await
@@ -158,7 +158,7 @@ pub async fn invite(
 ) -> Result<(StatusCode, Json<IssuedCredential>), HttpError> {
     let Path(id) = id?;
     require_admin_or_self(&service, &claims, Some(&id))?;
-    issue(&service, &claims, |team| match team.account(&id)? {
+    issue_credential(&service, &claims, |team| match team.account(&id)? {
         account if account.member.state == MemberState::Program => {
             Err(MemberError::Conflict("an API client can have only one token".into()))
         }
@@ -198,7 +198,7 @@ pub async fn change(
         Ok((old, member.clone()))
     };
     let (old, member) = service.auth.members.update(change).await?;
-    service.auth.announce(None).await;
+    service.auth.broadcast_permission_change(None).await;
     let renamed = if old == member.name { String::new() } else { format!("{old} → ") };
     service
         .auth
@@ -236,7 +236,7 @@ pub async fn remove(
         Ok(account.member.name.clone())
     };
     let name = service.auth.members.update(remove).await?;
-    service.auth.announce(None).await;
+    service.auth.broadcast_permission_change(None).await;
     service.auth.audit.record(&claims, AuditAction::RemovedMember, None, name).await;
     service.record_revocation(&id).await;
     Ok(StatusCode::NO_CONTENT)
@@ -290,7 +290,7 @@ pub async fn share(
         detail += &format!(", {} ({role})", name(id)?);
     }
     let meta = service.catalog.share(meta, sharing).await?;
-    service.auth.announce(Some(&id)).await;
+    service.auth.broadcast_permission_change(Some(&id)).await;
     service.auth.audit.record(&claims, AuditAction::Shared, Some(&id), detail).await;
     Ok(Json(meta))
 }
@@ -318,11 +318,11 @@ pub async fn audit(
 fn invitation(by: &Claims) -> MemberCredential {
     MemberCredential {
         by: by.member().map(str::to_owned),
-        ..MemberCredential::for_days(INVITATION_DAYS, true)
+        ..MemberCredential::valid_for_days(INVITATION_DAYS, true)
     }
 }
 
-async fn issue(
+async fn issue_credential(
     service: &Service,
     claims: &Claims,
     issue: impl Fn(&mut Team) -> Result<(TeamMember, String, MemberCredential), MemberError>,

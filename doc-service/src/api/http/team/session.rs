@@ -119,7 +119,7 @@ pub async fn sign_out(
             .zip(claims.pass.as_ref())
             .ok_or_else(|| HttpError::conflict("not a session token"))?;
         service.auth.members.update(|team: &mut Team| Ok(team.account(id)?.passes.remove(pass))).await?;
-        service.auth.announce(None).await;
+        service.auth.broadcast_permission_change(None).await;
         service.auth.audit.record(&claims, AuditAction::SignedOut, None, "").await;
         service.record_revocation(pass).await;
         Ok::<_, HttpError>(StatusCode::NO_CONTENT)

@@ -113,7 +113,7 @@ impl Document {
     async fn join(&mut self, mut token: String) -> Result<RoomSession, CloseReason> {
         let (mut pause, mut bytes) = (Duration::ZERO, 0);
         loop {
-            let (service, received) = (&self.service, self.incoming.received());
+            let (service, received) = (&self.service, self.incoming.bytes_received());
             let paused = sleep(pause);
             let mut joining = Box::pin(async {
                 paused.await;
@@ -226,7 +226,7 @@ impl Document {
                 return Ok(token.to_owned());
             }
             let permissions = authorization.permissions();
-            if let Some(payload) = message::stateless(&message) {
+            if let Some(payload) = message::stateless_payload(&message) {
                 // Apps act on stateless messages without being able to identify the sender, so read-only
                 // clients are not allowed to send them.
                 if permissions.write {
@@ -235,7 +235,7 @@ impl Document {
                 continue;
             }
             let (mut outputs, mut is_synced) = (Vec::new(), false);
-            match protocol::Message::decode_long(&message) {
+            match protocol::Message::decode_unbounded(&message) {
                 Ok(protocol::Message::SyncStep1(_)) => {
                     self.uncounted.store(self.sent, Ordering::Relaxed);
                     if !std::mem::replace(&mut self.is_syncing, true) {
@@ -311,7 +311,7 @@ async fn request_token_refresh(
 /// Tells the client why access to this document was denied. The client's other documents are unaffected.
 pub(super) async fn reject(to_socket: &mpsc::Sender<SocketMessage>, key: &str, words: &str) {
     for kind in [message::PERMISSION_DENIED, message::CLOSED] {
-        let _ = send(to_socket, key, &message::with_text(kind, words)).await;
+        let _ = send(to_socket, key, &message::encode_with_text(kind, words)).await;
     }
 }
 
@@ -349,11 +349,11 @@ async fn write(
                 to_socket.send(SocketMessage::Frame(Message::Ping(Bytes::new()))).await.ok()?;
                 continue;
             };
-            match protocol::Message::decode_long(&message) {
+            match protocol::Message::decode_unbounded(&message) {
                 Ok(protocol::Message::Access(right)) => {
                     may_write = Access::from_json(right).is_some_and(|right| right.role >= AccessRole::Write);
                     let scope = if may_write { "read-write" } else { "readonly" };
-                    send(&to_socket, &key, &message::with_text(message::AUTHENTICATED, scope)).await?;
+                    send(&to_socket, &key, &message::encode_with_text(message::AUTHENTICATED, scope)).await?;
                 }
                 Ok(protocol::Message::Saved { edits, .. }) => {
                     saved = uncounted.load(Ordering::Relaxed).max(saved);
@@ -366,7 +366,7 @@ async fn write(
                 }
                 Ok(protocol::Message::Stateless { sender, .. }) if sender == own_sender => {}
                 Ok(protocol::Message::Stateless { payload, .. }) => {
-                    send(&to_socket, &key, &message::with_text(message::STATELESS, payload)).await?;
+                    send(&to_socket, &key, &message::encode_with_text(message::STATELESS, payload)).await?;
                 }
                 // The provider would interpret this message as a token rejection.
                 Ok(protocol::Message::PermissionDenied(_)) | Err(_) => {}

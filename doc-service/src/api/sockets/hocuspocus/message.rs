@@ -37,7 +37,7 @@ pub(super) fn token(message: &[u8]) -> Option<&str> {
 }
 
 /// Returns the payload if the message is stateless.
-pub(super) fn stateless(message: &[u8]) -> Option<&str> {
+pub(super) fn stateless_payload(message: &[u8]) -> Option<&str> {
     Lib0Reader::new(message.strip_prefix(STATELESS)?).text().ok()
 }
 
@@ -50,7 +50,7 @@ pub(super) fn frame(key: &str, message: &[u8]) -> Bytes {
 }
 
 /// Encodes a message with a string payload.
-pub(super) fn with_text(kind: &[u8], text: &str) -> Vec<u8> {
+pub(super) fn encode_with_text(kind: &[u8], text: &str) -> Vec<u8> {
     let mut out = kind.to_vec();
     write_byte_string(&mut out, text.as_bytes());
     out
@@ -70,7 +70,7 @@ mod tests {
         let (key, message) = split(&update).unwrap();
         assert_eq!((key, &message[..], token(&message)), ("notes", &[0, 2, 2, 0, 0][..], None));
         assert_eq!(frame("notes", &message), update);
-        assert_eq!(with_text(AUTHENTICATED, "readonly"), b"\x02\x02\x08readonly");
+        assert_eq!(encode_with_text(AUTHENTICATED, "readonly"), b"\x02\x02\x08readonly");
         assert!(split(&Bytes::from_static(b"\x05note")).is_err() && split(&Bytes::new()).is_err());
     }
 }

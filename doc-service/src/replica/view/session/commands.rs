@@ -102,7 +102,7 @@ impl SheetSession {
         };
         if self.bytes + bytes > DOCUMENT_BYTES_MAX {
             // Undone or overwritten edits only count toward the size until the document is re-encoded.
-            self.bytes = self.missing(&StateVector::new()).ok_or(RequestError::Full)?.len();
+            self.bytes = self.encode_missing_edits(&StateVector::new()).ok_or(RequestError::Full)?.len();
         }
         if self.bytes + bytes > DOCUMENT_BYTES_MAX { Err(RequestError::Full) } else { Ok(()) }
     }

@@ -143,7 +143,7 @@ impl SheetSession {
             return Err(CloseReason::Full("users in this spreadsheet"));
         }
         self.start_evaluator();
-        let Some(first) = self.document.workbook().first_visible() else {
+        let Some(first) = self.document.workbook().first_visible_sheet() else {
             return Err(CloseReason::Damaged("the document has no sheets".into()));
         };
         self.joined += 1;
@@ -188,7 +188,9 @@ impl SheetSession {
 
     /// Returns true if the document is unusable and must be reloaded.
     pub fn is_broken(&self) -> bool {
-        self.broken || self.document.document().is_broken() || self.document.document().is_impersonated()
+        self.broken
+            || self.document.document().is_broken()
+            || self.document.document().has_client_id_conflict()
     }
 
     /// Returns true if every edit is saved.
@@ -217,9 +219,9 @@ impl SheetSession {
     }
 
     /// Records that all edits up to this number are saved.
-    pub fn saved_through(&mut self, edits: u64) {
+    pub fn mark_saved_through(&mut self, edits: u64) {
         self.saved = self.saved.max(edits);
-        self.clients.values_mut().for_each(|client| client.saved_through(edits));
+        self.clients.values_mut().for_each(|client| client.mark_saved_through(edits));
     }
 
     /// Advances time, so large selections can be summarized again.
@@ -236,7 +238,11 @@ impl SheetSession {
         }
         self.calculated = None;
         let workbook = self.document.workbook();
-        self.evaluator.as_mut().filter(|_| reads_clock(workbook)).map(|it| it.load(workbook)).is_some()
+        self.evaluator
+            .as_mut()
+            .filter(|_| depends_on_current_time(workbook))
+            .map(|it| it.load(workbook))
+            .is_some()
     }
 
     fn calculated_at(&mut self, now: Instant) -> Instant {
@@ -251,7 +257,7 @@ impl SheetSession {
     }
 
     /// Returns an update with the edits that a peer is missing, or `None` if the document is corrupt.
-    pub fn missing(&self, known: &StateVector) -> Option<Vec<u8>> {
+    pub fn encode_missing_edits(&self, known: &StateVector) -> Option<Vec<u8>> {
         self.document.document().encode_since(known).ok()
     }
 
@@ -283,7 +289,7 @@ impl SheetSession {
                 .sheet(&sheet)
                 .is_some_and(|sheet| self.values.needs_restyle(&before, sheet))
             {
-                self.clients_of(&sheet).for_each(|client| client.stale.view = true);
+                self.clients_on_sheet(&sheet).for_each(|client| client.stale.view = true);
             }
         }
     }
@@ -317,7 +323,7 @@ impl SheetSession {
         let Some(client) = self.clients.get_mut(&from) else { return };
         if n > 0 {
             client.record_action(n, made);
-            client.saved_through(self.saved);
+            client.mark_saved_through(self.saved);
         }
         if let Err(why) = outcome {
             self.broken |= matches!(why, RequestError::Refused(CommandRejection::Edit(EditError::Broken(_))));
@@ -372,7 +378,7 @@ impl SheetSession {
                 }
                 WorkbookChange::Dimension(sheet) => {
                     self.used.remove(sheet);
-                    self.clients_of(sheet).for_each(|client| client.stale.invalidate_all());
+                    self.clients_on_sheet(sheet).for_each(|client| client.stale.invalidate_all());
                     // References in names and in other sheets' formulas may have changed.
                     let has_names = self.document.workbook().stored_names().next().is_some();
                     for SheetClient { stale, .. } in self.clients.values_mut() {
@@ -384,16 +390,16 @@ impl SheetSession {
                     self.invalidate_cells(sheet, keys)
                 }
                 WorkbookChange::Styles(sheet, None) | WorkbookChange::Merges(sheet) => {
-                    self.clients_of(sheet).for_each(|client| client.stale.invalidate_styles());
+                    self.clients_on_sheet(sheet).for_each(|client| client.stale.invalidate_styles());
                 }
                 WorkbookChange::Charts(id) => {
-                    self.clients_of(id).for_each(|client| client.stale.charts = true)
+                    self.clients_on_sheet(id).for_each(|client| client.stale.charts = true)
                 }
             }
         }
     }
 
-    fn clients_of(&mut self, sheet: &SheetId) -> impl Iterator<Item = &mut SheetClient> {
+    fn clients_on_sheet(&mut self, sheet: &SheetId) -> impl Iterator<Item = &mut SheetClient> {
         self.clients.values_mut().filter(move |client| client.sheet == *sheet)
     }
 
@@ -428,7 +434,7 @@ impl SheetSession {
             {
                 let mut places = places.iter();
                 client.stale.summary |=
-                    range.cells() > 1 && places.any(|at| range.contains((at.row, at.col)));
+                    range.cell_count() > 1 && places.any(|at| range.contains((at.row, at.col)));
             }
             if client.sheet != *id {
                 continue;
@@ -479,7 +485,7 @@ impl SheetSession {
 }
 
 /// Returns whether any formula may depend on the current time.
-fn reads_clock(workbook: &Workbook) -> bool {
+fn depends_on_current_time(workbook: &Workbook) -> bool {
     let is_timed = |formula: &str| {
         let formula = formula.to_ascii_uppercase();
         formula.contains("NOW") || formula.contains("TODAY")
@@ -506,7 +512,7 @@ mod tests {
     fn only_time_dependent_workbooks_are_periodically_recalculated() {
         for (formula, is_timed) in [("=today()+1", true), ("=1+1", false)] {
             let mut document = SheetDocument::new(7).unwrap();
-            document.type_into("s0", Position::default(), formula).unwrap();
+            document.enter_input("s0", Position::default(), formula).unwrap();
             let (mut session, now) = (SheetSession::new(document, 0, Arc::default()), Instant::now());
             session.start_evaluator();
             let refreshed = [0, 59, 60, 61].map(|age| session.refresh_clock(now + Duration::from_secs(age)));

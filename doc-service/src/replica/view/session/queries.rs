@@ -36,7 +36,7 @@ impl SheetSession {
             ViewRequest::Person { name, color, device, locale, year, dark } => {
                 client.stale.charts |= std::mem::replace(&mut client.pictures.is_dark, dark) != dark;
                 let person = Collaborator::new(&name, color.as_deref())
-                    .identified_by(client.author.id.as_deref(), device.as_deref());
+                    .with_identity(client.author.id.as_deref(), device.as_deref());
                 client.user.name.clone_from(&person.name);
                 self.people.update(client.awareness_id, |present| present.person = person);
                 client.user.context.year = year;
@@ -127,14 +127,15 @@ fn table_query(
             let (sheet, col) = (scope.sheet, scope.index(Axis::Col, &col)?);
             let (filter, own) = sheet.filter().ok_or(CommandRejection::Gone)?;
             let condition = sheet.cols().at(col).and_then(|col| filter.conditions.get(&col)).cloned();
-            news.choices = Some(FilterChoices::new(col, values.choices(sheet, &filter, col), condition, own));
+            news.choices =
+                Some(FilterChoices::new(col, values.filter_choices(sheet, &filter, col), condition, own));
         }
         TableQuery::Longest { sheet, col, last } => {
             let scope = SheetScope::new(workbook, &sheet)?;
             let cols =
                 scope.index(Axis::Col, &col)?..=scope.index(Axis::Col, last.as_ref().unwrap_or(&col))?;
             let longest = |col| {
-                let cells = values.longest(scope.sheet, col, FITTED_CELLS_MAX).into_iter();
+                let cells = values.longest_cells(scope.sheet, col, FITTED_CELLS_MAX).into_iter();
                 let shown = |rendered| {
                     CellView::from_rendered(rendered, Position { row: 0, col }, MEASURED_CHARS_MAX)
                 };

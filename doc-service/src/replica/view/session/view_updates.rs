@@ -19,7 +19,7 @@ impl SheetSession {
         let (undo, redo) = self.document.undo_state(client.user.id);
         let progress = ActionProgress {
             done: client.done,
-            saved: client.saved(),
+            saved: client.last_saved_action(),
             write: client.user.can_write(),
             undo,
             redo,
@@ -35,14 +35,14 @@ impl SheetSession {
         view_update.found = Search::run_pending(client, workbook, &self.values);
         if !workbook.is_visible(&client.sheet) {
             // The active sheet was deleted or hidden.
-            client.sheet = workbook.first_visible()?.id().clone();
+            client.sheet = workbook.first_visible_sheet()?.id().clone();
             client.stale.invalidate_all();
         }
         let sheet = workbook.sheet(&client.sheet)?;
         let stale = std::mem::take(&mut client.stale);
         let values = &self.values;
-        client.view.frozen = Position { row: sheet.rows().frozen(), col: sheet.cols().frozen() };
-        let chars_max = client.view.chars_max();
+        client.view.frozen = Position { row: sheet.rows().frozen_count(), col: sheet.cols().frozen_count() };
+        let chars_max = client.view.max_cell_chars();
         let cell = |at| CellView::from_cell(workbook, sheet, values, at, chars_max);
         if stale.tabs {
             let tab = |sheet: &Sheet| Tab {
@@ -60,7 +60,7 @@ impl SheetSession {
         view_update.sizes = stale.sizes.then(|| Sizes::from_sheet(sheet));
         view_update.tables = stale.tables;
         if stale.sizes || stale.used {
-            view_update.tables.describe(sheet, values);
+            view_update.tables.add_panes_and_filter(sheet, values);
         }
         if stale.used {
             let used = self.used.entry(sheet.id().clone()).or_insert_with(|| values.used_extent(sheet));
@@ -87,7 +87,7 @@ impl SheetSession {
             view_update.formats = NumberFormatOption::all(&client.user.context.locale);
         }
         view_update.cell_notes = (stale.view || stale.cell_notes)
-            .then(|| CellNote::within(sheet, &client.view))
+            .then(|| CellNote::in_viewport(sheet, &client.view))
             .filter(|notes| stale.cell_notes || !notes.is_empty());
         if stale.summary
             && let Some(selected) = &client.user.selected
@@ -130,7 +130,7 @@ impl SheetSession {
         if view_update == ViewUpdate::default() {
             return None;
         }
-        let seen = self.document.seen();
+        let seen = self.document.seen_token();
         view_update.seen = (client.sent_seen.replace(seen.clone()) != client.sent_seen).then(|| seen.into());
         Some(view_update)
     }

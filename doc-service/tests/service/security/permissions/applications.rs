@@ -5,8 +5,8 @@ use std::process::Command;
 use rustidocs_runtime::testing::{Cluster, Service};
 use serde_json::{Value, json};
 
-use super::{send_request, stage};
-use crate::support::fixture::service_on;
+use super::{send_request, setup};
+use crate::support::fixture::start_service_on;
 use crate::support::tokens::{forge_token, hmac_signer, token};
 use crate::support::yjs::Yjs;
 
@@ -22,7 +22,7 @@ fn text(issuer: &mut Yjs, op: &str, request: Value) -> String {
 
 #[test]
 fn token_scope_covers_documents_prefixes_and_subdocuments() {
-    let (stage, options) = stage();
+    let (stage, options) = setup();
     let service = &stage.service;
     let admin = token(json!({ "everything": true, "role": "admin" }));
     let create = |token: &str, body| send_request(service, token, "POST", "/documents", Some(body)).status;
@@ -66,14 +66,14 @@ fn token_scope_covers_documents_prefixes_and_subdocuments() {
 
 #[test]
 fn public_key_accepts_only_tokens_with_a_matching_algorithm() {
-    let (cluster, mut issuer) = (Cluster::ours(3, 0), Yjs::run(&["issuer.mjs"]));
+    let (cluster, mut issuer) = (Cluster::start_rustidocs(3, 0), Yjs::run(&["issuer.mjs"]));
     let claims = json!({ "document": "notes", "role": "read" });
     for alg in ["RS256", "ES256"] {
         let pem = text(&mut issuer, "add", json!({ "kid": "ours", "alg": alg }));
         issuer.call("add", json!({ "kid": "other", "alg": alg }));
         let file = cluster.dir().path().join(alg);
         std::fs::write(&file, &pem).unwrap();
-        let service = service_on(&cluster, &["--public-key", file.to_str().unwrap()]);
+        let service = start_service_on(&cluster, &["--public-key", file.to_str().unwrap()]);
         let mut sign =
             |kid, head| text(&mut issuer, "sign", json!({ "kid": kid, "head": head, "claims": claims }));
         for (token, words) in [
@@ -93,12 +93,13 @@ fn public_key_accepts_only_tokens_with_a_matching_algorithm() {
 
 #[test]
 fn jwks_tokens_must_be_issued_for_this_service() {
-    let (cluster, mut issuer) = (Cluster::ours(3, 0), Yjs::run(&["issuer.mjs"]));
+    let (cluster, mut issuer) = (Cluster::start_rustidocs(3, 0), Yjs::run(&["issuer.mjs"]));
     let keys = [("r", "RS256"), ("e", "ES256"), ("e2", "ES256"), ("d", "EdDSA")];
     let [pem, ..] = keys.map(|(kid, alg)| text(&mut issuer, "add", json!({ "kid": kid, "alg": alg })));
     let url = text(&mut issuer, "url", json!({}));
-    let plain = service_on(&cluster, &["--jwks", &url]);
-    let strict = service_on(&cluster, &["--jwks", &url, "--jwks-audience", "docs", "--jwks-issuer", "shop"]);
+    let plain = start_service_on(&cluster, &["--jwks", &url]);
+    let strict =
+        start_service_on(&cluster, &["--jwks", &url, "--jwks-audience", "docs", "--jwks-issuer", "shop"]);
     let claims = |mut claims: Value| {
         (claims["document"], claims["role"]) = (json!("notes"), json!("read"));
         claims

@@ -12,16 +12,16 @@ use shared::protocol::Message;
 use shared::protocol::awareness::{self, AwarenessEntry};
 
 use crate::support::browser::Browser;
-use crate::support::fixture::{ServiceFixture, service_on};
+use crate::support::fixture::{ServiceFixture, start_service_on};
 use crate::support::http::{TestResponse, send};
 use crate::support::tokens::{ed25519_signer, forge_token, seconds_from_now, token, write_keys};
 use crate::support::ws::Ws;
 
 /// Returns a service that requires tokens, and options for a second one on the same cluster.
-fn stage() -> (ServiceFixture, Vec<String>) {
-    let cluster = Cluster::ours(3, 0);
+fn setup() -> (ServiceFixture, Vec<String>) {
+    let cluster = Cluster::start_rustidocs(3, 0);
     let options = write_keys(cluster.dir().path()).to_vec();
-    (ServiceFixture::on(cluster, &options.iter().map(String::as_str).collect::<Vec<_>>()), options)
+    (ServiceFixture::with_cluster(cluster, &options.iter().map(String::as_str).collect::<Vec<_>>()), options)
 }
 
 fn send_request(
@@ -42,7 +42,10 @@ fn link_socket_path(link: &Value) -> String {
 
 #[test]
 fn loopback_allows_api_clients_but_not_other_origins() {
-    let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--allow-origin", "https://app.example"]);
+    let stage = ServiceFixture::with_cluster(
+        Cluster::start_rustidocs(3, 0),
+        &["--allow-origin", "https://app.example"],
+    );
     let address = stage.address();
     let get = |headers: &[(&str, &str)]| send(&address, "GET", "/documents", headers, None);
     let own = format!("http://{address}");
@@ -80,8 +83,8 @@ fn loopback_allows_api_clients_but_not_other_origins() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn link_works_on_all_instances_until_revoked() {
-    let (stage, options) = stage();
-    let second = service_on(&stage.cluster, &options.iter().map(String::as_str).collect::<Vec<_>>());
+    let (stage, options) = setup();
+    let second = start_service_on(&stage.cluster, &options.iter().map(String::as_str).collect::<Vec<_>>());
     let admin = token(json!({ "everything": true, "role": "admin" }));
     let ask = |method: &str, path: &str, body| send_request(&stage.service, &admin, method, path, body);
     assert_eq!(ask("POST", "/documents", Some(json!({ "kind": "text", "id": "notes" }))).status, 201);
@@ -95,10 +98,10 @@ async fn link_works_on_all_instances_until_revoked() {
 
     let mut ben = Ws::join(&second.address(), &format!("{}&access=1", link_socket_path(&writes))).await;
     let mut cleo = Ws::join(&second.address(), &link_socket_path(&reads)).await;
-    ben.type_in("hello ").await;
-    ben.wait_seen().await;
-    ben.delete_first(1).await;
-    cleo.wait_text("ello ").await;
+    ben.type_text("hello ").await;
+    ben.wait_for_echo().await;
+    ben.delete_prefix(1).await;
+    cleo.wait_for_text("ello ").await;
     // A read-only client sends its entire delete set when it reconnects. This does not count as an edit.
     let mut cleo = Ws::with_doc(&second.address(), &link_socket_path(&reads), cleo.into_doc()).await;
     cleo.sync().await;
@@ -109,10 +112,10 @@ async fn link_works_on_all_instances_until_revoked() {
     // The other service is notified shortly after.
     while !matches!(Message::decode(&ben.receive().await.unwrap()), Ok(Message::Access(_))) {}
     let mut ana = Ws::join(&stage.address(), &format!("notes?token={admin}")).await;
-    ana.type_in("there").await;
-    ben.wait_text("ello there").await;
-    cleo.wait_text("ello there").await;
-    ben.type_in("!").await;
+    ana.type_text("there").await;
+    ben.wait_for_text("ello there").await;
+    cleo.wait_for_text("ello there").await;
+    ben.type_text("!").await;
     let closed = ben.wait_closed().await;
     assert_eq!(
         (closed.code, closed.reason.as_str()),
@@ -132,7 +135,7 @@ async fn link_works_on_all_instances_until_revoked() {
 
 #[tokio::test]
 async fn client_can_subscribe_to_role_changes() {
-    let (stage, _) = stage();
+    let (stage, _) = setup();
     let admin = token(json!({ "everything": true, "role": "admin" }));
     let ask = |method: &str, path: &str, body| send_request(&stage.service, &admin, method, path, body);
     assert_eq!(ask("POST", "/documents", Some(json!({ "kind": "text", "id": "notes" }))).status, 201);
@@ -156,14 +159,14 @@ async fn client_can_subscribe_to_role_changes() {
 
 #[tokio::test]
 async fn token_is_rejected_after_it_expires() {
-    let (stage, _) = stage();
+    let (stage, _) = setup();
     let expires = seconds_from_now(8);
     let claims = json!({ "document": "notes", "role": "write", "exp": expires });
     // The host application signs with its own key.
     let token = forge_token(json!({ "alg": "EdDSA" }), claims, ed25519_signer(7));
     let mut ben = Ws::join(&stage.address(), &format!("notes?token={token}")).await;
-    ben.type_in("in time").await;
-    ben.wait_seen().await;
+    ben.type_text("in time").await;
+    ben.wait_for_echo().await;
     let closed = ben.wait_closed().await;
     assert!(closed.code == 4401 && closed.reason.contains("has expired"), "{closed:?}");
     assert!(seconds_from_now(0) >= expires, "closed before the token expired");
@@ -172,7 +175,7 @@ async fn token_is_rejected_after_it_expires() {
 
 #[test]
 fn users_see_only_their_own_documents_and_roles() {
-    let (stage, _) = stage();
+    let (stage, _) = setup();
     let ask =
         |token: &str, method: &str, path: &str, body| send_request(&stage.service, token, method, path, body);
     let admin = token(json!({ "everything": true, "role": "admin" }));
@@ -222,7 +225,7 @@ fn users_see_only_their_own_documents_and_roles() {
 
 #[test]
 fn save_error_details_are_visible_only_to_admins() {
-    let (mut stage, _) = stage();
+    let (mut stage, _) = setup();
     stage.cluster.node_mut(0).kill();
     let health = |token: &str| send_request(&stage.service, token, "GET", "/healthz", None);
     wait::until("a node is away", || health("").status == 503);
@@ -237,7 +240,7 @@ fn save_error_details_are_visible_only_to_admins() {
 
 #[tokio::test]
 async fn collaborators_see_the_name_from_the_token() {
-    let (stage, _) = stage();
+    let (stage, _) = setup();
     let joined = |claims: Value| format!("notes?token={}", token(claims));
     let ana = joined(json!({ "everything": true, "role": "admin", "name": "Ana" }));
     let mut ana = Ws::join(&stage.address(), &ana).await;
@@ -259,7 +262,7 @@ async fn collaborators_see_the_name_from_the_token() {
 
 #[tokio::test]
 async fn open_spreadsheets_are_limited_per_user() {
-    let (stage, _) = stage();
+    let (stage, _) = setup();
     let address = stage.address();
     let admin = token(json!({ "everything": true, "role": "admin", "sub": "ana" }));
     let ben = token(json!({ "everything": true, "role": "read", "sub": "ben" }));
@@ -288,7 +291,7 @@ async fn open_spreadsheets_are_limited_per_user() {
 
 #[tokio::test]
 async fn permissions_apply_to_spreadsheets_in_the_web_app() {
-    let (stage, _) = stage();
+    let (stage, _) = setup();
     let address = stage.address();
     let admin = token(json!({ "everything": true, "role": "admin" }));
     let ask = |method: &str, path: &str, body| send_request(&stage.service, &admin, method, path, body);
@@ -300,7 +303,7 @@ async fn permissions_apply_to_spreadsheets_in_the_web_app() {
     let mut ana = Browser::open(&address, &format!("budget?token={admin}"), "Ana").await;
     let mut ben = Browser::open(&address, &link_socket_path(&link).replace("saved=1&", ""), "The boss").await;
     ben.type_into("A1", "1").await;
-    ana.wait_text("A1", "1").await;
+    ana.wait_for_text("A1", "1").await;
     ana.wait("Ana sees Ben", |ana| {
         let seen = json!(ana.latest).to_string();
         seen.contains("\"Ben\"") && !seen.contains("boss")
@@ -310,7 +313,7 @@ async fn permissions_apply_to_spreadsheets_in_the_web_app() {
     ben.wait("Ben may only comment", |ben| ben.latest["write"] == json!(false)).await;
     ben.type_into("A1", "2").await;
     ana.type_into("B1", "3").await;
-    ben.wait_text("B1", "3").await;
+    ben.wait_for_text("B1", "3").await;
     assert_eq!((ana.text("A1"), ben.text("A1")), ("1", "1"));
     assert_eq!(ask("DELETE", &link_path, None).status, 204);
     assert_eq!(ben.wait_closed().await.code, 4401);

@@ -7,7 +7,7 @@ use rustidocs_sheet::{ChartKind, Stacking};
 use super::plot::{Plot, PlotError};
 use super::scale::Scale;
 use super::series::{self, PlotSize};
-use super::svg::{Canvas, ChartRect, DrawResult, LETTERS, LabelSide, UNITS, style, units, write};
+use super::svg::{Canvas, ChartRect, DrawResult, LETTERS, LabelSide, UNITS, style, to_svg_units, write};
 use super::theme::Theme;
 
 /// Tick length in pixels. Labels are offset by twice this length.
@@ -79,19 +79,20 @@ pub(super) fn draw(plot: &Plot, sketch: &Canvas<'_>, theme: &Theme, frame: Chart
         return Err(PlotError::TooNarrow.into());
     }
 
-    let place = sketch
-        .clone()
-        .shrink((units(frame.x), units(frame.y)), (units(frame.width - after - right), units(frame.height)));
+    let place = sketch.clone().shrink(
+        (to_svg_units(frame.x), to_svg_units(frame.y)),
+        (to_svg_units(frame.width - after - right), to_svg_units(frame.height)),
+    );
     let mut chart = ChartBuilder::on(&place)
-        .x_label_area_size(units(below))
-        .y_label_area_size(units(beside))
+        .x_label_area_size(to_svg_units(below))
+        .y_label_area_size(to_svg_units(beside))
         .build_cartesian_2d(across.clone(), up.clone())?;
-    let (line, text) = (units(1.0).unsigned_abs(), style(LETTERS, theme.quiet));
+    let (line, text) = (to_svg_units(1.0).unsigned_abs(), style(LETTERS, theme.quiet));
     let mut mesh = chart.configure_mesh();
     mesh.bold_line_style(theme.grid.stroke_width(line))
         .axis_style(theme.axis.stroke_width(line))
         .label_style(text)
-        .set_all_tick_mark_size(units(MARK));
+        .set_all_tick_mark_size(to_svg_units(MARK));
     if is_bar {
         mesh.disable_y_mesh();
     } else if !is_scatter {

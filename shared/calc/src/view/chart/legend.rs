@@ -2,7 +2,7 @@
 
 use plotters::prelude::{Color, RGBColor, Rectangle};
 
-use super::svg::{Canvas, ChartRect, DrawResult, LETTERS, LabelSide, units, write};
+use super::svg::{Canvas, ChartRect, DrawResult, LETTERS, LabelSide, to_svg_units, write};
 use super::text_layout;
 use super::theme::Theme;
 
@@ -44,8 +44,8 @@ pub(super) fn draw(
         }
         let (left, middle) = (frame.x + x, frame.y + y + LINE / 2.0);
         let corners = [
-            (units(left), units(middle - SQUARE / 2.0)),
-            (units(left + SQUARE), units(middle + SQUARE / 2.0)),
+            (to_svg_units(left), to_svg_units(middle - SQUARE / 2.0)),
+            (to_svg_units(left + SQUARE), to_svg_units(middle + SQUARE / 2.0)),
         ];
         sketch.draw(&Rectangle::new(corners, color.filled()))?;
         write(sketch, &name, theme.ink, LabelSide::After, (left + SQUARE + GAP, middle))?;

@@ -6,7 +6,7 @@ use shared::limits::CHART_SERIES_MAX;
 
 use super::legend;
 use super::plot::{Plot, PlotError};
-use super::svg::{Canvas, ChartRect, DrawResult, UNITS, units};
+use super::svg::{Canvas, ChartRect, DrawResult, UNITS, to_svg_units};
 use super::theme::Theme;
 
 /// Draws the first series as a pie chart, with the legend next to or below the chart.
@@ -34,7 +34,8 @@ pub(super) fn draw(plot: &Plot, sketch: &Canvas<'_>, theme: &Theme, frame: Chart
     let side =
         if is_upright { frame.width.min(frame.height * 0.65) } else { frame.height.min(frame.width * 0.55) };
     let (width, height) = if is_upright { (frame.width, side) } else { (side, frame.height) };
-    let (radius, center) = (side / 2.0 - 2.0, (units(frame.x + width / 2.0), units(frame.y + height / 2.0)));
+    let (radius, center) =
+        (side / 2.0 - 2.0, (to_svg_units(frame.x + width / 2.0), to_svg_units(frame.y + height / 2.0)));
     let (radius, none) = (radius * UNITS, vec![""; shares.len()]);
     let mut circle = Pie::new(&center, &radius, &shares, &colors, &none);
     circle.start_angle(-90.0);

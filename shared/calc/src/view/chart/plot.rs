@@ -149,7 +149,7 @@ impl Values {
             return Ok(Plot { picture: chart.picture.clone(), style: chart.style.clone(), ..plot });
         }
         let mut sources: Vec<(usize, Source<'_>)> =
-            self.sources(workbook, sheet, chart)?.into_iter().enumerate().collect();
+            self.series_sources(workbook, sheet, chart)?.into_iter().enumerate().collect();
         sources.retain(|(_, source)| self.numbers(&source.values).iter().any(Option::is_some));
         let mut labels = sources.first().ok_or(PlotError::NoNumbers)?.1.points.clone();
         // Dates belong on an axis. If plotted as bars, they would dwarf the other series.
@@ -244,7 +244,7 @@ impl Values {
     }
 
     /// Returns a chart's explicit series, or else the rows or columns of its range.
-    fn sources<'w>(
+    fn series_sources<'w>(
         &self,
         workbook: &'w Workbook,
         sheet: &'w Sheet,
@@ -252,12 +252,12 @@ impl Values {
     ) -> Result<Vec<Source<'w>>, PlotError> {
         let mut room = CHART_CELLS_MAX;
         let mut fit = |(sheet, mut range): (&'w Sheet, CellRange)| {
-            if range.cells() > room {
+            if range.cell_count() > room {
                 let Position { row, col } = self.used_extent(sheet);
                 range.last_row = range.last_row.min(row.saturating_sub(1)).max(range.first_row);
                 range.last_col = range.last_col.min(col.saturating_sub(1)).max(range.first_col);
             }
-            room = room.checked_sub(range.cells()).ok_or(PlotError::TooMany)?;
+            room = room.checked_sub(range.cell_count()).ok_or(PlotError::TooMany)?;
             Ok((sheet, range))
         };
         let mut all = Vec::new();
@@ -303,7 +303,7 @@ impl Values {
                     },
                     // Labels that span several columns are multi-level categories. Show only the last level.
                     points: points.map(|(sheet, all)| {
-                        visible(
+                        visible_cells(
                             sheet,
                             if is_row {
                                 CellRange { first_row: all.last_row, ..all }
@@ -316,7 +316,7 @@ impl Values {
                             &look,
                         )
                     }),
-                    values: Some(visible(sheet, range, is_row, &look))
+                    values: Some(visible_cells(sheet, range, is_row, &look))
                         .filter(|_| look.shows_hidden || is_first_visible(sheet, range, is_row))?,
                     look,
                 })
@@ -347,7 +347,12 @@ impl Values {
 }
 
 /// Returns the cells of a row, excluding hidden columns, or the cells of a column, excluding hidden rows.
-fn visible<'w>(sheet: &'w Sheet, range: CellRange, is_row: bool, series: &chart::ChartSeries) -> Cells<'w> {
+fn visible_cells<'w>(
+    sheet: &'w Sheet,
+    range: CellRange,
+    is_row: bool,
+    series: &chart::ChartSeries,
+) -> Cells<'w> {
     let keys = range
         .positions()
         .filter(|at| series.shows_hidden || is_first_visible(sheet, CellRange::cell(*at), !is_row));

@@ -63,14 +63,14 @@ impl Scale {
         if !span.is_finite() || span < low.abs().max(high.abs()) * 1e-12 || span < 1e-300 {
             return Err(PlotError::Range);
         }
-        let step = step(span / steps, is_date_time);
+        let step = next_round_number(span / steps, is_date_time);
         let (first, last) = ((low / step).floor(), (high / step).ceil());
         let places = std::iter::successors(Some(first), |at| Some(at + 1.0)).take_while(|at| *at <= last);
         let months = MONTHS.into_iter().find(|months| f64::from(*months) * 31.0 >= span / steps);
         let places = months
             .filter(|_| is_date_time && step >= 20.0)
             .and_then(|months| format::month_starts(low, high, months))
-            .unwrap_or_else(|| places.map(|at| rounded(at * step)).collect());
+            .unwrap_or_else(|| places.map(|at| round_off_noise(at * step)).collect());
         let (Some(low), Some(high)) = (places.first().copied(), places.last().copied()) else {
             return Err(PlotError::Range);
         };
@@ -135,7 +135,7 @@ impl ValueFormatter<f64> for Scale {
 }
 
 /// Returns the next round number.
-fn step(least: f64, is_date_time: bool) -> f64 {
+fn next_round_number(least: f64, is_date_time: bool) -> f64 {
     if is_date_time && least < 1.0 {
         let fits = MINUTES.into_iter().find(|minutes| minutes / MINUTES_PER_DAY >= least * 0.999);
         return fits.unwrap_or(MINUTES_PER_DAY) / MINUTES_PER_DAY;
@@ -146,7 +146,7 @@ fn step(least: f64, is_date_time: bool) -> f64 {
 }
 
 /// Removes floating-point noise: 0.3 instead of 0.30000000000000004.
-fn rounded(number: f64) -> f64 {
+fn round_off_noise(number: f64) -> f64 {
     format!("{number:.13e}").parse().unwrap_or(number)
 }
 

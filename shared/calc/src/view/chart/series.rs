@@ -10,7 +10,7 @@ use rustidocs_sheet::{ChartKind, Stacking};
 
 use super::plot::{Plot, Series};
 use super::scale::Scale;
-use super::svg::{DrawResult, units};
+use super::svg::{DrawResult, to_svg_units};
 use super::theme::Theme;
 
 type Chart<'a> = ChartContext<'a, SVGBackend<'a>, Cartesian2d<Scale, Scale>>;
@@ -126,16 +126,20 @@ pub(super) fn draw(
                         lines.push(thin(line));
                     }
                 }
-                let style = color.stroke_width(units(2.0).unsigned_abs());
+                let style = color.stroke_width(to_svg_units(2.0).unsigned_abs());
                 chart.draw_series(lines.into_iter().map(|line| PathElement::new(line, style)))?;
                 let dots = drop_overlapping(dots, DOTS_MAX / plot.series.len(), room, (across, up));
-                chart.draw_series(dots.into_iter().map(|at| Circle::new(at, units(2.5), color.filled())))?;
+                chart.draw_series(
+                    dots.into_iter().map(|at| Circle::new(at, to_svg_units(2.5), color.filled())),
+                )?;
             }
             _ => {
                 let points = tops(&points);
                 let size = if points.len() > 500 { 2.0 } else { 3.5 };
                 let dots = drop_overlapping(points, DOTS_MAX / plot.series.len(), room, (across, up));
-                chart.draw_series(dots.into_iter().map(|at| Circle::new(at, units(size), color.filled())))?;
+                chart.draw_series(
+                    dots.into_iter().map(|at| Circle::new(at, to_svg_units(size), color.filled())),
+                )?;
             }
         }
     }

@@ -96,8 +96,8 @@ impl Plot {
                     align: style.align.unwrap_or_default(),
                     vertical: style.vertical.unwrap_or(VerticalAlign::Top),
                     color: style.color.clone(),
-                    scale: Some(style.scale()),
-                    font: style.family().map(font_stack),
+                    scale: Some(style.font_scale()),
+                    font: style.font_family().map(font_stack),
                     wrap: true,
                     bold,
                     italic,
@@ -108,7 +108,7 @@ impl Plot {
                 draw_ops::svg(
                     &paper
                         .into_iter()
-                        .chain(draw_ops::text(&cell, [4.0, 2.0, width - 8.0, height - 4.0], whole))
+                        .chain(draw_ops::lay_out_text(&cell, [4.0, 2.0, width - 8.0, height - 4.0], whole))
                         .collect::<Vec<_>>(),
                 )
             }
@@ -127,7 +127,11 @@ impl Plot {
             let title = text_layout::ellipsize(&self.title, TITLE_LETTERS, frame.width);
             let style = style(TITLE_LETTERS, theme.ink).pos(Pos::new(HPos::Left, VPos::Center));
             let bold = TextStyle { font: style.font.style(FontStyle::Bold), ..style };
-            sketch.draw_text(&title, &bold, (units(frame.x), units(frame.y + TITLE_LETTERS / 2.0)))?;
+            sketch.draw_text(
+                &title,
+                &bold,
+                (to_svg_units(frame.x), to_svg_units(frame.y + TITLE_LETTERS / 2.0)),
+            )?;
             frame = frame.below(TITLE_LETTERS + 12.0);
         }
         if self.kind == ChartKind::Pie {
@@ -163,7 +167,7 @@ impl From<PlotError> for DrawError {
 }
 
 /// Converts pixels to SVG units.
-pub(super) fn units(pixels: f64) -> i32 {
+pub(super) fn to_svg_units(pixels: f64) -> i32 {
     (pixels * UNITS).round() as i32
 }
 
@@ -184,5 +188,5 @@ pub(super) fn write(
 ) -> DrawResult {
     let across = if let LabelSide::Before = side { HPos::Right } else { HPos::Left };
     let style = style(LETTERS, color).pos(Pos::new(across, VPos::Center));
-    Ok(sketch.draw_text(text, &style, (units(x), units(y)))?)
+    Ok(sketch.draw_text(text, &style, (to_svg_units(x), to_svg_units(y)))?)
 }

@@ -19,7 +19,7 @@ fn document_with_chart(rows: &[&str]) -> SheetDocument {
     let cells = rows.iter().enumerate().flat_map(|(row, texts)| {
         texts.split('|').enumerate().map(move |(col, text)| (Position { row, col }, text))
     });
-    document.type_all(FIRST_SHEET, &cells.collect::<Vec<_>>()).unwrap();
+    document.enter_inputs(FIRST_SHEET, &cells.collect::<Vec<_>>()).unwrap();
     let first = Position::default();
     let all = CellRange::between(first, Position { row: rows.len() - 1, col: rows[0].matches('|').count() });
     document.apply_action(FIRST_SHEET, &SheetAction::Chart(ChartAction::Insert(all))).unwrap();

@@ -87,7 +87,7 @@ fn pieces<'a>(runs: &[InlineRun<'a>], place: InlineContext) -> Vec<Piece<'a>> {
         pieces.extend(open[kept..].iter().rev().copied().map(Piece::Close));
         let before = std::mem::replace(&mut gap, after.to_owned());
         pieces.extend((!before.is_empty()).then_some(Piece::Written(before)));
-        pieces.extend(outline::reopen(&mut open, kept, styles).iter().copied().map(Piece::Open));
+        pieces.extend(outline::update_open_styles(&mut open, kept, styles).iter().copied().map(Piece::Open));
         pieces.push(Piece::Written(written));
     }
     pieces.extend(open.into_iter().rev().map(Piece::Close));

@@ -21,30 +21,30 @@ struct Writer {
 /// Renders blocks as Markdown.
 pub(super) fn write(blocks: &[OutlineBlock<'_>]) -> String {
     let mut writer = Writer::default();
-    writer.blocks(blocks, false);
+    writer.write_blocks(blocks, false);
     writer.out
 }
 
 impl Writer {
     /// Writes blocks separated by blank lines. `follows_text` is true after an item's first line.
-    fn blocks(&mut self, blocks: &[OutlineBlock<'_>], follows_text: bool) {
+    fn write_blocks(&mut self, blocks: &[OutlineBlock<'_>], follows_text: bool) {
         // Adjacent lists merge unless their markers differ.
         let mut has_other_marker = false;
         for (index, block) in blocks.iter().filter(|block| !is_empty(block)).enumerate() {
-            if index > 0 || (follows_text && !interrupts_text(block)) {
-                self.line("");
+            if index > 0 || (follows_text && !can_interrupt_paragraph(block)) {
+                self.write_line("");
             }
-            self.block(block, has_other_marker);
+            self.write_block(block, has_other_marker);
             has_other_marker = matches!(block, OutlineBlock::List { .. }) && !has_other_marker;
         }
     }
 
-    fn block(&mut self, block: &OutlineBlock<'_>, has_other_marker: bool) {
+    fn write_block(&mut self, block: &OutlineBlock<'_>, has_other_marker: bool) {
         let is_too_deep = self.indent.len() >= INDENT_BYTES_MAX;
         match block {
-            OutlineBlock::Paragraph(runs) => self.lines(&inline::write(runs, InlineContext::Paragraph)),
+            OutlineBlock::Paragraph(runs) => self.write_lines(&inline::write(runs, InlineContext::Paragraph)),
             OutlineBlock::Heading { level, runs } => {
-                self.line(
+                self.write_line(
                     format!("{} {}", "#".repeat(*level), inline::write(runs, InlineContext::Heading))
                         .trim_end(),
                 );
@@ -52,36 +52,38 @@ impl Writer {
             OutlineBlock::Code { language, code } => {
                 let longest = code.split(|letter| letter != '`').map(str::len).max().unwrap_or(0);
                 let fence = "`".repeat(longest.max(2) + 1);
-                self.line(&format!("{fence}{}", language.unwrap_or_default()));
+                self.write_line(&format!("{fence}{}", language.unwrap_or_default()));
                 if !code.is_empty() {
                     // A carriage return also ends a line, and the next line needs indenting.
-                    self.lines(&normalize_newlines(code));
+                    self.write_lines(&normalize_newlines(code));
                 }
-                self.line(&fence);
+                self.write_line(&fence);
             }
-            OutlineBlock::Quote(blocks) if is_too_deep => self.blocks(blocks, false),
-            OutlineBlock::Quote(blocks) => self.with_indent("> ", |writer| writer.blocks(blocks, false)),
+            OutlineBlock::Quote(blocks) if is_too_deep => self.write_blocks(blocks, false),
+            OutlineBlock::Quote(blocks) => {
+                self.with_indent("> ", |writer| writer.write_blocks(blocks, false))
+            }
             OutlineBlock::List { items, .. } if is_too_deep => {
                 for item in items {
-                    self.blocks(&item.blocks, false);
-                    self.line("");
+                    self.write_blocks(&item.blocks, false);
+                    self.write_line("");
                 }
             }
             OutlineBlock::List { start, items } => {
                 let (bullet, dot) = if has_other_marker { ("*", ")") } else { ("-", ".") };
                 for (index, item) in (0..).zip(items) {
-                    self.item(
+                    self.write_item(
                         &start.map_or(bullet.to_owned(), |start| format!("{}{dot}", start + index)),
                         item,
                     );
                 }
             }
-            OutlineBlock::Rule => self.line("---"),
-            OutlineBlock::Table(rows) => self.table(rows),
+            OutlineBlock::Rule => self.write_line("---"),
+            OutlineBlock::Table(rows) => self.write_table(rows),
         }
     }
 
-    fn item(&mut self, marker: &str, item: &ListItem<'_>) {
+    fn write_item(&mut self, marker: &str, item: &ListItem<'_>) {
         let (text, rest) = match &item.blocks[..] {
             [OutlineBlock::Paragraph(runs), rest @ ..] => {
                 (inline::write(runs, InlineContext::Paragraph), rest)
@@ -90,15 +92,15 @@ impl Writer {
         };
         let check_box = item.checked.map_or("", |checked| if checked { "[x] " } else { "[ ] " });
         let mut lines = text.split('\n');
-        self.line(format!("{marker} {check_box}{}", lines.next().unwrap_or_default()).trim_end());
+        self.write_line(format!("{marker} {check_box}{}", lines.next().unwrap_or_default()).trim_end());
         self.with_indent(&" ".repeat(marker.len() + 1), |writer| {
-            lines.for_each(|line| writer.line(line));
-            writer.blocks(rest, !text.is_empty() || item.checked.is_some());
+            lines.for_each(|line| writer.write_line(line));
+            writer.write_blocks(rest, !text.is_empty() || item.checked.is_some());
         });
     }
 
     /// Writes a table. The first row becomes the header, since Markdown requires one.
-    fn table(&mut self, rows: &[Vec<OutlineCell<'_>>]) {
+    fn write_table(&mut self, rows: &[Vec<OutlineCell<'_>>]) {
         // For each leading column, the first row not covered by a cell spanning from above.
         let mut free_from = [0; SPAN_MAX as usize];
         let mut lines = Vec::new();
@@ -122,9 +124,9 @@ impl Writer {
         for (index, (line, columns)) in lines.iter().enumerate() {
             // Parsers pad short rows but truncate rows longer than the header.
             let missing = if index == 0 { width - columns } else { usize::from(*columns == 0) };
-            self.line(&format!("{line}{}", " |".repeat(missing)));
+            self.write_line(&format!("{line}{}", " |".repeat(missing)));
             if index == 0 {
-                self.line(&format!("|{}", " --- |".repeat(width)));
+                self.write_line(&format!("|{}", " --- |".repeat(width)));
             }
         }
     }
@@ -136,11 +138,11 @@ impl Writer {
         self.indent.truncate(before);
     }
 
-    fn lines(&mut self, lines: &str) {
-        lines.split('\n').for_each(|line| self.line(line));
+    fn write_lines(&mut self, lines: &str) {
+        lines.split('\n').for_each(|line| self.write_line(line));
     }
 
-    fn line(&mut self, line: &str) {
+    fn write_line(&mut self, line: &str) {
         self.out.push_str(if line.is_empty() { self.indent.trim_end() } else { &self.indent });
         self.out.push_str(line);
         self.out.push('\n');
@@ -175,7 +177,7 @@ fn is_empty(block: &OutlineBlock<'_>) -> bool {
 }
 
 /// Returns true if a block can follow a paragraph without a blank line (CommonMark, "List items").
-fn interrupts_text(block: &OutlineBlock<'_>) -> bool {
+fn can_interrupt_paragraph(block: &OutlineBlock<'_>) -> bool {
     let OutlineBlock::List { start: None | Some(1), items } = block else { return false };
     let first = items.first().and_then(|item| item.blocks.first());
     matches!(first, Some(OutlineBlock::Paragraph(runs)) if !inline::is_empty(runs))

@@ -34,7 +34,8 @@ fn object<const N: usize>(members: [(&str, Value); N]) -> Value {
 }
 
 fn attributes(node: &TypeNode<'_>, budget: &ByteBudget) -> Value {
-    let attributes = node.attributes.iter().map(|(key, value)| ((*key).to_owned(), item(value, budget)));
+    let attributes =
+        node.attributes.iter().map(|(key, value)| ((*key).to_owned(), item_to_json(value, budget)));
     attributes.collect::<Map<_, _>>().into()
 }
 
@@ -44,13 +45,13 @@ fn children(node: &TypeNode<'_>, budget: &ByteBudget) -> Value {
     };
     match node.kind {
         UNSAID | XML_FRAGMENT if node.children.iter().all(is_xml) => xml::markup(node, budget).into(),
-        UNSAID | XML_FRAGMENT | TEXT if node.has_text() => text(node, budget),
-        _ => node.children.iter().map(|child| item(child, budget)).collect(),
+        UNSAID | XML_FRAGMENT | TEXT if node.has_text() => text_to_json(node, budget),
+        _ => node.children.iter().map(|child| item_to_json(child, budget)).collect(),
     }
 }
 
 /// Converts a text type to a string, or to the list returned by Yjs's `toDelta()`.
-fn text(node: &TypeNode<'_>, budget: &ByteBudget) -> Value {
+fn text_to_json(node: &TypeNode<'_>, budget: &ByteBudget) -> Value {
     if let [TreeItem::Letters(letters)] = &node.children[..] {
         return letters.to_string().into();
     }
@@ -61,7 +62,7 @@ fn text(node: &TypeNode<'_>, budget: &ByteBudget) -> Value {
             formats.set(name, value);
             continue;
         }
-        let mut step = object([("insert", item(child, budget))]);
+        let mut step = object([("insert", item_to_json(child, budget))]);
         if !formats.is_empty() {
             let formats = formats.for_run(budget).into_iter().map(|(name, value)| (name.to_owned(), value));
             step["attributes"] = formats.collect::<Map<_, _>>().into();
@@ -73,12 +74,12 @@ fn text(node: &TypeNode<'_>, budget: &ByteBudget) -> Value {
 }
 
 /// Converts a list item or map value to JSON.
-pub(crate) fn item(item: &TreeItem<'_>, budget: &ByteBudget) -> Value {
+pub(crate) fn item_to_json(item: &TreeItem<'_>, budget: &ByteBudget) -> Value {
     match item {
         TreeItem::Letters(letters) => letters.to_string().into(),
         TreeItem::Embed(json) => parse(json),
         TreeItem::Format(..) => Value::Null,
-        TreeItem::Value(bytes) => value(&mut Lib0Reader::new(bytes)).unwrap_or_default(),
+        TreeItem::Value(bytes) => read_value(&mut Lib0Reader::new(bytes)).unwrap_or_default(),
         TreeItem::Bytes(bytes) => bytes_to_json(bytes),
         TreeItem::Subdocument(guid) => json!({ "subdocument": guid }),
         TreeItem::Type(node) => from_node(node, budget),
@@ -96,12 +97,12 @@ pub(crate) fn parse(json: &str) -> Value {
 }
 
 /// Reads a lib0-encoded value that was validated on arrival.
-fn value(reader: &mut Lib0Reader<'_>) -> Result<Value, Lib0Error> {
+fn read_value(reader: &mut Lib0Reader<'_>) -> Result<Value, Lib0Error> {
     Ok(match reader.byte()? {
-        125 => integer(reader)?.into(),
-        124 => float(f32::from_be_bytes(array(reader)?).into()),
-        123 => float(f64::from_be_bytes(array(reader)?)),
-        122 => big_int(i64::from_be_bytes(array(reader)?)),
+        125 => read_integer(reader)?.into(),
+        124 => float_to_json(f32::from_be_bytes(read_array(reader)?).into()),
+        123 => float_to_json(f64::from_be_bytes(read_array(reader)?)),
+        122 => big_int_to_json(i64::from_be_bytes(read_array(reader)?)),
         121 => false.into(),
         120 => true.into(),
         119 => reader.text()?.into(),
@@ -109,26 +110,26 @@ fn value(reader: &mut Lib0Reader<'_>) -> Result<Value, Lib0Error> {
             let mut members = Map::new();
             for _ in 0..reader.number()? {
                 let key = reader.text()?.to_owned();
-                members.insert(key, value(reader)?);
+                members.insert(key, read_value(reader)?);
             }
             members.into()
         }
         117 => {
             let count = reader.number()?;
-            (0..count).map(|_| value(reader)).collect::<Result<Vec<_>, _>>()?.into()
+            (0..count).map(|_| read_value(reader)).collect::<Result<Vec<_>, _>>()?.into()
         }
         116 => bytes_to_json(reader.byte_string()?),
         _ => Value::Null,
     })
 }
 
-fn array<const N: usize>(reader: &mut Lib0Reader<'_>) -> Result<[u8; N], Lib0Error> {
+fn read_array<const N: usize>(reader: &mut Lib0Reader<'_>) -> Result<[u8; N], Lib0Error> {
     reader.take(N)?.try_into().map_err(|_| Lib0Error::End)
 }
 
 /// Reads a variable-length signed integer. The first byte contains the sign and 6 bits, and each subsequent
 /// byte contains 7 bits.
-fn integer(reader: &mut Lib0Reader<'_>) -> Result<i64, Lib0Error> {
+fn read_integer(reader: &mut Lib0Reader<'_>) -> Result<i64, Lib0Error> {
     let first = reader.byte()?;
     let (mut number, mut shift, mut byte) = (i64::from(first & 0x3f), 6, first);
     while byte >= 0x80 {
@@ -140,7 +141,7 @@ fn integer(reader: &mut Lib0Reader<'_>) -> Result<i64, Lib0Error> {
 }
 
 /// Converts a number the way JavaScript prints it: 5, not 5.0.
-fn float(number: f64) -> Value {
+fn float_to_json(number: f64) -> Value {
     if number.fract() == 0.0 && number.abs() <= NUMBER_MAX as f64 {
         return (number as i64).into();
     }
@@ -148,7 +149,7 @@ fn float(number: f64) -> Value {
 }
 
 /// Converts a BigInt to JSON, using a string if other JSON parsers would lose precision.
-fn big_int(number: i64) -> Value {
+fn big_int_to_json(number: i64) -> Value {
     if number.unsigned_abs() <= NUMBER_MAX { number.into() } else { number.to_string().into() }
 }
 

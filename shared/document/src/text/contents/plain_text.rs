@@ -11,13 +11,13 @@ pub(crate) const LEXICAL_INLINE: [&str; 4] = ["link", "autolink", "mark", "overf
 
 /// Returns a type's text. Maps and arrays only contribute the text and XML types inside them.
 pub(crate) fn extract(node: &TypeNode<'_>) -> String {
-    if is_line(node) {
+    if is_single_line(node) {
         return line(node);
     }
     let nested = node
         .children
         .iter()
-        .chain(node.attributes.iter().filter(|_| holds_types(node)).map(|(_, item)| item));
+        .chain(node.attributes.iter().filter(|_| has_content_entries(node)).map(|(_, item)| item));
     let blocks: Vec<String> = nested
         .filter_map(|item| {
             let TreeItem::Type(node) = item else { return None };
@@ -31,7 +31,7 @@ pub(crate) fn extract(node: &TypeNode<'_>) -> String {
 
 /// Returns true if the node's children form a single line, meaning that they are characters or a paragraph's
 /// text nodes.
-fn is_line(node: &TypeNode<'_>) -> bool {
+fn is_single_line(node: &TypeNode<'_>) -> bool {
     // Lexical stores blocks as XML text too, so only the node type distinguishes blocks from lines.
     if node.child_types().any(|child| child.kind != MAP && child.lexical_type().is_some()) {
         let is_inline = |kind| kind == "linebreak" || LEXICAL_INLINE.contains(&kind);
@@ -45,7 +45,7 @@ fn is_line(node: &TypeNode<'_>) -> bool {
 }
 
 /// Returns true if the node's map entries are content rather than attributes.
-fn holds_types(node: &TypeNode<'_>) -> bool {
+fn has_content_entries(node: &TypeNode<'_>) -> bool {
     node.name.is_empty() && node.kind != XML_TEXT
 }
 

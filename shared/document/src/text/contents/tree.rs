@@ -135,7 +135,7 @@ impl<'l, 'a> Tree<'l, 'a> {
             }
             content::VALUES => {
                 for _ in 0..reader.number()? {
-                    out.push(TreeItem::Value(value(&mut reader)?));
+                    out.push(TreeItem::Value(read_value_bytes(&mut reader)?));
                 }
             }
             content::TYPE => {
@@ -151,8 +151,8 @@ impl<'l, 'a> Tree<'l, 'a> {
 }
 
 /// Returns the bytes of the next value.
-fn value<'a>(reader: &mut Lib0Reader<'a>) -> Result<&'a [u8], Lib0Error> {
+fn read_value_bytes<'a>(reader: &mut Lib0Reader<'a>) -> Result<&'a [u8], Lib0Error> {
     let mut ahead = reader.clone();
-    content::value(&mut ahead).map_err(|_| Lib0Error::End)?;
+    content::read_value(&mut ahead).map_err(|_| Lib0Error::End)?;
     reader.take(ahead.position() - reader.position())
 }

@@ -22,7 +22,7 @@ fn write(node: &TypeNode<'_>, budget: &ByteBudget, out: &mut String) {
     if has_tag {
         let _ = write!(out, "<{name}");
         for (key, value) in &node.attributes {
-            let value = display_value(&json::item(value, budget));
+            let value = display_value(&json::item_to_json(value, budget));
             if budget.take(value.len()) {
                 let _ = write!(out, " {key}=\"{value}\"");
             }
@@ -46,7 +46,7 @@ fn write(node: &TypeNode<'_>, budget: &ByteBudget, out: &mut String) {
                 match child {
                     TreeItem::Letters(letters) => out.push_str(letters),
                     TreeItem::Type(node) => write(node, budget, out),
-                    other => out.push_str(&display_value(&json::item(other, budget))),
+                    other => out.push_str(&display_value(&json::item_to_json(other, budget))),
                 }
                 for (name, _) in formats.iter().rev() {
                     let _ = write!(out, "</{name}>");

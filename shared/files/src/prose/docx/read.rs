@@ -28,7 +28,7 @@ pub(in crate::prose) fn read(package: &mut Package<'_>, losses: &mut Losses) -> 
     let mut reader = Reader {
         styles,
         losses,
-        targets: targets(package, &main)?,
+        targets: relationship_targets(package, &main)?,
         notes: BTreeMap::new(),
         fields: Vec::new(),
         boxes: String::new(),
@@ -40,7 +40,7 @@ pub(in crate::prose) fn read(package: &mut Package<'_>, losses: &mut Losses) -> 
     let mut notes = BTreeMap::new();
     for kind in ["footnote", "endnote"] {
         let part = part(&format!("{kind}s"));
-        reader.targets = targets(package, part)?;
+        reader.targets = relationship_targets(package, part)?;
         package.visit_trees(part, &[kind], |note| {
             let number = note
                 .attribute("id")
@@ -57,7 +57,10 @@ pub(in crate::prose) fn read(package: &mut Package<'_>, losses: &mut Losses) -> 
 }
 
 /// Returns a part's link and image targets by id.
-fn targets(package: &mut Package<'_>, part: &str) -> Result<BTreeMap<String, String>, FileError> {
+fn relationship_targets(
+    package: &mut Package<'_>,
+    part: &str,
+) -> Result<BTreeMap<String, String>, FileError> {
     let ((folder, name), mut targets) = (part.rsplit_once('/').unwrap_or(("", part)), BTreeMap::new());
     package.visit_trees(&resolve_path(folder, &format!("_rels/{name}.rels")), &["Relationship"], |it| {
         let is_inside = it.attribute("TargetMode").as_deref() != Some("External");
@@ -117,7 +120,7 @@ impl Reader<'_> {
 
     fn paragraph(&mut self, paragraph: &Element, out: &mut Blocks) {
         let role = self.styles.role(paragraph);
-        let item = self.styles.item(paragraph);
+        let item = self.styles.next_list_item(paragraph);
         let property = |name, key| self.styles.property(paragraph, "pPr", name)?.attribute(key);
         let levels =
             property("ind", "left").and_then(|left| left.parse::<usize>().ok()).unwrap_or(0) / INDENT;

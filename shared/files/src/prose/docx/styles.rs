@@ -67,7 +67,7 @@ impl Styles {
     }
 
     /// Returns the style of a paragraph or run, followed by its ancestors.
-    fn chain(&self, element: &Element) -> impl Iterator<Item = &Element> {
+    fn inheritance_chain(&self, element: &Element) -> impl Iterator<Item = &Element> {
         let (properties, name) = if element.name() == "p" { ("pPr", "pStyle") } else { ("rPr", "rStyle") };
         let first = element.child(properties).and_then(|it| self.styles.get(&it.setting(name)?));
         std::iter::successors(first, |style| self.styles.get(&style.setting("basedOn")?)).take(ANCESTORS_MAX)
@@ -75,7 +75,7 @@ impl Styles {
 
     /// Returns the lowercased names of these styles. Unlike ids, names are always in English.
     pub(super) fn names(&self, element: &Element) -> impl Iterator<Item = String> {
-        self.chain(element).filter_map(|style| Some(style.setting("name")?.to_lowercase()))
+        self.inheritance_chain(element).filter_map(|style| Some(style.setting("name")?.to_lowercase()))
     }
 
     /// Returns a paragraph or run property, set directly or by its style. `group` is `pPr` or `rPr`.
@@ -85,7 +85,10 @@ impl Styles {
         group: &str,
         name: &str,
     ) -> Option<&'e Element> {
-        [element].into_iter().chain(self.chain(element)).find_map(|it| it.child(group)?.child(name))
+        [element]
+            .into_iter()
+            .chain(self.inheritance_chain(element))
+            .find_map(|it| it.child(group)?.child(name))
     }
 
     pub(super) fn role(&self, paragraph: &Element) -> ParagraphRole {
@@ -113,7 +116,7 @@ impl Styles {
     }
 
     /// If the paragraph starts a list item, returns the item and advances the list counter.
-    pub(super) fn item(&mut self, paragraph: &Element) -> Option<DocxListItem> {
+    pub(super) fn next_list_item(&mut self, paragraph: &Element) -> Option<DocxListItem> {
         let own = self.property(paragraph, "pPr", "numPr")?;
         let (id, level) = (own.setting("numId")?, own.setting("ilvl").unwrap_or_else(|| "0".to_owned()));
         let numbering = self.numberings.get(&id)?;

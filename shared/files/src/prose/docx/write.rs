@@ -79,7 +79,7 @@ struct Writer<'t> {
 }
 
 impl Writer<'_> {
-    fn put(&mut self, xml: &str) {
+    fn write_xml(&mut self, xml: &str) {
         self.xml.push_str(xml);
     }
 
@@ -88,23 +88,23 @@ impl Writer<'_> {
         for (at, block) in blocks.iter().enumerate() {
             match block {
                 FlowBlock::Paragraph(paragraph) => {
-                    self.properties(paragraph);
+                    self.begin_paragraph(paragraph);
                     if self.is_in_note && at == 0 {
                         self.note_number();
                     }
                     // Wrapping the entries in a field lets a word processor update the table of contents.
                     if is_entry(Some(at)) && !is_entry(at.checked_sub(1)) {
-                        self.put(r#"<w:r><w:fldChar w:fldCharType="begin"/></w:r><w:r><w:instrText xml:space="preserve"> TOC \o "1-6" \h \n </w:instrText></w:r><w:r><w:fldChar w:fldCharType="separate"/></w:r>"#);
+                        self.write_xml(r#"<w:r><w:fldChar w:fldCharType="begin"/></w:r><w:r><w:instrText xml:space="preserve"> TOC \o "1-6" \h \n </w:instrText></w:r><w:r><w:fldChar w:fldCharType="separate"/></w:r>"#);
                     }
                     self.content(paragraph, width)?;
                     if is_entry(Some(at)) && !is_entry(Some(at + 1)) {
-                        self.put(r#"<w:r><w:fldChar w:fldCharType="end"/></w:r>"#);
+                        self.write_xml(r#"<w:r><w:fldChar w:fldCharType="end"/></w:r>"#);
                     }
-                    self.put("</w:p>");
+                    self.write_xml("</w:p>");
                 }
                 FlowBlock::Table { columns, rows } => self.table(columns, rows)?,
                 FlowBlock::Rule => {
-                    self.put(r#"<w:p><w:pPr><w:pStyle w:val="HorizontalLine"/></w:pPr></w:p>"#)
+                    self.write_xml(r#"<w:p><w:pPr><w:pStyle w:val="HorizontalLine"/></w:pPr></w:p>"#)
                 }
             }
         }
@@ -112,7 +112,7 @@ impl Writer<'_> {
     }
 
     /// Begins a paragraph.
-    fn properties(&mut self, Paragraph { style, lists, quotes, marker, .. }: &Paragraph) {
+    fn begin_paragraph(&mut self, Paragraph { style, lists, quotes, marker, .. }: &Paragraph) {
         let style = match style {
             ParagraphStyle::Heading { level, .. } => &format!("Heading{level}"),
             ParagraphStyle::Contents { level, .. } => &format!("TOC{level}"),
@@ -123,7 +123,7 @@ impl Writer<'_> {
             ParagraphStyle::Body if self.is_in_note => "FootnoteText",
             ParagraphStyle::Body => "Normal",
         };
-        self.put(&format!(r#"<w:p><w:pPr><w:pStyle w:val="{style}"/>"#));
+        self.write_xml(&format!(r#"<w:p><w:pPr><w:pStyle w:val="{style}"/>"#));
         if let Some(marker) = *marker {
             let level = lists.saturating_sub(1);
             let id = match marker {
@@ -137,13 +137,15 @@ impl Writer<'_> {
                     self.open_lists[&level]
                 }
             };
-            self.put(&format!(r#"<w:numPr><w:ilvl w:val="{level}"/><w:numId w:val="{id}"/></w:numPr>"#));
+            self.write_xml(&format!(
+                r#"<w:numPr><w:ilvl w:val="{level}"/><w:numId w:val="{id}"/></w:numPr>"#
+            ));
         }
         if *quotes > 0 || *lists > 0 && marker.is_none() {
             let (left, hanging) = (lists * INDENT + quotes * INDENT / 3, marker.map_or(0, |_| INDENT / 2));
-            self.put(&format!(r#"<w:ind w:left="{left}" w:hanging="{hanging}"/>"#));
+            self.write_xml(&format!(r#"<w:ind w:left="{left}" w:hanging="{hanging}"/>"#));
         }
-        self.put("</w:pPr>");
+        self.write_xml("</w:pPr>");
     }
 
     fn content(&mut self, paragraph: &Paragraph, width: usize) -> Result<(), FileError> {
@@ -157,12 +159,12 @@ impl Writer<'_> {
             }
             _ => Default::default(),
         };
-        self.put(&start);
+        self.write_xml(&start);
         self.runs(
             &paragraph.runs,
             width.saturating_sub(paragraph.lists * INDENT + paragraph.quotes * INDENT / 3),
         )?;
-        self.put(&end);
+        self.write_xml(&end);
         Ok(())
     }
 
@@ -179,15 +181,15 @@ impl Writer<'_> {
             (0..columns.len()).map(|column| longest(column).clamp(3, 40) * 140 + 300).collect();
         let all: usize = wishes.iter().sum();
         let widths: Vec<usize> = wishes.iter().map(|wish| wish * WIDTH / all.max(WIDTH)).collect();
-        self.put(r#"<w:tbl><w:tblPr><w:tblStyle w:val="TableGrid"/><w:tblW w:w="0" w:type="auto"/></w:tblPr><w:tblGrid>"#);
-        widths.iter().for_each(|width| self.put(&format!(r#"<w:gridCol w:w="{width}"/>"#)));
-        self.put("</w:tblGrid>");
+        self.write_xml(r#"<w:tbl><w:tblPr><w:tblStyle w:val="TableGrid"/><w:tblW w:w="0" w:type="auto"/></w:tblPr><w:tblGrid>"#);
+        widths.iter().for_each(|width| self.write_xml(&format!(r#"<w:gridCol w:w="{width}"/>"#)));
+        self.write_xml("</w:tblGrid>");
         for (at, row) in rows.iter().enumerate() {
             // A row that cannot be split must fit on a page.
             let is_short = row.iter().all(|runs| letters(runs) < 100);
             let (whole, head) =
                 (if is_short { "<w:cantSplit/>" } else { "" }, if at == 0 { "<w:tblHeader/>" } else { "" });
-            self.put(&format!("<w:tr><w:trPr>{whole}{head}</w:trPr>"));
+            self.write_xml(&format!("<w:tr><w:trPr>{whole}{head}</w:trPr>"));
             let style = if at == 0 { "TableHeading" } else { "TableContents" };
             for ((runs, width), alignment) in row.iter().zip(&widths).zip(columns) {
                 let side = match alignment {
@@ -195,16 +197,16 @@ impl Writer<'_> {
                     Alignment::Center => "center",
                     Alignment::Right => "right",
                 };
-                self.put(&format!(
+                self.write_xml(&format!(
                     r#"<w:tc><w:tcPr><w:tcW w:w="{width}" w:type="dxa"/></w:tcPr><w:p><w:pPr><w:pStyle w:val="{style}"/><w:jc w:val="{side}"/></w:pPr>"#
                 ));
                 self.runs(runs, width.saturating_sub(INDENT / 3))?;
-                self.put("</w:p></w:tc>");
+                self.write_xml("</w:p></w:tc>");
             }
-            self.put("</w:tr>");
+            self.write_xml("</w:tr>");
         }
         // Without a paragraph between them, adjacent tables would merge.
-        self.put(r#"</w:tbl><w:p><w:pPr><w:pStyle w:val="AfterTable"/></w:pPr></w:p>"#);
+        self.write_xml(r#"</w:tbl><w:p><w:pPr><w:pStyle w:val="AfterTable"/></w:pPr></w:p>"#);
         Ok(())
     }
 
@@ -230,7 +232,9 @@ impl Writer<'_> {
                 }
             };
             let run = format!("<w:r>{}{xml}</w:r>", run_properties(style, look));
-            self.put(&link.map_or(run.clone(), |link| format!("<w:hyperlink {link}>{run}</w:hyperlink>")));
+            self.write_xml(
+                &link.map_or(run.clone(), |link| format!("<w:hyperlink {link}>{run}</w:hyperlink>")),
+            );
             if self.xml.len() > CONTENT_BYTES_MAX {
                 return Err(content_too_large());
             }
@@ -258,17 +262,17 @@ impl Writer<'_> {
     fn footnotes(&mut self, notes: &[Vec<FlowBlock>]) -> Result<(), FileError> {
         self.is_in_note = true;
         for (id, kind) in [(-1, "separator"), (0, "continuationSeparator")] {
-            self.put(&format!(
+            self.write_xml(&format!(
                 r#"<w:footnote w:type="{kind}" w:id="{id}"><w:p><w:r><w:{kind}/></w:r></w:p></w:footnote>"#
             ));
         }
         for (id, blocks) in (1..).zip(notes) {
-            self.put(&format!(r#"<w:footnote w:id="{id}">"#));
+            self.write_xml(&format!(r#"<w:footnote w:id="{id}">"#));
             if !matches!(blocks.first(), Some(FlowBlock::Paragraph(_))) {
                 self.blocks(&[FlowBlock::Paragraph(Paragraph::default())], WIDTH)?;
             }
             self.blocks(blocks, WIDTH)?;
-            self.put("</w:footnote>");
+            self.write_xml("</w:footnote>");
         }
         Ok(())
     }
@@ -278,7 +282,7 @@ impl Writer<'_> {
             "<w:r>{}<w:footnoteRef/></w:r>",
             run_properties(Some("FootnoteReference"), &RunStyle::default())
         );
-        self.put(&format!("{number}<w:r>{}</w:r>", text_xml(" ")));
+        self.write_xml(&format!("{number}<w:r>{}</w:r>", text_xml(" ")));
     }
 
     /// Returns the id for a relationship from the current part.

@@ -17,7 +17,7 @@ use writer::{AMPERSAND, HtmlWriter, SOURCE_TAG, escape_text};
 use super::{SOURCE_ATTRIBUTE, escape_markup, is_safe_url};
 use crate::FileError;
 use crate::losses::{LossKind, Losses};
-use crate::package::damaged;
+use crate::package::corrupt_file_error;
 
 /// Maximum element nesting depth.
 const DEPTH_MAX: usize = 200;
@@ -47,12 +47,12 @@ pub(super) fn convert(html: &str, losses: &mut Losses) -> Result<ConvertedMarkdo
         ..Options::default()
     };
     let converter = HtmlToMarkdown::builder().options(options).add_handler(vec![SOURCE_TAG], source).build();
-    let tree = converter.html_to_tree(html).map_err(damaged)?;
+    let tree = converter.html_to_tree(html).map_err(corrupt_file_error)?;
     let mut walk = Normalizer { out: HtmlWriter::default(), losses, depth: 0, is_source: false };
     walk.children(&tree.root(), &InlineFormat::default())?;
     let is_plain = walk.is_source || !walk.out.has_formats;
     let mut markdown =
-        converter.convert(walk.out.finish().as_str()).map_err(damaged)?.replace(AMPERSAND, "&");
+        converter.convert(walk.out.finish().as_str()).map_err(corrupt_file_error)?.replace(AMPERSAND, "&");
     markdown.extend((!markdown.is_empty()).then_some('\n'));
     Ok(ConvertedMarkdown { markdown, is_plain })
 }
@@ -77,7 +77,7 @@ impl Normalizer<'_> {
     fn descend(&mut self, work: impl FnOnce(&mut Self) -> Result<(), FileError>) -> Result<(), FileError> {
         self.depth += 1;
         if self.depth > DEPTH_MAX {
-            return Err(damaged("its HTML is nested too deeply"));
+            return Err(corrupt_file_error("its HTML is nested too deeply"));
         }
         work(self)?;
         self.depth -= 1;
@@ -90,7 +90,7 @@ impl Normalizer<'_> {
             return Ok(());
         };
         let (style, is_block) = (ElementStyle::from_node(node), BLOCKS.split(' ').any(|block| block == tag));
-        let look = &look.inside(node, &style);
+        let look = &look.for_element(node, &style);
         if style.is_hidden {
             // Wikipedia hides its formulas and shows them as images.
             node.find(|it| it.tag_name() == Some("math")).inspect(|math| self.math(math, look));
@@ -101,10 +101,12 @@ impl Normalizer<'_> {
         }
         self.is_source |= tag == "div" && style.is_source && self.out.is_empty();
         if is_block {
-            self.out.gap();
+            self.out.write_separator();
         }
         match tag {
-            _ if let Some(source) = attribute(node, SOURCE_ATTRIBUTE) => self.out.source(&source, look),
+            _ if let Some(source) = attribute(node, SOURCE_ATTRIBUTE) => {
+                self.out.write_raw_markdown(&source, look)
+            }
             "head" | "script" | "style" | "noscript" | "template" | "select" | "button" => {}
             "video" | "audio" | "iframe" | "object" | "embed" | "canvas" => {
                 self.losses.add(LossKind::Objects, 1)
@@ -115,7 +117,7 @@ impl Normalizer<'_> {
             "hr" => self.out.block(&format!("<p>{}</p>", writer::source("---"))),
             "img" => self.image(node, look),
             "input" if attribute_equals(node, "type", "checkbox") => {
-                self.out.task(node.attr("checked").is_some())
+                self.out.write_task_checkbox(node.attr("checked").is_some())
             }
             _ if let Some(small) =
                 style.is_raised.and_then(|is_raised| format_script(&text_content(node), is_raised)) =>
@@ -124,7 +126,7 @@ impl Normalizer<'_> {
                 self.out.write_text(&small, look);
             }
             "h1" | "h2" | "h3" | "h4" | "h5" | "h6" => {
-                self.line(tag, |walk| walk.children(node, &look.without_bold()))?;
+                self.write_single_line(tag, |walk| walk.children(node, &look.without_bold()))?;
             }
             "pre" => self.code(node, look),
             "blockquote" => {
@@ -137,19 +139,19 @@ impl Normalizer<'_> {
             _ => self.children(node, look)?,
         }
         if is_block {
-            self.out.gap();
+            self.out.write_separator();
         }
         Ok(())
     }
 
     /// Writes a heading or cell, which cannot contain blocks in Markdown.
-    fn line(
+    fn write_single_line(
         &mut self,
         tag: &str,
         work: impl FnOnce(&mut Self) -> Result<(), FileError>,
     ) -> Result<(), FileError> {
         if self.out.is_in_line() {
-            self.out.gap();
+            self.out.write_separator();
             return work(self);
         }
         self.out.begin_line(tag);
@@ -173,9 +175,9 @@ impl Normalizer<'_> {
 
     fn math(&mut self, node: &Node<'_>, look: &InlineFormat) {
         match node.find(|it| attribute_equals(it, "encoding", "application/x-tex")) {
-            Some(tex) => {
-                self.out.source(&format!("${}$", text_content(&tex).trim().replace('\n', " ")), look)
-            }
+            Some(tex) => self
+                .out
+                .write_raw_markdown(&format!("${}$", text_content(&tex).trim().replace('\n', " ")), look),
             None => {
                 self.losses.add(LossKind::Equations, 1);
                 self.out.has_formats = true;
@@ -201,7 +203,7 @@ impl Normalizer<'_> {
     /// Writes a list. Google Docs and LibreOffice put a nested list after its parent item rather than inside
     /// it, so each item stays open until the next item begins.
     fn list(&mut self, node: &Node<'_>, tag: &str, look: &InlineFormat) -> Result<(), FileError> {
-        let numbers = numbers(node);
+        let numbers = list_item_numbers(node);
         // Markdown lists must be numbered consecutively. Any other numbering is written as literal text.
         let is_counted = tag == "ul" || numbers.windows(2).all(|pair| pair[0] + 1 == pair[1]);
         let start = u16::try_from(numbers.first().copied().unwrap_or(1)).ok().filter(|_| is_counted);
@@ -214,8 +216,9 @@ impl Normalizer<'_> {
             if is_item || child.tag_name().is_some() && !has_item {
                 self.out.begin_item(std::mem::replace(&mut has_item, true));
             }
-            labels.pop_if(|_| is_item).inspect(|number| self.out.label(&format!("{number}\\. ")));
-            attribute(&child, "aria-checked").inspect(|checked| self.out.task(checked == "true"));
+            labels.pop_if(|_| is_item).inspect(|number| self.out.write_item_prefix(&format!("{number}\\. ")));
+            attribute(&child, "aria-checked")
+                .inspect(|checked| self.out.write_task_checkbox(checked == "true"));
             self.descend(|walk| walk.node(&child, look))?;
         }
         self.out.block(&format!("{}</{tag}>", if has_item { "</li>" } else { "" }));
@@ -251,7 +254,7 @@ impl Normalizer<'_> {
                 let span = |name| attribute(&cell, name).and_then(|it| it.parse().ok()).unwrap_or(1usize);
                 let [columns, rows] = ["colspan", "rowspan"].map(|name| span(name).clamp(1, SPAN_MAX));
                 self.losses.add(LossKind::Merges, (columns * rows > 1).into());
-                self.line(tag, |walk| walk.descend(|walk| walk.node(&cell, look)))?;
+                self.write_single_line(tag, |walk| walk.descend(|walk| walk.node(&cell, look)))?;
                 self.out.block(&empty.repeat(columns - 1));
                 free_from.resize(free_from.len().max(column + columns), 0);
                 free_from[column..column + columns].fill(at + rows);
@@ -293,7 +296,7 @@ fn text_content(node: &Node<'_>) -> String {
 }
 
 /// Returns the numbers of a list's items.
-fn numbers(list: &Node<'_>) -> Vec<i64> {
+fn list_item_numbers(list: &Node<'_>) -> Vec<i64> {
     let number = |node: &Node<'_>, name| attribute(node, name)?.trim().parse::<i32>().ok().map(i64::from);
     let items: Vec<_> = children(list).filter(|it| it.tag_name() == Some("li")).collect();
     let (first, step) = if list.attr("reversed").is_some() { (items.len() as i64, -1) } else { (1, 1) };

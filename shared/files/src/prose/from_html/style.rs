@@ -36,7 +36,7 @@ pub(super) struct ElementStyle {
 impl InlineFormat {
     /// Returns the formatting that applies inside an element. Styles override tags, because Google Docs wraps
     /// all content in a `b` element that is styled as non-bold.
-    pub(super) fn inside(&self, node: &Node<'_>, style: &ElementStyle) -> InlineFormat {
+    pub(super) fn for_element(&self, node: &Node<'_>, style: &ElementStyle) -> InlineFormat {
         let tag = node.tag_name().unwrap_or_default();
         // Word processor bookmarks and footnotes have no target in Markdown.
         let leads_nowhere = |address: &str| {

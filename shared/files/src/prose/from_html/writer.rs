@@ -72,17 +72,17 @@ impl HtmlWriter {
         self.write(html, &look);
     }
 
-    pub(super) fn source(&mut self, markdown: &str, look: &InlineFormat) {
+    pub(super) fn write_raw_markdown(&mut self, markdown: &str, look: &InlineFormat) {
         self.inline(&source(markdown), look);
     }
 
     /// Writes a task checkbox if the writer is at the start of a list item.
-    pub(super) fn task(&mut self, is_done: bool) {
-        self.label(if is_done { "[x] " } else { "[ ] " });
+    pub(super) fn write_task_checkbox(&mut self, is_done: bool) {
+        self.write_item_prefix(if is_done { "[x] " } else { "[ ] " });
     }
 
     /// Writes a Markdown prefix if the writer is at the start of a list item.
-    pub(super) fn label(&mut self, markdown: &str) {
+    pub(super) fn write_item_prefix(&mut self, markdown: &str) {
         if self.place == TextContext::Item && !self.has_words {
             self.html.push_str(&source(markdown));
         }
@@ -91,14 +91,14 @@ impl HtmlWriter {
     /// Writes a line break. Two consecutive breaks end the paragraph.
     pub(super) fn line_break(&mut self) {
         if self.is_in_line() || self.space == "<br>" {
-            self.gap();
+            self.write_separator();
         } else {
             self.space = "<br>";
         }
     }
 
     /// Separates the preceding text from what follows, with a paragraph break if possible.
-    pub(super) fn gap(&mut self) {
+    pub(super) fn write_separator(&mut self) {
         if self.is_in_line() {
             self.space = " ";
         } else if self.has_words {
@@ -109,7 +109,7 @@ impl HtmlWriter {
     /// Writes block tags, or a space in an inline context.
     pub(super) fn block(&mut self, html: &str) {
         if self.is_in_line() {
-            return self.gap();
+            return self.write_separator();
         }
         self.end_paragraph();
         self.has_formats = true;

@@ -63,8 +63,11 @@ impl ShardPublisher {
 
     /// Starts publishing an edit on the open segment's connection.
     pub(super) fn begin_edit(self: &Arc<Self>) -> (Lane, InFlightEdit) {
-        let segment = self.state.lock().segments.enter();
-        (Lane::Publish(Segments::lane(segment)), InFlightEdit { shard: Arc::clone(self), segment })
+        let segment = self.state.lock().segments.begin_publish();
+        (
+            Lane::Publish(Segments::connection_index(segment)),
+            InFlightEdit { shard: Arc::clone(self), segment },
+        )
     }
 
     /// Runs barriers until all edits are saved.
@@ -78,9 +81,9 @@ impl ShardPublisher {
                     return;
                 }
                 state.segments.close();
-                state.segments.closed_number().unwrap_or_default()
+                state.segments.closed_segment_number().unwrap_or_default()
             };
-            let edits = self.closed_edits().await;
+            let edits = self.closed_segment_edits().await;
             // Once all clients are dropped, no one is waiting for edits to be saved.
             let Some(publishers) = publishers.upgrade() else { return };
             let lost = self.save(&publishers, segment, edits).await;
@@ -96,7 +99,7 @@ impl ShardPublisher {
         }
     }
 
-    async fn closed_edits(&self) -> Vec<(u64, UnsavedEdit)> {
+    async fn closed_segment_edits(&self) -> Vec<(u64, UnsavedEdit)> {
         loop {
             // A notification between this check and the wait is not lost.
             if let Some(edits) = self.state.lock().segments.take_closed() {
@@ -117,8 +120,13 @@ impl ShardPublisher {
         let Some(connection) = edits.iter().map(|(connection, _)| *connection).max() else {
             return Vec::new();
         };
-        let saved =
-            wait(&publishers.core, &self.primary, Lane::Publish(Segments::lane(segment)), connection).await;
+        let saved = wait_for_durability(
+            &publishers.core,
+            &self.primary,
+            Lane::Publish(Segments::connection_index(segment)),
+            connection,
+        )
+        .await;
         let covered = |of: u64| of == connection && saved.is_ok();
         if let Err(why) = &saved {
             tracing::debug!(primary = %self.primary, why, "write barrier failed");
@@ -129,14 +137,19 @@ impl ShardPublisher {
 }
 
 /// Waits until all writes on this connection are saved. Fails if that cannot be confirmed.
-pub(super) async fn wait(core: &Core, primary: &Address, lane: Lane, connection: u64) -> Result<(), String> {
+pub(super) async fn wait_for_durability(
+    core: &Core,
+    primary: &Address,
+    lane: Lane,
+    connection: u64,
+) -> Result<(), String> {
     let words = |error: ClientError| error.to_string();
     loop {
         let capabilities = core.capabilities.get(core, primary).await.map_err(words)?;
         core.capabilities.check(core).await.map_err(words)?;
         let replicas = i64::from(has_replica(core, primary).await?);
         let wait_ms = i64::try_from(WAIT.as_millis()).unwrap_or(i64::MAX);
-        let disk = i64::from(capabilities.waits_for_disk());
+        let disk = i64::from(capabilities.can_wait_for_fsync());
         let command = if capabilities.waitaof {
             Command::new("WAITAOF").int(disk).int(replicas).int(wait_ms)
         } else {
@@ -152,7 +165,7 @@ pub(super) async fn wait(core: &Core, primary: &Address, lane: Lane, connection:
         let reply = core.nodes.link(primary, lane).send(request, deadline).await;
         let values = reply.map_err(|failure: Failure| failure.message())?.values;
         let [answer, memory] = &values[..] else { return Err("received too few replies".to_owned()) };
-        if Info::from_reply(memory).is_none_or(|memory| memory.eviction().is_some()) {
+        if Info::from_reply(memory).is_none_or(|memory| memory.eviction_policy().is_some()) {
             core.capabilities.refresh(core, primary).await.map_err(words)?;
             return Err("the node may evict keys".to_owned());
         }
@@ -189,15 +202,15 @@ async fn has_replica(core: &Core, primary: &Address) -> Result<bool, String> {
     }
     // Ignore the confirmation if this node has since been replaced as primary.
     let map = core.topology.map();
-    let shard = map.shard_at(primary).ok_or_else(|| format!("{primary} is no longer a primary"))?;
+    let shard = map.shard_by_primary(primary).ok_or_else(|| format!("{primary} is no longer a primary"))?;
     Ok(!shard.replicas.is_empty())
 }
 
 impl InFlightEdit {
     /// Records that the edit was published on this connection, so the segment's barrier covers it.
-    pub(super) fn publish(self, connection: u64, edit: UnsavedEdit, publishers: &Arc<Publishers>) {
+    pub(super) fn mark_published(self, connection: u64, edit: UnsavedEdit, publishers: &Arc<Publishers>) {
         let mut state = self.shard.state.lock();
-        state.segments.publish(self.segment, connection, edit);
+        state.segments.record_published(self.segment, connection, edit);
         let start = !std::mem::replace(&mut state.running, true);
         drop(state);
         if start {
@@ -208,7 +221,7 @@ impl InFlightEdit {
 
 impl Drop for InFlightEdit {
     fn drop(&mut self) {
-        if self.shard.state.lock().segments.leave(self.segment) {
+        if self.shard.state.lock().segments.end_publish(self.segment) {
             self.shard.drained.notify_one();
         }
     }

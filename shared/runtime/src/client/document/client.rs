@@ -176,7 +176,7 @@ impl DocumentClient {
             let [head, page] = self.fetch_page(self.state_header_command(), caught.position).await?;
             let covers = match head.as_bytes() {
                 Some([]) | None => LogId::START,
-                Some(head) => StoredState::decode_header(head).map_err(bad_state)?,
+                Some(head) => StoredState::decode_header(head).map_err(invalid_state_error)?,
             };
             let trimmed = covers > caught.position;
             let page = if trimmed || want_state && head.as_bytes().is_some_and(|head| !head.is_empty()) {
@@ -211,7 +211,8 @@ impl DocumentClient {
         let page = Command::new("XRANGE").key(self.id.log_key()).arg(format!("({position}"));
         let page = page.arg("+").arg("COUNT").int(LOG_PAGE_ENTRIES as i64);
         let replies = self.client.transaction(self.id.log_key(), vec![about_state, page]).await?;
-        let unexpected = |replies: &[Value]| ClientError::unexpected("EXEC", &Value::Array(replies.to_vec()));
+        let unexpected =
+            |replies: &[Value]| ClientError::unexpected_reply("EXEC", &Value::Array(replies.to_vec()));
         let [about_state, page] = <[Value; 2]>::try_from(replies).map_err(|replies| unexpected(&replies))?;
         Ok([about_state.into_result()?, page.into_result()?])
     }
@@ -234,10 +235,10 @@ impl DocumentClient {
 }
 
 fn decode_state(answer: Value) -> Result<StoredState, ClientError> {
-    let unexpected = ClientError::unexpected("GET", &answer);
-    StoredState::decode(&answer.into_bytes().ok_or(unexpected)?).map_err(bad_state)
+    let unexpected = ClientError::unexpected_reply("GET", &answer);
+    StoredState::decode(&answer.into_bytes().ok_or(unexpected)?).map_err(invalid_state_error)
 }
 
-fn bad_state(error: super::state::StoredStateError) -> ClientError {
+fn invalid_state_error(error: super::state::StoredStateError) -> ClientError {
     ClientError::Protocol(ProtocolError::Reply(error.to_string()))
 }

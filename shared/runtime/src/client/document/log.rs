@@ -4,7 +4,7 @@ use bytes::Bytes;
 
 use super::log_id::LogId;
 use crate::client::error::ClientError;
-use shared::protocol::message::is_author;
+use shared::protocol::message::is_valid_author_suffix;
 use shared::resp::Value;
 
 /// The log entry field that holds the update.
@@ -45,7 +45,7 @@ pub(super) struct LogPage {
 impl LogPage {
     /// Parses an `XRANGE` reply.
     pub(super) fn from_reply(answer: Value) -> Result<LogPage, ClientError> {
-        let unexpected = ClientError::unexpected("XRANGE", &answer);
+        let unexpected = ClientError::unexpected_reply("XRANGE", &answer);
         let Some(values) = answer.into_elements() else { return Err(unexpected) };
         let mut page = LogPage { entries: Vec::with_capacity(values.len()), count: values.len(), last: None };
         for value in values {
@@ -60,7 +60,8 @@ impl LogPage {
                 value.clone().into_bytes()
             };
             if let Some(update) = field(UPDATE_FIELD) {
-                let author = field(AUTHOR_FIELD).filter(|author| is_author(author)).unwrap_or_default();
+                let author =
+                    field(AUTHOR_FIELD).filter(|author| is_valid_author_suffix(author)).unwrap_or_default();
                 page.entries.push(LogEntry { id, update, author });
             }
         }

@@ -22,7 +22,7 @@ use crate::client::nodes::Lane;
 use crate::time::{Instant, timeout_at};
 use shared::limits::{MESSAGE_BYTES_MAX, UNSAVED_BYTES_MAX};
 use shared::names::DocumentId;
-use shared::protocol::message::{is_author, with_author};
+use shared::protocol::message::{encode_with_author, is_valid_author_suffix};
 use shared::resp::Value;
 
 /// Maximum overhead of a sync message, in bytes.
@@ -80,7 +80,7 @@ impl Publishers {
         let edit = UnsavedEdit {
             document: document.clone(),
             update,
-            author: if is_author(&author) { author } else { Bytes::new() },
+            author: if is_valid_author_suffix(&author) { author } else { Bytes::new() },
             unsaved: Arc::downgrade(unsaved),
             number,
             _room: room,
@@ -103,7 +103,7 @@ impl Publishers {
                 let id = log_id(&delivered.values);
                 match id {
                     Ok(id) => {
-                        delivered.guard.publish(delivered.connection, edit, self);
+                        delivered.guard.mark_published(delivered.connection, edit, self);
                         Ok(id)
                     }
                     Err(error) => Err((error, edit)),
@@ -122,7 +122,7 @@ impl Publishers {
 impl Client {
     /// Waits until no document has edits waiting to be *saved*. Returns the total number of edits this client
     /// has abandoned. Use with a timeout.
-    pub async fn wait_until_settled(&self) -> usize {
+    pub async fn wait_until_all_saved(&self) -> usize {
         let publishers = self.publishers();
         let _all = publishers.room.acquire_many(u32::try_from(UNSAVED_BYTES_MAX).unwrap_or(u32::MAX)).await;
         publishers.not_saved.load(Ordering::Relaxed)
@@ -136,8 +136,9 @@ fn payload(edit: &UnsavedEdit) -> Payload {
     if !edit.author.is_empty() {
         log = log.arg(AUTHOR_FIELD).arg(&edit.author);
     }
-    let send =
-        Command::new("SPUBLISH").key(edit.document.channel()).arg(with_author(&edit.update, &edit.author));
+    let send = Command::new("SPUBLISH")
+        .key(edit.document.channel())
+        .arg(encode_with_author(&edit.update, &edit.author));
     let commands = [log.idempotent(), send.idempotent()];
     Payload::transaction(Route::Slot(edit.document.slot()), &commands)
 }
@@ -148,8 +149,8 @@ fn log_id(values: &[Value]) -> Result<LogId, ClientError> {
         Some(value) => value
             .as_str()
             .and_then(|id| id.parse().ok())
-            .ok_or_else(|| ClientError::unexpected("XADD", value)),
-        None => Err(ClientError::unexpected("XADD", &Value::Null)),
+            .ok_or_else(|| ClientError::unexpected_reply("XADD", value)),
+        None => Err(ClientError::unexpected_reply("XADD", &Value::Null)),
     }
 }
 
@@ -169,6 +170,6 @@ impl SequenceGuard<'_> {
 
 impl Drop for SequenceGuard<'_> {
     fn drop(&mut self) {
-        self.unsaved.close(self.number);
+        self.unsaved.finish(self.number);
     }
 }

@@ -32,7 +32,7 @@ pub(super) struct UnsavedEdit {
 impl Drop for UnsavedEdit {
     fn drop(&mut self) {
         if let Some(unsaved) = self.unsaved.upgrade() {
-            unsaved.close(self.number);
+            unsaved.finish(self.number);
         }
     }
 }
@@ -56,13 +56,13 @@ pub(super) struct Segment {
 
 impl Segments {
     /// Adds an edit to the open segment, and returns the segment's number.
-    pub(super) fn enter(&mut self) -> u64 {
+    pub(super) fn begin_publish(&mut self) -> u64 {
         self.open.in_flight += 1;
         self.open.number
     }
 
     /// Records that an edit in this segment was published.
-    pub(super) fn publish(&mut self, number: u64, connection: u64, edit: UnsavedEdit) {
+    pub(super) fn record_published(&mut self, number: u64, connection: u64, edit: UnsavedEdit) {
         if let Some(segment) = self.segment(number) {
             segment.edits.push((connection, edit));
         }
@@ -70,7 +70,7 @@ impl Segments {
 
     /// Records that a publish attempt in this segment has finished, successfully or not. Returns true if no
     /// edits remain in flight, so a waiting barrier can proceed.
-    pub(super) fn leave(&mut self, number: u64) -> bool {
+    pub(super) fn end_publish(&mut self, number: u64) -> bool {
         let Some(segment) = self.segment(number) else { return false };
         segment.in_flight -= 1;
         segment.in_flight == 0
@@ -94,12 +94,12 @@ impl Segments {
     }
 
     /// Returns the index (0 or 1) of the connection that a segment uses.
-    pub(super) fn lane(number: u64) -> u8 {
+    pub(super) fn connection_index(number: u64) -> u8 {
         (number % 2) as u8
     }
 
     /// The number of the closed segment.
-    pub(super) fn closed_number(&self) -> Option<u64> {
+    pub(super) fn closed_segment_number(&self) -> Option<u64> {
         self.closed.as_ref().map(|segment| segment.number)
     }
 
@@ -134,17 +134,21 @@ mod tests {
     fn barrier_includes_earlier_edits_and_waits_for_in_flight_edits() {
         let unsaved = Arc::new(UnsavedTracker::default());
         let mut segments = Segments::default();
-        let (a, b) = (segments.enter(), segments.enter());
-        segments.publish(a, 7, edit(&unsaved));
-        assert!(!segments.leave(a) && segments.has_work());
+        let (a, b) = (segments.begin_publish(), segments.begin_publish());
+        segments.record_published(a, 7, edit(&unsaved));
+        assert!(!segments.end_publish(a) && segments.has_work());
         segments.close();
-        let c = segments.enter();
-        assert_ne!(Segments::lane(a), Segments::lane(c), "edits behind a barrier take the other connection");
+        let c = segments.begin_publish();
+        assert_ne!(
+            Segments::connection_index(a),
+            Segments::connection_index(c),
+            "edits behind a barrier take the other connection"
+        );
         assert!(segments.take_closed().is_none(), "one of its edits is in flight");
-        segments.publish(b, 7, edit(&unsaved));
-        assert!(segments.leave(b));
+        segments.record_published(b, 7, edit(&unsaved));
+        assert!(segments.end_publish(b));
         assert_eq!(segments.take_closed().map(|edits| edits.len()), Some(2));
-        assert!(segments.has_work() && segments.closed_number().is_none());
+        assert!(segments.has_work() && segments.closed_segment_number().is_none());
         assert_eq!(unsaved.count(), 0, "an edit that is dropped is closed");
     }
 }

@@ -29,7 +29,7 @@ impl UnsavedTracker {
     }
 
     /// Marks an edit as finished, either because it was saved or because publishing it returned an error.
-    pub(super) fn close(&self, number: u64) {
+    pub(super) fn finish(&self, number: u64) {
         let mut state = self.state.lock();
         let oldest = state.open.first() == Some(&number);
         state.open.remove(&number);
@@ -73,12 +73,12 @@ mod tests {
         let mut wait = Box::pin(unsaved.wait());
         assert!(wait.as_mut().now_or_never().is_none());
         let third = unsaved.begin();
-        unsaved.close(second);
+        unsaved.finish(second);
         assert!(wait.as_mut().now_or_never().is_none());
-        unsaved.close(first);
+        unsaved.finish(first);
         assert!(wait.as_mut().now_or_never().is_some());
         assert_eq!(unsaved.count(), 1);
-        unsaved.close(third);
+        unsaved.finish(third);
         assert!(unsaved.wait().now_or_never().is_some());
     }
 }

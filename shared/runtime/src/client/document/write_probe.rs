@@ -26,7 +26,7 @@ impl Client {
     ///
     /// # Errors
     /// Fails if a primary rejects the write or does not confirm it in time.
-    pub async fn verify_saving(&self, within: Duration) -> Result<(), ClientError> {
+    pub async fn verify_durable_writes(&self, within: Duration) -> Result<(), ClientError> {
         let (map, deadline) = (self.slot_map(), Instant::now() + within);
         let prove = async |primary| {
             let mut saved = Ok(());
@@ -66,7 +66,9 @@ async fn save(core: &Core, key: String, deadline: Instant) -> Result<(), ClientE
         return Err(error.clone().into());
     }
     let primary = written.guard;
-    let saved = timeout_at(deadline, barrier::wait(core, &primary, Lane::Proof, written.connection)).await;
+    let saved =
+        timeout_at(deadline, barrier::wait_for_durability(core, &primary, Lane::Proof, written.connection))
+            .await;
     let late = || Err("timed out waiting for its disk or replica to confirm a write".to_owned());
     saved.unwrap_or_else(|_| late()).map_err(|why| ClientError::NotSaved { address: primary, why })
 }

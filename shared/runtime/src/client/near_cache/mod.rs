@@ -101,7 +101,7 @@ impl NearCache {
         if let Some(tracker) = trackers.get(owner).filter(|tracker| !tracker.should_reconnect()) {
             return Some(Arc::clone(tracker));
         }
-        trackers.retain(|node, _| map.shard_at(node).is_some());
+        trackers.retain(|node, _| map.shard_by_primary(node).is_some());
         let config = Arc::clone(&self.client.core().config);
         let tracker = Arc::new(Tracker::start(owner.clone(), config, self.bytes_per_node_max));
         trackers.insert(owner.clone(), Arc::clone(&tracker));

@@ -47,7 +47,7 @@ impl Tracker {
         let timeout = config.connect_deadline + config.reply_deadline;
         let tracker = Tracker { store: Arc::clone(&store), reads, started: Instant::now(), timeout };
         task::spawn(async move {
-            if let Err(error) = track(&node, &config, &store, &mut queue).await {
+            if let Err(error) = run_tracker(&node, &config, &store, &mut queue).await {
                 tracing::debug!(%node, %error, "the near cache lost its connection to a node");
             }
             store.lock().clear();
@@ -90,7 +90,7 @@ impl Tracker {
 }
 
 /// Connects and serves reads until the queue closes.
-async fn track(
+async fn run_tracker(
     node: &Address,
     config: &ClientConfig,
     store: &Mutex<Store>,

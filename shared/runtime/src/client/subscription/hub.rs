@@ -187,7 +187,7 @@ impl TopicAssigner {
         if let Some(slot) = topic.slot() {
             return map.owner(slot).cloned();
         }
-        let connected = self.links.keys().find(|address| map.shard_at(address).is_some());
+        let connected = self.links.keys().find(|address| map.shard_by_primary(address).is_some());
         connected.cloned().or_else(|| {
             let any = self.core.random_below(map.shards().len());
             map.shards().get(any).map(|shard| shard.primary.clone())

@@ -71,7 +71,7 @@ async fn run(
     let mut refusal = None;
     match connect(&address, &core.config).await {
         Ok(connection) => {
-            let changes = core.topology.changes();
+            let changes = core.topology.watch_changes();
             let mut connection = SubscriberConnection::new(address, core, connection, returned.clone());
             let why = connection.serve(&mut subscribers, changes).await;
             tracing::debug!(node = %connection.address, %why, "lost the subscription connection");
@@ -189,7 +189,7 @@ impl SubscriberConnection {
                     None => return "the client was dropped".to_owned(),
                 },
                 Ok(()) = changes.changed() => {
-                    let back = self.release_moved();
+                    let back = self.unsubscribe_moved_slots();
                     if !back.is_empty() && self.returned.send(back).await.is_err() {
                         return "the client was dropped".to_owned();
                     }
@@ -303,7 +303,7 @@ impl SubscriberConnection {
 
     /// Unsubscribes from sharded channels whose slot has moved to another node. If this node has left the
     /// cluster, unsubscribes from all other topics too.
-    fn release_moved(&mut self) -> Vec<Subscriber> {
+    fn unsubscribe_moved_slots(&mut self) -> Vec<Subscriber> {
         let map = self.core.topology.map();
         let here = map
             .shards()

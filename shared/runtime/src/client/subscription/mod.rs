@@ -52,7 +52,7 @@ impl Subscription {
 
     /// Waits for at least one event, then returns up to `max` events without waiting further. Returns an
     /// empty list when [`Subscription::next`] would return `None`.
-    pub async fn batch(&mut self, max: usize) -> Vec<SubscriptionEvent> {
+    pub async fn next_batch(&mut self, max: usize) -> Vec<SubscriptionEvent> {
         let mut events: Vec<SubscriptionEvent> = self.next().await.into_iter().collect();
         while !events.is_empty() && events.len() < max {
             let Some(event) = self.try_next() else { break };

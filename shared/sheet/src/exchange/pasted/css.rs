@@ -55,15 +55,17 @@ fn apply_declaration(style: &mut Style, property: &str, value: &str) {
             (style.underline, style.strike) = (value.contains("underline"), value.contains("line-through"))
         }
         // Every app specifies black text on a white background for unformatted cells.
-        "color" => style.color = color(value).filter(|color| color != "#000000"),
-        "background" | "background-color" => style.fill = color(value).filter(|color| color != "#ffffff"),
+        "color" => style.color = parse_color(value).filter(|color| color != "#000000"),
+        "background" | "background-color" => {
+            style.fill = parse_color(value).filter(|color| color != "#ffffff")
+        }
         "text-align" if value == "center" => style.align = Some(Align::Center),
         _ => {}
     }
 }
 
 /// Parses `#f00`, `#FF0000`, `rgb(255, 0, 0)` and the color names that Excel writes.
-fn color(value: &str) -> Option<String> {
+fn parse_color(value: &str) -> Option<String> {
     const NAMES: [(&str, &str); 8] = [
         ("red", "#ff0000"),
         ("yellow", "#ffff00"),

@@ -254,7 +254,7 @@ fn exact_value(tag: &StartTag<()>) -> Option<ExactValue> {
     let number = |text: &str| text.trim().parse::<f64>().ok().filter(|number| number.is_finite());
     if let Some(format) = attribute(tag, "sdnum") {
         let Some(value) = attribute(tag, "sdval") else { return Some(ExactValue::Text) };
-        let (language, code) = libreoffice_format(&format);
+        let (language, code) = parse_libreoffice_format(&format);
         return match code {
             Some("BOOLEAN") => Some(ExactValue::Bool(number(&value)? != 0.0)),
             code => Some(ExactValue::Number(
@@ -264,7 +264,7 @@ fn exact_value(tag: &StartTag<()>) -> Option<ExactValue> {
         };
     }
     if let Some(value) = attribute(tag, "data-sheets-value") {
-        return google_value(&value, attribute(tag, "data-sheets-numberformat").as_deref());
+        return parse_google_sheets_value(&value, attribute(tag, "data-sheets-numberformat").as_deref());
     }
     match (attribute(tag, "x:num"), attribute(tag, "x:str")) {
         // Fall back to the display text if there is no exact value.
@@ -276,7 +276,7 @@ fn exact_value(tag: &StartTag<()>) -> Option<ExactValue> {
 
 /// Parses a LibreOffice format such as `1033;0;#,##0.00`. The fields are the document language, the format
 /// language (or 0), and the format code in that language.
-fn libreoffice_format(text: &str) -> (u32, Option<&str>) {
+fn parse_libreoffice_format(text: &str) -> (u32, Option<&str>) {
     let mut parts = text.splitn(3, ';');
     let mut language =
         || parts.next().and_then(|language| language.parse::<u32>().ok()).filter(|language| *language > 0);
@@ -291,7 +291,7 @@ fn is_english(language: u32) -> bool {
 
 /// Parses a Google Sheets value such as `{"1":3,"3":1234.5}`. Key 1 gives the value type, which is also the
 /// key under which the value is stored. A format looks like `{"1":2,"2":"#,##0.00"}`.
-fn google_value(value: &str, format: Option<&str>) -> Option<ExactValue> {
+fn parse_google_sheets_value(value: &str, format: Option<&str>) -> Option<ExactValue> {
     let value: serde_json::Value = serde_json::from_str(value).ok()?;
     match value.get("1")?.as_u64()? {
         2 => Some(ExactValue::Text),
