@@ -143,3 +143,19 @@ fn undo_keeps_remote_edits_and_notifies_the_user() {
         assert_eq!(fixture.take_messages(), [rustidocs_sheet::document::changes::PARTIAL]);
     });
 }
+
+#[test]
+fn collaborators_see_the_correct_selection_after_a_local_sort() {
+    run_on_display(|| {
+        let mut fixture = SheetFixture::new();
+        fixture.type_into("A1", "2");
+        fixture.type_into("A2", "1");
+        fixture.select(Selection::cell(at("A1")));
+        fixture.binding.sort_by_active_column(false);
+        fixture.recalculate();
+        assert_eq!(fixture.text("A1"), "1");
+        let cursor = serde_json::from_value(fixture.sync_to_ben().1[SHEET].clone()).unwrap();
+        let shown = fixture.ben.workbook().sheets()[0].resolve_cursor(&cursor);
+        assert_eq!(shown, Some(Selection::cell(at("A1"))));
+    });
+}
