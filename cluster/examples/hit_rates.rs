@@ -19,8 +19,8 @@ const CACHED: usize = 10_000;
 /// Zipf-distributed reads per run. The first half warms the cache and is not counted.
 const READS: usize = 400_000;
 
-/// When scans are enabled, this many keys are scanned after every [`SCAN_EVERY`] regular reads. These reads
-/// do not count toward the hit rate.
+/// Number of keys scanned after every [`SCAN_EVERY`] regular reads when scans are enabled. Scanned keys do
+/// not count toward the hit rate.
 const SCAN_KEYS: usize = 20_000;
 const SCAN_EVERY: usize = 50_000;
 
@@ -76,7 +76,8 @@ fn measure(program: ServerBinary, policy: &str, scans: bool) {
     println!("| {program:?} | {policy} | {scans} | {percent:.1} % | {keys} |");
 }
 
-/// Sets `maxmemory` so that about [`CACHED`] keys fit. The servers account for memory differently.
+/// Sets `maxmemory` so that about [`CACHED`] keys fit. Calibration is needed because each server measures
+/// memory usage differently.
 fn calibrate_maxmemory(wire: &mut BlockingConnection) {
     let (mut bytes, mut next) = (3_000_000, 10 * KEYS);
     for _ in 0..3 {
@@ -91,7 +92,7 @@ fn calibrate_maxmemory(wire: &mut BlockingConnection) {
     }
 }
 
-/// Reads keys, and sets the missing ones. Returns the number of hits.
+/// Reads the given keys and sets each key that is not cached. Returns the number of cache hits.
 fn read(wire: &mut BlockingConnection, numbers: impl Iterator<Item = usize>) -> usize {
     let (began, mut requests) = (Instant::now(), Vec::new());
     let mut keys: Vec<_> = numbers.map(key).collect();

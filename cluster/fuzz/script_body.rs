@@ -17,7 +17,7 @@ const SCRIPTS: [&str; 9] = [
     "redis.setresp(3) return redis.pcall(unpack(ARGV))",
 ];
 
-/// Echoes commands, and aborts the script after a set number of checks.
+/// A test host that echoes commands and aborts the script after a fixed number of checks.
 struct EchoHost(usize);
 
 impl ScriptHost for EchoHost {

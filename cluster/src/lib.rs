@@ -2,7 +2,7 @@
 //!
 //! # Examples
 //!
-//! A node accepts Redis settings under their `redis.conf` names.
+//! A node accepts Redis settings, using the same names as in `redis.conf`.
 //!
 //! ```
 //! let arguments = ["--port", "7000", "--appendfsync", "always"].map(String::from);
@@ -13,7 +13,8 @@
 //!
 //! # Layout
 //!
-//! Modules are layered, and none imports from a higher layer (`cargo xtask tidy`). From the top down:
+//! Modules are organized in layers, and a module cannot import from a higher layer (enforced by
+//! `cargo xtask tidy`). From top to bottom, the layers are:
 //!
 //! - [`process`]: the binary's entry point, including argument handling and exit codes. [`rebalance`]:
 //!   distributes slots evenly. [`repair`]: reports and repairs corrupt files. [`machine`]: runs one machine's

@@ -16,7 +16,7 @@ Replicas and nodes with an in-sync replica need no repair: on startup, they rest
 slots from the other copy. Any other node serves all slots but the damaged ones until it is repaired.
 `repair` reports what was lost. The original files are kept next to the new ones, as NAME.damaged-TIME.";
 
-/// Maximum depth of a store under DIR: `cluster/PORT/appendonlydir`.
+/// Maximum directory depth at which to look for a store under DIR, as in `cluster/PORT/appendonlydir`.
 const DEPTH_MAX: usize = 3;
 
 /// Checks or repairs all stores under a directory and prints the results. Returns true if all are now intact.

@@ -116,7 +116,7 @@ impl Tls {
         self.0.read().server.clone().ok_or_else(no_certificate_error)
     }
 
-    /// The TLS context for connections to other nodes; `None` unless `encrypted`.
+    /// Returns the TLS context for connections to other nodes, or `None` if `encrypted` is false.
     ///
     /// # Errors
     /// Fails if encryption is required but the node has no certificate.
@@ -132,7 +132,7 @@ impl Tls {
         self.0.read().node_client.is_some()
     }
 
-    /// Encrypts a link to the cluster bus of the node at `host`.
+    /// Performs the TLS handshake on an outgoing cluster bus link to the node at `host`.
     ///
     /// # Errors
     /// Fails if either node rejects the other's certificate, or if the connection fails.
@@ -144,7 +144,7 @@ impl Tls {
         Ok(link)
     }
 
-    /// Encrypts a link to this node's cluster bus.
+    /// Performs the TLS handshake on an incoming cluster bus link.
     ///
     /// # Errors
     /// Fails if either node rejects the other's certificate, or if the connection fails.

@@ -34,7 +34,7 @@ const COLS: usize = 200;
 const FRAMES: usize = 600;
 /// Distance scrolled per frame, down and right, in pixels.
 const SCROLL: (f64, f64) = (137.0, 23.0);
-/// Number of edits in the document, and number of times it is opened.
+/// The number of edits in the benchmark document, and the number of times that the document is opened.
 const EDITS: usize = 260_000;
 const OPENINGS: usize = 5;
 

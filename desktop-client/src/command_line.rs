@@ -75,7 +75,7 @@ pub struct AppOptions {
     pub person: Collaborator,
     /// The document to open. If it does not exist, it is created with the given kind.
     pub document: Option<(DocumentId, DocumentKind)>,
-    /// An invitation, which the app exchanges for a session.
+    /// An invitation that the app redeems to obtain a session.
     pub invitation: Option<PageAddress>,
     /// A file to import as a new document.
     pub file: Option<PathBuf>,

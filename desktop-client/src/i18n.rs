@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use parking_lot::Mutex;
 pub(crate) use shared::messages::msgid;
 
-/// The name of our catalogs: `LANGUAGE/LC_MESSAGES/rustidocs.mo`.
+/// The gettext domain, which determines the catalog path: `LANGUAGE/LC_MESSAGES/rustidocs.mo`.
 #[cfg(feature = "window")]
 const DOMAIN: &str = "rustidocs";
 
@@ -73,7 +73,8 @@ pub(crate) fn interpolate(text: &str, values: &[(&str, &dyn Display)]) -> String
     filled
 }
 
-/// Interpolates a translation. The compiler checks the English placeholders against the values.
+/// Fills in the placeholders in a translated message. The placeholders in the English message are checked
+/// against the arguments at compile time.
 macro_rules! fill {
     ($translation:expr, $english:literal, $($name:ident $(= $value:expr)?),+) => {{
         $($(let $name = &$value;)?)+

@@ -1,6 +1,6 @@
-//! Measures how quickly a typed value appears in the author's web client and in other users' clients. Starts
-//! a cluster and a service, and simulates 20 users typing into one spreadsheet with formulas. Prints the
-//! results as JSON, in milliseconds.
+//! Measures how quickly a value entered in a cell appears in the author's web client and in other users'
+//! clients. Starts a cluster and a service, and simulates 20 users editing a spreadsheet that contains
+//! formulas. Prints the results as JSON, in milliseconds.
 
 // The benchmark exits on any fatal error.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
@@ -18,7 +18,7 @@ use tokio_tungstenite::client_async;
 use tokio_tungstenite::tungstenite::Message;
 
 const PEOPLE: usize = 20;
-/// Interval between one user's values.
+/// Interval between consecutive cell edits by the same user.
 const BETWEEN_VALUES: Duration = Duration::from_secs(1);
 const LASTS: Duration = Duration::from_secs(20);
 

@@ -31,9 +31,9 @@
 //!
 //! # State
 //!
-//! The cluster stores each document as a channel, a log and the latest snapshot. The service only holds data
-//! that is already in the cluster or is about to be written there. It can therefore be killed at any time,
-//! and two services can have the same document open.
+//! The cluster stores each document as a channel, a log and the latest snapshot. All of the service's data is
+//! either already in the cluster or about to be written there. As a result, the service can safely be killed
+//! at any time, and multiple instances can have the same document open.
 
 pub mod api;
 pub mod auth;

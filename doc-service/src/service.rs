@@ -72,7 +72,7 @@ pub struct Service {
     pub health: Health,
     /// The log for unauthenticated activity.
     pub stranger_log: UnauthenticatedLog,
-    /// Permits that limit the number of files in memory, so that queued files cannot exhaust it.
+    /// Permits that limit how many files are buffered at once, so that queued files cannot exhaust memory.
     pub files: PermitPool,
     /// Permits for reverting an author's edits, one per document.
     pub reverts: PermitPool,
@@ -141,7 +141,7 @@ impl Service {
     ///
     /// # Errors
     ///
-    /// [`CatalogError::Busy`] if the queue is full or the wait times out.
+    /// Returns [`CatalogError::Busy`] if the queue is full or the wait times out.
     pub async fn acquire_work_permit(&self, claims: &Claims) -> Result<PoolPermit, CatalogError> {
         self.exports.acquire(claims.user_key()).await
     }
@@ -150,9 +150,9 @@ impl Service {
     ///
     /// # Errors
     ///
-    /// [`CatalogError`] if the document does not exist, is corrupt or too big, or the cluster request fails.
-    /// [`CatalogError::Busy`] if the memory for a copy of the document is not available in time. Errors from
-    /// `make` are passed through.
+    /// Returns a [`CatalogError`] if the document is missing, corrupt or too large, or if the cluster request
+    /// fails. Returns [`CatalogError::Busy`] if memory for a copy of the document does not become available
+    /// in time. Errors from `make` are passed through.
     pub async fn export<T: Send + 'static>(
         &self,
         id: &DocumentId,
@@ -175,8 +175,8 @@ impl Service {
     ///
     /// # Errors
     ///
-    /// [`CatalogError::Unknown`] if the document is missing or deleted, [`CatalogError::Cluster`] if the
-    /// cluster fails.
+    /// Returns [`CatalogError::Unknown`] if the document is missing or deleted, or [`CatalogError::Cluster`]
+    /// if the cluster request fails.
     pub async fn options(&self, id: &DocumentId) -> Result<DocumentOptions, CatalogError> {
         match self.catalog.find(id).await? {
             MetaLookup::Document(meta) => Ok(meta.options()),
@@ -206,8 +206,8 @@ impl Service {
     ///
     /// # Errors
     ///
-    /// [`CatalogError::Unknown`] if the document is missing or deleted, [`CatalogError::Cluster`] if the
-    /// cluster fails.
+    /// Returns [`CatalogError::Unknown`] if the document is missing or deleted, or [`CatalogError::Cluster`]
+    /// if the cluster request fails.
     pub async fn delete(&self, id: &DocumentId, by: &Claims) -> Result<(), CatalogError> {
         let meta = self.info(id).await?;
         if let Some(history) = &self.history {

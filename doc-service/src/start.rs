@@ -30,7 +30,7 @@ use crate::store::history::store::Store;
 /// Time allowed for saving the last edits after the rooms close.
 const SETTLE_DEADLINE: Duration = Duration::from_secs(4);
 
-/// Errors that prevent the service from starting or occur when it stops.
+/// Errors that can occur during service startup or shutdown.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     /// The cluster cannot be reached.
@@ -75,7 +75,8 @@ pub fn run(settings: ServerSettings) -> Result<(), StartError> {
     runtime.block_on(run_until(settings, stop_signal()))
 }
 
-/// Runs on the current runtime until `stop` returns a reason. Then it saves the open documents and returns.
+/// Runs the service on the current runtime until `stop` yields a shutdown reason, then saves the open
+/// documents and returns.
 ///
 /// # Errors
 /// Fails if the address cannot be bound, if the cluster is unreachable or has an unsafe setting, or if edits

@@ -1,4 +1,4 @@
-//! Bodies of the fuzz targets. The crate's tests also run them on random bytes.
+//! Fuzz target implementations. The crate's tests also run them on random input.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -1,5 +1,5 @@
-//! Multi-slot writes, and the marker for a store whose ranges are not yet consistent. See FORMAT.md, "Writes
-//! over several slots".
+//! Implements atomic multi-slot writes and the marker file that indicates that a store's ranges are not yet
+//! consistent. See FORMAT.md, "Writes over several slots".
 
 use std::sync::atomic::Ordering;
 

@@ -34,7 +34,7 @@ impl Fsync {
     }
 }
 
-/// Thresholds for rewriting a range's log. Same as Redis's, but applied per range.
+/// Thresholds that trigger a log rewrite. They work as in Redis, but apply to each range separately.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RewritePolicy {
     /// `auto-aof-rewrite-percentage`: minimum log size as a percentage of the base file size. 0 disables

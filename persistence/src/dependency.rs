@@ -13,7 +13,8 @@ pub(crate) const DEPENDENCY_BYTES: usize = 17;
 /// offset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Dependency {
-    /// Sum of all log end offsets after the record's generation. Orders generations across ranges.
+    /// The sum of all log end offsets after the record's generation is written. It is used to order
+    /// generations across ranges.
     pub(crate) order: u64,
     pub(crate) range: usize,
     pub(crate) end: u64,
@@ -81,8 +82,8 @@ impl RequiredOffsets {
     }
 }
 
-/// Returns the highest offsets, not exceeding `ends`, up to which the logs contain only complete writes. The
-/// input lists each range's dependencies in order, along with their record offsets.
+/// Returns the highest end offsets at which the logs contain no incomplete writes. The result never exceeds
+/// `ends`. The input lists each range's dependencies in order, along with their record offsets.
 pub(crate) fn consistent_end_offsets(mut ends: Offsets, dependencies: &[&[(u64, Dependency)]]) -> Offsets {
     loop {
         let broken = dependencies.iter().enumerate().find_map(|(range, list)| {

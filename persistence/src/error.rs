@@ -11,7 +11,7 @@ pub enum Error {
     /// The operating system reported an error.
     #[error("{}: {doing}: {source}", file.display())]
     Io {
-        /// The operation that failed, as in "cannot write".
+        /// The name of the failed operation, for use in error messages such as "cannot write".
         doing: &'static str,
         /// The file or directory.
         file: PathBuf,

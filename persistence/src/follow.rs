@@ -1,7 +1,7 @@
 //! Log followers: replicas that receive records as they are written.
 //!
-//! The writer appends each run of records to a shared list, which exists only while there are followers. A
-//! follower that lags by more than [`FOLLOWED_BYTES_MAX`] is dropped and must restart from the files.
+//! The writer appends each batch of records to a shared list, which exists only while there are followers. A
+//! follower that lags by more than [`FOLLOWED_BYTES_MAX`] is dropped and must catch up from the log files.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -51,7 +51,7 @@ pub(crate) struct Followers {
 
 #[derive(Debug)]
 struct RunQueue {
-    /// Runs not yet consumed by every follower, numbered from `first`.
+    /// Record batches that at least one follower has not consumed yet. Numbering starts at `first`.
     runs: VecDeque<Arc<RecordRun>>,
     first: u64,
     bytes: usize,
@@ -114,7 +114,7 @@ impl RunQueue {
         }
     }
 
-    /// Drops the runs that every follower has consumed.
+    /// Discards the record batches that all followers have consumed.
     fn trim(&mut self) {
         let end = self.first + self.runs.len() as u64;
         let needed = self.followers.values().min().copied().unwrap_or(end);
@@ -130,7 +130,7 @@ impl RunQueue {
 /// New records for a follower.
 #[derive(Debug)]
 pub struct FollowerBatch {
-    /// Runs written since the last batch, in order.
+    /// The records written since the previous batch, in log order.
     pub runs: Vec<Arc<RecordRun>>,
     /// The last generation fully covered by this and earlier batches.
     pub generation: Generation,
@@ -159,7 +159,7 @@ impl LogFollower {
         &self.starts
     }
 
-    /// Returns the runs written since the last call, if any.
+    /// Returns any records written since the last call.
     ///
     /// # Errors
     ///

@@ -26,14 +26,16 @@ impl Generation {
 /// Result of an append.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct AppendOutcome {
-    /// The generation to wait for to ensure that the mutation is written or durable.
+    /// The generation that contains the mutation. Wait for this generation to ensure that the mutation is
+    /// written or durable.
     pub generation: Generation,
     /// True if the range has more than [`RANGE_PENDING_BYTES_MAX`](shared::limits::RANGE_PENDING_BYTES_MAX)
     /// bytes pending. If so, delay the reply and the client's next commands until the generation is written.
     pub backpressure: bool,
 }
 
-/// The progress of one stage (written or durable), and its waiters.
+/// Tracks the latest generation to reach a given stage (written or durable), along with the callers waiting
+/// on that stage.
 #[derive(Debug)]
 pub(crate) struct GenerationWatermark {
     reached: AtomicU64,

@@ -31,8 +31,8 @@ pub(crate) struct Header {
     pub(crate) range: u16,
     /// The number in the file name, or a journal's pass number.
     pub(crate) number: u64,
-    /// Log: offset of the first record in the log stream. Journal: offset of the pass's first record. Base:
-    /// 0.
+    /// For a log file, this is the offset of its first record in the log stream. For a journal, it is the
+    /// offset of the first record in the pass. For a base file, it is 0.
     pub(crate) start: u64,
 }
 

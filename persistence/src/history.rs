@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn common_prefix_ends_where_replica_lagged_or_diverged() {
+    fn common_prefix_excludes_missing_and_divergent_writes() {
         let at = |offset| [offset; RANGES];
         let first = LogHistory::default().with_new_segment(at(0));
         let promoted = first.with_new_segment(at(70));

@@ -35,7 +35,7 @@ impl StoreLayout {
         self.dir.join("lock")
     }
 
-    /// Format file, written last when a store is created.
+    /// Returns the path of the `format` file, which is the last file written when a store is created.
     pub(crate) fn format(&self) -> PathBuf {
         self.dir.join("format")
     }

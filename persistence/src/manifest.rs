@@ -67,8 +67,8 @@ impl Manifest {
     ///
     /// # Errors
     ///
-    /// [`ManifestError::Version`] for an unknown version, [`ManifestError::Form`] for a bad CRC or malformed
-    /// input.
+    /// Returns [`ManifestError::Version`] if the version is unknown, or [`ManifestError::Form`] if the CRC is
+    /// wrong or the input is malformed.
     pub fn decode(bytes: &[u8]) -> Result<Manifest, ManifestError> {
         let text = std::str::from_utf8(bytes).map_err(|_| ManifestError::Form("not valid UTF-8"))?;
         let body = text.len().checked_sub("crc 00000000\n".len()).and_then(|at| text.split_at_checked(at));

@@ -13,7 +13,8 @@ use crate::manifest::Manifest;
 /// Delay before retrying a rewrite that failed, for example because the disk was full.
 const REWRITE_RETRY: Duration = Duration::from_secs(60);
 
-/// One range. Aligned so that the mutexes of two ranges never share a cache line.
+/// The state of a single range. The struct is aligned so that the mutexes of two ranges never share a cache
+/// line.
 #[derive(Debug)]
 #[repr(align(128))]
 pub(crate) struct Range {

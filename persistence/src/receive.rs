@@ -1,5 +1,5 @@
-//! Receives a full copy of a range from another node: first its entries, slot by slot, then the log stream
-//! since the first slot was dumped. See FORMAT.md, "Receiving a range".
+//! Receives a full copy of a range from another node. The entries arrive first, one slot at a time, followed
+//! by the log records written since the first slot was dumped. See FORMAT.md, "Receiving a range".
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -42,7 +42,7 @@ impl RangeReceiver {
         self.new.base.begin_slot(slot, cut)
     }
 
-    /// Returns a sink for more entries of the current slot.
+    /// Returns a sink for adding more entries to the current slot.
     pub fn continue_slot(&mut self, slot: Slot) -> SlotEntries<'_> {
         self.new.base.continue_slot(slot)
     }
@@ -56,7 +56,8 @@ impl RangeReceiver {
         self.new.base.end_slot(slot)
     }
 
-    /// Returns true once the appended log has caught up with the entries, so the transfer can be finished.
+    /// Returns true once the log has caught up with the received entries, at which point the transfer can be
+    /// completed.
     pub fn is_caught_up(&self) -> bool {
         self.new.state().pending.lock().end() >= self.new.base.highest_cutoff()
     }

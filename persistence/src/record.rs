@@ -1,4 +1,4 @@
-//! Records and their items: FORMAT.md, "Record" and "Item".
+//! The encoding of records and their items. See "Record" and "Item" in FORMAT.md.
 
 use shared::limits::{ITEM_BYTES_MAX, RECORD_BYTES_TARGET};
 use shared::slot::Slot;
@@ -134,7 +134,7 @@ pub(crate) fn parse_mutations(
 /// A single logged mutation or base file entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RecordItem<'a> {
-    /// The slot as written. The reader checks that it belongs to the range.
+    /// The raw slot number from the file. The reader checks that the slot belongs to the range.
     pub slot: u16,
     /// The item's byte offset in the payload.
     pub at: usize,

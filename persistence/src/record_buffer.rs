@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn items_share_a_record_until_it_is_full() {
+    fn items_are_packed_into_one_record_until_it_is_full() {
         let mut buffer = RecordBuffer::new(1_000);
         for _ in 0..3 {
             buffer.push(1, |bytes| bytes.extend_from_slice(b"small")).unwrap();

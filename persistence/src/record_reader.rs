@@ -99,7 +99,7 @@ impl RecordReader {
         &self.path
     }
 
-    /// The file, for inspecting a bad record.
+    /// Returns the underlying file so that the caller can inspect an invalid record.
     pub(crate) fn file(&self) -> &File {
         self.input.get_ref()
     }

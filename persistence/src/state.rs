@@ -33,7 +33,7 @@ pub(crate) struct Core {
     pub(crate) open_generation: AtomicU64,
     pub(crate) written: GenerationWatermark,
     pub(crate) durable: GenerationWatermark,
-    /// The highest generation that a caller is waiting on for durability.
+    /// The highest generation for which a caller has requested durability.
     pub(crate) wanted_durable: AtomicU64,
     /// True while an fsync is running.
     pub(crate) syncing: AtomicBool,
@@ -43,7 +43,7 @@ pub(crate) struct Core {
     pub(crate) syncer_signal: Signal,
     pub(crate) stop_writer: AtomicBool,
     pub(crate) stop_syncer: AtomicBool,
-    /// The writer and syncer, so that a caller can run them directly instead of blocking on them.
+    /// Handles to the writer and syncer. They let a caller perform the work directly instead of blocking.
     #[cfg(feature = "sim")]
     pub(crate) drivers: Mutex<std::sync::Weak<crate::threads::Drivers>>,
     pub(crate) group_commits: AtomicU64,

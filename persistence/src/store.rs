@@ -43,7 +43,7 @@ pub struct Store {
 #[derive(Debug)]
 struct Owner {
     core: Arc<Core>,
-    /// The writer and syncer, until a caller takes them.
+    /// The writer and syncer. They are stored here until a caller takes ownership of them.
     drivers: Mutex<Option<(LogWriter, Syncer)>>,
     threads: Mutex<Option<Threads>>,
 }
@@ -129,7 +129,7 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// [`Error::Io`] if a thread cannot be spawned.
+    /// Returns [`Error::Io`] if a thread cannot be spawned.
     pub fn start(&self) -> Result<(), Error> {
         if let Some((writer, syncer)) = self.drivers() {
             *self.owner.threads.lock() = Some(Threads::start(writer, syncer)?);
@@ -137,8 +137,8 @@ impl Store {
         Ok(())
     }
 
-    /// Takes the writer and syncer, for manual stepping instead of [`Store::start`]. Only the first call
-    /// returns them.
+    /// Takes ownership of the writer and syncer so that the caller can drive them manually instead of calling
+    /// [`Store::start`]. They can be taken only once.
     pub fn drivers(&self) -> Option<(LogWriter, Syncer)> {
         self.owner.drivers.lock().take()
     }
@@ -266,7 +266,7 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// [`Error::Poisoned`] if an earlier failure has stopped all writes.
+    /// Returns [`Error::Poisoned`] if the store no longer accepts writes because of an earlier failure.
     pub fn check(&self) -> Result<(), Error> {
         self.owner.core.poison.check()
     }
@@ -323,7 +323,7 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// Same as [`Store::begin_rewrite`], plus [`Error::SlotNotDumped`].
+    /// Returns [`Error::SlotNotDumped`] or any of the errors that [`Store::begin_rewrite`] can return.
     pub fn rewrite(
         &self,
         range: usize,
@@ -361,7 +361,7 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// Same as [`Store::receive`].
+    /// Returns the same errors as [`Store::receive`].
     pub fn reset_range(&self, range: usize) -> Result<(), Error> {
         let mut receive = self.receive(range, 0)?;
         for slot in Slot::in_range(range) {

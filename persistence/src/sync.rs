@@ -36,9 +36,9 @@ pub struct Syncer {
 /// When the next step is due.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NextSync {
-    /// After the next write, or when a caller waits.
+    /// The next step is due after the next write, or as soon as a caller starts waiting.
     Woken,
-    /// At this time, or earlier if a caller waits.
+    /// The next step is due at the given time, or earlier if a caller starts waiting.
     At(Instant),
 }
 
@@ -51,7 +51,7 @@ impl Syncer {
     ///
     /// # Errors
     ///
-    /// [`Error::Io`] if an fsync fails, and [`Error::Poisoned`] from then on.
+    /// Returns [`Error::Io`] if an fsync fails. All subsequent calls return [`Error::Poisoned`].
     pub fn step(&mut self, now: Instant) -> Result<NextSync, Error> {
         self.core.syncer_signal.clear();
         self.core.poison.check()?;
@@ -79,8 +79,8 @@ impl Syncer {
     }
 
     /// Writes pending data and makes it durable for waiting callers. The data goes to the journal first and
-    /// to the logs later, which saves six disk writes before the reply and gives 1.08x the QUORUM write
-    /// throughput. `writer` is released once everything is written.
+    /// to the logs later, which saves six disk writes before the reply and improves QUORUM write throughput
+    /// by 8%. `writer` is released once everything is written.
     pub(crate) fn commit_pending(
         &mut self,
         now: Instant,
@@ -107,7 +107,7 @@ impl Syncer {
         begin_writeback(&unsynced).inspect_err(|error| self.core.poison(error))
     }
 
-    /// Syncs all written data in the logs themselves, regardless of policy, and removes the journal.
+    /// Syncs the log files directly, regardless of the fsync policy, and then removes the journal.
     pub(crate) fn sync_now(&mut self) -> Result<(), Error> {
         self.core.poison.check()?;
         self.sync(self.core.written.reached(), false, &mut || ())?;
@@ -249,7 +249,7 @@ impl Core {
         self.syncing.store(false, Ordering::SeqCst);
     }
 
-    /// Returns true if a caller is waiting for the durability of data that has not been written yet.
+    /// Returns true if a caller is waiting for unwritten data to become durable.
     pub(crate) fn needs_write(&self) -> bool {
         self.wanted_durable.load(Ordering::SeqCst) > self.written.reached().0
     }
@@ -265,7 +265,7 @@ mod tests {
     use crate::{Config, Store};
 
     #[test]
-    fn write_requested_during_fsync_runs_after_it() {
+    fn write_is_deferred_until_the_current_fsync_completes() {
         let folder = TestDir::new("sync");
         let (store, _) = Store::open(&Config::new(folder.path()), &()).unwrap();
         let (mut writer, syncer) = store.drivers().unwrap();

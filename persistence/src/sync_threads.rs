@@ -57,7 +57,8 @@ impl SyncThreads {
     ///
     /// # Errors
     ///
-    /// Returns the [`Error::Io`] of one of the failed files, after all files have been attempted.
+    /// Returns [`Error::Io`] if any file cannot be synced. The remaining files are still synced, and only one
+    /// error is reported.
     pub(crate) fn sync(&self, files: impl Iterator<Item = Arc<LogFile>>) -> Result<(), Error> {
         let mut queue = self.state.queue.lock();
         queue.files.extend(files);

@@ -61,7 +61,7 @@ impl Threads {
         move || writer.lock().flush(range)
     }
 
-    /// Writes and syncs everything appended, then stops both threads.
+    /// Writes and syncs all appended data, then stops both threads.
     pub(crate) fn stop(self) {
         // Stop the writer first, so that the syncer can make its last writes durable.
         self.core.stop_writer.store(true, Ordering::Release);

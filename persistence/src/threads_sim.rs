@@ -48,7 +48,7 @@ impl Threads {
         move || drivers.lock().0.flush(range)
     }
 
-    /// Writes everything appended and makes it durable, unless the process was killed.
+    /// Writes and syncs all appended data, unless the process was killed.
     pub(crate) fn stop(self) {
         let core = Arc::clone(&self.drivers.lock().0.core);
         core.stop_writer.store(true, Ordering::Release);

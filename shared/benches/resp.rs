@@ -44,7 +44,7 @@ fn pipeline(args: &[&[u8]]) -> Vec<u8> {
     out
 }
 
-/// Returns the best of five runs, per pipeline item.
+/// Returns the time per pipeline item for the fastest of five runs.
 fn best_time_ns(mut run: impl FnMut()) -> f64 {
     let once = |run: &mut dyn FnMut()| {
         let started = Instant::now();

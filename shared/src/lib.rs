@@ -3,7 +3,7 @@
 //!
 //! # Examples
 //!
-//! All of a document's data is in one slot.
+//! All data for a document is stored in a single hash slot.
 //!
 //! ```
 //! use shared::names::DocumentId;

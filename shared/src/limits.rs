@@ -1,4 +1,5 @@
-//! All system limits. Names end with the unit. Relationships between limits are asserted at compile time.
+//! System-wide limits. Each constant's name includes its unit. Relationships between limits are checked at
+//! compile time.
 //!
 //! Add new limits here, with the rationale for their value.
 
@@ -28,13 +29,14 @@ pub const SLOTS_PER_RANGE: usize = 1_024;
 /// Number of slot ranges per node. Each range has its own directory.
 pub const RANGES: usize = SLOTS / SLOTS_PER_RANGE;
 
-/// Maximum cluster size: the specification's "up to 1000 nodes".
+/// Maximum number of nodes in a cluster. The Redis Cluster specification is designed for "up to 1000 nodes".
 pub const CLUSTER_NODES_MAX: usize = 1_000;
 
 /// Maximum number of active or queued slot transfers per node.
 pub const TRANSFERS_MAX: usize = 64;
 
-/// Maximum number of accepted slot transfers that a shard remembers. The oldest are evicted.
+/// Maximum number of accepted slot transfers that a shard keeps a record of. The oldest records are evicted
+/// first.
 pub const TRANSFERS_TAKEN_MAX: usize = 64;
 
 /// Maximum number of slot transfers in `nodes.conf`.
@@ -50,7 +52,8 @@ pub const TRANSFERS_SHOWN_MAX: usize = 16;
 /// Maximum time a request waits for a slot handover, in milliseconds. A typical wait is about 10 ms.
 pub const TRANSFER_WAIT_MS: u64 = 5_000;
 
-/// Maximum number of permanently rejected transfers that a node remembers. The oldest are evicted.
+/// Maximum number of permanently rejected transfers that a node keeps a record of. The oldest records are
+/// evicted first.
 pub const TRANSFERS_REFUSED_MAX: usize = 1_024;
 
 /// Maximum number of nodes, including the primary, that must store a write before it counts as saved.
@@ -64,9 +67,9 @@ pub const EPOCH_MAX: u64 = 1 << 48;
 /// Maximum cluster bus packet size, in bytes. A published message and its channel must fit in one packet.
 pub const BUS_PACKET_BYTES_MAX: usize = 64 * 1024 * 1024;
 
-/// Maximum size of a packet other than a published message, in bytes. A node allows this much memory per
-/// connecting peer before the peer is identified. Large enough for a vote with the in-sync sets of 1,400
-/// shards.
+/// Maximum size of any packet other than a published message, in bytes. This also limits the memory that a
+/// peer can use before it has been identified. It is large enough for a vote that contains the in-sync sets
+/// of 1,400 shards.
 pub const GOSSIP_PACKET_BYTES_MAX: usize = 1024 * 1024;
 
 /// Maximum bytes queued on one cluster bus link. A peer that stops reading is disconnected before its
@@ -100,8 +103,8 @@ pub const PROXY_BATCH_REQUESTS_MAX: usize = 1_024;
 /// over this limit.
 pub const PROXY_BATCH_BYTES_MAX: usize = 1024 * 1024;
 
-/// Number of connections per peer, shared by one worker's clients. With two connections, a large reply delays
-/// only half of the clients.
+/// Number of connections that each worker opens to a peer and shares among its clients. With two connections,
+/// a large reply delays only half of the clients.
 pub const PROXY_LINKS_PER_PEER: usize = 2;
 
 /// Maximum number of dedicated peer connections. A client has exclusive use of a connection while it is
@@ -129,18 +132,19 @@ pub const UNAUTHENTICATED_ARGS_MAX: usize = 10;
 /// Maximum argument size from an unauthenticated client, in bytes, as in redis-server.
 pub const UNAUTHENTICATED_BULK_BYTES_MAX: usize = 16 * 1024;
 
-/// Maximum unsent reply bytes for an unauthenticated client before it is disconnected. A legitimate client
-/// never requests this much before AUTH.
+/// Maximum size of the unsent replies to an unauthenticated client, in bytes. A client that exceeds the limit
+/// is disconnected. Legitimate clients never request this much data before AUTH.
 pub const UNAUTHENTICATED_UNSENT_BYTES_MAX: usize = 256 * 1024;
 
 /// Number of reply bytes that a worker produces for an unauthenticated client before yielding to other
 /// clients.
 pub const UNAUTHENTICATED_BATCH_REPLY_BYTES_MAX: usize = 64 * 1024;
 
-/// Maximum reply size that the cluster client reads, in bytes. Matches redis-server's request buffer limit.
+/// Maximum reply size that the cluster client accepts, in bytes. This matches redis-server's request buffer
+/// limit.
 pub const REPLY_BYTES_MAX: usize = 1024 * 1024 * 1024;
 
-/// Maximum reply nesting depth that the cluster client reads.
+/// Maximum nesting depth that the cluster client accepts in a reply.
 pub const REPLY_NESTING_MAX: usize = 16;
 
 /// Maximum number of in-flight requests per cluster client connection. At peak throughput, a server handles
@@ -154,8 +158,8 @@ pub const IN_FLIGHT_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// separately.
 pub const WRITE_GATHER_BYTES: usize = 256 * 1024;
 
-/// Maximum number of messages queued per subscription. The busiest document sends this many in a fifth of a
-/// second.
+/// Maximum number of messages queued per subscription. This corresponds to 200 ms of traffic on the busiest
+/// document.
 pub const SUBSCRIPTION_MESSAGES_MAX: usize = 4_096;
 
 /// Maximum number of bytes queued per subscription. The last message may push the queue over this limit.
@@ -267,8 +271,8 @@ pub const ROOM_PUBLISHING_MAX: usize = 4_096;
 /// total over this limit.
 pub const ROOM_PUBLISHING_BYTES_MAX: usize = 8 * 1024 * 1024;
 
-/// Maximum number of awareness and stateless messages per document awaiting a publish acknowledgment. Any
-/// more are dropped.
+/// Maximum number of awareness and stateless messages per document that can be waiting for a publish
+/// acknowledgment. Additional messages are dropped.
 pub const ROOM_PRESENCE_PUBLISHING_MAX: usize = 4_096;
 
 /// Maximum total size of the awareness and stateless messages awaiting a publish acknowledgment, in bytes.
@@ -324,8 +328,8 @@ pub const CONTROL_REQUESTS_MAX: usize = 64;
 /// 32 MB behind.
 pub const MESSAGE_BYTES_MAX: usize = 16 * 1024 * 1024;
 
-/// Maximum WebSocket client message size, in bytes. Allows a 64 MiB paste or a week of offline edits. The
-/// service reads it in chunks.
+/// Maximum size of a message from a WebSocket client, in bytes. This is enough for a 64 MiB paste or a week
+/// of offline edits. The service reads such messages in chunks.
 pub const LONG_MESSAGE_BYTES_MAX: usize = 65 * 1024 * 1024;
 
 /// Size at which a message counts as large, in bytes. The service reads at most [`LONG_MESSAGES_MAX`] large
@@ -342,8 +346,8 @@ pub const PERSON_LONG_MESSAGES_MAX: usize = 2;
 /// clients may be waiting to send large messages.
 pub const LONG_MESSAGE_BYTES_PER_SECOND_MIN: usize = 125_000;
 
-/// Chunk size for splitting large updates, in bytes. Each chunk merges in a millisecond and is relayed before
-/// the next.
+/// Chunk size for splitting large updates, in bytes. Each chunk takes about a millisecond to merge and is
+/// relayed before the next chunk is processed.
 pub const PIECE_BYTES: usize = 256 * 1024;
 
 /// Maximum awareness state per client, in bytes of JSON. Large enough for a name, a caret and a small image.
@@ -376,17 +380,17 @@ pub const STATE_BYTES_MAX: usize = DOCUMENT_WEIGHT_BYTES_MAX / 2;
 /// Maximum client clock. The merge engine uses signed 32-bit integers for lengths and clock differences.
 pub const CLOCK_MAX: u32 = (1 << 31) - 1;
 
-/// Maximum number of blocks, and of values within them, per client update. Each uses about 250 bytes of
-/// memory once applied.
+/// Maximum number of blocks in a client update. The limit also applies to the values inside the blocks. Each
+/// block or value uses about 250 bytes of memory once applied.
 pub const UPDATE_BLOCKS_MAX: usize = 1 << 20;
 
 /// Maximum number of distinct clients per update. Even a document with years of editing sessions stays below
 /// this limit.
 pub const UPDATE_CLIENTS_MAX: usize = 1 << 16;
 
-/// Maximum number of edits between the same neighbors that the merge engine examines per update. Two users
-/// who each make 2,000 concurrent inserts at the same position need 4 million checks, which takes under 0.4 s
-/// of CPU time (example `replay crowd`, release).
+/// Maximum number of competing edits at the same position that the merge engine examines per update. If two
+/// users each make 2,000 concurrent insertions at the same position, merging them requires 4 million checks
+/// and less than 0.4 s of CPU time (measured with the `replay crowd` example in a release build).
 pub const UPDATE_LOOKS_MAX: usize = 1 << 22;
 
 /// Maximum number of updates per document waiting on a missing dependency. The service publishes over two
@@ -394,7 +398,7 @@ pub const UPDATE_LOOKS_MAX: usize = 1 << 22;
 /// flight.
 pub const PENDING_UPDATES_MAX: usize = 2 * ROOM_PUBLISHING_MAX;
 
-/// Maximum bytes of updates per document waiting on a missing dependency.
+/// Maximum total size, in bytes, of a document's updates that are waiting for a missing dependency.
 pub const PENDING_BYTES_MAX: usize = MESSAGE_BYTES_MAX;
 
 /// Maximum cell formula length, in bytes.
@@ -404,16 +408,16 @@ pub const FORMULA_BYTES_MAX: usize = 8 * 1024;
 /// addresses.
 pub const FORMULA_STORED_BYTES_MAX: usize = 64 * 1024;
 
-/// Maximum unsent reply bytes per client before a node stops reading from it. A client that sends all its
-/// requests before reading any reply stays below this.
+/// Maximum size of a client's unsent replies, in bytes. At the limit, the node stops reading from the client.
+/// The limit is high enough for clients that send all their requests before reading any replies.
 pub const UNSENT_BYTES_MAX: usize = 256 * 1024 * 1024;
 
 /// Number of reply bytes that a worker produces for one client before yielding to other clients. The last
 /// reply may push the total over this limit.
 pub const BATCH_REPLY_BYTES_MAX: usize = 1024 * 1024;
 
-/// Maximum nesting depth of shared types, and of plain values within one. A nested list in an editor takes
-/// two or three levels. A recursive reader needs about 2 KiB of stack per level.
+/// Maximum nesting depth for shared types and for the plain values they contain. A nested list in an editor
+/// uses two or three levels. A recursive reader needs about 2 KiB of stack per level.
 pub const UPDATE_NESTING_MAX: usize = 256;
 
 /// Maximum number of entries in the list of a document's additional root types.
@@ -422,16 +426,16 @@ pub const ROOTS_LISTED_MAX: usize = 100;
 /// Maximum length of a name in the list of additional root types, in characters.
 pub const ROOT_NAME_CHARS_MAX: usize = 40;
 
-/// Size above which data in `meta`, or non-text data in `content`, is listed as an additional root type, in
-/// bytes. Clients commonly store a title or some formatting there.
+/// Size threshold, in bytes, above which data in `meta` or non-text data in `content` is reported as an
+/// additional root type. Smaller amounts are normal, because clients often store a title or formatting there.
 pub const ROOT_USUAL_BYTES_MAX: usize = 4 * 1024;
 
 /// Maximum size of a logged write or entry in a range file, in bytes. No client command is larger. The sum of
 /// this and [`RECORD_BYTES_TARGET`] fits in a 32-bit length field.
 pub const ITEM_BYTES_MAX: usize = 2 * QUERY_BUFFER_BYTES_MAX;
 
-/// Size at which a record is sealed, in bytes. Recovery reads this much at a time, and a corrupt record loses
-/// at most this much.
+/// Size at which a record is sealed, in bytes. This determines how much data recovery reads at a time, and
+/// limits how much is lost if a record is corrupted.
 pub const RECORD_BYTES_TARGET: usize = 1024 * 1024;
 
 /// Maximum size of the writes buffered per range before they reach disk, in bytes. Beyond this, replies are
@@ -467,8 +471,8 @@ pub const TLS_REASON_MS_MAX: u64 = 1_000;
 /// Polling interval for certificate files, in milliseconds. Changed files are reloaded.
 pub const TLS_FILES_LOOK_MS: u64 = 5_000;
 
-/// Bytes written to a log before OS writeback is triggered. A later fsync has at most this much left to
-/// flush.
+/// Number of bytes written to a log before OS writeback is triggered. This limits the amount of data that a
+/// later fsync has to flush.
 pub const WRITEBACK_BYTES: u64 = 1024 * 1024;
 
 /// Initial size of a store's journal, in bytes. This is enough for a few dozen group commits.

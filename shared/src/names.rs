@@ -17,18 +17,19 @@ pub const CONTROL_CHANNEL: &str = "docs:control";
 /// Key holding the time of the last complete backup, in Unix milliseconds.
 pub const LAST_BACKUP_KEY: &str = "docs:last-backup";
 
-/// The workspace for documents that do not specify one.
+/// The default workspace, which is used when a document does not specify a workspace.
 pub const DEFAULT_WORKSPACE: &str = "default";
 
-/// Key of the sorted set of a workspace's documents, scored by last modification time in Unix milliseconds.
+/// Returns the key for the sorted set that lists a workspace's documents. Each score is the last modification
+/// time in Unix milliseconds.
 pub fn workspace_key(workspace: &str) -> String {
     format!("docs:{{{workspace}}}")
 }
 
 /// A document's identifier, used in its URL, keys and channel.
 ///
-/// It is 1 to [`DOCUMENT_ID_BYTES_MAX`] bytes of UTF-8, such as `notes`, `project/42/page` or `Meeting
-/// notes`. Control characters are not allowed, nor are braces, which would change the hash tag.
+/// An id consists of 1 to [`DOCUMENT_ID_BYTES_MAX`] bytes of UTF-8, such as `notes`, `project/42/page` or
+/// `Meeting notes`. It cannot contain control characters or braces. Braces would change the hash tag.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct DocumentId(Box<str>);
 
@@ -98,8 +99,8 @@ impl DocumentId {
         format!("doc:{{{self}}}:changes")
     }
 
-    /// Key that stores text that was written to [`DocumentId::snapshot_key`] but could not be applied by the
-    /// service. The value is a string with a TTL.
+    /// Returns the key for rejected text, which is text that a client wrote to [`DocumentId::snapshot_key`]
+    /// but the service could not apply. The value is a string with a TTL.
     pub fn rejected_key(&self) -> String {
         format!("doc:{{{self}}}:refused")
     }

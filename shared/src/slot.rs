@@ -22,7 +22,7 @@ impl Slot {
         Slot(crc16(hash_tag(key)) & (SLOTS as u16 - 1))
     }
 
-    /// The slot at this index, wrapping around after the last one.
+    /// Returns the slot at the given index, modulo the number of slots.
     pub fn wrapping(steps: u64) -> Slot {
         Slot((steps % SLOTS as u64) as u16)
     }
@@ -82,8 +82,8 @@ pub fn crc16(bytes: &[u8]) -> u16 {
     State::<XMODEM>::calculate(bytes)
 }
 
-/// The part of a key that is hashed: the text between the first `{` and the next `}`. If there is none, or if
-/// it is empty, this is the whole key.
+/// Returns the part of a key that is hashed, which is the text between the first `{` and the next `}`. If the
+/// key has no hash tag or the tag is empty, returns the whole key.
 #[inline]
 pub fn hash_tag(key: &[u8]) -> &[u8] {
     let Some(open) = key.iter().position(|&b| b == b'{') else { return key };

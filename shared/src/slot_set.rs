@@ -9,7 +9,7 @@ use crate::slot::Slot;
 const WORDS: usize = SLOTS / 64;
 static NONE: [u64; WORDS] = [0; WORDS];
 
-/// A set of slots. It takes 2 KiB. Slot `n` is bit `n % 64` of word `n / 64`.
+/// A set of slots, stored as a 2 KiB bitmap. Slot `n` is bit `n % 64` of word `n / 64`.
 #[derive(Clone, PartialEq, Eq)]
 pub struct SlotSet {
     words: Box<[u64; WORDS]>,
@@ -89,7 +89,8 @@ impl SlotSet {
         sum
     }
 
-    /// The first slot at or after `from` whose membership equals `inside`. Returns 16,384 if there is none.
+    /// Returns the first slot at or after `from` that is in the set (if `inside` is true) or not in the set
+    /// (if it is false). Returns 16,384 if there is no such slot.
     fn next(&self, from: usize, inside: bool) -> usize {
         let mut at = from;
         while at < SLOTS {

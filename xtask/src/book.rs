@@ -1,7 +1,7 @@
 //! Builds the documentation with mdBook.
 //!
-//! The guides link to files outside `docs/`, which mdBook cannot follow. The book is therefore built from a
-//! copy of every linked file, laid out as in the repository.
+//! The guides link to files outside `docs/`, but mdBook cannot follow such links. The book is therefore built
+//! from a copy of all linked files that mirrors the repository's directory layout.
 
 use std::collections::BTreeSet;
 use std::path::Path;

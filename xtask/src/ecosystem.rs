@@ -1,4 +1,4 @@
-//! Redis ecosystem software that `cluster/tests/programs` runs against our node.
+//! Third-party Redis software that the tests in `cluster/tests/programs` run against our node.
 
 use std::fs;
 use std::process::Command;

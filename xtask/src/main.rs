@@ -11,7 +11,7 @@
 //! - [`build`]: development builds, shared by `run` and `test`.
 //! - [`test`]: runs all tests.
 //! - [`package`]: builds and tests the Debian packages and the archive.
-//! - [`sim`]: simulates an entire cluster, deterministically from a seed.
+//! - [`sim`]: runs a deterministic simulation of an entire cluster.
 //! - [`bench`]: measures speed and size against baselines and goals.
 //! - [`tidy`]: checks rules that neither the compiler nor clippy enforces.
 //! - [`child`]: child processes that are terminated when xtask exits.

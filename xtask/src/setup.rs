@@ -8,12 +8,12 @@ use crate::child::{cargo_command, run_to_completion};
 use crate::repository::root;
 use crate::web;
 
-/// The purpose of the packages.
+/// Selects which set of packages to install.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose {
-    /// Building and running.
+    /// The packages needed to build and run the project.
     Run,
-    /// Building, running, and executing all tests.
+    /// The packages needed to build, run and test the project.
     Test,
 }
 
@@ -159,7 +159,8 @@ pub(crate) fn install_nextest() -> TaskResult {
     run_to_completion(cargo)
 }
 
-/// Installs a crates.io tool into `target/`, unless this version is present. Returns its path.
+/// Installs a tool from crates.io into `target/`, unless the requested version is already installed. Returns
+/// the path to the tool.
 pub(crate) fn install_cargo_tool(name: &str, version: &str) -> Result<PathBuf, String> {
     let tools = root().join("target/tools");
     let mut install = cargo_command();

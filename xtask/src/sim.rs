@@ -99,8 +99,8 @@ fn run_process_test(words: &[String]) -> TaskResult {
     run_to_completion(cargo)
 }
 
-/// For each injected bug (or only the named ones), runs seeds until one fails. Produces the table in
-/// sim/README.md.
+/// For each injected bug, runs the simulation with successive seeds until a run fails. If bug names are
+/// given, only those bugs are tested. Produces the table in sim/README.md.
 fn run_injected_bugs(names: &[String]) -> TaskResult {
     let program = build()?;
     let listed = Command::new(&program).arg("plants").output().map_err(|error| error.to_string())?;
@@ -125,7 +125,7 @@ fn run_injected_bugs(names: &[String]) -> TaskResult {
     if missed.is_empty() { Ok(()) } else { Err(format!("not found: {missed:?}")) }
 }
 
-/// Builds the simulation. The node is optimized because it runs for hours of simulated time.
+/// Builds the simulator. The node is compiled with optimizations because it runs for hours of simulated time.
 fn build() -> Result<PathBuf, String> {
     let mut cargo = cargo_command();
     cargo
@@ -135,12 +135,12 @@ fn build() -> Result<PathBuf, String> {
     Ok(root().join("target/debug/sim"))
 }
 
-/// Runs seeds, [`AT_ONCE`] at a time, and prints the failures.
+/// Runs the simulation for each seed, with up to [`AT_ONCE`] runs in parallel, and prints any failures.
 fn run(program: &Path, seeds: Range<u64>, rest: &[String]) -> Result<Vec<u64>, String> {
     run_each(program, seeds, rest, report_failure)
 }
 
-/// Runs seeds like [`run`], without printing anything.
+/// Like [`run`], but does not print anything.
 fn run_quietly(program: &Path, seeds: Range<u64>, rest: &[String]) -> Result<Vec<u64>, String> {
     run_each(program, seeds, rest, |_, _, _, _| {})
 }

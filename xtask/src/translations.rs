@@ -31,7 +31,8 @@ const CODE: [&str; 7] = [
 /// The TypeScript files with the web app's messages.
 const WEB_MESSAGES: &str = "doc-service/web/src/messages";
 
-/// The calls that mark a message for translation. `true` means the second string is the plural.
+/// The function calls that mark a message for translation. The flag is `true` if the second string is the
+/// plural form.
 const MARKS: [(&str, bool); 7] = [
     ("tr(", false),
     ("tr!(", false),

@@ -1,5 +1,5 @@
-//! Decodes arbitrary bytes as a cluster bus packet, both raw and behind a valid header and CRC. The input
-//! must either be rejected outright or re-encode to the same bytes.
+//! Decodes arbitrary bytes as a cluster bus packet, both as is and wrapped in a valid header and CRC. The
+//! input must either be rejected or re-encode to the same bytes.
 
 #![no_main]
 

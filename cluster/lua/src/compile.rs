@@ -1,4 +1,4 @@
-//! Compiles source code, subject to limits. External bytecode is never loaded.
+//! Compiles Lua source code and enforces compilation limits. External bytecode is never loaded.
 
 use rilua::compiler::lexer::Lexer;
 use rilua::compiler::token::Token;
@@ -39,7 +39,7 @@ pub(crate) fn compile(state: &mut State, source: &[u8], name: &str, globals: Lua
 /// Expression depth within one pair of brackets or one block.
 #[derive(Default)]
 struct NestingLevel {
-    /// Operators, calls and index operations in the current expression.
+    /// Number of operators, calls and index operations in the current expression.
     chain: usize,
     /// Depth of the deepest subexpression of the current expression.
     inner: usize,
@@ -53,7 +53,8 @@ impl NestingLevel {
     }
 }
 
-/// Rejects source whose syntax tree could be deeper than [`DEPTH_MAX`]. The parser only limits nesting.
+/// Rejects source code whose syntax tree could be deeper than [`DEPTH_MAX`]. The parser's own limit applies
+/// only to explicit nesting.
 fn check_depth(source: &[u8], name: &str) -> Result<()> {
     let (mut lexer, mut outer, mut level) = (Lexer::new(source, name), Vec::new(), NestingLevel::default());
     let mut after_value = false;

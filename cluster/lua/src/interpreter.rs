@@ -14,7 +14,7 @@ use crate::scope::{self, Function, RegisteredFunction, ScriptCommand, ScriptHost
 use crate::values::{self, State, Val, Values, number};
 use crate::{header, heap, sandbox};
 
-/// Capacity at which a buffer is no longer reused for the next script, in bytes.
+/// Buffers that grow to this capacity, in bytes, are not reused for the next script.
 const KEPT_BYTES_MAX: usize = 1 << 20;
 
 /// An invocation of a script or function.
@@ -36,7 +36,7 @@ pub struct ScriptCall<'c, Words> {
 pub struct ScriptError {
     /// The error reply, starting with its code.
     pub text: String,
-    /// True if the error came from a command, in which case it originated in the host.
+    /// True if the error was returned by a command that the host executed.
     pub is_of_command: bool,
 }
 
@@ -90,7 +90,7 @@ impl Interpreter {
         self.state.gc.total_alloc()
     }
 
-    /// Compiles a script, which lives as long as the interpreter.
+    /// Compiles a script. The compiled code remains valid for the lifetime of the interpreter.
     ///
     /// # Errors
     ///
@@ -167,7 +167,8 @@ impl Interpreter {
         })
     }
 
-    /// Runs a Lua operation and cleans up on failure. The error includes its script location.
+    /// Runs a Lua operation and cleans up on failure. Errors include the location in the script where they
+    /// occurred.
     fn run_protected<T>(
         &mut self,
         host: &mut dyn ScriptHost,

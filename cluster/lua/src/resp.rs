@@ -87,7 +87,7 @@ pub(crate) struct ReplyWriter<'w> {
 }
 
 impl ReplyWriter<'_> {
-    /// Appends a value nested `depth` tables deep.
+    /// Appends a value to the reply. `depth` is the current table nesting depth.
     pub(crate) fn write_value(&mut self, value: Val, depth: usize) -> Result<()> {
         scope::check_traversal_limits(self.state)?;
         if self.out.len() - self.start > heap::HEAP_BYTES_MAX {

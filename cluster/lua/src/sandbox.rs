@@ -1,4 +1,5 @@
-//! Read-only tables. All clients' scripts share one interpreter, so no script may modify shared state.
+//! Read-only tables. Scripts from all clients run in the same interpreter, so they must not be able to modify
+//! shared state.
 //!
 //! A read-only table is an empty proxy whose metatable forwards reads to the real table and rejects writes.
 

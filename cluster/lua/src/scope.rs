@@ -9,8 +9,8 @@ use shared::resp::Protocol;
 use crate::header::ScriptFlags;
 use crate::values::{Result, State, Val, Values, fail};
 
-/// Maximum native stack a script can use, in bytes. A thread has 2 MiB; the rest is left for callers and for
-/// recursion that has its own small limit.
+/// Maximum amount of native stack that a script can use, in bytes. The rest of the thread's 2 MiB stack is
+/// reserved for callers and for recursive code that has its own low depth limit.
 const NATIVE_STACK_BYTES_MAX: usize = 1 << 20;
 
 /// Number of values that Rust code can traverse before polling the host again.
@@ -67,7 +67,7 @@ pub struct RegisteredFunction {
     pub description: Option<String>,
     /// Declared flags.
     pub flags: ScriptFlags,
-    /// The function in the interpreter that loaded the library.
+    /// A handle to the function, valid in the interpreter that loaded the library.
     pub function: Function,
 }
 
@@ -78,7 +78,7 @@ pub(crate) struct JsonSettings {
     pub(crate) decode_depth: usize,
     /// Whether NaN and infinities are rejected (`off`), written as is (`on`), or written as `null`.
     pub(crate) invalid_numbers: &'static str,
-    /// Has no effect on the output, as in CJSON. This implementation never retains a buffer.
+    /// As in CJSON, this setting does not affect the output. This implementation never retains a buffer.
     pub(crate) keep_buffer: &'static str,
 }
 

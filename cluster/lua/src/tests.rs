@@ -8,7 +8,8 @@ use crate::{Interpreter, ScriptCall, ScriptCommand, ScriptHost};
 #[path = "../../fuzz/script_body.rs"]
 mod fuzzed;
 
-/// Echoes each command's last argument, and aborts the script after a set number of checks.
+/// A test host that echoes the last argument of each command and aborts the script after a fixed number of
+/// checks.
 struct EchoHost {
     checks_left: usize,
 }

@@ -45,7 +45,7 @@ pub(crate) trait Values {
     fn get(&self, table: LuaTable, key: Val) -> Val;
     /// Reads a field by name.
     fn field(&mut self, table: LuaTable, name: &str) -> Val;
-    /// Writes to a table, bypassing metamethods, and accounts for its growth.
+    /// Writes to a table without invoking metamethods, and tracks any additional memory that the table uses.
     fn set(&mut self, table: LuaTable, key: Val, value: Val) -> Result<()>;
     /// Writes a field by name.
     fn set_field(&mut self, table: LuaTable, name: &str, value: Val) -> Result<()>;

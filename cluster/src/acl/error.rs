@@ -1,4 +1,4 @@
-//! ACL rule errors, worded as in Redis.
+//! Errors in ACL rules. The messages match those of Redis.
 
 /// The reason a single rule was rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -9,7 +9,7 @@ pub enum RuleErrorKind {
     /// Unknown command or category.
     #[error("Unknown command or category name in ACL")]
     Unknown,
-    /// The rule specifies a subcommand's first argument.
+    /// The rule tries to match on the first argument of a subcommand.
     #[error("Allowing first-arg of a subcommand is not supported")]
     ArgumentOfSubcommand,
     /// A key pattern follows `allkeys`.
@@ -44,7 +44,7 @@ pub enum RuleError {
     /// This rule was rejected.
     #[error("Error in ACL SETUSER modifier '{0}': {1}")]
     Rule(String, RuleErrorKind),
-    /// The selector starting at this token is never closed.
+    /// The selector that starts at this token has no closing parenthesis.
     #[error("Unmatched parenthesis in acl selector starting at '{0}'.")]
     Parenthesis(String),
     /// The rules exceed the given size limit, in bytes.

@@ -10,7 +10,7 @@ const NAME_BYTES_MAX: usize = 1024;
 /// Number of recent entries searched for a matching denial.
 const GROUPED_MAX: usize = 10;
 
-/// Time after which a repeated denial gets its own entry, in milliseconds.
+/// Time window within which identical denials are grouped into one entry, in milliseconds.
 const GROUPED_MS: u64 = 60_000;
 
 /// The kind of access that was denied.
@@ -54,7 +54,7 @@ pub struct DeniedAttempt {
     pub user: Vec<u8>,
 }
 
-/// A group of identical denials in quick succession.
+/// A log entry that groups identical denials occurring within a short time.
 #[derive(Debug, Clone)]
 pub struct AclLogEntry {
     /// A unique, increasing entry ID.

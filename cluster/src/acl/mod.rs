@@ -6,7 +6,7 @@
 //!
 //! - [`user`]: one user and its rules. [`selector`]: a set of commands, keys, channels and databases.
 //! - [`catalog`]: the commands that rules can refer to. [`error`]: rule errors.
-//! - [`users`]: a node's users, from its configuration and the log. [`acl_file`]: the text format.
+//! - [`users`]: the users defined in a node's configuration and log. [`acl_file`]: the ACL file format.
 //! - [`log`]: recent denials.
 
 pub mod acl_file;

@@ -1,4 +1,4 @@
-//! A selector: commands, keys, channels and databases that may be used together.
+//! ACL selectors. Each selector grants access to a combination of commands, keys, channels and databases.
 
 use super::catalog::Catalog;
 use super::error::RuleErrorKind;
@@ -27,7 +27,7 @@ impl Access {
     }
 }
 
-/// Commands, keys, channels and databases that may be used together.
+/// A set of permissions for commands, keys, channels and databases that are evaluated together.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Selector {
     /// True if `command_rules` are applied on top of `+@all`, or false if they are applied on top of `-@all`.
@@ -44,7 +44,7 @@ pub struct Selector {
     databases: Option<Vec<i64>>,
 }
 
-/// Returns true if `bytes` is valid as a single word in a line.
+/// Returns true if `bytes` can be written as a single token in an ACL line.
 pub(super) fn is_word(bytes: &[u8]) -> bool {
     !bytes.iter().any(|byte| byte.is_ascii_whitespace() || matches!(byte, 0 | 0x0b))
 }

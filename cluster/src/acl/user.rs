@@ -9,7 +9,8 @@ use super::selector::{Selector, is_word};
 /// The user for unauthenticated connections.
 pub const DEFAULT: &[u8] = b"default";
 
-/// Maximum size in bytes of a user's `ACL LIST` line, and of the rules in one change.
+/// Maximum size of a user's `ACL LIST` line, in bytes. The limit also applies to the rules passed in a single
+/// update.
 pub const USER_BYTES_MAX: usize = 64 * 1024;
 
 /// The SHA-256 of a password, as 64 hexadecimal digits.

@@ -1,11 +1,12 @@
-//! A node's ACL users: the configured users, with the shard's stored changes applied on top.
+//! The ACL users on a node. They are loaded from the configuration and then overridden by any changes stored
+//! in the shard.
 //!
 //! Changes are stored in the [`Global::Users`] global, as lines of text:
 //!
 //! - `user NAME RULE…`: a complete user, as in `ACL LIST`.
 //! - `removed NAME`: the user is deleted, regardless of the configuration.
-//! - `requirepass default HASH`: the setting's value when the default user was stored. A node with a
-//!   different, non-empty `requirepass` applies that password to the default user.
+//! - `requirepass default HASH`: the value of `requirepass` at the time the default user was stored. If a
+//!   node has a different, non-empty `requirepass`, it uses that password for the default user.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -107,7 +108,7 @@ impl Users {
         self.configurations.fetch_add(1, Ordering::Release);
     }
 
-    /// Returns a positive version that increases whenever a user changes.
+    /// Returns the version number, which is always positive and increases whenever a user is modified.
     #[inline]
     pub fn version(&self, globals: &Globals) -> u64 {
         self.configurations.load(Ordering::Acquire) + globals.version(Global::Users)
@@ -178,7 +179,7 @@ impl Users {
         })
     }
 
-    /// Returns the stored changes, updated with this user.
+    /// Returns a copy of the stored ACL changes with this user added or updated.
     pub fn stored_changes_with_user(&self, stored: &[u8], user: &AclUser) -> Vec<u8> {
         let mut new = without_user(stored, user.name());
         new.extend(user.to_acl_line());

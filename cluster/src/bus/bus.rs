@@ -94,7 +94,7 @@ pub struct Bus {
     state: Mutex<EngineState>,
     view: Arc<ClusterView>,
     pubsub: Arc<PubSub>,
-    /// The node, once it is attached.
+    /// The node that owns this bus. Set when the node is attached.
     host: OnceLock<Weak<dyn BusHost>>,
     /// Weak reference to this bus, passed to the tasks it spawns.
     me: Weak<Bus>,
@@ -115,7 +115,7 @@ pub struct Bus {
     pub unsynced: UnsyncedChanges,
     /// Statistics.
     pub counters: Counters,
-    /// Links for the driver to open. The engine requests at most one per peer.
+    /// Pending connection requests for the driver. The engine makes at most one request per peer.
     dials: Mutex<Vec<(Arc<GossipLink>, SocketAddr)>>,
     dial_wanted: Notify,
 }
@@ -125,15 +125,15 @@ struct EngineState {
     engine: Engine,
     rng: Rng,
     nodes_conf: NodesConf,
-    /// When to rewrite `nodes.conf`, if its journal has changes.
+    /// The time of the next `nodes.conf` rewrite. The rewrite is skipped if the journal has no changes.
     next_checkpoint: MonotonicTime,
     /// Set while `nodes.conf` cannot be written. During that time, the node does not send packets or serve
     /// clients.
     unsaved: Option<SaveFailure>,
     /// Time of the next sweep, which removes entries without subscribers from the pub/sub interest set.
     next_sweep: MonotonicTime,
-    /// Deduplicated effects, queued until the node is attached. Peer messages can arrive while a large log is
-    /// still being opened.
+    /// Deduplicated effects that are queued until the node is attached. The queue is needed because peer
+    /// messages can arrive while the node is still opening a large log.
     waiting: Vec<Effect>,
 }
 
@@ -143,7 +143,7 @@ struct SaveFailure {
 }
 
 impl Bus {
-    /// Reads the node's view of its cluster, or creates one, and writes `nodes.conf`.
+    /// Loads or initializes the node's cluster state, and writes `nodes.conf`.
     ///
     /// # Errors
     /// Fails if `nodes.conf` is corrupt, in use by another process, or not writable.
@@ -290,7 +290,7 @@ impl Bus {
         question(&self.state.lock().engine)
     }
 
-    /// The address of the primary that this node follows.
+    /// The address of the primary that this node replicates from.
     pub fn my_primary(&self) -> Option<Address> {
         self.read(|engine| engine.topology().my_primary().and_then(|member| member.address))
     }
@@ -370,8 +370,8 @@ impl Bus {
         self.messages.publish(self.my_id(), channel, payload, &self.counters)
     }
 
-    /// The version of this node's subscription interest set, if any publishing peer has yet to acknowledge
-    /// it.
+    /// Returns the current version of this node's subscription interest set, or `None` if all publishing
+    /// peers have already acknowledged it.
     pub fn unacked_interest_version(&self) -> Option<u64> {
         let version = self.pubsub.interest.required_version();
         (!self.messages.incoming.all_acked(version)).then_some(version)
@@ -428,7 +428,7 @@ impl Bus {
         }
     }
 
-    /// Waits until there is a link to open or an engine command has run.
+    /// Waits until a new connection is requested or an engine command has been executed.
     pub(super) async fn wait_for_dial_request(&self) {
         self.dial_wanted.notified().await;
     }

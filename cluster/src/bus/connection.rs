@@ -1,4 +1,5 @@
-//! The gossip link task: passes incoming packets to the engine and writes queued ones.
+//! The task that serves a gossip link. It passes incoming packets to the engine and sends queued packets to
+//! the peer.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -130,7 +131,7 @@ async fn read(
     }
 }
 
-/// Reserves space for the next read, unless a packet is incomplete.
+/// Reserves buffer space for the next read, unless the buffer contains a partial packet.
 pub(super) fn reserve_read_space(buffer: &mut BytesMut) {
     if !buffer.is_empty() {
         return;

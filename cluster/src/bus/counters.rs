@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::packet::PacketKind;
 
-/// Counts of packets by kind, and of links reset because of a full queue.
+/// Bus statistics: the number of packets of each kind, and the number of link resets caused by a full queue.
 #[derive(Debug, Default)]
 pub struct Counters {
     sent: [AtomicU64; PacketKind::ALL.len()],
@@ -13,7 +13,7 @@ pub struct Counters {
 }
 
 impl Counters {
-    /// Counts packets of one kind that were queued on links.
+    /// Increments the sent counter for a packet kind when packets are queued.
     pub fn record_sent(&self, kind: PacketKind, count: u64) {
         self.sent[index_of(kind)].fetch_add(count, Ordering::Relaxed);
     }
@@ -23,7 +23,7 @@ impl Counters {
         self.received[index_of(kind)].fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Counts a link reset because its peer was not reading published messages.
+    /// Records that a link was reset because the peer was not reading published messages.
     pub fn record_overflow(&self) {
         self.overflows.fetch_add(1, Ordering::Relaxed);
     }

@@ -59,8 +59,9 @@ impl Encryption {
         }
     }
 
-    /// Records that a peer closed a link without sending anything. In TLS 1.3, that is the only sign of a
-    /// rejected certificate. The next link uses plaintext, and reverts to TLS if that is rejected too.
+    /// Records that a peer closed a link without sending any data. In TLS 1.3, this is the only indication
+    /// that the certificate was rejected. The next connection attempt uses plaintext; if it is also rejected,
+    /// the node switches back to TLS.
     pub(super) fn record_rejection(&self, by: SocketAddr, was_encrypted: bool) {
         let mut refusing = self.refusing.lock();
         if !was_encrypted {

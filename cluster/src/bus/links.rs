@@ -23,7 +23,7 @@ pub struct GossipLink {
     pub queue: SendQueue,
     /// True if the link is open. An outgoing link is not open until it has connected.
     open: AtomicBool,
-    /// The peer of an incoming link, identified as the first cluster member to send a packet on it.
+    /// For an incoming link, the peer's node ID. It is taken from the first packet sent by a cluster member.
     peer: OnceLock<NodeId>,
 }
 

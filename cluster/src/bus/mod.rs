@@ -6,7 +6,7 @@
 //! - [`packet`]: the message format, fully validated before use. [`wire`]: number and string encoding.
 //! - [`queue`]: a link's bounded send queue. [`links`]: the gossip links. [`connection`]: the per-link task.
 //! - [`ports`]: bound and announced ports. `hostnames`: finds members whose IP has changed.
-//! - `encryption`: link TLS, and when it is required.
+//! - `encryption`: TLS for links, and the rules for when it is required.
 //! - [`unsynced`]: slot migration changes that are not on disk yet.
 //! - [`messages`]: the links for published messages.
 //! - [`bus`]: holds the engine behind one lock and applies its effects in order.

@@ -67,7 +67,7 @@ pub enum PacketKind {
     Resigned = 12,
     /// Queries the outcome of a slot transfer.
     TransferQuery = 13,
-    /// Reports that the slots were never taken over.
+    /// Reports that the target never took ownership of the slots.
     TransferRefused = 14,
     /// Identifies a message link that the sender will publish over.
     Publisher = 15,
@@ -174,7 +174,7 @@ pub struct Packet {
     pub message: Message,
 }
 
-/// A packet with a valid header, length and CRC, and an undecoded body.
+/// A packet whose header, length and CRC have been validated, but whose body has not been decoded yet.
 #[derive(Debug, Clone, Copy)]
 pub struct PacketFrame<'p> {
     /// The packet kind.

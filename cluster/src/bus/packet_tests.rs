@@ -282,7 +282,8 @@ fn rejects_invalid_values_despite_valid_crc() {
     assert_eq!(read_ping(&portless), Err(PacketError::Value("a sender without a port")));
 }
 
-/// A ping in the pre-TLS format: the parts before and after its empty slot set.
+/// A ping packet in the format used before TLS support was added. The two strings are the bytes before and
+/// after the empty slot set.
 const PING_BEFORE_TLS: [&str; 2] = [
     "52446362000a0001000008cefc73f272010101010101010101010101010101010101010100000000000000070000000000000003\
      010202020202020202020202020202020202020202030303030303030303030303030303030303030300000000000000000000\

@@ -22,7 +22,8 @@ struct Inner {
 }
 
 impl SendQueue {
-    /// Queues a gossip packet. When full, drops the oldest packets, since later ones supersede them.
+    /// Queues a gossip packet. If the queue is full, the oldest packets are dropped, because newer gossip
+    /// supersedes them.
     pub fn push_gossip(&self, packet: Bytes) {
         let mut inner = self.inner.lock();
         while inner.bytes + packet.len() > BUS_QUEUE_BYTES_MAX {

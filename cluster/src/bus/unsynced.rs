@@ -1,4 +1,4 @@
-//! Tracks `nodes.conf` changes that start a slot migration, until they are on disk.
+//! Tracks slot migrations whose `nodes.conf` changes have not been synced to disk yet.
 //!
 //! `CLUSTER SETSLOT … IMPORTING` and `MIGRATING` reply once the change is handed to the OS. If the change is
 //! lost in a crash, the slot stays with its old owner and no keys have moved yet. The bus driver syncs the
@@ -12,7 +12,7 @@ use tokio::sync::{Notify, watch};
 
 use crate::topology::nodes_conf::file::NodesConf;
 
-/// Write and sync progress of `nodes.conf` revisions.
+/// Tracks which `nodes.conf` revisions have been written and which have been synced.
 pub struct UnsyncedChanges {
     written: AtomicU64,
     durable: watch::Sender<u64>,
@@ -42,7 +42,7 @@ impl UnsyncedChanges {
         self.wanted.notified().await;
     }
 
-    /// The revision this node's current state depends on, if it is not on disk yet.
+    /// Returns the revision that this node's current state depends on, or `None` if it is already on disk.
     pub fn pending_revision(&self) -> Option<u64> {
         let written = self.written.load(Ordering::Acquire);
         (*self.durable.borrow() < written).then_some(written)
@@ -72,7 +72,7 @@ mod tests {
     use crate::start::RunningNode;
 
     impl UnsyncedChanges {
-        /// Simulates an unsynced `nodes.conf` revision, or the completion of its sync.
+        /// Marks a `nodes.conf` revision as synced or unsynced, for testing.
         fn simulate_durability(&self, is_durable: bool) {
             self.written.store(u64::MAX, Ordering::Release);
             if is_durable {

@@ -111,7 +111,8 @@ pub fn parse_int(text: &[u8]) -> Option<i64> {
     if negative { 0i64.checked_sub_unsigned(value) } else { i64::try_from(value).ok() }
 }
 
-/// A request that outlives its buffer: queued by MULTI, or waiting in a blocking command.
+/// An owned copy of a request. Used when the request must outlive the receive buffer because it is queued by
+/// MULTI or blocked.
 #[derive(Debug, Clone)]
 pub struct OwnedRequest {
     bytes: Box<[u8]>,
@@ -142,7 +143,7 @@ impl OwnedRequest {
         Args::new(&self.bytes, &self.words, &self.bytes)
     }
 
-    /// The bytes and the argument ranges within them.
+    /// Returns the underlying buffer and the byte range of each argument.
     pub fn into_parts(self) -> (Box<[u8]>, Box<[Range<usize>]>) {
         (self.bytes, self.words)
     }

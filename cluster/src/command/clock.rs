@@ -1,4 +1,4 @@
-//! A command's view of the current time and related settings.
+//! The current time and related settings used when executing a command.
 
 use rustidocs_runtime::rng::Rng;
 

@@ -127,7 +127,7 @@ impl Sample {
         Ok(if count < 0 { Sample::Repeated(size) } else { Sample::Distinct(size) })
     }
 
-    /// Returns the requested number of random indices below `len`, or fewer if not enough are available.
+    /// Returns the requested number of random indices in `0..len`, or fewer if there are not enough.
     ///
     /// # Errors
     ///
@@ -159,7 +159,7 @@ fn random_below(len: usize) -> usize {
     RANDOM.with_borrow_mut(|rng| rng.below(len as u64)) as usize
 }
 
-/// Returns `count` distinct indices below `len`, ascending (Floyd's method).
+/// Returns `count` distinct random indices in `0..len`, in ascending order. Uses Floyd's algorithm.
 fn distinct_random_indices(len: usize, count: usize) -> Vec<usize> {
     let mut chosen = std::collections::BTreeSet::new();
     for top in len - count..len {

@@ -6,7 +6,7 @@ use super::{Args, CommandError, CommandSpec, KeySpec, OwnedRequest, flag};
 use crate::keyspace::database::Database;
 
 impl Database {
-    /// Parses the argument at `index` as a database number below `count`.
+    /// Parses the argument at `index` as a database number, which must be less than `count`.
     ///
     /// # Errors
     ///

@@ -59,7 +59,7 @@ pub enum CommandError {
     /// The node is still loading its dataset.
     #[error("LOADING Redis is loading the dataset in memory")]
     Loading,
-    /// Fewer replicas are connected than `min-replicas-to-write`.
+    /// The number of connected replicas is less than `min-replicas-to-write`.
     #[error("NOREPLICAS Not enough good replicas to write.")]
     NoReplicas,
     /// The node is a replica.
@@ -100,8 +100,8 @@ impl CommandError {
         ))
     }
 
-    /// Returns true if the command was not run because the slot's owner or the node's role is changing, or
-    /// differs from what the client expected. The client can retry on this node or another one.
+    /// Returns true if the command was not executed because of a change in slot ownership or node role, or
+    /// because it was sent to the wrong node. The client can retry on this node or another node.
     pub fn is_redirection(&self) -> bool {
         match self {
             CommandError::Moved(..) | CommandError::Ask(..) => true,

@@ -48,7 +48,7 @@ impl ExpiryFormat {
         }
     }
 
-    /// Converts the number at `index`, which must be positive, as in SET and GETEX.
+    /// Parses the argument at `index` as an expiry time. As in SET and GETEX, the value must be positive.
     ///
     /// # Errors
     ///

@@ -28,7 +28,8 @@ pub struct ExpiryOptions {
 }
 
 impl ExpiryOptions {
-    /// Parses the options at these indices. `flags` lists the non-time options the command accepts.
+    /// Parses the options at the given indices. `flags` lists the accepted options that do not take a time
+    /// value.
     ///
     /// # Errors
     ///

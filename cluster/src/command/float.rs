@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn range_bound_parser_accepts_empty_input_leading_spaces_and_overflow() {
+    fn range_bounds_are_parsed_leniently() {
         let bounds = [
             ("", 0.0),
             (" \t5", 5.0),

@@ -15,7 +15,8 @@ use crate::keyspace::slot_table::EntryPosition;
 use crate::keyspace::value::{Collection, LiveHash};
 use crate::pubsub::{PubSub, SubscriptionKind};
 
-/// Number of keys prefetched together. They must all still be in the CPU cache at lookup time.
+/// Number of keys to prefetch in one batch. It must be small enough that all of the keys are still in the CPU
+/// cache when they are looked up.
 pub const PREFETCHED_KEYS: usize = 16;
 
 /// A command's view of the keyspace.
@@ -41,8 +42,8 @@ pub struct KeyContext<'c> {
 }
 
 impl<'c> KeyContext<'c> {
-    /// Creates a view of these partitions. `slot` is the keys' common slot, if any. A clock of 0 disables
-    /// expiry, as replay requires. `reads` is true for read-only commands.
+    /// Creates a view of the given partitions. `slot` is the slot shared by all the keys, if any. A time of 0
+    /// disables expiry, which is required during log replay. `reads` is true for read-only commands.
     pub(crate) fn new(
         partitions: &'c mut (dyn Partitions + 'c),
         effects: &'c mut PendingEffects,
@@ -82,8 +83,8 @@ impl<'c> KeyContext<'c> {
         self.pubsub.subscriber_count(SubscriptionKind::Shard, channel)
     }
 
-    /// Returns the command's time in Unix milliseconds. It is fixed for the duration of the command, and 0
-    /// during log replay.
+    /// Returns the current time in Unix milliseconds. The value does not change while the command runs, and
+    /// is 0 during log replay.
     pub fn now_ms(&self) -> u64 {
         self.clock.now_ms
     }
@@ -148,7 +149,7 @@ impl<'c> KeyContext<'c> {
         self.partitions.partition(slot.partition()).at(slot, position)
     }
 
-    /// Makes subsequent lookups touch keys, even under CLIENT NO-TOUCH.
+    /// Makes subsequent lookups count as key accesses, even if CLIENT NO-TOUCH is enabled.
     pub fn force_touch(&mut self) {
         self.clock.no_touch = false;
     }
@@ -359,7 +360,7 @@ impl<'c> KeyContext<'c> {
         self.collection_at_mut(slot, position, key)
     }
 
-    /// Mutably borrows the collection at a position.
+    /// Returns a mutable reference to the collection at the given position.
     fn collection_at_mut<C: Collection>(
         &mut self,
         slot: Slot,
@@ -479,8 +480,8 @@ impl<'c> KeyContext<'c> {
         self.may_block
     }
 
-    /// Handles a wrong-type key in a multi-key command. This is normally an error, but a blocked command that
-    /// is now being served skips the key, as it did while blocked.
+    /// Handles a key of the wrong type in a multi-key command. This is normally an error. However, a command
+    /// that has just been unblocked skips the key, as it did while it was blocked.
     ///
     /// # Errors
     ///
@@ -508,13 +509,13 @@ impl<'c> KeyContext<'c> {
         self.effects.wait = Some(WaitForKeys { keys, timeout_ms, again });
     }
 
-    /// Logs these arguments instead of the original request. Each call adds one command, whose first argument
-    /// is a key and whose other keys are in the same slot.
+    /// Logs the given arguments instead of the original request. Each call logs one command. The first
+    /// argument of that command must be a key, and any other keys must be in the same slot.
     pub fn log_effect(&mut self, words: &[&[u8]]) {
         self.effects.add_effect(words);
     }
 
-    /// Returns the position of a live key, and counts a hit or miss.
+    /// Returns the position of a key if it exists and has not expired, and records a keyspace hit or miss.
     #[inline]
     fn look_up(&mut self, key: &[u8], used: bool) -> Option<(Slot, EntryPosition)> {
         let slot = self.slot_of(key);
@@ -536,7 +537,7 @@ impl<'c> KeyContext<'c> {
         self.locate_in(slot, key, used).map(|position| (slot, position))
     }
 
-    /// Locates a key whose slot is known.
+    /// Looks up the position of a key in the given slot.
     #[inline]
     fn locate_in(&mut self, slot: Slot, key: &[u8], used: bool) -> Option<EntryPosition> {
         let partition = self.partitions.partition(slot.partition());

@@ -1,4 +1,5 @@
-//! Key commands, which are independent of the connection and the node. See `server::command` for the rest.
+//! Commands that operate on keys and do not depend on connection or node state. All other commands are in
+//! `server::command`.
 //!
 //! # Layout
 //!
@@ -8,7 +9,7 @@
 //!   effects deferred until the command finishes.
 //! - [`clock`]: a command's view of time; [`expiry_format`]: TTL arguments; [`float`]: float parsing;
 //!   [`long_double`]: float addition.
-//! - `database`: requests in numbered databases.
+//! - `database`: translates key names for numbered databases.
 //! - [`expiry_options`]: expiry options for writes; `expired_fields`: removal of expired hash fields.
 //! - [`notify`]: keyspace notifications. `collection`: helpers for collection commands.
 //! - One module per command group, listing its commands in `COMMANDS`.

@@ -1,7 +1,7 @@
 //! Work deferred until the end of a command or transaction: writing log records, recomputing value sizes, and
 //! serving blocked clients.
 //!
-//! Each connection reuses one [`PendingEffects`], so commands do not allocate here.
+//! Each connection reuses a single [`PendingEffects`] to avoid allocating for every command.
 
 use std::sync::Arc;
 
@@ -64,7 +64,7 @@ pub struct PendingEffects {
     pub(crate) positions: Vec<EntryPosition>,
     /// Keys changed by the current command. Only recorded if `several_slots` is set.
     pub(crate) changed: Keys,
-    /// Keys now ready for blocked clients.
+    /// Keys that have become ready, so clients blocked on them can be served.
     pub(crate) ready: Keys,
     /// Number of changes made by the current command.
     pub(crate) changes: usize,
@@ -81,14 +81,14 @@ pub struct PendingEffects {
     pub(crate) voids_caches: bool,
     /// Removed tables and entries. Dropping them is slow, so it happens after the locks are released.
     pub(crate) removed: Vec<Box<dyn Send + Sync>>,
-    /// Sharded channel names alternating with their messages. The messages are published once all writes are
-    /// logged.
+    /// Pending sharded Pub/Sub messages, stored as alternating channel names and payloads. They are published
+    /// after all writes have been logged.
     pub(crate) published: Keys,
     /// The current command's effects on keys, if keyspace events are enabled.
     pub(crate) touched: TouchedKeys,
     /// Keyspace events to publish once everything is logged.
     pub(crate) keyspace_events: KeyspaceEvents,
-    /// Decompressed contents of the last compressed string read.
+    /// The decompressed contents of the most recently read compressed string.
     pub(crate) decompressed: Vec<u8>,
     /// RNG for RANDOMKEY and LFU.
     pub(crate) rng: Rng,
@@ -136,7 +136,7 @@ impl Default for PendingEffects {
 }
 
 impl PendingEffects {
-    /// Clears everything for a new command or transaction.
+    /// Resets all state in preparation for a new command or transaction.
     #[inline]
     pub(crate) fn start(&mut self, several_slots: bool) {
         self.payload.clear();

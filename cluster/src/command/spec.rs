@@ -24,7 +24,7 @@ pub mod flag {
     pub const FAST: u32 = 1 << 8;
     /// Key positions depend on other arguments.
     pub const MOVABLE_KEYS: u32 = 1 << 9;
-    /// The command is allowed for a subscribed RESP2 client.
+    /// RESP2 clients can run the command while in subscriber mode.
     pub const WHILE_SUBSCRIBED: u32 = 1 << 10;
     /// A key command that locks and visits one partition at a time.
     pub const WALKS: u32 = 1 << 11;
@@ -32,7 +32,7 @@ pub mod flag {
     pub const WHOLE: u32 = 1 << 12;
     /// Inside MULTI, the command runs immediately instead of being queued.
     pub const NOT_QUEUED: u32 = 1 << 13;
-    /// The key is a sharded channel. It determines the slot, but no key is accessed.
+    /// The key argument is the name of a sharded channel. It is used only to determine the slot.
     pub const CHANNEL_KEYS: u32 = 1 << 14;
     /// The command may contain a password, which is redacted from MONITOR and the command logs.
     pub const SECRET: u32 = 1 << 15;
@@ -42,14 +42,14 @@ pub mod flag {
     pub const QUICK: u32 = 1 << 18;
     /// The command is allowed on a node with stale data.
     pub const STALE: u32 = 1 << 17;
-    /// The command runs in an importing slot even without ASKING.
+    /// The command can access a slot that is being imported without a preceding ASKING.
     pub const ASKING: u32 = 1 << 19;
     /// The command acquires partition locks itself. It cannot be in the same transaction as key commands,
     /// because EXEC already holds their locks.
     pub const LOCKS: u32 = 1 << 20;
     /// The reply is a point-in-time view of all keys. In standalone mode, the command locks all partitions.
     pub const SURVEYS: u32 = 1 << 21;
-    /// The key only selects a slot, which must be entirely on one node.
+    /// The key argument is used only to select a slot. The slot must not be split across nodes.
     pub const WHOLE_SLOT: u32 = 1 << 22;
     /// The command may read keys through SORT patterns.
     pub const KEY_PATTERNS: u32 = 1 << 23;
@@ -119,7 +119,7 @@ impl KeySpec {
         }
     }
 
-    /// True if a request has as many keys as it declares.
+    /// Returns true if the request contains the declared number of keys.
     pub fn has_all_keys(&self, args: &Args<'_>) -> bool {
         let KeySpec::Counted { count, .. } = *self else { return true };
         let said = args.int(count).ok().and_then(|said| usize::try_from(said).ok());

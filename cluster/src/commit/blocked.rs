@@ -18,7 +18,7 @@ use crate::keyspace::value::Value;
 use crate::keyspace::{Keyspace, PartitionLocks, Partitions};
 use crate::node::Node;
 
-/// The connection's handle to a client blocked on keys.
+/// A handle that a connection uses to wait while its client is blocked on keys.
 pub struct KeyWait {
     /// Resolves when the client is served or must retry.
     pub woken: oneshot::Receiver<WakeReason>,
@@ -41,7 +41,7 @@ impl KeyWait {
     }
 }
 
-/// Adds a client to its keys' wait queues.
+/// Adds a client to the wait queue of each key that it is blocked on.
 pub(super) fn enqueue(
     locks: &mut PartitionLocks<'_>,
     wait: WaitForKeys,
@@ -66,7 +66,7 @@ pub(super) fn enqueue(
     KeyWait { woken, client, keys: wait.keys, timeout_ms: wait.timeout_ms, spec }
 }
 
-/// Removes a client from its keys' wait queues.
+/// Removes a client from the wait queue of each key that it is blocked on.
 pub fn dequeue(keyspace: &Keyspace, wait: &KeyWait) {
     for key in &wait.keys {
         keyspace.lock(Slot::for_key(key).partition()).blocked.remove(key, &wait.client);

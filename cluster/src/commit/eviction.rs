@@ -1,7 +1,7 @@
 //! Evicts keys when the dataset exceeds `maxmemory`.
 //!
-//! As in Redis, victims are chosen by sampling: a few random keys from across the node are compared, and the
-//! policy's best candidate is evicted. Every eviction is logged as a deletion.
+//! As in Redis, keys are chosen for eviction by sampling: the node compares a few random keys and evicts the
+//! best candidate according to the eviction policy. Every eviction is logged as a deletion.
 //!
 //! SIEVE does not use sampling. Each partition has its own queue and eviction cursor (the "hand"). Partitions
 //! are picked in proportion to the number of keys left to scan, so all cursors finish a pass together, as if
@@ -33,14 +33,15 @@ const EVICTIONS_PER_BATCH: usize = 1_024;
 /// Number of failed attempts before concluding that there are no evictable keys.
 const FRUITLESS_MAX: usize = 64;
 
-/// Keys checked per sample when only keys with an expiry can be evicted.
+/// Number of keys to check for each sample when the policy only evicts keys that have an expiry.
 const TRIES_PER_SAMPLE: usize = 8;
 
 /// Maximum number of keys that SIEVE examines per eviction. If all of them are marked as visited, a random
 /// key is evicted instead.
 const SIEVE_STEPS_MAX: usize = 256;
 
-/// Dataset size in bytes. Never 0, so `maxmemory 1` rejects even the first write, as in Redis.
+/// Returns the dataset size in bytes. The result is never 0, so that `maxmemory 1` rejects even the first
+/// write, as in Redis.
 pub fn used_memory(node: &Node) -> u64 {
     let bytes = |stats: &PartitionStats| {
         stats.memory() + stats.key_count() * TABLE_ENTRY_BYTES + stats.sieve_len().0 * TICKET_BYTES
@@ -124,7 +125,8 @@ fn evict_by_sieve(node: &Node, ahead: &mut EvictionCandidates, effects: &mut Pen
     false
 }
 
-/// Cumulative evictable key counts by partition. A random number up to the total selects a partition.
+/// Running totals of the number of evictable keys in each partition. Used to pick a partition by weighted
+/// random selection.
 #[derive(Default)]
 struct EvictionCandidates(Vec<usize>);
 
@@ -148,7 +150,8 @@ impl EvictionCandidates {
         self.0.last().is_none_or(|all| *all == 0)
     }
 
-    /// Picks a random partition, weighted by candidate count. Returns `None` if there are none.
+    /// Picks a random partition, weighted by its number of evictable keys. Returns `None` if no keys can be
+    /// evicted.
     fn pick_partition(&self, rng: &mut Rng) -> Option<usize> {
         let all = self.0.last().copied().filter(|all| *all > 0)?;
         let drawn = rng.below(all as u64) as usize;

@@ -193,7 +193,7 @@ impl<'n> Import<'n> {
         Ok(ImportCommand { command, database, request })
     }
 
-    /// Runs the key commands as one write.
+    /// Executes the key commands as a single atomic write.
     fn run_key_commands(&mut self, steps: &[ImportCommand]) -> Result<(), String> {
         let (node, effects) = (self.node, &mut self.effects);
         let Some(route) = route(steps) else { return Ok(()) };
@@ -273,7 +273,7 @@ impl<'n> Import<'n> {
 }
 
 impl ImportCommand {
-    /// Describes a command error, including the first key.
+    /// Formats an error message for a failed command. The message includes the command's first key.
     fn describe_error(&self, error: &CommandError) -> String {
         let (args, mut first) = (self.request.args(), None);
         if let Some(command) = self.command {

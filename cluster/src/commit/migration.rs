@@ -1,5 +1,6 @@
-//! Slot migration (Redis Cluster specification, live resharding). Decides, under the key lock, which commands
-//! can run here, and handles keys in transit to another node.
+//! Command handling during slot migration (Redis Cluster specification, live resharding). This module checks,
+//! while holding the key lock, whether a command can run on this node. It also handles keys that are in
+//! transit to another node.
 //!
 //! Redis blocks all clients while it migrates a key. We keep serving other clients, so each partition tracks
 //! which keys are in transit. In a migrating slot, a client that accesses an in-transit key waits for the
@@ -32,7 +33,7 @@ pub(super) enum Decision {
     WaitForKey(Box<[u8]>),
 }
 
-/// Which keys of a request or transaction are present on this node.
+/// Tracks which of the keys in a request or transaction exist on this node.
 #[derive(Default)]
 struct Presence {
     found: bool,
@@ -103,7 +104,7 @@ pub(super) fn check_can_run(
     require_durable_migration(node, effects, presence.decide(slot, owner))
 }
 
-/// Rejects a whole-slot command while the slot is split across two nodes.
+/// Rejects a command that operates on an entire slot if the slot is currently split across two nodes.
 fn check_whole_slot(
     (spec, args): (&CommandSpec, &Args<'_>),
     slot: Slot,

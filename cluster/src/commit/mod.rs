@@ -1,5 +1,5 @@
-//! The single write path. Runs commands under the required locks, and guarantees a total order of writes
-//! within each slot.
+//! The write path shared by all commands. It runs each command with the required locks held and guarantees a
+//! total order of writes within each slot.
 //!
 //! Everything happens under the lock: the handler modifies the keyspace, the write is appended to the log,
 //! and then clients blocked on a changed key are served and their writes are logged too. A transaction does
@@ -54,7 +54,8 @@ pub enum CommandOutcome {
     Blocked(KeyWait),
 }
 
-/// Runs a key command whose arguments use stored keys ([`Database::stored_request`]).
+/// Runs a key command. The key arguments must already be in their stored form (see
+/// [`Database::stored_request`]).
 ///
 /// # Errors
 ///
@@ -175,7 +176,7 @@ impl Transaction<'_> {
         self.clock.database = database;
     }
 
-    /// Returns the partition of a slot that holds one of the transaction's keys.
+    /// Returns the partition for the given slot, which must contain one of the transaction's keys.
     pub fn partition(&mut self, slot: Slot) -> &mut Partition {
         self.locks.partition(slot.partition())
     }
@@ -222,7 +223,7 @@ impl Transaction<'_> {
     }
 }
 
-/// Counts a command's keys for HOTKEYS, if it is sampled.
+/// Records a command's key accesses for HOTKEYS if the command is selected for sampling.
 #[inline]
 fn sample_hot_keys(
     node: &Node,
@@ -249,7 +250,8 @@ fn is_uncacheable_pfcount(node: &Node, spec: &CommandSpec) -> bool {
     spec.group == CommandGroup::HyperLogLog && node.log.check().is_err()
 }
 
-/// Rejects writes on a replica, and reads while a full sync is replacing its data.
+/// Checks whether a command can run on a replica. Writes are always rejected, and reads are rejected during a
+/// full sync.
 fn check_on_replica(node: &Node, spec: &CommandSpec) -> Result<(), CommandError> {
     if spec.has(flag::WRITE) {
         return Err(CommandError::ReadOnly);

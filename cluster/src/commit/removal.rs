@@ -69,7 +69,7 @@ fn expire_fields(
     let count = expired_fields::remove(partition, effects, (slot, position), now_ms, limit, classes);
     if count > 0 {
         if let Err(error) = node.log.append(slot, &effects.payload) {
-            tracing::debug!(%error, "cannot log the removal of fields");
+            tracing::debug!(%error, "failed to log the deletion of hash fields");
         }
         super::migration::record_change(node, slot);
         effects.keyspace_events.publish(classes, &node.pubsub);
@@ -145,7 +145,7 @@ pub fn clear_slot(
     effects.start(false);
     effects.encode(&[b"FLUSHALL"]);
     if let Err(error) = node.log.append(slot, &effects.payload) {
-        tracing::debug!(%error, "cannot log the removal of all keys");
+        tracing::debug!(%error, "failed to log the keyspace flush");
     }
     keys
 }

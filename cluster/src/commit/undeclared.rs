@@ -1,5 +1,5 @@
-//! Checks for keys that a script specifies at run time, which could not be checked when the transaction
-//! began.
+//! Validation of keys that a script specifies at run time. These keys are not known when the transaction
+//! begins.
 
 use shared::slot::Slot;
 

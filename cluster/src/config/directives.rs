@@ -7,7 +7,7 @@ use shared::resp::inline;
 
 use super::settings::RawSettings;
 
-/// Maximum `include` depth. Catches files that include themselves.
+/// Maximum nesting depth of `include` directives. Prevents infinite recursion when a file includes itself.
 const INCLUDE_NESTING_MAX: usize = 16;
 
 /// The location shown in error messages for command-line options.
@@ -24,7 +24,7 @@ pub struct Directive {
     pub location: String,
 }
 
-/// Configuration errors, worded as in redis-server.
+/// Configuration errors. The messages match those of redis-server.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
     /// A file could not be read.
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn errors_include_location() {
+    fn config_errors_include_their_location() {
         for (line, said) in [
             ("--nosuch 1", "command line: >>> 'nosuch \"1\"': Bad directive or wrong number of arguments"),
             ("--port abc", "command line: >>> 'port \"abc\"': argument couldn't be parsed into an integer"),

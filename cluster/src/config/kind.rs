@@ -9,7 +9,8 @@ pub enum SettingKind {
     Bool,
     /// An integer in an inclusive range.
     Int(i64, i64),
-    /// A byte size with units (`1k` = 1000, `1kb` = 1024), up to a limit.
+    /// A size in bytes with an optional unit (`1k` = 1000, `1kb` = 1024), which must not exceed the given
+    /// maximum.
     Memory(u64),
     /// One of a fixed set of values.
     OneOf(&'static [&'static str]),

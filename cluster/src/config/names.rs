@@ -5,11 +5,11 @@
 //!
 //! The defaults reflect this node's behavior. They match redis-server's, except:
 //!
-//! - `appendonly`: data is persisted.
+//! - `appendonly`: persistence is enabled by default.
 //! - `bind`: the value from redis-server's bundled redis.conf.
 //! - `io-threads`: 0 means the number of cores minus one.
 //! - `save`: no RDB files are written.
-//! - `enable-debug-command`: DEBUG is harmless here.
+//! - `enable-debug-command`: DEBUG is safe to enable on this server.
 //! - Unsupported settings that redis-server enables by default.
 
 use shared::limits::BULK_BYTES_MAX;
@@ -28,7 +28,7 @@ pub enum Mutability {
     Start,
 }
 
-/// This node's support for a setting.
+/// The level of support for a setting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SupportLevel {
     /// Fully supported.
@@ -373,7 +373,8 @@ pub static OLDER: &[(&str, &str)] = &[
     ("zset-max-ziplist-value", "zset-max-listpack-value"),
 ];
 
-/// Settings for Redis's tests. As in Redis, CONFIG GET finds them by name but not by pattern.
+/// Hidden settings used by the Redis test suite. As in Redis, CONFIG GET returns them only when they are
+/// requested by exact name.
 pub static HIDDEN: &[&str] =
     &["key-load-delay", "loading-process-events-interval-bytes", "rdb-key-save-delay"];
 

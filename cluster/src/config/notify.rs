@@ -91,7 +91,7 @@ impl Classes {
     }
 }
 
-/// Formats like redis-server's CONFIG GET, except that `n` is kept after `A`.
+/// Formats the flags as redis-server does for CONFIG GET, except that `n` is not omitted when `A` is set.
 impl fmt::Display for Classes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let all = self.0 & ALL == ALL;

@@ -20,7 +20,7 @@ pub struct RawSettings {
     pub users: Vec<Directive>,
 }
 
-/// The reason a setting is fixed at its default.
+/// The reason why only the default value of a setting is supported.
 type Reason = &'static str;
 
 /// CONFIG SET errors, with the same messages as redis-server. No settings are changed when an error occurs.

@@ -11,7 +11,7 @@ use super::settings::RawSettings;
 pub enum AuthClients {
     /// No certificate is requested.
     No,
-    /// A certificate is optional, but must be valid.
+    /// A certificate is optional, but must be valid if provided.
     Optional,
     /// A valid certificate is required.
     Yes,
@@ -33,7 +33,7 @@ pub struct TlsConfig {
     pub port: u16,
     /// The identity presented to clients.
     pub identity: Option<IdentityFiles>,
-    /// The identity presented on outgoing connections, if different.
+    /// The identity presented on outgoing connections, if it differs from the server identity.
     pub client_identity: Option<IdentityFiles>,
     /// Trusted CA certificates.
     pub authorities: Option<PathBuf>,

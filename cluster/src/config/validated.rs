@@ -82,7 +82,7 @@ pub enum EndpointType {
     Ip,
     /// Hostname.
     Hostname,
-    /// None: clients reuse their current host with a different port.
+    /// No endpoint is advertised. Clients connect to the same host on a different port.
     Unknown,
 }
 
@@ -109,7 +109,7 @@ pub struct Config {
     pub unix_socket_mode: Option<u32>,
     /// HTTP port; 0 for none.
     pub http_port: u16,
-    /// A password valid only for `/metrics`; empty for none.
+    /// A password that grants access only to `/metrics`. Empty if not set.
     pub metrics_token: String,
     /// TLS settings.
     pub tls: TlsConfig,
@@ -125,7 +125,7 @@ pub struct Config {
     pub appenddirname: String,
     /// Name of the snapshot that Redis would load from `dir`.
     pub dbfilename: String,
-    /// Name of the log that Redis before version 7 would load from `dir`.
+    /// Name of the append-only file that Redis versions before 7 would load from `dir`.
     pub appendfilename: String,
     /// The log's fsync policy.
     pub appendfsync: AppendFsync,
@@ -152,7 +152,8 @@ pub struct Config {
     pub cluster_require_full_coverage: bool,
     /// True if the node serves reads while the cluster is down.
     pub cluster_allow_reads_when_down: bool,
-    /// Election priority among replicas with the same offset, lowest first. 0 means never elected.
+    /// Election priority among replicas with the same offset. Lower values take precedence, and a replica
+    /// with priority 0 is never elected.
     pub replica_priority: u32,
     /// True if this replica can only be promoted by a manual failover.
     pub cluster_replica_no_failover: bool,
@@ -162,11 +163,11 @@ pub struct Config {
     pub cluster_migration_barrier: usize,
     /// True if sharded channels work while the cluster is down.
     pub cluster_allow_pubsubshard_when_down: bool,
-    /// True to forward commands for other nodes' slots to their owners.
+    /// Whether to forward a command to the slot's owner when the slot belongs to another node.
     pub cluster_proxy: bool,
     /// Number of databases: `cluster-databases` in cluster mode, otherwise `databases`.
     pub databases: usize,
-    /// IP address announced to peers. `None` means the address they observe.
+    /// IP address announced to peers. If `None`, peers use the source address of the connection.
     pub cluster_announce_ip: Option<IpAddr>,
     /// Hostname announced to clients.
     pub cluster_announce_hostname: Hostname,

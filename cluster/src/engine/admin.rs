@@ -18,7 +18,7 @@ use crate::topology::{Address, Member, MonotonicTime, ShardId, SlotMoves, Transf
 /// Time to ignore gossip about a forgotten node, in milliseconds (Redis Cluster specification, FORGET).
 const FORGOTTEN_MS: u64 = 60_000;
 
-/// Admin command errors, worded as in Redis.
+/// Errors returned by admin commands. The messages match those of Redis.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ClusterAdminError {
     /// FORGET was called with this node's own ID.
@@ -78,7 +78,7 @@ pub enum ClusterAdminError {
          CLUSTER SETSLOT {0} NODE {1}"
     )]
     LetGo(u16, NodeId),
-    /// The owner has not confirmed that it holds no more keys in the slot.
+    /// The current owner has not yet confirmed that the slot is empty.
     #[error("The owner of slot {0} has not released it")]
     NotLetGo(u16),
     /// The slot to be claimed was not imported.
@@ -120,7 +120,7 @@ pub enum BumpResult {
 }
 
 impl Engine {
-    /// `CLUSTER MEET`: starts a handshake, unless one with this address is in progress.
+    /// `CLUSTER MEET`: starts a handshake with the given address, unless a handshake is already in progress.
     pub fn meet(&mut self, ip: IpAddr, port: u16, bus_port: u16, now: MonotonicTime, rng: &mut Rng) {
         self.begin_handshake(Address { ip: Some(ip), port, tls_port: 0, bus_port }, true, now, rng);
     }
@@ -267,7 +267,8 @@ impl Engine {
         Ok(())
     }
 
-    /// `CLUSTER SETSLOT slot IMPORTING from`: clients that send ASKING are served.
+    /// `CLUSTER SETSLOT slot IMPORTING from`: starts accepting requests for the slot from clients that send
+    /// ASKING.
     ///
     /// # Errors
     /// Fails if this node already owns the slot or the source node is unknown.
@@ -353,7 +354,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Rejects a slot that is part of a transfer.
+    /// Returns an error if the slot is being transferred.
     pub(crate) fn ensure_not_in_transfer(&self, slot: Slot) -> Result<(), ClusterAdminError> {
         let open = self.topology.transfers.values().filter(|transfer| transfer.side.is_open());
         let moving = open.into_iter().any(|transfer| transfer.slots.contains(slot));
@@ -364,7 +365,7 @@ impl Engine {
         if self.topology.me().primary.is_some() { Err(ClusterAdminError::NotPrimary) } else { Ok(()) }
     }
 
-    /// Rejects a node that cannot send or receive slots.
+    /// Returns an error if the node cannot be the source or target of a slot migration.
     fn check_migration_peer(
         &self,
         id: NodeId,

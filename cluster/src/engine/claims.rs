@@ -1,4 +1,4 @@
-//! Slot claims in heartbeats, and config epoch collisions.
+//! Handles the slot claims carried by heartbeats and resolves config epoch collisions.
 
 use shared::epoch::Epoch;
 use shared::node_id::NodeId;
@@ -91,7 +91,7 @@ impl Engine {
         }
     }
 
-    /// Sends the slots' current owner to a node with a stale claim.
+    /// Notifies a node that its claim is stale by sending it the current owner of the slots.
     fn correct_stale_claim(&mut self, packet: Packet, owner: NodeId) {
         let Some(owner) = self.topology.member(owner) else { return };
         let claim = Claim::for_member(&self.topology, owner);

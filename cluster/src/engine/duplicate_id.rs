@@ -52,8 +52,8 @@ impl Engine {
         contact.pong_received.is_some_and(answered) || self.has_granted_lease(id, now)
     }
 
-    /// True if a connecting replica appears to be the member it claims to be: either the process known
-    /// through gossip, or one that restarted at its old address.
+    /// Verifies the identity of a connecting replica. Returns true if it is the same process that is known
+    /// through gossip, or if it has restarted at its previous address.
     pub(crate) fn is_genuine_replica(&self, id: NodeId, run: RunId, from: SocketAddr) -> bool {
         let Some(member) = self.topology.member(id) else { return true };
         let there = member.address.is_some_and(|known| {

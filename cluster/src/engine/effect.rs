@@ -17,7 +17,7 @@ pub enum Effect {
     Save,
     /// Write `nodes.conf` without waiting for the disk. Replies that depend on it wait for the sync.
     Write,
-    /// Publish the topology to the request path.
+    /// Make the updated topology visible to request handlers.
     Show,
     /// This node no longer owns these slots. Notify their sharded subscribers.
     SlotsLost(SlotSet),

@@ -26,9 +26,11 @@ const TICKS_A_TIMEOUT: u64 = 20;
 /// Cluster bus settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct EngineSettings {
-    /// Time before an unresponsive node is suspected, in milliseconds (`cluster-node-timeout`).
+    /// Time after which an unresponsive node is flagged as possibly failing, in milliseconds
+    /// (`cluster-node-timeout`).
     pub node_timeout_ms: u64,
-    /// True if one unserved slot stops the whole cluster (`cluster-require-full-coverage`).
+    /// True if the entire cluster stops serving requests when any slot is uncovered
+    /// (`cluster-require-full-coverage`).
     pub require_full_coverage: bool,
     /// The IP to announce, if different from the one peers observe (`cluster-announce-ip`).
     pub announce_ip: Option<IpAddr>,
@@ -58,7 +60,8 @@ pub struct Engine {
     pub(crate) failover: Failover,
     pub(crate) transfers: TransferState,
     pub(super) state: ClusterState,
-    /// Forgotten nodes, and when to stop ignoring gossip about them.
+    /// Nodes that were removed with `CLUSTER FORGET`, each with the time until which gossip about it is
+    /// ignored.
     pub(super) forgotten: BTreeMap<NodeId, MonotonicTime>,
     /// The peer of each outgoing link, by link ID.
     pub(super) links: BTreeMap<u64, NodeId>,
@@ -67,7 +70,7 @@ pub struct Engine {
     effects: Vec<Effect>,
     /// True if a change must be persisted.
     unsaved: bool,
-    /// True if a change must be saved before it is used.
+    /// True if there is a slot migration change that must be saved before it is acted on.
     unsaved_move: bool,
     /// True if there is an unsaved change that nothing depends on yet. It is saved with the next change, or
     /// by [`Engine::save_deferred_changes`].
@@ -78,7 +81,7 @@ pub struct Engine {
     /// they are saved in a batch at `next_heard_save`.
     unsaved_heard: bool,
     next_heard_save: MonotonicTime,
-    /// True if the request path's view is out of date.
+    /// True if the copy of the topology used by request handlers is out of date.
     unshown: bool,
 }
 
@@ -209,14 +212,15 @@ impl Engine {
         self.unshown = true;
     }
 
-    /// Records that a slot started migrating. Commands on its keys wait until this is on disk.
+    /// Records that a slot has started migrating. Commands that access the slot wait until this change has
+    /// been written to disk.
     pub(crate) fn mark_migration_started(&mut self) {
         self.unsaved_move = true;
         self.unshown = true;
     }
 
-    /// Records that a slot will be claimed. Nothing depends on this change until [`Engine::save_deferred_changes`] is
-    /// called.
+    /// Records that a slot will be claimed. Nothing depends on this change until
+    /// [`Engine::save_deferred_changes`] is called.
     pub(crate) fn mark_claim_pending(&mut self) {
         self.unsaved_delayed = true;
         self.unshown = true;
@@ -234,7 +238,7 @@ impl Engine {
         self.unsaved_move |= self.unsaved_delayed;
     }
 
-    /// Records a change that peers will gossip again, such as slot owners and their epochs.
+    /// Records a change that can be recovered from gossip if it is lost, such as a new slot owner or epoch.
     pub(crate) fn mark_gossip_change(&mut self) {
         self.unsaved_heard = true;
         self.unshown = true;
@@ -279,7 +283,7 @@ impl Engine {
         self.effects.push(Effect::Connect { link, to });
     }
 
-    /// Closes the outgoing link to a member, if there is one. The next tick opens a new one.
+    /// Closes the outgoing link to a member, if any. The link is reopened on the next tick.
     pub(super) fn close_link(&mut self, id: NodeId, now: MonotonicTime) {
         let Some(member) = self.topology.member_mut(id) else { return };
         if let Some(link) = member.contact.any_link() {

@@ -9,9 +9,9 @@ use super::message::Message;
 /// A node-local ID for a connection between two nodes. Never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum LinkId {
-    /// A connection this node opened to send pings. Numbered by the engine.
+    /// An outgoing connection, which this node uses to send pings. The ID is assigned by the engine.
     Out(u64),
-    /// A connection a peer opened to ping this node. Numbered by the driver.
+    /// An incoming connection, which a peer uses to ping this node. The ID is assigned by the driver.
     In(u64),
 }
 
@@ -27,11 +27,11 @@ pub enum EngineEvent {
     Closed(u64),
     /// A well-formed message arrived.
     Received {
-        /// The link it arrived on.
+        /// The link on which the message was received.
         link: LinkId,
-        /// This node's IP on that link.
+        /// The local IP address of the link.
         local: IpAddr,
-        /// The peer's IP on that link.
+        /// The remote IP address of the link.
         remote: IpAddr,
         /// The sender's self-reported node ID.
         sender: NodeId,

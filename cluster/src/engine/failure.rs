@@ -1,4 +1,5 @@
-//! Failure detection: from PFAIL to FAIL, and back (Redis Cluster specification, failure detection).
+//! Failure detection: escalates PFAIL to FAIL, and clears these flags when a node recovers (Redis Cluster
+//! specification, failure detection).
 
 use shared::node_id::NodeId;
 
@@ -21,8 +22,8 @@ impl Engine {
             .map_or(0, |m| m.reports.values().filter(|&&at| now.since(at) <= valid_ms).count())
     }
 
-    /// Marks a node as failed and broadcasts the failure, if both this node and a majority of slot-owning
-    /// primaries suspect it.
+    /// Marks a node as failed and broadcasts the failure if both this node and a majority of slot-owning
+    /// primaries consider it unreachable.
     pub(super) fn mark_failed_if_majority_agrees(&mut self, id: NodeId, now: MonotonicTime) {
         let valid_ms = self.settings.node_timeout_ms * REPORT_TIMEOUTS;
         let (majority, i_vote) = (self.topology.majority(), self.topology.me().is_voter());
@@ -42,7 +43,7 @@ impl Engine {
         }
     }
 
-    /// Handles a member's report that a majority agreed on a failure.
+    /// Handles a FAIL message, which reports that a majority of primaries considers a node to have failed.
     pub(super) fn handle_fail_message(&mut self, id: NodeId, now: MonotonicTime) {
         if id == self.topology.my_id() {
             return;

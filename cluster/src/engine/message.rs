@@ -21,9 +21,9 @@ pub enum Message {
     Pong(Heartbeat),
     /// Requests a pong and admission to the cluster.
     Meet(Heartbeat),
-    /// Reports that a majority of primaries agrees that this node has failed.
+    /// Reports that a majority of primaries considers the given node to have failed.
     Fail(NodeId),
-    /// A reply to a stale claim that identifies the current owner of the slots.
+    /// Identifies the current owner of a set of slots. Sent in reply to a stale claim.
     Update(Claim),
     /// A new in-sync set from a shard's primary. Takes effect once a majority has recorded it.
     InSync(ShardId, InSyncSet),
@@ -38,14 +38,15 @@ pub enum Message {
     /// Announces the sender's shutdown. A primary sends it to the replica that should take over; a replica
     /// broadcasts it.
     Stopping,
-    /// Confirms that this term's primary has stepped down and the replica has all its data.
+    /// Confirms that the primary for the given term has stepped down and that the replica is fully caught up.
     Resigned(Epoch),
     /// Queries the outcome of a transfer. Sent by the source shard's primary.
     TransferQuery(TransferQuery),
     /// Reports that the sender has not accepted the slots and never will. If it does own the slots, it
     /// replies with its claim instead.
     TransferRefused(TransferId),
-    /// Requests the owner's permission to claim a slot. Sent by a primary that imported it key by key.
+    /// Requests permission from the current owner to claim a slot. Sent by a primary after it has imported
+    /// the slot one key at a time.
     ClaimRequest(ClaimRequest),
     /// Reply to a claim request: true if the owner has released the slot.
     ClaimAnswer(TransferId, bool),
@@ -136,8 +137,8 @@ pub struct Heartbeat {
     /// The epoch in which the sender is a candidate, or 0 if none. Votes cast for the sender in any other
     /// epoch up to the current one are no longer valid.
     pub candidate_epoch: Epoch,
-    /// For a primary, whether it is serving from the store it was elected with. For a replica, whether its
-    /// data is complete.
+    /// For a primary, whether it is serving requests and still has the same store as when it was elected. For
+    /// a replica, whether its data is complete.
     pub serving: bool,
     /// End of the sender's log: the replication offset.
     pub offset: u64,
@@ -156,9 +157,9 @@ pub struct Heartbeat {
     pub priority: u32,
     /// The sender's address. If it has no IP, the message's source IP is used.
     pub address: Address,
-    /// The hostname that clients may be given instead of the IP.
+    /// A hostname that can be advertised to clients instead of the IP address.
     pub hostname: Hostname,
-    /// True if the sender keeps a log, which is required to have replicas.
+    /// True if the sender has its log enabled. A node without a log cannot have replicas.
     pub keeps_log: bool,
     /// The sender's run ID. Used to detect a second process running on a copy of the node's data directory.
     pub run: RunId,
@@ -175,9 +176,9 @@ pub struct Heartbeat {
 pub struct GossipEntry {
     /// The node that this gossip entry describes.
     pub node: NodeId,
-    /// That node's address.
+    /// The address of the node being described.
     pub address: Option<Address>,
-    /// That node's health, as seen by the sender.
+    /// The health of the node being described, as seen by the sender.
     pub health: GossipedHealth,
 }
 

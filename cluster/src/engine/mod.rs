@@ -14,7 +14,7 @@
 //! - [`tick`]: periodic work: opening links, sending pings and detecting timeouts.
 //! - [`heartbeat`]: builds pings and pongs. [`receive`]: handles them. [`rumors`]: handles their reports
 //!   about other nodes.
-//! - [`handshake`]: adds new nodes. `duplicate_id`: two processes with the same node ID.
+//! - [`handshake`]: adds new nodes. `duplicate_id`: detects processes that use the same node ID.
 //! - [`failure`]: failure detection based on reports from a majority of primaries.
 //! - [`failover`]: elects the primary of each shard, so that no saved write is lost.
 //! - [`claims`]: slot claims and epoch collisions. [`slots`]: moves slots to another shard.

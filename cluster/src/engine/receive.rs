@@ -188,7 +188,8 @@ impl Engine {
         }
     }
 
-    /// Records whether a member is a primary or a replica. A replica loses any slots it was known to own.
+    /// Records whether a member is a primary or a replica. If it is a replica, any slots assigned to it are
+    /// unassigned.
     fn update_role(&mut self, sender: NodeId, primary: Option<NodeId>) {
         let Some(member) = self.topology.member_mut(sender).filter(|m| m.primary != primary) else { return };
         member.primary = primary;
@@ -223,8 +224,8 @@ impl Engine {
         }
     }
 
-    /// Tries to reach an unreachable member at the address that its hostname resolves to. The address is
-    /// confirmed when a pong arrives.
+    /// Tries to reconnect to an unreachable member using the address that its hostname resolves to. The
+    /// address is confirmed when a pong arrives.
     pub fn try_resolved_address(&mut self, id: NodeId, address: Address, now: MonotonicTime) {
         if self.topology.member(id).is_some_and(|member| !member.is_connected()) {
             self.update_address(id, address, now);

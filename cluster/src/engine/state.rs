@@ -12,7 +12,7 @@ const START_DELAY_MS: (u64, u64) = (500, 2_000);
 /// in milliseconds.
 const REJOIN_DELAY_MS: (u64, u64) = (500, 5_000);
 
-/// The cluster state, plus the data needed to compute it that is not part of the topology.
+/// The cluster state, and the inputs other than the topology that are needed to compute it.
 #[derive(Debug)]
 pub(super) struct ClusterState {
     up: bool,

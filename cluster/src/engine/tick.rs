@@ -17,7 +17,8 @@ const RANDOM_PING_CANDIDATES: usize = 5;
 /// Initial reconnect delay after a link breaks or fails to open, in milliseconds. Doubles up to
 /// [`BACKOFF_MS_MAX`].
 const BACKOFF_MS_MIN: u64 = 100;
-/// Maximum reconnect delay in milliseconds. A recovered node is found within this time.
+/// Maximum reconnect delay in milliseconds. This limits how long it takes to detect that a node has
+/// recovered.
 const BACKOFF_MS_MAX: u64 = 1_000;
 /// Minimum handshake timeout in milliseconds, used if the node timeout is shorter. Redis uses one second, but
 /// TLS alone can take longer. If only one side gives up, the handshake stays incomplete until the next

@@ -34,9 +34,9 @@ pub enum WakeReason {
 pub struct BlockedClient {
     /// The request to retry, as a RESP array.
     pub request: Box<[u8]>,
-    /// Argument ranges.
+    /// The byte range of each argument in the request.
     pub words: Box<[Range<usize>]>,
-    /// True if the request changes keys.
+    /// True if the request modifies keys.
     pub writes: bool,
     /// The client's protocol version.
     pub protocol: Protocol,

@@ -16,8 +16,7 @@ use super::entry::KeyEntry;
 /// Number of entries per cache line.
 const LANES: usize = 3;
 
-/// Maximum load factor, expressed as the numerator of N/6. At this load, most keys stay in the bucket they
-/// hash to.
+/// Maximum load factor, in sixths. At this load, most keys stay in the bucket they hash to.
 const FULL_SIXTHS: usize = 5;
 
 /// A single 64-byte cache line.
@@ -44,7 +43,7 @@ impl Line {
 /// A hash table of entries.
 #[derive(Default)]
 pub struct CacheLineTable {
-    /// The buckets. Their number is always zero or a power of two.
+    /// The buckets. The bucket count is always zero or a power of two.
     lines: Box<[Line]>,
     len: usize,
 }
@@ -80,7 +79,7 @@ impl CacheLineTable {
         self.len == 0
     }
 
-    /// Returns the number of positions, including free ones.
+    /// Returns the total number of entry positions in the table, whether occupied or vacant.
     pub fn position_count(&self) -> usize {
         self.lines.len() * LANES
     }

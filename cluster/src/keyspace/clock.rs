@@ -42,7 +42,8 @@ impl Lfu {
         (clock & 0xFF).saturating_sub(fallen)
     }
 
-    /// Returns the clock after an access. Higher counters are less likely to increase.
+    /// Returns the updated clock after a key is accessed. The higher the counter, the less likely it is to be
+    /// incremented.
     pub fn after_access(&self, clock: u32, now_ms: u64, rng: &mut Rng) -> u32 {
         let counter = self.frequency(clock, now_ms);
         let above = u64::from(counter.saturating_sub(LFU_START));
@@ -70,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn frequency_grows_with_use_and_decays_over_time() {
+    fn lfu_counter_increases_on_access_and_decays_over_time() {
         let lfu = Lfu { log_factor: 10, decay_min: 1 };
         let mut rng = Rng::from_seed(1);
         let now = 1_700_000_000_000;

@@ -43,7 +43,7 @@ impl Database {
         self == Database::FIRST && !has_prefix(name)
     }
 
-    /// Returns the stored key for a client's key name in this database.
+    /// Converts a client-supplied key name to the form in which it is stored in this database.
     #[inline]
     pub fn stored_key(self, name: &[u8]) -> Cow<'_, [u8]> {
         if self.is_stored_unprefixed(name) { name.into() } else { [&self.prefix(), name].concat().into() }

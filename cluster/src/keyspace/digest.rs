@@ -1,4 +1,4 @@
-//! Key digests, which nodes compare instead of sending the keys.
+//! Key digests, which let nodes compare their data without transferring it.
 //!
 //! A digest covers everything that is visible to clients or affects later writes: key, expiry and value. It
 //! is independent of the encoding, the order of hash fields or set members, and the access clock.

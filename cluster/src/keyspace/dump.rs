@@ -11,7 +11,7 @@ use super::value::Value;
 /// Type tag for strings.
 const STRING: u8 = 0;
 
-/// Appends an entry's value.
+/// Serializes an entry's value and appends it to the output buffer.
 pub fn dump(entry: &KeyEntry, out: &mut Vec<u8>) {
     match entry {
         KeyEntry::Str(string) => {
@@ -34,7 +34,7 @@ pub fn restore(key: &[u8], dumped: &[u8], deadline: u64, clock: u32) -> Result<K
     match dumped {
         [STRING, value @ ..] => Ok(KeyEntry::string(key, value, deadline, clock)),
         [tag, value @ ..] => Ok(KeyEntry::object(key, Value::decode(*tag, value)?, deadline, clock)),
-        [] => Err("a dumped value is empty".into()),
+        [] => Err("the serialized value is empty".into()),
     }
 }
 

@@ -179,7 +179,7 @@ impl KeyEntry {
         }
     }
 
-    /// Returns the value if it is not a string.
+    /// Returns the entry's value, or `None` if the value is a string.
     pub fn as_object(&self) -> Option<&Value> {
         match self {
             KeyEntry::Str(_) => None,

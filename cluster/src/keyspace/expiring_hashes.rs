@@ -12,7 +12,7 @@ use super::entry::{KeyEntry, NEVER};
 #[cfg(doc)]
 use super::value::Hash;
 
-/// Due times in Unix milliseconds, each with a slot and key hash.
+/// A queue of scheduled expiry checks. Each item has a due time in Unix milliseconds, a slot and a key hash.
 #[derive(Default)]
 pub(super) struct ExpiringHashes(BTreeSet<(u64, Slot, u64)>);
 

@@ -78,12 +78,12 @@ pub fn is_entry(entry: &[u8]) -> bool {
 pub struct Globals {
     values: RwLock<[Arc<[u8]>; Global::ALL.len()]>,
     versions: [AtomicU64; Global::ALL.len()],
-    /// Held while a change is applied and logged. Acquired after partition locks.
+    /// The lock held while a change is applied and logged. It must be acquired after any partition locks.
     changing: Mutex<()>,
 }
 
 impl Globals {
-    /// Returns a value, which is empty if unset.
+    /// Returns the value of a global, or an empty value if the global is not set.
     pub fn get(&self, global: Global) -> Arc<[u8]> {
         Arc::clone(&self.values.read()[global as usize])
     }
@@ -109,7 +109,7 @@ impl Globals {
         Global::ALL.into_iter().for_each(|global| self.set(global, b""));
     }
 
-    /// Blocks other changes. Do not lock a partition while holding the guard.
+    /// Locks the globals to prevent concurrent changes. Do not lock a partition while holding the guard.
     pub(crate) fn lock(&self) -> MutexGuard<'_, ()> {
         self.changing.lock()
     }
@@ -141,7 +141,7 @@ impl Globals {
         self.entry(slot).map(|entry| digest(&KeyEntry::string(b"", &entry, NEVER, 0)))
     }
 
-    /// Replaces all values with those in an entry.
+    /// Replaces all globals with the values stored in a base file entry.
     ///
     /// # Errors
     ///

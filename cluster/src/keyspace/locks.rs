@@ -5,7 +5,7 @@ use shared::limits::PARTITIONS;
 
 use super::{Keyspace, Partition, PartitionGuard};
 
-/// Partitions that a handler may use, by index.
+/// Provides indexed access to the partitions that a command handler can use.
 pub trait Partitions {
     /// Returns the partition with this index. Its lock must be held.
     fn partition(&mut self, index: usize) -> &mut Partition;
@@ -17,7 +17,8 @@ pub trait Partitions {
 pub enum PartitionLocks<'k> {
     /// A single partition, which is all that a command needs in cluster mode.
     One(PartitionGuard<'k>),
-    /// Several partitions, in ascending order. Only for multi-slot commands in standalone mode.
+    /// Several partitions, locked in ascending order. This is only used for multi-slot commands in standalone
+    /// mode.
     Several(Vec<(usize, PartitionGuard<'k>)>, RwLockReadGuard<'k, ()>),
     /// All partitions.
     All(Vec<PartitionGuard<'k>>, RwLockReadGuard<'k, ()>),
@@ -48,7 +49,7 @@ impl<'k> PartitionLocks<'k> {
         PartitionLocks::All((0..PARTITIONS).map(|index| keyspace.lock(index)).collect(), order)
     }
 
-    /// Locks these partitions now, and others on first use.
+    /// Locks the given partitions immediately. Any other partition is locked when it is first used.
     pub fn on_demand(keyspace: &'k Keyspace, indices: &[usize]) -> PartitionLocks<'k> {
         let mut locks = PartitionLocks::Growing(keyspace, Vec::new(), None);
         for &index in indices {

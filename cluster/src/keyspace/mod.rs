@@ -87,8 +87,8 @@ pub struct Keyspace {
     /// Values not associated with any slot.
     pub globals: globals::Globals,
     cells: Box<[Cell]>,
-    /// Acquired in shared mode to lock several partitions in ascending order, and in exclusive mode by
-    /// scripts.
+    /// The lock that enforces lock ordering. Operations that lock several partitions in ascending order
+    /// acquire it in shared mode, and scripts acquire it in exclusive mode.
     order: RwLock<()>,
     hasher: KeyHasher,
     large: AtomicBool,
@@ -136,7 +136,7 @@ impl Keyspace {
         PartitionGuard { guard: cell.lock.lock(), stats: &cell.stats }
     }
 
-    /// Builds or drops a partition's SIEVE queue. Returns true if this call built it.
+    /// Builds or drops a partition's SIEVE queue. Returns true if a new queue was built.
     pub fn set_sieve_enabled(&self, partition: usize, is_used: bool) -> bool {
         let mut locked = self.lock(partition);
         let built = locked.set_sieve_enabled(is_used);
@@ -154,7 +154,7 @@ impl Keyspace {
         self.cells.iter().map(|cell| &cell.stats)
     }
 
-    /// Returns the number of keys. Expired keys count until they are removed.
+    /// Returns the number of keys, including expired keys that have not been removed yet.
     pub fn len(&self) -> usize {
         self.stats().map(PartitionStats::key_count).sum()
     }

@@ -132,7 +132,7 @@ impl Partition {
         &mut self.tables[slot.index() % SLOTS_PER_PARTITION]
     }
 
-    /// Notifies clients watching or caching a key that it has changed.
+    /// Sends a change notification to the clients that are watching or caching a key.
     #[inline]
     pub fn notify_changed(&mut self, slot: Slot, key: &[u8]) {
         self.notify_changed_by(slot, key, NO_CLIENT);
@@ -221,7 +221,8 @@ impl Partition {
         self.remove(slot, position)
     }
 
-    /// Replaces the value at a position with a string, in place if the sizes are unchanged.
+    /// Replaces the value at the given position with a string. The entry is updated in place if its size does
+    /// not change.
     #[inline]
     pub fn put_string(
         &mut self,
@@ -312,8 +313,8 @@ impl Partition {
         }
     }
 
-    /// Hides a hash from [`Partition::next_hash_with_expired_fields`] until `until_ms` (Unix milliseconds) or its next
-    /// change.
+    /// Hides a hash from [`Partition::next_hash_with_expired_fields`] until `until_ms` (Unix milliseconds) or
+    /// its next change.
     pub fn postpone_field_expiry(&mut self, slot: Slot, position: EntryPosition, until_ms: u64) {
         if let Some(entry) = self.tables[slot.index() % SLOTS_PER_PARTITION].at_mut(position) {
             self.expiring_hashes.schedule(slot, entry, self.hasher, until_ms);
@@ -340,7 +341,7 @@ impl Partition {
         }
     }
 
-    /// Builds or drops the SIEVE queue. Returns true if this call built it.
+    /// Builds or drops the SIEVE queue. Returns true if a new queue was built.
     pub fn set_sieve_enabled(&mut self, is_used: bool) -> bool {
         if is_used == self.sieve.is_some() {
             return false;
@@ -448,7 +449,7 @@ impl Partition {
         self.tables.iter().flat_map(SlotTable::iter)
     }
 
-    /// Returns a random entry, or `None` if empty. Slots are weighted by key count.
+    /// Returns a random entry, or `None` if the partition is empty. Slots are weighted by key count.
     pub fn sample(&self, random: u64) -> Option<&KeyEntry> {
         let mut nth = (random % self.keys.max(1) as u64) as usize;
         let table = self.tables.iter().find(|table| {

@@ -25,7 +25,7 @@ const SLACK: usize = 64;
 /// A key's item in the queue.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Ticket {
-    /// Stored as bytes to avoid padding.
+    /// The key's hash, stored as a byte array to avoid padding.
     hash: [u8; 8],
     pub(super) slot: Slot,
 }

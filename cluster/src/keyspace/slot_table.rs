@@ -14,7 +14,8 @@ use super::entry::KeyEntry;
 /// the cost of a split.
 const LEAF_ENTRIES_MAX: usize = 1_280;
 
-/// Maximum split depth. Beyond it, a leaf grows as a plain table (2^32 leaves would never fit in memory).
+/// Maximum split depth. At this depth, a leaf grows like an ordinary hash table instead of splitting (2^32
+/// leaves would never fit in memory).
 const DEPTH_MAX: u32 = 32;
 
 /// Number of bits in a hash's scan position. Combined with the slot bits, this gives a 53-bit cursor, which
@@ -263,8 +264,8 @@ impl Directory {
         self.len += 1;
     }
 
-    /// Splits a leaf on its next bit, moving entries with that bit set to a new leaf. `hash` is any hash in
-    /// the leaf.
+    /// Splits a leaf on the next hash bit, moving entries with that bit set to a new leaf. `hash` can be any
+    /// hash that maps to the leaf.
     fn split(&mut self, leaf: usize, hash: u64, hasher: KeyHasher) {
         let depth = self.leaves[leaf].depth;
         if depth == self.depth {
@@ -316,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_are_found_and_removed_before_and_after_splits() {
+    fn lookup_and_removal_work_across_table_splits() {
         let hasher = KeyHasher::new(1);
         for count in [1, LEAF_ENTRIES_MAX, LEAF_ENTRIES_MAX + 1, 20_000] {
             let mut table = filled_table(hasher, count);

@@ -1,8 +1,8 @@
 //! Tracks which of a partition's keys may be in client-side caches (CLIENT TRACKING).
 //!
-//! A client is notified once, on the next change to a key it has read. Spurious invalidations are always
-//! allowed, so the node can stop tracking a key at any time by invalidating it. With BCAST, a client is
-//! instead notified of every change under its prefixes.
+//! After a client reads a key, it is notified once, the next time that key changes. Spurious invalidations
+//! are always allowed, so the node can stop tracking a key at any time by invalidating it. With BCAST, a
+//! client is instead notified of every change to a key that matches one of its prefixes.
 //!
 //! As in Redis, keys are tracked by name, regardless of database.
 
@@ -166,7 +166,8 @@ impl TrackingTable {
         self.size.keys
     }
 
-    /// Sends pending broadcasts before the lock is released. Returns the size if it may have changed.
+    /// Sends pending broadcasts before the lock is released. Returns the table's size if the size may have
+    /// changed.
     #[inline]
     pub(super) fn flush(&mut self) -> Option<TrackedSize> {
         self.unsettled.then(|| self.send_broadcasts())
@@ -223,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn full_table_invalidates_every_key_it_evicts() {
+    fn keys_evicted_from_a_full_tracking_table_are_invalidated() {
         let (mut tracked, told) = (TrackingTable::default(), Arc::new(AtomicUsize::new(0)));
         let keys = TRACKED_READS_PER_PARTITION_MAX + 10;
         for key in (0..keys).flat_map(|key| [key, key]) {

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use hashbrown::HashMap;
 
-/// Set when a watched key changes, aborting the watching transaction.
+/// A flag that is set when a watched key changes. It causes the client's transaction to abort.
 pub type WatchFlag = Arc<AtomicBool>;
 
 /// A partition's watched keys.

@@ -22,7 +22,7 @@ use crate::keyspace::Keyspace;
 /// Interval between rewrite checks, in milliseconds.
 const REWRITE_LOOK_MS: u64 = 500;
 
-/// The node's log. Stores nothing unless `appendonly` is on.
+/// The node's append-only log. Nothing is written to it unless `appendonly` is enabled.
 pub struct Log {
     store: Option<Store>,
     /// Slot ranges that cannot be served because their files are corrupt.
@@ -35,7 +35,7 @@ pub struct Log {
     rewrite_failed: AtomicU32,
     /// Number of range rewrites since startup.
     rewrites: AtomicU64,
-    /// When all data was last known to be on disk, in Unix seconds (LASTSAVE).
+    /// The last time at which all data was known to be on disk, in Unix seconds (LASTSAVE).
     saved_s: AtomicU64,
     /// Per-range locks for [`Log::lock_ingest`].
     intake: [Mutex<()>; RANGES],
@@ -192,7 +192,7 @@ impl Log {
         self.saved_s.store(time::now_ms() / 1_000, Ordering::Relaxed);
     }
 
-    /// Returns when all data was last known to be on disk, in Unix seconds.
+    /// Returns the last time at which all data was known to be on disk, in Unix seconds.
     pub fn last_save_s(&self) -> u64 {
         self.saved_s.load(Ordering::Relaxed)
     }
@@ -209,8 +209,8 @@ impl Log {
         }
     }
 
-    /// Runs until shutdown, rewriting each slot range whose log has outgrown its base file or that was queued
-    /// by BGREWRITEAOF. Blocks the thread.
+    /// Rewrites a slot range whenever its log outgrows its base file or BGREWRITEAOF queues it. Blocks the
+    /// calling thread until shutdown.
     pub async fn run_rewriter(&self, keyspace: &Keyspace) {
         let Some(store) = &self.store else { return };
         loop {

@@ -22,7 +22,7 @@ pub struct MachineArgs {
     pub name: String,
     /// The first node of each machine listed in the invitation.
     pub seeds: Vec<Address>,
-    /// The directory that contains each node's subdirectory.
+    /// The parent directory of the nodes' data directories.
     pub dir: PathBuf,
     /// Per-node settings.
     pub settings: Vec<RawSettings>,

@@ -13,7 +13,7 @@ use crate::topology::{Member, Topology};
 /// Timeout for resolving and connecting to a seed.
 const PROBE_MAX: Duration = Duration::from_secs(3);
 
-/// Takes any steps needed to get both nodes into a cluster. Returns true if none were needed.
+/// Ensures that both of this machine's nodes belong to a cluster. Returns true if no action was needed.
 ///
 /// # Errors
 /// Fails if no seed responds, no seed belongs to a cluster yet, or a node rejects a command. The error
@@ -48,8 +48,8 @@ fn remote_node_address(topology: &Topology) -> Option<(IpAddr, u16)> {
 }
 
 /// Joins the cluster that one of the seeds belongs to. The first seed bootstraps a new cluster only if every
-/// other seed reports that it is not in one. An unresponsive seed may hold the documents, and must not be
-/// replaced by an empty cluster.
+/// other seed reports that it is not a cluster member. This is because an unresponsive seed may be storing
+/// documents, which an empty cluster must not replace.
 async fn join_or_bootstrap(own: &[LocalNode], arguments: &MachineArgs) -> Result<(), String> {
     let (Some(first), mut silence) = (own.first(), None) else { return Ok(()) };
     for seed in arguments.seeds.iter().filter(|seed| seed.host() != arguments.name) {

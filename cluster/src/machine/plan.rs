@@ -75,9 +75,9 @@ pub fn next(peers: &[Peer]) -> Option<LayoutStep> {
 
 struct Layout<'p> {
     peers: &'p [Peer],
-    /// Machines that are not leaving.
+    /// The machines that are staying in the cluster.
     machines: BTreeSet<&'p str>,
-    /// The designated primaries, with those that own slots listed first.
+    /// The designated primaries. Nodes that own slots are listed first.
     keepers: Vec<&'p Peer>,
 }
 
@@ -136,8 +136,8 @@ impl<'p> Layout<'p> {
             })
     }
 
-    /// Moves a primary role from a machine with too many primaries to a machine with none, via a chain of
-    /// takeovers. This reverts a failover once the failed machine recovers.
+    /// Plans a chain of takeovers that moves a primary role from a machine with too many primaries to a
+    /// machine without a primary. This restores the original layout after a failed machine recovers.
     fn plan_takeover(&self) -> Option<LayoutStep> {
         let owners = || self.peers.iter().filter(|peer| !peer.slots.is_empty());
         if owners().count().min(self.machines.len()) < MACHINES_FOR_FAILOVER {
@@ -162,7 +162,7 @@ impl<'p> Layout<'p> {
         }
     }
 
-    /// Assigns a replica on another machine to a designated primary.
+    /// Assigns a replica to a designated primary. The replica must be on a different machine.
     fn plan_replica_assignment(&self) -> Option<LayoutStep> {
         let spares = || self.remaining_peers().filter(|peer| self.is_spare(peer));
         let lacking = || self.primaries().filter(|keeper| self.remote_replica_count(keeper) == 0);

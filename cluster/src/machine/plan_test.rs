@@ -64,8 +64,8 @@ impl Model {
         self.peers.iter_mut().filter(|it| it.machine == machine).for_each(|it| it.is_leaving = true);
     }
 
-    /// Simulates a machine failure by promoting the replicas of its primaries. Returns the machine's name, or
-    /// `None` if one of its slots has no replica elsewhere.
+    /// Simulates a machine failure by promoting the replicas of that machine's primaries. Returns the
+    /// machine's name, or `None` if any of its slots has no replica on another machine.
     fn fail(&mut self) -> Option<String> {
         let machine = self.any_machine();
         let owners = self.peers.iter().filter(|it| it.machine == machine && !it.slots.is_empty());

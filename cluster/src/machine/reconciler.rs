@@ -162,8 +162,8 @@ async fn execute_step(node: &LocalNode, step: &LayoutStep, peers: &[Peer]) -> Re
     Ok(())
 }
 
-/// Checks that a node can safely discard its data, because its shard is either empty or just as well
-/// replicated without this node.
+/// Checks that a node can safely discard its data. This is the case if its shard is empty or would be equally
+/// well replicated without the node.
 fn check_is_spare(node: &LocalNode, peers: &[Peer]) -> Result<(), String> {
     let staying = || peers.iter().filter(|peer| !peer.is_leaving);
     let is_last_machine = staying().map(|peer| &peer.machine).collect::<BTreeSet<_>>().len() == 1;

@@ -1,9 +1,9 @@
 //! Busy polling: after serving requests, a worker polls its sockets a few times before sleeping.
 //!
-//! Waking a sleeping thread costs the sender more than the send itself. A faster worker sleeps more often,
-//! which makes each request more expensive for clients. With 50 clients at pipeline depth 1 on two cores,
-//! redis-benchmark measured 0.95–0.98x the throughput of redis-server. With 40 polls, it measured 1.03–1.07x,
-//! at a cost of 10% of the CPU time per request.
+//! Waking a sleeping thread costs the sender more than sending the request does. A faster worker sleeps more
+//! often, which makes each request more expensive for clients. Without polling, redis-benchmark measured
+//! 0.95–0.98x the throughput of redis-server (50 clients, pipeline depth 1, two cores). With 40 polls, it
+//! measured 1.03–1.07x, at a cost of 10% of the CPU time per request.
 //!
 //! A worker backs off when polling finds no requests, because with a single client the next request arrives
 //! after polling has ended. This reduced CPU time per GET at pipeline depth 1 from 38.5 to 18.5 µs with one
@@ -48,11 +48,11 @@ pub(crate) fn mark_busy() {
 struct PollBudget {
     /// True if the last call requested a poll.
     checking: bool,
-    /// Polls left in this round.
+    /// Number of polls remaining in the current round.
     left: u32,
-    /// Polls allowed in the next round.
+    /// Maximum number of polls in the next round.
     most: u32,
-    /// Number of consecutive misses.
+    /// Number of consecutive times that polling found no requests.
     fruitless: u32,
 }
 
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn successful_poll_restores_full_budget() {
+    fn successful_poll_resets_the_polling_budget() {
         let mut budget = PollBudget::new();
         (0..10).for_each(|_| _ = count_empty_polls(&mut budget));
         assert!(budget.should_poll_again(true) && budget.left == 0, "one check");

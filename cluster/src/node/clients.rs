@@ -35,7 +35,7 @@ pub struct ClientInfo {
     pub last_ms: AtomicU64,
     /// The client's username.
     pub user: Mutex<Vec<u8>>,
-    /// The client's subscriptions, rechecked when its user changes.
+    /// The client's subscriptions. Their permissions are rechecked when the client's ACL user changes.
     pub subscriber: Mutex<Weak<Subscriber>>,
     /// Set while a request is blocked, so that the request's permissions can be rechecked when the user
     /// changes.
@@ -258,8 +258,8 @@ impl Clients {
         all
     }
 
-    /// Pauses commands until the given time. If a pause is already active, the later end time is used, and
-    /// reads are paused if either pause includes them.
+    /// Pauses commands until the given time. If a pause is already active, the two are merged: the later end
+    /// time is used, and reads are paused if either pause applies to reads.
     pub fn pause(&self, until: Instant, all: bool) {
         self.pause.send_modify(|pause| {
             let old = pause.filter(|old| old.until > Instant::now());

@@ -58,7 +58,8 @@ impl Digests {
         }
     }
 
-    /// Cancels all repairs: the node is now a primary, so its data is authoritative.
+    /// Cancels all pending repairs. Called when the node becomes a primary, which makes its data
+    /// authoritative.
     pub(crate) fn cancel_repairs(&self) {
         self.repairs.lock().iter_mut().for_each(|repair| repair.asked = false);
     }

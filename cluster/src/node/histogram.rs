@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn batch_is_recorded_in_the_bucket_for_its_mean_duration() {
+    fn batch_is_bucketed_by_its_mean_duration() {
         let histogram = Histogram::default();
         histogram.observe(100, Duration::from_millis(1));
         histogram.observe(1, Duration::from_secs(6));

@@ -13,7 +13,7 @@ use crate::keyspace::database::Database;
 
 /// A cluster-wide deletion of keys matching a pattern.
 pub struct Invalidation {
-    /// A random ID, so a restarted node does not mistake an old ID for one of its own.
+    /// The invalidation ID. It is random so that IDs issued before and after a node restart do not collide.
     pub id: String,
     /// The target database.
     pub database: Database,
@@ -48,13 +48,13 @@ pub enum InvalidationState {
     /// The invalidation is waiting for an earlier one to finish.
     #[default]
     Waiting,
-    /// Deleting keys.
+    /// The invalidation is deleting keys.
     Running,
-    /// All slots are complete.
+    /// All slots have been processed.
     Done,
-    /// Failed. Matching keys may remain.
+    /// The invalidation failed. Some matching keys may not have been deleted.
     Failed,
-    /// Canceled by a client. Matching keys may remain.
+    /// A client canceled the invalidation. Some matching keys may not have been deleted.
     Cancelled,
 }
 

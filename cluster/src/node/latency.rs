@@ -1,4 +1,4 @@
-//! Per-command latency distributions and latency monitor spikes.
+//! Per-command latency distributions, and the spikes recorded by the latency monitor.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -63,7 +63,7 @@ impl Distribution {
     }
 }
 
-/// Ascending durations in nanoseconds, each with its cumulative event count.
+/// Durations in nanoseconds, in ascending order, each paired with its cumulative event count.
 #[derive(Default)]
 pub struct CumulativeCounts(Vec<(u64, u64)>);
 

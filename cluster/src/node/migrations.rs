@@ -26,7 +26,7 @@ const CLAIM_REQUEST_AGE_MAX: Duration = ASK_EVERY.saturating_mul(3);
 /// The node's slot migrations.
 #[derive(Default)]
 pub struct SlotMigrations {
-    /// The running migrations and some finished ones, oldest first.
+    /// All running migrations and a limited history of finished migrations, oldest first.
     jobs: Mutex<VecDeque<Arc<MigrationJob>>>,
     /// Bit `n % 64` of word `n / 64` is set while slot `n` is being imported.
     importing: ImportingBits,
@@ -36,9 +36,9 @@ pub struct SlotMigrations {
     pub(crate) waiting: Notify,
     /// Notified when an in-flight MIGRATE completes or fails.
     pub settled: watch::Sender<()>,
-    /// Requests from nodes to claim slots they imported key by key.
+    /// Requests from other nodes to take ownership of slots that they have imported one key at a time.
     pub claim_requests: ClaimRequests,
-    /// This node's pending claims on slots it imported key by key.
+    /// This node's pending ownership claims for slots that it has imported one key at a time.
     pub claims: SlotClaims,
 }
 
@@ -97,7 +97,8 @@ impl SlotMigrations {
         self.jobs.lock().iter().find(waits).cloned()
     }
 
-    /// True if a slot is being imported, in which case this node neither serves nor modifies its data itself.
+    /// True if a slot is being imported. During an import, this node does not serve the slot or make its own
+    /// changes to the slot's data.
     #[inline]
     pub fn is_importing(&self, slot: Slot) -> bool {
         let word = &self.importing.0[slot.index() / 64];
@@ -115,7 +116,7 @@ impl SlotMigrations {
         }
     }
 
-    /// Handles FLUSHALL clearing a slot. If the slot was being imported, its migration must restart.
+    /// Called when FLUSHALL clears a slot. If the slot was being imported, its migration must restart.
     pub fn on_flush(&self, slot: Slot) {
         if self.is_importing(slot) {
             for job in self.jobs.lock().iter().filter(|job| job.slots.contains(slot)) {
@@ -131,7 +132,8 @@ impl SlotMigrations {
     }
 }
 
-/// Pending requests from nodes to claim slots they imported key by key, indexed by slot.
+/// Pending requests from other nodes to take ownership of slots that they have imported one key at a time.
+/// The requests are indexed by slot.
 #[derive(Default)]
 pub struct ClaimRequests {
     by_slot: Mutex<BTreeMap<Slot, OpenClaimRequest>>,
@@ -154,8 +156,8 @@ impl ClaimRequests {
         self.wakes.notify_one();
     }
 
-    /// Removes and returns the requests whose slots have no MIGRATE in flight, which can now be answered.
-    /// Discards requests that have not been resent recently, since their senders have stopped waiting.
+    /// Removes and returns the requests that can now be answered because no MIGRATE is in flight for their
+    /// slots. Discards requests that have not been resent recently, since their senders have stopped waiting.
     pub(crate) fn take(&self, keyspace: &Keyspace) -> Vec<(Slot, OpenClaimRequest)> {
         let mut asked = self.by_slot.lock();
         asked.retain(|_, open| open.since.elapsed() < CLAIM_REQUEST_AGE_MAX);

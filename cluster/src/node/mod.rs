@@ -128,7 +128,7 @@ impl Node {
         self.settings.read().0.clone()
     }
 
-    /// Changes settings atomically (CONFIG SET). They apply to all subsequent requests.
+    /// Changes settings atomically (CONFIG SET). The new values apply to all subsequent requests.
     ///
     /// # Errors
     ///

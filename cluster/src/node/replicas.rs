@@ -40,7 +40,8 @@ pub struct Feed {
     heard_ms: AtomicU64,
     /// True if the same replica has opened a newer link, in which case acks on this link are ignored.
     replaced: AtomicBool,
-    /// A generation that a client is waiting for the replica to persist, and when the wait began.
+    /// The generation that the replica must persist before a waiting client can continue, and the time at
+    /// which the wait began.
     awaited: Mutex<Option<(u64, Instant)>>,
 }
 
@@ -83,7 +84,7 @@ pub struct Feeds {
     list: Mutex<FeedList>,
     /// Incremented on each acknowledgment so that waiting tasks recheck their conditions.
     acks: watch::Sender<u64>,
-    /// The highest generation that a client is waiting for a replica to persist.
+    /// The highest generation that any waiting client needs a replica to persist.
     wanted: watch::Sender<u64>,
     /// Incremented whenever all links are closed.
     ended: watch::Sender<u64>,
@@ -108,8 +109,8 @@ struct FeedList {
     /// The replicas that must persist a write before it counts as saved. `None` if no write can currently be
     /// saved.
     waited_for: Option<BTreeSet<CopyId>>,
-    /// The newest generation that existed when this node was promoted, or that has since been reported as
-    /// saved. A replica that has reached this generation is caught up.
+    /// The generation that a replica must reach to be considered caught up. It starts at the latest
+    /// generation when this node is promoted, and advances as generations are reported as saved.
     floor: u64,
     /// Tasks waiting for a generation to be saved, keyed by generation and waiter ID. Each task is woken
     /// once, when its generation is saved.
@@ -205,8 +206,8 @@ impl FeedGuard<'_> {
         self.feed.online.store(true, Ordering::Relaxed);
     }
 
-    /// Records that everything up to this generation was sent. Replies that depend on later writes wait for
-    /// this link.
+    /// Records that everything up to this generation has been sent. Replies that depend on later writes are
+    /// delayed until those writes have also been sent on this link.
     pub(crate) fn mark_sent(&self, generation: u64) {
         self.feeds.sent.mark_sent(self.id, generation);
     }
@@ -422,8 +423,8 @@ impl Feeds {
     }
 
     /// Returns the number of outgoing key migrations and shard changes, or `None` if every replica eligible
-    /// for failover has received them all. If a replica that missed some were elected, it would serve keys
-    /// that it no longer owns.
+    /// for failover has received them all. If a replica were elected after missing some of these changes, it
+    /// would serve keys that it no longer owns.
     pub fn unconfirmed_migration_changes(&self) -> Option<u64> {
         let departures = self.departures.load(Ordering::Acquire);
         (self.departures_known.load(Ordering::Acquire) < departures).then_some(departures)

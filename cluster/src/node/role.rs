@@ -75,7 +75,7 @@ pub struct LinkStatus {
 pub struct ForeignLink {
     /// The primary's replication ID; empty before the first sync.
     pub id: String,
-    /// The applied offset in the primary's stream.
+    /// The offset up to which the primary's replication stream has been applied.
     pub offset: u64,
     /// True if the primary sent unsupported data, in which case the node will not reconnect.
     pub has_stopped: bool,
@@ -98,7 +98,7 @@ pub struct Replication {
     pub ranges_equal: AtomicU64,
     /// Number of slots whose entries were received from the primary.
     pub slots_received: AtomicU64,
-    /// Comparisons with the primary, and ranges to be repaired.
+    /// The results of digest comparisons with the primary, including the ranges that need repair.
     pub digests: Digests,
     /// True while a range is being received, leaving the node's data incomplete.
     partial: AtomicBool,
@@ -246,8 +246,9 @@ impl Replication {
         self.role.send_modify(|_| {});
     }
 
-    /// Rejects the first `REPLICAOF NO ONE` if an import from Redis or Valkey has stopped or received nothing
-    /// yet. Both offsets may then be 0, making the node appear caught up.
+    /// Rejects the first `REPLICAOF NO ONE` if an import from Redis or Valkey has stopped or has not received
+    /// any data yet. In that case, the primary and this node may both report an offset of 0, so the node
+    /// would appear to be caught up.
     ///
     /// # Errors
     ///
@@ -273,8 +274,9 @@ impl Replication {
         self.role.send_replace(ReplicationRole::Primary);
     }
 
-    /// Activates the node as a primary, if that is still its role. New writes continue from the log's current
-    /// end; logs that extend past this point have a different history.
+    /// Completes the promotion to primary, unless the node's role has changed again in the meantime. New
+    /// writes are appended at the current end of the log, so any other log that already extends past this
+    /// point has diverged.
     pub fn finish_promotion(&self, log: &Log, keyspace: &Keyspace) {
         let _changing = self.changing.lock();
         if *self.role.borrow() != ReplicationRole::Primary {

@@ -48,7 +48,7 @@ type ScriptMap = BTreeMap<Box<[u8]>, Arc<Script>>;
 
 #[derive(Default)]
 struct Cache {
-    /// Scripts from SCRIPT LOAD, kept until SCRIPT FLUSH.
+    /// Scripts added with SCRIPT LOAD. They stay cached until SCRIPT FLUSH is called.
     loaded: ScriptMap,
     /// Scripts from EVAL, subject to LRU eviction.
     evictable: ScriptMap,
@@ -173,7 +173,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn evicts_least_recently_used_eval_script_but_not_loaded_scripts() {
+    fn lru_eviction_applies_to_eval_scripts_but_not_loaded_scripts() {
         let scripts = Scripts::default();
         let sha = |number: usize| format!("{number:040x}");
         let keep = |number, stays| {

@@ -13,7 +13,8 @@ use parking_lot::Mutex;
 /// Tracks the generations sent to replicas.
 #[derive(Debug)]
 pub struct SendProgress {
-    /// The latest generation fully sent on every tracked link, or the maximum value if there are none.
+    /// The latest generation that has been fully sent on every tracked link, or the maximum value if no links
+    /// are tracked.
     reached: AtomicU64,
     inner: Mutex<Inner>,
 }
@@ -72,7 +73,7 @@ impl SendProgress {
         }
     }
 
-    /// Stops waiting for all generations up to the given generation. Called when the disk is too slow.
+    /// Stops waiting for generations up to and including the given one. Called when the disk is too slow.
     pub fn stop_waiting_up_to(&self, generation: u64) {
         self.update(|inner| inner.given_up = inner.given_up.max(generation));
     }
@@ -158,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn another_waiter_takes_over_when_the_first_waiter_leaves() {
+    fn removing_the_first_waiter_wakes_the_next_waiter() {
         let (sent, first, second) = (SendProgress::default(), Client::new(1), Client::new(2));
         sent.mark_sent(0, 0);
         assert_eq!(

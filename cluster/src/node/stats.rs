@@ -84,8 +84,8 @@ pub struct HttpStats {
 #[derive(Default)]
 struct CommandStats {
     name: &'static str,
-    /// Number of calls not recorded in `durations`. Each call therefore updates only one counter, whether or
-    /// not `latency-tracking` is on.
+    /// Number of calls that are not recorded in `durations`. Counting them separately means that each call
+    /// updates only one counter, whether or not `latency-tracking` is enabled.
     calls: AtomicU64,
     /// Initialized on first call, since most commands are never used.
     durations: OnceLock<Distribution>,
@@ -172,7 +172,7 @@ pub struct KeyspaceCounters {
 }
 
 impl KeyspaceCounters {
-    /// Totals since startup.
+    /// Reads the keyspace's cumulative counters since startup.
     fn from_keyspace(keyspace: &Keyspace) -> KeyspaceCounters {
         keyspace.stats().fold(KeyspaceCounters::default(), |sum, stats| KeyspaceCounters {
             hits: sum.hits + stats.hits(),
@@ -219,7 +219,7 @@ impl Stats {
         clients.traffic().since(*self.traffic_before.lock())
     }
 
-    /// Counts a blocked client that was served.
+    /// Records that a blocked client was served.
     pub fn record_unblocked(&self) {
         self.unblocked.fetch_add(1, Ordering::Relaxed);
     }

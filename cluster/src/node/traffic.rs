@@ -1,4 +1,4 @@
-//! Connection byte and syscall counters, and INFO's instantaneous rates.
+//! Per-connection byte and syscall counters, and the instantaneous rates reported by INFO.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 

@@ -47,8 +47,8 @@ impl Workers {
         Ok(workers)
     }
 
-    /// Starts a dedicated thread and runtime for work that must not wait behind commands. It serves no
-    /// connections and stops with the workers.
+    /// Starts a dedicated thread and runtime for work that must not be delayed by client commands. The thread
+    /// does not serve connections, and it shuts down together with the workers.
     ///
     /// # Errors
     ///
@@ -94,7 +94,8 @@ impl Workers {
         }
     }
 
-    /// Runs a task on a dedicated thread until shutdown, for work that must not wait behind commands.
+    /// Runs a task on a dedicated thread until shutdown. Use this for work that must not be delayed by client
+    /// commands.
     ///
     /// # Errors
     /// Fails if the thread or its runtime cannot be started.
@@ -122,7 +123,7 @@ impl Workers {
         self.stopping.subscribe()
     }
 
-    /// Asks the node's owner to stop it (SHUTDOWN).
+    /// Signals to the code that started the node that a shutdown has been requested (SHUTDOWN).
     pub fn request_shutdown(&self) {
         self.stopping.send_replace(true);
     }

@@ -16,7 +16,7 @@ use super::split::{self, MergeStrategy, SlotRequest};
 pub struct ForwardBatch {
     pub(super) origin: RequestOrigin,
     pub(super) mode: SessionMode,
-    /// The encoded requests of all parts.
+    /// The encoded requests for all parts of the batch.
     pub(super) requests: Vec<u8>,
     pub(super) parts: Vec<BatchPart>,
     /// The replies to the batch's parts, in arrival order.
@@ -115,7 +115,7 @@ impl ForwardBatch {
         self.len() == 0
     }
 
-    /// Adds a request whose reply follows `at` bytes of local replies.
+    /// Adds a request to the batch. Its reply will be inserted at byte offset `at` in the local replies.
     pub fn push(&mut self, slot: Slot, request: &[u8], writes: bool, (at, wanted): (usize, bool)) {
         let part = self.add_part(slot, request, 1, writes);
         self.answers.push(PendingReply { at, wanted, from: ReplySource::Part(part) });
@@ -151,7 +151,8 @@ impl ForwardBatch {
         self.closed = true;
     }
 
-    /// Adds a split request. Parts already executed locally include their replies.
+    /// Adds a request that has been split by slot. Any part that was already executed locally is passed in
+    /// with its reply.
     pub fn push_split(
         &mut self,
         kind: MergeStrategy,

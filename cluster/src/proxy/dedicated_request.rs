@@ -179,7 +179,7 @@ impl Execution<'_> {
         DedicatedOutcome { reply: ok, watch: Some(watch), ..DedicatedOutcome::default() }
     }
 
-    /// Runs the EXEC. Never retried, since the watch exists only on this connection.
+    /// Runs EXEC. The request is never retried, because the keys are watched only on this connection.
     async fn exec(&self, request: &[u8], requests: usize, watch: RemoteWatch) -> DedicatedOutcome {
         count_forwarded(self.node, 1);
         let mut nothing = Vec::new();

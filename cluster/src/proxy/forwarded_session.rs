@@ -1,9 +1,9 @@
 //! The receiving side of a connection that carries requests forwarded by another node (CLIENT PROXY).
 //!
-//! These sessions never forward, so requests cannot loop. A shared connection also preserves per-slot
-//! ordering: after rejecting a request because of its slot's location, it rejects all later requests for that
-//! slot until the forwarding node acknowledges the rejection. Otherwise the slot could move back between two
-//! requests, and the second would run before the first was retried.
+//! These sessions never forward requests themselves, which prevents forwarding loops. A shared connection
+//! also preserves per-slot ordering: after rejecting a request because the slot is on another node, it
+//! rejects all later requests for that slot until the forwarding node acknowledges the rejection. Otherwise,
+//! the slot could move back between two requests, and the second would run before the first was retried.
 
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
@@ -21,7 +21,7 @@ pub const WOULD_WAIT: CommandError = CommandError::from_static("TRYAGAIN The req
 /// The state of a forwarded session.
 #[derive(Debug, Default)]
 pub struct ForwardedSession {
-    /// Slots with a rejected request. `None` on a dedicated connection.
+    /// The slots for which a request has been rejected, or `None` on a dedicated connection.
     refused: Option<SlotSet>,
 }
 

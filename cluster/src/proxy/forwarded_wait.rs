@@ -161,7 +161,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn restarted_owner_is_not_queried_about_earlier_writes() {
+    fn wait_is_not_forwarded_to_a_slot_owner_that_has_restarted() {
         let (here, there) = ("127.0.0.1:1".parse().unwrap(), "127.0.0.1:2".parse().unwrap());
         let mut written = ForwardedWrites::default();
         written.record(here, "a-1".into());

@@ -1,4 +1,4 @@
-//! Handshake and teardown for slot owner connections.
+//! Handshake and teardown for connections to slot owners.
 
 use std::fmt;
 use std::net::SocketAddr;
@@ -127,7 +127,7 @@ fn rejection(why: String) -> Failure {
     Failure::Refused(ServerError::new(why.as_bytes()))
 }
 
-/// Waits until shortly after a node loses its last slot, then returns an error message.
+/// Waits until a node no longer owns any slots, then returns an error message after a short grace period.
 pub(super) async fn wait_until_slots_lost(node: &Node, address: SocketAddr) -> String {
     let mut changes = node.view.watch_changes();
     let owns = || node.view.owners().is_owner(address);

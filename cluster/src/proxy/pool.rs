@@ -38,7 +38,7 @@ thread_local! {
     static POOL: RefCell<Pool> = RefCell::default();
 }
 
-/// A client ID and its node's address.
+/// The ID of a client and the address of the node that it is connected to.
 #[derive(Debug, Clone, Copy)]
 pub struct RequestOrigin {
     /// The client ID.

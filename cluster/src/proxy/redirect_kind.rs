@@ -17,7 +17,7 @@ pub(super) enum RedirectKind {
     Ask(SocketAddr),
     /// Retry later.
     Later,
-    /// Rejected because an earlier request for the slot was rejected.
+    /// The request was rejected because an earlier request for the same slot had been rejected.
     Stuck,
 }
 

@@ -12,7 +12,7 @@ use crate::command::{Args, CommandSpec, OwnedRequest};
 /// The strategy for merging per-slot replies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MergeStrategy {
-    /// Puts each value at its key's position.
+    /// Returns the values in the same order as the keys in the original command.
     Values,
     /// Sums the integers.
     Sum,
@@ -40,7 +40,7 @@ pub struct SlotRequest {
 }
 
 impl Split {
-    /// Returns how to split this command, or `None` if it cannot be split.
+    /// Returns the strategy for splitting this command, or `None` if it cannot be split.
     pub fn for_command(spec: &CommandSpec) -> Option<Split> {
         let (kind, words) = match spec.name {
             "mget" => (MergeStrategy::Values, 1),

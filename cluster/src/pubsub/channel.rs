@@ -9,7 +9,8 @@ use super::message::EncodedMessage;
 use super::subscriber::Subscriber;
 use crate::config::validated::OutputLimit;
 
-/// The subscribers of one channel or pattern, sorted by ID. The lock gives messages a total order.
+/// The subscribers to a channel or pattern, sorted by ID. The lock ensures that all subscribers receive
+/// messages in the same order.
 #[derive(Default)]
 pub struct Channel {
     subscribers: Mutex<BTreeMap<u64, Arc<Subscriber>>>,

@@ -79,9 +79,9 @@ struct InterestState {
     /// resubscribes.
     idle: BTreeSet<InterestTopic>,
     version: u64,
-    /// Version at which a topic was last added.
+    /// The most recent version in which a topic was added.
     last_added: u64,
-    /// Recent changes. The last one produced `version`.
+    /// Recent topic changes. The last entry corresponds to the current `version`.
     recent: VecDeque<InterestTopic>,
 }
 

@@ -113,7 +113,7 @@ impl Outbox {
 pub(crate) enum OutboxPoll {
     /// The connection must close.
     Closed,
-    /// Messages were moved. There may be more.
+    /// Some messages were moved to the output buffer, and more may remain in the outbox.
     Some,
     /// No messages were moved because the outbox was empty or the output buffer was full.
     Nothing,

@@ -123,7 +123,7 @@ fn losing_a_slot_cancels_only_subscriptions_in_that_slot() {
 }
 
 #[test]
-fn messages_from_many_publishers_reach_all_subscribers_in_same_order() {
+fn all_subscribers_receive_messages_in_the_same_order() {
     let pubsub = registry(NO_LIMIT);
     let all = listeners(&pubsub, 8);
     for listener in &all {

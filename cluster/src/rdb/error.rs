@@ -7,12 +7,12 @@ pub enum Error {
     #[error("unknown RDB version or checksum mismatch")]
     Envelope,
     /// The data violates the format.
-    #[error("the data is damaged: {0}")]
+    #[error("the data is corrupted: {0}")]
     Damaged(&'static str),
     /// The data is valid but unsupported.
     #[error("this node does not support {0}")]
     Lacks(String),
-    /// An error in the value of a snapshot key.
+    /// An error that occurred while reading the value of a key in a snapshot.
     #[error("key '{key}' in database {database}: {error}")]
     InKey {
         /// The escaped key name.

@@ -42,7 +42,7 @@ pub fn is_snapshot(bytes: &[u8]) -> bool {
 /// The contents of a snapshot.
 #[derive(Default)]
 pub struct Snapshot {
-    /// All keys as stored, including expired ones.
+    /// All keys stored in the snapshot, including expired keys.
     pub entries: Vec<KeyEntry>,
     /// Function library sources.
     pub libraries: Vec<Vec<u8>>,
@@ -62,7 +62,7 @@ pub struct SnapshotReader<'a> {
     deadline: u64,
     /// The access clock for all entries.
     clock: u32,
-    /// Records read so far. Untrusted until the final checksum is verified.
+    /// The records read so far. They must not be trusted until the final checksum has been verified.
     pub snapshot: Snapshot,
 }
 

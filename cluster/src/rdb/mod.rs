@@ -2,8 +2,8 @@
 //! base files have [their own format](crate::keyspace::dump).
 //!
 //! The reader supports Redis up to 8.8 and Valkey up to 9.1. The writer uses Redis 7.0 encodings, which all
-//! of them can read. Two kinds of value have no portable encoding and use Valkey's: hashes with expiring
-//! fields, and streams containing a string with one of three specific lengths.
+//! of these servers can read. Two kinds of values have no portable encoding and are written in Valkey's
+//! format: hashes with expiring fields, and streams that contain a string with one of three specific lengths.
 //!
 //! # Layout
 //!

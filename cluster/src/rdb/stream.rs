@@ -35,15 +35,15 @@ const UNORDERED: Error = Error::Damaged("stream IDs are out of order");
 /// Stream layouts. Each extends the previous one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum StreamLayout {
-    /// Redis 5.
+    /// The original layout, introduced in Redis 5.
     First,
     /// The Redis 7.0 layout, which is used when writing streams.
     WithCounters,
-    /// Redis 7.2 and Valkey.
+    /// The layout used by Redis 7.2 and Valkey.
     WithActiveTimes,
-    /// Redis 8.6: `XADD … IDMP`.
+    /// The Redis 8.6 layout, which adds support for `XADD … IDMP`.
     WithProducers,
-    /// Redis 8.8: XNACK.
+    /// The Redis 8.8 layout, which adds support for XNACK.
     WithReleasedEntries,
 }
 
@@ -159,7 +159,7 @@ fn read_group(input: &mut RdbInput<'_>, layout: StreamLayout) -> Result<Consumer
     if pending.is_empty() { Ok(group) } else { Err(MISPLACED) }
 }
 
-/// Returns the number, or `None` if it encodes a negative value, which indicates that it is not set.
+/// Returns the number, or `None` if it is negative. A negative value means that the field is not set.
 fn non_negative(number: u64) -> Option<u64> {
     i64::try_from(number).is_ok().then_some(number)
 }

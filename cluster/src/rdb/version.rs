@@ -21,11 +21,11 @@ pub(super) struct Version(u16);
 impl Version {
     /// The first version whose files end with a checksum.
     pub(super) const WITH_CHECKSUM: Version = Version(5);
-    /// Redis 7.0.
+    /// The format version used by Redis 7.0.
     pub(super) const COMMON: Version = Version(10);
-    /// Redis 8.8.
+    /// The format version used by Redis 8.8.
     pub(super) const REDIS: Version = Version(14);
-    /// Valkey 9.
+    /// The format version used by Valkey 9.
     pub(super) const VALKEY: Version = Version(80);
 
     fn from_number(number: u16) -> Option<Version> {

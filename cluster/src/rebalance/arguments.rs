@@ -9,7 +9,7 @@ use crate::config::RawSettings;
 pub struct RebalanceArgs {
     /// Host and port of any cluster node.
     pub node: (String, u16),
-    /// Nodes that must join the cluster first.
+    /// Nodes to add to the cluster before rebalancing.
     pub added: Vec<(String, u16)>,
     /// The primaries to move all slots away from, given by node ID or `HOST:PORT`.
     pub drained: Vec<String>,

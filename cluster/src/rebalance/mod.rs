@@ -1,8 +1,8 @@
 //! `rustidocs-node rebalance --cluster HOST:PORT [--add HOST:PORT]… [--drain NODE]… [--plan]`: distributes
 //! slots evenly across a cluster's primaries, moving as few as possible.
 //!
-//! This is a regular client that uses only public commands. It always starts from the cluster's current
-//! state, so rerunning it resumes an interrupted run.
+//! The tool is a regular client that uses only public commands. It always starts from the cluster's current
+//! state, so if it is interrupted, running it again continues where it left off.
 //!
 //! # Layout
 //!

@@ -28,8 +28,8 @@ impl BufferedRecords {
         self.bytes.iter().sum()
     }
 
-    /// Returns true if appending the buffered records to the logs, whose end offsets are `ends`, would leave
-    /// no write incomplete.
+    /// Returns true if every write would be complete after appending the buffered records to the logs. `ends`
+    /// contains the logs' current end offsets.
     pub(super) fn has_only_complete_writes(&self, ends: &Offsets) -> bool {
         (0..RANGES).all(|range| self.required.is_met(range, ends[range] + self.bytes[range]))
     }

@@ -29,11 +29,11 @@ use crate::keyspace::entry::KeyEntry;
 use crate::keyspace::{Partition, PartitionLocks, Partitions};
 use crate::node::Node;
 
-/// Number of keys after which a step ends (about 0.2 ms). Slots with more keys are split into chunks.
+/// Key limit for a single digest step (about 0.2 ms of work). Slots with more keys are split into chunks.
 pub(super) const KEYS_MAX: usize = 1_024;
 
-/// Number of bytes after which a step ends. A value that exceeds this limit is still hashed without releasing
-/// the lock, as it is in a dump.
+/// Byte limit for a single digest step. A value that exceeds this limit is still processed without releasing
+/// the lock, just as it is during a dump.
 pub(super) const BYTES_MAX: usize = 1024 * 1024;
 
 /// Maximum number of digests per step. The next step waits until all records covered by these digests have
@@ -43,7 +43,7 @@ pub(super) const OPEN_MAX: usize = 64;
 /// Limits digest computation to 1/N of wall-clock time.
 const SHARE: u32 = 100;
 
-/// Maximum time that is counted as work for every [`BYTES_MAX`] bytes (rounded up) hashed in a step.
+/// Upper limit on the time that a step counts as work, per [`BYTES_MAX`] bytes hashed (rounded up).
 const WORK_MAX: Duration = Duration::from_millis(5);
 
 /// Config polling interval while digests are disabled.
@@ -67,7 +67,7 @@ impl DigestSender {
         DigestSender { slot: Slot::wrapping(random_u64()), from: 0, due: Instant::now(), open: Vec::new() }
     }
 
-    /// Time until there is work to do.
+    /// Returns the time remaining until the next step is due.
     pub(super) fn idle_time(&self) -> Duration {
         // The step is waiting for records to be written, and that write will wake the replication task.
         if self.open.is_empty() { self.due.saturating_duration_since(Instant::now()) } else { Duration::MAX }
@@ -275,13 +275,13 @@ impl PendingDigests {
                 if repairs {
                     tracing::warn!(
                         %slot, range, cut = expected.cut, %theirs, %ours,
-                        "slot digest mismatch with the primary; resyncing the range"
+                        "slot digest does not match the primary's; resyncing the range"
                     );
                     differs = Some(range);
                 } else {
                     tracing::debug!(
                         %slot, range, cut = expected.cut, %theirs, %ours,
-                        "slot digest mismatch with the primary"
+                        "slot digest does not match the primary's"
                     );
                 }
             }
@@ -369,7 +369,7 @@ mod tests {
         }
 
         #[test]
-        fn digests_include_unchanged_keys_while_other_keys_change(seed: u64, count in 2_000_u64..5_000) {
+        fn digests_cover_unmodified_keys_during_concurrent_writes(seed: u64, count in 2_000_u64..5_000) {
             let (here, there) = (Keyspace::new(seed, 0), Keyspace::new(seed ^ 1, 0));
             for number in 0..count {
                 put(&here, number, b"value");
@@ -401,7 +401,7 @@ mod tests {
     }
 
     #[test]
-    fn chunks_exceed_limit_by_at_most_one_value() {
+    fn chunks_exceed_the_size_limit_by_at_most_one_value() {
         let keyspace = Keyspace::new(1, 0);
         let slot = Slot::for_key(SLOT);
         (0..40).for_each(|number| put(&keyspace, number, &vec![7; BYTES_MAX / 3]));

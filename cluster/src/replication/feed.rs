@@ -98,7 +98,7 @@ pub async fn serve(
         feed.send_plan(&replica).await?;
         feed.full_sync().await?;
         listed.mark_online();
-        tracing::info!(replica = %peer, "a replica is in sync");
+        tracing::info!(replica = %peer, "replica sync completed");
         feed.stream_writes().await
     };
     tokio::select! {
@@ -299,7 +299,8 @@ impl<'f> Feed<'f> {
         Ok(())
     }
 
-    /// Waits for the replica's digests for a range, while still streaming writes for its active ranges.
+    /// Waits for the replica to send its digests for a range. In the meantime, continues to stream writes for
+    /// the ranges that are already active.
     async fn replica_digests(&mut self, range: usize) -> Result<RangeDigests, FeedError> {
         let until = Instant::now() + self.repl_timeout;
         loop {

@@ -30,7 +30,7 @@ const PERIOD: Duration = Duration::from_secs(1);
 
 /// After REPLICAOF NO ONE, the node keeps reading from the link until no data has arrived for this long.
 const ARRIVED: Duration = Duration::from_millis(5);
-/// Maximum drain time.
+/// Maximum time to spend reading the primary's remaining data.
 const ARRIVED_MAX: Duration = Duration::from_millis(200);
 
 /// Maximum length of a line before the snapshot, in bytes.

@@ -77,8 +77,7 @@ pub enum PrimaryFrame<'a> {
         /// An offset in the range's log.
         start: u64,
     },
-    /// A slot's entries, reflecting its log up to `cut`. Later frames may carry more entries for the same
-    /// slot.
+    /// A slot's entries as of log offset `cut`. Later frames may carry more entries for the same slot.
     Slot {
         /// The slot.
         slot: Slot,
@@ -87,7 +86,8 @@ pub enum PrimaryFrame<'a> {
         /// The entries, each with a four-byte length prefix.
         entries: &'a [u8],
     },
-    /// The replica's data for this slot matches and is kept. It reflects the log up to `cut`.
+    /// The replica's data for this slot matches the primary's as of log offset `cut`, so the replica keeps
+    /// it.
     Same {
         /// The slot.
         slot: Slot,
@@ -127,7 +127,7 @@ pub enum PrimaryFrame<'a> {
     Generation {
         /// A generation of the primary's store.
         generation: u64,
-        /// The generation that a client is waiting for the replica to persist.
+        /// The generation that the replica must persist before a waiting client can continue.
         wanted: u64,
     },
 }
@@ -229,7 +229,7 @@ impl PrimaryFrame<'_> {
         }
     }
 
-    /// Decodes the payload of a `kind` frame. Returns `None` if invalid.
+    /// Decodes the payload of a frame of type `kind`. Returns `None` if the payload is invalid.
     pub fn decode(kind: u8, bytes: &[u8]) -> Option<PrimaryFrame<'_>> {
         match kind {
             PLAN => {
@@ -306,7 +306,7 @@ impl Ack {
         patch_length(out, at);
     }
 
-    /// Decodes the payload of a `kind` frame. Returns `None` if invalid.
+    /// Decodes the payload of a frame of type `kind`. Returns `None` if the payload is invalid.
     pub fn decode(kind: u8, bytes: &[u8]) -> Option<Ack> {
         (kind == ACK && bytes.len() == ACK_BYTES).then_some(())?;
         Some(Ack {
@@ -336,7 +336,7 @@ impl RangeDigests {
         patch_length(out, at);
     }
 
-    /// Decodes the payload of a `kind` frame. Returns `None` if invalid.
+    /// Decodes the payload of a frame of type `kind`. Returns `None` if the payload is invalid.
     pub fn decode(kind: u8, bytes: &[u8]) -> Option<RangeDigests> {
         let (range, rest) = parse_range(bytes).filter(|_| kind == RANGE_DIGESTS)?;
         let (slots, cut_short) = rest.as_chunks::<SLOT_DIGEST_BYTES>();
@@ -356,7 +356,7 @@ impl RangeDigests {
 ///
 /// # Errors
 ///
-/// Returns [`FrameTooLarge`] if the payload exceeds `most` bytes.
+/// Returns [`FrameTooLarge`] if the payload size in bytes exceeds the limit given by `most`.
 pub fn peek(bytes: &[u8], most: usize) -> Result<Option<(u8, usize)>, FrameTooLarge> {
     let Some((kind, rest)) = bytes.split_first() else { return Ok(None) };
     let Some((len, rest)) = rest.split_first_chunk() else { return Ok(None) };

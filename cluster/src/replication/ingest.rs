@@ -170,7 +170,7 @@ impl<'i> Ingester<'i> {
         self.ranges.iter().all(|range| matches!(range, RangeState::Log))
     }
 
-    /// Handles the end of one of the primary's generations. A write never spans two generations.
+    /// Called when the primary signals the end of a generation. A write never spans two generations.
     pub(super) fn on_generation_end(&mut self) -> Result<(), IngestError> {
         if !self.held.is_empty() {
             return self.abandon_buffered();
@@ -399,7 +399,8 @@ impl<'i> Ingester<'i> {
         Ok(())
     }
 
-    /// Completes a range's full sync once its log has caught up with its entries.
+    /// Completes a range's full sync once the range's log has reached the offsets at which its entries were
+    /// captured.
     fn finish(&mut self, range: usize) -> Result<(), IngestError> {
         let RangeState::Full(sync) = &self.ranges[range] else { return Ok(()) };
         if !sync.ended || !sync.receive.is_caught_up() {

@@ -42,14 +42,14 @@ const ACK_MS: u64 = 5;
 const ACK_MS_MAX: u64 = 1_000;
 /// A replica assumes that it was suspended if an ack is this many milliseconds late, or if it reads nothing
 /// for this long and then receives multiple generations. The primary may have been killed in the meantime. In
-/// that case, the primary's kernel keeps delivering buffered data, but stops as soon as it receives a packet.
-/// The replica therefore suppresses unsolicited acks for [`ACK_MS_MAX`].
+/// that case, the primary's kernel keeps delivering buffered data, but stops as soon as it receives a packet
+/// from the replica. The replica therefore suppresses unsolicited acks for [`ACK_MS_MAX`].
 const STOPPED_MS: u64 = 100;
 
 /// After an election, the replica drains the old primary's data until the link is idle for this many
 /// milliseconds.
 const ARRIVED_MS: u64 = 5;
-/// Maximum drain time, in milliseconds.
+/// Maximum time to spend reading the old primary's remaining data, in milliseconds.
 const ARRIVED_MS_MAX: u64 = 200;
 
 /// Number of bytes to read ahead after a record. This is larger than a single write from a primary that is
@@ -81,7 +81,7 @@ enum ConnectionError {
     Unsaved(String),
 }
 
-/// Maintains the link required by the node's role until shutdown.
+/// Keeps the link to the primary open whenever the node is a replica. Runs until shutdown.
 pub async fn run(node: Arc<Node>) {
     let Some(store) = node.log.store() else { return };
     let mut roles = node.replication.watch_role();
@@ -225,8 +225,9 @@ async fn open<'l>(
     Ok((link, intake))
 }
 
-/// Returns true if local data may be replaced even when the primary is behind this node. In a cluster, the
-/// primary must have been elected after the one that this node last synced with.
+/// Returns true if local data may be replaced even when the primary is behind this node. In a cluster, this
+/// requires the current primary to have been elected more recently than the primary that this node last
+/// synced with.
 fn can_replace_data(
     node: &Node,
     primary: Option<(NodeId, Epoch)>,
@@ -257,8 +258,8 @@ struct PrimaryLink<'l> {
     /// The ID and term reported by the primary; cluster mode only.
     primary: Option<(NodeId, Epoch)>,
     repl_timeout: Duration,
-    /// Primary generations that are applied but not yet on disk, each with the local generation containing
-    /// it.
+    /// Generations from the primary that have been applied but are not yet on disk. Each is paired with the
+    /// local generation that contains it.
     unsynced: VecDeque<(u64, Generation)>,
     /// The newest generation from the primary that has been applied but not acknowledged, and the time at
     /// which the oldest unacknowledged generation was applied.
@@ -271,9 +272,9 @@ struct PrimaryLink<'l> {
     quiet_until: Instant,
     /// True if the primary has stopped reading. Frames it already sent may still arrive.
     write_failed: bool,
-    /// The primary's generation that a client is waiting for this node to persist.
+    /// The primary's generation that this node must persist before a waiting client can continue.
     wanted: u64,
-    /// The latest primary generation fully persisted locally.
+    /// The latest generation from the primary that has been fully persisted on this node.
     durable: u64,
 }
 
@@ -394,8 +395,8 @@ impl PrimaryLink<'_> {
     }
 
     /// Handles a batch of records, along with any records already received for other ranges. If a client is
-    /// waiting for them to be persisted, they are synced to disk while they are being applied. This gives
-    /// 1.13x the write throughput at QUORUM (50 clients at pipeline depth 16 on two cores).
+    /// waiting for them to be persisted, they are synced to disk while they are being applied. This increases
+    /// write throughput at QUORUM by a factor of 1.13 (50 clients at pipeline depth 16 on two cores).
     fn handle_records(
         &mut self,
         intake: &mut Ingester<'_>,
@@ -506,7 +507,7 @@ impl PrimaryLink<'_> {
         }
     }
 
-    /// Updates the latest fully persisted primary generation.
+    /// Updates the record of which generations from the primary have been fully persisted.
     fn update_durable(&mut self) {
         let durable = self.store.durable();
         while let Some((generation, _)) = self.unsynced.front().filter(|(_, local)| *local <= durable) {
@@ -515,8 +516,8 @@ impl PrimaryLink<'_> {
         }
     }
 
-    /// Sends an ack. Nothing counts as durable until all ranges are complete (`whole`), since a crash would
-    /// empty the incomplete ones.
+    /// Sends an acknowledgment. No data is reported as durable until all ranges are complete (`whole`),
+    /// because incomplete ranges are cleared after a crash.
     async fn acknowledge(&mut self, whole: bool) -> Result<(), ConnectionError> {
         let applied = self.unacknowledged.take().map_or(0, |(generation, _)| generation);
         // Only send acks to the most recent known primary, so that an older one cannot count this replica.

@@ -57,8 +57,8 @@ impl ReplyDependencies {
         self.wrote.filter(|_| consistency == Consistency::One)
     }
 
-    /// The conditions the replies wait for, in order. `subscriptions` is the subscription version that other
-    /// nodes must have received.
+    /// Returns the conditions that must be met, in order, before the replies are sent. `subscriptions` is the
+    /// subscription version that other nodes must have received.
     pub(super) fn barriers(
         &self,
         node: &Node,
@@ -102,7 +102,7 @@ pub(super) fn lease_barrier(node: &Node, promotions: u64) -> Option<Barrier> {
     (demoted || !node.view.has_lease()).then_some(Barrier::Lease { promotions })
 }
 
-/// A condition that replies wait for.
+/// A condition that must be met before replies are sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Barrier {
     /// The writes must be in the log.

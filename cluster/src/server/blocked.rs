@@ -1,4 +1,4 @@
-//! Blocked clients: events a connection waits for before processing its next request.
+//! The events that a blocked client can wait for before its next request is processed.
 
 use std::pin::Pin;
 

@@ -47,7 +47,7 @@ pub(super) enum DispatchResult {
     Incomplete { needed: usize },
     /// Close the connection after sending its replies.
     Close,
-    /// Deferred until the forwarded requests complete.
+    /// The request is deferred until the forwarded requests complete.
     Later,
 }
 
@@ -403,7 +403,7 @@ impl<'b> RequestBatch<'b> {
         Ok(RequestOutcome::Done)
     }
 
-    /// Returns the deadline if a slow script blocks this request.
+    /// If a slow script is blocking this request, returns the time until which the request should wait.
     #[inline]
     fn blocked_by_script_until(
         &self,
@@ -419,7 +419,7 @@ impl<'b> RequestBatch<'b> {
         }
     }
 
-    /// Returns the deadline if CLIENT PAUSE blocks this command.
+    /// If CLIENT PAUSE blocks this command, returns the time at which the pause ends.
     #[inline]
     pub(super) fn paused_until(
         &self,
@@ -436,8 +436,8 @@ impl<'b> RequestBatch<'b> {
         )
     }
 
-    /// Returns the deadline until which a request can wait if it was rejected only because this primary is
-    /// handing over its role. After the handover, the request goes to the new primary.
+    /// If a request was rejected only because this primary is handing over its role, returns the deadline for
+    /// waiting on the handover. After the handover, the request goes to the new primary.
     #[cold]
     fn handover_deadline(&self, error: &CommandError) -> Option<Instant> {
         let paused = self.node.clients.current_pause()?;
@@ -542,7 +542,7 @@ fn is_http(args: &Args<'_>) -> bool {
     let is_http = args.is_keyword(0, "post") || args.is_keyword(0, "host:");
     if is_http {
         tracing::warn!(
-            "Possible SECURITY ATTACK detected: a client sent a line of HTTP. Connection aborted."
+            "Possible SECURITY ATTACK detected: a client sent an HTTP request. Connection aborted."
         );
     }
     is_http

@@ -311,7 +311,7 @@ impl RequestBatch<'_> {
         Some(self.block_on_dedicated_connection(RequestKind::Claim(claims), session))
     }
 
-    /// Handles WATCH for local keys when the client is already watching remote ones.
+    /// Handles WATCH for local keys when the client is already watching keys on another node.
     fn watch_local(
         &self,
         args: &Args<'_>,
@@ -420,8 +420,8 @@ fn session_mode(session: &Session) -> SessionMode {
     }
 }
 
-/// True if a queued command gives the same result on another node and does not change the state of the
-/// connection, which other clients share.
+/// True if a queued command can be forwarded. The command must produce the same result on another node and
+/// must not change connection state, because the connection is shared with other clients.
 fn is_forwardable(found: ResolvedCommand) -> bool {
     is_key_command(found) || matches!(found.spec.name, "ping" | "echo" | "time" | "publish")
 }

@@ -17,12 +17,12 @@ use crate::config::Consistency;
 use crate::node::Node;
 use crate::node::invalidations::{Invalidation, InvalidationState};
 
-/// Delay after a round with no progress.
+/// How long to wait before retrying after a scan round makes no progress.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 const STALL_MAX: Duration = Duration::from_millis(INVALIDATION_STALL_MS_MAX);
 
-/// The initial and final DELMATCH cursor for a slot.
+/// The DELMATCH cursor value that marks both the start and the end of a slot's scan.
 const ENDS: &[u8] = b"0";
 
 /// A slot that has not been fully scanned yet.

@@ -14,7 +14,7 @@ use crate::node::Node;
 /// Delay after an accept error, in milliseconds. Prevents spinning when file descriptors run out.
 const ACCEPT_PAUSE_MS: u64 = 50;
 
-/// The node cannot listen on a port or path.
+/// The error returned when the node cannot listen on a port or socket path.
 #[derive(Debug, thiserror::Error)]
 #[error("Could not create server {kind} listening socket {address}: {source}")]
 pub struct ListenError {
@@ -164,7 +164,7 @@ fn assign_to_worker(node: &Arc<Node>, stream: TcpStream, peer: SocketAddr, trans
             let task = connection::serve(Arc::clone(node), stream, peer, local);
             node.workers.spawn(task);
         }
-        Err(error) => tracing::debug!(%error, "a connection closed before it was served"),
+        Err(error) => tracing::debug!(%error, "a connection closed before it could be handled"),
     }
 }
 

@@ -8,7 +8,7 @@ use crate::command::{Args, CommandSpec, flag};
 use crate::node::Node;
 use crate::node::clients::ClientPause;
 
-/// Returns the deadline if CLIENT PAUSE blocks the command.
+/// If CLIENT PAUSE blocks the command, returns the time at which the pause ends.
 pub(super) fn paused_until(
     node: &Node,
     paused: &ClientPause,

@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn stops_at_unparsable_request() {
+    fn prefetching_stops_at_a_malformed_request() {
         let (keyspace, mut words) = (Keyspace::new(1, 0), Vec::new());
         let mut count = |behind: &[u8]| prefetch(&keyspace, behind, &mut words);
         assert_eq!(count(b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n*2\r\n$3\r\nGE"), 1);

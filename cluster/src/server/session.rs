@@ -65,7 +65,7 @@ pub struct Session {
     pub consistency: Consistency,
     /// When the request started waiting for a slot transfer.
     pub waiting_since: Option<Instant>,
-    /// When the request blocked on keys.
+    /// The time at which the request started blocking on keys.
     pub(super) blocked_since: Option<Instant>,
     /// Set if another node forwards requests over this connection (CLIENT PROXY).
     pub forwarded: Option<Box<ForwardedSession>>,
@@ -127,7 +127,7 @@ pub struct Transaction {
 pub struct Watch {
     /// Set when any watched key changes.
     pub flag: WatchFlag,
-    /// The stored keys.
+    /// The watched keys, in the form in which they are stored.
     pub keys: Vec<Box<[u8]>>,
     /// Watched keys on another node.
     pub remote: Option<RemoteWatch>,
@@ -211,7 +211,7 @@ impl Session {
         }
     }
 
-    /// Marks a request as finished, with or without a reply.
+    /// Marks a request as finished, whether or not a reply was sent.
     #[inline]
     pub fn finish_request(&mut self) {
         self.blocked_since = None;
@@ -241,7 +241,8 @@ impl Session {
         self.client.database.store(database.number(), Ordering::Relaxed);
     }
 
-    /// The database the next request will run in, even if it is queued.
+    /// Returns the database that the next request will run in, taking into account any SELECT queued in a
+    /// transaction.
     pub fn next_database(&self) -> Database {
         self.transaction.as_ref().and_then(|transaction| transaction.database).unwrap_or(self.database)
     }

@@ -46,7 +46,7 @@ pub struct Tracking {
     pub(super) pushes: Arc<InvalidationSender>,
 }
 
-/// The part of a client's tracking state used by writers.
+/// The part of a client's tracking state that write commands use to send invalidations.
 pub(super) struct InvalidationSender {
     node: Arc<Node>,
     client: Arc<ClientInfo>,
@@ -171,7 +171,8 @@ impl Tracking {
         });
     }
 
-    /// Tracks keys after a command runs in a transaction, which still holds its key locks.
+    /// Tracks the keys of a command that has just run inside a transaction. The transaction still holds the
+    /// locks on those keys.
     #[cold]
     pub(super) fn track_in_transaction(
         &self,

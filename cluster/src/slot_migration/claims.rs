@@ -1,6 +1,6 @@
-//! Handles slot claims on the new owner (`engine/slots/claim`), which claims slots that were migrated key by
-//! key. Slots that arrive at about the same time are claimed in one batch, with one fsync and one message per
-//! node.
+//! The new owner's side of the slot claim protocol (`engine/slots/claim`), which is used after slots have
+//! been migrated key by key. Slots that arrive at about the same time are claimed in one batch, with one
+//! fsync and one message per node.
 
 use std::sync::Arc;
 

@@ -33,8 +33,8 @@ const HANDOVER_MS: u64 = 5_000;
 /// Approximate number of bytes buffered per write.
 const WRITE_BYTES: usize = 256 * 1024;
 
-/// The catch-up threshold, in bytes. The handover starts when less than this amount is written in the time
-/// that the target takes to apply the previous batch.
+/// The catch-up threshold, in bytes. The handover starts once the new writes that accumulate while the target
+/// applies a batch fall below this size.
 const CAUGHT_UP_BYTES: usize = 128 * 1024;
 
 /// Sentinel offset for a slot whose entries have not been sent yet. Writes to that slot are skipped.
@@ -105,7 +105,7 @@ pub(super) async fn run(node: &Arc<Node>, bus: &Arc<Bus>, job: &Arc<MigrationJob
     job.set_state(MigrationState::Success);
 }
 
-/// Waits until it is known which node owns the slots after the handover.
+/// Waits until the outcome of the handover is known, which determines the owner of the slots.
 async fn wait_for_outcome(node: &Node, bus: &Bus, job: &MigrationJob) {
     let mut changes = node.view.watch_changes();
     let unsaved = bus.execute(|engine, _, _| engine.detach_transfer(job.id));

@@ -100,7 +100,7 @@ impl SourceFrame<'_> {
         }
     }
 
-    /// Decodes the payload of a `kind` frame. Returns `None` if invalid.
+    /// Decodes the payload of a frame of type `kind`. Returns `None` if the payload is invalid.
     pub fn decode(kind: u8, bytes: &[u8]) -> Option<SourceFrame<'_>> {
         match kind {
             SLOT => {
@@ -141,7 +141,7 @@ impl TargetFrame {
         }
     }
 
-    /// Decodes the payload of a `kind` frame. Returns `None` if invalid.
+    /// Decodes the payload of a frame of type `kind`. Returns `None` if the payload is invalid.
     pub fn decode(kind: u8, bytes: &[u8]) -> Option<TargetFrame> {
         match kind {
             ACK => bytes.is_empty().then_some(TargetFrame::Ack),

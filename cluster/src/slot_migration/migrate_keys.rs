@@ -42,8 +42,9 @@ pub struct Migration {
     pub asking: bool,
 }
 
-/// The number of keys sent, or a Redis-compatible error. On error, keys that arrived are deleted locally; the
-/// rest remain, and may also exist on the target.
+/// A channel for the result of MIGRATE, which is either the number of keys sent or a Redis-compatible error.
+/// On error, keys that reached the target are deleted locally. The other keys remain on this node and may
+/// also exist on the target.
 pub type MigrateResultSender = oneshot::Sender<Result<usize, CommandError>>;
 
 /// Sends the keys, deletes the ones that the target received, and then replies. For a migrating slot, replies

@@ -38,7 +38,7 @@ use crate::node::Node;
 /// Interval between checks for orphaned transfers, in milliseconds.
 const LOOK_MS: u64 = 200;
 
-/// Batching delay before syncing a change that no client is waiting for.
+/// How long to delay syncing a change when no client is waiting for it, so that changes can be batched.
 const TOGETHER: Duration = Duration::from_millis(5);
 
 /// Number of slots to clear before yielding to other tasks.
@@ -49,8 +49,8 @@ const EMPTY_LOOK_MS: u64 = 5;
 
 const NO_PRIMARY: &str = "this node is no longer a primary";
 
-/// Deletes an exported slot's remaining keys if that has not been done yet, so that the cleanup cannot delete
-/// keys added to the slot later.
+/// Deletes any remaining keys in an exported slot now, so that the pending cleanup cannot delete keys that
+/// are added to the slot later.
 pub fn purge_slot(node: &Node, slot: Slot) {
     let mut emptied = node.slot_migrations.emptied.lock();
     if emptied.contains(slot) {
@@ -92,7 +92,7 @@ pub async fn run(node: Arc<Node>) {
     }
 }
 
-/// Completes orphaned incoming transfers until shutdown.
+/// A background task that completes orphaned incoming transfers. Runs until shutdown.
 pub async fn complete_transfers(node: Arc<Node>) {
     let Some(bus) = node.bus.clone() else { return };
     loop {

@@ -16,7 +16,7 @@ const READY: &str = "rustidocs-node is ready to accept connections";
 /// Relaunches this binary in the background with the same arguments and waits until it accepts clients.
 ///
 /// # Errors
-/// Fails with the node's last output if the node exits before becoming ready.
+/// Fails if the node exits before it is ready. The error includes the node's final output.
 pub fn start() -> Result<(), String> {
     let program = std::env::current_exe().map_err(|error| error.to_string())?;
     let mut command = Command::new(program);

@@ -184,7 +184,8 @@ fn load(node: &Node, config: &Config, found: &Path) -> Result<(), ImportError> {
 ///
 /// # Errors
 ///
-/// Fails if the files appear to be newer but their timestamps may have been set when they were copied.
+/// Fails if the files appear to be newer than the snapshot, but their timestamps may only reflect when they
+/// were copied.
 fn is_newest(snapshot: &Path, files: &[PathBuf]) -> Result<bool, ImportError> {
     let taken_s = snapshot_time_s(snapshot);
     if files.iter().all(|path| mtime_s(path).is_some_and(|written_s| Some(written_s) < taken_s)) {
@@ -203,7 +204,8 @@ fn is_newest(snapshot: &Path, files: &[PathBuf]) -> Result<bool, ImportError> {
     Ok(false)
 }
 
-/// Returns true if a snapshot file was written long after the snapshot was taken.
+/// Returns true if a snapshot file appears to be a copy, because its modification time is much later than the
+/// time at which the snapshot was taken.
 fn is_copied_snapshot(path: &Path) -> bool {
     let writing_s = SAVE_S_MIN + fs::metadata(path).map_or(0, |file| file.len()) / SAVE_BYTES_PER_S_MIN;
     snapshot_time_s(path).is_some_and(|taken_s| mtime_s(path) > Some(taken_s.saturating_add(writing_s)))

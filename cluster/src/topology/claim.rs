@@ -13,7 +13,8 @@ pub struct ClaimOutcome {
     pub changed: bool,
     /// Slots that this node lost.
     pub lost: SlotSet,
-    /// The owner of a claimed slot, if its epoch is higher than the claim's. The claimant should be notified.
+    /// The current owner of a claimed slot, if that owner's epoch is higher than the epoch of the claim. The
+    /// claiming node should be notified.
     pub overruled_by: Option<NodeId>,
 }
 
@@ -182,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn third_node_can_claim_unowned_slot_during_import() {
+    fn unowned_slot_can_be_claimed_by_another_node_during_import() {
         let (mut topology, slot) = (three_nodes(), Slot::new(9).unwrap());
         topology.moves.importing.insert(slot, id(2));
         assert!(topology.owner(slot).is_none());

@@ -20,7 +20,8 @@ pub struct Member {
     pub address: Option<Address>,
     /// The last announced hostname, which can be given to clients instead of the IP.
     pub hostname: Hostname,
-    /// Whether the node last reported that its log is enabled. A node without a log cannot have replicas.
+    /// True if the node's log is enabled, according to its latest report. A node without a log cannot have
+    /// replicas.
     pub keeps_log: bool,
     /// The node's progress in joining the cluster.
     pub stage: JoinStage,
@@ -30,14 +31,14 @@ pub struct Member {
     pub primary: Option<NodeId>,
     /// The shard that the node belongs to.
     pub shard: ShardId,
-    /// For a primary: the epoch in which it was elected.
+    /// The epoch in which the node was elected. Applies only to primaries.
     pub term: Epoch,
     /// For a primary, true if it is serving the log that it had when it was elected. For a replica, true if
     /// its log is complete.
     pub serving: bool,
     /// The time at which the node started reporting that it is not serving, if applicable.
     pub idle_since: Option<MonotonicTime>,
-    /// For a replica: its last reported `replica-priority`.
+    /// The last `replica-priority` that the node reported. Applies only to replicas.
     pub priority: u32,
     /// The node's last reported replication offset (the end of its log).
     pub offset: u64,

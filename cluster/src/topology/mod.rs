@@ -65,8 +65,8 @@ pub struct Topology {
     /// In-sync sets and votes that this node has recorded for each shard. Shards without records are left
     /// out.
     shards: BTreeMap<ShardId, Shard>,
-    /// The term of the primary that this node's log was last in sync with, if any. On a primary, its own
-    /// term.
+    /// The term of the primary that this node's log was last in sync with, if any. If this node is a primary,
+    /// this is its own term.
     pub log_term: Option<Epoch>,
     /// The state that this node persists as a primary. Set only if it is a primary and has opened its log at
     /// least once.
@@ -102,12 +102,12 @@ impl Topology {
         }
     }
 
-    /// This node's id.
+    /// Returns this node's ID.
     pub fn my_id(&self) -> NodeId {
         self.my_id
     }
 
-    /// This node.
+    /// Returns the member entry for the local node.
     pub fn me(&self) -> &Member {
         // The constructors insert this node's entry, and `remove` never removes it.
         &self.members[&self.my_id]
@@ -119,12 +119,12 @@ impl Topology {
         self.members.entry(self.my_id).or_insert(me)
     }
 
-    /// Looks up a node by id.
+    /// Looks up a node by ID.
     pub fn member(&self, id: NodeId) -> Option<&Member> {
         self.members.get(&id)
     }
 
-    /// Looks up a node by id, mutably.
+    /// Returns a mutable reference to the node with the given ID.
     pub fn member_mut(&mut self, id: NodeId) -> Option<&mut Member> {
         self.members.get_mut(&id)
     }
@@ -134,18 +134,18 @@ impl Topology {
         self.members.values()
     }
 
-    /// Iterates mutably over all other nodes, in id order.
+    /// Returns a mutable iterator over all other nodes, ordered by ID.
     pub fn peers_mut(&mut self) -> impl Iterator<Item = &mut Member> {
         let my_id = self.my_id;
         self.members.values_mut().filter(move |m| m.id != my_id)
     }
 
-    /// All other nodes, in id order.
+    /// Returns all other nodes, ordered by ID.
     pub fn peers(&self) -> impl Iterator<Item = &Member> {
         self.members.values().filter(|m| m.id != self.my_id)
     }
 
-    /// A primary's replicas, in id order.
+    /// Returns a primary's replicas, ordered by ID.
     pub fn replicas(&self, primary: NodeId) -> impl Iterator<Item = &Member> {
         self.members.values().filter(move |m| m.has_joined() && m.primary == Some(primary))
     }
@@ -190,7 +190,8 @@ impl Topology {
         self.shards.iter().filter(|(_, shard)| !shard.is_empty()).map(|(&id, shard)| (id, shard))
     }
 
-    /// Drops the obsolete records of shards with no members, so records never outnumber members.
+    /// Removes the records of shards that no longer have any members. This keeps the number of records from
+    /// exceeding the number of nodes.
     pub fn prune_empty_shards(&mut self) {
         self.shards.retain(|shard, _| self.members.values().any(|member| member.shard == *shard));
     }
@@ -302,7 +303,7 @@ impl Topology {
         if of_mine { claimed.difference(&self.outgoing_slots()) } else { claimed }
     }
 
-    /// A member's slots, excluding those it no longer claims.
+    /// Returns a member's slots, excluding any slots that the member no longer claims.
     pub fn confirmed_slots(&self, member: &Member) -> SlotSet {
         member.slots.difference(&self.disclaimed)
     }
@@ -392,7 +393,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn slot_has_one_owner_and_both_indexes_agree() {
+    fn slot_ownership_indexes_stay_consistent() {
         let mut topology = three_nodes();
         let slot = Slot::new(7).unwrap();
         topology.assign(slot, id(2));
@@ -418,7 +419,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn renamed_node_is_found_only_by_its_real_id() {
+    fn rename_replaces_the_temporary_node_id() {
         let mut topology = three_nodes();
         let handshake = JoinStage::Handshake { since: MonotonicTime::default(), meet: true };
         topology.insert(Member::new(id(50), Some(address(50)), handshake));

@@ -1,5 +1,5 @@
-//! Key-by-key slot migrations between two nodes, as seen by one of them (Redis Cluster specification, live
-//! resharding).
+//! One node's view of its key-by-key slot migrations (see live resharding in the Redis Cluster
+//! specification).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,8 +15,9 @@ pub struct SlotMoves {
     /// Slots whose keys are arriving from another node. Clients must send ASKING before accessing them here.
     pub importing: BTreeMap<Slot, NodeId>,
     /// Migrating slots that have no local keys left. Each of these slots is assigned to the target as soon as
-    /// the target claims it, in any epoch, because the target may already have been notified of the release.
-    /// Nothing else changes these slots, unless an administrator unassigns them on all nodes.
+    /// the target claims it, regardless of the claim's epoch, because the target may already have been
+    /// notified of the release. The only other way to change these slots is for an administrator to unassign
+    /// them on all nodes.
     pub let_go: BTreeSet<Slot>,
 }
 
@@ -28,8 +29,8 @@ impl SlotMoves {
         self.let_go.remove(&slot);
     }
 
-    /// The migrating slots, to send to replicas. Without them, a promoted replica would report migrated keys
-    /// as nonexistent.
+    /// Returns only the migrating slots, which are sent to replicas. Without this information, a promoted
+    /// replica would report migrated keys as nonexistent.
     pub fn only_migrating(&self) -> SlotMoves {
         SlotMoves { migrating: self.migrating.clone(), let_go: self.let_go.clone(), ..SlotMoves::default() }
     }

@@ -9,7 +9,8 @@ use persistence::StoreId;
 use shared::epoch::Epoch;
 use shared::node_id::{NodeId, ParseNodeIdError};
 
-/// A shard's id, stable across primary changes. It is the first primary's id, or random after CLUSTER RESET.
+/// A shard ID, which stays the same when the primary changes. It is initially the ID of the shard's first
+/// primary, and is randomly generated after CLUSTER RESET.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ShardId(pub NodeId);
 

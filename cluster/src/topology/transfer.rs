@@ -17,7 +17,7 @@ use shared::slot_set::SlotSet;
 
 use super::ShardId;
 
-/// A transfer's id: 160 random bits, like a node id.
+/// A transfer ID. Like a node ID, it consists of 160 random bits.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TransferId(pub NodeId);
 
@@ -79,7 +79,7 @@ impl TransferRole {
 pub struct Transfer {
     /// The role of this shard.
     pub side: TransferRole,
-    /// The shard on the other side.
+    /// The other shard involved in the transfer.
     pub shard: ShardId,
     /// The config epoch in which this shard released the slots (as the source) or will acquire them (as the
     /// target).

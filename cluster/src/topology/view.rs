@@ -92,13 +92,13 @@ impl Owners {
         }
     }
 
-    /// True if another node with this client address owned any slot.
+    /// True if the remote node with this client address owns any slots in this snapshot.
     pub fn is_owner(&self, address: SocketAddr) -> bool {
         self.0.addresses.iter().skip(1).any(|known| self.0.client_address(known) == Some(address))
     }
 }
 
-/// The owners of all slots, for commands that this node does not serve.
+/// A table of all slot owners, used to route commands for slots that this node does not serve.
 #[derive(Debug)]
 struct OwnerTable {
     up: bool,
@@ -365,7 +365,7 @@ mod tests {
     }
 
     #[test]
-    fn slot_migrating_to_unknown_address_is_not_fully_served() {
+    fn slot_is_marked_in_transfer_if_the_target_address_is_unknown() {
         let mut topology = three_nodes();
         topology.assign(slot(1), id(1));
         topology.moves.migrating.insert(slot(1), id(2));

@@ -1,4 +1,4 @@
-//! Tests with real nodes, each in its own process, and real clients.
+//! Integration tests that use real clients and run each node in its own process.
 //!
 //! Each directory covers one topic. [`support`] has the shared helpers.
 

@@ -135,7 +135,7 @@ impl App {
 }
 
 struct Account {
-    /// The address of the current server's document list, without a token.
+    /// The URL of the current server's document list, without the access token.
     here: Option<PageAddress>,
     logins: Logins,
     to: Sender<AppMsg>,

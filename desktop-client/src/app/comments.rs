@@ -20,7 +20,8 @@ impl App {
         self.window.comments.open(handle.document.clone(), handle.kind, subject.clone());
     }
 
-    /// Routes undo and redo to the comment being written. Returns true if it handled them.
+    /// Routes an undo or redo action to the comment that is being written. Returns true if the action was
+    /// handled.
     pub(super) fn route_undo_to_comment(&self, input: &PageInput) -> bool {
         match input {
             PageInput::Undo => self.window.comments.try_activate("text.undo"),

@@ -119,14 +119,14 @@ pub struct App {
     unsaved_bars: BTreeMap<DocumentId, gtk::Box>,
     /// The last known titles of documents that are no longer in the document list.
     former_titles: BTreeMap<DocumentId, String>,
-    /// Replaces the window's content until there is a server to connect to.
+    /// The welcome screen, which replaces the window's content until the app has a server to connect to.
     welcome: Option<WelcomePage>,
     memory: StartupCache,
     /// The document that was open in the previous run. Cleared once it has been reopened.
     last: Option<LastDocument>,
     /// True if the last attempt to fetch the document list succeeded.
     reachable: bool,
-    /// The document in this window's most recent delete request.
+    /// The document that this window most recently requested to delete.
     deleting: Option<DocumentId>,
     /// True while a request to create a document is pending.
     is_creating: bool,
@@ -155,7 +155,7 @@ pub enum AppMsg {
     Print,
     /// Opens a dialog.
     Ask(ServiceDialog),
-    /// Runs an action on the given document, or on the open document if none is given.
+    /// Runs an action on the given document. Defaults to the currently open document.
     AskAbout(DocumentAction, Option<DocumentId>),
     /// Renames or deletes a document.
     Request(DirectoryRequest),

@@ -27,7 +27,7 @@ use crate::ui::comments::CommentTarget;
 pub(super) struct OpenDocument {
     pub(super) handle: DocumentHandle,
     pub(super) page: Page,
-    /// The page's interface for comments.
+    /// The interface through which the comments panel accesses the page.
     pub(super) subject: Rc<dyn CommentTarget>,
     pub(super) other_roots: OtherRoots,
     pub(super) status: DocumentStatus,
@@ -36,11 +36,11 @@ pub(super) struct OpenDocument {
     pub(super) ready: bool,
     /// True if the user can edit the page.
     pub(super) editable: bool,
-    /// The user's position from the previous run, held until the document loads.
+    /// The user's position in the document from the previous run. It is applied once the document has loaded.
     pub(super) place: Option<serde_json::Value>,
 }
 
-/// A page of any kind. All kinds accept the same messages.
+/// An editor page for any kind of document. All page types accept the same messages.
 pub(super) enum Page {
     Text(Controller<TextPage>),
     Sheet(Controller<SheetPage>),

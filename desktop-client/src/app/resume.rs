@@ -1,4 +1,5 @@
-//! Restores the app to where the user left off: window layout, document list, last document and caret.
+//! Restores the window layout, document list, last open document and caret position so that the user can
+//! continue where they left off.
 
 use adw::prelude::*;
 use relm4::adw;

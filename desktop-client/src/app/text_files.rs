@@ -1,7 +1,7 @@
 //! Imports files as text documents, and saves or prints the open text document.
 //!
-//! Import runs on the service, which stores the images. Export runs in the app, so it includes the latest
-//! keystroke and works offline.
+//! Imports run on the document service, which stores the images. Exports run in the desktop app, so they
+//! include the latest edits and work offline.
 
 use std::path::{Path, PathBuf};
 
@@ -45,7 +45,7 @@ struct ImportResponse {
     others: Vec<Value>,
 }
 
-/// Creates text documents from a file or folder and opens the first.
+/// Creates text documents from a file or folder, then opens the first document.
 pub(super) async fn open(
     window: &adw::ApplicationWindow,
     api: &Api,

@@ -1,4 +1,4 @@
-//! The warning about edits that cannot be saved.
+//! Warns the user when edits cannot be saved.
 
 use adw::prelude::*;
 use relm4::prelude::*;

@@ -168,7 +168,7 @@ impl MainWindow {
         self.collapse_sidebar();
     }
 
-    /// Hides the page while its document is unavailable, and shows it once loaded.
+    /// Hides the page while its document is unavailable, and shows the page once the document has loaded.
     pub(super) fn show_availability(&self, status: &DocumentStatus) {
         // Buffered keystrokes would overwrite content that the user has not seen.
         self.discard_type_ahead();
@@ -404,7 +404,8 @@ fn main_menu(sender: &ComponentSender<App>) -> gtk::MenuButton {
     button
 }
 
-/// Returns focus to the page if a closed menu still has it. Otherwise, keystrokes would be lost.
+/// Moves keyboard focus back to the page if a menu retains focus after closing. Otherwise, keystrokes would
+/// be lost.
 fn return_focus_on_close(menu: &gtk::Popover, to: relm4::Sender<AppMsg>) {
     menu.connect_closed(move |menu| {
         let (menu, to) = (menu.clone(), to.clone());

@@ -96,7 +96,7 @@ impl Api {
         answered.await.map_err(|_| unsent(SendError::Ended))?
     }
 
-    /// Sends a request whose response only indicates success.
+    /// Sends a request and checks that it succeeded, ignoring the response body.
     ///
     /// # Errors
     ///

@@ -8,7 +8,7 @@ use super::limits::LINK_HELD_MIN;
 /// The initial delay.
 const FIRST: Duration = Duration::from_millis(250);
 
-/// The maximum delay. The user sees a banner while waiting.
+/// The maximum reconnect delay. A banner is shown while the app waits to reconnect.
 const LONGEST: Duration = Duration::from_secs(5);
 
 /// Exponential backoff with jitter, so clients do not all reconnect to a restarted service at the same time.
@@ -19,7 +19,7 @@ pub struct Backoff {
 }
 
 impl Backoff {
-    /// Starts with the initial delay.
+    /// Creates a backoff that starts at the initial delay.
     pub fn new(rng: Rng) -> Backoff {
         Backoff { attempt: 0, rng }
     }
@@ -34,8 +34,8 @@ impl Backoff {
         half + Duration::from_millis(jitter)
     }
 
-    /// Records that a connection closed after `time`. If it lasted at least [`LINK_HELD_MIN`], resets the
-    /// backoff and returns true.
+    /// Records that a connection closed after being open for `time`. If it was open for at least
+    /// [`LINK_HELD_MIN`], resets the backoff and returns true.
     pub fn reset_if_stable(&mut self, time: Duration) -> bool {
         let held = time >= LINK_HELD_MIN;
         if held {

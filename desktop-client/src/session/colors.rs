@@ -50,7 +50,8 @@ mod tests {
     }
 
     proptest! {
-        /// Every client shows the same colors, with no repeats until the palette runs out.
+        /// Checks that all clients assign the same color to each user, and that no color is reused until the
+        /// palette is exhausted.
         #[test]
         fn user_colors_are_consistent_across_clients(said in prop::collection::vec((any::<u64>(), 0..PALETTE.len()), 1..12)) {
             let people: Vec<Peer> = said.iter().enumerate()

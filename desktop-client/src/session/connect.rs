@@ -1,4 +1,4 @@
-//! Connecting to a document service, and the errors that can occur.
+//! Connects to a document service and defines the connection errors.
 
 use std::io;
 

@@ -8,8 +8,8 @@ use shared::limits::{DOCUMENT_BYTES_MAX, MESSAGE_BYTES_MAX};
 /// fast typing.
 pub const PENDING_ENTRIES_MAX: usize = 8_192;
 
-/// Maximum size of a merged update or paste chunk, in bytes. An 18 kbit/s connection can send it within
-/// [`SEND_DEADLINE`].
+/// Maximum size of a merged update or paste chunk, in bytes. An update of this size can be sent within
+/// [`SEND_DEADLINE`] over an 18 kbit/s connection.
 pub const PENDING_MERGE_BYTES_MAX: usize = 128 * 1024;
 
 /// Maximum total size of unsaved edits, in bytes. The room rejects new edits beyond this limit.
@@ -29,8 +29,8 @@ pub const EDIT_QUEUE_MAX: usize = 4_096;
 /// typing.
 pub const TYPE_AHEAD_KEYS_MAX: usize = 4_096;
 
-/// Maximum number of recently viewed documents that keep their undo history, selection and scroll position.
-/// Each stays in memory.
+/// Maximum number of recently viewed documents that are kept in memory to preserve their undo history,
+/// selection and scroll position.
 pub const HIDDEN_PAGES_MAX: usize = 5;
 
 /// Maximum number of outstanding UI requests.
@@ -64,8 +64,8 @@ pub const SYNC_DEADLINE: Duration = Duration::from_secs(15);
 /// migration.
 pub const RESUME_DEADLINE: Duration = Duration::from_secs(2);
 
-/// How often an app connected directly to the cluster asks the document service to hold its document open. A
-/// restarted service resumes saving the document within this time.
+/// The interval at which an app that is connected directly to the cluster repeats its request to keep the
+/// document open. After a restart, the document service resumes saving the document within this interval.
 pub const HOLD_REPEAT: Duration = Duration::from_secs(10);
 
 /// Interval between pings to a cluster node.
@@ -92,7 +92,7 @@ pub const DIRECTORY_DEADLINE: Duration = Duration::from_secs(5);
 /// shorter.
 pub const FILE_DEADLINE: Duration = Duration::from_secs(150);
 
-/// Timeout for a search, which may read every title.
+/// Timeout for a search request, which may have to scan all document titles.
 pub const SEARCH_DEADLINE: Duration = Duration::from_secs(35);
 
 /// Polling interval while change notifications are unavailable.
@@ -114,7 +114,7 @@ pub const OTHER_ROOTS_WAIT_MS: u64 = 2_000;
 /// Delay between a document change and the next write of its local copy.
 pub const COPY_WAIT: Duration = Duration::from_secs(20);
 
-/// Maximum number of documents whose edits from earlier runs are delivered concurrently.
+/// Maximum number of documents for which unsaved edits from previous runs are uploaded concurrently.
 pub const LEFTOVER_ROOMS_MAX: usize = 64;
 
 const _: () = assert!(PENDING_MERGE_BYTES_MAX <= MESSAGE_BYTES_MAX && PENDING_BYTES_MAX >= MESSAGE_BYTES_MAX);

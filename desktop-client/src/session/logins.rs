@@ -15,7 +15,7 @@ const LOGINS_MAX: usize = 20;
 pub struct Logins(PathBuf);
 
 impl Logins {
-    /// The links stored under the shared state directory.
+    /// Creates a handle to the sign-in links stored under the shared state directory.
     pub fn new(state: &Path) -> Logins {
         Logins(state.join("rustidocs").join("logins"))
     }

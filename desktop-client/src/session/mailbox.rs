@@ -59,7 +59,7 @@ pub struct DocumentEvents {
     pub updates: Vec<Bytes>,
     /// True once there is content to display, from either the local copy or the server.
     pub ready: bool,
-    /// The other users in the document, if anything about them changed.
+    /// The other users in the document. Only set if their presence state has changed.
     pub peers: Option<Vec<Peer>>,
     /// The document's Yjs root types other than its text or sheets. Only set if they may have changed.
     pub other_roots: Option<OtherRoots>,
@@ -135,7 +135,7 @@ impl Mailbox {
         self.shared.documents.lock().retain(|id, _| pages.contains(id));
     }
 
-    /// Calls `window` whenever there are new events. Never returns.
+    /// Invokes the `window` callback whenever there are new events. Never returns.
     pub async fn run_wake_loop(&self, window: impl Fn()) {
         let mut next = Instant::now();
         loop {
@@ -147,8 +147,8 @@ impl Mailbox {
     }
 }
 
-/// Merges the updates if there are too many. Leaves them unchanged if merging fails or the result would not
-/// fit in a message.
+/// Merges the pending updates if too many have accumulated. Leaves them unchanged if merging fails or the
+/// result would not fit in a message.
 fn merge(updates: &mut Vec<Bytes>) {
     if updates.len() > BATCH_UPDATES_MAX
         && updates.iter().map(Bytes::len).sum::<usize>() <= MESSAGE_BYTES_MAX

@@ -196,8 +196,8 @@ impl SessionHandle {
         self.send(SessionCommand::Directory(request))
     }
 
-    /// Searches all documents. The result arrives in a batch unless a later search supersedes it. The default
-    /// filter clears the search.
+    /// Searches all documents. The result is delivered in an event batch, unless a later search supersedes
+    /// it. Passing the default filter clears the search.
     ///
     /// # Errors
     /// Fails if the session cannot currently accept commands.

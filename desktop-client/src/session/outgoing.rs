@@ -34,7 +34,7 @@ impl OutgoingEdits {
         &self.handle
     }
 
-    /// Submits an edit now, or on a later [`OutgoingEdits::retry`].
+    /// Submits an edit. If the session is busy, the edit is queued until [`OutgoingEdits::retry`] is called.
     pub fn push(&self, update: Bytes) {
         self.held.borrow_mut().push(update);
         let held = self.held.borrow().len();

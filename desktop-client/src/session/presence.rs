@@ -53,7 +53,7 @@ impl RoomPresence {
         }
     }
 
-    /// Hides the user from peers, or shows them again.
+    /// Sets whether the local user is hidden from peers.
     pub fn set_hidden(&mut self, is_away: bool) {
         self.unsaid |= std::mem::replace(&mut self.is_away, is_away) != is_away;
     }
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn user_in_another_document_is_hidden_until_they_return() {
+    fn presence_is_hidden_while_a_user_is_in_another_document() {
         let (mut ana, mut ben) = (ana(), RoomPresence::new(2, &Collaborator::new("Ben", None)));
         for (is_away, now_ms) in [(false, 0), (true, 100), (false, 60_000)] {
             ana.tick(now_ms);

@@ -7,8 +7,9 @@
 /// Delay after the last edit before saving is considered complete, in milliseconds.
 const SETTLED_AFTER_MS: u64 = 500;
 
-/// Milliseconds without an acknowledgment before saving is considered slow and the status bar shows the
-/// number of unsaved changes. A server that fsyncs once per second responds within this time.
+/// How long to wait for an acknowledgment before saving is considered slow, in milliseconds. After that, the
+/// status bar shows the number of unsaved changes. A server that fsyncs once per second responds within this
+/// time.
 const LATE_AFTER_MS: u64 = 3_000;
 
 /// Save progress.

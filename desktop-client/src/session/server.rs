@@ -23,7 +23,7 @@ pub enum ServerAddress {
         authority: String,
         /// The path prefix if the service is behind a proxy, such as `/docs`. Usually empty.
         prefix: String,
-        /// Set if the connections are encrypted.
+        /// The TLS settings, if connections are encrypted.
         encryption: Option<Encryption>,
         /// The token, if the service needs one.
         token: Option<Token>,

@@ -33,7 +33,7 @@ pub struct DocumentStatus {
     pub refused: bool,
     /// True if the unsaved changes are also on the local disk. False only if writing them failed.
     pub kept: bool,
-    /// True if there is neither a connection nor a local copy, so that the document cannot be shown.
+    /// True if the document cannot be shown because there is no connection and no local copy.
     pub is_unavailable: bool,
     /// The user's access to the document.
     pub access: Access,
@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn status_shows_all_saved_only_when_connected_with_no_pending_edits() {
+    fn saved_status_requires_a_connection_and_no_pending_edits() {
         for connection in [ConnectionStatus::Connecting, ConnectionStatus::Online, ConnectionStatus::Offline]
         {
             for unsaved in [0, 1, 2, 1_000] {

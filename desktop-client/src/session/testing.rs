@@ -41,8 +41,8 @@ impl Drop for TempDir {
     }
 }
 
-/// The receiving end of a page's handle. Tests use it to inspect the commands that the page sends to its
-/// session.
+/// The receiving end of a page's command channel. Tests use it to inspect the commands that the page sends to
+/// its session.
 #[derive(Debug)]
 pub struct SentCommands {
     commands: mpsc::Receiver<SessionCommand>,
@@ -56,7 +56,7 @@ pub fn handle(kind: DocumentKind, client: ClientId) -> (DocumentHandle, SentComm
 }
 
 impl SentCommands {
-    /// The edits since the last call, and the latest value of each awareness field.
+    /// Returns the edits made since the last call and the latest value of each awareness field.
     pub fn take(&mut self) -> (Vec<Bytes>, BTreeMap<&'static str, Value>) {
         let (mut edits, mut presence) = (Vec::new(), BTreeMap::new());
         while let Ok(command) = self.commands.try_recv() {

@@ -8,7 +8,8 @@ use super::ServerAddress;
 /// A shareable web app address, such as `http://127.0.0.1:8080/d/notes#TOKEN`.
 #[derive(Clone, PartialEq, Eq)]
 pub struct PageAddress {
-    /// Scheme, host, port, proxy path, and the query, which may specify certificates.
+    /// The server part of the URL: scheme, host, port, proxy path and query string. The query string may
+    /// specify certificates.
     pub server: String,
     /// The document name. `None` for the document list.
     pub document: Option<String>,

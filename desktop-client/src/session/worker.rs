@@ -120,7 +120,7 @@ impl Worker {
         self.shut_down().await;
     }
 
-    /// Sends unsaved edits left over from windows that were killed or were closed while offline.
+    /// Sends any unsaved edits left over after the app was killed or closed while offline.
     fn deliver_orphaned_edits(&mut self) {
         for (document, kind) in self.context.folder.documents_with_orphaned_edits() {
             let Ok(kind) = kind.parse() else { continue };

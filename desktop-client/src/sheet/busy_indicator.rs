@@ -1,5 +1,5 @@
-//! A busy indicator over the grid while a document loads or a slow job runs. Without it, a sheet that has not
-//! loaded yet would look empty.
+//! A busy indicator that is shown over the grid while a document is loading or a slow job is running. Without
+//! it, a sheet that has not loaded yet would look empty.
 
 use std::cell::Cell;
 use std::time::Duration;

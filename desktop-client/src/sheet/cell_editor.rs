@@ -48,7 +48,7 @@ pub struct CellEditor {
 }
 
 impl CellEditor {
-    /// An editor that shares its text with the formula bar. `bar` is the bar's entry.
+    /// Creates an editor that shares its text with `bar`, the formula bar's entry widget.
     pub fn new(text: &gtk::EntryBuffer, bar: &gtk::Entry) -> CellEditor {
         let entry = gtk::Entry::builder()
             .buffer(text)
@@ -157,7 +157,7 @@ pub(super) fn entry_has_focus(entry: &gtk::Entry) -> bool {
     entry.root().and_then(|root| root.focus()).is_some_and(|focus| focus.is_ancestor(entry))
 }
 
-/// A key's effect on the edit. `None` for ordinary text editing keys.
+/// Returns the edit outcome for a key press, or `None` for ordinary text editing keys.
 fn outcome(mode: Mode, key: Key, modifiers: ModifierType) -> Option<CellEditOutcome> {
     let shift = modifiers.contains(ModifierType::SHIFT_MASK);
     let way = match key {

@@ -1,6 +1,7 @@
 //! A chart widget. It overlays the grid, shows an image, and reports user actions.
 //!
-//! Only a chart's visible part is allocated space, so it never covers headers, frozen panes or scrollbars.
+//! Space is allocated only for the visible part of a chart, so the chart never covers headers, frozen panes
+//! or scrollbars.
 
 use std::cell::{Cell, RefCell};
 
@@ -38,7 +39,7 @@ pub enum ChartEvent {
     Menu(f64, f64),
     /// Returns focus to the cells.
     Leave,
-    /// Undoes the user's own last edit.
+    /// Undoes the local user's last edit.
     Undo,
     /// Redoes the last undone edit.
     Redo,
@@ -52,7 +53,7 @@ pub enum ChartContent {
     Nothing,
     /// The rendered image.
     Picture(gdk::Texture),
-    /// A message explaining why there is no image.
+    /// A message explaining why the image cannot be shown.
     Words(String),
 }
 
@@ -75,8 +76,8 @@ mod imp {
         pub(super) is_bare: Cell<bool>,
         /// Amount clipped at the left and top, in pixels.
         pub(super) hidden: Cell<(f64, f64)>,
-        /// The drag in progress: a flag that is true for resizing and false for moving, and the distance
-        /// dragged.
+        /// The state of the current drag: whether it is a resize (true) or a move (false), and the distance
+        /// dragged so far.
         pub(super) drag: Cell<Option<(bool, f64, f64)>>,
         pub(super) on_event: RefCell<Option<OnEvent>>,
     }
@@ -111,7 +112,7 @@ mod imp {
 }
 
 glib::wrapper! {
-    /// A chart over the grid.
+    /// A chart widget that overlays the grid.
     pub struct ChartView(ObjectSubclass<imp::ChartView>)
         @extends gtk::Widget,
         @implements gtk::Buildable, gtk::ConstraintTarget;
@@ -330,8 +331,8 @@ fn add_controllers(view: &ChartView) {
     connect_drag(view);
 }
 
-/// Moves and resizes the chart with the mouse. The widget itself moves, so distances are measured in its
-/// parent.
+/// Sets up mouse dragging to move and resize the chart. Distances are measured in the parent's coordinates
+/// because the widget moves during the drag.
 fn connect_drag(view: &ChartView) {
     let drags = gtk::GestureDrag::new();
     let start: std::rc::Rc<Cell<Option<(bool, f64, f64)>>> = Default::default();

@@ -28,7 +28,7 @@ pub struct FormulaBar {
 }
 
 impl FormulaBar {
-    /// A bar that shares its text with the cell editor.
+    /// Creates a formula bar that shares its text with the cell editor.
     pub fn new(text: &gtk::EntryBuffer) -> FormulaBar {
         let root = gtk::Box::new(gtk::Orientation::Horizontal, 6);
         root.add_css_class("formula-bar");
@@ -117,7 +117,7 @@ impl FormulaBar {
         }
     }
 
-    /// Makes Escape in the name box return focus to `back`.
+    /// Returns focus to `back` when the user presses Escape in the name box.
     pub fn return_focus_to(&self, back: &impl IsA<gtk::Widget>) {
         let keys = gtk::EventControllerKey::new();
         let back = back.clone().upcast::<gtk::Widget>().downgrade();

@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //!
-//! - [`page`]: the page that the window opens.
+//! - [`page`]: the top-level component shown in the window.
 //! - [`binding`]: the bridge between the widgets and the replica.
 //! - [`grid`]: the grid widget. [`axis`]: row and column positions.
 //! - [`formula_bar`], [`cell_editor`]: display and edit a cell's content. [`function_help`]: name and

@@ -13,7 +13,7 @@ use super::grid::text_attributes;
 /// The resolution of printed images, as a multiple of the screen resolution.
 const SHARPNESS: f64 = 2.5;
 
-/// Returns the print job for these pages.
+/// Creates a print job for the given pages.
 pub(crate) fn operation(title: &str, pages: Vec<PrintedPage>) -> gtk::PrintOperation {
     let operation = gtk::PrintOperation::builder()
         .job_name(title)

@@ -13,7 +13,7 @@ use crate::ui::adaptive::wrap_box;
 /// Replace bar events.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ReplaceEvent {
-    /// The search options changed. The query's text is empty.
+    /// The search options changed. The query contains only the options, not the search text.
     Options(SearchQuery),
     /// Replaces the text in the active cell and moves to the next match.
     One(String),

@@ -2,7 +2,7 @@
 
 use rustidocs_sheet::style::BorderLine;
 
-/// Calls `paint` for each segment of a border, passing the segment's start, end, offset before the gridline,
+/// Calls `paint` for each segment of a border, passing the segment's start, end, offset from the gridline,
 /// and thickness. All values are in pixels.
 pub(super) fn stroke(line: BorderLine, (start, end): (f64, f64), paint: impl Fn(f64, f64, f64, f64)) {
     let gaps = |length: f64, gap: f64| {

@@ -11,7 +11,7 @@ fn ben() -> Peer {
     Peer { client: 2, person: Collaborator::new("Ben", None), caret: Some(caret), state: Value::Null }
 }
 
-/// Ana's view, in a window.
+/// A test window containing Ana's text view.
 struct Fixture {
     view: gtk::TextView,
     carets: Carets,

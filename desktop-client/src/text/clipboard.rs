@@ -157,7 +157,7 @@ async fn paste(
     Some(())
 }
 
-/// Reads the clipboard's HTML and converts it in the file import process.
+/// Reads HTML from the clipboard and converts it in the subprocess used for file imports.
 async fn convert_html(clipboard: &gdk::Clipboard) -> Option<Notes> {
     let html = async {
         let (stream, _) = clipboard.read_future(&[HTML], glib::Priority::DEFAULT).await.ok()?;

@@ -19,7 +19,7 @@ use crate::ui::comments::CommentTarget;
 const COLORS: [gdk::RGBA; 2] =
     [gdk::RGBA::new(0.96, 0.76, 0.07, 0.3), gdk::RGBA::new(0.18, 0.76, 0.49, 0.28)];
 
-/// Width of the Comment button and a scrollbar, in pixels.
+/// Horizontal space reserved for the Comment button and the scrollbar, in pixels.
 const BUTTON_ROOM: i32 = 48;
 
 /// Space between the text column and the Comment button.

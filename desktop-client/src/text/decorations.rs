@@ -21,14 +21,14 @@ pub(super) enum Decoration {
     Bullet(i32),
     /// An ordered list item's number, drawn so that it ends at the given position.
     Number(i32, u64),
-    /// The checkbox over `[ ]`: true if the task is done.
+    /// The checkbox drawn in place of `[ ]`. The flag is true if the task is done.
     Task(i32, bool),
     /// The bar next to a blockquote line.
     Bar(i32),
     Rule(i32),
     /// A code block's background.
     Shade(Range<i32>),
-    /// A figure below the line containing a position.
+    /// A figure drawn below the line that contains the given position.
     Figure {
         at: i32,
         /// Distance from the top of the figure to the bottom of the line, in pixels.

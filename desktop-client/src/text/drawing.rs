@@ -21,7 +21,7 @@ const GAP: f32 = 6.0;
 
 /// The content of a figure.
 pub(super) enum Figure {
-    /// A message explaining why there is no content.
+    /// A message explaining why the content cannot be shown.
     Words(String),
     /// An image with its width and height in pixels.
     Picture(gdk::Texture, [f32; 2]),

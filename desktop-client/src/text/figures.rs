@@ -56,7 +56,7 @@ impl FigureSource {
     }
 }
 
-/// The figures of one view.
+/// Manages the figures in a text view.
 pub(super) struct Figures {
     view: DocumentView,
     input: Rc<BufferBinding>,
@@ -64,7 +64,7 @@ pub(super) struct Figures {
     /// True if the text has changed since the table of contents was built.
     is_edited: Cell<bool>,
     loading: Cell<usize>,
-    /// The workbooks that have a figure near the viewport, by id.
+    /// The workbooks referenced by figures near the viewport, keyed by id.
     watched: RefCell<HashMap<String, Watch>>,
     is_dark: Cell<bool>,
     changed: Box<dyn Fn()>,
@@ -87,7 +87,7 @@ struct CachedFigure {
 }
 
 impl Figures {
-    /// `changed` is called when a figure needs redrawing.
+    /// Creates an empty set of figures. `changed` is called when a figure needs to be redrawn.
     pub(super) fn new(
         view: &DocumentView,
         input: &Rc<BufferBinding>,
@@ -263,7 +263,7 @@ impl Figures {
     }
 }
 
-/// Decodes an image at no more than screen resolution. Returns it with its width and height.
+/// Decodes an image, limiting it to the screen resolution. Returns the image with its width and height.
 fn decode_image(file: &[u8], scale: i32) -> Option<(Pixels, [f32; 2])> {
     let (loader, factor) = (PixbufLoader::new(), Rc::new(Cell::new(1.0)));
     let (told, is_svg) = (Rc::clone(&factor), file.starts_with(b"<svg"));

@@ -129,7 +129,7 @@ impl BufferBinding {
         self.too_long.take()
     }
 
-    /// Returns true if the session has exited and accepts no more edits.
+    /// Returns true if the session has ended and no longer accepts edits.
     pub(super) fn is_session_closed(&self) -> bool {
         self.outgoing.is_session_closed()
     }

@@ -69,7 +69,7 @@ impl Fixture {
 }
 
 #[test]
-fn conflicting_markup_is_repaired_for_everyone() {
+fn conflicting_markup_is_repaired_on_all_clients() {
     run_on_display(|| {
         let mut fixture = Fixture::new();
         fixture.insert_text(0, "- Title");
@@ -130,7 +130,7 @@ fn unsupported_characters_become_placeholders() {
 }
 
 #[test]
-fn caret_stays_before_remote_insert_except_during_ime_composition() {
+fn remote_insert_at_caret_moves_the_caret_only_during_ime_composition() {
     run_on_display(|| {
         let mut fixture = Fixture::new();
         fixture.insert_text(0, "ab");
@@ -267,7 +267,7 @@ fn parsing_starts_near_viewport_unless_inside_a_code_block() {
 }
 
 #[test]
-fn caret_and_new_text_stay_in_row_moved_by_another_user() {
+fn typing_continues_in_the_same_row_after_another_user_moves_it() {
     run_on_display(|| {
         let mut fixture = Fixture::new();
         fixture.insert_text(0, "|a|\n|-|\n|b|\n|c|");

@@ -67,14 +67,15 @@ use view::DocumentView;
 /// Minimum interval between word count updates in the status bar.
 const SUMMARY_WAIT: Duration = Duration::from_millis(250);
 
-/// Number of bytes of text that add one millisecond to the word count interval. Counting scans the whole
-/// text, so the interval scales with document size.
+/// Scales the word count interval with document size, in bytes of text per millisecond of delay. Counting
+/// scans the whole text, so larger documents are counted less often.
 const SUMMARY_BYTES_PER_MS: u64 = 500;
 
-/// Minimum interval between local caret reports to the session, which throttles them further.
+/// Minimum interval between caret updates sent to the session. The session applies its own throttling as
+/// well.
 const CARET_WAIT: Duration = Duration::from_millis(30);
 
-/// Banner text for a document that cannot be edited here.
+/// Banner text for a document that cannot be edited in this app.
 const READ_ONLY: &str =
     msgid("This document uses another app’s format. You can view the text here and edit it in that app.");
 
@@ -113,7 +114,7 @@ pub enum TextEvent {
     Changed,
     /// Signals that the word and line counts should be updated.
     Count,
-    /// The formatted counts.
+    /// The word and line counts, formatted for display.
     Counted(String),
 }
 

@@ -46,8 +46,8 @@ pub(super) struct Passage {
 }
 
 impl Passage {
-    /// Converts a document character offset to a source byte offset. Offsets before the passage map past its
-    /// end.
+    /// Converts a character offset in the document to a byte offset in the passage. If the offset precedes
+    /// the passage, the result is past the end of the passage.
     pub(super) fn to_byte_offset(&self, at: i32) -> usize {
         self.text.scalar_to_byte(at as usize).checked_sub(self.start).unwrap_or(usize::MAX)
     }

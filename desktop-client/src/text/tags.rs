@@ -151,7 +151,7 @@ impl TagStyle {
     }
 }
 
-/// The tags of one buffer.
+/// A buffer's text tags.
 pub(super) struct Tags {
     buffer: gtk::TextBuffer,
     style: adw::StyleManager,
@@ -203,7 +203,7 @@ impl Tags {
         });
     }
 
-    /// The parts of this range that have a tag.
+    /// Returns the subranges that have the given tag.
     fn ranges(&self, tag: &gtk::TextTag, chars: &Range<i32>) -> Vec<Range<i32>> {
         let (mut ranges, mut at) = (Vec::new(), self.buffer.iter_at_offset(chars.start));
         let mut has_tag = at.has_tag(tag);

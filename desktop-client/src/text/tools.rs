@@ -133,7 +133,7 @@ impl Tools {
         self.root.append(&self.modes);
     }
 
-    /// Makes a button focus the document and run an action.
+    /// Connects a click handler that focuses the document and runs an action.
     fn on_click(self: &Rc<Self>, button: gtk::Button, action: impl Fn(&Tools) + 'static) -> gtk::Widget {
         let tools = Rc::downgrade(self);
         button.connect_clicked(move |_| {

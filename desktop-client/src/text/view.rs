@@ -1,4 +1,4 @@
-//! A text view that shows remote carets and keeps a readable width.
+//! A text view that shows remote carets and limits lines to a readable width.
 
 use std::cell::{Cell, RefCell};
 

@@ -19,7 +19,8 @@ pub fn with_accessible_name<T: IsA<gtk::Widget> + IsA<glib::Object> + Default>(n
     gtk::Builder::from_string(&description).object("it").unwrap_or_default()
 }
 
-/// An icon button whose name is also its tooltip. Clicking it does not move keyboard focus.
+/// Creates an icon button that uses its accessible name as its tooltip. Clicking it does not move keyboard
+/// focus.
 pub fn icon_button(icon: &str, name: &str) -> gtk::Button {
     let button: gtk::Button = with_accessible_name(name);
     button.set_icon_name(icon);
@@ -28,7 +29,8 @@ pub fn icon_button(icon: &str, name: &str) -> gtk::Button {
     button
 }
 
-/// A menu button whose name is also its tooltip. Clicking it does not move keyboard focus.
+/// Creates a menu button that uses its accessible name as its tooltip. Clicking it does not move keyboard
+/// focus.
 pub fn menu_button(name: &str) -> gtk::MenuButton {
     let button: gtk::MenuButton = with_accessible_name(name);
     button.set_focus_on_click(false);

@@ -8,7 +8,7 @@ use relm4::{adw, gtk};
 /// Width in pixels below which a window counts as narrow.
 const NARROW_BELOW: i32 = 600;
 
-/// Returns true if dialogs must not be wider than this window.
+/// Returns true if the window is narrow, in which case dialogs must fit within its width.
 pub fn is_narrow(window: &impl IsA<gtk::Widget>) -> bool {
     (1..NARROW_BELOW).contains(&window.width())
 }

@@ -1,4 +1,5 @@
-//! The users in the document: colored avatars with initials in the header, and all names in a popover.
+//! Shows who has the document open. The header displays colored avatars with initials, and a popover lists
+//! all names.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;

@@ -1,4 +1,4 @@
-//! Toolbars and menus, built from the table that the web app also uses.
+//! Toolbars and menus, built from a table of controls that is shared with the web app.
 
 use gtk::prelude::*;
 use gtk::{gio, glib};
@@ -50,7 +50,7 @@ impl Control {
         button
     }
 
-    /// Creates the button for a control that the window handles.
+    /// Creates the button for a control whose action is handled by the main window.
     pub(crate) fn window_button(self) -> Option<gtk::Widget> {
         let action = match self.id {
             "undo" => "win.undo",

@@ -85,7 +85,7 @@ pub fn confirm_on_return(entry: &gtk::Entry) {
     });
 }
 
-/// Asks the user to confirm a destructive action. `words` holds the heading, the body text and the button
+/// Asks the user to confirm a destructive action. `words` contains the heading, the body text and the button
 /// label.
 pub fn confirm(window: &impl IsA<gtk::Window>, words: [&str; 3]) -> DialogResponse<()> {
     present(&message_dialog(window, words, adw::ResponseAppearance::Destructive), || ())

@@ -24,7 +24,7 @@ pub(crate) fn icon(name: &'static str) -> gtk::DrawingArea {
     decorated_icon(name, |_, _| {})
 }
 
-/// Creates a flat icon button whose label is its tooltip. Clicking it does not move keyboard focus.
+/// Creates a flat icon button that uses its label as a tooltip. Clicking it does not move keyboard focus.
 pub(crate) fn flat_button(name: &'static str, label: &str) -> gtk::Button {
     let button: gtk::Button = with_accessible_name(label);
     button.set_child(Some(&icon(name)));

@@ -157,7 +157,7 @@ impl Panel<MembersDialog> {
 
 struct AuditDialog {
     list: Rows,
-    /// The query for entries older than those shown.
+    /// The query that fetches the next page of older entries.
     older: RefCell<String>,
 }
 

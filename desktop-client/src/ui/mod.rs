@@ -9,7 +9,7 @@
 //! - [`empty`]: placeholders shown when no document is open.
 //! - [`comments`]: the comments panel.
 //! - [`find_bar`]: a page's find bar.
-//! - [`dialogs`]: prompts, about, shortcuts.
+//! - [`dialogs`]: prompts, the About dialog and the keyboard shortcuts window.
 //! - [`panel`]: the base for dialogs that send requests, namely [`share`], [`history`] (with [`changes`]),
 //!   [`trash`], [`members`] and [`cluster`].
 //! - [`accessible`]: widget names for screen readers. [`keys`]: text input keys.

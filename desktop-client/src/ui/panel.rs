@@ -215,13 +215,13 @@ pub fn join_details(facts: &[&str]) -> String {
     facts.iter().copied().filter(|fact| !fact.is_empty()).collect::<Vec<_>>().join(" · ")
 }
 
-/// Formats Unix milliseconds as local time, using a `g_date_time_format` pattern.
+/// Formats a Unix timestamp in milliseconds as local time, using a `g_date_time_format` pattern.
 pub fn local_time(ms: u64, format: &str) -> String {
     let time = glib::DateTime::from_unix_local((ms / 1_000).cast_signed());
     time.and_then(|time| time.format(format)).map(String::from).unwrap_or_default()
 }
 
-/// Formats Unix milliseconds as a date and time, to the minute.
+/// Formats a Unix timestamp in milliseconds as a date and time, without seconds.
 pub fn format_date_time(ms: u64) -> String {
     local_time(ms, "%-d %b %Y, %R")
 }

@@ -50,7 +50,7 @@ const ENDS: [(Option<&str>, &str); 4] = [
 /// The message shown in the Share dialog when the service does not require tokens.
 const OPEN_TO_ALL: &str = msgid("Anyone with access to this server can open this link and edit.");
 
-/// Shown to users who cannot create links.
+/// The message shown to users who cannot create links.
 const ONLY_OWNERS_SHARE: &str =
     msgid("Only people with access can open this link. Ask the owner to share it with others.");
 
@@ -65,7 +65,7 @@ struct ShareLink {
     id: String,
     role: AccessRole,
     name: Option<String>,
-    /// Unix seconds.
+    /// The expiration time, as a Unix timestamp in seconds.
     expires: Option<u64>,
 }
 

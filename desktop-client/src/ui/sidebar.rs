@@ -22,7 +22,7 @@ use crate::session::limits::DIRECTORY_DOCUMENTS_MAX;
 use crate::session::{DirectoryError, DocumentEntry, ListFilter};
 use crate::ui::icons::icon;
 
-/// Time allowed for GTK to lay out new rows: a few frames.
+/// How long to wait for GTK to lay out new rows. This is long enough for a few frames.
 const LAYOUT_WAIT: Duration = Duration::from_millis(120);
 
 const NO_DOCUMENTS: &str = msgid("No documents yet");
@@ -389,7 +389,7 @@ fn populate_row(row: Row) -> Row {
     row
 }
 
-/// Finds a widget's document, using the widget's name as the id.
+/// Finds the document that a widget represents. The widget's name is the document id.
 fn row_for_widget<'a>(rows: &'a BTreeMap<DocumentId, Row>, widget: &gtk::ListBoxRow) -> Option<&'a Row> {
     rows.get(&widget.widget_name().parse::<DocumentId>().ok()?)
 }

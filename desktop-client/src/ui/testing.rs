@@ -70,14 +70,14 @@ pub(crate) fn settle() {
 /// Exclusive use of an X server.
 struct Display {
     number: u32,
-    /// Keeps the server from exiting.
+    /// An open connection that keeps the X server from exiting.
     _connection: UnixStream,
-    /// Locks out other tests.
+    /// A file lock that prevents other tests from using the server.
     _lock: File,
 }
 
 impl Display {
-    /// Takes the first free slot of the pool, and starts its server if necessary.
+    /// Acquires the first free slot in the pool and starts its X server if necessary.
     fn acquire_from_pool(pool: &Path) -> Display {
         fs::create_dir_all(pool).expect("a directory for the pool");
         let free = (0..u16::MAX).find_map(|slot| {

@@ -43,7 +43,7 @@ impl ScreenReader {
         self.request(&[&["look"], measured].concat())
     }
 
-    /// Queries windows that do not exist, as a screen reader does if a window closes right after it fetched
+    /// Queries nonexistent windows. This simulates a window closing just after a screen reader has fetched
     /// the window count.
     pub(crate) fn query_closed_windows(&mut self) {
         self.request(&["ask_for_closed_windows"]);

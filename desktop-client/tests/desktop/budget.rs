@@ -1,4 +1,4 @@
-//! Two users edit a household budget with mouse and keyboard.
+//! Tests in which two users edit a household budget with the mouse and keyboard.
 
 use desktop_client::sheet::grid::model::{COLUMN_WIDTH, HEADER_HEIGHT, ROW_HEIGHT};
 
@@ -15,7 +15,7 @@ fn cell_center(col: u32, row: u32) -> (f64, f64) {
 }
 
 #[test]
-fn shared_budget_spreadsheet_has_exact_totals() {
+fn collaboratively_edited_budget_has_correct_totals() {
     let desktop = Desktop::new(Backend::with_nodes(3));
     let ana = desktop.sheet("Ana", "budget");
     // Ben connects to the cluster directly.

@@ -1,4 +1,4 @@
-//! Users co-edit a text document in the desktop app and in Chromium.
+//! Tests collaborative text editing between the desktop app and Chromium.
 
 use std::path::Path;
 use std::thread;

@@ -35,7 +35,7 @@ const NODES: usize = 3;
 struct ObservedWords {
     /// Words visible when the window reported all changes saved.
     saved: BTreeSet<String>,
-    /// Words that were visible some time before the kill, saved or not.
+    /// Words that were visible for a while before the processes were killed, whether or not they were saved.
     kept: BTreeSet<String>,
 }
 
@@ -107,7 +107,8 @@ fn type_burst(windows: &[AppWindow], round: usize, seen: &mut [ObservedWords]) {
     }
 }
 
-/// Makes the spreadsheet user fill the first cells of this round's column and wait until they are saved.
+/// Simulates the spreadsheet user filling in the first cells of this round's column, and waits until they are
+/// saved.
 fn fill_some_cells(clerk: &AppWindow, round: usize, filled: &mut BTreeSet<String>) {
     clerk.wait_for_label("All changes saved");
     let column = COLUMNS[round];
@@ -131,8 +132,8 @@ fn read(desktop: &Desktop, document: &str) -> String {
     })
 }
 
-/// Waits until each window shows new words, and then until it shows one more word. By then, the earlier words
-/// have been passed to the journal.
+/// Waits for new words to appear in each window, and then waits for one more word. This ensures that the
+/// earlier words have been passed to the journal.
 fn observe_typing(windows: &[AppWindow], round: usize, seen: &mut [ObservedWords]) {
     for ((window, seen), person) in windows.iter().zip(seen).zip(PEOPLE) {
         let typed = |sight: &AccessibilityTree| {

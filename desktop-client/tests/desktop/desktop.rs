@@ -55,7 +55,7 @@ pub(crate) struct AppWindow {
 }
 
 impl Desktop {
-    /// Starts an empty display for app windows that connect to the given servers.
+    /// Starts a virtual display with no windows. Apps launched on it connect to the given servers.
     pub(crate) fn new(backend: Backend) -> Desktop {
         Desktop { screen: Screen::new(backend.dir()), backend }
     }
@@ -70,7 +70,7 @@ impl Desktop {
         self.open(&["--server", &self.backend.url(), "--kind", "sheet", document], person)
     }
 
-    /// Opens a window without a document, through the service.
+    /// Opens a window that is connected to the service but has no document open.
     pub(crate) fn window_without_document(&self, person: &str) -> AppWindow {
         self.open(&["--server", &self.backend.url()], person)
     }

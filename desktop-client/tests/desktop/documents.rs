@@ -1,4 +1,5 @@
-//! A user creates, renames and deletes documents, and types without waiting for them to open.
+//! Tests for creating, renaming and deleting documents, and for typing before a document has finished
+//! opening.
 
 use rustidocs_runtime::testing::curl::curl;
 use serde_json::Value;

@@ -17,7 +17,7 @@ use crate::desktop::{AppWindow, Screen};
 const NAME: &str = "docs.example";
 
 #[test]
-fn remote_users_collaborate_over_stalled_or_slow_connection() {
+fn collaboration_works_over_slow_or_stalled_connections() {
     run_isolated(|| {
         let servers = Servers::new(1);
         let (_service, [anas_link, bens_link]) = start(&servers);
@@ -43,7 +43,7 @@ fn remote_users_collaborate_over_stalled_or_slow_connection() {
 }
 
 #[test]
-fn remote_users_collaborate_behind_nginx_subpath() {
+fn collaboration_works_behind_nginx_on_a_subpath() {
     run_isolated(|| {
         let servers = Servers::new(1);
         let ([start, enter], [invite]) = (commands("Behind nginx"), commands("Invite users"));
@@ -58,7 +58,7 @@ fn remote_users_collaborate_behind_nginx_subpath() {
 }
 
 #[test]
-fn guest_reviewed_minutes_open_in_libreoffice() {
+fn guest_reviewed_minutes_can_be_opened_in_libreoffice() {
     run_isolated(|| {
         let servers = Servers::new(1);
         let (_service, [ana, ben]) = start(&servers);

@@ -1,4 +1,4 @@
-//! Two desktop users and one web user write an invoice together.
+//! Tests in which two desktop users and one web user edit an invoice together.
 
 use std::path::Path;
 use std::thread;

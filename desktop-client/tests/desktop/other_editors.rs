@@ -1,4 +1,4 @@
-//! Documents that other editors store in their own format.
+//! Tests for documents that are stored in another editor's format.
 
 use shared::names::DocumentId;
 use yrs::{Doc, Text, Transact, WriteTxn, XmlElementPrelim, XmlFragment, XmlTextPrelim};

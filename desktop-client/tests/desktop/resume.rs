@@ -1,10 +1,10 @@
-//! State that the app preserves across restarts.
+//! Tests that the app restores its state after a restart.
 
 use crate::backend::Backend;
 use crate::desktop::Desktop;
 
 #[test]
-fn app_resumes_at_last_position_while_offline() {
+fn app_restores_the_last_position_when_started_offline() {
     let mut desktop = Desktop::new(Backend::new());
     std::fs::write(desktop.dir().join("en_US.aff"), "SET UTF-8\nTRY o").unwrap();
     std::fs::write(desktop.dir().join("en_US.dic"), "2\nbring\nspoons").unwrap();

@@ -1,11 +1,11 @@
-//! An owner shares documents with a writer, a commenter and a reader.
+//! Tests for sharing documents with write, comment and read-only access.
 
 use crate::backend::Backend;
 use crate::desktop::{AppWindow, Desktop};
 use crate::session::SessionClient;
 
 #[test]
-fn share_links_grant_guests_write_comment_or_read_access() {
+fn share_links_grant_guests_the_specified_access_level() {
     let mut desktop = Desktop::new(Backend::with_link_auth());
     let ana = desktop.open(&["--server", &desktop.backend.link("--everything --role admin"), "notes"], "Ana");
     ana.wait_for_label("All changes saved");

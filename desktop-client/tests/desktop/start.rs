@@ -1,4 +1,4 @@
-//! Startup failures.
+//! Tests for startup failures.
 
 use std::process::Command;
 

@@ -1,4 +1,4 @@
-//! Sign-in, versions and the trash in the desktop app.
+//! Tests for sign-in, version history and the trash in the desktop app.
 
 use rustidocs_runtime::testing::{Service, TestDir, ports, wait};
 

@@ -67,7 +67,7 @@ impl TargetDocument {
         (sender, receiver, document)
     }
 
-    /// Returns `count` documents: this document first, then documents that use its name as a prefix.
+    /// Returns `count` documents, starting with this document. The others use its name as a prefix.
     pub(crate) fn series(&self, count: usize) -> Vec<TargetDocument> {
         let numbered =
             |number| TargetDocument { document: format!("{}-{number}", self.document), ..self.clone() };

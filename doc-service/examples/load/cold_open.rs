@@ -21,8 +21,8 @@ pub(crate) async fn upload(target: &TargetDocument, typed: &[u8]) -> String {
     }
 }
 
-/// Uploads a document, then opens it `times` times, leaving it idle with no clients before each run. Measures
-/// the time from connecting until the client has received the full text.
+/// Uploads a document and opens it repeatedly, as specified by `times`. Before each run, the document is left
+/// idle with no clients. Measures the time from connecting until the client has received the full text.
 pub(crate) async fn run(target: &TargetDocument, typed: &[u8], times: usize, pause: Duration) -> Value {
     let text = upload(target, typed).await;
     let (mut took_ms, mut bytes) = (Vec::new(), 0);

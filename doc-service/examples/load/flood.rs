@@ -13,8 +13,8 @@ use yrs::{Doc, Text, Transact};
 
 use super::client::TargetDocument;
 
-/// Publishes `count` edits from one typist, `in_flight` at a time, and waits until the service has relayed
-/// the last one.
+/// Publishes `count` edits from a single user, with up to `in_flight` outstanding at a time, and waits until
+/// the service has relayed all of them.
 pub(crate) async fn run(target: &TargetDocument, cluster: &str, count: usize, in_flight: usize) -> Value {
     let edits = generate_updates(count);
     let (_sender, mut receiver, _) = target.open().await;

@@ -1,5 +1,5 @@
-//! An in-memory full-text index (`docs/decisions/search-in-memory.md`). It stores no text and identifies
-//! documents by number. The caller folds case and accents.
+//! An in-memory full-text index (`docs/decisions/search-in-memory.md`). It does not store the original text,
+//! and it identifies documents by number. The caller is responsible for case and accent folding.
 //!
 //! # Examples
 //!
@@ -27,7 +27,7 @@ const NUMBER: &str = "number";
 /// Words are truncated to this length, in bytes.
 const WORD_BYTES_MAX: usize = 48;
 
-/// A word index over many documents. Its methods are slow and blocking.
+/// A full-text index of multiple documents. Its methods block and can be slow.
 pub struct WordIndex {
     index: Index,
     reader: IndexReader,

@@ -30,13 +30,13 @@ pub struct AllowedOrigins {
 /// The headers that identify a request's source.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct RequestSource<'a> {
-    /// `Host`
+    /// The `Host` header.
     pub host: Option<&'a str>,
-    /// `Origin`
+    /// The `Origin` header.
     pub origin: Option<&'a str>,
-    /// `Sec-Fetch-Site`
+    /// The `Sec-Fetch-Site` header.
     pub site: Option<&'a str>,
-    /// `Sec-Fetch-Mode`
+    /// The `Sec-Fetch-Mode` header.
     pub mode: Option<&'a str>,
     /// True if there is a header that only proxies send, such as `X-Forwarded-For`.
     pub has_proxy: bool,
@@ -61,7 +61,7 @@ pub enum OriginRejection {
     #[error("authentication is required behind a proxy: start the service with --secret-file FILE")]
     Proxy,
     /// The page has a different origin.
-    #[error("origin {0} is not allowed; {hint}", hint = hint(.0))]
+    #[error("origin {0} is not allowed; {hint}", hint = config_hint(.0))]
     Origin(String),
     /// A cross-origin request without CORS, such as for an image.
     #[error("cross-site requests are not allowed")]
@@ -109,8 +109,8 @@ impl AllowedOrigins {
             || self.hosts.iter().any(|known| without_port(known).eq_ignore_ascii_case(name))
     }
 
-    /// Returns true if the page was served by this service. A proxy may have changed `Host`, so
-    /// `--allow-host` names count too.
+    /// Returns true if the page was served by this service. Names passed to `--allow-host` are also accepted,
+    /// because a proxy may have rewritten `Host`.
     fn is_same_origin(&self, origin: &str, host: Option<&str>) -> bool {
         let Some((scheme, authority)) = origin.split_once("://") else { return false };
         let usual_port = match scheme {

@@ -196,7 +196,7 @@ impl Auth {
         }
     }
 
-    /// Returns a link's effective role, which is the lowest of the link's own role and the roles of all its
+    /// Returns a link's effective role. This is the link's own role, capped at the lowest role among its
     /// creators.
     ///
     /// # Errors
@@ -355,7 +355,7 @@ impl Auth {
         }
     }
 
-    /// Returns the role for the document list.
+    /// Returns the caller's role for the document list.
     ///
     /// # Errors
     ///
@@ -387,7 +387,7 @@ impl Auth {
         self.keys.as_ref()?.sign(claims)
     }
 
-    /// Changes a link's role for all its users. Returns `None` if there is no such link.
+    /// Changes the role that a link grants to everyone who uses it. Returns `None` if there is no such link.
     ///
     /// # Errors
     ///

@@ -33,13 +33,13 @@ pub struct Identity {
 /// A user's permissions.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Claims {
-    /// The documents covered.
+    /// The documents that these permissions apply to.
     pub scope: TokenScope,
-    /// The role in those documents.
+    /// The user's role for the documents in scope.
     pub role: AccessRole,
     /// The user. `None` if tokens are not required.
     pub identity: Option<Identity>,
-    /// Expiry, in Unix seconds.
+    /// The expiration time, as a Unix timestamp in seconds.
     pub expires: Option<u64>,
     /// Id of the link that the token belongs to.
     pub link: Option<String>,

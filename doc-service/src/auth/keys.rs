@@ -175,7 +175,8 @@ impl Keys {
         Claims::read(&checked.map_err(|error| token_error(error.kind()))?.claims, now_s)
     }
 
-    /// Refreshes the JWKS if a token's key may be new. Returns true if the key is now known.
+    /// Refreshes the JWKS if the token may have been signed with a new key. Returns true if the key is now
+    /// available.
     pub(super) async fn fetch_missing_key(&self, token: &str) -> bool {
         let (Some(jwks), Ok(head)) = (&self.jwks, decode_header(token)) else { return false };
         if matches!(head.alg, Algorithm::RS256 | Algorithm::ES256 | Algorithm::EdDSA)

@@ -33,7 +33,7 @@ fn hs256(secret: &[u8]) -> impl FnOnce(&[u8]) -> Vec<u8> {
     move |message| ring::hmac::sign(&key, message).as_ref().to_vec()
 }
 
-/// Service keys with a secret and a public key, plus the matching private key.
+/// Creates service keys consisting of a secret and a public key. Also returns the matching private key.
 fn keys() -> (Keys, Ed25519KeyPair, String) {
     let folder = TestDir::new("keys");
     let (secret, public) = (folder.path().join("secret"), folder.path().join("public.pem"));

@@ -12,7 +12,8 @@ pub struct LifetimeError;
 ///
 /// # Errors
 ///
-/// Fails if the string is not a duration, or is under a second or over ten years.
+/// Fails if the string is not a valid duration, or if the duration is less than one second or more than ten
+/// years.
 pub fn parse_seconds(text: &str) -> Result<u64, LifetimeError> {
     let seconds = humantime::parse_duration(text).ok().map(|time| time.as_secs());
     seconds.filter(|seconds| (1..=SECONDS_MAX).contains(seconds)).ok_or(LifetimeError)

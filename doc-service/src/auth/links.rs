@@ -1,4 +1,4 @@
-//! Share links, stored in the cluster hash `doc:{ID}:links`, in the document's slot.
+//! Share links. They are stored in the `doc:{ID}:links` hash, which is in the same slot as the document.
 //!
 //! A link is a token that is only valid while this hash contains its id. Revoking a link or deleting its
 //! document therefore invalidates the link everywhere. Tokens are not stored in the hash and cannot be
@@ -16,7 +16,7 @@ use super::claims::{AccessRole, Claims};
 /// A link to a document.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ShareLink {
-    /// The link id, which is its field in the hash.
+    /// The link id, which is also its field name in the hash.
     #[serde(default)]
     pub id: String,
     /// The role that the link grants.
@@ -36,8 +36,8 @@ pub struct ShareLink {
 }
 
 impl ShareLink {
-    /// Ties a link to its creator's permissions. For a member, these outlive the session in which the link
-    /// was created.
+    /// Ties a link to its creator's permissions. A link created by a member remains valid after the member's
+    /// session ends.
     pub fn with_creator(self, maker: &Claims) -> ShareLink {
         let end = maker.expires.filter(|_| maker.member().is_none());
         let expires = self.expires.into_iter().chain(end).min();

@@ -21,7 +21,7 @@ use super::authorizer::now_secs;
 /// The key of the hash.
 pub const MEMBERS_KEY: &str = "docs:members";
 
-/// Maximum attempts per update. An attempt fails on a concurrent change.
+/// Maximum number of attempts per update. An attempt fails if the data is modified concurrently.
 const TRIES: usize = 16;
 
 /// The team members stored in a cluster.

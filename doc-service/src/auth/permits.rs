@@ -1,7 +1,7 @@
 //! Permits for memory-heavy or slow work. The pool is shared, with a per-user cap.
 //!
-//! Permits are granted in FIFO order. A user must acquire a per-user permit first, so the per-user cap also
-//! limits how many requests they have in the global queue.
+//! Permits are granted in FIFO order. Each request must acquire a per-user permit first, so the per-user
+//! limit also caps how many requests a user can have in the global queue.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};

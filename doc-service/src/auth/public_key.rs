@@ -12,7 +12,8 @@ pub(super) const ED25519_DER: &[u8] = b"\x30\x2a\x30\x05\x06\x03\x2b\x65\x70\x03
 const P256_DER: &[u8] =
     b"\x30\x59\x30\x13\x06\x07\x2a\x86\x48\xce\x3d\x02\x01\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07\x03\x42\x00";
 
-/// Middle of a DER-encoded RSA public key (RFC 3279): the algorithm and the start of a string.
+/// The fixed bytes in the middle of a DER-encoded RSA public key (RFC 3279): the algorithm identifier and the
+/// start of the bit string.
 const RSA_DER: &[u8] = b"\x30\x0d\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x01\x01\x05\x00\x03\x82";
 
 /// Size of an Ed25519 key and of each P-256 coordinate, in bytes.

@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn quotas_do_not_apply_without_tokens() {
+    fn quotas_do_not_apply_when_token_auth_is_disabled() {
         let quotas = Arc::new(Quotas::default());
         let everybody = Claims::unrestricted();
         let permits: Vec<_> =

@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn secret_is_stored_in_data_dir_by_default_when_tokens_are_required() {
+    fn token_secret_is_stored_in_the_data_directory_by_default() {
         let secret = |listen: &str, host: &[&str], public_key: Option<&str>| {
             let allow_host = host.iter().map(|host| (*host).to_owned()).collect();
             let flags =

@@ -21,7 +21,7 @@ use crate::runtime::fetch::{Failure, FetchResponse, fetch};
 /// Timeout for one request to the identity provider.
 const PROVIDER_DEADLINE: Duration = Duration::from_secs(8);
 
-/// The identity provider, and who can join through it.
+/// The identity provider settings, including which users can join through the provider.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OidcSettings {
     /// The provider.
@@ -118,8 +118,8 @@ impl Auth {
     }
 }
 
-/// Finds or creates a user's member record. Email is only matched until the member's first sign-in, because
-/// the provider may reassign the address later.
+/// Finds or creates a user's member record. Members are matched by email address only on their first sign-in,
+/// because the provider may reassign the address later.
 fn find_or_create_member(
     team: &mut Team,
     person: &OidcUser,

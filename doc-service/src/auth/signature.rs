@@ -18,7 +18,7 @@ static PROVIDER: CryptoProvider = CryptoProvider {
     key_utils: KeyUtils::new_unimplemented(),
 };
 
-/// Installs this as the process-wide `jsonwebtoken` provider.
+/// Installs this implementation as the process-wide `jsonwebtoken` provider.
 pub(super) fn install() {
     // Ignore the error, which only means that the provider is already installed.
     let _ = PROVIDER.install_default();

@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn repeated_flags_append_to_or_override_earlier_values() {
+    fn repeated_flags_either_accumulate_or_override_earlier_values() {
         let flags = parse("--log a --log=b --cluster redis://a:1,redis://b:2 --cluster redis://c:3").unwrap();
         assert_eq!((flags.log.as_str(), flags.storage.cluster.len()), ("b", 3));
     }

@@ -45,7 +45,7 @@ pub struct ServerSettings {
 /// directory.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct MachineSettings {
-    /// The name by which other machines reach this one.
+    /// The name that other machines use to reach this machine.
     pub name: Option<String>,
     /// The cluster to join.
     pub invitation: Option<Invitation>,
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn multiple_urls_form_one_cluster() {
+    fn multiple_urls_are_treated_as_nodes_of_one_cluster() {
         let settings =
             settings("--cluster redis://ana:w%3Ard@10.0.0.1:7001 --cluster redis://db/ --save-every 250ms")
                 .unwrap();

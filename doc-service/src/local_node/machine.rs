@@ -37,7 +37,8 @@ pub struct LocalMachine {
     pub port: u16,
     /// The invitation that this machine used to join the cluster.
     pub invitation: Invitation,
-    /// True if a new cluster's secret was generated during this startup, so no one has a link yet.
+    /// True if this startup generated the secret for a new cluster, which means that no links have been
+    /// issued yet.
     pub has_new_secret: bool,
 }
 

@@ -115,7 +115,8 @@ impl LocalNode {
         Ok(LocalNode { data: data.to_owned(), access, machine, supervisor })
     }
 
-    /// Returns the client configuration for a data directory's node, if a service is running it.
+    /// Returns the client configuration for a data directory's node, or `None` if no service is running the
+    /// node.
     ///
     /// # Errors
     ///
@@ -140,8 +141,8 @@ impl LocalNode {
         self.machine.as_ref()
     }
 
-    /// Returns true if this is the standalone node's address. With several machines, a replica takes over
-    /// from a node whose disk has failed.
+    /// Returns true if the address belongs to the standalone node. This does not apply to multi-machine
+    /// clusters, where a replica takes over if a node's disk fails.
     pub fn has_address(&self, address: &Address) -> bool {
         self.access.seeds.contains(address)
     }
@@ -156,7 +157,7 @@ impl LocalNode {
         }
     }
 
-    /// Checks that the process has not exited since it first started.
+    /// Checks that the process has been running continuously since it was first started.
     ///
     /// # Errors
     ///

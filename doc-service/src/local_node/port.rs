@@ -72,7 +72,8 @@ fn ports(folder: &Path) -> Result<Vec<u16>, LocalNodeError> {
     Ok(entries.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok()).collect())
 }
 
-/// Returns one of these nodes' client or bus ports if it is already in use by another process.
+/// Checks the nodes' client and cluster bus ports, and returns a port that another process is already using,
+/// if any.
 async fn find_busy_port(first: u16, count: u16) -> Option<u16> {
     for node in first..first.saturating_add(count) {
         for port in [node, node.saturating_add(BUS_OFFSET)] {

@@ -27,7 +27,7 @@ const STEADY_AFTER: Duration = Duration::from_secs(30);
 /// Time allowed for the process to hand off, flush its log and exit before it is killed.
 const STOP_DEADLINE: Duration = Duration::from_secs(15);
 
-/// A restart request. Dropped once the old process has exited.
+/// A restart request. It is dropped once the old process has exited.
 type Restart = oneshot::Sender<()>;
 
 /// The thread that supervises the process. Stops the process on drop.
@@ -139,8 +139,9 @@ fn terminate(child: &mut Child) {
     }
 }
 
-/// Starts the process. `setpriv` (util-linux) makes the kernel stop it if the service is killed. Ctrl+C in a
-/// terminal only reaches the service, which saves its documents first.
+/// Starts the process under `setpriv` (from util-linux), so that the kernel stops it if the service is
+/// killed. Pressing Ctrl+C in a terminal only signals the service, which saves its documents before stopping
+/// the node.
 fn spawn(arguments: &[OsString]) -> io::Result<Child> {
     let mut command = Command::new("setpriv");
     command.args(["--pdeathsig", "TERM", "--"]).arg(binary_path()).args(arguments);

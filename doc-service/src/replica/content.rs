@@ -78,7 +78,7 @@ impl ReplicaContent {
                 Ok(ApplyOutcome::Known) => {}
                 Ok(_) => new.push(update.clone()),
                 Err(error) => {
-                    tracing::warn!(%error, "a replica rejected an update from its room");
+                    tracing::warn!(%error, "a document replica rejected an incoming update");
                     return Err(CloseReason::reloading());
                 }
             }

@@ -38,7 +38,8 @@ pub struct Replicas {
 }
 
 impl Replicas {
-    /// Creates the entry point. After this call, save operations read formula values from the replicas.
+    /// Creates a new `Replicas` instance. From then on, save operations read formula values from the
+    /// replicas.
     pub fn new(service: Arc<Service>) -> Replicas {
         Replicas {
             registry: Registry::new(service),

@@ -167,7 +167,7 @@ impl Registry {
 }
 
 impl ReplicaHandle {
-    /// Reports changes to the content, until the replica closes.
+    /// Subscribes to content changes. The subscription ends when the replica closes.
     pub(crate) fn changes(&self) -> watch::Receiver<()> {
         self.changes.clone()
     }
@@ -224,8 +224,8 @@ impl Viewer {
         self.send(BrowserInput::Allow(self.id, permissions)).await;
     }
 
-    /// Leaves the spreadsheet. The last web client's permit is held for as long as the replica stays open
-    /// waiting for that client to reconnect.
+    /// Disconnects the web client from the spreadsheet. If it was the last client, its permit is retained
+    /// while the replica waits for it to reconnect.
     pub async fn leave(self, permit: QuotaPermit) {
         self.send(BrowserInput::Leave(self.id, permit)).await;
     }

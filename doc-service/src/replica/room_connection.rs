@@ -49,7 +49,7 @@ pub(super) enum Outgoing {
 #[derive(Debug)]
 pub(super) struct RoomConnection {
     outbox: Outbox,
-    /// Counts pongs, which the room uses to check that the replica is alive.
+    /// The number of pongs received. The room uses it to check that the replica is still alive.
     received: Arc<AtomicU64>,
     to_room: mpsc::Sender<Outgoing>,
 }
@@ -64,7 +64,7 @@ pub(super) enum RoomEvent {
     },
     /// The edits that the replica was missing when it joined.
     Missed(Bytes),
-    /// The room requests the edits missing from this state vector.
+    /// A request from the room for the edits that are not covered by this state vector.
     SyncRequest(StateVector),
     Awareness(Bytes),
     AwarenessQuery,

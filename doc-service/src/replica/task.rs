@@ -111,8 +111,8 @@ struct Actor {
     content: ReplicaContent,
     memory: ReplicaMemory,
     membership: Membership,
-    /// False from the time the room connection is lost until the room has sent all missed edits and saved all
-    /// edits made while disconnected.
+    /// True if the replica is in sync with the room. After a disconnect, this stays false until the room has
+    /// sent all missed edits and saved all edits made while disconnected.
     is_current: bool,
     /// Messages waiting for space in the room's queue.
     outgoing: VecDeque<Outgoing>,
@@ -132,8 +132,8 @@ struct Actor {
 enum Membership {
     Joined {
         connection: RoomConnection,
-        /// Number of edits made before this connection's first edit. `None` until the sync reply, which
-        /// includes those earlier edits, has been sent to the room.
+        /// The number of edits made before this connection was used. This is `None` until the sync reply
+        /// containing those edits has been sent to the room.
         before: Option<u64>,
     },
     Joining(JoinHandle<Result<RoomConnection, CloseReason>>),
@@ -398,8 +398,8 @@ impl Actor {
         Ok(())
     }
 
-    /// Sends the room the edits that it is missing. Queued edits are still sent too, because the room counts
-    /// them.
+    /// Sends any edits that the room is missing. Queued edits are still sent separately, because the room
+    /// counts them.
     fn send_missing_edits(&mut self, known: &StateVector) {
         let Some(session) = self.content.sheet() else { return };
         let Some(missing) = session.encode_missing_edits(known) else { return };

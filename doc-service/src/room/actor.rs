@@ -25,8 +25,8 @@ use crate::auth::quota::QuotaPermit;
 use crate::runtime::outbox::CloseReason;
 use crate::store::catalog::CatalogError;
 
-/// A room closes after being disconnected from its channel for this long, because its clients no longer
-/// receive each other's edits. Publishing an edit has the same timeout
+/// How long a room can be disconnected from its channel before it closes. While it is disconnected, its
+/// clients do not receive each other's edits. Publishing an edit has the same timeout
 /// ([`ClientConfig::call_deadline`](rustidocs_runtime::client::ClientConfig)), so both cases fail the same
 /// way.
 const CHANNEL_LOST_MAX: Duration = Duration::from_secs(15);
@@ -57,7 +57,7 @@ pub(super) struct Actor {
     pub(super) document_client: DocumentClient,
     subscription: Subscription,
     pub(super) room: Room,
-    /// The document is guaranteed to contain the log up to this entry.
+    /// The log position up to which all entries are known to be applied to the document.
     pub(super) position: LogId,
     publications: Publications,
     pub(super) questions: QueryQueue,
@@ -405,7 +405,7 @@ async fn wait_for_size_request() {
     if cfg!(feature = "sim") { sleep(TICK).await } else { std::future::pending().await }
 }
 
-/// Waits for the next channel event, no sooner than `earliest`. Cancel safe.
+/// Waits for the next channel event, but does not return before `earliest`. Cancel safe.
 async fn next_event(subscription: &mut Subscription, earliest: Instant) -> Option<SubscriptionEvent> {
     if earliest > Instant::now() {
         sleep_until(earliest).await;

@@ -21,8 +21,9 @@ pub type PublicationNumber = u64;
 #[derive(Debug, Default)]
 pub struct InFlightEdits {
     published: PublicationNumber,
-    /// Keyed by the update's bytes. A room's edits travel over two connections, so they may be reordered. An
-    /// edit republished after a loss is echoed twice.
+    /// The edits that have not been echoed yet, keyed by their encoded update. A room's edits are sent over
+    /// two connections, so they may be reordered. An edit that is republished after being lost is echoed
+    /// twice.
     unseen: HashMap<Bytes, Instant>,
     unsaved: VecDeque<UnsavedEdit>,
 }
@@ -60,13 +61,14 @@ impl InFlightEdits {
         self.unsaved.push_back(UnsavedEdit { publication: self.published, author, saves, edits, at: now });
     }
 
-    /// Returns the time since publication if this is an echo of the room's own update, which the document
-    /// already has.
+    /// If the update is an echo of an edit that this room has already applied and published, returns the time
+    /// since it was published.
     pub fn mark_seen(&mut self, update: &[u8], now: Instant) -> Option<Duration> {
         self.unseen.remove(update).map(|at| now.saturating_duration_since(at))
     }
 
-    /// Returns the relayed part of the document's state vector, excluding updates not echoed yet.
+    /// Returns the state vector of the edits that have been relayed. Updates that have not been echoed yet
+    /// are excluded.
     pub fn relayed_state_vector(&self, known: &StateVector) -> StateVector {
         let mut unseen: HashMap<ClientId, u32> = HashMap::new();
         for update in self.unseen.keys() {
@@ -130,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_echo_matches_its_edit_once_regardless_of_order() {
+    fn echoes_are_matched_to_pending_edits_in_any_order() {
         let (mut edits, now) = (InFlightEdits::default(), Instant::now());
         edits.publish("a".into(), now);
         edits.publish("b".into(), now);

@@ -66,7 +66,7 @@ impl Actor {
         Ok(())
     }
 
-    /// Reads the log after the last entry that the document is known to have.
+    /// Reads the log entries that follow the last entry known to have been applied.
     pub(super) async fn read_log(&mut self) -> Result<Effects, RoomExit> {
         let content = self
             .document_client

@@ -38,7 +38,7 @@ pub struct Participant {
     pub saved_edits: u64,
     /// Set if the client sent an edit with a missing dependency.
     pub gap: Option<ClockGap>,
-    /// Estimated memory usage of the remainder of a partially sent paste, in bytes.
+    /// Estimated memory usage, in bytes, of the chunks that have yet to arrive for a large paste.
     pub weight_behind: usize,
     /// True if the client sent an edit in a sync reply and has already been notified that it has read-only
     /// access.
@@ -70,7 +70,8 @@ pub struct Claim {
 pub struct ClockGap {
     /// Number of edits sent before the gap. Later edits cannot be reported as saved until the gap is closed.
     pub edits_before: u64,
-    /// State vector of the unapplied edits. Only a reply containing all of them closes the gap.
+    /// The state vector of the unapplied edits. The gap is only closed by a reply that contains all of these
+    /// edits.
     pub untaken: StateVector,
     /// Time of the last request for the missing edits.
     pub asked_at: Instant,

@@ -34,8 +34,8 @@ use shared::protocol::state_vector::ClientId;
 
 use super::participants::ParticipantId;
 
-/// Maximum amount by which a connection can advance the clock of a client owned elsewhere. Keeps the clock
-/// from reaching its maximum.
+/// Maximum amount by which a connection can advance the clock of a client that it does not own. This prevents
+/// the clock from being pushed to its maximum value.
 const CLOCK_LEAP_MAX: u64 = 1 << 20;
 
 /// Awareness state of a client that has left.

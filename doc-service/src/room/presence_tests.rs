@@ -49,7 +49,7 @@ fn connected_client_cannot_be_impersonated() {
 }
 
 #[test]
-fn client_id_is_reserved_before_announcement_is_echoed() {
+fn client_id_is_reserved_before_its_presence_update_is_echoed() {
     let mut presence = RoomPresence::default();
     presence.announce(ANA, &awareness_update(5, 1, "{}"));
     assert_eq!(presence.announce(MALLORY, &awareness_update(5, 9, "{}")).publish, None);
@@ -108,7 +108,7 @@ fn reconnect_triggers_liveness_check_of_old_connection() {
 }
 
 #[test]
-fn remote_client_liveness_is_checked_via_channel() {
+fn liveness_of_remote_clients_is_checked_via_pubsub() {
     let mut presence = RoomPresence::default();
     presence.apply_remote(&awareness_update(7, 4, "{}"), 0).unwrap();
     assert_eq!(
@@ -151,7 +151,7 @@ fn number_of_clients_per_connection_is_limited() {
 }
 
 #[test]
-fn states_that_would_break_y_protocols_are_not_relayed() {
+fn awareness_states_incompatible_with_y_protocols_are_not_relayed() {
     let mut presence = RoomPresence::default();
     let reports = [(5, "{"), (6, "{}")].map(|(client, state)| AwarenessEntry { client, clock: 1, state });
     assert_eq!(presence.apply_remote(&awareness::encode(&reports), 0).unwrap(), [6]);

@@ -44,7 +44,8 @@ pub enum RoomQuery {
     WhoIsHere,
 }
 
-/// An empty update, published as a barrier: once it is saved, so are all earlier edits.
+/// An empty update that is published as a barrier. Once it is saved, all earlier edits are known to be saved
+/// too.
 pub const NOTHING: &[u8] = &[0, 0];
 
 /// A valid Yjs v1 update.

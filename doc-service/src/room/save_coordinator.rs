@@ -26,7 +26,7 @@ pub(super) struct SaveCoordinator {
     was_modified: bool,
     /// True if the log may be missing some of the document's edits.
     doubts_log: bool,
-    /// True if the most recent save was the final save before closing and it succeeded.
+    /// True if the final save before closing has succeeded and no save has run since.
     pub(super) has_saved_last: bool,
     running: Option<RunningSave>,
 }

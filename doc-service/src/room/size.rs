@@ -19,7 +19,7 @@ const LOG_PARTS: usize = 4;
 /// document.
 const SLACK_PARTS: usize = 8;
 
-/// Minimum delay before a rejected edit can cause a document at its size limit to be measured again.
+/// Minimum delay before a rejected edit can trigger another size measurement of a full document.
 const MEASURE_PAUSE: Duration = Duration::from_secs(10);
 
 /// The size of a document, and its share of the service's memory.
@@ -65,7 +65,8 @@ impl DocumentSize {
     ///
     /// # Errors
     ///
-    /// [`CloseReason::TooBig`] if the edit does not fit, or [`CloseReason::Full`] if it may fit later.
+    /// Returns [`CloseReason::TooBig`] if the edit does not fit, or [`CloseReason::Full`] if it may fit
+    /// later.
     pub fn admit(&mut self, growth: usize, only_deletes: bool, now: Instant) -> Result<(), CloseReason> {
         let document_max = self.reservation.memory().document_limit();
         let slack = if only_deletes { document_max / SLACK_PARTS } else { 0 };
@@ -149,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn oversized_edit_is_still_rejected_while_others_type() {
+    fn oversized_edit_is_still_rejected_during_concurrent_editing() {
         let (mut half, now) = (document(size(100, MAX / 2)), Instant::now());
         half.add(size(10, 1_000));
         assert!(matches!(half.admit(MAX / 2, false, now), Err(CloseReason::Full(_))));

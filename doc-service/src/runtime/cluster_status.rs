@@ -147,7 +147,7 @@ fn lag(replica: &NodeStatus, primary: &NodeStatus) -> Option<u64> {
     Some(primary.number("master_repl_offset")?.saturating_sub(replica.number("slave_repl_offset")?))
 }
 
-/// Returns the reason, if any, why losing a single machine could cause an outage.
+/// Returns the reason why losing a single machine could cause an outage, or `None` if there is no such risk.
 fn availability_risk(nodes: &[NodeStatus]) -> Option<String> {
     let silent: BTreeSet<&str> = nodes.iter().filter(|it| it.info.is_none()).map(|it| &*it.machine).collect();
     if !silent.is_empty() {

@@ -40,7 +40,7 @@ pub enum HealthProblem {
 /// The durability guarantee for *saved* edits, or the reason why edits cannot be saved.
 pub type HealthResult = Result<DurabilityGuarantee, HealthProblem>;
 
-/// The health of the cluster, as this service sees it.
+/// The cluster's health, as observed by this service.
 #[derive(Debug)]
 pub struct Health {
     client: Client,
@@ -104,8 +104,9 @@ impl Health {
     ///
     /// # Errors
     ///
-    /// [`HealthProblem::Down`] if a node reports that the cluster is down, or [`HealthProblem::Cluster`] if
-    /// the write is not saved in time. Errors from [`Health::check_settings`] are passed through.
+    /// Returns [`HealthProblem::Down`] if a node reports that the cluster is down, or
+    /// [`HealthProblem::Cluster`] if the write is not saved in time. Errors from [`Health::check_settings`]
+    /// are passed through.
     pub async fn check(&self) -> HealthResult {
         let meaning = self.check_settings().await?;
         timeout(ANSWER_MAX, self.check_cluster()).await.unwrap_or(Err(HealthProblem::Silent))?;
@@ -144,8 +145,8 @@ impl Health {
     ///
     /// # Errors
     ///
-    /// [`HealthProblem::Silent`] if the cluster times out, [`HealthProblem::Cluster`] if a primary cannot be
-    /// queried or has unsafe settings.
+    /// Returns [`HealthProblem::Silent`] if the cluster times out, or [`HealthProblem::Cluster`] if a primary
+    /// cannot be queried or has unsafe settings.
     pub async fn check_settings(&self) -> HealthResult {
         let verdict = match timeout(ANSWER_MAX, self.client.durability_guarantee()).await {
             Ok(meaning) => meaning.map_err(HealthProblem::from),

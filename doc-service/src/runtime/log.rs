@@ -24,7 +24,7 @@ pub struct LogConfigError {
 ///
 /// # Errors
 ///
-/// [`LogConfigError`] if the filter is malformed, or logging has already started.
+/// Returns [`LogConfigError`] if the filter is malformed, or logging has already started.
 pub fn start(rules: &str) -> Result<(), LogConfigError> {
     let bad = |why: String| LogConfigError { rules: rules.to_owned(), why };
     // The filter would treat any other word as a module name, and log nothing.

@@ -54,11 +54,11 @@ pub struct Metrics {
     pub rebuilt_total: Counter,
     /// Snapshots written.
     pub snapshots_total: Counter,
-    /// Full document states written, each of which compacts a log.
+    /// Number of full document states written. Each write compacts the document's log.
     pub states_total: Counter,
     /// Snapshots that could not be written.
     pub snapshot_failures_total: Counter,
-    /// Time that rooms spent encoding snapshots, which blocks edits.
+    /// Time that rooms spent encoding snapshots. Edits are blocked during this time.
     pub snapshot_stall: DurationHistogram,
     /// Time from publishing an edit to its echo on the channel.
     pub seen: DurationHistogram,

@@ -12,7 +12,7 @@ use tokio::sync::watch;
 /// Retry delay after a failed subscription.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 
-/// Topics without watchers are cleaned up each time this many topics have been added.
+/// Number of topics to add between cleanups of unwatched topics.
 const SWEEP_EVERY: usize = 64;
 
 /// The watched topics, by name.

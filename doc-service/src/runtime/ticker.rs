@@ -5,7 +5,8 @@
 
 use rustidocs_runtime::time::{Duration, Instant, Interval, MissedTickBehavior, interval};
 
-/// Number of ticks per timer period. With fewer ticks, each one would do enough work to delay keystrokes.
+/// Number of ticks per timer period. Using fewer ticks would concentrate so much work in each tick that
+/// keystrokes would be delayed.
 const BEATS_PER_PERIOD: u32 = 12;
 
 /// The instant from which a service's ticks are counted.

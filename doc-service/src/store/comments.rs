@@ -28,7 +28,7 @@ const THREADS_BYTES_MAX: usize = 2 << 20;
 /// Number of recent commands stored per document for deduplication.
 const DONE_MAX: i64 = 10_000;
 
-/// Maximum number of documents in a user's list of documents that need attention.
+/// Maximum number of entries in a user's list of documents that need attention.
 const COMMENTED_MAX: i64 = 1_000;
 
 /// Maximum attempts per update. An attempt fails on a concurrent change.
@@ -227,8 +227,8 @@ impl<'a> Comments<'a> {
         Ok([set, done, trim].into_iter().chain(gone).collect())
     }
 
-    /// Adds the document to each of these users' lists. Entries are never removed, so a race condition cannot
-    /// cause a thread to be missed.
+    /// Adds the document to each user's list of documents that need attention. Entries are never removed, so
+    /// a race condition cannot cause a thread to be missed.
     async fn index_for_users(&self, people: BTreeSet<&str>) -> Result<(), ClientError> {
         let told: Vec<_> =
             people.into_iter().map(|person| self.add_to_index(commented_key(person))).collect();

@@ -185,7 +185,7 @@ impl ExportLimiter {
     ///
     /// # Errors
     ///
-    /// [`CatalogError::Busy`] if the queue is full or the wait times out.
+    /// Returns [`CatalogError::Busy`] if the queue is full or the wait times out.
     pub async fn acquire(&self, holder: Option<String>) -> Result<PoolPermit, CatalogError> {
         let _waiting = self.waiting.try_acquire(holder.clone()).ok_or(CatalogError::Busy)?;
         timeout(TURN_DEADLINE, self.turns.acquire(holder)).await.map_err(|_| CatalogError::Busy)

@@ -19,8 +19,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::store::catalog::CatalogError;
 
-/// Size threshold, in bytes of memory, up to which it is faster to run work inline than to hand it off to
-/// another thread.
+/// Maximum memory size, in bytes, for which work runs inline. Up to this size, running inline is faster than
+/// handing the work off to another thread.
 const QUICK_BYTES_MAX: usize = 128 * 1024;
 
 /// Granularity of memory reservations for temporary copies, in bytes. Smaller copies never wait for a
@@ -82,7 +82,7 @@ impl MemoryBudget {
     ///
     /// # Errors
     ///
-    /// [`CatalogError::Busy`] on timeout.
+    /// Returns [`CatalogError::Busy`] on timeout.
     pub async fn reserve_copy(&self, weight: usize) -> Result<OwnedSemaphorePermit, CatalogError> {
         let units = u32::try_from(weight.min(self.bound / 4) / COPY_UNIT_BYTES).unwrap_or(u32::MAX);
         let permit = timeout(COPY_DEADLINE, self.copies.clone().acquire_many_owned(units)).await;
@@ -112,7 +112,7 @@ impl MemoryBudget {
 ///
 /// # Errors
 ///
-/// [`CatalogError::Damaged`] if the work panicked on the other thread.
+/// Returns [`CatalogError::Damaged`] if the work panicked on the other thread.
 pub async fn run_or_offload<T: Send + 'static>(
     weight: usize,
     work: impl FnOnce() -> T + Send + 'static,
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_large_copies_wait_for_available_memory() {
+    async fn only_large_memory_reservations_block() {
         let memory = MemoryBudget::new(2 << 30);
         let first = memory.reserve_copy(memory.load_limit()).await.unwrap();
         let mut second = Box::pin(memory.reserve_copy(memory.document_limit() / 2));

@@ -42,9 +42,9 @@ fn create_document_beyond_list_limit(stage: &ServiceFixture, title: &str) {
     }
 }
 
-/// All steps share one browser, because it takes seconds to start.
+/// All steps share a single browser instance, because launching the browser takes several seconds.
 #[test]
-fn users_edit_document_together_in_the_browser() {
+fn users_can_collaborate_on_a_document_in_the_browser() {
     let mut stage = single_node();
     let page = stage.service.get("/").unwrap();
     assert!(page.contains("<script"), "the page is not built into the service: type `cargo xtask web`");
@@ -80,7 +80,7 @@ fn users_edit_document_together_in_the_browser() {
 }
 
 #[test]
-fn users_edit_spreadsheet_together_in_the_browser() {
+fn users_can_collaborate_on_a_spreadsheet_in_the_browser() {
     let mut stage = single_node();
     let created = json!({ "kind": "sheet", "title": "Budget", "id": "budget" });
     assert_eq!(request(&stage.service, "POST", "/documents", Some(created)).status, 201);
@@ -102,7 +102,7 @@ fn users_edit_spreadsheet_together_in_the_browser() {
 }
 
 #[test]
-fn keystrokes_are_not_lost_or_misplaced_while_service_stalls() {
+fn keystrokes_are_applied_correctly_when_the_service_stalls() {
     let stage = single_node();
     let created = json!({ "kind": "sheet", "title": "Quick", "id": "quick" });
     assert_eq!(request(&stage.service, "POST", "/documents", Some(created)).status, 201);

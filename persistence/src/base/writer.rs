@@ -68,7 +68,8 @@ impl BaseWriter {
         SlotEntries { slot, base: self }
     }
 
-    /// Finishes a slot, which must have been dumped. Flushes the buffer if it is large enough.
+    /// Finishes writing a slot, and flushes the buffer if enough data has accumulated. The slot must already
+    /// have been dumped.
     pub(crate) fn end_slot(&mut self, slot: Slot) -> Result<(), Error> {
         if self.cuts[slot.index() - usize::from(self.first_slot)].is_none() || self.bad.is_some() {
             return Err(Error::SlotNotDumped { slot: slot.number() });
@@ -89,7 +90,7 @@ impl BaseWriter {
         Ok(FinishedBase { length: HEADER_BYTES as u64 + self.records.end(), entries: self.entries })
     }
 
-    /// Returns the highest log offset at which a slot has been dumped so far.
+    /// Returns the highest cutoff offset among the slots dumped so far.
     pub(crate) fn highest_cutoff(&self) -> u64 {
         self.cuts.iter().flatten().copied().max().unwrap_or_default()
     }

@@ -13,7 +13,7 @@ pub(super) const PAGE_BYTES: usize = 4096;
 /// File position of the first record, after the two headers.
 pub(super) const FIRST_RECORD: u64 = 2 * PAGE_BYTES as u64;
 
-/// Offset difference between consecutive passes for the same file position.
+/// The amount by which the offset of a given file position increases with each pass through the journal.
 const PASS_STRIDE: u64 = 4 * 1024 * 1024;
 
 /// Size in bytes of a [`JournalChunk`] header, which holds an incremental file's number and a position in
@@ -69,7 +69,7 @@ impl<'a> JournalChunk<'a> {
     }
 }
 
-/// File position of a pass's header.
+/// Returns the file position of the header for the given pass.
 pub(super) fn header_position(pass: u64) -> u64 {
     pass % 2 * PAGE_BYTES as u64
 }
@@ -245,7 +245,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn only_the_latest_journal_pass_is_read(passes in passes()) {
+        fn records_from_earlier_journal_passes_are_ignored(passes in passes()) {
             let (journal, _) = journal(&passes);
             prop_assert_eq!(&payloads(&journal).unwrap(), passes.last().unwrap());
         }
@@ -287,7 +287,7 @@ mod tests {
         }
 
         #[test]
-        fn missing_header_in_nonempty_pass_is_reported_as_corruption(passes in passes()) {
+        fn journal_records_without_a_header_are_reported_as_corruption(passes in passes()) {
             let (mut bytes, places) = journal(&passes);
             let pass = passes.len() as u64 - 1;
             bytes[header_position(pass) as usize..][..32].fill(0);

@@ -223,7 +223,8 @@ impl Journal {
 }
 
 impl Drop for Journal {
-    /// Joins the thread preparing a larger journal, since another store may use the directory next.
+    /// Joins the background thread that prepares a larger journal, because another store may open the
+    /// directory afterward.
     fn drop(&mut self) {
         let _ended = self.longer.take().map(|longer| longer.recv());
     }

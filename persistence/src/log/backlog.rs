@@ -43,7 +43,7 @@ impl Backlog {
     ///
     /// # Errors
     ///
-    /// Same as [`LogChunk::read`].
+    /// Returns the same errors as [`LogChunk::read`].
     pub fn add(&mut self, range: usize, offset: u64, piece: LogChunk) -> Result<(), Error> {
         let mut source = Source { range, piece, record: Vec::new(), offset, order: None };
         if source.advance()? {
@@ -57,7 +57,7 @@ impl Backlog {
     ///
     /// # Errors
     ///
-    /// Same as [`LogChunk::read`].
+    /// Returns the same errors as [`LogChunk::read`].
     pub fn read(&mut self, into: &mut Vec<u8>, bytes: usize) -> Result<Option<usize>, Error> {
         into.clear();
         let Some(index) = self.next_source() else { return Ok(None) };

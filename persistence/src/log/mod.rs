@@ -146,12 +146,12 @@ impl LogFile {
         Ok(())
     }
 
-    /// The bytes that are written but not durable.
+    /// Returns the byte range that has been written but is not yet durable.
     pub(crate) fn unsynced_range(&self) -> Range<u64> {
         self.durable.load(Ordering::Acquire)..self.written.load(Ordering::Acquire)
     }
 
-    /// Records that this many bytes are durable.
+    /// Marks the file as durable up to the given length in bytes.
     pub(crate) fn mark_durable(&self, bytes: u64) {
         self.durable.fetch_max(bytes, Ordering::AcqRel);
     }

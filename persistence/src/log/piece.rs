@@ -58,8 +58,8 @@ impl LogChunk {
         Ok(None)
     }
 
-    /// Appends the next complete records to `into`, roughly `bytes` bytes or more if available. Returns false
-    /// if nothing is left.
+    /// Appends the next complete records to `into`, stopping after roughly `bytes` bytes or at the end of the
+    /// section. Returns false if there are no more records.
     ///
     /// # Errors
     ///

@@ -38,8 +38,8 @@ pub(crate) struct LogScan {
 }
 
 impl LogScan {
-    /// Ends the valid part of the log at this offset, which must be the start of a record or the end of the
-    /// log.
+    /// Sets the end of the valid log data to the given offset, which must be the start of a record or the end
+    /// of the log.
     pub(crate) fn end_at(&mut self, end: u64) {
         self.end = end;
         for found in &mut self.increments {

@@ -26,11 +26,13 @@ pub struct Rewrite {
 
 #[derive(Debug)]
 enum Stage {
-    /// Waiting for this generation to be written, which completes the switch to the new incremental file.
+    /// The rewrite is waiting for this generation to be written, which completes the switch to the new
+    /// incremental file.
     Switching(Generation),
     /// Slots are being dumped. Contains the index of the next slot within the range.
     Dumping(usize),
-    /// Waiting for this generation to become durable. Until then, the base file may be ahead of the log.
+    /// The rewrite is waiting for this generation to become durable. Until then, the base file may be ahead
+    /// of the log.
     Syncing(Generation, FinishedBase),
     Done,
 }

@@ -96,8 +96,8 @@ impl Tail<'_> {
 
     /// Returns the position of the first valid record after `from`, if any.
     ///
-    /// Only one record offset is valid at each file position, so candidates are rare and each is checked in
-    /// full.
+    /// A record's offset must match its file position, so few positions are candidates. Each candidate is
+    /// fully validated.
     fn find_valid_record(&self, from: u64) -> Result<Option<u64>, Error> {
         let mut at = from + 1;
         while at + RECORD_HEADER_BYTES as u64 <= self.length {

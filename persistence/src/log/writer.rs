@@ -27,10 +27,10 @@ pub struct LogWriter {
 /// Determines how records are written to a log file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum WriteMode {
-    /// Written to the file immediately.
+    /// Records are written to the file immediately.
     ToFile,
-    /// Buffered for the journal if there is space, and written to the file later. Faster when a caller is
-    /// waiting for durability.
+    /// Records are buffered for the journal if there is space, and written to the file later. This mode is
+    /// faster when a caller is waiting for durability.
     ToJournal,
 }
 
@@ -55,7 +55,7 @@ impl LogWriter {
     ///
     /// # Errors
     ///
-    /// [`Error::Io`] if a write or fsync fails, and [`Error::Poisoned`] from then on.
+    /// Returns [`Error::Io`] if a write or fsync fails. All subsequent calls return [`Error::Poisoned`].
     pub fn step(&mut self) -> Result<(), Error> {
         let generation = self.take(WriteMode::ToFile)?;
         let behind = self.increments.iter().any(|increment| increment.log.has_sync_backlog());

@@ -41,7 +41,7 @@ fn parent(dir: &Path) -> &Path {
     }
 }
 
-/// Creates all ranges with no data, then writes the `format` file to mark the store as complete.
+/// Initializes every range as empty, then writes the `format` file to mark the store as complete.
 pub(super) fn store(layout: &StoreLayout) -> Result<(), Error> {
     if fs::metadata(layout.journal()).is_ok() {
         let what = "the file is missing, but a journal exists";

@@ -1,4 +1,4 @@
-//! Recovers one range. FORMAT.md, "Recovery".
+//! Recovers a single range. See "Recovery" in FORMAT.md.
 
 use std::path::{Path, PathBuf};
 

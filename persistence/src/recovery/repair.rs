@@ -28,7 +28,7 @@ pub enum RepairMode {
     /// Leaves corrupt ranges unchanged, and makes only lossless repairs that do not require an operator's
     /// decision.
     Lossless,
-    /// Marks corrupt ranges as not received, so that another node resends them.
+    /// Marks corrupt ranges for resync from another node.
     Receive,
     /// Keeps the readable data by truncating each log after its last valid record.
     Cut,
@@ -53,7 +53,7 @@ pub fn format_slot_range(range: usize) -> String {
 ///
 /// # Errors
 ///
-/// Fails if the store is missing, in use or of an unknown version, or a file is unreadable.
+/// Fails if the store is missing, is in use or has an unknown format version, or if a file cannot be read.
 pub fn check(dir: &Path) -> Result<Vec<Damage>, Error> {
     let (layout, _lock) = lock(dir)?;
     let mut errors = Vec::new();
@@ -74,8 +74,8 @@ pub fn check(dir: &Path) -> Result<Vec<Damage>, Error> {
 ///
 /// # Errors
 ///
-/// Same as [`check`]. With [`RepairMode::Lossless`], also fails on a corrupt journal, which can affect every
-/// range.
+/// Returns the same errors as [`check`]. With [`RepairMode::Lossless`], it also fails if the journal is
+/// corrupt, because this can affect every range.
 pub fn repair(dir: &Path, remedy: RepairMode) -> Result<RepairReport, Error> {
     let (layout, _lock) = lock(dir)?;
     let mut notes = Vec::new();

@@ -8,7 +8,7 @@ use rustidocs_runtime::time::Duration;
 /// Recovery results for all ranges.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RecoveryReport {
-    /// Each range, in order.
+    /// The report for each range, ordered by range number.
     pub ranges: Vec<RangeReport>,
     /// Duration of the recovery.
     pub elapsed: Duration,

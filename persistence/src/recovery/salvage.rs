@@ -1,4 +1,4 @@
-//! Repairs a corrupt range by salvaging what is readable, or by marking it to be received again.
+//! Repairs a corrupt range, either by salvaging the readable data or by marking the range for resync.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -31,7 +31,7 @@ pub(crate) fn back_up_file(path: &Path) -> Result<(), Error> {
     copy.parent().map_or(Ok(()), disk::sync_dir)
 }
 
-/// Marks the range as not received. Recovery removes its files, but backups remain.
+/// Marks the range for resync. Recovery will remove the range's files but keep the backups.
 pub(super) fn mark_for_resync(folder: &RangeDir) -> Result<(), Error> {
     let number = back_up_range(folder)?;
     LogFile::create(&folder.log(number), number)?;

@@ -12,7 +12,7 @@ use shared::limits::{RANGES, RECORD_BYTES_TARGET};
 use crate::model::{Keyspace, block_on, on_demand_config, open, slot};
 use crate::test_dir::TestDir;
 
-/// Two slots of range 0, and one each of ranges 1, 5 and 15.
+/// Two slots in range 0, and one slot in each of ranges 1, 5 and 15.
 const SLOTS: [u16; 5] = [0, 1, 1_024, 5_120, 16_383];
 
 #[derive(Debug, Clone)]
@@ -143,7 +143,7 @@ fn write_spanning_two_records_is_atomic() {
 }
 
 #[test]
-fn partial_write_is_kept_during_and_after_an_incomplete_sync() {
+fn partial_write_is_preserved_if_replica_sync_is_incomplete() {
     let (from, to) = (TestDir::in_memory(), TestDir::in_memory());
     let ((primary, keyspace), (copy, _)) = (start_store(&from), start_store(&to));
     let mut follower = primary.follow();
@@ -164,7 +164,7 @@ fn partial_write_is_kept_during_and_after_an_incomplete_sync() {
 }
 
 #[test]
-fn backlog_keeps_records_of_a_multi_slot_write_close_together() {
+fn records_of_a_multi_slot_write_stay_close_together_in_the_backlog() {
     let folder = TestDir::in_memory();
     let (store, keyspace) = start_store(&folder);
     let mut rng = Rng::from_seed(34);

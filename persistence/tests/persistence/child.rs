@@ -1,4 +1,4 @@
-//! A child process that runs one job on a directory, by re-executing this test binary.
+//! Re-executes this test binary as a child process to run a single job on a store directory.
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{ChildStdout, Command, Stdio};

@@ -1,5 +1,5 @@
-//! Crashes and corruption at any position. The store either recovers an exact prefix or fails with the file
-//! and offset. It never returns a wrong value.
+//! Tests crashes and corruption at arbitrary positions. The store must either recover an exact prefix of the
+//! log or return an error with the file name and offset. It must never return a wrong value.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,5 @@
-//! The order in which data becomes durable, per FORMAT.md. No step relies on data that is not yet on disk.
+//! Tests that data becomes durable in the order specified in FORMAT.md. No step may rely on data that is not
+//! yet on disk.
 
 use std::fmt::Debug;
 use std::fs;
@@ -15,7 +16,7 @@ use tracing::{Event, Level, Metadata, Subscriber};
 use crate::model::{on_demand_config, open, slot};
 use crate::test_dir::TestDir;
 
-/// Every disk operation by any store in this process.
+/// A record of all disk operations performed by the stores in this process.
 static STEPS: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
 struct Recorder;
@@ -61,7 +62,8 @@ impl Subscriber for Recorder {
     fn exit(&self, _: &Id) {}
 }
 
-/// The operations under a directory since the last call, in order, with relative file names.
+/// Returns the disk operations performed in a directory since the last call, in order. File names are
+/// relative to the directory.
 fn steps(dir: &Path) -> Vec<String> {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| tracing::subscriber::set_global_default(Recorder).unwrap());
@@ -113,7 +115,7 @@ fn store_id_is_written_last_during_creation() {
 }
 
 #[test]
-fn rewrite_syncs_files_before_the_manifest_lists_them() {
+fn rewrite_syncs_files_before_adding_them_to_the_manifest() {
     let folder = TestDir::new();
     let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     let (mut writer, mut syncer) = store.drivers().unwrap();

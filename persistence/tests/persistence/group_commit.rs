@@ -38,7 +38,7 @@ fn all_waiters_share_a_single_fsync() {
 }
 
 #[test]
-fn everysec_syncs_once_a_second_unless_a_caller_waits() {
+fn everysec_policy_syncs_once_per_second_unless_a_caller_is_waiting() {
     let folder = TestDir::new();
     let mut config = on_demand_config(&folder);
     config.fsync = Fsync::EverySecond;
@@ -97,7 +97,7 @@ fn fsync_frequency_follows_the_configured_policy() {
 }
 
 #[test]
-fn waiting_for_current_generation_makes_all_earlier_appends_durable() {
+fn waiting_for_the_current_generation_covers_all_earlier_appends() {
     let folder = TestDir::new();
     let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     store.start().unwrap();

@@ -1,4 +1,4 @@
-//! Only one process can open a directory.
+//! Tests that only one process at a time can open a store directory.
 
 use persistence::Error;
 
@@ -20,7 +20,7 @@ fn directory_cannot_be_opened_twice_in_one_process() {
 }
 
 #[test]
-fn second_process_is_rejected_until_first_exits() {
+fn second_process_cannot_open_the_store_until_the_first_exits() {
     let folder = TestDir::new();
     let mut child = Child::start(KEEP_OPEN, &folder);
     assert_eq!(child.read_line(), "open");

@@ -9,7 +9,7 @@ use crate::child::{APPEND_DURABLY, Child, FILL_THE_DISK, OPEN_ON_FULL_DISK, REWR
 use crate::model::{Keyspace, block_on, on_demand_config, open, slot};
 use crate::test_dir::TestDir;
 
-/// A store whose range 0 writes to a device.
+/// Creates a store in which the log for range 0 is written to a device file.
 fn store_on_device(device: &str, folder: &TestDir) -> (Store, Keyspace) {
     let (store, ..) = open(&on_demand_config(folder)).unwrap();
     store.close().unwrap();
@@ -67,7 +67,7 @@ fn failed_fsync_is_not_retried() {
 }
 
 #[test]
-fn log_file_is_durable_before_the_next_is_written() {
+fn log_file_is_synced_before_writing_to_the_next_file() {
     let folder = TestDir::new();
     let (store, keyspace) = store_on_device("/dev/null", &folder);
     let (mut writer, _syncer) = store.drivers().unwrap();

@@ -65,7 +65,7 @@ fn rewrite_allows_concurrent_writes_and_survives_any_crash() {
 }
 
 #[test]
-fn each_range_allows_one_rewrite_at_a_time_and_aborting_is_safe() {
+fn range_rewrites_are_exclusive_and_safe_to_abort() {
     let folder = TestDir::new();
     let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     store.start().unwrap();

@@ -1,4 +1,5 @@
-//! Random operations on a manually stepped store, recording everything appended to each range.
+//! Runs random operations against a manually driven store and records everything that is appended to each
+//! range.
 
 use std::path::{Path, PathBuf};
 use std::task::{Context, Waker};
@@ -12,7 +13,7 @@ use shared::slot::Slot;
 use crate::model::{Keyspace, KeyspaceState, on_demand_config, open};
 use crate::test_dir::TestDir;
 
-/// One step of a script. Scripts use ranges 0 and 5, and three slots of each.
+/// One step of a test script. Scripts use three slots in each of ranges 0 and 5.
 #[derive(Debug, Clone)]
 pub(crate) enum ScriptStep {
     Append {
@@ -66,7 +67,8 @@ struct OpenStore {
     writer: LogWriter,
     syncer: Syncer,
     rewrite: Option<Rewrite>,
-    /// Ranges switching to another log. The writer's next step makes their old log durable.
+    /// The ranges that are switching to a new log file. The writer's next step makes their old log files
+    /// durable.
     switching: Vec<usize>,
 }
 

@@ -10,7 +10,8 @@ use super::rewrite::function_name;
 /// Maximum number of distinct ranges. Scanning more would cost more time than it saves.
 const RANGES_MAX: usize = 10_000;
 
-/// Ranges up to this size are recorded cell by cell, so per-row sums in a large table add no ranges.
+/// Ranges up to this size are recorded as individual cells, so that per-row sums in a large table do not
+/// increase the number of tracked ranges.
 const SMALL_RANGE_CELLS_MAX: usize = 16;
 
 /// Maximum number of recorded references. Each takes about 40 bytes.

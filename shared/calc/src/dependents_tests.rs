@@ -12,7 +12,7 @@ use rustidocs_sheet::{Position, SheetDocument};
 use super::evaluator::{CalcBatch, Evaluator};
 use super::{CalcValue, CellInput, EvaluatorClient, InputValue, WorkbookInput};
 
-/// Formulas with known dependencies. `@` is a column.
+/// Formula templates with known dependencies. `@` is a placeholder for a column.
 const KNOWN: &[&str] = &[
     "=@1+1",
     "=@2*@3",
@@ -59,7 +59,8 @@ const OTHERS: &[&str] = &[
     r#"=SUMIF(@1:@4,">1",INDEX(A1:A2,1))"#,
 ];
 
-/// A sheet, a cell and its text. Most formulas read a column to their left, so cycles are rare.
+/// Generates a random edit, consisting of a sheet, a cell and its text. Most formulas reference a column to
+/// their left, so cycles are rare.
 fn edit() -> impl Strategy<Value = (usize, Position, String)> {
     let constants = vec!["", "0", "2", "3", "0.1", "0.2", "x", "TRUE"];
     let text = prop_oneof![50 => select(constants), 50 => select(KNOWN), 1 => select(OTHERS)];

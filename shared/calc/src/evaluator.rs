@@ -27,7 +27,8 @@ pub struct CalcBatch {
 pub struct CalcOutcome {
     /// The computed values.
     pub values: Vec<ComputedCell>,
-    /// True if only the edits' dependents were recalculated. The rest keep their values.
+    /// True if only the formulas that depend on the edited cells were recalculated. All other formulas keep
+    /// their values.
     pub is_partial: bool,
 }
 
@@ -61,7 +62,8 @@ impl Evaluator {
     ///
     /// # Errors
     ///
-    /// [`EngineError`] if the engine rejects the workbook or an edit, or the values are too large in total.
+    /// Returns [`EngineError`] if the engine rejects the workbook or an edit, or if the total size of the
+    /// values exceeds the limit.
     pub fn compute(&mut self, batch: CalcBatch) -> Result<CalcOutcome, EngineError> {
         let is_new = batch.load.is_some();
         if let Some(workbook) = batch.load {

@@ -49,7 +49,7 @@ pub struct EvaluatorClient {
     rules: RuleFormulas,
 }
 
-/// The values as of a given change, excluding later changes. Their calculation may still be running.
+/// A snapshot of the formula values as of a given change. The calculation may still be in progress.
 pub struct Checkpoint {
     shared: Arc<Shared>,
     values: Arc<Slot>,
@@ -68,7 +68,7 @@ struct Shared {
 #[derive(Default)]
 struct LatestValues {
     values: Arc<Values>,
-    /// Number of workbooks and edits that these values include.
+    /// The number of workbook loads and edits that are reflected in these values.
     generation: u64,
     /// Set when the evaluator is dropped. The canceled calculation's result is meaningless.
     is_cancelled: bool,
@@ -252,7 +252,7 @@ impl Shared {
 struct Worker {
     on_values: Box<dyn Fn() + Send>,
     engine: RunningEngine,
-    /// The engine's current workbook, sent in full to a new engine.
+    /// The current workbook. It is sent in full whenever a new engine starts.
     workbook: Arc<WorkbookInput>,
     /// Number of formulas in the workbook.
     formulas: usize,

@@ -82,7 +82,7 @@ fn format_requests(model: &Model<'_>, sheet: u32) -> impl Iterator<Item = (Addre
     })
 }
 
-/// The responses for one calculation.
+/// The responses to the format requests made during one calculation.
 struct FormatResponses {
     sheet: u32,
     /// Maps a formula's row and column to the index of its responses in the model's string table.

@@ -29,7 +29,7 @@ pub enum InputValue {
     Text(Arc<str>),
     /// TRUE or FALSE.
     Bool(bool),
-    /// A formula, including `=`, with addresses and the engine's sheet names.
+    /// A formula, including the leading `=`. It uses cell addresses and the engine's internal sheet names.
     Formula(Arc<str>),
     /// A formula that is too long or too deeply nested for the engine.
     Refused,
@@ -178,7 +178,8 @@ pub(super) fn parse_sheet_index(engine_name: &str) -> Option<usize> {
     engine_name.strip_prefix("RustiDocs_")?.parse().ok()
 }
 
-/// Converts a stored formula to engine syntax: engine sheet names, and addresses instead of table references.
+/// Converts a stored formula to engine syntax by substituting the engine's sheet names and replacing table
+/// references with cell addresses.
 pub(super) fn to_engine_syntax(
     stored: &str,
     workbook: &Workbook,

@@ -44,13 +44,14 @@ pub struct IronCalc {
     /// True if any cell is an [`InputValue::OverLimit`]. The engine has no corresponding error, so `#NULL!`
     /// is used instead.
     has_limits: bool,
-    /// True if any edit may change all results: a spill is blocked, or a spill cell was edited.
+    /// True if any edit could change every result, which is the case when a spill is blocked or a spill cell
+    /// has been edited.
     is_tangled: bool,
     /// The state of [`IronCalc::evaluate_in_isolation`].
     steps: Option<StepwiseEvaluation>,
 }
 
-/// The shape and the references of a formula that many cells may share.
+/// The result shape and references of a formula, which may be shared by many cells.
 struct SharedFormula {
     /// True if the formula may return multiple values.
     spills: bool,
@@ -65,7 +66,7 @@ impl IronCalc {
     ///
     /// # Errors
     ///
-    /// [`EngineError`] if IronCalc cannot create an empty workbook.
+    /// Returns [`EngineError`] if IronCalc cannot create an empty workbook.
     pub fn new() -> Result<IronCalc, EngineError> {
         let mut model = Model::new_empty("workbook", "en", "UTC", "en").map_err(EngineError)?;
         model.set_max_evaluation_stack(super::STACK_BYTES / 4);

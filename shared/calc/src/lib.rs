@@ -23,11 +23,11 @@
 //! - [`Engine`]: the spreadsheet engine interface. [`ironcalc`] implements it with ironcalc_base.
 //! - `dependency_graph`: cells that formulas read. `partial_recalculation`: computes only the formulas that
 //!   depend on an edit.
-//! - `rewrite`: replaces formulas that ironcalc gets wrong with equivalents that it gets right.
+//! - `rewrite`: works around ironcalc bugs by replacing affected formulas with equivalent ones.
 //! - `stepwise`: computes one formula at a time, and iterates circular references. `formatter`: `TEXT`.
 //! - `rule_formulas`: formula-based conditional formats. `limits`: finds the formula that exceeds a limit.
-//! - [`input`]: engine input: cells by position, formulas with addresses. [`subtotals`]: the rows that
-//!   `SUBTOTAL` ignores.
+//! - [`input`]: the engine's input, in which cells and references are identified by position. [`subtotals`]:
+//!   the rows that `SUBTOTAL` ignores.
 //! - [`value`]: cell values.
 //! - [`evaluator`]: an engine and its workbook. Limits the result size.
 //! - [`process`]: runs an evaluator in a separate process, with memory and time limits. [`wire`]: the
@@ -72,14 +72,14 @@ pub trait Engine {
     ///
     /// # Errors
     ///
-    /// [`EngineError`] if the engine rejects a sheet or cell.
+    /// Returns [`EngineError`] if the engine rejects a sheet or cell.
     fn load(&mut self, workbook: &WorkbookInput) -> Result<(), EngineError>;
 
     /// Replaces the content of one cell.
     ///
     /// # Errors
     ///
-    /// [`EngineError`] if the engine rejects the cell, for example because its sheet does not exist.
+    /// Returns [`EngineError`] if the engine rejects the cell, for example because its sheet does not exist.
     fn set(&mut self, sheet: usize, cell: &CellInput) -> Result<(), EngineError>;
 
     /// Computes every formula.

@@ -82,7 +82,7 @@ pub(super) fn dependency_order(
     order
 }
 
-/// Removes one formula in a range from a set sorted by sheet and column.
+/// Removes one formula that lies within the given range from the set. The set is sorted by sheet and column.
 fn pop_formula_in_range(
     left: &mut BTreeSet<CellCoords>,
     sheet: usize,

@@ -74,7 +74,7 @@ impl PartialRecalculation {
     }
 }
 
-/// Returns a cell of a model.
+/// Looks up a cell in the model.
 pub(super) fn cell<'m>(model: &'m Model<'_>, (sheet, row, col): Address) -> Option<Cow<'m, Cell>> {
     model.workbook.worksheets.get(sheet as usize)?.cell(row, col)
 }

@@ -41,7 +41,7 @@ pub(crate) struct PoolClient {
     program: Program,
 }
 
-/// Counts a process as busy.
+/// A guard that marks a process as busy until it is dropped.
 struct BusyGuard;
 
 impl PoolClient {

@@ -33,8 +33,8 @@ const EXIT_LIMIT: u8 = 3;
 /// Number of times that CPU usage is checked within the time limit.
 const LOOKS: u32 = 20;
 
-/// Maximum number of checks, so that a calculation is also stopped if it receives less than one sixth of a
-/// CPU core.
+/// Maximum number of CPU usage checks. This ensures that a calculation times out even if it gets less than
+/// one sixth of a CPU core.
 const WAITS_MAX: u32 = 6 * LOOKS;
 
 /// Maximum message size in bytes, in either direction. Must be large enough for a whole document, including
@@ -153,8 +153,8 @@ fn handle_requests(work: HandlerFactory, requests: &Receiver<Vec<u8>>, to_main: 
     }
 }
 
-/// Reads batches. At EOF the result is no longer needed, so the process exits immediately, even
-/// mid-calculation.
+/// Reads incoming batches. On EOF, the process exits immediately, even during a calculation, because the
+/// result is no longer needed.
 fn read_requests(to_main: &SyncSender<Vec<u8>>) {
     let mut input = std::io::stdin().lock();
     while let Ok(frame) = read_frame(&mut input) {
@@ -242,8 +242,8 @@ impl Drop for EngineProcess {
 }
 
 impl Canceller {
-    /// Computes a batch unless canceled before or during the call, in which case the process may have been
-    /// killed.
+    /// Computes a batch unless the calculation is canceled before or during the call. Cancellation may kill
+    /// the process.
     pub(crate) fn compute(&self, process: &mut EngineProcess, batch: &CalcBatch) -> Result<CalcOutcome> {
         self.watch(Some(process.child.clone()))?;
         let outcome = process.compute(batch);

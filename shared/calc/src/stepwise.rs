@@ -1,4 +1,4 @@
-//! Evaluates one formula at a time while the others are frozen as constants with their last values.
+//! Evaluates one formula at a time, treating the most recent values of all other formulas as constants.
 //!
 //! The engine can only compute a whole workbook. However, it skips sheets that appear to have no formulas,
 //! and evaluates a formula on such a sheet only when another formula reads it. All sheets are therefore made
@@ -29,7 +29,7 @@ pub(super) struct StepwiseEvaluation {
 }
 
 impl StepwiseEvaluation {
-    /// Starts with no formulas frozen.
+    /// Starts a stepwise evaluation in which no formulas are frozen.
     pub(super) fn enter(model: &mut Model<'_>) -> StepwiseEvaluation {
         let probe = probe(model);
         let sheets = model.workbook.worksheets[..probe].iter_mut();
@@ -39,7 +39,7 @@ impl StepwiseEvaluation {
         }
     }
 
-    /// Starts with all formulas frozen.
+    /// Starts a stepwise evaluation in which all formulas are frozen.
     pub(super) fn enter_frozen(model: &mut Model<'_>) -> StepwiseEvaluation {
         let formulas: Vec<Address> = formulas(model).collect();
         let mut steps = StepwiseEvaluation::enter(model);

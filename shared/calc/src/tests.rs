@@ -334,7 +334,7 @@ fn rapid_edits_are_coalesced() {
 }
 
 #[test]
-fn subtotal_includes_only_rows_visible_to_everyone() {
+fn subtotal_includes_only_rows_visible_to_all_users() {
     let mut fixture = Fixture::new();
     let cells = [("A1", "Price"), ("A2", "1"), ("A3", "2"), ("A4", "4"), ("A5", "8")];
     let sums = [("C1", "=SUBTOTAL(9,A2:A5)"), ("C2", "=SUBTOTAL(109,A2:A5)"), ("C3", "=SUM(A2:A5)")];
@@ -369,7 +369,7 @@ fn evaluates_long_dependency_chains_and_spilled_arrays() {
 }
 
 #[test]
-fn detects_long_cycles_and_evaluates_chains_in_any_direction() {
+fn handles_long_cycles_and_dependency_chains_in_any_direction() {
     const LONG_ONE: usize = 20_000;
     let mut fixture = Fixture::new();
     // Each cell in column A depends on the one below, and the last holds a number, so the engine starts with

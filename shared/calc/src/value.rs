@@ -69,7 +69,7 @@ impl CalcValue {
 #[derive(Debug, Clone, Default)]
 pub struct Values {
     pub(super) sheets: HashMap<SheetId, CellMap<CalcValue>, FixedState>,
-    /// Number of workbooks and edits that these values include.
+    /// The number of workbook loads and edits that are reflected in these values.
     pub(super) generation: u64,
 }
 

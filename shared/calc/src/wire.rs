@@ -67,7 +67,8 @@ pub fn encode_batch(batch: &CalcBatch) -> Vec<u8> {
 ///
 /// # Errors
 ///
-/// [`Lib0Error`] on truncated input, an unknown tag, an out-of-range number or invalid UTF-8.
+/// Returns [`Lib0Error`] if the input is truncated or contains an unknown tag, an out-of-range number or
+/// invalid UTF-8.
 pub fn decode_batch(bytes: &[u8]) -> Result<CalcBatch, Lib0Error> {
     let mut reader = Lib0Reader::new(bytes);
     let load = if reader.byte()? == 1 { Some(Arc::new(read_workbook(&mut reader)?)) } else { None };
@@ -105,7 +106,8 @@ pub fn encode_values(CalcOutcome { values, is_partial }: &CalcOutcome) -> Vec<u8
 ///
 /// # Errors
 ///
-/// [`Lib0Error`] on truncated input, an unknown tag, an out-of-range number or invalid UTF-8.
+/// Returns [`Lib0Error`] if the input is truncated or contains an unknown tag, an out-of-range number or
+/// invalid UTF-8.
 pub fn decode_values(bytes: &[u8]) -> Result<CalcOutcome, Lib0Error> {
     let mut reader = Lib0Reader::new(bytes);
     let is_partial = reader.byte()? == 1;

@@ -23,12 +23,12 @@ pub(crate) struct CalcWorkItem {
     /// A workbook that supersedes all earlier changes. It shares its cells with the caller's copy.
     pub(crate) load: Option<Workbook>,
     pub(crate) edits: Edits,
-    /// Number of workbooks and edits submitted so far, including those in this work item.
+    /// The number of workbook loads and edits submitted so far, including those in this work item.
     pub(crate) generation: u64,
     pub(crate) checkpoint: Weak<Slot>,
 }
 
-/// Pending work, oldest first. It has at most one entry per live checkpoint, plus one.
+/// A queue of pending work, oldest first. With N live checkpoints, it contains at most N + 1 entries.
 #[derive(Default)]
 pub(crate) struct WorkQueue(VecDeque<CalcWorkItem>);
 

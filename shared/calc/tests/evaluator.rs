@@ -49,7 +49,8 @@ impl Fixture {
     }
 }
 
-/// Builds a column of `length` cells: a first cell, then formulas that each reference the cell above.
+/// Builds a column of `length` cells in which every cell after the first is a formula that references the
+/// cell above it.
 fn formula_chain(first: &str, length: usize, next: impl Fn(&str) -> String) -> Vec<String> {
     std::iter::once(first.to_owned()).chain((1..length).map(|row| next(&format!("A{row}")))).collect()
 }

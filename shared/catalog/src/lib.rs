@@ -1,5 +1,5 @@
-//! The document catalog in the cluster: the hashes `doc:{ID}:meta`, and a list for each workspace, sorted by
-//! modification time.
+//! The document catalog, which is stored in the cluster. It consists of the `doc:{ID}:meta` hashes and a
+//! per-workspace document list sorted by modification time.
 
 pub mod notifications;
 
@@ -42,8 +42,8 @@ impl Catalog {
     ///
     /// # Errors
     ///
-    /// [`ClientError::Unsafe`] if a primary is configured in a way that could lose the write, or a different
-    /// [`ClientError`] if the cluster is unreachable or rejects a command.
+    /// Returns [`ClientError::Unsafe`] if a primary is configured in a way that could lose the write, or a
+    /// different [`ClientError`] if the cluster is unreachable or rejects a command.
     pub async fn create(&self, meta: &Meta, content: Vec<Command>) -> Result<bool, ClientError> {
         let (id, key, has_content) = (&meta.id, meta.id.meta_key(), !content.is_empty());
         self.client.check_settings(&key).await?;
@@ -78,7 +78,7 @@ impl Catalog {
     ///
     /// # Errors
     ///
-    /// [`ClientError`] if the cluster is unreachable or rejects the command.
+    /// Returns [`ClientError`] if the cluster is unreachable or rejects the command.
     pub async fn find(&self, id: &DocumentId) -> Result<MetaLookup, ClientError> {
         let answer = self.client.call(Command::new("HGETALL").key(id.meta_key())).await?;
         Ok(MetaLookup::read(id, answer))
@@ -88,7 +88,7 @@ impl Catalog {
     ///
     /// # Errors
     ///
-    /// [`ClientError`] if the cluster is unreachable or rejects the command.
+    /// Returns [`ClientError`] if the cluster is unreachable or rejects the command.
     pub async fn list(&self, workspace: &str, offset: usize, limit: usize) -> Result<Vec<Meta>, ClientError> {
         let Some(last) = limit.checked_sub(1).map(|further| offset.saturating_add(further)) else {
             return Ok(Vec::new());
@@ -176,8 +176,8 @@ impl Catalog {
     ///
     /// # Errors
     ///
-    /// [`ClientError::Unsafe`] if a primary is configured in a way that could lose the write, or a different
-    /// [`ClientError`] if the cluster is unreachable or rejects a command.
+    /// Returns [`ClientError::Unsafe`] if a primary is configured in a way that could lose the write, or a
+    /// different [`ClientError`] if the cluster is unreachable or rejects a command.
     pub async fn set(&self, id: &DocumentId, fields: &[(&str, &str)]) -> Result<bool, ClientError> {
         let key = id.meta_key();
         self.client.check_settings(&key).await?;
@@ -202,7 +202,7 @@ impl Catalog {
     ///
     /// # Errors
     ///
-    /// Same as [`Catalog::set`].
+    /// Returns the same errors as [`Catalog::set`].
     pub async fn rename(&self, id: &DocumentId, title: &str) -> Result<(), ClientError> {
         let now = now_ms();
         if let MetaLookup::Document(meta) = self.find(id).await?
@@ -219,8 +219,8 @@ impl Catalog {
     ///
     /// # Errors
     ///
-    /// [`ClientError`] if the cluster is unreachable or rejects a command. The document may then be deleted
-    /// but still listed in its workspace.
+    /// Returns [`ClientError`] if the cluster is unreachable or rejects a command. The document may then be
+    /// deleted but still listed in its workspace.
     pub async fn delete(&self, id: &DocumentId, workspace: &str) -> Result<(), ClientError> {
         let content = [
             id.snapshot_key(),
@@ -280,7 +280,7 @@ impl Catalog {
     ///
     /// # Errors
     ///
-    /// [`ClientError`] if the cluster is unreachable or rejects the command.
+    /// Returns [`ClientError`] if the cluster is unreachable or rejects the command.
     pub async fn upsert_listing(
         &self,
         id: &DocumentId,

@@ -7,7 +7,7 @@ use shared::names::DocumentId;
 /// The cluster-wide channel. Each message is the [name](ChangeTopic::name) of a topic that has changed.
 pub const CHANNEL: &str = "docs:changes";
 
-/// Data that apps display and other clients can change.
+/// A change notification topic. It identifies data that an app displays and that other clients can modify.
 #[derive(Debug, Clone, Copy)]
 pub enum ChangeTopic<'a> {
     /// The document list of this workspace.

@@ -8,12 +8,12 @@
 //!
 //! STEP selects the operation. Each edit is one update.
 //!
-//! - `bare`: yrs alone.
+//! - `bare`: an unguarded yrs document.
 //! - `live`: the guarded document.
 //! - `news`: the guarded document, plus the delta as an update.
 //! - `window`: a text document with its visible characters.
-//! - `load`: the same, loaded from a snapshot.
-//! - `loadbare`: yrs alone from a snapshot.
+//! - `load`: a text document loaded from a snapshot.
+//! - `loadbare`: an unguarded yrs document loaded from a snapshot.
 //! - `snapshot`: takes snapshots.
 //! - `crowd`: the most expensive update that the guard accepts.
 //!

@@ -8,8 +8,8 @@ use utoipa::ToSchema;
 pub struct ClusterReport {
     /// The machines, sorted by name.
     pub machines: Vec<MachineReport>,
-    /// The reason that losing a machine would cause an outage. `None` if the cluster can survive the loss of
-    /// any single machine.
+    /// Explains why the loss of a machine would cause an outage. `None` if the cluster can survive the loss
+    /// of any single machine.
     pub risk: Option<String>,
     /// Time of the last complete backup in Unix milliseconds.
     pub last_backup: Option<u64>,

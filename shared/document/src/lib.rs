@@ -18,7 +18,8 @@
 //!
 //! - [`update`]: parsing of untrusted update bytes. [`validate`] checks an update.
 //! - [`guard`]: validation in front of the merge engine: [`Document`], [`rebuild`].
-//! - [`text`]: text documents, with visible text, undo, and anchors that follow the surrounding characters.
+//! - [`text`]: text documents, including the visible text, undo support, and anchors that move with the
+//!   surrounding text.
 //! - [`rich`]: Tiptap, BlockNote and Lexical documents as ProseMirror JSON, HTML and Markdown.
 //! - [`users`]: user names, colors, carets and permissions. [`catalog`]: the document list. [`cluster`]: the
 //!   machines that store the documents.

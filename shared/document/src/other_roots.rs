@@ -24,8 +24,8 @@ pub struct OtherRoots {
     pub count: usize,
     /// Approximate total size.
     pub bytes: usize,
-    /// True if the document is a spreadsheet or was written as text in `content`. Otherwise it belongs to
-    /// another application, and these roots are its only data.
+    /// True if the document is a spreadsheet or uses `content` for its text. Otherwise, the document belongs
+    /// to another application, and these roots are its only data.
     pub has_own_content: bool,
 }
 
@@ -44,7 +44,8 @@ struct RootBlocks<'l, 'a> {
     blocks: Vec<&'l UpdateBlock<'a>>,
 }
 
-/// Lists the other roots of a complete document, encoded as one update.
+/// Lists the additional root types in a document. The input is the complete document, encoded as a single
+/// update.
 ///
 /// # Errors
 ///
@@ -59,8 +60,9 @@ pub fn list(kind: DocumentKind, document: &[u8]) -> Result<OtherRoots, UpdateVal
     Ok(OtherRoots { roots, count, bytes, has_own_content: has_own_content(kind, &items) })
 }
 
-/// Returns updates that clear all other roots of a complete document, or only those listed under this name.
-/// They contain only deletions, so they need no client id, and each fits in one message.
+/// Returns updates that clear the additional roots of a complete document. If a name is given, only the roots
+/// listed under that name are cleared. The updates contain only deletions, so they need no client id, and
+/// each fits in one message.
 ///
 /// # Errors
 ///

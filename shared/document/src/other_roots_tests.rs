@@ -1,4 +1,4 @@
-//! Tests listing and removing other roots, and rejecting them in spreadsheets.
+//! Tests that additional root types can be listed and removed, and that spreadsheets reject them.
 
 use yrs::{
     Any, Array, ArrayPrelim, Doc, Map, MapPrelim, ReadTxn, Text, TextPrelim, Transact, TransactionMut,

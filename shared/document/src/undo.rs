@@ -1,5 +1,5 @@
-//! Undo and redo for lists, backed by the merge engine: a document's characters, and a sheet's row and column
-//! order. Remote edits are preserved.
+//! Undo and redo for lists, such as a document's characters or a sheet's row and column order. It is
+//! implemented by the merge engine and preserves remote edits.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -125,7 +125,8 @@ impl Undo {
     ///
     /// # Errors
     ///
-    /// [`EnginePanic`] if the merge engine fails or panics, or a transaction on the document is still open.
+    /// Returns [`EnginePanic`] if the merge engine fails or panics, or a transaction on the document is still
+    /// open.
     pub fn apply_step(
         &mut self,
         direction: Direction,
@@ -159,7 +160,8 @@ impl Undo {
         })
     }
 
-    /// Leaks the manager of a broken document, since dropping it would block on the document's lock.
+    /// Leaks the undo manager of a broken document, because dropping the manager would block on the
+    /// document's lock.
     pub fn leak(&mut self) {
         std::mem::forget(std::mem::replace(&mut self.manager, UndoManager::new()));
     }

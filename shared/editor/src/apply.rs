@@ -25,8 +25,8 @@ use crate::user::EditorUser;
 ///
 /// # Errors
 ///
-/// A [`CommandRejection`] explains why the command was rejected. The document is unchanged unless the reason
-/// is [`EditError::Broken`].
+/// Returns a [`CommandRejection`] that explains why the command was rejected. The document is unchanged
+/// unless the reason is [`EditError::Broken`].
 pub fn apply(
     document: &mut SheetDocument,
     values: &Values,

@@ -48,7 +48,7 @@ pub enum Operation {
     },
     /// Clears cells.
     Clear { range: RangeRef },
-    /// Turns bold on, or off if the active cell is already bold.
+    /// Toggles bold, based on whether the active cell is currently bold.
     Bold { range: RangeRef },
     /// Toggles italic.
     Italic { range: RangeRef },
@@ -140,7 +140,7 @@ pub enum Operation {
     Undo,
     /// Redoes the last undone command.
     Redo,
-    /// Copies cells. With `cut`, pasting moves them.
+    /// Copies cells. If `cut` is true, the cells are moved when they are pasted.
     Copy {
         range: RangeRef,
         #[serde(default)]

@@ -27,10 +27,11 @@
 //! - [`user`]: the requesting user. [`outcome`]: the result, or the reason for rejection.
 //! - `apply`: executes a command. `tables`: sort, filter, fill and move.
 //! - [`values`]: rows of values from API clients. [`text`]: text document commands.
-//! - [`limits`]: command size limits in a shared process.
+//! - [`limits`]: command size limits for a process that serves multiple users.
 //! - [`comments`]: threads on text and cells, and suggestions.
 //! - [`draft`]: keeps the references in a partially typed formula correct while other users move cells.
-//! - `oracle` (feature `testing`): a test model that predicts the result of concurrent edits to a price list.
+//! - `oracle` (feature `testing`): a test model that predicts the result of concurrent edits to a sample
+//!   price list.
 
 mod apply;
 pub mod command;

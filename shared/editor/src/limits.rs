@@ -16,7 +16,7 @@ use crate::outcome::CommandRejection;
 /// until that client copies again.
 const COPIED_CELLS_MAX: usize = 20_000;
 
-/// Maximum number of bytes of text an action can generate before the exact length is checked.
+/// Maximum size in bytes of the text that an action can generate before its exact length is checked.
 const MADE_BYTES_MAX: usize = 4 * LONG_MESSAGE_BYTES_MAX;
 
 /// Maximum total size in bytes of a user's filter conditions. The service stores them separately for each web
@@ -102,8 +102,8 @@ fn check(fits: bool) -> Result<(), CommandRejection> {
     if fits { Ok(()) } else { Err(EditError::TooLarge.into()) }
 }
 
-/// Rejects a command that formats too many individual cells. An entire row or column only needs a single
-/// style.
+/// Rejects a command that formats too many individual cells. Formatting an entire row or column requires only
+/// a single style.
 fn check_formatted_cell_count(range: CellRange) -> Result<(), CommandRejection> {
     check(match (range.rows() == Axis::Row.count(), range.cols() == Axis::Col.count()) {
         (true, true) => true,
@@ -232,7 +232,8 @@ impl TableSize {
         }
     }
 
-    /// Extends the estimate by counting HTML tags, since an HTML table takes precedence when pasting.
+    /// Updates the size estimate by counting the tags in the clipboard HTML, because an HTML table takes
+    /// precedence over plain text when pasting.
     fn with_html(self, html: &str) -> TableSize {
         let count =
             |name: &[u8]| html.as_bytes().windows(3).filter(|tag| tag.eq_ignore_ascii_case(name)).count();

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use crate::{CommandOutcome, CommandRejection, EditorUser, apply};
 
-/// The number of users who share a list.
+/// The number of simulated users who edit the same price list.
 pub const USERS: usize = 3;
 const RECORDS: usize = 6;
 
@@ -35,7 +35,7 @@ pub const STRUCTURAL: [&str; 9] =
 enum Intent {
     Nothing,
     Price(String, f64),
-    /// Deletes a record and its adjacent label.
+    /// Deletes a record and the label next to it.
     Delete(String, String),
 }
 
@@ -50,7 +50,7 @@ pub enum PriceListKind {
     TableWithoutFormulas,
 }
 
-/// A user editing the list on their own replica.
+/// A simulated user who edits the price list on their own replica.
 pub struct ListEditor {
     /// The replica.
     pub document: SheetDocument,
@@ -89,7 +89,7 @@ impl ListEditor {
         }
     }
 
-    /// Writes the list into an empty workbook.
+    /// Writes the price list to an empty workbook.
     pub fn create_list(&mut self) {
         let list = self.list;
         let rows = initial_records().zip(2..).map(|((name, price), row)| {

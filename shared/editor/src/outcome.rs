@@ -7,7 +7,7 @@ use rustidocs_sheet::{EditError, Position, Selection, SheetEdit};
 pub struct CommandOutcome {
     /// The updates to publish and the regions to redraw. Empty if nothing changed.
     pub edit: SheetEdit,
-    /// The cells to select next, in the command's sheet.
+    /// The cells to select after the command has run. They are on the sheet that the command targeted.
     pub selection: Option<Selection>,
     /// Notices for the user. The front end provides the message text.
     pub notices: Vec<CommandNotice>,
@@ -31,15 +31,15 @@ pub struct ClipboardContent {
 /// A side effect of a command that the user may not expect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CommandNotice {
-    /// Undo or redo was only partly applied, because other users have since edited some of the affected
-    /// content.
+    /// The undo or redo was only partially applied, because other users have since edited some of the
+    /// affected content.
     Partial,
     /// Merging cleared the contents of some cells. Contains the number of cells cleared.
     Emptied(usize),
     /// The value was entered even though it is not in the cell's drop-down list.
     Unlisted,
-    /// The total in this cell was extended to include a new value. If several totals were extended, only the
-    /// first is reported.
+    /// The range of the total formula in this cell was extended to include a new value. If several totals
+    /// were extended, only the first is reported.
     Extended(Position),
     /// Text was replaced.
     Replaced {

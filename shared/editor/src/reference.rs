@@ -1,7 +1,7 @@
 //! Row, column and cell references in commands.
 //!
-//! Ids are stable when someone inserts a row above. A position or address refers to whichever cell is there
-//! when the command runs.
+//! An id keeps referring to the same cell when a row is inserted above it. A position or address refers to
+//! whichever cell is there when the command runs.
 
 use rustidocs_sheet::action::DimensionRange;
 use rustidocs_sheet::{Axis, CellKey, CellRange, EditError, Position, Selection, Sheet, Workbook};
@@ -35,7 +35,7 @@ pub enum CellRef {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(untagged, expecting = "expected a range, such as \"A1:B7\" or [[0, 0], [6, 1]]")]
 pub enum RangeRef {
-    /// Two opposite corners, the active one first.
+    /// Two opposite corners of the range. The first corner is the active cell.
     Corners([CellRef; 2]),
     /// An address, such as `A1:B7`, `C:C` or `2:5`, or a defined name.
     Address(String),
@@ -55,7 +55,7 @@ impl<'w> SheetScope<'w> {
     ///
     /// # Errors
     ///
-    /// [`EditError::NoSheet`] if no sheet matches.
+    /// Returns [`EditError::NoSheet`] if no sheet matches.
     pub fn new(workbook: &'w Workbook, sheet: &str) -> Result<SheetScope<'w>, CommandRejection> {
         let found = match sheet {
             "" => workbook.sheets().first(),
@@ -68,7 +68,7 @@ impl<'w> SheetScope<'w> {
     ///
     /// # Errors
     ///
-    /// [`CommandRejection::Gone`] if the row or column was deleted or is out of bounds.
+    /// Returns [`CommandRejection::Gone`] if the row or column was deleted or is out of bounds.
     pub fn index(&self, axis: Axis, index: &Index) -> Result<usize, CommandRejection> {
         let lines = self.sheet.dimension(axis);
         let position = match index {
@@ -88,8 +88,8 @@ impl<'w> SheetScope<'w> {
     ///
     /// # Errors
     ///
-    /// [`CommandRejection::Gone`] if the cell was deleted, or [`CommandRejection::NoCell`] if the address is
-    /// invalid.
+    /// Returns [`CommandRejection::Gone`] if the cell was deleted, or [`CommandRejection::NoCell`] if the
+    /// address is invalid.
     pub fn cell(&self, cell: &CellRef) -> Result<Position, CommandRejection> {
         match cell {
             CellRef::Indices([row, col]) => {
@@ -103,8 +103,8 @@ impl<'w> SheetScope<'w> {
     ///
     /// # Errors
     ///
-    /// [`CommandRejection::Gone`] if a corner was deleted, or [`CommandRejection::NoCell`] if the string does
-    /// not refer to cells in this sheet.
+    /// Returns [`CommandRejection::Gone`] if a corner was deleted, or [`CommandRejection::NoCell`] if the
+    /// string does not refer to cells in this sheet.
     pub fn selection(&self, reference: &RangeRef) -> Result<Selection, CommandRejection> {
         match reference {
             RangeRef::Corners([active, extent]) => {

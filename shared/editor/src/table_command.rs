@@ -135,7 +135,7 @@ impl TypedCondition {
     ///
     /// # Errors
     ///
-    /// [`CommandRejection::NoNumber`] if a threshold is neither a number nor a date.
+    /// Returns [`CommandRejection::NoNumber`] if a threshold is neither a number nor a date.
     pub fn read(self, context: &InputContext) -> Result<Condition, CommandRejection> {
         let read = |text: &str| parse_limit(text, context).ok_or(CommandRejection::NoNumber);
         Ok(match self {

@@ -23,7 +23,7 @@ pub enum CellValue {
     Bool(bool),
     /// A number. The cell keeps its format.
     Number(f64),
-    /// Text, or any input a user would type.
+    /// A string, which can contain any input that a user could type into a cell.
     Text(String),
 }
 

@@ -73,8 +73,7 @@ impl ArrayFormulas {
     }
 }
 
-/// Returns an array expression that has the same dimensions as the range, and in which every element counts
-/// as true.
+/// Returns an array expression with the same dimensions as the range, whose elements all evaluate to true.
 fn all_true(range: CellRange) -> String {
     // LibreOffice only supports `SEQUENCE` since 24.8.
     if range.cell_count() > CONSTANT_CELLS_MAX {

@@ -1,5 +1,5 @@
-//! Cells that fall back to the file's cached value because their formula cannot be calculated. Each is
-//! counted as a loss and flagged with a note.
+//! Falls back to the file's cached value when a cell's formula cannot be calculated. Each affected cell is
+//! included in the report of lost features and flagged with a note.
 
 use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedNote};
 use rustidocs_sheet::{CellInput, Position};

@@ -1,4 +1,4 @@
-//! Compares imported formulas' results with the file's cached values.
+//! Compares the results of imported formulas with the cached values in the file.
 //!
 //! Spreadsheet applications differ in how they handle names, rounding, filtered rows and ranges used as
 //! single values, so an imported formula can silently produce a different result. The comparison finds the
@@ -273,7 +273,7 @@ impl Comparison {
         })
     }
 
-    /// Adds the mismatches to the report of lost features.
+    /// Adds the mismatched values to the report of features lost during import.
     pub(super) fn record_losses(&self, losses: &mut Losses) {
         losses.add(LossKind::Values, self.differences.len());
         losses.add(LossKind::UncomparedValues, usize::from(self.has_failed));

@@ -16,8 +16,8 @@ const CLIENT: u64 = 1;
 ///
 /// # Errors
 ///
-/// Any error from [`process::read`], [`calculate_values`] or [`export()`]. [`FileError::Damaged`] if the imported
-/// document cannot be loaded.
+/// Returns any error from [`process::read`], [`calculate_values`] or [`export()`], or [`FileError::Damaged`]
+/// if the imported document cannot be loaded.
 pub fn convert(
     file: &[u8],
     options: &ImportOptions,
@@ -39,7 +39,7 @@ pub fn convert(
 ///
 /// # Errors
 ///
-/// [`FileError::Limit`] if the evaluator cannot start or times out.
+/// Returns [`FileError::Limit`] if the evaluator cannot start or times out.
 pub fn calculate_values(workbook: &Workbook) -> Result<std::sync::Arc<Values>, FileError> {
     let mut evaluator = EvaluatorClient::spawn(|| {}).map_err(|_| FileError::Limit)?;
     evaluator.load(workbook);

@@ -14,7 +14,7 @@ use shared::limits::CALCULATION_SECONDS_MAX;
 use super::losses::{LossKind, Losses};
 use super::{FileError, Format, xlsx};
 
-/// An exported file, and the document features it does not preserve.
+/// An exported file, along with a list of the document features that were lost during export.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ExportedFile {
     /// The file contents.
@@ -28,9 +28,10 @@ pub struct ExportedFile {
 ///
 /// # Errors
 ///
-/// [`FileError::WrongFormat`] for Yjs and the text formats. For csv and tsv, [`FileError::NoSheet`] if the
-/// sheet does not exist, or [`FileError::TooLarge`] if its cells are too far apart. For xlsx, the writer may
-/// reject the workbook, or computing the spill ranges may fail ([`FileError::Limit`]).
+/// Returns [`FileError::WrongFormat`] for Yjs and the text formats. For csv and tsv, returns
+/// [`FileError::NoSheet`] if the sheet does not exist, or [`FileError::TooLarge`] if it is too sparse. For
+/// xlsx, fails if the writer rejects the workbook or the spill ranges cannot be computed
+/// ([`FileError::Limit`]).
 pub fn export(
     workbook: &Workbook,
     values: &Values,

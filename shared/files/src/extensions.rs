@@ -6,7 +6,7 @@ pub const WORKBOOKS: [&str; 5] = ["xlsx", "xlsm", "xls", "xlsb", "ods"];
 /// Delimited text, which is imported as a spreadsheet.
 pub const DELIMITED: [&str; 3] = ["csv", "tsv", "tab"];
 
-/// Text documents, which can also be imported together from a zip archive.
+/// File extensions for text documents. These files can also be imported in bulk from a zip archive.
 pub const DOCUMENTS: [&str; 6] = ["md", "markdown", "txt", "html", "htm", "docx"];
 
 /// Returns every extension that the file chooser offers.

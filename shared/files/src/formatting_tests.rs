@@ -146,7 +146,7 @@ fn print_titles_repeat_on_every_page() {
 }
 
 #[test]
-fn pasted_cells_keep_bold_colors_and_line_breaks() {
+fn pasted_cells_keep_their_formatting_and_line_breaks() {
     let mut ours = budget_document();
     let html = "<style>.xl65 {font-weight:700; background:#FFFF00}</style><table><tr>\
                 <td class=xl65>one<br>two</td><td><font color='#ff0000'><i>3</i></font></td></tr></table>";

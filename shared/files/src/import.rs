@@ -43,7 +43,7 @@ pub struct ImportedSpreadsheet {
 ///
 /// # Errors
 ///
-/// [`FileError::Unknown`] if the file is not a spreadsheet, [`FileError::Locked`] if it is encrypted,
+/// Returns [`FileError::Unknown`] if the file is not a spreadsheet, [`FileError::Locked`] if it is encrypted,
 /// [`FileError::Damaged`] if it cannot be parsed, or [`FileError::TooLarge`] if it exceeds a limit.
 pub fn import(
     file: &[u8],

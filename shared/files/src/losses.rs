@@ -61,7 +61,8 @@ pub enum LossKind {
     Protection,
     /// Mixed formatting within a cell's text.
     RichTexts,
-    /// Everything except values, formulas and defined names, for formats where nothing else can be read.
+    /// All features other than values, formulas and defined names. This applies to file formats for which
+    /// only those three can be imported.
     AllButCells,
     /// Sheets whose formulas cannot be read. Their values are kept.
     SheetFormulas,

@@ -101,7 +101,7 @@ impl<'f> Package<'f> {
         }
     }
 
-    /// Returns a part's relationships. Use the empty path for the package-level ones.
+    /// Returns a part's relationships. Pass an empty path to get the package-level relationships.
     pub(super) fn relationships(&mut self, part: &str) -> Result<Vec<Relationship>, FileError> {
         let (folder, name) = part.rsplit_once('/').map_or(("", part), |(folder, name)| (folder, name));
         let (mut found, place) = (Vec::new(), resolve_path(folder, &format!("_rels/{name}.rels")));

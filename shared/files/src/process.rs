@@ -35,7 +35,8 @@ pub fn serve_if_requested() -> Option<std::process::ExitCode> {
 ///
 /// # Errors
 ///
-/// [`FileError::TooLarge`] if the file exceeds [`FILE_BYTES_MAX`] bytes, or any error from [`read_with`].
+/// Returns [`FileError::TooLarge`] if the file exceeds [`FILE_BYTES_MAX`] bytes, and otherwise any error from
+/// [`read_with`].
 pub fn read(
     file: &[u8],
     options: &ImportOptions,
@@ -86,8 +87,8 @@ fn reader_program(file: &[u8]) -> Result<Option<Program>, FileError> {
 ///
 /// # Errors
 ///
-/// [`FileError::Limit`] if the process cannot start or exits without a valid response. Otherwise, the same
-/// errors as [`import()`].
+/// Returns [`FileError::Limit`] if the process cannot start or exits without a valid response. Otherwise,
+/// returns the same errors as [`import()`].
 pub fn read_with(
     program: &Program,
     file: &[u8],

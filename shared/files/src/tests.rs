@@ -187,7 +187,7 @@ fn conditional_formats_and_lists_round_trip_through_xlsx() {
     assert_eq!(seen(&xlsx_round_trip(&ours)), seen(&ours));
 }
 
-/// Returns a file whose first sheet has this XML.
+/// Builds an xlsx file whose first sheet contains the given XML.
 fn with_sheet(xml: &str) -> Vec<u8> {
     use std::io::{Cursor, Write};
     let mut ours = SheetDocument::new(7).unwrap();
@@ -286,7 +286,7 @@ fn text_that_looks_like_a_formula_stays_text_in_libreoffice() {
 }
 
 #[test]
-fn rejects_too_many_merged_cells_or_deeply_nested_xml() {
+fn rejects_files_with_too_many_merged_cells_or_deeply_nested_xml() {
     use shared::limits::{FILE_MERGES_MAX, FILE_NESTING_MAX};
     let refusal = |xml: String| {
         let file = with_sheet(&format!("<sheetData/>{xml}"));

@@ -1,5 +1,5 @@
-//! Delimited text files: csv (RFC 4180) and tsv. They do not declare their dialect, so it is detected, and
-//! the user can correct it in a preview.
+//! Reads delimited text files: csv (RFC 4180) and tsv. These files do not declare their dialect, so it is
+//! detected automatically. The user can override the result in the import preview.
 
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -83,7 +83,7 @@ pub fn guess_dialect(file: &[u8], locale: &Locale) -> CsvDialect {
 ///
 /// # Errors
 ///
-/// [`FileError::TooLarge`] if the previewed portion alone exceeds the sheet limits.
+/// Returns [`FileError::TooLarge`] if the previewed portion alone exceeds the sheet limits.
 pub fn preview(file: &[u8], form: Option<&CsvDialect>, locale: &Locale) -> Result<Preview, FileError> {
     let form = form.cloned().unwrap_or_else(|| guess_dialect(file, locale));
     let (book, _) = read(sample(file), Some(&form), locale)?;
@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn sample_of_long_file_ends_at_a_character_boundary() {
+    fn file_sample_is_truncated_at_a_character_boundary() {
         for line in ["aé\n", "é\n"] {
             let lines = line.repeat(SAMPLE_BYTES);
             assert_eq!(detect_dialect(lines.as_bytes()).0, "UTF-8");

@@ -215,7 +215,7 @@ fn array_results_are_checked_against_cached_values_unless_volatile() {
 }
 
 #[test]
-fn name_with_relative_reference_is_resolved_for_each_formula() {
+fn relative_reference_in_a_defined_name_is_resolved_per_formula() {
     let names = ["name='More'>Above+1", "name='Above'>S!$A1048576", "name='Endless'>Endless+S!A1"];
     let names = names.map(|name| format!("<definedName {name}</definedName>")).concat();
     let cells = format!("{TENS} | B2 =Above → 10 | C4 =More*2 → 62 | D1 =Endless → 1");

@@ -18,7 +18,8 @@ use serde_json::{Value, json};
 const PIXEL: &str =
     "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAIAAACQd1PeAAAADElEQVR4nGP4z8AAAAMBAQDJ/pLvAAAAAElFTkSuQmCC";
 
-/// A document that uses every feature preserved by docx export. Its source is unchanged by a round trip.
+/// A document that uses every feature that docx export preserves. Exporting and reimporting it yields the
+/// same source.
 const MINUTES: &str = "\
 # Minutes
 
@@ -227,7 +228,7 @@ fn files_without_text_are_rejected() {
 }
 
 #[test]
-fn embedded_range_is_exported_as_table_and_missing_embeds_are_reported() {
+fn export_converts_embedded_ranges_to_tables_and_reports_missing_embeds() {
     let source = "![](/documents/s/values/A1:B2)\n\n- ![](/documents/s/values/A1:B2)\n\n\
                   # ![x](/documents/s/values/A1:B2) ![y](/documents/t/values/A1) ![z](/documents/s/charts/c)\n";
     let mut text = TextExport::new("Report", source);

@@ -31,7 +31,7 @@ pub enum MarkdownCommand {
     Quote,
     /// Inserts an empty table, unless the caret is already inside a table.
     Table,
-    /// Inserts a table row above the caret, but not above the header.
+    /// Inserts a table row above the current row. A row cannot be inserted above the header.
     RowAbove,
     /// Inserts a table row below the caret.
     RowBelow,
@@ -39,13 +39,13 @@ pub enum MarkdownCommand {
     ColumnLeft,
     /// Inserts a table column to the right of the caret.
     ColumnRight,
-    /// Moves the table row at the caret up, but not above the header.
+    /// Moves the current table row up. A row cannot be moved above the header.
     MoveRowUp,
-    /// Moves the table row at the caret down, unless it is the header.
+    /// Moves the current table row down, unless it is the header.
     MoveRowDown,
-    /// Moves the table column at the caret to the left.
+    /// Moves the current table column to the left.
     MoveColumnLeft,
-    /// Moves the table column at the caret to the right.
+    /// Moves the current table column to the right.
     MoveColumnRight,
     /// Deletes the table row at the caret, unless it is the header.
     DeleteRow,
@@ -122,7 +122,8 @@ impl MarkdownEdit {
         self.replace(at..at, text);
     }
 
-    /// Makes disjoint replacements from left to right. All ranges refer to the current text.
+    /// Applies non-overlapping replacements from left to right. All ranges refer to the text before any
+    /// replacement is made.
     pub(crate) fn replace_all(&mut self, mut changes: Vec<(Range<usize>, &str)>) {
         changes.sort_by_key(|(range, _)| (range.start, range.end));
         let length = self.text.len();

@@ -1,11 +1,12 @@
-//! Content embedded with `![words](url)`. Nothing is loaded from other servers, since that would let an
-//! author track readers.
+//! Content embedded with Markdown image syntax (`![words](url)`). Nothing is loaded from other servers, since
+//! that would let an author track readers.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, PercentEncode, percent_decode_str, utf8_percent_encode};
 
 use crate::images::DocumentImage;
 
-/// Characters to percent-encode in a URL segment. The rest are left as is to keep ranges readable.
+/// Characters to percent-encode in a URL segment. All other characters are left unchanged so that cell ranges
+/// stay readable.
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'!').remove(b':');
 
 /// A resource from this service, embedded in a document.

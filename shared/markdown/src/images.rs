@@ -10,7 +10,8 @@ pub const PICTURE_BYTES_MAX: usize = 10 << 20;
 /// history needs them.
 pub const PICTURES_MAX: usize = 500;
 
-/// Maximum pixel count per image. A small file can decompress to more than a reader's available memory.
+/// Maximum number of pixels per image. Without this limit, a small file could exhaust the viewer's memory
+/// when decompressed.
 const PICTURE_PIXELS_MAX: usize = 50_000_000;
 
 /// Number of SHA-256 hex digits in an image's name.

@@ -1,7 +1,7 @@
 //! Markdown editing: live preview styling, and keyboard and toolbar commands.
 //!
-//! The crate has no widgets. Positions are byte offsets. The web app implements the same rules in TypeScript,
-//! and `cases.tsv` tests both.
+//! This crate contains no UI code. Positions are byte offsets. The web app implements the same rules in
+//! TypeScript, and both implementations are tested against `cases.tsv`.
 //!
 //! # Layout
 //!
@@ -46,7 +46,8 @@ pub use repair::{ChangeCause, TableRepairState, repair};
 pub use spans::{Grid, Span, SpanKind, find_parse_start, spans};
 pub use tables::{Align, caret_in_cell, fit_to_table, keep_caret_in_cell};
 
-/// Title extensions that indicate plain text or source code. The web app lists them in `text/languages.ts`.
+/// File extensions that mark a document as plain text or source code when they appear in its title. The web
+/// app lists them in `text/languages.ts`.
 const OTHER_ENDINGS: &str = "txt log c cc cpp cxx h hh hpp css go html htm java js jsx mjs cjs json py rs sh \
                              bash zsh sql toml ts tsx mts cts xml svg yaml yml";
 

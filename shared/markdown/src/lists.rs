@@ -1,4 +1,4 @@
-//! Enter and Tab in lists and quotes.
+//! Handles the Enter and Tab keys in lists and block quotes.
 
 use crate::edit::MarkdownEdit;
 use crate::lines::{self, Prefix};

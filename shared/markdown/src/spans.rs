@@ -1,4 +1,4 @@
-//! The live preview, as styled source ranges. Markup is only shown at the caret.
+//! Computes the styled source ranges for the live preview. Markup is hidden except at the caret.
 
 use std::ops::Range;
 
@@ -114,8 +114,8 @@ pub fn spans(text: &str, wanted: Range<usize>, carets: Option<[usize; 2]>) -> Ve
     walk.spans
 }
 
-/// Finds a line at or before a position where parsing can start with no earlier context. Returns its byte
-/// offset.
+/// Returns the byte offset of a line, at or before the given position, from which the text can be parsed
+/// without any earlier context.
 pub fn find_parse_start(text: &str, position: usize) -> usize {
     let (mut found, mut at, mut follows_gap, mut is_in_list) = (0, 0, true, false);
     // The open fence's indentation and delimiter.

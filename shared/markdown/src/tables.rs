@@ -134,7 +134,7 @@ pub(crate) fn insert_column(edit: &mut MarkdownEdit, is_right: bool) -> Option<(
     select_cell(edit, table.rows[0].start, (table.row, column))
 }
 
-/// Swaps a row with its neighbor. The lower row is always the one copied, so two users making the same swap
+/// Swaps a row with its neighbor. The swap always copies the lower row, so two users who make the same swap
 /// insert the same text at the same position.
 pub(crate) fn move_row(edit: &mut MarkdownEdit, is_down: bool) -> Option<()> {
     let table = Table::at(&edit.text, edit.selection.head)?;
@@ -320,7 +320,7 @@ impl Table {
         select_cell(edit, self.rows[0].start, (row, column))
     }
 
-    /// Puts the caret at the end of a cell of the changed table, if that cell exists.
+    /// Moves the caret to the end of the given cell in the updated table, if that cell exists.
     fn place_caret(&self, edit: &mut MarkdownEdit, cell: (usize, usize)) -> Option<()> {
         select_cell(edit, self.rows[0].start, cell);
         edit.selection.anchor = edit.selection.head;

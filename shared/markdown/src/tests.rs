@@ -71,7 +71,7 @@ fn run(program: &str, arguments: &[&str], input: &str) -> Value {
     serde_json::from_slice(&child.wait_with_output().unwrap().stdout).expect("`cargo xtask web` has run")
 }
 
-/// Runs a task of `doc-service/web/test/markdown-peer.ts` on each input.
+/// Runs one of the tasks defined in `doc-service/web/test/markdown-peer.ts` on each input.
 fn run_in_web_app(task: &str, inputs: impl Into<Value>) -> Value {
     run("npm", &["run", "--silent", "markdown-peer"], &json!([task, inputs.into()]).to_string())
 }
@@ -196,7 +196,7 @@ fn bare_url_is_linked_without_trailing_punctuation() {
 }
 
 #[test]
-fn long_loose_list_is_numbered_from_its_first_item() {
+fn numbering_of_a_long_loose_list_starts_at_the_first_item() {
     let text = "1. item\n\n".repeat(2_000);
     let spans = spans(&text, text.len() - 4..text.len(), Some([0, 0]));
     assert_eq!(spans.last().unwrap().kind, SpanKind::Number(2_000));

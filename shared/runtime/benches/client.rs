@@ -1,5 +1,5 @@
-//! `cargo bench -p rustidocs-runtime --bench client`: measures one client's operations per second against one
-//! redis-server.
+//! Measures the throughput of a single client against a single redis-server. Run with
+//! `cargo bench -p rustidocs-runtime --bench client`.
 // Benchmarks abort on the first error.
 #![allow(clippy::unwrap_used, clippy::panic)]
 

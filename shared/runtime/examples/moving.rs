@@ -76,7 +76,7 @@ fn main() {
     );
 }
 
-/// Returns key names in the migrating slots.
+/// Returns key names that hash to the slots being migrated.
 fn migrating_keys(name: &str) -> impl Iterator<Item = String> {
     let names = (0..).map(move |number| format!("{name}:{number}"));
     names.filter(|key| Slot::for_key(key.as_bytes()).number() < SLOTS)

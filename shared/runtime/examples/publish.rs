@@ -24,7 +24,8 @@ const LOADS: [(usize, usize); 2] = [(1, 20_000), (16, 200_000)];
 /// Use Redis's default node timeout. With a shorter timeout, redis-server resets links to peers that are busy
 /// processing messages, and those messages are lost.
 const OPTIONS: [&str; 4] = ["--appendonly", "yes", "--cluster-node-timeout", "15000"];
-/// Clock ticks per second in `/proc/PID/stat`. Always 100 in user space, whatever the kernel uses.
+/// Clock ticks per second in `/proc/PID/stat`. This is always 100 in user space, regardless of the kernel's
+/// tick rate.
 const TICKS_PER_SECOND: f64 = 100.0;
 
 fn main() {

@@ -27,7 +27,7 @@ pub fn sync_dir(dir: &Path) -> io::Result<()> {
 /// Creates a file readable only by its owner, and writes it durably.
 ///
 /// # Errors
-/// [`io::ErrorKind::AlreadyExists`] if the file exists, or any other I/O error.
+/// Fails with [`io::ErrorKind::AlreadyExists`] if the file exists. Also fails on any other I/O error.
 pub fn create_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
     file.write_all(bytes)?;
@@ -61,7 +61,7 @@ pub fn make_private(path: &Path) -> io::Result<()> {
 ///
 /// # Errors
 ///
-/// Fails if the disk is full or failing. Lack of file system support is not an error.
+/// Fails if the disk is full or faulty. It is not an error if the file system does not support preallocation.
 pub fn reserve(file: &File, bytes: Range<u64>) -> io::Result<()> {
     match fallocate(file, FallocateFlags::KEEP_SIZE, bytes.start, bytes.end - bytes.start) {
         // Some file systems cannot preallocate. A later write will report a full disk instead.

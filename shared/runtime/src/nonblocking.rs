@@ -32,7 +32,7 @@ fn write_with(bytes: &[u8], mut try_write: impl FnMut(&[u8]) -> io::Result<usize
     Ok(written)
 }
 
-/// Reads once. Returns true if any bytes were read.
+/// Performs a single read from the socket. Returns true if any bytes were read.
 ///
 /// # Errors
 ///

@@ -41,8 +41,8 @@ impl MachineHandle {
 pub struct Thread(thread::JoinHandle<()>);
 
 impl Thread {
-    /// Starts a thread with its own runtime. It drives `until` to completion, along with any tasks spawned on
-    /// the handle in the meantime.
+    /// Starts a thread with its own runtime. The thread runs the tasks spawned on its handle until the
+    /// `until` future completes.
     ///
     /// # Errors
     /// Fails if the thread or runtime cannot be created.

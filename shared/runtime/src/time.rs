@@ -18,8 +18,8 @@ pub fn now_us() -> u64 {
     u64::try_from(since.as_micros()).unwrap_or(u64::MAX)
 }
 
-/// Returns the time since boot. Unlike [`Instant`], this includes time spent suspended. Use it when it
-/// matters that other machines keep running while this machine is suspended.
+/// Returns the time since boot. Unlike [`Instant`], this includes time spent suspended. Use it for timing
+/// that involves other machines, which keep running while this machine is suspended.
 pub fn uptime() -> Duration {
     let now = rustix::time::clock_gettime(rustix::time::ClockId::Boottime);
     let seconds = u64::try_from(now.tv_sec).unwrap_or_default();

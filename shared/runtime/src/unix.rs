@@ -21,8 +21,9 @@ impl UnixListener {
     ///
     /// # Errors
     ///
-    /// `AddrInUse` if another process is listening there or the path is not a socket. `Unsupported` in a
-    /// simulation. Also fails if the directory is missing or inaccessible, or the path is too long.
+    /// Fails with `AddrInUse` if another process is listening at the path or the path is not a socket, and
+    /// with `Unsupported` in a simulation. Also fails if the directory is missing or inaccessible, or the
+    /// path is too long.
     pub fn bind(path: &Path, mode: Option<u32>) -> io::Result<UnixListener> {
         if super::SIMULATED {
             return Err(io::ErrorKind::Unsupported.into());

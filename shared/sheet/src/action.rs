@@ -40,7 +40,7 @@ pub enum SheetAction {
     Show(DimensionRange),
     /// Groups rows or columns (true), or removes them from their innermost groups (false).
     Group(DimensionRange, bool),
-    /// Collapses (true) or expands (false) a group at these rows or columns.
+    /// Collapses (true) or expands (false) the group that contains the given rows or columns.
     Collapse(DimensionRange, bool),
     /// Sets the row height or column width, in pixels.
     Resize(DimensionRange, f64),
@@ -69,7 +69,8 @@ pub enum SheetAction {
     Replace(Replacement),
     /// Defines a named range.
     NameCells(CellRange, String),
-    /// Binds a name (the first string) to a formula. An empty formula removes the name.
+    /// Defines a name for a formula. The first string is the name. If the formula is empty, the name is
+    /// removed.
     DefineName(String, String),
     /// Sets one user's entry in a cell note. The first string is the user's name.
     Note(Position, String, String),
@@ -99,7 +100,7 @@ pub struct DimensionRange {
     pub count: usize,
 }
 
-/// A font style that a shortcut toggles.
+/// A font style that can be toggled with a keyboard shortcut.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FontStyle {
     /// Bold.
@@ -148,7 +149,7 @@ impl DimensionRange {
         }
     }
 
-    /// The start of this range after it is moved to just before `to`.
+    /// Returns the position where this range will start once it has been moved in front of position `to`.
     pub fn start_after_move(self, to: usize) -> usize {
         if to > self.at { to.saturating_sub(self.count) } else { to }
     }

@@ -16,11 +16,12 @@ const SERVICE: u64 = 100;
 const PEER: u64 = 101;
 const NEWCOMER: u64 = 102;
 
-/// Maximum formula size in these tests, in bytes. Far above the document limit.
+/// Maximum formula size in these tests, in bytes. This is much larger than the limit that documents enforce.
 const TYPED_BYTES_MAX: usize = 512 * 1024;
 
-/// Sends arbitrary frames to two peers, as y-protocols messages or plain updates. Both must converge, as must
-/// a third peer that loads the snapshot. Valid edits must still work.
+/// Sends arbitrary frames to two peers, either as y-protocols messages or as plain updates. Checks that the
+/// peers converge, that a third peer reaches the same state by loading the snapshot, and that valid edits
+/// still work.
 pub fn messages_leave_document_intact(kind: DocumentKind, frames: &[Vec<u8>]) {
     let base = base(kind);
     let load =
@@ -46,8 +47,8 @@ pub fn messages_leave_document_intact(kind: DocumentKind, frames: &[Vec<u8>]) {
     service.snapshot().expect("a snapshot after a valid edit");
 }
 
-/// Extracts the update from a frame, or returns the frame itself if it is not a message. Other messages are
-/// handled as in the service.
+/// Extracts the update from a frame, or returns the frame itself if it is not a message. Other message types
+/// are handled the same way as in the document service.
 fn extract_update<'a>(frame: &'a [u8], document: &Document) -> Option<&'a [u8]> {
     let Ok(message) = Message::decode(frame) else { return Some(frame) };
     assert_eq!(Message::decode(&message.encode()).as_ref(), Ok(&message));
@@ -125,7 +126,7 @@ fn valid_edit(document: Document) -> Option<Vec<u8>> {
 }
 
 /// Enters a formula built by repeating each fragment the given number of times. The document must either
-/// reject it or display a formula that is equivalent when re-entered.
+/// reject the formula or display it in a form that has the same meaning when entered again.
 pub fn formulas_round_trip(pieces: &[(String, u16)]) {
     let mut typed = "=".to_owned();
     for (piece, times) in pieces {

@@ -1,5 +1,6 @@
-//! Sheet-level settings. Each is a JSON string in the sheet's shared map under `set/<name>`, using the names
-//! in [`SheetChange`], so two users can change different settings concurrently.
+//! Sheet-level settings. Each setting is stored separately, so two users can change different settings
+//! concurrently. The value is a JSON string in the sheet's shared map under `set/<name>`, where the name
+//! comes from [`SheetChange`].
 
 use serde::{Deserialize, Serialize};
 use shared::limits::STYLE_BYTES_MAX;
@@ -36,7 +37,7 @@ pub struct SheetProperties {
 pub struct PageSetup {
     /// Whether to use landscape orientation.
     pub landscape: bool,
-    /// ECMA-376 paper size code: 1 is Letter, 8 is A3, and 0 and 9 are A4.
+    /// The ECMA-376 paper size code: 1 for Letter, 8 for A3, and 0 or 9 for A4.
     pub paper: u8,
     /// Maximum width and height, in pages. The sheet is scaled down to fit. 0 means unlimited.
     pub fit: Option<[u16; 2]>,

@@ -1,4 +1,5 @@
-//! The spreadsheet data model: sheets, rows, columns, cells and styles. Readable without the merge engine.
+//! The spreadsheet data model: sheets, rows, columns, cells and styles. It can be read without using the
+//! merge engine.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -46,7 +47,7 @@ pub struct Workbook {
 pub struct Sheet {
     pub(super) id: SheetId,
     pub(super) given_name: String,
-    /// `given_name`, disambiguated if an earlier sheet has the same name.
+    /// The display name. This is `given_name`, made unique if an earlier sheet has the same name.
     name: String,
     pub(super) order: f64,
     /// The current user's locale.

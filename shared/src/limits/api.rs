@@ -10,8 +10,8 @@ pub const PROGRAM_COMMANDS_MAX: usize = 1_000;
 /// match.
 pub const TEXT_MATCHES_MAX: usize = 1_000;
 
-/// Maximum number of document replicas that a service holds for API clients. The least recently used is
-/// evicted.
+/// Maximum number of document replicas that a service keeps in memory for API clients. At the limit, the
+/// least recently used replica is evicted.
 pub const PROGRAM_SESSIONS_MAX: usize = 256;
 
 /// Maximum number of queued requests per document.
@@ -23,7 +23,7 @@ pub const PROGRAM_VALUES_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Maximum `Idempotency-Key` length, in bytes.
 pub const IDEMPOTENCY_KEY_BYTES_MAX: usize = 255;
 
-/// Maximum number of idempotency keys per document. The oldest is evicted.
+/// Maximum number of idempotency keys per document. At the limit, the oldest key is evicted.
 pub const IDEMPOTENCY_KEYS_MAX: usize = 10_000;
 
 /// How long a document's idempotency keys are retained after the last one was added, in seconds.

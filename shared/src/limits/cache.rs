@@ -18,11 +18,11 @@ pub const NODE_HTTP_REQUEST_MS_MAX: u64 = 60_000;
 /// Buffer size in each direction between a node and an in-process client, in bytes.
 pub const LOCAL_CLIENT_BUFFER_BYTES: usize = 64 * 1024;
 
-/// Maximum number of invalidations a node tracks, including finished ones. The oldest finished one is
-/// evicted.
+/// Maximum number of running and completed invalidations that a node tracks. At the limit, the oldest
+/// completed invalidation is evicted.
 pub const INVALIDATIONS_MAX: usize = 64;
 
-/// Maximum invalidation pattern length, in bytes. It is sent once per slot.
+/// Maximum length of an invalidation pattern, in bytes. The pattern is sent once for each slot.
 pub const INVALIDATION_PATTERN_BYTES_MAX: usize = 1_024;
 
 /// Number of slots processed per round trip during an invalidation.
@@ -46,8 +46,8 @@ pub const HOT_KEY_BYTES_MAX: usize = 1_024;
 /// Length of a hot key counting window, in milliseconds. The current and previous windows are used.
 pub const HOT_KEYS_WINDOW_MS: u64 = 10_000;
 
-/// Maximum number of reads tracked per partition for CLIENT TRACKING: about a million per node. A long key
-/// counts as several.
+/// Maximum number of reads tracked per partition for CLIENT TRACKING, which adds up to about a million per
+/// node. Reading a long key counts as several reads.
 pub const TRACKED_READS_PER_PARTITION_MAX: usize = 4_096;
 
 /// Maximum size of the push messages queued for a tracking client, in bytes. A client that exceeds the limit

@@ -15,7 +15,8 @@ pub const HISTORY_WAITING_BYTES_MAX: usize = 256 * 1024 * 1024;
 /// the next time they are closed.
 pub const HISTORY_UPLOADS_MAX: usize = 100_000;
 
-/// Maximum decompressed size of one object, and of all edits leading to one version, in bytes.
+/// Maximum decompressed size of a history object, in bytes. The same limit applies to the combined edits
+/// needed to rebuild a version.
 pub const HISTORY_READ_BYTES_MAX: usize = 512 * 1024 * 1024;
 
 /// Maximum number of versions per response.
@@ -33,7 +34,8 @@ pub const TRASH_LISTED_MAX: usize = 1_000;
 /// Trash retention period, in days.
 pub const TRASH_DAYS: u64 = 30;
 
-/// Age in days after which only named versions and each day's last version are listed.
+/// Age, in days, at which the version history is thinned out. Beyond this age, only named versions and the
+/// last version of each day are listed.
 pub const VERSIONS_THINNED_DAYS: u64 = 30;
 
 /// Maximum number of cells and columns per sheet in a version diff.

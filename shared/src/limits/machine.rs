@@ -1,6 +1,7 @@
 //! Constants shared by the service and its nodes in a self-organizing cluster.
 
-/// Nodes per machine: a primary, and a replica of another machine's primary. Their ports are consecutive.
+/// Number of nodes on each machine. One is a primary, and the other is a replica of another machine's
+/// primary. They listen on consecutive ports.
 pub const MACHINE_NODES: u16 = 2;
 
 /// Minimum number of machines needed to retain a majority when one fails.

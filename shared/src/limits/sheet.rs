@@ -3,7 +3,7 @@
 /// Maximum number of sheets per document.
 pub const SHEETS_MAX: usize = 256;
 
-/// Rows per sheet, matching other spreadsheets and the formula engine.
+/// Maximum number of rows per sheet. The limit matches other spreadsheet apps and the formula engine.
 pub const SHEET_ROWS_MAX: usize = 1 << 20;
 
 /// Columns per sheet.
@@ -13,7 +13,8 @@ pub const SHEET_COLS_MAX: usize = 1 << 14;
 /// the document.
 pub const SHEET_LINES_AT_ONCE_MAX: usize = 1 << 18;
 
-/// Maximum number of sorts that a sheet replays. Editors write a checkpoint well before this.
+/// Maximum number of sort log entries that are replayed for a sheet. Editors write a checkpoint long before
+/// this limit is reached.
 pub const SORT_LOG_ENTRIES_MAX: usize = 256;
 
 /// Maximum number of rows visited when replaying a sheet's sorts.
@@ -64,11 +65,11 @@ pub const SORT_KEYS_MAX: usize = 16;
 /// Maximum number of non-empty cells per sheet. Loading a million numeric cells takes 36 ms.
 pub const SHEET_CELLS_MAX: usize = 1 << 20;
 
-/// Maximum bytes of commas and newlines in a document's CSV, across all sheets. A sheet with a single cell in
-/// its millionth row takes 3 MB.
+/// Maximum total size of the commas and newlines in a document's CSV output across all sheets, in bytes. For
+/// example, a sheet whose only value is in row 1,000,000 needs 3 MB.
 pub const CSV_SEPARATOR_BYTES_MAX: usize = 8 * SHEET_CELLS_MAX;
 
-/// Maximum number of conditional formatting rules per sheet. Any more are ignored.
+/// Maximum number of conditional formatting rules per sheet. Additional rules are ignored.
 pub const SHEET_RULES_MAX: usize = 200;
 
 /// Maximum total number of cells that a sheet's rules scan for duplicates. Existing rules beyond the limit
@@ -78,11 +79,10 @@ pub const SHEET_REPEATED_CELLS_MAX: usize = 4 * SHEET_CELLS_MAX;
 /// Maximum conditional formatting rule size, in bytes of JSON.
 pub const RULE_BYTES_MAX: usize = 2_048;
 
-/// Maximum number of cells that a sheet can have for its formula results to be displayed with inherited
-/// number formats.
+/// Maximum sheet size, in cells, at which formula results still inherit number formats.
 pub const SHEET_TAKEN_FORMATS_MAX: usize = 20_000;
 
-/// Maximum number of merged ranges per sheet. Any more are shown unmerged.
+/// Maximum number of merged ranges per sheet. Additional ranges are displayed as separate cells.
 pub const SHEET_MERGES_MAX: usize = 10_000;
 
 /// Maximum number of cells in a merged range. Formatting a merged range applies the style to every cell in
@@ -107,7 +107,7 @@ pub const SHEET_NAMES_MAX: usize = 10_000;
 /// Maximum size of one user's contribution to a cell note, in bytes.
 pub const NOTE_BYTES_MAX: usize = 4 * 1024;
 
-/// Maximum number of note parts per document.
+/// Maximum number of note entries per document. A note has one entry for each author.
 pub const NOTES_MAX: usize = 20_000;
 
 /// Maximum drop-down list size, in bytes of JSON.
@@ -138,7 +138,8 @@ pub const CHART_SERIES_MAX: usize = 30;
 /// total over the target. Any remaining images are sent in the next message.
 pub const CHART_FRAME_BYTES_TARGET: usize = 1024 * 1024;
 
-/// Maximum bytes of chart images that the service caches for other web clients on the same document.
+/// Maximum total size, in bytes, of the chart images that the service caches for reuse by other web clients
+/// viewing the same document.
 pub const CHART_KEPT_BYTES_MAX: usize = 4 * CHART_FRAME_BYTES_TARGET;
 
 /// Maximum number of cached chart images. This is enough for every chart on a sheet in both the light and
@@ -198,7 +199,8 @@ pub const SHEET_ACTION_LINES_MAX: usize = 10_000;
 /// clients.
 pub const SHEET_OUTGOING_MAX: usize = 256;
 
-/// Maximum number of notices, such as rejection reasons, queued per web client. The oldest are dropped.
+/// Maximum number of notices, such as rejection reasons, that can be queued for a web client. The oldest
+/// notices are dropped first.
 pub const SHEET_NOTES_MAX: usize = 16;
 
 /// Maximum formula nesting depth.
@@ -218,8 +220,8 @@ pub const RULE_FORMULAS_MAX: usize = 100_000;
 /// 31 ms.
 pub const CALCULATION_SECONDS_MAX: u64 = 10;
 
-/// Maximum time an action waits for formula results, in seconds. Covers the current calculation plus the next
-/// one.
+/// Maximum time that an action waits for formula results, in seconds. This allows both the current
+/// calculation and the next one to finish.
 pub const VALUES_WAIT_SECONDS_MAX: u64 = 2 * CALCULATION_SECONDS_MAX;
 
 /// Maximum number of idle formula processes kept by one parent process. Each uses about 3 MB.
@@ -260,7 +262,8 @@ pub const FILE_MEMORY_BYTES_MAX: u64 = 3 * 1024 * 1024 * 1024;
 /// Timeout for reading a spreadsheet file, in seconds.
 pub const FILE_SECONDS_MAX: u64 = 20;
 
-/// Maximum portion of the file read timeout spent recalculating formulas to compare values, in seconds.
+/// Maximum time spent recalculating formulas to compare them with the values in a file, in seconds. This time
+/// counts toward the timeout for reading the file.
 pub const FILE_COMPARISON_SECONDS_MAX: u64 = 5;
 
 /// Maximum number of imported formulas that get a note because their result differs from the value in the
@@ -293,7 +296,7 @@ pub const TEXT_BOX_CHARS_MAX: usize = 4_000;
 /// Maximum number of printed pages per sheet.
 pub const PRINTED_PAGES_MAX: usize = 200;
 
-/// Maximum bytes of chart images across a sheet's printed pages.
+/// Maximum total size of the chart images in a printed sheet, in bytes.
 pub const PRINTED_PICTURES_BYTES_MAX: usize = 8 * 1024 * 1024;
 
 /// Maximum number of tables per workbook. The table headers are read on every cell edit.

@@ -13,10 +13,10 @@ pub const SESSION_DAYS: u64 = 90;
 /// Days until an invitation expires.
 pub const INVITATION_DAYS: u64 = 7;
 
-/// Maximum number of members that a document is shared with individually.
+/// Maximum number of individual members that a document can be shared with.
 pub const DOCUMENT_PEOPLE_MAX: usize = 200;
 
-/// Maximum length of a chain of links, each created using the previous one.
+/// Maximum length of a chain of share links in which each link was created using the previous link.
 pub const LINK_CHAIN_MAX: usize = 8;
 
 /// Maximum number of concurrent sign-ins waiting on the identity provider.
@@ -37,7 +37,7 @@ pub const RECENT_MAX: usize = 50;
 /// Maximum folder path length, in bytes.
 pub const FOLDER_BYTES_MAX: usize = 200;
 
-/// Number of leading bytes searched in each document.
+/// Number of bytes at the start of each document that are included in a search.
 pub const SEARCH_TEXT_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 /// Maximum search query length, in bytes.
@@ -46,6 +46,6 @@ pub const SEARCH_BYTES_MAX: usize = 256;
 /// Maximum number of search results per response that include a snippet.
 pub const SEARCH_EXCERPTS_MAX: usize = 30;
 
-/// Maximum number of workspaces whose metadata and search terms a service caches. The least recently used is
-/// evicted.
+/// Maximum number of workspaces for which a service caches metadata and search terms. At the limit, the least
+/// recently used workspace is evicted.
 pub const WORKSPACES_KEPT_MAX: usize = 64;

@@ -67,7 +67,7 @@ pub struct AwarenessEntry<'a> {
     pub client: ClientId,
     /// The client's clock.
     pub clock: u64,
-    /// JSON, or `null` if the client is leaving.
+    /// The client's state as JSON, or `null` if the client is leaving.
     pub state: &'a str,
 }
 
@@ -144,8 +144,8 @@ impl Awareness {
         self.set(own, state, now_ms)
     }
 
-    /// Removes all clients except `own` that have been inactive for [`OUTDATED_MS`], and purges those that
-    /// left long ago.
+    /// Removes clients that have been inactive for [`OUTDATED_MS`], except for the local client (`own`). Also
+    /// purges the entries of clients that left long ago.
     pub fn expire(&mut self, own: Option<ClientId>, now_ms: u64) -> AwarenessChanges {
         let silent = |entry: &ClientState| now_ms.saturating_sub(entry.last_seen_ms) >= OUTDATED_MS;
         let gone = |(client, entry): (&ClientId, &ClientState)| {
@@ -167,7 +167,7 @@ impl Awareness {
         self.clients.get(&client)?.state.as_deref()
     }
 
-    /// A client's last known clock, even if it has left.
+    /// Returns a client's last known clock, even if the client has left.
     pub fn clock(&self, client: ClientId) -> Option<u64> {
         self.clients.get(&client).map(|entry| entry.clock)
     }
@@ -239,8 +239,8 @@ impl Awareness {
         self.clients.insert(client, ClientState { clock, state, last_seen_ms: now_ms });
     }
 
-    /// Returns true if a state fits. A small state needs only a client slot. Large states must also fit in a
-    /// shared budget.
+    /// Returns true if there is room to store a state. Small states are subject only to the limit on the
+    /// number of clients. Large states must also fit within a shared size budget.
     fn has_capacity(&self, client: ClientId, state: &str) -> bool {
         let is_large = |state: &str| state.len() > AWARENESS_BYTES_MAX / AWARENESS_CLIENTS_MAX / 2;
         if is_large(state) {

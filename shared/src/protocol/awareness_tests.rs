@@ -23,7 +23,7 @@ fn encoding_matches_y_protocols() {
 }
 
 #[test]
-fn higher_clock_wins_and_null_state_wins_when_clocks_are_equal() {
+fn higher_clock_wins_and_null_state_breaks_ties() {
     let mut awareness = Awareness::new();
     let added = awareness.apply(&state_update(BEN, 5, "1"), Some(ANA), 0).unwrap();
     assert_eq!(added.added, [BEN]);
@@ -64,7 +64,7 @@ fn peers_cannot_overwrite_the_local_state() {
 }
 
 #[test]
-fn update_at_maximum_clock_is_still_decodable() {
+fn update_with_the_maximum_clock_value_can_be_decoded() {
     let mut awareness = Awareness::new();
     awareness.apply(&state_update(BEN, NUMBER_MAX, "1"), None, 0).unwrap();
     assert!(decode(&awareness.encode(&[BEN])).is_ok());

@@ -1,7 +1,8 @@
 //! WebSocket heartbeats, for clients that opt in with `?pulse=1`.
 //!
-//! A client must distinguish a dead connection from a slow one, but browsers expose neither pings nor message
-//! progress. The service therefore sends a frame at least every [`EVERY`] and keeps frames small:
+//! A client needs to distinguish a dead connection from a slow one, but browsers do not expose pings or the
+//! progress of an incoming message. The service therefore sends at least one frame per heartbeat interval
+//! ([`EVERY`]) and keeps frames small:
 //!
 //! - A binary frame that begins with [`PART`] contains the next fragment of a message.
 //! - An empty frame terminates the message and determines its type: text or binary. Short messages are not

@@ -1,7 +1,7 @@
 //! The lib0 encoding used by Yjs and y-protocols. Numbers are varints with 7 bits per byte. Byte strings and
 //! text are length-prefixed. The reader borrows its input, never allocates, and returns an error on overflow.
 
-/// Largest integer that Yjs represents exactly, 2⁵³ − 1, and thus the largest client id.
+/// The largest integer that Yjs can represent exactly (2⁵³ − 1). This is also the largest possible client id.
 pub const NUMBER_MAX: u64 = (1 << 53) - 1;
 
 /// A lib0 decoding error.

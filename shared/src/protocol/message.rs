@@ -31,7 +31,7 @@ pub enum Message<'a> {
     SyncStep2(&'a [u8]),
     /// An edit: one Yjs v1 update.
     Update(&'a [u8]),
-    /// An awareness update, see [`super::awareness`].
+    /// An awareness update. See [`super::awareness`].
     Awareness(&'a [u8]),
     /// A request for the awareness states of all clients.
     QueryAwareness,
@@ -187,8 +187,9 @@ impl<'a> Message<'a> {
     }
 }
 
-/// Encodes an edit for its document's channel: a [`Message::Update`] followed by the author as a JSON object.
-/// y-protocols readers stop at the end of the message. `author` is empty if unknown.
+/// Encodes an edit for publishing on the document's channel. The result is a [`Message::Update`] followed by
+/// the author as a JSON object, which standard y-protocols readers ignore. `author` is empty if the author is
+/// unknown.
 pub fn encode_with_author(update: &[u8], author: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(update.len() + author.len() + 12);
     Message::Update(update).encode_into(&mut out);
@@ -196,7 +197,8 @@ pub fn encode_with_author(update: &[u8], author: &[u8]) -> Vec<u8> {
     out
 }
 
-/// Splits the output of [`encode_with_author`] into message and author. Any other input yields an empty author.
+/// Splits the output of [`encode_with_author`] into message and author. Any other input yields an empty
+/// author.
 pub fn split_author(payload: &[u8]) -> (&[u8], &[u8]) {
     let mut reader = Lib0Reader::new(payload);
     let is_edit =

@@ -1,7 +1,7 @@
 //! Document channel messages: the y-protocols messages, plus two of our own.
 //!
-//! Each channel message holds exactly one [`Message`], as does each WebSocket frame unless the client
-//! requests a [`heartbeat`].
+//! Each channel message contains exactly one [`Message`]. The same is true of each WebSocket frame, unless
+//! the client has enabled the [`heartbeat`] protocol.
 //!
 //! # Layout
 //!

@@ -62,7 +62,7 @@ impl StateVector {
         self.0.len()
     }
 
-    /// Encodes the vector as Yjs v1 bytes, highest client id first, as Yjs does.
+    /// Encodes the vector in Yjs v1 format. As in Yjs, clients are written in descending order of id.
     pub fn encode(&self) -> Vec<u8> {
         let mut out = Vec::with_capacity(1 + self.0.len() * 8);
         write_number(&mut out, self.0.len() as u64);
@@ -73,7 +73,7 @@ impl StateVector {
         out
     }
 
-    /// Decodes Yjs v1 bytes. For a duplicate client, the highest clock wins.
+    /// Decodes a vector in Yjs v1 format. If a client appears more than once, its highest clock is used.
     ///
     /// # Errors
     ///

@@ -21,7 +21,7 @@ pub struct BoundaryScanner {
 /// The result of a scan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum BoundaryStatus {
-    /// The reply is complete and has this many bytes.
+    /// The reply is complete. The value is its length in bytes.
     End(usize),
     /// The reply is incomplete. Retry when the buffer contains this many bytes. The number comes from the
     /// sender and is untrusted.
@@ -147,7 +147,7 @@ fn line(buf: &[u8], from: usize) -> Result<Option<(&[u8], usize)>, ProtocolError
     }
 }
 
-/// Parses a length: digits only, no sign.
+/// Parses a length as an unsigned decimal number.
 #[inline]
 fn parse_length(line: &[u8]) -> Result<usize, ProtocolError> {
     if line.is_empty() {

@@ -4,7 +4,8 @@ use crate::limits::{REPLY_BYTES_MAX, REPLY_NESTING_MAX};
 
 /// The input is not valid RESP or exceeds a limit. Nothing more can be read from the connection.
 ///
-/// A server replies with `-ERR ` and this message, worded as in redis-server, then closes the connection.
+/// The server replies with `-ERR ` followed by this error's message, and then closes the connection. The
+/// messages match those of redis-server.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ProtocolError {
     /// The argument count is not a number or exceeds the limit.
@@ -43,7 +44,8 @@ pub enum ProtocolError {
     /// A reply is nested too deeply.
     #[error("Protocol error: reply nested deeper than {REPLY_NESTING_MAX} levels")]
     ReplyTooDeep,
-    /// A reply is well framed but has invalid content. The message comes from redis-protocol.
+    /// A reply is correctly framed, but its content is invalid. The error message comes from the
+    /// redis-protocol crate.
     #[error("Protocol error: {0}")]
     Reply(String),
 }

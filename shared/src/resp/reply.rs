@@ -69,7 +69,7 @@ impl ReplyDecoder {
         Ok(end)
     }
 
-    /// Takes a reply of this length from the buffer.
+    /// Removes a reply of the given length from the buffer and decodes it.
     ///
     /// # Errors
     ///
@@ -100,7 +100,7 @@ impl ReplyDecoder {
     }
 }
 
-/// Fast path for common replies to pipelined writes, without slicing the buffer.
+/// A fast path that decodes common replies to pipelined writes without slicing the buffer.
 fn decode_short(reply: &[u8]) -> Option<Value> {
     match reply {
         b"+OK\r\n" => Some(Value::Simple(Bytes::from_static(b"OK"))),
@@ -117,7 +117,7 @@ fn decode_error(error: RedisProtocolError) -> ProtocolError {
 }
 
 fn length_mismatch() -> ProtocolError {
-    ProtocolError::Reply("a reply that appeared complete is truncated".to_owned())
+    ProtocolError::Reply("the reply was unexpectedly truncated".to_owned())
 }
 
 fn slice(bytes: &Bytes, (start, end): (usize, usize)) -> Bytes {

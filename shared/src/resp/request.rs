@@ -30,8 +30,8 @@ pub enum DecodedRequest {
         /// Number of bytes, always greater than the length of the buffer.
         needed: usize,
     },
-    /// A complete request with its arguments in `args`. If there are none (`*0` or an empty line), skip it
-    /// without replying.
+    /// A complete request, whose arguments are in `args`. If the request has no arguments (`*0` or an empty
+    /// line), the caller should skip it without replying.
     Request {
         /// Length of the request in the buffer, in bytes.
         consumed: usize,
@@ -88,7 +88,8 @@ impl RequestLimits {
 
 /// Decodes the request at the start of `buf`, using the limits for an authenticated client.
 ///
-/// Clears `args` first. After [`DecodedRequest::Request`] it holds the position of each argument in `buf`.
+/// `args` is cleared first. If the result is [`DecodedRequest::Request`], `args` contains the position of
+/// each argument in `buf`.
 ///
 /// # Errors
 ///
@@ -181,7 +182,8 @@ enum Length {
     Is { value: usize, next: usize },
 }
 
-/// Reads the number at `from`, up to its CRLF. Returns the error `bad` if it is not a number.
+/// Reads the CRLF-terminated number that starts at `from`. If the line is not a valid number, returns the
+/// error passed in `bad`.
 #[inline]
 fn read_length(buf: &[u8], from: usize, bad: ProtocolError) -> Result<Length, ProtocolError> {
     let mut value = 0_usize;

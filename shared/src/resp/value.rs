@@ -76,7 +76,7 @@ impl Value {
         matches!(self, Value::Null)
     }
 
-    /// The bytes of any string type.
+    /// Returns the bytes if this value is any kind of string.
     pub fn as_bytes(&self) -> Option<&[u8]> {
         match self {
             Value::Simple(bytes)
@@ -87,7 +87,7 @@ impl Value {
         }
     }
 
-    /// The bytes of any string type, without copying.
+    /// If this value is any kind of string, returns its bytes without copying them.
     pub fn into_bytes(self) -> Option<Bytes> {
         match self {
             Value::Simple(bytes)

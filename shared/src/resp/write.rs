@@ -47,7 +47,7 @@ pub fn bulk<B: BufMut>(out: &mut B, bytes: &[u8]) {
     out.put_slice(b"\r\n");
 }
 
-/// Writes a number as a bulk string: `$2`, `42`.
+/// Writes a number as a bulk string. For example, 42 is written as the lines `$2` and `42`.
 pub fn bulk_integer<B: BufMut>(out: &mut B, number: i64) {
     bulk(out, Digits::new(number).as_ref());
 }

@@ -5,7 +5,7 @@ use proptest::prelude::*;
 use rustidocs_runtime::testing::resp_properties;
 use shared::resp::{Protocol, write};
 
-/// Generates bytes that often look enough like RESP to get past the first line.
+/// Generates RESP-like bytes, so that the decoder often gets past the first line.
 fn resp_like() -> impl Strategy<Value = Vec<u8>> {
     const TOKENS: &[&[u8]] = &[
         b"*",

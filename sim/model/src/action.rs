@@ -4,7 +4,7 @@ use crate::ids::{CopyId, VoterId};
 use crate::isr::Isr;
 use crate::log::Epoch;
 
-/// One step.
+/// A single state transition in the model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ModelAction {
     /// The primary adds a client's write to its log and streams it.

@@ -33,8 +33,8 @@ pub(crate) fn abandon_election(state: &mut ModelState, copy: CopyId) {
     state.node_mut(copy).is_candidate = false;
 }
 
-/// Returns true if a candidate has a majority of the votes. There are three shards with a vote each. Two
-/// votes are a majority, and the candidate's own shard does not vote.
+/// Returns true if a candidate has a majority of the votes. Each of the three shards has one vote, so a
+/// majority requires two. The candidate's own shard does not vote.
 pub(crate) fn can_win(config: &Config, state: &ModelState, copy: CopyId) -> bool {
     let node = state.node(copy);
     if !node.is_candidate || node.frozen {

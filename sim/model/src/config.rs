@@ -88,7 +88,7 @@ impl Config {
     }
 }
 
-/// Behavior of a primary that restarts with the log it was elected with.
+/// How a primary behaves if it restarts and still has the log that it had when it was elected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RestartPolicy {
     /// The primary serves no requests until it is elected again, like any other node in the in-sync set.
@@ -105,7 +105,7 @@ pub enum RestartPolicy {
 pub enum ProtocolFault {
     /// `lastVoteEpoch` is not persisted before the vote is sent, so a crash loses it.
     VoteNotPersisted,
-    /// A replica acknowledges its offset to any node that streams to it, regardless of epoch.
+    /// A replica acknowledges replicated data from any node, regardless of that node's epoch.
     AckToOldEpoch,
     /// The primary uses a smaller in-sync set before a majority has recorded it.
     SavedBeforeShrinkIsRecorded,
@@ -115,15 +115,17 @@ pub enum ProtocolFault {
     PromisesAfterVoting,
     /// Voters do not check that the candidate is in the in-sync set that they recorded.
     CandidateOutOfIsr,
-    /// A primary restarts empty and continues in its epoch. Its replicas adopt its empty log.
+    /// A primary restarts with no data and continues in the same epoch. Its replicas then replace their logs
+    /// with the empty log.
     EmptyPrimaryWipesReplica,
     /// The old primary serves requests at consistency level ONE without a lease.
     OldPrimaryKeepsAnswering,
-    /// A primary restarts empty and continues in its epoch with a new history. Its replicas reject its log.
+    /// A primary restarts with no data and continues in the same epoch with a new replication history. The
+    /// replicas reject the primary's log.
     EmptyPrimaryServes,
-    /// In-sync sets list nodes instead of logs, so a node that restarted empty is still in the set.
+    /// In-sync sets list nodes instead of logs, so a node remains in the set after restarting with no data.
     EmptyReplicaElected,
-    /// The primary counts acknowledgments sent before a node restarted empty.
+    /// The primary counts acknowledgments that a node sent before it lost its data and restarted.
     AckOfAnOlderLog,
     /// A primary continues in its old epoch after a restart, despite losing its unsynced log tail.
     RestartedPrimaryGoesOn,

@@ -15,11 +15,12 @@ pub const SAVED_AFTER_FAILOVER: &str = "the new primary acknowledges a write as 
 pub const SHRINK: &str = "a write is saved after a node leaves the in-sync set";
 /// A node left the in-sync set and rejoined with all saved writes.
 pub const REENTRY: &str = "a node rejoins the in-sync set";
-/// The old primary follows the new one as a replica.
+/// The old primary rejoins as a replica of the new primary.
 pub const REJOIN: &str = "the old primary rejoins as a replica";
 /// A restarted primary is elected again.
 pub const REELECTION: &str = "a restarted primary is elected again";
-/// The primary restarted empty, its replica was elected, and the empty node recovered all data.
+/// The primary restarted with no data, its replica was elected, and the former primary then recovered all of
+/// the data.
 pub const EMPTY_PRIMARY: &str = "a replica is elected after its primary restarts empty";
 /// The second primary served a QUORUM read.
 pub const READ_AFTER_FAILOVER: &str = "a QUORUM read succeeds after a failover";
@@ -69,7 +70,7 @@ pub fn all() -> Vec<Property<Config>> {
     ]
 }
 
-/// The serving primary of the highest epoch, if it is not P1.
+/// Returns the active primary in the highest epoch, unless it is the original primary (P1).
 fn new_primary(state: &ModelState) -> Option<CopyId> {
     state.epoch_messages(state.newest_epoch()).primary.filter(|&id| id != P1 && state.node(id).is_serving())
 }

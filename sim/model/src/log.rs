@@ -25,7 +25,8 @@ pub struct Log {
     len: u8,
 }
 
-/// Packs everything into one number, because hashing takes a third of a check's run time.
+/// Packs the whole log into a single number for speed, because hashing accounts for a third of the checker's
+/// run time.
 impl Hash for Log {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         let start = u64::from(self.len);

@@ -1,6 +1,6 @@
-//! The messages of one epoch. Messages are never removed, and a node may receive one now, later, twice or
-//! never. The checker thus covers loss, delay, duplication, reordering and every partition, including one-way
-//! ones.
+//! The messages sent in one epoch. Messages are never removed, so each can be delivered immediately, late,
+//! more than once or not at all. This lets the checker cover message loss, delay, duplication and reordering,
+//! as well as every kind of partition, including one-way partitions.
 
 use std::hash::{Hash, Hasher};
 
@@ -31,9 +31,9 @@ pub struct EpochMessages {
     /// Votes by a primary of the same shard, one bit for each node. They exist only with
     /// `Fault::ShardVotesTwice`.
     pub second_votes: u8,
-    /// The nodes that were elected, one bit each.
+    /// A bit mask of the nodes that were elected.
     pub elected: u8,
-    /// The primary that streams in this epoch.
+    /// The primary that sends the replication stream in this epoch.
     pub primary: Option<CopyId>,
     /// The longest log that the primary has streamed. Every prefix with at least `inherited` entries has also
     /// been sent.
@@ -65,7 +65,7 @@ impl EpochMessages {
         self.sets.iter().rposition(|set| !set.is_empty()).unwrap_or(0)
     }
 
-    /// The highest offset that a node acknowledged in this epoch, with any of its logs.
+    /// Returns the highest offset that a node acknowledged in this epoch, across all generations of its log.
     pub fn acked_offset(&self, copy: CopyId) -> usize {
         usize::from(self.acks[copy.index()].into_iter().max().unwrap_or(0))
     }

@@ -13,7 +13,7 @@ pub(crate) fn can_write(config: &Config, state: &ModelState, primary: CopyId) ->
     state.node(primary).is_serving() && state.spent.writes < config.writes
 }
 
-/// Accepts a client write and streams it before it reaches disk.
+/// Accepts a client write and streams it to the replicas before it is synced to disk.
 pub(crate) fn write(state: &mut ModelState, primary: CopyId) {
     state.spent.writes += 1;
     let write = state.spent.writes;
@@ -69,14 +69,14 @@ pub(crate) fn propose(state: &mut ModelState, primary: CopyId, set: Isr) {
     sent.sets[version] = set;
 }
 
-/// Returns the newest in-sync set that a majority has recorded in an epoch, or [`initial_isr`] if none has been
-/// recorded yet.
+/// Returns the newest in-sync set that a majority has recorded in an epoch, or [`initial_isr`] if none has
+/// been recorded yet.
 pub(crate) fn committed_isr(config: &Config, state: &ModelState, epoch: Epoch) -> Isr {
     let recorded = state.epoch_messages(epoch).sets[state.recorded_version(epoch)];
     if recorded.is_empty() { initial_isr(config, state, epoch) } else { recorded }
 }
 
-/// Returns the nodes that must acknowledge writes from an epoch's primary, along with their offsets. This
+/// Returns the nodes whose acknowledgments the primary needs in this epoch, along with their offsets. This
 /// includes every node that could be elected based on an in-sync set that voters may have recorded.
 ///
 /// These are the members of the committed and pending sets. Only acknowledgments for the log listed in the

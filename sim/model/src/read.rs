@@ -34,9 +34,8 @@ pub(crate) fn confirm(state: &mut ModelState, copy: CopyId) {
     }
 }
 
-/// Returns true if the read can be served. Every node that must acknowledge a *saved* write has to have
-/// confirmed the primary since the read began. Each of those nodes must also have all the entries that the
-/// primary inherited.
+/// Returns true if the read can be served. Every node that is required to acknowledge *saved* writes must
+/// have confirmed the primary since the read began, and must have all the entries that the primary inherited.
 pub(crate) fn can_reply(config: &Config, state: &ModelState) -> bool {
     let Some(read) = state.read else { return false };
     let node = state.node(read.copy);

@@ -37,7 +37,7 @@ pub struct CopyState {
     /// Generation number of the data directory, stored on disk. Each new directory has a new number. A real
     /// implementation uses a random id.
     pub generation: u8,
-    /// `currentEpoch`, on disk.
+    /// The persisted value of `currentEpoch`.
     pub current_epoch: Epoch,
     /// `configEpoch`, stored on disk: the epoch of the newest primary known to this node.
     pub config_epoch: Epoch,

@@ -1,8 +1,8 @@
 //! Tracks the words that simulated users type, and the status that the desktop app reports for each word:
 //! typed, journaled or saved.
 //!
-//! A word is `<author.number>`. Numbers start at 1, and each app instance is a separate author, so every word
-//! shows who typed it and when.
+//! Each word has the form `<author.number>`. Numbers start at 1, and each app instance is a separate author,
+//! so a word identifies its author and its position in the typing order.
 
 use std::time::Duration;
 
@@ -60,8 +60,8 @@ impl Authors {
         author.kept = author.words_accepted_before(now);
     }
 
-    /// Records an app's unsaved edit count from a status no older than `since`. Returns how many of its words
-    /// are saved.
+    /// Records the number of unsaved edits that an app reported at or after `since`. Returns the number of
+    /// that app's words that have been saved.
     pub(crate) fn record_unsaved(&mut self, author: usize, unsaved: u64, since: Duration) -> usize {
         let author = &mut self.authors[author];
         let saved = author

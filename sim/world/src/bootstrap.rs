@@ -112,7 +112,7 @@ async fn require_command(name: &str, words: &[&str]) -> Result<(), String> {
     }
 }
 
-/// Waits until `so` returns true for the `CLUSTER INFO` and `INFO replication` of every node.
+/// Waits until the predicate `so` is true for every node's `CLUSTER INFO` and `INFO replication` output.
 async fn wait_until(names: &[String], so: impl Fn(&str, &str) -> bool) {
     loop {
         let mut all = true;

@@ -17,7 +17,7 @@ use crate::world::{Desktop, SimStage, World};
 
 /// Maximum pause between editor steps, in milliseconds. The editor types one word at a time.
 const PAUSE_MS_MAX: u64 = 150;
-/// Maximum pause while users type in rounds.
+/// Maximum pause between editor steps during the phase in which each user types one word per round.
 const ROUNDS_PAUSE_MS_MAX: u64 = 20;
 
 /// Boots and runs a simulated desktop machine.

@@ -11,7 +11,7 @@ use crate::plan::{ScheduledFault, SimFault};
 use crate::trace;
 use crate::world::{DesktopHost, NODES, World};
 
-/// Maximum fault-free message latency, in milliseconds.
+/// Maximum message latency when no fault is active, in milliseconds.
 pub(crate) const LATENCY_MS_MAX: u64 = 4;
 
 /// State of all faults in a run.

@@ -11,8 +11,8 @@ use crate::load::number;
 
 const TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The script. Odd-numbered entries stay pending. Short-lived fields expire during the run, and the digests
-/// verify that replicas drop them too.
+/// The script's source code. It leaves odd-numbered entries pending and creates short-lived fields that
+/// expire during the run. The digests verify that these fields also expire on the replicas.
 const SOURCE: &str = "
     local stream, hash, counter, places, sorted = unpack(KEYS)
     local n = tonumber(ARGV[1])
@@ -29,7 +29,7 @@ const SOURCE: &str = "
     redis.call('GEOADD', places, n % 180, n % 80, n)
     return redis.call('SORT', places, 'STORE', sorted)";
 
-/// The stream's companion keys, in the same slot.
+/// Returns the other keys that the script writes, which are in the same slot as the stream.
 fn companion_keys(stream: &str) -> [String; 4] {
     ["hash", "counter", "places", "sorted"].map(|name| format!("{{{stream}}}{name}"))
 }

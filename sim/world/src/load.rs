@@ -13,7 +13,7 @@ use crate::router::{RequestOutcome, Router};
 use crate::world::{DATABASES, SimStage, World};
 use crate::{job, trace};
 
-/// Number of clients with their own machine.
+/// Number of clients that each run on a dedicated machine.
 pub(crate) const CLIENTS: u64 = 4;
 /// Number of additional clients that share a machine and send `WAITAOF` only after a long delay.
 pub(crate) const LATE_CLIENTS: u64 = 24;

@@ -108,7 +108,7 @@ fn wipe(folder: &Path) -> io::Result<()> {
     fs::sync_dir(folder)
 }
 
-/// Flips a bit in a log file. Every kind of file is equally likely.
+/// Flips a bit in one of the log files. Each type of file has the same chance of being chosen.
 fn flip_bit(choice: u64) -> io::Result<PathBuf> {
     let mut rng = Rng::from_seed(choice);
     let kind = ["format", "id", "history", "journal", "manifest", "base", "log"][rng.below(7) as usize];

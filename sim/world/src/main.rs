@@ -1,4 +1,5 @@
-//! `sim`: runs an entire cluster with clients and faults in one process, deterministically from a seed.
+//! `sim`: a deterministic simulator that runs an entire cluster and its clients in one process, injecting
+//! faults based on a seed.
 //!
 //! ```text
 //! sim run --seed S [--plant NAME] [--trace FILE]
@@ -20,7 +21,7 @@
 //! - [`load`]: the clients. [`oracle`]: the known outcome of each write.
 //! - [`job`]: the clients' Lua script. [`globals`]: a client that adds users and functions.
 //! - [`service`]: the document service. [`desktop`]: a desktop user. [`authors`]: the words that users type.
-//!   [`script`]: a script that edits their text with `SET`.
+//!   [`script`]: a script that edits the same document with `SET`.
 //! - [`spreadsheet`]: users editing a table, and a check that the result is what they intended.
 //! - [`invariants`]: rules that must hold, each in its own file.
 //! - [`trace`]: a run's event trace. [`determinism`]: compares two runs of one seed.

@@ -9,7 +9,7 @@ use crate::world::NODES;
 /// A directed link between two machines, by index.
 pub(crate) type DirectedLink = (usize, usize);
 
-/// The blocked links, each with the partitions that block it.
+/// Tracks which links are blocked, and by which partitions.
 #[derive(Debug, Default)]
 pub(crate) struct Network {
     causes: Vec<(u64, BTreeSet<DirectedLink>)>,
@@ -54,7 +54,7 @@ pub(crate) fn crossing_links(group: &BTreeSet<usize>, everybody: usize) -> BTree
     pairs(everybody).filter(is_cut).collect()
 }
 
-/// All links out of, or into, a group of nodes.
+/// Returns either all outgoing or all incoming links for a group of nodes.
 pub(crate) fn one_way_links(group: &BTreeSet<usize>, out: bool) -> BTreeSet<DirectedLink> {
     let is_cut = |&(from, to): &DirectedLink| {
         let (inside, outside) = if out { (from, to) } else { (to, from) };

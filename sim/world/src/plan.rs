@@ -1,4 +1,4 @@
-//! A run's fault schedule, generated up front from the seed alone.
+//! The fault schedule for a run. It is generated in advance and depends only on the seed.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -17,7 +17,7 @@ const QUIET_MS: u64 = 500;
 /// A fault or an admin command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum SimFault {
-    /// SIGKILL. All data written to files survives.
+    /// Kills a node with SIGKILL. Data that was already written to files is not lost.
     Kill(usize),
     /// A power failure. Unsynced data is lost, and no other machine is notified.
     Power(usize),
@@ -32,11 +32,12 @@ pub(crate) enum SimFault {
     BrokenDisk(usize),
     /// Writes fail (ENOSPC) until the node restarts.
     FullDisk(usize),
-    /// SIGSTOP.
+    /// Pauses a node with SIGSTOP.
     Freeze(usize),
     /// A partition between a group and all other machines. Clients are on the larger side.
     Partition(BTreeSet<usize>),
-    /// A one-way partition: messages from (`out`) or to a group are dropped.
+    /// A one-way partition, which drops a group's outgoing messages if `out` is true and its incoming
+    /// messages otherwise.
     OneWay { group: BTreeSet<usize>, out: bool },
     /// Message latency of up to this many milliseconds.
     Latency(u64),
@@ -177,8 +178,8 @@ fn manual_migration(rng: &mut Rng) -> Vec<ScheduledFault> {
     faults
 }
 
-/// Fails a shard over to its replica and back under high latency. Recent writes may be lost even though the
-/// clients that sent them end up on the original node.
+/// Performs a failover followed by a failback while network latency is high. Recent writes may be lost even
+/// though the clients that sent them end up connected to the original node.
 fn failover_and_failback(rng: &mut Rng) -> [ScheduledFault; 3] {
     let node = rng.below(PRIMARIES as u64) as usize;
     let at = QUIET_MS + rng.below(LOAD_MS / 2);

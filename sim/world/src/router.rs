@@ -91,7 +91,7 @@ impl Router {
         RequestOutcome::Refused
     }
 
-    /// Sends one command to a node that is importing the slot.
+    /// Sends a command, preceded by `ASKING`, to a node that is importing the slot.
     async fn request_asking(&mut self, host: &str, words: &[&str]) -> RequestOutcome {
         let Some((link, number)) = self.link(host).await else { return RequestOutcome::Refused };
         let asking = link.request(&["ASKING"], TIMEOUT).await;

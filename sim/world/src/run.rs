@@ -1,4 +1,4 @@
-//! One simulation run, end to end.
+//! Runs a single simulation from start to finish.
 
 use std::cell::Cell;
 use std::path::Path;
@@ -28,7 +28,8 @@ const HEALING: Duration = Duration::from_secs(60);
 /// Number of trace lines printed after a failed run.
 const LAST_LINES: usize = 40;
 
-/// Runs a seed and prints the result. Writes the trace to a file if `record` is given.
+/// Runs the simulation with the given seed and prints the result. If `record` is set, also writes the trace
+/// to a file.
 pub(crate) fn run(seed: u64, record: Option<&Path>) -> ExitCode {
     trace::start();
     rustidocs_runtime::sim::seed(seed);

@@ -44,8 +44,8 @@ impl Script {
         }
     }
 
-    /// Reads the text and writes it back with this number in its markers. Returns the new text if it was
-    /// written.
+    /// Reads the text, updates its markers to the given number, and writes it back. Returns the new text if
+    /// the write succeeded.
     pub(crate) async fn update_markers(&mut self, number: u64) -> Option<String> {
         let (slot, key) = (self.world.document.slot(), self.world.document.snapshot_key());
         let RequestOutcome::Answered(read, _) = self.router.request(slot, &["GET", &key]).await else {
@@ -69,7 +69,7 @@ impl Script {
     }
 }
 
-/// Replaces every marker in the text. The text can contain two markers if a failover rolled back the first
+/// Replaces every marker in the text. There can be two markers if a failover rolled back the first marker
 /// after users had already received it.
 pub(crate) fn replace_markers(text: &str, mark: &str) -> String {
     let mut parts = text.split('[');

@@ -19,8 +19,8 @@ use tokio::time::{sleep, timeout};
 use crate::world::{DesktopHost, SimStage, World};
 use crate::{desktop, service, trace};
 
-/// Interval between the seeds that include a spreadsheet. Omitting it from the other seeds keeps the daily
-/// run short.
+/// How often a run includes a spreadsheet. A value of N means every Nth seed. The other seeds omit the
+/// spreadsheet to keep the daily run short.
 const SEED_INTERVAL: u64 = 4;
 const DOCUMENT: &str = "prices";
 /// The table has no formulas, because the service calculates them on real threads whose scheduling cannot be

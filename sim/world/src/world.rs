@@ -49,7 +49,8 @@ pub(crate) enum SimStage {
     Showing,
 }
 
-/// A dump of a node's log, with the bytes for each slot range whose log is complete from the beginning.
+/// A dump of a node's log. It contains the raw bytes for each slot range whose log is complete from the
+/// beginning.
 pub(crate) type LogDump = Vec<Option<Vec<u8>>>;
 
 /// The simulation's view of a node.
@@ -114,7 +115,8 @@ pub(crate) struct World {
     pub(crate) sheet_users: Vec<SheetUser>,
     /// The document that users edit.
     pub(crate) document: DocumentId,
-    /// The current round, or 0 until all faults are repaired. After that, users type one word per round.
+    /// The current typing round. It is 0 until all faults are repaired, after which each user types one word
+    /// per round.
     pub(crate) round: Cell<u32>,
     pub(crate) authors: RefCell<Authors>,
     pub(crate) oracle: RefCell<Oracle>,

@@ -1,4 +1,5 @@
-//! Counts how many accepted jobs BullMQ and Celery lose during a failover, comparing our nodes with Valkey.
+//! Measures how many enqueued BullMQ and Celery jobs are lost during a failover, on both our nodes and
+//! Valkey.
 
 use std::process::Command;
 

@@ -61,8 +61,8 @@ const PARTS: [&str; 11] = [
 /// Number of rounds for comparative benchmarks.
 const ROUNDS: usize = 5;
 
-/// Runs the named benchmarks, or all [`PARTS`], and writes the report. `--short` runs one round and only
-/// prints the report.
+/// Runs the named benchmarks (all [`PARTS`] by default) and writes the report. With `--short`, runs a single
+/// round and prints the report without saving it.
 pub(crate) fn bench(arguments: &[String]) -> TaskResult {
     let (options, parts): (Vec<&str>, Vec<&str>) =
         arguments.iter().map(String::as_str).partition(|word| word.starts_with("--"));

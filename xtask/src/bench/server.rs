@@ -1,5 +1,5 @@
-//! A server being benchmarked, either ours or a third party's. CPU time and memory usage are read from the
-//! kernel.
+//! A server under benchmark, which can be our node or a third-party server. Its CPU time and memory usage are
+//! read from the kernel.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
@@ -20,7 +20,7 @@ pub(super) enum ServerKind {
     Ours,
     /// Debian's redis-server.
     Redis,
-    /// A server from conda-forge, by package and version.
+    /// A server installed from conda-forge, identified by its package name and version.
     Other(&'static str, &'static str),
 }
 

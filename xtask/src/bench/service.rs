@@ -29,8 +29,8 @@ const ROUNDS_MAX: usize = 3;
 /// Options for the workloads that are described in [`HOW`].
 const BURST: &str = "--burst 10000 --in-flight 100";
 const CROWD: &str = "--clients 200 --per-second 5 --seconds 5";
-/// Hocuspocus saves 10 s after the first edit and 2 s after the last. Durations of 8 s and 18 s therefore
-/// trigger one save every 10 s, the same as continuous typing.
+/// Hocuspocus saves a document 10 s after the first edit and 2 s after the last edit. Runs that last 8 s or
+/// 18 s therefore average one save every 10 s, which matches continuous typing.
 const LONG_TEXT: &str = "--text 270000 --clients 1 --per-second 2 --seconds 18";
 const MANY_DOCUMENTS: &str = "--documents 200 --clients 1 --per-second 2 --seconds 8";
 const ROOM: &str = "--clients 100 --typists 10 --per-second 5 --seconds 8";
@@ -191,7 +191,7 @@ impl DocumentServer {
         })
     }
 
-    /// Starts the process that `command` builds for a port and directory.
+    /// Starts the server. The `command` callback builds its command line from a port and a directory.
     fn start(
         protocol: &'static str,
         command: impl Fn(u16, &str) -> Vec<String>,

@@ -51,8 +51,8 @@ const PACKAGES: [Package; 2] = [
     Package { name: "rustidocs", manifest: "desktop-client", programs: &["rustidocs"] },
 ];
 
-/// Builds all release artifacts. With `--programs DIR`, skips the build and packages those binaries. DIR must
-/// also contain [`MANUALS`].
+/// Builds all release artifacts. With `--programs DIR`, skips compilation and packages the binaries in DIR,
+/// which must also contain [`MANUALS`].
 pub(crate) fn package(arguments: &[String]) -> TaskResult {
     if !setup::is_on_path("apt-get") {
         return Err("packages must be built on Debian 12".to_owned());
@@ -112,7 +112,7 @@ fn output_dir() -> PathBuf {
     root().join("target/package")
 }
 
-/// Runs a release build and returns the binary directory.
+/// Runs a release build and returns the directory that contains the binaries.
 fn build() -> Result<PathBuf, String> {
     setup::install_system_packages(setup::Purpose::Run)?;
     web::build()?;
@@ -154,7 +154,7 @@ fn prepare(package: &Package, programs: &Path) -> TaskResult {
     write(&output_dir().join(format!("files/{}.changelog", package.name)), &changelog)
 }
 
-/// Archives all binaries with their licenses, for systems without dpkg.
+/// Creates an archive of all binaries and their licenses for systems that do not have dpkg.
 fn archive() -> TaskResult {
     let name = format!("rustidocs-{VERSION}-linux-{}", std::env::consts::ARCH);
     let mut tar = Command::new("tar");

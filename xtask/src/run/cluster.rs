@@ -114,7 +114,7 @@ fn info_field(port: u16, question: &str, name: &str) -> Result<String, String> {
     value.map(str::to_owned).ok_or_else(|| format!("the node on port {port} did not report its {name}"))
 }
 
-/// Sends one line and reads one reply, which must be a simple or bulk string.
+/// Sends an inline command and reads the reply, which must be a simple string or a bulk string.
 fn request(port: u16, line: &str) -> Result<String, String> {
     let failed = |error: std::io::Error| format!("the node on port {port}: {error}");
     let mut stream = TcpStream::connect(localhost_address(port)).map_err(failed)?;

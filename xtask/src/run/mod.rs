@@ -27,8 +27,8 @@ const FIRST_DOCUMENT: &str = "notes";
 /// Timeout for starting a server and for forming the cluster.
 const START_DEADLINE: Duration = Duration::from_secs(30);
 
-/// Installs packages, builds, and starts the servers and then the desktop app. Returns when the app is closed
-/// or a server exits.
+/// Installs dependencies, builds the project, and starts the servers and the desktop app. Returns when the
+/// app is closed or a server exits.
 pub(crate) fn run(arguments: &[String]) -> TaskResult {
     let document = match arguments {
         [] => FIRST_DOCUMENT,

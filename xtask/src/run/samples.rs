@@ -9,7 +9,7 @@ const AUTHOR: &str = "RustiDocs Team";
 const WELCOME: &str = include_str!("welcome.md");
 const COMMENT: &str = "Comments stay attached to the text as you edit. Try replying to this one.";
 
-/// Commands that fill in the budget, and commands that lay out its chart.
+/// The commands that populate the sample budget and lay out its chart.
 const BUDGET: &str = include_str!("budget.json");
 const CHART: &str = include_str!("chart.json");
 

@@ -15,7 +15,8 @@ const CRATES: [&str; 3] = ["shared", "persistence", "cluster"];
 /// inputs.
 const OPTIONS: [&str; 4] = ["-max_total_time=60", "-timeout=30", "-len_control=0", "-verbosity=0"];
 
-/// Runs the named targets, or all of them, for a minute each. A failure does not stop the remaining ones.
+/// Runs the named fuzz targets (all by default) for one minute each. If a target fails, the remaining targets
+/// still run.
 pub(super) fn test(names: &[String]) -> TaskResult {
     let program = setup::install_cargo_tool("cargo-fuzz", CARGO_FUZZ)?;
     let cargo_fuzz = |directory: &str, arguments: &[&str]| {

@@ -1,4 +1,5 @@
-//! Checks the dependencies between our crates, and that all third-party versions are declared in one list.
+//! Checks that the dependencies between our crates are allowed, and that all third-party dependency versions
+//! are declared in one place.
 
 use std::fs;
 use std::path::Path;
@@ -40,7 +41,7 @@ const MARKDOWN: &str = "rustidocs-markdown";
 const OIDC: &str = "rustidocs-oidc";
 const SEARCH: &str = "rustidocs-search";
 
-/// Crates that must build on a headless machine, including all their dependencies.
+/// Crates that, along with all of their dependencies, must build on a headless machine.
 const WINDOWLESS: [&str; 2] = ["cluster", "doc-service"];
 
 /// Name prefixes of crates that need GUI libraries.

@@ -351,14 +351,14 @@ mod tests {
         faults
     }
 
-    /// Generates files that each import from the next, with the last importing from the first.
+    /// Generates a set of files whose imports form a cycle.
     fn import_cycle(count: usize) -> Vec<(String, String)> {
         let name = |number| format!("shared/src/f{number}.rs");
         (0..count).map(|at| (name(at), format!("use crate::f{}::Name;", (at + 1) % count))).collect()
     }
 
     #[test]
-    fn oversized_import_cycle_error_lists_the_imports() {
+    fn error_for_a_large_import_cycle_lists_the_imports() {
         for (count, is_fault) in [(CIRCLE_FILES_MAX, false), (CIRCLE_FILES_MAX + 1, true)] {
             let mut faults = Vec::new();
             check(&import_cycle(count), &mut faults);

@@ -5,7 +5,7 @@
 //! - [`crates`]: dependencies between our crates, and centrally declared dependency versions.
 //! - [`imports`]: import cycles, and layering in the node and the service.
 //! - [`links`]: links within the documentation, and references to it from other files.
-//! - [`sources`]: module docs, file sizes, and names that only the runtime façade may use.
+//! - [`sources`]: module docs, file sizes, and the use of APIs that are reserved for the runtime facade.
 //! - [`widths`]: line width of comments and Markdown prose.
 
 use std::fs;

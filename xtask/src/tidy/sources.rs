@@ -1,4 +1,4 @@
-//! Checks module docs, file sizes, and names that only the runtime façade may use.
+//! Checks module docs, file sizes, and the use of APIs that are reserved for the runtime facade.
 
 /// Maximum number of lines per file. A longer file likely has more than one responsibility.
 const FILE_LINES_MAX: usize = 600;

@@ -40,7 +40,7 @@ mod tests {
     }
 
     #[test]
-    fn line_width_limit_applies_to_comments_and_prose_but_not_tables_or_code() {
+    fn line_width_limit_applies_only_to_comments_and_prose() {
         let long = "x ".repeat(60);
         assert_eq!(violation_count("a.rs", &format!("/// {long}")), 1);
         assert_eq!(violation_count("a.rs", &long), 0);

@@ -1,5 +1,5 @@
-//! `cjson`, compatible with Lua CJSON 2.1 and some of its settings. Strings are raw bytes and need not be
-//! UTF-8.
+//! The `cjson` library. It is compatible with Lua CJSON 2.1 and supports a subset of its settings. Strings
+//! are raw bytes and need not be UTF-8.
 
 use crate::heap;
 use crate::scope::{self, JsonSettings};

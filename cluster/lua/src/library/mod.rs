@@ -1,4 +1,4 @@
-//! Script globals. Only those listed here are accessible.
+//! The global variables available to scripts. Any global that is not listed here is inaccessible.
 //!
 //! - [`redis`]: the server API.
 //! - [`standard`]: Lua's built-in functions, with limits that rilua does not enforce. [`patterns`]:

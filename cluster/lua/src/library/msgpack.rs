@@ -92,7 +92,8 @@ fn write_number(value: f64, out: &mut Vec<u8>) {
     }
 }
 
-/// Returns either all values, or the next offset and up to `limit` values.
+/// Unpacks MessagePack data. Returns all values or, if a limit is given, the next offset followed by up to
+/// `limit` values.
 fn unpack(state: &mut State, limit: Option<i64>, offset: i64) -> Result<u32> {
     let packed = state.check_string(1)?;
     heap::reserve(state, packed.len())?;

@@ -1,6 +1,6 @@
 //! `string.find`, `match`, `gmatch` and `gsub` (Lua 5.1 manual, section 5.4.1).
 //!
-//! A match can run longer than any time limit, and rilua's matcher cannot be interrupted. This implementation
+//! Pattern matching can take arbitrarily long, and rilua's matcher cannot be interrupted. This implementation
 //! polls the host so that the script can be aborted.
 
 use std::ops::Range;
@@ -190,7 +190,7 @@ impl Matcher<'_> {
     }
 }
 
-/// Returns the length from `open` to its matching `close`.
+/// Returns the length of the substring from the `open` delimiter to the matching `close` delimiter.
 fn balanced_len(text: &[u8], open: u8, close: u8) -> Option<usize> {
     let mut depth = 1_usize;
     let closes = |byte: &u8| {

@@ -52,7 +52,7 @@ pub fn sha1_hex(bytes: &[u8]) -> [u8; 40] {
     std::array::from_fn(|at| b"0123456789abcdef"[usize::from(digest[at / 2] >> (4 - at % 2 * 4) & 0xf)])
 }
 
-/// Creates the `redis` table for running scripts or for loading libraries.
+/// Creates the `redis` table that is exposed while a script is running or a library is loading.
 pub(super) fn create_api(state: &mut State, is_loading: bool) -> Result<LuaTable> {
     let (api, version) = (state.table(0), state.string(VERSION.0));
     add_functions(state, api, if is_loading { LOADING } else { RUNNING })?;

@@ -48,7 +48,7 @@ fn call_with_heap_check(state: &mut State, function: RustFn) -> Result<u32> {
     function(state)
 }
 
-/// Calls a raw table accessor (no metamethods) on the table behind a proxy.
+/// Calls a raw table accessor on a proxy's underlying table, bypassing metamethods.
 fn call_unproxied(state: &mut State, function: RustFn) -> Result<u32> {
     if let Some(real) = sandbox::proxy_target(state, state.argument(1)) {
         state.stack_set(state.base, Val::Table(real));

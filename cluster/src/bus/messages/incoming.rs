@@ -29,7 +29,7 @@ pub struct IncomingLink {
     pub since_unix_ms: u64,
     /// The version of our interest set that the peer has acknowledged, or 0 if none.
     heard: AtomicU64,
-    /// True once delivery has stopped. Locked during delivery.
+    /// True once message delivery has stopped. The lock is held while messages are being delivered.
     closed: Mutex<bool>,
     /// Set together with `closed`, to wake waiting tasks.
     ended: watch::Sender<bool>,

@@ -3,8 +3,8 @@
 //! - `Publisher`: the receiving node's ID.
 //! - `Publish`: 4-byte channel length; channel; message.
 //! - `Interest`: 8-byte version; 1 byte, set to 1 if there are patterns; 2,048 bytes of channel slots.
-//! - `InterestChanges`: 8-byte version; 2-byte change count. Each change is a 2-byte slot (16,384 for
-//!   patterns) and 1 byte, set to 1 if now subscribed.
+//! - `InterestChanges`: an 8-byte version and a 2-byte change count. Each change consists of a 2-byte slot
+//!   number (16,384 for patterns) and a 1-byte flag that is 1 if the sender is now subscribed.
 //! - `InterestHeard`: 8-byte version.
 
 use bytes::Bytes;
@@ -36,7 +36,7 @@ pub enum LinkPacket<'p> {
         /// The message.
         payload: &'p [u8],
     },
-    /// A versioned update, either full or incremental, of the sender's subscription interest set.
+    /// A full or incremental update to the sender's subscription interest set, with its version number.
     Interest(u64, InterestUpdate),
     /// Acknowledges a version of the interest set. The sender filters all subsequent messages using that
     /// version.
@@ -114,7 +114,7 @@ pub fn kind(update: &InterestUpdate) -> PacketKind {
     }
 }
 
-/// Encodes a versioned update, either full or incremental, of this node's subscription interest set.
+/// Encodes a full or incremental update to this node's subscription interest set, with its version number.
 pub fn encode_interest(sender: NodeId, version: u64, update: &InterestUpdate) -> Bytes {
     let out = match update {
         InterestUpdate::Full(topics) => {

@@ -143,7 +143,7 @@ impl MessageLinks {
         }
     }
 
-    /// Number of open outgoing links on which the peer's interest set has been received.
+    /// Number of open outgoing links that have received the peer's subscription interest set.
     pub fn open_count(&self) -> usize {
         self.outgoing.read().iter().filter(|link| link.interests.is_known()).count()
     }

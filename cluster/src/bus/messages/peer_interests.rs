@@ -1,4 +1,4 @@
-//! Tracks what the peer at the other end of a message link subscribes to.
+//! Tracks the subscriptions of the peer on a message link.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
@@ -31,8 +31,8 @@ impl Default for PeerInterests {
 }
 
 impl PeerInterests {
-    /// True if messages for channels in this slot must be forwarded, because the peer either may have a
-    /// matching subscription or has not reported its subscriptions yet.
+    /// Returns true if messages for channels in this slot must be forwarded. This is the case if the peer may
+    /// have a matching subscription or has not reported its subscriptions yet.
     #[inline]
     pub fn should_forward(&self, slot: Slot) -> bool {
         let word = self.slots[slot.index() / 64].load(Ordering::Acquire);

@@ -154,7 +154,7 @@ fn slow_peer_does_not_affect_other_peers() {
 }
 
 #[test]
-fn reconnects_only_to_the_peer_whose_address_changed() {
+fn address_change_reconnects_only_the_affected_peer() {
     let (messages, links, counters) = three_links();
     let new = messages.set_peers(&[(node_id(1), address(1)), (node_id(2), address(7))], 0);
     assert_eq!(new.iter().map(|link| link.peer).collect::<Vec<_>>(), [node_id(2)]);
@@ -165,7 +165,7 @@ fn reconnects_only_to_the_peer_whose_address_changed() {
 }
 
 #[tokio::test]
-async fn new_subscription_waits_for_all_peers_or_times_out() {
+async fn new_subscription_waits_until_all_peers_acknowledge_or_time_out() {
     let messages = MessageLinks::default();
     let [one, two] = [1, 2].map(|number| Arc::new(IncomingLink::new(node_id(number), 0)));
     messages.incoming.add(&one);

@@ -1,7 +1,8 @@
 //! Search areas and the score ranges that cover them.
 //!
-//! Each score range is a grid cell. Cells are derived from the area's exact bounds, so no point is missed.
-//! Their size and order match Redis, because a search without `ASC` or `DESC` exposes that order.
+//! Each score range corresponds to a grid cell. Cells are derived from the area's exact bounds, so no point
+//! is missed. The cell size and order match Redis, because they determine the order of results when neither
+//! `ASC` nor `DESC` is given.
 
 use std::f64::consts::FRAC_PI_2;
 use std::ops::{Range, RangeInclusive};
@@ -17,7 +18,7 @@ const CELLS_MAX: usize = 64;
 /// Margin added to the bounds to allow for rounding errors, in degrees (about a centimeter).
 const MARGIN: f64 = 1e-7;
 
-/// Cell order, as east and north offsets from the center cell.
+/// The order in which cells are searched, given as (east, north) offsets from the center cell.
 const CELL_ORDER: [(i32, i32); 9] =
     [(0, 0), (0, 1), (0, -1), (1, 0), (-1, 0), (1, 1), (-1, 1), (1, -1), (-1, -1)];
 
@@ -25,9 +26,10 @@ const CELL_ORDER: [(i32, i32); 9] =
 pub(super) enum GeoShape {
     /// Points within a radius of the center.
     Circle { radius: f64 },
-    /// Points within given distances of the center's meridian and parallel.
+    /// A box that extends the given distances east-west and north-south from the center.
     Box { half_width: f64, half_height: f64 },
-    /// Points enclosed by these vertices. Edges are straight lines in degrees, and never cross longitude 180.
+    /// A polygon with the given vertices. Edges are straight lines in longitude/latitude coordinates and
+    /// never cross the antimeridian.
     Polygon(Vec<Point>),
 }
 
@@ -168,7 +170,7 @@ impl Area {
 }
 
 impl BoundingBox {
-    /// Returns the grid columns that the bounds intersect, on both sides of longitude 180.
+    /// Returns the grid columns that intersect the bounding box, wrapping around at the antimeridian.
     fn columns(self, bits: u32) -> Vec<RangeInclusive<u32>> {
         let turned = [-360.0, 0.0, 360.0].map(|turn| (self.west + turn - MARGIN, self.east + turn + MARGIN));
         let real =

@@ -121,7 +121,7 @@ fn parse_point(args: &Args<'_>, at: usize) -> Result<Point, CommandError> {
     Ok(Point { longitude, latitude })
 }
 
-/// Parses a unit and returns its length in meters.
+/// Parses a distance unit and returns the number of meters per unit.
 fn parse_unit(args: &Args<'_>, at: usize) -> Result<f64, CommandError> {
     let units = [("m", 1.0), ("km", 1_000.0), ("ft", 0.3048), ("mi", 1_609.34)];
     let found = units.into_iter().find_map(|(name, metres)| args.is_keyword(at, name).then_some(metres));

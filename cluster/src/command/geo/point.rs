@@ -1,7 +1,8 @@
 //! Geographic points, distances and geohashes.
 //!
-//! A score interleaves 26 bits of longitude with 26 bits of latitude. Clients see scores and distances, so
-//! the constants and order of operations reproduce Redis's results exactly.
+//! A score interleaves 26 bits of longitude with 26 bits of latitude. Because scores and distances are
+//! visible to clients, the constants and the order of operations are chosen to reproduce Redis's results
+//! exactly.
 
 use std::f64::consts::PI;
 
@@ -67,7 +68,7 @@ impl Point {
         self.bits(LATITUDE)
     }
 
-    /// Returns the standard geohash, whose latitudes extend to the poles. The last of its 11 characters is
+    /// Returns the standard 11-character geohash, which uses the full latitude range. The last character is
     /// always `0`.
     pub(super) fn geohash(self) -> [u8; 11] {
         const LETTERS: &[u8; 32] = b"0123456789bcdefghjkmnpqrstuvwxyz";

@@ -215,7 +215,8 @@ impl<'a> Query<'a> {
         Ok(0)
     }
 
-    /// Parses a center or shape option. It can only override an option of the same kind.
+    /// Parses an option that specifies the center or shape of the search area. An option can only override an
+    /// earlier option of the same kind.
     fn parse_area_option(
         &mut self,
         args: &Args<'_>,
@@ -349,7 +350,8 @@ impl<'a> Query<'a> {
     }
 }
 
-/// Returns the position of the center member, or an arbitrary point if the key is missing.
+/// Returns the position of the member used as the search center, or an arbitrary point if the key does not
+/// exist.
 fn center_from_member(set: Option<&SortedSet>, member: &[u8]) -> Result<Point, CommandError> {
     let found = if set.is_some() { member_position(set, member) } else { Some(Point::default()) };
     found.ok_or(CommandError::from_static("ERR could not decode requested zset member"))

@@ -1,6 +1,7 @@
 //! Hash field expiration, as in Valkey 9: the HEXPIRE and HTTL families, HGETEX and HSETEX.
 //!
-//! The log records the outcome for each field, with absolute times and no conditions.
+//! Only the outcome for each field is logged: times are converted to absolute timestamps, and conditions are
+//! omitted.
 
 use super::CommandResult;
 use super::field_list::{self, WRONG_COUNT};
@@ -35,7 +36,7 @@ impl ExpiryChange {
         if deadline > now_ms { ExpiryChange::Until(deadline) } else { ExpiryChange::Remove }
     }
 
-    /// Updates a field. Returns false if it is missing or has no expiry to clear.
+    /// Applies the change to a field. Returns false if the field does not exist or has no expiry to clear.
     fn apply(self, hash: &mut Hash, name: &[u8]) -> bool {
         match self {
             ExpiryChange::Until(deadline) => hash.set_expiry(name, deadline),
@@ -281,8 +282,8 @@ pub(super) fn hsetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
     Ok(())
 }
 
-/// Sets fields with an expiry in the past, which removes them. Subscribers still receive keyspace events for
-/// every step.
+/// Handles setting fields whose expiry is already in the past. The fields are removed, but subscribers still
+/// receive keyspace events for every step.
 fn set_already_expired(context: &mut KeyContext<'_>, key: &[u8], names: &[&[u8]]) -> CommandResult {
     let Some(hash) = context.find_mut::<Hash>(key)? else {
         for event in [

@@ -205,7 +205,7 @@ fn hincrbyfloat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
     Ok(())
 }
 
-/// Sets the field named by argument 2. Preserves and returns its expiry.
+/// Sets the field specified by argument 2, leaving its expiry unchanged. Returns the expiry.
 fn set_field(context: &mut KeyContext<'_>, args: Args<'_>, value: &[u8]) -> Result<u64, CommandError> {
     let hash: &mut Hash = context.find_or_create(args.at(1))?;
     check_capacity(hash.len(), 1)?;

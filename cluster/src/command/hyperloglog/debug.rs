@@ -52,8 +52,8 @@ fn describe(value: &[u8]) -> Result<String, CommandError> {
     Ok(runs.join(" "))
 }
 
-/// Adds the same elements to a sparse and a dense value. Both must have the same registers and an estimate
-/// within 5%.
+/// Adds the same elements to a sparse and a dense HyperLogLog, then checks that their registers are identical
+/// and that the estimate is accurate to within 5%.
 pub(super) fn pfselftest(_: &mut KeyContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let (mut sparse, mut dense) = (format::empty(), format::empty());
     format::make_dense(&mut dense)?;

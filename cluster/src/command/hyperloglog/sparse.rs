@@ -12,15 +12,16 @@ use super::estimator::REGISTERS;
 use super::{CORRUPT, HEADER_BYTES};
 use crate::command::CommandError;
 
-/// Maximum sparse size in bytes: Redis's default `hll-sparse-max-bytes`. Not configurable, because the log
-/// must produce identical bytes on every node.
+/// Maximum size of the sparse encoding, in bytes. This is Redis's default for `hll-sparse-max-bytes`. It is
+/// not configurable, because replaying the log must produce identical bytes on every node.
 const SPARSE_BYTES_MAX: usize = 3_000;
 
 const RANK_MAX: u8 = 32;
 const RANKED_RUN_MAX: usize = 4;
 const SHORT_RUN_MAX: usize = 64;
 
-/// Number of run-merging steps after a change. Any other number would produce different bytes than Redis.
+/// Number of steps spent merging adjacent runs after an update. This must match Redis for the encoded bytes
+/// to be identical.
 const JOINING_STEPS: usize = 5;
 
 /// Adjacent registers with the same rank.
@@ -93,7 +94,7 @@ pub(super) enum RegisterUpdateOutcome {
     NeedsDense,
 }
 
-/// Raises a register to `rank` by splitting its run. Fails if the runs end before the register.
+/// Increases a register to `rank` by splitting the run that contains it. Fails if no run covers the register.
 pub(super) fn update_register(
     value: &mut Vec<u8>,
     register: usize,

@@ -1,4 +1,4 @@
-//! A command's view of numbered databases.
+//! Access to numbered databases from command handlers.
 
 use shared::limits::PARTITIONS;
 use shared::slot::Slot;

@@ -25,7 +25,7 @@ pub fn exists(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
     Ok(())
 }
 
-/// `TOUCH key…`: counts as an access, even under CLIENT NO-TOUCH.
+/// `TOUCH key…`: marks the keys as accessed, even if CLIENT NO-TOUCH is enabled.
 ///
 /// # Errors
 ///

@@ -44,7 +44,7 @@ pub fn pexpireat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply
     set_expiry(context, &args, reply, ExpiryFormat::UnixMillis, "pexpireat")
 }
 
-/// Conditions for the EXPIRE and HEXPIRE families.
+/// The conditions accepted by EXPIRE, HEXPIRE and related commands.
 #[derive(Default)]
 pub(crate) struct Conditions {
     none_yet: bool,

@@ -1,9 +1,9 @@
 //! Commands that iterate over all keys, locking one partition at a time. In standalone mode, KEYS and DBSIZE
 //! lock all partitions at once.
 //!
-//! SCAN visits slots in order, and each slot in hash order, which is stable across resizes. It therefore
-//! returns every key that exists for the entire scan, however the tables grow or shrink, and never returns a
-//! key twice.
+//! SCAN visits the slots in order, and the keys within each slot in hash order, which is stable across
+//! resizes. As a result, it returns every key that exists for the entire scan and never returns duplicates,
+//! even if the tables grow or shrink.
 //!
 //! The cursor encodes the slot (14 bits) and the position in the slot's hash order (39 bits), so a JavaScript
 //! number can represent it exactly.
@@ -27,8 +27,8 @@ const COUNT_DEFAULT: usize = 10;
 /// back to a full scan.
 const RANDOM_TRIES: usize = 64;
 
-/// Number of skipped keys from other databases that count as one key toward COUNT. This lets a small database
-/// be scanned in a few short calls, even if another database is large.
+/// Keys that belong to other databases are skipped, and this many of them count as one key toward COUNT. This
+/// allows a small database to be scanned in a few short calls, even if another database is large.
 const FOREIGN_KEYS_PER_COUNT: usize = 64;
 
 /// Key filter for SCAN and KEYS.

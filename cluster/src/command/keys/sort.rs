@@ -1,7 +1,8 @@
 //! SORT and SORT_RO.
 //!
-//! BY and GET patterns refer to keys that are only known at run time. In standalone mode, the command then
-//! locks all partitions. In a cluster, a pattern must share the sorted key's hash tag, as in Valkey.
+//! BY and GET patterns refer to keys that are only known at run time. In standalone mode, a command that uses
+//! them locks all partitions. In cluster mode, a pattern must have the same hash tag as the key being sorted,
+//! as in Valkey.
 
 use std::borrow::Cow;
 use std::cmp::Ordering;
@@ -15,8 +16,8 @@ use crate::keyspace::value::{Collection, Hash, List, Set, SortedSet};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// Maximum number of elements per command logged for STORE, since the number of arguments in a logged request
-/// is limited.
+/// Maximum number of elements in each command that STORE writes to the log. Logged requests can only have a
+/// limited number of arguments.
 const ELEMENTS_PER_EFFECT: usize = 1_024;
 
 /// Memory limit for a request's sort keys and for its result, in bytes. The limit is needed because patterns
@@ -70,7 +71,7 @@ pub(super) fn keys(args: &Args<'_>, found: &mut dyn FnMut(usize)) {
     stores.last().into_iter().for_each(found);
 }
 
-/// Finds the key of SORT_RO.
+/// Finds the key argument in a SORT_RO request.
 pub(super) fn key(_: &Args<'_>, found: &mut dyn FnMut(usize)) {
     found(1);
 }
@@ -286,7 +287,7 @@ fn parse_score(weight: &[u8]) -> Result<f64> {
     score.ok_or(CommandError::from_static("ERR One or more scores can't be converted into double"))
 }
 
-/// Returns the slot shared by all keys a pattern can refer to, if any.
+/// Returns the slot that a pattern's keys hash to, or `None` if they could be in different slots.
 fn pattern_slot(pattern: &[u8]) -> Option<Slot> {
     let Some(wild) = pattern.iter().position(|byte| b"*?[\\".contains(byte)) else {
         return Some(Slot::for_key(pattern));

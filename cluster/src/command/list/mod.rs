@@ -231,7 +231,7 @@ fn ltrim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
 
 /// LPOS options.
 struct LposOptions {
-    /// Matches to skip.
+    /// Number of matches to skip.
     skip: u64,
     from: ListEnd,
     /// Number of indices in the reply. `None` means a single index instead of an array.

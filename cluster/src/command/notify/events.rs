@@ -103,8 +103,8 @@ const CHANGES: &[(&str, KeyspaceEvent)] = &[
     ("zremrangebyscore", event(Class::SortedSet, "zremrangebyscore")),
 ];
 
-/// Commands that store a new value in a key, with their events. If there is nothing to store, the only event
-/// is `del`.
+/// Commands that store a new value in a key, and the events they generate. If the result is empty, only a
+/// `del` event is generated.
 #[rustfmt::skip]
 const STORES: &[(&str, KeyspaceEvent)] = &[
     ("bitop", event(Class::String, "set")),
@@ -177,7 +177,7 @@ pub(super) fn first_notified_key<'a>(args: &Args<'a>) -> Option<&'a [u8]> {
     args.get(2).filter(|_| moves.iter().any(|name| args.is_keyword(0, name)))
 }
 
-/// Returns the key for which a command publishes `new` before all other events.
+/// Returns the key whose `new` event must be published before the command's other events.
 pub(super) fn first_created_key<'a>(args: &Args<'a>) -> Option<&'a [u8]> {
     args.get(2).filter(|_| args.is_keyword(0, "rename") || args.is_keyword(0, "renamenx"))
 }

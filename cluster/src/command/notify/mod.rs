@@ -49,7 +49,7 @@ impl TouchedKeys {
     }
 }
 
-/// Events to publish once the underlying changes are logged.
+/// Keyspace events that are published after the corresponding changes have been logged.
 #[derive(Default)]
 pub(crate) struct KeyspaceEvents(Vec<(KeyspaceEvent, Box<[u8]>)>);
 

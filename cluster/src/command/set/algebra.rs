@@ -1,6 +1,6 @@
 //! Set intersection, union and difference. The result is either returned or stored in a key.
 //!
-//! Sets are read one at a time, so a single slot lock suffices and no set is borrowed twice.
+//! Sets are read one at a time, so only one slot lock is needed and no set is borrowed twice.
 
 use crate::command::collection::{parse_non_negative, parse_numkeys};
 use crate::command::{Args, CommandError, KeyContext, Reply};

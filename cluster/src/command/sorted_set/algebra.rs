@@ -1,6 +1,6 @@
 //! Sorted set union, intersection and difference. Plain sets are also accepted, with every score equal to 1.
 //!
-//! Sets are read one at a time, so a single slot lock suffices and no set is borrowed twice.
+//! Sets are read one at a time, so only one slot lock is needed and no set is borrowed twice.
 
 use super::range::store;
 use super::{CommandResult, reply_members};

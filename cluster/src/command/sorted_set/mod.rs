@@ -75,7 +75,8 @@ pub const COMMANDS: &[KeysCommand] = &[
     SORTED_SET.row("zscan", -3, READ, ONE_KEY, "2.8.0", "Iterates over members and scores.", zscan),
 ];
 
-/// Replies with members, plus scores if `with_scores` is set: as pairs in RESP3, and flattened in RESP2.
+/// Replies with the given members. If `with_scores` is set, the scores are included, as member-score pairs in
+/// RESP3 or as a flat array in RESP2.
 fn reply_members<'s>(
     entries: impl Iterator<Item = SortedSetEntry<'s>>,
     len: usize,

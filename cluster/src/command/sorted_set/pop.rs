@@ -9,7 +9,7 @@ use crate::keyspace::value::SortedSet;
 use crate::keyspace::value::packed::Packed;
 use std::ops::Range;
 
-/// The end to pop from.
+/// Which end of the sorted set to pop from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum PopEnd {
     Lowest,

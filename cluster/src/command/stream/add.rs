@@ -200,8 +200,8 @@ pub(super) fn xadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Rep
     Ok(())
 }
 
-/// Logs the new entry's ID and the length after trimming, or the original request if it already contains
-/// both.
+/// Logs an XADD with the new entry's ID and the stream length after trimming. If the original request already
+/// specifies both, it is logged unchanged.
 fn log_xadd(context: &mut KeyContext<'_>, args: Args<'_>, options: &Options, added: &AddResult) {
     if options.trim.is_none() && matches!(options.id, Some(RequestedId::This(_))) {
         return;

@@ -1,4 +1,5 @@
-//! Deliveries: the changes that XREADGROUP, XCLAIM and XAUTOCLAIM make to a consumer group.
+//! Applies and logs deliveries, which are the changes that XREADGROUP, XCLAIM and XAUTOCLAIM make to a
+//! consumer group.
 //!
 //! These commands depend on the clock, so each one computes its result first, then applies and logs it. The
 //! result is logged as the internal command `XDELIVERED`, which clients cannot call:

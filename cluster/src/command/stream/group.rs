@@ -56,7 +56,9 @@ fn parse_options(args: Args<'_>, creates: bool) -> Result<(bool, Option<u64>), C
             at += 1;
             entries_read = match args.int(at)? {
                 ..-1 => {
-                    return Err(CommandError::from_static("ERR value for ENTRIESREAD must be positive or -1"));
+                    return Err(CommandError::from_static(
+                        "ERR value for ENTRIESREAD must be positive or -1",
+                    ));
                 }
                 count => u64::try_from(count).ok(),
             };
@@ -81,7 +83,7 @@ fn stream_with_group<'c>(
     }
 }
 
-/// Reports a change, logging the request verbatim.
+/// Marks the consumer group as changed and logs the request verbatim.
 fn report_change(context: &mut KeyContext<'_>, args: Args<'_>, event: &'static str) {
     context.mark_group_changed(args.at(2));
     context.add_event(args.at(2), KeyspaceEvent::stream(event));

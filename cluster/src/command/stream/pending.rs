@@ -1,4 +1,4 @@
-//! XACK and XPENDING: delivered but unacknowledged entries.
+//! XACK and XPENDING, which operate on entries that have been delivered but not yet acknowledged.
 
 use super::read::parse_range;
 use super::{CommandResult, find_group, parse_id, reply_id, reply_number};

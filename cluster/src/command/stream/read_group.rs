@@ -12,10 +12,10 @@ use crate::keyspace::value::stream::{ConsumerGroup, StreamId};
 /// Error suffix for a missing key or group.
 const IN_XREADGROUP: &str = " in XREADGROUP with GROUP option";
 
-/// The entries a consumer requests from one stream.
+/// Specifies which entries a consumer reads from a stream.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ReadMode {
-    /// `>`: entries the group has not read.
+    /// `>`: entries that have not been delivered to the consumer group yet.
     New,
     /// The consumer's pending entries after this ID.
     History(StreamId),

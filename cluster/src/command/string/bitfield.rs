@@ -1,4 +1,4 @@
-//! BITFIELD: arbitrary-width integers within a string.
+//! The BITFIELD command, which reads and writes arbitrary-width integers stored in a string.
 
 use std::ops::RangeInclusive;
 
@@ -32,7 +32,7 @@ enum Change {
 /// A single operation. Read-only if `change` is `None`.
 struct Operation {
     width: Width,
-    /// Offset of the most significant bit in the string.
+    /// Bit offset of the integer's most significant bit within the string.
     offset: usize,
     change: Option<Change>,
     overflow: Overflow,
@@ -154,7 +154,7 @@ impl Width {
         }
     }
 
-    /// Wraps `number` to this width.
+    /// Wraps `number` around so that it fits in this bit width.
     fn wrap(self, number: i128) -> i128 {
         let low = number & ((1_i128 << self.bits) - 1);
         if self.signed && low >> (self.bits - 1) == 1 { low - (1_i128 << self.bits) } else { low }

@@ -206,7 +206,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn count_and_search_match_naive_implementation() {
+    fn bit_count_and_bit_search_match_naive_implementation() {
         let value = [0b1010_0101, 0x00, 0xFF, 0b0000_0001];
         let bit = |at: usize| value[at >> 3] >> (7 - (at & 7)) & 1 == 1;
         for start in 0..32 {

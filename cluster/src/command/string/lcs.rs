@@ -7,7 +7,7 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 /// Maximum table size in cells. Larger inputs are rejected, because they would hold the lock for seconds.
 const CELLS_MAX: usize = 32 * 1024 * 1024;
 
-/// A contiguous match between the two strings, as an inclusive range in each.
+/// A substring common to both strings, represented by its inclusive range in each string.
 struct CommonRun {
     a: (usize, usize),
     b: (usize, usize),

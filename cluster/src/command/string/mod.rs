@@ -3,7 +3,7 @@
 //! # Layout
 //!
 //! - [`set`]: SET and similar commands; [`get`]: commands that return a string.
-//! - [`condition`]: writes conditional on the current value.
+//! - [`condition`]: conditional writes that check the current value.
 //! - [`multi_key`]: multi-key commands; [`counter`]: numbers; [`range`]: substrings.
 //! - [`bits`], [`bitfield`]: bit operations; [`lcs`]: LCS.
 

@@ -37,7 +37,7 @@ pub fn mset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
     Ok(())
 }
 
-/// `MSETNX key value…`: sets all keys, or none if any of them exists.
+/// `MSETNX key value…`: sets the given keys only if none of them exist.
 ///
 /// # Errors
 ///
@@ -85,12 +85,13 @@ pub fn msetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
     Ok(())
 }
 
-/// Finds the keys of MSETEX.
+/// Finds the key arguments in an MSETEX request.
 pub(super) fn msetex_keys(args: &Args<'_>, found: &mut dyn FnMut(usize)) {
     (2..end_of_pairs(args).unwrap_or(0).min(args.len())).step_by(2).for_each(found);
 }
 
-/// Returns the index just past MSETEX's pairs, or `None` if the count is invalid.
+/// Returns the index of the first argument after the key-value pairs in an MSETEX request, or `None` if the
+/// count is invalid.
 fn end_of_pairs(args: &Args<'_>) -> Option<usize> {
     let count = i32::try_from(args.int(1).ok()?).ok().filter(|count| *count > 0)?;
     usize::try_from(count).ok()?.checked_add(1)?.checked_mul(2)

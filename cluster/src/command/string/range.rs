@@ -86,8 +86,8 @@ pub(super) fn is_inverted_range(start: i64, end: i64) -> bool {
     start < 0 && end < 0 && start > end
 }
 
-/// Like [`byte_range`], but an offset that precedes the start of the string is clamped to the first byte, as in
-/// BITPOS.
+/// Like [`byte_range`], but an offset that precedes the start of the string is clamped to the first byte, as
+/// in BITPOS.
 pub(super) fn clamped_byte_range(start: i64, end: i64, len: usize) -> Option<std::ops::Range<usize>> {
     let size = i64::try_from(len).unwrap_or(i64::MAX);
     let absolute = |index: i64| if index < 0 { index.saturating_add(size).max(0) } else { index };

@@ -99,7 +99,7 @@ pub fn set(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     Ok(())
 }
 
-/// Sets a key and logs it with an absolute expiry.
+/// Sets a key and logs the write, using an absolute timestamp for the expiry.
 pub(super) fn store(context: &mut KeyContext<'_>, key: &[u8], value: &[u8], deadline: KeyExpiry) {
     context.set_string(key, value, deadline);
     match deadline {

@@ -131,8 +131,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Starts an election even though no node has failed. Called when the primary is behind this replica in
-    /// the same term, which means that the primary has lost data.
+    /// Starts an election even though no node has failed. Called when the primary's log is shorter than this
+    /// replica's log in the same term, which means that the primary has lost data.
     pub fn handle_primary_behind(&mut self, now: MonotonicTime, rng: &mut Rng) {
         if self.failover.manual.is_none() && self.is_electable() && self.settings.replica_priority > 0 {
             tracing::warn!("the primary lost data that this replica has; starting an election");
@@ -186,7 +186,7 @@ impl Engine {
         }
     }
 
-    /// Handles a replica's handover request and pauses writes.
+    /// Handles a handover request from a replica by pausing writes.
     pub(crate) fn handle_handover_request(&mut self, sender: NodeId, now: MonotonicTime) {
         if let Some(term) =
             self.topology.primary_state.as_ref().filter(|state| state.resigned).map(|state| state.term)
@@ -205,7 +205,7 @@ impl Engine {
             && self.failover.handing.is_none()
             && self.topology.primary_state.as_ref().is_some_and(in_sync)
         {
-            tracing::info!(to = %sender, "handing over; writes are paused");
+            tracing::info!(to = %sender, "pausing writes for a coordinated failover");
             self.failover.handing = Some((sender, now.after(HANDOVER_MS)));
             self.push_effect(Effect::Pause(true));
         }

@@ -117,7 +117,7 @@ impl Engine {
         Some(counted.get(needed - 1).map(|voter| lease[voter].until).unwrap_or_default())
     }
 
-    /// True if this ping requests a lease for a term that has ended according to this voter.
+    /// Returns true if the ping requests a lease for a term that this voter considers to have ended.
     pub(crate) fn is_stale_lease_request(&self, ping: &Heartbeat) -> bool {
         let least = self.topology.shard(ping.shard).map(|shard| shard.min_term()).unwrap_or_default();
         ping.lease_ms > 0 && ping.term < least

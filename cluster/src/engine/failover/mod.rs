@@ -17,7 +17,7 @@
 //! - [`shard_votes`]: decides which voters can form a quorum, given that voters can themselves be replaced by
 //!   failover (rules 11, 12).
 //! - [`candidate`]: election of a replica as primary (rules 5, 6).
-//! - [`succession`]: switches to replicating from a newly elected primary (rules 2, 7).
+//! - [`succession`]: makes the other nodes in a shard replicate from a newly elected primary (rules 2, 7).
 //! - [`handover`]: `CLUSTER FAILOVER`. [`shutdown`]: handover at shutdown.
 //! - [`replica_migration`]: moves replicas to primaries that have none.
 
@@ -70,7 +70,8 @@ pub struct ConnectedReplica {
     /// True if the replica has received the log up to the point when it connected, and is streaming new
     /// writes.
     pub follows: bool,
-    /// True if the replica has persisted the log up to this node's promotion, plus every write saved since.
+    /// True if the replica has persisted all log entries written before this node was promoted, as well as
+    /// every write saved since then.
     pub level: bool,
     /// How long a client has been waiting for this replica to persist a write, in milliseconds.
     pub behind_ms: u64,
@@ -78,7 +79,8 @@ pub struct ConnectedReplica {
     pub caught_up: bool,
 }
 
-/// The engine's failover state, excluding what is in the topology or on disk.
+/// The engine's in-memory failover state. It does not include state that is stored in the topology or on
+/// disk.
 #[derive(Debug)]
 pub(crate) struct Failover {
     log: LogStatus,
@@ -114,12 +116,12 @@ pub(crate) struct Failover {
     /// When this node last queried the voters for the in-sync set.
     asked_in_sync: MonotonicTime,
     manual: Option<ManualFailover>,
-    /// The target replica and deadline of the current handover.
+    /// The target replica and the deadline for the handover in progress, if any.
     handing: Option<(NodeId, MonotonicTime)>,
     resigned_at: MonotonicTime,
     /// True if this process is shutting down, in which case it never takes over.
     is_stopping: bool,
-    /// Primaries without replicas, and when each was orphaned.
+    /// Primaries that have no replicas, mapped to the time at which they became orphaned.
     orphans: BTreeMap<NodeId, MonotonicTime>,
 }
 
@@ -248,8 +250,8 @@ impl Engine {
         if member.id == self.topology.my_id() { self.failover.log.offset } else { member.offset }
     }
 
-    /// True if this replica follows the primary with the given ID and term. Acknowledging writes to any other
-    /// primary could cause double counting.
+    /// Returns true if this node replicates from the primary with the given ID and term. A replica must not
+    /// send acknowledgments to any other primary, or they could be counted twice.
     pub fn is_following(&self, primary: NodeId, term: Epoch) -> bool {
         let me = self.topology.me();
         me.primary == Some(primary) && term >= self.newest_term(me.shard)

@@ -16,7 +16,8 @@ use crate::engine::Engine;
 use crate::engine::message::{Heartbeat, Vote};
 use crate::topology::{Member, Shard, ShardId, ShardTerms};
 
-/// Each shard's highest possible term, omitting shards where no candidate received a vote.
+/// Returns the highest possible term of each shard. Shards in which no candidate has received a vote are
+/// omitted.
 pub(super) fn max_shard_terms<'s>(shards: impl Iterator<Item = (ShardId, &'s Shard)>) -> ShardTerms {
     let terms = shards.map(|(id, shard)| (id, shard.min_term()));
     terms.filter(|(_, term)| *term > Default::default()).collect()
@@ -50,8 +51,8 @@ impl Engine {
         counted.into_iter().map(|(voter, _)| voter.id).collect()
     }
 
-    /// Handles a member's report of its shard's latest term and its current election epoch, if any. Earlier
-    /// votes for that member can no longer elect it, so they are discarded.
+    /// Handles a member's report of its shard's latest term and its current election epoch, if any. Votes
+    /// cast for that member in earlier elections are obsolete and are discarded.
     pub(crate) fn handle_candidacy_report(&mut self, sender: NodeId, heartbeat: &Heartbeat) {
         if heartbeat.term > heartbeat.current_epoch {
             return;

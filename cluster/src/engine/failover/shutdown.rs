@@ -60,8 +60,8 @@ impl Engine {
         }
     }
 
-    /// Handles a closed link to a member. If the member is a replica that just announced its shutdown, it is
-    /// assumed to have exited.
+    /// Called when the link to a member closes. If the member is a replica that has just announced its
+    /// shutdown, it is assumed to have exited.
     pub(crate) fn fail_if_stopped(&mut self, id: NodeId, now: MonotonicTime) {
         let Some(member) = self.topology.member_mut(id) else { return };
         let has_said = member.contact.said_stopping.take().is_some_and(|at| now.since(at) < HANDOVER_MS);

@@ -9,8 +9,8 @@
 //!    ([`Message::ClaimAnswer`]) once all electable nodes in its shard have persisted the release. The
 //!    migration is now irreversible: that shard's primary accepts the claim in any epoch and rejects all
 //!    other changes to the slot.
-//! 4. The new owner claims the slot ([`Engine::complete_transfer`]). Until the old owner receives the claim, it keeps
-//!    redirecting clients.
+//! 4. The new owner claims the slot ([`Engine::complete_transfer`]). Until the old owner receives the claim,
+//!    it keeps redirecting clients.
 //!
 //! If the old owner still has keys in the slot, it declines, and the migration continues. An administrator
 //! can override these rules by removing slots from all nodes (`CLUSTER DELSLOTS`, `FLUSHSLOTS`, `FORGET`,
@@ -239,7 +239,7 @@ impl Engine {
         driven.retain(|id| transfers.contains_key(id));
     }
 
-    /// Rejects changes to a slot that another node is about to claim.
+    /// Returns an error if the slot has been released for another node to claim.
     pub(crate) fn ensure_not_released(&self, slot: Slot) -> Result<(), ClusterAdminError> {
         let moves = &self.topology.moves;
         match moves.migrating.get(&slot).filter(|_| moves.let_go.contains(&slot)) {

@@ -1,12 +1,13 @@
 //! The fault-tolerant protocol by which two shards agree on slot ownership during a streamed migration. Part
 //! of the gossip engine's pure state machine.
 //!
-//! 1. The source hands off the slots ([`Engine::hand_off_slots`]): it stops serving and claiming them, in a
-//!    new config epoch. All electable nodes in its shard persist the handoff before the target is notified.
+//! 1. The source hands off the slots ([`Engine::hand_off_slots`]): it moves to a new config epoch and stops
+//!    serving and claiming them. All electable nodes in its shard persist the handoff before the target is
+//!    notified.
 //! 2. The target accepts ([`Engine::accept_slots`]). Before it serves the slots, all electable nodes in its
 //!    shard persist both this decision and all of the slots' data.
-//! 3. The target completes the transfer ([`Engine::complete_transfer`]), serving and claiming the slots. The source
-//!    receives the claim and deletes the keys.
+//! 3. The target completes the transfer ([`Engine::complete_transfer`]), serving and claiming the slots. The
+//!    source receives the claim and deletes the keys.
 //!
 //! After step 1, only the target's shard can determine who owns the slots. If the source gets no response, it
 //! sends a [`Message::TransferQuery`]. The target's primary replies with either the owner's claim or a
@@ -126,7 +127,7 @@ impl Engine {
         if refused { Err(ClusterAdminError::TransferOver) } else { Ok(()) }
     }
 
-    /// Rejects slots that are already in any kind of migration.
+    /// Returns an error if any of the slots is already being migrated.
     pub(crate) fn ensure_not_migrating(&self, slots: &SlotSet) -> Result<(), ClusterAdminError> {
         let moves = &self.topology.moves;
         let open = self.topology.transfers.values().filter(|transfer| transfer.side.is_open());
@@ -156,7 +157,8 @@ impl Engine {
         Ok(epoch)
     }
 
-    /// Records that this node will own the slots that the source handed off in this epoch.
+    /// Accepts slots that the source handed off in the given epoch, and records that this node will become
+    /// their owner.
     ///
     /// # Errors
     /// Same as [`Engine::check_can_accept`].
@@ -253,7 +255,7 @@ impl Engine {
         }
     }
 
-    /// Handles the target's confirmation that it owns the transferred slots in this epoch.
+    /// Handles confirmation that the target took ownership of the transferred slots in the given epoch.
     pub fn handle_transfer_completed(&mut self, id: TransferId, to: NodeId, epoch: Epoch) {
         let (Some(transfer), Some(target)) = (self.topology.transfers.get(&id), self.topology.member(to))
         else {

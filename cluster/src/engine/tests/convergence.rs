@@ -1,4 +1,4 @@
-//! Convergence: after any network faults, all nodes agree once the network recovers.
+//! Tests that all nodes converge to the same state after the network recovers from faults.
 
 use super::network::{Network, TIMEOUT_MS};
 use proptest::prelude::*;

@@ -1,4 +1,4 @@
-//! Node discovery.
+//! Tests for node discovery.
 
 use std::net::IpAddr;
 
@@ -127,7 +127,7 @@ fn unsolicited_pong_is_ignored() {
 }
 
 #[test]
-fn reply_with_wrong_id_is_not_attributed_to_peer() {
+fn reply_with_wrong_node_id_is_not_attributed_to_the_peer() {
     let mut network = Network::with_cluster(3, 8);
     let peer = network.id(1);
     let link = network.engines[0].topology().member(peer).unwrap().contact.open_link().unwrap();

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use super::network::Network;
 use crate::topology::MonotonicTime;
 
-/// The node whose directory is copied, and the process that runs on the copy.
+/// The indexes of the original node and of the process that runs on a copy of its directory.
 const FIRST: usize = 0;
 const DUPLICATE: usize = 3;
 

@@ -50,7 +50,7 @@ fn primary_stops_serving_while_majority_is_unreachable() {
 }
 
 #[test]
-fn failed_primary_recovers_only_after_two_timeouts() {
+fn fail_flag_on_a_primary_is_cleared_only_after_two_timeouts() {
     let mut network = Network::with_cluster(3, 4);
     silence(&mut network, 2);
     assert!(network.run_until(3 * TIMEOUT_MS, |n| n.is_failed(0, 2)));
@@ -110,7 +110,7 @@ fn failure_reports_expire() {
 }
 
 #[test]
-fn other_shards_keep_serving_without_full_coverage() {
+fn healthy_shards_stay_available_when_full_coverage_is_not_required() {
     let mut network = Network::with_cluster(3, 8);
     for node in 0..3 {
         network.configure(node, |settings| settings.require_full_coverage = false);

@@ -167,7 +167,7 @@ fn released_slot_keeps_its_owner_until_claimed() {
 }
 
 #[test]
-fn other_changes_to_a_released_slot_are_rejected() {
+fn released_slot_cannot_be_modified_by_other_commands() {
     let (mut network, slot) = cluster_with_migration(12);
     let [from, to, third] = [0, 1, 2].map(|node| network.id(node));
     release_slot(&mut network, slot, 0, to);
@@ -223,7 +223,7 @@ fn claim_is_irreversible_once_slot_is_released() {
 }
 
 #[test]
-fn claim_is_sent_to_import_source_rather_than_stale_owner() {
+fn slot_claim_is_sent_to_the_migration_source_not_a_stale_owner() {
     let (mut network, slot) = cluster_with_migration(14);
     let to = network.id(1);
     // The third node still lists the first node as the owner.
@@ -273,7 +273,7 @@ fn claim_propagates_immediately_after_epoch_bump() {
 }
 
 #[test]
-fn admin_can_cancel_unanswered_claim() {
+fn admin_can_cancel_a_pending_slot_claim() {
     let (mut network, slot) = cluster_with_migration(17);
     network.silent[0] = true;
     claim(&mut network, slot, 1).unwrap_err();
@@ -283,7 +283,7 @@ fn admin_can_cancel_unanswered_claim() {
 }
 
 #[test]
-fn third_node_updates_slot_owner_only_after_a_claim() {
+fn other_nodes_update_slot_ownership_only_after_the_slot_is_claimed() {
     let (mut network, slot) = cluster_with_migration(8);
     let (from, to) = (network.id(0), network.id(1));
     network.execute(2, |engine, _, _| engine.set_slot_node(slot, to, SlotKeys::None)).unwrap();
@@ -338,7 +338,7 @@ fn invalid_slot_commands_have_no_effect() {
 }
 
 #[test]
-fn forgetting_node_cancels_its_migrations() {
+fn forgetting_a_node_cancels_its_slot_migrations() {
     let (mut network, slot) = cluster_with_slot(4);
     let peer = network.id(1);
     network.execute(0, |engine, now, _| {

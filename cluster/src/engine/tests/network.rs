@@ -38,7 +38,7 @@ pub(crate) struct Network {
     pub(crate) lost: Vec<SlotSet>,
     /// The `nodes.conf` of each node.
     pub(crate) saved: Vec<Topology>,
-    /// Each node's log status, reported on every tick.
+    /// The status of each node's log, which is reported on every tick.
     pub(crate) logs: Vec<LogStatus>,
     /// Slot migration actions, each with the node that requested it, oldest first.
     pub(crate) moves: Vec<(usize, Effect)>,
@@ -46,7 +46,7 @@ pub(crate) struct Network {
     pub(crate) blocked: BTreeSet<(usize, usize)>,
     /// Message and save counters, if enabled by the test.
     pub(crate) traffic: Option<Traffic>,
-    /// Links that stay open but drop everything sent from this end.
+    /// Links that stay open but silently drop all outgoing messages.
     dead: BTreeSet<(usize, LinkId)>,
     rng: Rng,
     due: BTreeMap<(u64, u64), (usize, Delivery)>,
@@ -68,7 +68,7 @@ pub(crate) fn settings() -> EngineSettings {
     }
 }
 
-/// Creates the engine for a node starting with this topology and log on disk.
+/// Creates the engine for a node that starts up with the given topology and log on its disk.
 fn engine(topology: Topology, log: LogStatus, run: RunId, now: MonotonicTime) -> Engine {
     let mut engine = Engine::new(topology, settings(), run, now);
     engine.on_log_opened(log);

@@ -47,7 +47,7 @@ fn claim_with_higher_epoch_wins_and_losing_node_is_notified() {
 }
 
 #[test]
-fn update_requires_a_higher_epoch() {
+fn slot_ownership_update_requires_a_higher_epoch() {
     let mut network = Network::with_cluster(3, 3);
     let (me, peer, other) = (network.id(0), network.id(1), network.id(2));
     let update = |node, epoch| EngineEvent::Received {

@@ -20,7 +20,7 @@ pub enum DecodeError {
     #[error("encoded value has unknown version {0}")]
     Version(u8),
     /// A structural invariant is violated (order, duplicates, counts).
-    #[error("encoded value is damaged: {0}")]
+    #[error("encoded value is corrupted: {0}")]
     Damaged(&'static str),
     /// Extra bytes follow the value.
     #[error("encoded value has trailing bytes")]
@@ -47,7 +47,8 @@ pub fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
     out.extend_from_slice(bytes);
 }
 
-/// Maps small numbers of either sign to small unsigned ones, for [`put_varint`].
+/// Applies zigzag encoding, which maps signed integers near zero to small unsigned integers for
+/// [`put_varint`].
 pub const fn zigzag(number: i64) -> u64 {
     ((number << 1) ^ (number >> 63)) as u64
 }
@@ -100,7 +101,7 @@ pub struct ValueReader<'a> {
 }
 
 impl<'a> ValueReader<'a> {
-    /// Opens a value. Its first byte must be [`VERSION`].
+    /// Creates a reader for an encoded value. The first byte must be [`VERSION`].
     ///
     /// # Errors
     ///

@@ -5,8 +5,8 @@
 //!
 //! - The order does not depend on hash bits, so it is the same on every node.
 //! - A random element can be selected simply by generating a random index.
-//! - A back-to-front scan visits every record that is present throughout, regardless of insertions and
-//!   removals. Records only move toward the front, which the scan has not reached yet.
+//! - A back-to-front scan visits every record that exists for the entire duration of the scan, regardless of
+//!   insertions and removals. Records only move toward the front, which the scan has not reached yet.
 //!
 //! The table stores 32 bits of each hash, so it can grow without reading records.
 
@@ -125,7 +125,7 @@ impl<R: Record> DenseTable<R> {
         self.index.insert_unique(widen_hash(hash), IndexEntry { hash, at }, |entry| widen_hash(entry.hash));
     }
 
-    /// Replaces a record with one that has the same key. Returns the old one.
+    /// Replaces the existing record that has the same key, and returns the old record.
     pub fn replace(&mut self, at: usize, record: R) -> Option<R> {
         let old = self.records.get_mut(at)?;
         self.heap_bytes = self.heap_bytes + record.heap_bytes() - old.heap_bytes();
@@ -187,8 +187,8 @@ impl<R: Record> DenseTable<R> {
     }
 }
 
-/// The table derives the bucket from the low bits and the tag from the high bits, so the hash must cover
-/// both.
+/// Widens a stored hash to 64 bits. This is necessary because the table derives the bucket from the low bits
+/// and the tag from the high bits.
 const fn widen_hash(hash: u32) -> u64 {
     (hash as u64) << 32 | hash as u64
 }

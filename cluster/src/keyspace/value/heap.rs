@@ -26,7 +26,7 @@ pub const fn vec_allocation_size<T>(capacity: usize) -> usize {
     allocation_size(capacity.saturating_mul(size_of::<T>()))
 }
 
-/// Returns the allocation size if `Holder` boxes `T`, or 0 if it stores `T` inline.
+/// Returns the heap allocation size if `Holder` stores `T` in a box, or 0 if it stores `T` inline.
 pub const fn boxed_allocation_size<T, Holder>() -> usize {
     if size_of::<Holder>() < size_of::<T>() { allocation_size(size_of::<T>()) } else { 0 }
 }

@@ -35,7 +35,7 @@ use std::borrow::{Borrow, BorrowMut};
 
 /// The keyspace's interface to a value type.
 pub trait Collection: Default + Into<Value> {
-    /// Returns the value if it has this type.
+    /// Downcasts a value to this type. Returns `None` if the value has a different type.
     fn of(value: &Value) -> Option<&Self>;
 
     /// Returns a mutable reference to the value if it has this type.
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn only_streams_can_be_restored_empty() {
+    fn restoring_an_empty_collection_is_allowed_only_for_streams() {
         for empty in
             [Value::from(Hash::new()), List::new().into(), Set::new().into(), SortedSet::new().into()]
         {

@@ -1,4 +1,5 @@
-//! Strings packed into one allocation: an entire small collection, or one node of a large list.
+//! A sequence of strings packed into a single allocation. It stores either an entire small collection or one
+//! node of a large list.
 //!
 //! Each entry consists of a length prefix, the bytes, and a length suffix, allowing traversal in both
 //! directions. Strings up to 127 bytes have just two bytes of overhead. Free space at the front makes

@@ -1,5 +1,5 @@
-//! The set type. Small integer sets are sorted and packed, small sets of short strings are packed, and all
-//! others are indexed.
+//! The set type, which has three representations: a sorted array for small sets of integers, a packed buffer
+//! for small sets of short strings, and an indexed table for all other sets.
 
 use super::codec::{self, DecodeError, ValueReader, put_bytes, put_varint};
 use super::dense::DenseTable;
@@ -47,8 +47,8 @@ impl Set {
         self.len() == 0
     }
 
-    /// Returns the OBJECT ENCODING name. Redis 7.0 has no packed string sets, so ours are reported as hash
-    /// tables.
+    /// Returns the OBJECT ENCODING name. Packed string sets are reported as hash tables, because Redis 7.0
+    /// has no equivalent encoding.
     pub const fn encoding(&self) -> &'static str {
         match &self.repr {
             Repr::Integers(_) => "intset",

@@ -216,9 +216,9 @@ fn is_revoked(users: &UserTable, client: &ClientInfo) -> bool {
     !keeps_all
 }
 
-/// Logs a warning for each user that is overridden by a stored ACL change, if the user is defined in the
-/// config or an ACL file is in use. An operator may have edited either file and expect the edit to take
-/// effect.
+/// Logs a warning for each user whose definition is overridden by a stored ACL change. This applies if the
+/// user is defined in the config file or if an ACL file is in use, because an operator who edits either file
+/// would expect the edit to take effect.
 pub fn warn_about_overrides(node: &Node) {
     let is_expected = |name: &&Vec<u8>| node.config().aclfile.is_some() || node.users.is_configured(name);
     for name in node.users.overridden_names(&node.keyspace.globals).iter().filter(is_expected) {

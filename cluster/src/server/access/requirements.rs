@@ -102,7 +102,8 @@ struct AccessRequest<'n> {
 }
 
 impl AccessRequest<'_> {
-    /// Returns 0 if access to the current database is denied.
+    /// Returns the index of the argument that names a denied database, or 0 if access to the current database
+    /// is denied.
     fn denied_database(&self, selector: &Selector, database: Database) -> Option<usize> {
         if selector.allows_all_databases() {
             return None;

@@ -33,7 +33,7 @@ pub const COMMANDS: &[CommandEntry] = &[CommandEntry {
     handler: Handler::Session(migrate),
 }];
 
-/// Finds the keys: argument 3, or the arguments after KEYS.
+/// Locates the command's keys, which are given either as argument 3 or after the KEYS option.
 fn keys(args: &Args<'_>, found: &mut dyn FnMut(usize)) {
     let mut at = 6;
     while at < args.len() && !args.is_keyword(at, "keys") {

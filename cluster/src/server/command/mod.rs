@@ -31,7 +31,7 @@ pub type SessionHandler = fn(&mut SessionContext<'_>, Args<'_>, &mut Reply<'_>) 
 /// A command handler.
 #[derive(Clone, Copy)]
 pub enum Handler {
-    /// A key command.
+    /// A handler for a command that operates on keys.
     Keys(KeysHandler),
     /// A connection or server command.
     Session(SessionHandler),
@@ -71,7 +71,8 @@ impl ResolvedCommand {
 }
 
 impl CommandGroup {
-    /// Creates an entry in this group for a connection or server command that runs in any node state.
+    /// Creates a command table entry in the given group for a connection or server command that can run in
+    /// any node state.
     pub const fn session_row(
         self,
         name: &'static str,

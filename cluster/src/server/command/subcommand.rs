@@ -44,7 +44,7 @@ pub fn run(
     (member.handler)(context, args, reply)
 }
 
-/// Returns the error for invalid subcommand arguments that pass the arity check.
+/// Returns the error for a subcommand that has the right number of arguments but invalid syntax.
 pub fn syntax_error(family: &str, member: &[u8]) -> CommandError {
     CommandError::owned(format!(
         "ERR unknown subcommand or wrong number of arguments for '{}'. Try {} HELP.",

@@ -178,8 +178,8 @@ pub fn selected_database(found: ResolvedCommand, args: &Args<'_>, config: &Confi
     (found.spec.name == "select").then(|| Database::parse(args, 1, config.databases).ok()).flatten()
 }
 
-/// Returns the requests with their keys converted to the storage format, if that format differs. They are
-/// only needed before execution when a slot is migrating, so the result is empty outside cluster mode.
+/// Returns the requests with their keys converted to the storage format where necessary. The converted
+/// requests are only needed in advance during a slot migration, so the result is empty outside cluster mode.
 fn stored_requests(context: &SessionContext<'_>, transaction: &Transaction) -> Vec<Option<OwnedRequest>> {
     if !context.config.cluster_enabled {
         return Vec::new();
@@ -213,7 +213,7 @@ pub fn abort_error(error: CommandError) -> CommandError {
     CommandError::owned(format!("EXECABORT Transaction discarded because of: {reason}"))
 }
 
-/// Returns the locks for all commands and watched keys.
+/// Determines which locks are needed for the transaction's commands and watched keys.
 fn route(context: &SessionContext<'_>, transaction: &Transaction, watch: &Watch) -> Result<Route> {
     let mut slots: Vec<Slot> = watch.keys.iter().map(|key| Slot::for_key(key)).collect();
     let (mut whole, mut common) = (false, None);

@@ -51,7 +51,7 @@ enum WaitOutcome {
 }
 
 impl Connection {
-    /// Waits for the reply barriers, then for the event blocking the last request.
+    /// Waits for the reply barriers, and then for the event that the last request is blocked on.
     pub(super) async fn wait(&mut self, suspend: Suspension) -> Result<(), CloseReason> {
         let Suspension {
             outcome: BatchOutcome { mut barriers, forwarded, promotions, .. },

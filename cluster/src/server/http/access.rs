@@ -19,7 +19,7 @@ use crate::server::access::{self, requirements::allows_command};
 use crate::server::command::connection::auth::constant_time_eq;
 use crate::server::connection::is_denied_by_protected_mode;
 
-/// The credential a path requires.
+/// The credential required to access a URL path.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum RequiredCredential {
     Nothing,

@@ -50,7 +50,7 @@ pub(super) fn eval(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut
     result
 }
 
-/// The conditions a script runs under.
+/// A script's execution environment.
 #[derive(Clone, Copy)]
 pub struct ScriptEnv {
     /// False if the node is out of memory.
@@ -156,7 +156,7 @@ pub fn is_read_only(node: &Node, spec: &CommandSpec, args: &Args<'_>, now_ms: u6
     flags.is_some_and(|flags| flags.has(ScriptFlags::NO_WRITES))
 }
 
-/// A compiled script or function, along with the number of keys in the request.
+/// A compiled script or function, along with the number of keys that the request passes to it.
 struct Code<'c> {
     function: Function,
     name: &'c str,

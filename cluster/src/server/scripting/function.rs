@@ -32,7 +32,7 @@ pub(super) fn function(context: &mut SessionContext<'_>, args: Args<'_>, reply: 
     subcommand::run("function", MEMBERS, context, args, reply)
 }
 
-/// The policy for existing libraries when adding new ones.
+/// Determines what happens to existing libraries when new libraries are added.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Policy {
     /// Keep the existing libraries and reject duplicate names.

@@ -142,7 +142,7 @@ impl ScriptHost<'_, '_, '_> {
         !is_barred && !metadata::has_flag(spec.name, args, "noscript")
     }
 
-    /// Returns a command's route, if the script's locks can cover it.
+    /// Returns a command's route, provided that the script can acquire the locks that the command needs.
     fn route(&mut self, spec: &CommandSpec, args: &Args<'_>) -> Result<Route, CommandError> {
         let SessionContext { node, config, session, .. } = &*self.context;
         // The script may have locked its slot before the migration started.
@@ -191,8 +191,8 @@ impl ScriptHost<'_, '_, '_> {
             .map_err(non_local_error)
     }
 
-    /// Returns true if the request declared all of a command's keys, which were checked before the script
-    /// started.
+    /// Returns true if all of a command's keys were declared in the script request. Declared keys have
+    /// already been checked before the script started.
     #[cold]
     fn are_keys_declared(&self, spec: &CommandSpec, args: &Args<'_>) -> bool {
         let ((script, request), mut declared) = (self.request, Vec::new());

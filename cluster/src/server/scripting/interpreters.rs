@@ -110,7 +110,7 @@ pub(super) struct Library {
     pub(super) functions: Vec<RegisteredFunction>,
 }
 
-/// An interpreter with all of a shard's libraries.
+/// An interpreter that has all of the shard's function libraries loaded.
 pub(super) struct Libraries {
     /// The value of [`Global::Functions`] that was loaded.
     stored: Arc<[u8]>,

@@ -18,10 +18,11 @@ use crate::server::command::metadata;
 /// Threshold at which a script counts as slow.
 const SLOW: Duration = Duration::from_millis(100);
 
-/// Maximum script run time. Writes made so far are kept, as with any script error.
+/// Maximum time that a script can run. If the script is aborted, its earlier writes are not rolled back, as
+/// with any other script error.
 const TIME_MAX: Duration = Duration::from_secs(60);
 
-/// A slow script's registration with the node. Deregisters on drop.
+/// A guard that keeps a slow script registered with the node until the guard is dropped.
 pub struct SlowScriptGuard {
     node: Arc<Node>,
     script: Arc<SlowScript>,
@@ -90,7 +91,7 @@ impl<'t> Timer<'t> {
     ///
     /// # Errors
     ///
-    /// Returns the error to abort the script with.
+    /// Fails if the script must be aborted.
     pub(super) fn check(&mut self, node: &Arc<Node>, config: &Config) -> Result<(), String> {
         let now = Instant::now();
         let began = *self.began.get_or_insert(now);
@@ -133,7 +134,8 @@ impl<'t> Timer<'t> {
     }
 }
 
-/// The delay before other clients get BUSY. A setting of 0 disables this.
+/// Returns how long other clients wait for a script before they receive a BUSY error. A setting of 0 disables
+/// the error.
 fn busy_threshold(config: &Config) -> Duration {
     if config.busy_reply_ms == 0 { TIME_MAX } else { Duration::from_millis(config.busy_reply_ms) }
 }

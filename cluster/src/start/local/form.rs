@@ -63,7 +63,7 @@ fn replicate(node: &Node, primary: NodeId) -> Result<(), String> {
     Ok(())
 }
 
-/// Evenly distributes the slots that are unassigned on every node.
+/// Evenly distributes the slots that every node reports as unassigned.
 fn assign_slots(buses: &[Arc<Bus>]) -> Result<(), String> {
     let free = buses.iter().map(|bus| bus.read(|engine| engine.topology().unassigned()));
     let free = free.reduce(|a, b| a.iter().filter(|&slot| b.contains(slot)).collect()).unwrap_or_default();

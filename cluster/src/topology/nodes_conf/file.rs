@@ -390,7 +390,7 @@ mod tests {
     }
 
     #[test]
-    fn checkpoint_writes_main_file() {
+    fn checkpoint_rewrites_the_config_file() {
         let folder = TestDir::new("checkpoint");
         let mut conf = NodesConf::new(folder.file());
         conf.save(&contents_with_epoch(100)).unwrap();
@@ -428,7 +428,7 @@ mod tests {
     }
 
     #[test]
-    fn never_appends_after_unsynced_record() {
+    fn failed_fsync_forces_a_new_journal() {
         let folder = TestDir::new("behind");
         let mut conf = NodesConf::new(folder.file());
         conf.save(&contents_with_epoch(100)).unwrap();

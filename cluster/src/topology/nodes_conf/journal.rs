@@ -1,5 +1,5 @@
-//! `nodes.conf.journal`: changes since `nodes.conf` was last replaced. Overwriting and syncing one sector
-//! costs a fifth as much as replacing a file.
+//! `nodes.conf.journal` records the changes made since `nodes.conf` was last replaced. Overwriting and
+//! syncing one sector is five times cheaper than replacing a file.
 //!
 //! The file has a fixed size and is rewritten from the start after each replacement. Each record holds the
 //! full text, so only the last one matters. Records are sector-aligned, so a torn write never corrupts an
@@ -60,7 +60,7 @@ pub fn encode(position: RecordPosition, text: &str) -> Option<Vec<u8>> {
 /// Returns the contents of the last record with the given journal number, if any.
 ///
 /// # Errors
-/// Returns the byte offset of the corrupt record if any record but the last is corrupt.
+/// Fails if any record other than the last is corrupt. The error contains the byte offset of that record.
 pub fn last_record(journal: &[u8], base: u64) -> Result<Option<&str>, CorruptRecord> {
     let (mut last, mut at, mut number) = (None, 0, 0);
     while let Some((text, bytes)) =
@@ -118,7 +118,7 @@ mod tests {
         records.chain([0; 4 * SECTOR_BYTES]).collect()
     }
 
-    /// Strings of up to 1,500 characters. Each repeats a short pattern, which is fast to generate.
+    /// Generates strings of up to 1,500 characters. For speed, each string repeats a short pattern.
     fn texts(least: usize) -> impl Strategy<Value = Vec<String>> {
         let text = ("[a-z\n]{1,9}", 0..1_500_usize)
             .prop_map(|(letters, length)| letters.chars().cycle().take(length).collect());

@@ -327,7 +327,7 @@ vars currentEpoch 3 lastVoteEpoch 0
     }
 
     #[test]
-    fn migrations_reported_by_primary_round_trip_in_replica_config() {
+    fn replica_config_preserves_migrations_reported_by_the_primary() {
         let line = "moves [93->>-0ca2f6862794e4fba984bd4d84a6c598d0af49a4] [94->-0ca2f6862794e4fba984bd4d84a6c598d0af49a4]\n";
         let topology = parse(&format!("{OF_REDIS}{line}")).unwrap();
         assert_eq!(topology.primary_moves.migrating.len(), 2);

@@ -136,7 +136,7 @@ fn lfu_evicts_least_frequently_used_keys() {
 }
 
 #[test]
-fn sieve_keeps_hot_keys_during_a_long_scan() {
+fn sieve_eviction_keeps_hot_keys_during_a_long_scan() {
     let server = start("allkeys-sieve");
     let mut client = server.connect();
     for name in ["used", "{used}"] {
@@ -164,7 +164,7 @@ fn volatile_ttl_evicts_keys_closest_to_expiring() {
 }
 
 #[test]
-fn volatile_ttl_compares_keys_across_sparse_partitions() {
+fn volatile_ttl_eviction_compares_keys_across_sparse_partitions() {
     // With a few large values, hardly any partition has two keys with a TTL.
     let server = start("volatile-ttl");
     let mut client = server.connect();

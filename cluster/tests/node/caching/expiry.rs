@@ -1,4 +1,4 @@
-//! Expired keys are removed even if no client accesses them.
+//! Tests that expired keys are removed even if no client accesses them.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! INVALIDATE removes exactly the keys that match a pattern, cluster-wide.
+//! Tests that INVALIDATE removes all matching keys across the cluster and leaves other keys untouched.
 
 use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::node::ServerBinary;
@@ -72,7 +72,7 @@ fn cluster_wide_invalidation_survives_primary_crash() {
 }
 
 #[test]
-fn invalidates_every_key_in_migrating_slot() {
+fn invalidation_covers_every_key_in_a_migrating_slot() {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &["--appendonly", "no"]);
     let tag = tag_in_shard(&cluster, 2);
     let (slot, port) = (Slot::for_key(tag.as_bytes()), cluster.node(0).port());

@@ -1,4 +1,4 @@
-//! CLIENT TRACKING: a client is notified of the next change to each key it has read.
+//! Tests that CLIENT TRACKING notifies a client the next time a key that it has read changes.
 
 use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::node::ServerBinary;
@@ -171,7 +171,7 @@ fn subscriber_receives_redirected_invalidations() {
 }
 
 #[test]
-fn replica_broadcasts_changes_from_primary() {
+fn replica_broadcasts_invalidations_for_replicated_writes() {
     let server = primary();
     let replica = replica_of(&server);
     wait_in_sync(&server, &replica);

@@ -1,4 +1,4 @@
-//! Cluster bus traffic that does not come from a node.
+//! Tests how the cluster bus handles traffic from senders that are not cluster nodes.
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};

@@ -1,4 +1,5 @@
-//! Duplicate node ids: a second process is started on a copy of a running node's directory.
+//! Tests for duplicate node IDs, which occur when a second process is started from a copy of a running node's
+//! directory.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! The node addresses advertised to clients, compared with redis-server.
+//! Tests that nodes advertise their addresses to clients in the same way as redis-server.
 
 use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::node::ServerBinary;
@@ -61,7 +61,7 @@ fn hostnames_and_preferred_endpoints_match_redis() {
 }
 
 #[test]
-fn address_is_announced_until_setting_is_cleared() {
+fn announced_address_is_used_until_the_setting_is_cleared() {
     let mut cluster = Cluster::start_rustidocs(2, 0);
     let mut first = RawClient::connect(cluster.node(0).port(), false);
     let shown = |cluster: &Cluster, index: usize, address: &str| {

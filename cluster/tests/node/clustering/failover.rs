@@ -1,4 +1,5 @@
-//! A primary fails and a replica takes over with all saved writes. The old primary rejoins as a replica.
+//! Tests that when a primary fails, a replica takes over without losing any saved writes and the old primary
+//! rejoins as a replica.
 
 use std::io::{Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
@@ -406,7 +407,7 @@ fn quorum_write_takes_one_round_trip_to_replica() {
 }
 
 #[test]
-fn consistency_all_waits_for_out_of_sync_replica() {
+fn consistency_level_all_waits_for_out_of_sync_replicas() {
     let cluster = Cluster::start_rustidocs(3, 2);
     let in_sync = |copies: &str| replication_field(cluster.node(0), "in_sync_copies:") == copies;
     wait::until("all three are in sync", || in_sync("3"));

@@ -57,7 +57,7 @@ fn no_messages_are_sent_to_nodes_without_subscribers() {
 }
 
 #[test]
-fn node_with_a_pattern_subscription_receives_messages_on_all_channels() {
+fn pattern_subscription_causes_all_messages_to_be_forwarded() {
     let cluster = three_nodes();
     let mut publisher = cluster.node(0).connect();
     let mut listener = cluster.node(2).connect();
@@ -75,7 +75,7 @@ fn node_with_a_pattern_subscription_receives_messages_on_all_channels() {
 }
 
 #[test]
-fn confirmed_subscriber_receives_messages_from_any_node() {
+fn messages_from_any_node_are_delivered_once_subscription_is_confirmed() {
     let cluster = three_nodes();
     let mut publishers: Vec<BlockingConnection> = cluster.nodes().iter().map(|node| node.connect()).collect();
     let mut listeners: Vec<BlockingConnection> = cluster.nodes().iter().map(|node| node.connect()).collect();

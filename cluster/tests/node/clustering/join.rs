@@ -1,10 +1,10 @@
-//! A node joins a cluster automatically (`--join`).
+//! Tests that a node started with `--join` joins the cluster automatically.
 
 use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::{Cluster, TestNode, wait};
 
 #[test]
-fn joining_moves_only_the_keys_assigned_to_the_new_node() {
+fn adding_a_node_moves_only_the_keys_assigned_to_it() {
     let cluster = Cluster::start_rustidocs(2, 0);
     let keys = |node: &TestNode| {
         let keys = node.connect().call(&["KEYS", "*"]);

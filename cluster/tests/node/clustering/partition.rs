@@ -49,8 +49,8 @@ fn wait_for_promotion(node: &RemoteServer) {
     wait::until("the new primary serves", || raw_client(node).cmd(&format!("EXISTS {}", tag())) == ":0");
 }
 
-/// Checks that after the partition, the primary and its replica both have all acknowledged writes, and the
-/// first shard has only one primary.
+/// Checks the cluster after the network partition ends: the primary and its replica must both have all
+/// acknowledged writes, and the first shard must have only one primary.
 fn check_after_partition(spread: &MultiHostCluster, primary: usize, replica: usize, answered: &[String]) {
     spread.wait_until_synced();
     assert_eq!(spread.nodes[primary].replication_field("role:"), "master");

@@ -185,7 +185,7 @@ fn forwarded_requests_are_not_forwarded_again() {
 }
 
 #[test]
-fn requests_to_a_slot_fail_after_a_rejection_until_proxy_resumes() {
+fn rejected_request_blocks_its_slot_until_the_proxy_resumes() {
     let cluster = primaries();
     let (here, there) = (tag_in_shard(&cluster, 0), tag_in_shard(&cluster, 1));
     let slot = raw_client(cluster.node(0)).call(&["CLUSTER", "KEYSLOT", &here]).text;
@@ -230,7 +230,7 @@ fn blocked_client_does_not_stall_others_and_can_be_unblocked() {
 }
 
 #[test]
-fn watched_keys_must_share_one_slot_on_any_node() {
+fn watch_requires_keys_in_the_same_slot_on_every_node() {
     let cluster = primaries();
     let (here, there) = (tag_in_shard(&cluster, 0), tag_in_shard(&cluster, 1));
     let (mut client, mut other) = (raw_client(cluster.node(0)), raw_client(cluster.node(2)));
@@ -294,7 +294,7 @@ fn pausing_the_slot_owner_blocks_writes_but_not_reads() {
 }
 
 #[test]
-fn wait_and_waitaof_are_forwarded_to_nodes_that_own_the_written_keys() {
+fn wait_and_waitaof_are_forwarded_to_the_slot_owners() {
     let cluster = cluster_with_replicas();
     let (here, there) = (tag_in_shard(&cluster, 0), tag_in_shard(&cluster, 1));
     for index in [0, 3, 5] {
@@ -315,7 +315,7 @@ fn wait_and_waitaof_are_forwarded_to_nodes_that_own_the_written_keys() {
 }
 
 #[test]
-fn restarted_owner_cannot_confirm_earlier_writes() {
+fn waitaof_fails_if_the_slot_owner_restarted_after_the_write() {
     let mut cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &OPTIONS);
     let tag = tag_in_shard(&cluster, 1);
     let mut client = raw_client(cluster.node(0));

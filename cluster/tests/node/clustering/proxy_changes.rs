@@ -302,7 +302,7 @@ fn increment_loop(client: &mut RawClient, key: &str, over: &AtomicBool) -> Incre
 }
 
 #[test]
-fn writes_continue_without_duplicates_when_owner_is_killed() {
+fn writes_are_not_duplicated_when_the_slot_owner_is_killed() {
     let mut cluster = cluster_with_replicas();
     let keys: Vec<String> = (0..3).map(|owner| tag_in_shard(&cluster, owner)).collect();
     let mut clients: Vec<RawClient> = (0..3).map(|_| raw_client(cluster.node(0))).collect();

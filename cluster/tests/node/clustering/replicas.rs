@@ -1,4 +1,4 @@
-//! Tests the IDs, replies and data of replicas in a cluster.
+//! Tests for cluster replicas, covering their IDs, command replies and replicated data.
 
 use std::process::Command;
 
@@ -194,7 +194,7 @@ fn redis_cli_creates_replicated_cluster_with_default_settings() {
 }
 
 #[test]
-fn replication_without_the_log_returns_an_error() {
+fn replication_fails_when_the_log_is_disabled() {
     let folder = TestDir::new("no-log");
     let nodes: Vec<TestNode> = ["no", "yes"]
         .map(|log| {

@@ -1,4 +1,4 @@
-//! A cluster with TLS between nodes, and the ports it advertises to clients.
+//! Tests for clusters that use TLS between nodes, including the ports advertised to clients.
 
 use std::fs;
 use std::process::Command;

@@ -5,7 +5,7 @@ use crate::support::server::TestServer;
 use rustidocs_runtime::testing::wait;
 use std::time::{Duration, Instant};
 
-/// Returns a client blocked on this command, once the server has queued it.
+/// Sends a blocking command from a new client, and returns the client once the server has blocked it.
 fn blocked_client(server: &TestServer, words: &[&str]) -> RawClient {
     let blocked = blocked_count(server);
     let mut client = server.connect();
@@ -39,7 +39,7 @@ fn blocked_clients_are_served_in_fifo_order() {
 }
 
 #[test]
-fn chained_blocking_moves_are_all_served() {
+fn chain_of_blocking_moves_unblocks_every_client() {
     let server = TestServer::start(&[]);
     let mut end = blocked_client(&server, &["BLPOP", "{t}b", "0"]);
     let mut middle = blocked_client(&server, &["BLMOVE", "{t}a", "{t}b", "LEFT", "RIGHT", "0"]);

@@ -274,7 +274,8 @@ fn groups_are_scoped_to_their_database() {
     );
 }
 
-/// Returns a client that is blocked on this request, once the node has `count` blocked clients in total.
+/// Sends a blocking request from a new client, and returns the client once the node has `count` blocked
+/// clients in total.
 fn blocked_client(node: &TestNode, count: usize, line: &str) -> RawClient {
     let mut client = raw_client(node);
     client.send_line(line);
@@ -368,7 +369,7 @@ fn group_changes_emit_events_without_aborting_transactions() {
 }
 
 #[test]
-fn proxied_consumer_stays_blocked_while_slot_moves() {
+fn proxied_consumer_stays_blocked_during_slot_migration() {
     let cluster = Cluster::with_options(ServerBinary::Ours, 2, 0, &proxy::OPTIONS);
     let (key, from, to) = (tag_in_shard(&cluster, 0), cluster.node(0), cluster.node(1));
     let mut client = raw_client(to);

@@ -1,5 +1,5 @@
-//! Numbered databases stay isolated, including in the log, on replicas, behind the proxy and in migrating
-//! slots.
+//! Tests that numbered databases stay isolated from each other in the log, on replicas, through the proxy and
+//! during slot migration.
 
 use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::testing::cluster::Cluster;

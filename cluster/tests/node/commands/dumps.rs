@@ -1,4 +1,5 @@
-//! DUMP and RESTORE: values round-trip through their serialized form, on the same node or another.
+//! Tests that values serialized with DUMP can be recreated with RESTORE, either on the same node or on a
+//! different node.
 
 use rustidocs_runtime::testing::node::{ServerBinary, TestNode};
 use rustidocs_runtime::testing::test_dir::TestDir;

@@ -1,4 +1,4 @@
-//! Hash field expiry, and other key commands newer than Redis 7.0.
+//! Tests for hash field expiry and other key commands added after Redis 7.0.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -183,7 +183,8 @@ fn fields_expire_regardless_of_how_ttl_was_set() {
     assert_eq!(heard, ["one new", "one hset", "one hexpire", "one hexpired", "one del"]);
 }
 
-/// Checks that `h` has only the field `stays`, and that `gone` does not exist.
+/// Checks that the hash `h` contains only the field named `stays`, and that the key named `gone` does not
+/// exist.
 fn assert_expired_fields_hidden(client: &mut RawClient, question: usize) {
     const QUESTIONS: [(&str, &str); 10] = [
         ("HMGET h a stays", "*[$null, $1]"),
@@ -220,7 +221,7 @@ fn expired_field_is_hidden_before_it_is_deleted() {
 }
 
 #[test]
-fn replica_hides_expired_fields_and_deletes_them_once_promoted() {
+fn replica_hides_expired_fields_and_deletes_them_after_promotion() {
     let mut primary = primary();
     let replica = replica_of(&primary);
     wait_in_sync(&primary, &replica);

@@ -139,7 +139,7 @@ fn cjson_settings_are_reset_between_scripts() {
 }
 
 #[test]
-fn protocol_samples_match_redis_even_in_scripts() {
+fn protocol_test_replies_match_redis_inside_and_outside_scripts() {
     let (folder, options) = (TestDir::new("lua-samples"), ["--enable-debug-command", "yes"]);
     let (server, redis) = (TestServer::start(&options), TestNode::start_redis(folder.path(), &options));
     let script = "redis.setresp(3) return redis.call('debug', 'protocol', ARGV[1])";
@@ -279,7 +279,7 @@ fn slow_script_runs_atomically() {
 }
 
 #[test]
-fn slow_script_is_not_rerun_after_write_or_publish() {
+fn slow_script_is_not_retried_once_it_has_written_or_published() {
     let server = TestServer::start(&["--busy-reply-threshold", "1"]);
     let (mut runner, mut listener) = (server.connect(), server.connect());
     listener.cmd("SUBSCRIBE channel");

@@ -136,7 +136,7 @@ fn blocking_commands_emit_events() {
 }
 
 #[test]
-fn events_fire_after_exec_and_on_replicas() {
+fn events_are_emitted_for_transactions_and_on_replicas() {
     let primary = replication::primary();
     let replica = replication::replica_of(&primary);
     replication::wait_in_sync(&primary, &replica);

@@ -104,7 +104,7 @@ fn sort_store_emits_the_same_events_as_redis() {
 }
 
 #[test]
-fn pattern_and_destination_permissions_match_redis() {
+fn sort_checks_key_permissions_like_redis() {
     assert_matches_redis(
         &[],
         "a RPUSH in 2 1

@@ -1,7 +1,7 @@
 //! Generates the second part of `docs/building/compatibility.md` from the command and setting tables.
 //!
-//! `valkey.txt` lists the feature names in Valkey 9.1, with a reason for each feature that we may not
-//! support. A feature is removed from the generated page once the node supports it.
+//! `valkey.txt` lists the features of Valkey 9.1 and gives a reason for each one that might be unsupported
+//! here. Once the node supports a feature, that feature is no longer listed on the generated page.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

@@ -204,14 +204,14 @@ fn normalize(name: &str, mut frame: RawFrame) -> RawFrame {
     frame
 }
 
-/// Keeps only the types and item counts.
+/// Reduces a reply to its structure by keeping only the types and item counts.
 fn shape(frame: &RawFrame) -> RawFrame {
     let text = if frame.kind == '-' || frame.text == b"null" { frame.text.clone() } else { vec![] };
     RawFrame { kind: frame.kind, text, items: frame.items.iter().map(shape).collect() }
 }
 
-/// Returns true if two replies are equal except for float formatting. Redis 7.0 prints 17 digits, and 7.2
-/// only as many as necessary.
+/// Returns true if two replies are equal except for float formatting. Redis 7.0 prints 17 digits, whereas
+/// Redis 7.2 prints only as many digits as necessary.
 fn equivalent(a: &RawFrame, b: &RawFrame) -> bool {
     let text = a.text == b.text || (matches!(a.kind, '$' | ',') && same_number(&a.text, &b.text));
     a.kind == b.kind

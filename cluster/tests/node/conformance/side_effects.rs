@@ -1,8 +1,8 @@
 //! Random commands must have the same side effects as on redis-server 7.0: aborting transactions that watch
 //! their keys, and updating access times.
 //!
-//! Before each command, its keys are either recreated with an old access time or deleted. `DIFFERENTIAL_SEED`
-//! replays a seed.
+//! Before each command runs, its keys are either deleted or recreated with an old access time. Set
+//! `DIFFERENTIAL_SEED` to reproduce a run.
 
 use crate::conformance::templates::{Generator, collections, strings};
 use crate::support::raw::{RawClient, RawFrame};
@@ -64,8 +64,8 @@ impl Fixture {
         Fixture { _node: node, client, watcher, dumps }
     }
 
-    /// Creates or deletes these keys and runs a command. Returns the result of a transaction watching them,
-    /// and which keys were touched.
+    /// Creates or deletes the given keys, then runs a command. Returns the result of a transaction that
+    /// watches those keys, along with the keys whose access time was updated.
     fn effects(&mut self, keys: &[(String, bool)], command: &[Vec<u8>]) -> String {
         let idle = IDLE_S.to_string();
         let names = || keys.iter().map(|(key, _)| key.as_bytes());

@@ -1,4 +1,4 @@
-//! Invalid input is rejected with a clear error, without affecting other clients of the node.
+//! Tests that invalid input is rejected with a clear error and does not affect other clients.
 
 use rustidocs_runtime::testing::wait;
 use shared::limits::UNSENT_BYTES_MAX;
@@ -42,7 +42,7 @@ impl Fixture {
 }
 
 #[test]
-fn http_request_to_resp_port_cannot_run_commands() {
+fn http_request_sent_to_the_resp_port_does_not_execute_commands() {
     let mut node = Fixture::start(&[]);
     for request in
         ["POST / HTTP/1.1\r\nContent-Length: 9\r\n\r\nSET k v\r\n", "Host: localhost\r\nSET k v\r\n"]
@@ -164,7 +164,7 @@ fn configured_limits_are_enforced() {
 }
 
 #[test]
-fn overflowing_float_is_rejected_as_score_but_accepted_as_range_bound() {
+fn out_of_range_float_is_a_valid_range_bound_but_not_a_valid_score() {
     assert_matches_redis(
         &[],
         "a ZADD z 1e400 m

@@ -129,7 +129,7 @@ fn client_reply_modes_work_in_any_order() {
 }
 
 #[test]
-fn exec_replies_to_every_command_including_client_reply() {
+fn client_reply_off_and_skip_are_rejected_in_transactions() {
     let server = TestServer::start(&[]);
     let mut client = server.connect();
     for mode in ["OFF", "SKIP"] {

@@ -198,7 +198,7 @@ fn tls_settings_also_apply_to_http() {
 }
 
 #[test]
-fn new_node_serves_all_keys_at_requested_consistency() {
+fn new_node_serves_all_keys_at_the_requested_consistency_level() {
     let mut cluster = crate::replication::consistency::long_timeout_cluster(&[]);
     let keys = [0, 1, 2].map(|owner| tag_in_shard(&cluster, owner));
     let new = cluster.add_unjoined_node(ServerBinary::Ours);

@@ -168,7 +168,7 @@ fn certificate_is_reloaded_without_restart() {
 }
 
 #[test]
-fn port_0_allows_only_tls_connections() {
+fn setting_port_to_zero_allows_only_tls_connections() {
     let folder = TestDir::new("tls-only");
     let certificates = Certificates::new(folder.path(), "ours");
     let [certificate, key] = certificates.issue("node");

@@ -1,4 +1,4 @@
-//! Clients on a Unix socket.
+//! Tests for clients that connect over a Unix socket.
 
 use std::fs;
 use std::io::{Read, Write};
@@ -51,7 +51,7 @@ fn unix_socket_behaves_like_tcp() {
 }
 
 #[test]
-fn port_0_listens_only_on_the_unix_socket() {
+fn setting_port_to_zero_allows_only_unix_socket_connections() {
     let folder = TestDir::new("only");
     let (socket, dir) = (folder.path().join("sock"), folder.path().display().to_string());
     let options = ["--port", "0", "--unixsocket", "sock", "--dir", &dir];

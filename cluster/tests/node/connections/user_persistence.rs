@@ -1,4 +1,5 @@
-//! ACL users are not stored in any slot, but like keys, they persist across restarts, syncs and failovers.
+//! Tests that ACL users survive restarts, syncs and failovers just as keys do, even though users do not
+//! belong to any slot.
 
 use std::fs;
 
@@ -36,7 +37,7 @@ fn users_are_persisted_across_restarts() {
 }
 
 #[test]
-fn replica_receives_users_through_log_and_full_sync() {
+fn acl_users_are_replicated_via_the_log_and_full_sync() {
     let primary = primary();
     let mut client = primary.connect();
     expect(&mut client, "CONFIG SET repl-digest-period 1\nACL SETUSER ana on nopass +ping");

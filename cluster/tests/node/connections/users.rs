@@ -111,7 +111,7 @@ const REQUESTS: &str = "GET _|SET _ v|SET _ v GET|STRLEN _|MGET _ _|COPY _ _|REN
     MIGRATE h 1 _ 0 1";
 
 #[test]
-fn random_users_have_same_permissions_as_in_redis() {
+fn permissions_of_randomly_generated_users_match_redis() {
     let seed = random_u64();
     println!("seed {seed}");
     let mut rng = Rng::from_seed(seed);
@@ -189,7 +189,7 @@ fn acl_rules_cannot_be_bypassed_with_patterns_or_other_databases() {
 }
 
 #[test]
-fn monitors_and_blocked_clients_disconnect_only_if_access_is_revoked() {
+fn acl_change_disconnects_waiting_clients_only_if_they_lose_access() {
     let server = TestServer::start(&[]);
     let [mut admin, mut keeps, mut loses, mut monitor] = [(); 4].map(|()| server.connect());
     expect(&mut admin, "ACL SETUSER ana on nopass +@all ~a ~b");

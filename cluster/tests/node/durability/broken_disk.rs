@@ -120,7 +120,7 @@ fn failed_rewrite_does_not_affect_other_operations() {
 }
 
 #[test]
-fn manifest_write_failure_stops_writes_without_data_loss() {
+fn node_rejects_writes_but_loses_no_data_if_manifest_cannot_be_written() {
     let mut server = start("everysec");
     let mut client = server.connect();
     assert_eq!(client.cmd("SET {t} 1"), "+OK");

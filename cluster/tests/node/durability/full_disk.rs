@@ -1,4 +1,4 @@
-//! A node with a full disk.
+//! Tests how a node behaves when its disk is full.
 //!
 //! The test sets a file size limit (RLIMIT_FSIZE) on the running node, so writes fail as on a full disk.
 

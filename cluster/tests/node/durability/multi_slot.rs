@@ -116,7 +116,7 @@ fn random_transactions_are_replicated_and_persisted() {
 }
 
 #[test]
-fn write_missing_from_one_log_is_discarded_entirely() {
+fn partially_logged_multi_slot_write_is_discarded() {
     let mut server = TestServer::start(&["--appendonly", "yes", "--appendfsync", "no"]);
     let log = server.node.dir().join(format!("appendonlydir/range-{:02}/log.1", Slot::for_key(b"b").range()));
     let length = || fs::metadata(&log).unwrap().len();
@@ -139,7 +139,7 @@ fn write_missing_from_one_log_is_discarded_entirely() {
     }
 }
 
-/// Runs `meanwhile` concurrently with transfers.
+/// Runs the `meanwhile` callback while transfers are running in the background.
 fn with_transfers(primary: &TestServer, meanwhile: impl FnOnce()) {
     let (stop, mut client) = (AtomicBool::new(false), primary.connect());
     thread::scope(|scope| {
@@ -206,7 +206,7 @@ fn interrupted_full_sync_blocks_reads_until_replica_catches_up() {
 }
 
 #[test]
-fn recovers_multi_slot_writes_logged_as_single_key_commands() {
+fn multi_slot_writes_are_recovered_from_single_key_log_entries() {
     let mut server = primary();
     server.node.terminate();
     let config = persistence::Config::new(server.node.dir().join("appendonlydir"));

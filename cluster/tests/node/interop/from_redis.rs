@@ -189,7 +189,7 @@ fn cluster_node_claims_slots_of_imported_keys() {
 }
 
 #[test]
-fn redis_loads_point_in_time_snapshot() {
+fn point_in_time_snapshot_can_be_loaded_by_redis() {
     let folder = TestDir::new("redis");
     let (mut redis, server) =
         (TestNode::start_redis(folder.path(), &[]), TestServer::start(&["--io-threads", "2"]));

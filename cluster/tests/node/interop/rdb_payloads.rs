@@ -10,8 +10,8 @@ use crate::support::redis_data::{
 };
 use crate::support::server::TestServer;
 
-/// Values in encodings that Debian's redis-server does not write, although it can read them up to version 9.
-/// Each row contains the version, the bytes, a request and the expected reply.
+/// Values in encodings that Debian's redis-server never writes. It can still read those with RDB version 9 or
+/// lower. Each row contains the version, the bytes, a request and the expected reply.
 const FORMS: &str = "
  9 | 0a 1d 1d000000170000000500 00026162 04f8 02fe9c 03c0e803 04f0c0bdf0 ff | LRANGE k 0 -1 | *[$ab, $7, $-100, $1000, $-1000000]
  9 | 0e 01 1b 1b000000100000000200 00d000000080 06e00000000001000000 ff | LRANGE k 0 -1 | *[$-2147483648, $4294967296]
@@ -163,7 +163,7 @@ fn reads_older_and_newer_encodings() {
 }
 
 #[test]
-fn restore_accepts_native_payloads_and_distinguishes_them_from_rdb() {
+fn restore_distinguishes_native_payloads_from_rdb_payloads() {
     let own = |body: &[u8]| [body, &shared::slot::crc16(body).to_le_bytes()].concat();
     let mut server = TestServer::start(&["--appendonly", "yes"]);
     let mut client = server.connect();
@@ -185,7 +185,7 @@ fn restore_accepts_native_payloads_and_distinguishes_them_from_rdb() {
 
 /// The body of the `rdb` fuzz target.
 #[test]
-fn mutated_payloads_are_rejected_or_round_trip() {
+fn mutated_payloads_either_round_trip_or_are_rejected() {
     let folder = TestDir::new("payloads");
     let redis = TestNode::start_redis(folder.path(), &[]);
     let mut theirs = RawClient::connect(redis.port(), false);

@@ -52,7 +52,7 @@ fn redis_cli_follows_redirects_in_cluster_mode() {
 }
 
 #[test]
-fn redis_cli_finds_every_key_through_proxy_without_cluster_mode() {
+fn non_cluster_redis_cli_can_access_every_key_through_the_proxy() {
     let cluster = crate::clustering::proxy::cluster_with_replicas();
     for index in [0, 1, 5] {
         let port = cluster.node(index).port().to_string();

@@ -1,4 +1,4 @@
-//! Redis Sentinel monitoring a primary and its replica.
+//! Tests that Redis Sentinel can monitor a primary and its replica.
 
 use std::fs;
 

@@ -68,7 +68,7 @@ fn config_get_and_set_match_redis() {
 }
 
 #[test]
-fn changing_an_immutable_setting_fails_and_reports_its_name() {
+fn error_for_changing_an_immutable_setting_includes_its_name() {
     let server = TestServer::start(&[]);
     let mut client = server.connect();
     for name in
@@ -125,7 +125,7 @@ fn every_redis_setting_is_accepted_and_readable() {
 }
 
 #[test]
-fn invalid_config_fails_startup_with_location_and_reason() {
+fn startup_error_for_invalid_config_includes_location_and_reason() {
     for (options, said) in [
         (&["--nosuch", "1"][..], ">>> 'nosuch \"1\"': Bad directive or wrong number of arguments"),
         (&["--maxmemory", "lots"], ">>> 'maxmemory \"lots\"': argument must be a memory value"),

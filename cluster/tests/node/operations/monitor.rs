@@ -57,7 +57,7 @@ fn reset_command_exits_monitor_mode() {
 }
 
 #[test]
-fn long_request_is_truncated_and_stalled_monitor_is_disconnected() {
+fn monitor_truncates_long_requests_and_disconnects_stalled_clients() {
     let server = TestServer::start(&[]);
     let (mut monitor, mut client) = (server.connect(), server.connect());
     monitor.cmd("MONITOR");

@@ -1,6 +1,6 @@
 //! Checks that every setting either takes effect or is reported as unsupported for the given value.
 //!
-//! Each setting is tested here or in the file listed for it.
+//! Each setting is tested either in this file or in the test file listed next to its name.
 
 use std::fs;
 use std::path::Path;
@@ -210,7 +210,7 @@ fn every_supported_setting_has_a_test() {
 }
 
 #[test]
-fn harmless_unsupported_values_only_warn_at_startup() {
+fn harmless_unsupported_values_only_log_a_warning_at_startup() {
     let mut options = vec![];
     let idle: Vec<_> = ROWS.iter().filter(|row| matches!(row.4, SupportLevel::Idle(_))).collect();
     for row in &idle {
@@ -394,7 +394,7 @@ fn debug_command_is_available_only_when_enabled() {
 }
 
 #[test]
-fn small_node_does_not_report_fragmentation_by_default() {
+fn fragmentation_below_the_threshold_is_not_reported() {
     let server = TestServer::start(&[]);
     let ratio = || server.info("memory", "mem_fragmentation_ratio").parse::<f64>().unwrap();
     assert_eq!(ratio(), 1.0);
@@ -403,7 +403,7 @@ fn small_node_does_not_report_fragmentation_by_default() {
 }
 
 #[test]
-fn lfu_counter_rate_follows_settings() {
+fn lfu_counter_growth_is_configurable() {
     let frequency = |factor: &str| {
         // By default, the frequency decays at each minute boundary.
         let options =

@@ -45,7 +45,7 @@ fn run_in_both_modes(job: &str) {
 }
 
 #[test]
-fn bullmq_orders_delays_and_retries_jobs() {
+fn bullmq_supports_job_ordering_delays_and_retries() {
     run_in_both_modes("bullmq.mjs");
 }
 

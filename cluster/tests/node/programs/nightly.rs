@@ -12,7 +12,7 @@ fn bullmq_runs_flows_and_job_schedulers() {
 }
 
 #[test]
-fn bee_queue_delays_and_retries_jobs() {
+fn bee_queue_supports_delayed_jobs_and_retries() {
     run_standalone("bee-queue.mjs");
 }
 
@@ -27,17 +27,17 @@ fn rq_runs_jobs_with_dependencies() {
 }
 
 #[test]
-fn rq_schedules_and_repeats_jobs() {
+fn rq_supports_scheduled_and_repeating_jobs() {
     run_standalone("with_rq.py scheduler");
 }
 
 #[test]
-fn dramatiq_delays_and_retries_messages() {
+fn dramatiq_supports_delayed_messages_and_retries() {
     run_standalone("with_dramatiq.py");
 }
 
 #[test]
-fn huey_runs_schedules_and_pipelines() {
+fn huey_supports_scheduled_tasks_and_pipelines() {
     run_standalone("with_huey.py");
 }
 
@@ -87,12 +87,12 @@ fn rate_limiter_flexible_rejects_excess_requests() {
 }
 
 #[test]
-fn redlock_is_mutually_exclusive() {
+fn redlock_provides_mutual_exclusion() {
     run_in_both_modes("redlock.mjs");
 }
 
 #[test]
-fn redis_py_lock_is_mutually_exclusive() {
+fn redis_py_lock_provides_mutual_exclusion() {
     run_in_both_modes("with_lock.py");
 }
 

@@ -1,5 +1,5 @@
-//! If a replica was offline for so long that the logs no longer contain the writes it missed, it receives
-//! only the slots that differ.
+//! Tests that a replica receives only the slots that differ when it has been offline for so long that the
+//! writes it missed are no longer in the logs.
 
 use std::fs;
 use std::path::Path;
@@ -106,7 +106,7 @@ fn only_the_changed_slot_is_sent_when_log_history_is_unavailable() {
 }
 
 #[test]
-fn detects_expiry_changes_type_changes_and_deletions() {
+fn catch_up_detects_changes_to_ttl_or_type_and_deleted_keys() {
     let primary = primary();
     let mut replica = replica_of(&primary);
     fill(&primary);

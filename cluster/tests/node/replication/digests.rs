@@ -1,4 +1,5 @@
-//! A replica that diverges from its primary is detected and repaired, with no false positives.
+//! Tests that a replica that diverges from its primary is detected and repaired, and that there are no false
+//! positives.
 
 use std::fs;
 use std::path::Path;
@@ -100,7 +101,7 @@ fn tamper_and_wait_for_repair(
 }
 
 #[test]
-fn divergent_value_is_detected_and_its_range_resynced() {
+fn divergent_value_triggers_a_resync_of_its_range() {
     let primary = primary(&[]);
     let mut replica = replica_of(&primary);
     let mut client = primary.connect();

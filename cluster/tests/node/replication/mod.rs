@@ -302,7 +302,7 @@ fn info_has_all_redis_replication_fields() {
 }
 
 #[test]
-fn old_primary_resyncs_with_promoted_replica_from_their_common_history() {
+fn old_primary_resyncs_from_the_point_of_divergence() {
     let old = primary();
     let new = replica_of(&old);
     random_commands(&old, 3);

@@ -324,8 +324,8 @@ fn migrated_key_survives_crash_of_either_node() {
     }
 }
 
-/// A fake target node that accepts a key. When asked whether the key is on disk, it waits for `allowed` and
-/// replies with `kept`.
+/// A fake target node that accepts a key. When it receives a request to confirm that the key is on disk, it
+/// waits for the `allowed` callback to return and then sends the reply given in `kept`.
 fn fake_target(listener: &TcpListener, kept: &str, allowed: impl FnOnce()) {
     let (mut connection, _) = listener.accept().unwrap();
     let mut heard = Vec::new();
@@ -341,7 +341,7 @@ fn fake_target(listener: &TcpListener, kept: &str, allowed: impl FnOnce()) {
 }
 
 #[test]
-fn key_stays_in_flight_until_target_confirms_durability() {
+fn key_migration_is_pending_until_the_target_confirms_durability() {
     let (cluster, key) = start_migration(Cluster::start_rustidocs(3, 0));
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port().to_string();

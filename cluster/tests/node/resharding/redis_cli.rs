@@ -76,7 +76,7 @@ fn redis_cli_can_reshard_and_remove_a_node() {
     }
 }
 
-/// A slot with three keys, two of which had moved when the migration was interrupted.
+/// An interrupted slot migration in which two of the slot's three keys have already been moved.
 struct InterruptedMigration {
     cluster: Cluster,
     slot: String,
@@ -135,7 +135,7 @@ fn redis_cli_fixes_migration_interrupted_between_keys() {
 }
 
 #[test]
-fn redis_cli_fixes_migration_that_left_key_on_both_nodes() {
+fn redis_cli_fixes_a_key_duplicated_by_an_interrupted_migration() {
     let InterruptedMigration { cluster, keys, from, to, .. } = InterruptedMigration::new(0);
     let (mut source, port) = (cluster.node(from).connect(), cluster.node(to).port().to_string());
     assert_eq!(source.call(&["PEXPIRE", &keys[2], "1000000"]).as_int(), Some(1));
@@ -167,7 +167,7 @@ fn redis_cli_fixes_migration_after_target_failover() {
 }
 
 #[test]
-fn redis_cli_assigns_uncovered_slots_to_nodes_that_store_their_keys() {
+fn redis_cli_assigns_uncovered_slots_based_on_key_location() {
     let InterruptedMigration { cluster, slot, keys, .. } = InterruptedMigration::new(0);
     let [free, held] = [b"key:8", b"key:9"].map(|key| Slot::for_key(key).to_string());
     let owner = cluster.owner_of("key:9");

@@ -54,7 +54,7 @@ fn wait_for_promotion(cluster: &Cluster, observer: usize, promoted: usize) {
 }
 
 #[test]
-fn promoted_replica_of_source_redirects_requests_for_migrated_keys() {
+fn migrated_keys_are_still_redirected_after_source_failover() {
     let mut cluster = long_timeout_cluster();
     let (tag, slot) = tag_with_slot_below(5_000);
     let (slot, gone, stays) = (slot.to_string(), format!("{{{tag}}}gone"), format!("{{{tag}}}stays"));
@@ -112,7 +112,7 @@ fn redirect_waits_until_key_deletion_is_replicated() {
 }
 
 #[test]
-fn slot_claim_waits_for_electable_replicas_of_source_and_target() {
+fn slot_claim_waits_for_electable_replicas_in_both_shards() {
     // Test with the new owner's replica paused, then with the old owner's.
     for (primary, replica) in [(1, 4), (0, 3)] {
         let (cluster, slot) = migrated_cluster();

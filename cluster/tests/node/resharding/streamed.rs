@@ -20,12 +20,12 @@ use crate::support::contents::contents;
 use crate::support::load::StopGuard;
 use crate::support::raw::{RawClient, RawFrame};
 
-fn raw_client(node: &TestNode) -> RawClient {
+fn dial(node: &TestNode) -> RawClient {
     RawClient::connect(node.port(), false)
 }
 
 fn id(node: &TestNode) -> String {
-    String::from_utf8(raw_client(node).call(&["CLUSTER", "MYID"]).text).unwrap()
+    String::from_utf8(dial(node).call(&["CLUSTER", "MYID"]).text).unwrap()
 }
 
 /// Returns hash tags that map to slots in the given range.
@@ -37,7 +37,7 @@ fn tags(first: u16, last: u16, count: usize) -> Vec<String> {
 
 /// The last migration, as reported by a node.
 fn last_migration(node: &TestNode) -> BTreeMap<String, String> {
-    let all = raw_client(node).call(&["CLUSTER", "GETSLOTMIGRATIONS"]).items;
+    let all = dial(node).call(&["CLUSTER", "GETSLOTMIGRATIONS"]).items;
     let text = |frame: &RawFrame| String::from_utf8(frame.text.clone()).unwrap();
     let pairs = |job: &RawFrame| job.items.chunks(2).map(|pair| (text(&pair[0]), text(&pair[1]))).collect();
     all.last().map(pairs).unwrap_or_default()
@@ -52,7 +52,7 @@ fn migrate(from: &TestNode, range: &str, to: &TestNode) {
 }
 
 fn migrate_to(from: &TestNode, range: &str, to: &str) {
-    assert_eq!(raw_client(from).cmd(&format!("CLUSTER MIGRATESLOTS SLOTSRANGE {range} NODE {to}")), "+OK");
+    assert_eq!(dial(from).cmd(&format!("CLUSTER MIGRATESLOTS SLOTSRANGE {range} NODE {to}")), "+OK");
 }
 
 /// A client that follows redirects, increments counters in transactions, and checks that the resulting values
@@ -65,7 +65,7 @@ struct Counter<'c> {
 
 impl<'c> Counter<'c> {
     fn new(cluster: &'c Cluster, node: usize) -> Counter<'c> {
-        Counter { cluster, client: raw_client(cluster.node(node)), slowest: Duration::ZERO }
+        Counter { cluster, client: dial(cluster.node(node)), slowest: Duration::ZERO }
     }
 
     /// Increments a counter and returns the reply. With `in_transaction`, also appends to a list atomically.
@@ -85,7 +85,7 @@ impl<'c> Counter<'c> {
                 Some((_, to)) => {
                     let address = to.split_whitespace().nth(1).unwrap();
                     let node = self.cluster.nodes().iter().find(|node| node.address() == address);
-                    self.client = raw_client(node.expect("a node of the cluster"));
+                    self.client = dial(node.expect("a node of the cluster"));
                 }
             }
         }
@@ -122,9 +122,9 @@ fn slots_migrate_safely_under_write_load() {
             migrate(cluster.node(from), "0 4095", cluster.node(to));
             wait::until("slot migration completed", || state(cluster.node(from)) == "success");
             wait::until("both say so", || state(cluster.node(to)) == "success");
-            let before = raw_client(cluster.node(to)).cmd(&format!("GET {}false", tags[0]));
+            let before = dial(cluster.node(to)).cmd(&format!("GET {}false", tags[0]));
             wait::until("writes go on", || {
-                raw_client(cluster.node(to)).cmd(&format!("GET {}false", tags[0])) != before
+                dial(cluster.node(to)).cmd(&format!("GET {}false", tags[0])) != before
             });
         }
         drop(stops);
@@ -132,16 +132,16 @@ fn slots_migrate_safely_under_write_load() {
         (ended.map(|(counted, _)| counted), ended.map(|(_, slowest)| slowest))
     });
     println!("counted {counted:?}, slowest {slowest:?}");
-    let mut client = raw_client(cluster.node(1));
+    let mut client = dial(cluster.node(1));
     for tag in &tags {
         for (in_transaction, counted) in [false, true].into_iter().zip(counted) {
             assert_eq!(client.cmd(&format!("GET {tag}{in_transaction}")), format!("${counted}"));
         }
         assert_eq!(client.cmd(&format!("LLEN {tag}true:list")), format!(":{}", counted[1]));
     }
-    wait::until("nothing stays where they were", || raw_client(cluster.node(0)).cmd("DBSIZE") == ":0");
+    wait::until("nothing stays where they were", || dial(cluster.node(0)).cmd("DBSIZE") == ":0");
     for (primary, replica) in [(0, 2), (1, 3)] {
-        let (mut reader, mut writer) = (raw_client(cluster.node(replica)), raw_client(cluster.node(primary)));
+        let (mut reader, mut writer) = (dial(cluster.node(replica)), dial(cluster.node(primary)));
         assert_eq!(reader.cmd("READONLY"), "+OK");
         wait::until("the replica has as much", || reader.cmd("DBSIZE") == writer.cmd("DBSIZE"));
         wait::until("it knows whose the slots are", || {
@@ -157,7 +157,7 @@ fn slots_migrate_safely_under_write_load() {
 fn all_data_types_migrate_intact_with_their_expiry() {
     let cluster = Cluster::start_rustidocs(2, 0);
     let (from, to) = (cluster.node(0), cluster.node(1));
-    let mut client = raw_client(from);
+    let mut client = dial(from);
     let keys: Vec<String> =
         tags(100, 2_000, 200).iter().enumerate().map(|(number, tag)| format!("{tag}:{number}")).collect();
     for key in &keys {
@@ -179,16 +179,14 @@ fn all_data_types_migrate_intact_with_their_expiry() {
     }
     migrate(from, "100 2000", to);
     wait::until("slot migration completed", || state(from) == "success");
-    wait::until("what is due goes off there", || {
-        raw_client(to).cmd("DBSIZE") == format!(":{}", before.len())
-    });
-    assert_eq!(contents(&mut raw_client(to)), before);
+    wait::until("what is due goes off there", || dial(to).cmd("DBSIZE") == format!(":{}", before.len()));
+    assert_eq!(contents(&mut dial(to)), before);
     // The data also survives a restart.
     let mut cluster = cluster;
     cluster.node_mut(1).kill();
     cluster.node_mut(1).start();
     cluster.wait_until_healthy();
-    assert_eq!(contents(&mut raw_client(cluster.node(1))), before);
+    assert_eq!(contents(&mut dial(cluster.node(1))), before);
 }
 
 #[test]
@@ -196,14 +194,14 @@ fn migration_notifies_subscribers_and_redirects_blocked_clients() {
     let cluster = Cluster::start_rustidocs(2, 0);
     let (from, to) = (cluster.node(0), cluster.node(1));
     let tag = &tags(0, 1_000, 1)[0];
-    let (mut listener, mut waiter) = (raw_client(from), raw_client(from));
+    let (mut listener, mut waiter) = (dial(from), dial(from));
     listener.cmd(&format!("SSUBSCRIBE {tag}"));
     waiter.send_line(&format!("BLPOP {tag}:queue 0"));
     migrate(from, "0 1000", to);
     let slot = Slot::for_key(tag.as_bytes());
     assert_eq!(format!("{:?}", listener.read()), format!("*[$sunsubscribe, ${tag}, :0]"));
     assert_eq!(format!("{:?}", waiter.read()), format!("-MOVED {slot} {}", to.address()));
-    assert_eq!(raw_client(from).cmd(&format!("SPUBLISH {tag} x")), format!("-MOVED {slot} {}", to.address()));
+    assert_eq!(dial(from).cmd(&format!("SPUBLISH {tag} x")), format!("-MOVED {slot} {}", to.address()));
 }
 
 #[test]
@@ -211,28 +209,26 @@ fn canceled_migration_has_no_effect() {
     let cluster = Cluster::start_rustidocs(2, 0);
     let (from, to) = (cluster.node(0), cluster.node(1));
     let tag = &tags(0, 1_000, 1)[0];
-    raw_client(from).cmd(&format!("SET {tag} here"));
+    dial(from).cmd(&format!("SET {tag} here"));
     // The target is unresponsive, leaving time to cancel the migration.
     let target = id(to);
     to.process().unwrap().pause();
     migrate_to(from, "0 1000", &target);
     migrate_to(from, "2000 2001", &target);
-    wait::until("it is under way", || {
-        raw_client(from).cmd("CLUSTER GETSLOTMIGRATIONS").contains("connecting")
-    });
+    wait::until("it is under way", || dial(from).cmd("CLUSTER GETSLOTMIGRATIONS").contains("connecting"));
     let again = format!("CLUSTER MIGRATESLOTS SLOTSRANGE 500 500 NODE {}", "0".repeat(40));
-    assert_eq!(raw_client(from).cmd(&again), format!("-ERR Unknown node {}", "0".repeat(40)));
-    assert_eq!(raw_client(from).cmd("CLUSTER CANCELSLOTMIGRATIONS"), "+OK");
+    assert_eq!(dial(from).cmd(&again), format!("-ERR Unknown node {}", "0".repeat(40)));
+    assert_eq!(dial(from).cmd("CLUSTER CANCELSLOTMIGRATIONS"), "+OK");
     wait::until("it is cancelled", || {
-        raw_client(from).cmd("CLUSTER GETSLOTMIGRATIONS").matches("$cancelled").count() == 2
+        dial(from).cmd("CLUSTER GETSLOTMIGRATIONS").matches("$cancelled").count() == 2
     });
     to.process().unwrap().resume();
     cluster.wait_until_healthy();
-    assert_eq!(raw_client(from).cmd(&format!("GET {tag}")), "$here");
-    wait::until("nothing of it is left there", || raw_client(to).cmd("DBSIZE") == ":0");
+    assert_eq!(dial(from).cmd(&format!("GET {tag}")), "$here");
+    wait::until("nothing of it is left there", || dial(to).cmd("DBSIZE") == ":0");
     migrate(from, "0 1000", to);
     wait::until("it can be done anew", || state(from) == "success");
-    assert_eq!(raw_client(to).cmd(&format!("GET {tag}")), "$here");
+    assert_eq!(dial(to).cmd(&format!("GET {tag}")), "$here");
 }
 
 /// Proxies one connection to a node. All of the node's output is forwarded, but only the first `bytes` bytes
@@ -261,50 +257,48 @@ fn migration_reports_progress_and_can_be_canceled_midway() {
     let (from, to) = (cluster.node(0), cluster.node(1));
     // Write more data than the socket buffers can hold.
     let (tags, value) = (tags(0, 1_000, KEYS), "x".repeat(64 * 1024));
-    let mut client = raw_client(from);
+    let mut client = dial(from);
     for tag in &tags {
         assert_eq!(client.call(&["SET", tag, &value]).text, b"OK");
     }
     let is_at = |port: u16| {
-        assert_eq!(raw_client(to).cmd(&format!("CONFIG SET cluster-announce-port {port}")), "+OK");
+        assert_eq!(dial(to).cmd(&format!("CONFIG SET cluster-announce-port {port}")), "+OK");
         let place = format!(" 127.0.0.1:{port}@");
-        wait::until("it is known where it is", || raw_client(from).cmd("CLUSTER NODES").contains(&place));
+        wait::until("it is known where it is", || dial(from).cmd("CLUSTER NODES").contains(&place));
     };
     let (port, proxy) = limiting_proxy(to, 1 << 20);
     is_at(port);
     migrate(from, "0 1000", to);
     let sent = |told: &BTreeMap<String, String>| told["slots_sent"].parse::<u64>().unwrap();
-    wait::until("something is there", || {
-        raw_client(to).cmd("DBSIZE") != ":0" && sent(&last_migration(from)) > 0
-    });
+    wait::until("something is there", || dial(to).cmd("DBSIZE") != ":0" && sent(&last_migration(from)) > 0);
     let told = last_migration(from);
     let names =
         ["operation", "slot_ranges", "source_node", "target_node", "state"].map(|name| told[name].as_str());
     assert_eq!(names, ["EXPORT", "0-1000", &id(from), &id(to), "snapshotting"]);
     assert!(sent(&told) < 1_001, "{told:?}");
-    assert_eq!(raw_client(from).cmd("CLUSTER CANCELSLOTMIGRATIONS"), "+OK");
+    assert_eq!(dial(from).cmd("CLUSTER CANCELSLOTMIGRATIONS"), "+OK");
     wait::until("it is cancelled", || state(from) == "cancelled");
     drop(proxy);
     is_at(to.port());
-    wait::until("nothing of it is left there", || raw_client(to).cmd("DBSIZE") == ":0");
+    wait::until("nothing of it is left there", || dial(to).cmd("DBSIZE") == ":0");
     for tag in &tags {
         assert_eq!(client.call(&["STRLEN", tag]).text, value.len().to_string().as_bytes());
     }
     migrate(from, "0 1000", to);
     wait::until("it can be done anew", || state(from) == "success");
     assert_eq!(last_migration(from)["slots_sent"], "1001");
-    assert_eq!(raw_client(to).cmd("DBSIZE"), format!(":{KEYS}"));
-    wait::until("nothing of it is left here", || raw_client(from).cmd("DBSIZE") == ":0");
+    assert_eq!(dial(to).cmd("DBSIZE"), format!(":{KEYS}"));
+    wait::until("nothing of it is left here", || dial(from).cmd("DBSIZE") == ":0");
 }
 
 #[test]
 fn invalid_migration_is_rejected_without_side_effects() {
     let cluster = Cluster::start_rustidocs(2, 1);
     let ids: Vec<String> = cluster.nodes().iter().map(id).collect();
-    let before = raw_client(cluster.node(0)).cmd("CLUSTER SLOTS");
+    let before = dial(cluster.node(0)).cmd("CLUSTER SLOTS");
     let refused = |line: &str| {
         let line = line.replace("ID1", &ids[1]).replace("ID0", &ids[0]).replace("ID2", &ids[2]);
-        raw_client(cluster.node(0)).cmd(&format!("CLUSTER MIGRATESLOTS {line}"))
+        dial(cluster.node(0)).cmd(&format!("CLUSTER MIGRATESLOTS {line}"))
     };
     assert_eq!(refused("SLOTSRANGE 0 9000 NODE ID1"), "-ERR I'm not the owner of hash slot 8192");
     assert_eq!(refused("SLOTSRANGE 0 5 NODE ID0"), "-ERR Target node is not a master");
@@ -322,21 +316,21 @@ fn invalid_migration_is_rejected_without_side_effects() {
     assert_eq!(refused("SLOTSRANGE 0 5 6 NODE ID1"), "-ERR Invalid or out of range slot");
     assert_eq!(refused("SLOTSRANGE 0 5 NODE ID1 SLOTSRANGE 7"), "-ERR syntax error");
     let replica = format!("CLUSTER MIGRATESLOTS SLOTSRANGE 0 5 NODE {}", ids[1]);
-    assert_eq!(raw_client(cluster.node(2)).cmd(&replica), "-ERR You can use SETSLOT only with masters.");
+    assert_eq!(dial(cluster.node(2)).cmd(&replica), "-ERR You can use SETSLOT only with masters.");
     // Invalid requests: an unknown node, slots that the source does not own, or an unsupported version.
-    let offer = |line: &str| raw_client(cluster.node(1)).cmd(&format!("SLOTSYNC {line}"));
+    let offer = |line: &str| dial(cluster.node(1)).cmd(&format!("SLOTSYNC {line}"));
     let name = "1".repeat(40);
     assert_eq!(offer(&format!("9 {name} {} 0-5", ids[0])), "-ERR this node only supports SLOTSYNC version 1");
     assert_eq!(offer(&format!("1 {name} {name} 0-5")), format!("-ERR Unknown node {name}"));
     let not_theirs = "-ERR Hash slot 9000 is not served by the source node";
     assert_eq!(offer(&format!("1 {name} {} 9000", ids[0])), not_theirs);
     assert_eq!(offer(&format!("1 {name} {} 0-16384", ids[0])), "-ERR slots must be comma-separated ranges");
-    assert_eq!(raw_client(cluster.node(0)).cmd("CLUSTER SLOTS"), before);
-    assert_eq!(raw_client(cluster.node(0)).cmd("CLUSTER GETSLOTMIGRATIONS"), "*[]");
+    assert_eq!(dial(cluster.node(0)).cmd("CLUSTER SLOTS"), before);
+    assert_eq!(dial(cluster.node(0)).cmd("CLUSTER GETSLOTMIGRATIONS"), "*[]");
     let alone = crate::support::server::TestServer::start(&[]);
     assert!(alone.connect().cmd("CLUSTER GETSLOTMIGRATIONS").starts_with("-ERR This instance has cluster"));
     let plain = Cluster::with_options(ServerBinary::Ours, 1, 0, &["--appendonly", "no"]);
-    let answer = raw_client(plain.node(0)).cmd(&format!("CLUSTER MIGRATESLOTS SLOTSRANGE 0 5 NODE {name}"));
+    let answer = dial(plain.node(0)).cmd(&format!("CLUSTER MIGRATESLOTS SLOTSRANGE 0 5 NODE {name}"));
     assert_eq!(answer, "-ERR slot migration requires the log: appendonly must be yes");
 }
 
@@ -369,7 +363,7 @@ fn rebalance_can_add_and_drain_nodes() {
     let keys: Vec<String> = (0..300).map(|number| format!("key:{number}")).collect();
     for key in &keys {
         let owner = cluster.node(cluster.owner_of(key));
-        assert_eq!(raw_client(owner).call(&["SET", key, key]).text, b"OK");
+        assert_eq!(dial(owner).call(&["SET", key, key]).text, b"OK");
     }
     assert_eq!(rebalance(&cluster, &[]), (true, "3 primaries, already balanced: nothing to move\n".into()));
     let new = cluster.add_unjoined_node(ServerBinary::Ours);
@@ -377,7 +371,7 @@ fn rebalance_can_add_and_drain_nodes() {
     let (planned, said) = rebalance(&cluster, &["--add", &address, "--plan"]);
     assert!(planned && said.contains("4 primaries, 4096 of 16384 slots to move:"), "{said}");
     assert_eq!(slot_counts(&cluster)[new], 0, "only planned");
-    let known = raw_client(cluster.node(new)).call(&["CLUSTER", "NODES"]).text;
+    let known = dial(cluster.node(new)).call(&["CLUSTER", "NODES"]).text;
     assert_eq!(String::from_utf8_lossy(&known).lines().count(), 1, "a plan lets no node join");
     let (moved, said) = rebalance(&cluster, &["--add", &address]);
     assert!(moved && said.ends_with("4096 slots have moved\n"), "{said}");
@@ -394,13 +388,13 @@ fn rebalance_can_add_and_drain_nodes() {
     assert_eq!(slots, [0, 5_461, 5_461, 5_462]);
     for key in &keys {
         let owner = cluster.node(cluster.owner_of(key));
-        assert_eq!(raw_client(owner).call(&["GET", key]).text, key.as_bytes());
+        assert_eq!(dial(owner).call(&["GET", key]).text, key.as_bytes());
     }
     let (refused, said) = rebalance(&cluster, &["--drain", "nobody"]);
     assert!(!refused && said.ends_with("unknown primary nobody\n"), "{said}");
     cluster.node_mut(2).kill();
     wait::until("it is known to have failed", || {
-        raw_client(cluster.node(0)).cmd("CLUSTER NODES").contains("master,fail")
+        dial(cluster.node(0)).cmd("CLUSTER NODES").contains("master,fail")
     });
     let (refused, said) = rebalance(&cluster, &[]);
     assert!(!refused && said.contains("is not responding, so its slots cannot be migrated"), "{said}");
@@ -412,7 +406,7 @@ fn interrupted_rebalance_keeps_its_progress() {
     let new = cluster.add_primary(ServerBinary::Ours);
     let keys: Vec<String> = (0..300).map(|number| format!("key:{number}")).collect();
     for key in &keys {
-        assert_eq!(raw_client(cluster.node(cluster.owner_of(key))).call(&["SET", key, key]).text, b"OK");
+        assert_eq!(dial(cluster.node(cluster.owner_of(key))).call(&["SET", key, key]).text, b"OK");
     }
     let args = ["rebalance", "--cluster", &cluster.node(0).address()];
     let mut run = Process::spawn(
@@ -439,7 +433,7 @@ fn interrupted_rebalance_keeps_its_progress() {
     slots.sort_unstable();
     assert_eq!(slots, [5_461, 5_461, 5_462]);
     for key in &keys {
-        assert_eq!(raw_client(cluster.node(cluster.owner_of(key))).call(&["GET", key]).text, key.as_bytes());
+        assert_eq!(dial(cluster.node(cluster.owner_of(key))).call(&["GET", key]).text, key.as_bytes());
     }
 }
 
@@ -478,7 +472,7 @@ struct FakeSource {
 impl FakeSource {
     /// Starts migrating slots 0 to 100 from the first node to the second.
     fn new(cluster: &Cluster) -> FakeSource {
-        let mut wire = raw_client(cluster.node(1));
+        let mut wire = dial(cluster.node(1));
         let (name, source) = ("7".repeat(40), id(cluster.node(0)));
         assert_eq!(wire.cmd(&format!("SLOTSYNC 1 {name} {source} 0-100")), "+OK");
         FakeSource { wire }
@@ -541,7 +535,7 @@ fn target_does_not_expire_keys_during_import() {
     assert_eq!(source.request_confirmation(), ACK);
     // The target's own key expires after the two imported keys. By then, the target must also have
     // checked the imported keys and kept them.
-    let mut client = raw_client(cluster.node(1));
+    let mut client = dial(cluster.node(1));
     let own = &tags(9_000, 9_999, 1)[0];
     assert_eq!(client.cmd(&format!("SET {own} x PX 200")), "+OK");
     wait::until("its own has gone off", || client.cmd("DBSIZE") == ":2");
@@ -551,7 +545,7 @@ fn target_does_not_expire_keys_during_import() {
     assert_eq!(client.cmd(&format!("GET {}", keys[0])), "$value");
     wait::until("the other one is removed by itself", || client.cmd("DBSIZE") == ":1");
     wait::until("the old node has heard", || {
-        raw_client(cluster.node(0)).cmd(&format!("GET {}", keys[0])).starts_with("-MOVED")
+        dial(cluster.node(0)).cmd(&format!("GET {}", keys[0])).starts_with("-MOVED")
     });
 }
 
@@ -559,7 +553,7 @@ fn target_does_not_expire_keys_during_import() {
 fn failed_import_is_cleaned_up() {
     let cluster = Cluster::start_rustidocs(2, 0);
     let (inside, outside) = (&tags(0, 100, 1)[0], &tags(200, 300, 1)[0]);
-    let mut client = raw_client(cluster.node(1));
+    let mut client = dial(cluster.node(1));
     let never = u64::MAX;
     let wrong: [fn(&mut FakeSource, &str, &str); 4] = [
         |source, _, outside| source.send_key(outside, u64::MAX),
@@ -586,7 +580,7 @@ fn failed_import_is_cleaned_up() {
     assert_eq!(source.request_confirmation(), ACK);
     drop(source);
     wait::until("what broke off is removed", || client.cmd("DBSIZE") == ":0");
-    assert_eq!(raw_client(cluster.node(0)).cmd(&format!("SET {inside} served")), "+OK");
+    assert_eq!(dial(cluster.node(0)).cmd(&format!("SET {inside} served")), "+OK");
     assert!(client.cmd(&format!("GET {inside}")).starts_with("-MOVED"));
 }
 

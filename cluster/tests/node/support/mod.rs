@@ -1,4 +1,4 @@
-//! Helpers that start nodes, talk to them and compare their data.
+//! Helpers for starting nodes, sending them commands and comparing their data.
 
 pub(crate) mod contents;
 pub(crate) mod load;

@@ -81,7 +81,8 @@ pub async fn connect(
     Ok(DocumentConnection { to_server, from_server, access: Access::without_auth(), task })
 }
 
-/// The cluster client's configuration. Timeouts are shorter than in a service, because a user is waiting.
+/// Returns the cluster client's configuration. The timeouts are shorter than those of the document service,
+/// because a user is waiting for the result.
 pub(in crate::session) fn config(url: &str) -> Result<ClientConfig, ConnectionError> {
     let mut config: ClientConfig =
         url.parse().map_err(|error| ConnectionError::Refused(format!("{url}: {error}")))?;
@@ -155,8 +156,8 @@ impl ClusterLink {
         }
     }
 
-    /// Passes the stored state and update log to the room, and asks the room for any updates that are missing
-    /// from the cluster.
+    /// Passes the stored state and update log to the room, and requests any updates that the room has but the
+    /// cluster does not.
     async fn start_sync(&mut self, content: CatchUp) -> Result<(), &'static str> {
         let known = self.deliver_content(content).await?;
         self.forward(RoomInboundMessage::Asked(known)).await?;

@@ -4,7 +4,8 @@
 //!
 //! - [`websocket`]: connects to a document service using the y-websocket protocol.
 //! - [`cluster`]: connects directly to the cluster using RESP.
-//! - [`control`]: sends requests to save RESP edits and receives deletion notifications.
+//! - [`control`]: requests that the document service save edits made over RESP, and receives deletion
+//!   notifications.
 
 use rustidocs_document::DocumentKind;
 use rustidocs_document::users::Access;

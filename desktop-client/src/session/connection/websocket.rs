@@ -35,7 +35,7 @@ use crate::session::url::path_segment;
 /// The service's close code for a deleted document.
 const CLOSED_AS_DELETED: u16 = 4410;
 
-/// The close codes that the service sends when a user has no access or has just lost it.
+/// The close codes that the service sends when a user's access is denied or revoked.
 const CLOSED_WITHOUT_RIGHT: [u16; 2] = [4401, 4403];
 
 /// Returns true if the close code means the server rejected a message, so reconnecting will not help: a
@@ -263,8 +263,8 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// Forwards a message to the room, or drops it if the document is closed. In that case, the writer still
-    /// flushes its queue before closing the connection.
+    /// Forwards a message to the room. If the document has been closed, the message is dropped, but the
+    /// writer still flushes its queue before closing the connection.
     async fn forward(&mut self, message: RoomInboundMessage) {
         let _ = self.to_room.send(message).await;
     }
@@ -346,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn connecting_returns_access_level_or_reason_for_denial() {
+    fn connect_returns_the_access_level_or_a_rejection_reason() {
         let revoked = || CloseFrame { code: 4401.into(), reason: "this link was revoked".into() };
         let (_, connection) = connect_to_mock(async |stream| {
             let mut socket = tokio_tungstenite::accept_async(stream).await.unwrap();

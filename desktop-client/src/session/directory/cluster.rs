@@ -16,7 +16,7 @@ use crate::session::connection::cluster::config;
 use crate::session::connection::control::deletion_message;
 use crate::session::limits::{DIRECTORY_DEADLINE, DIRECTORY_DOCUMENTS_MAX};
 
-/// The document list in the cluster at `url`.
+/// A client for the document list stored in the cluster at `url`.
 #[derive(Debug)]
 pub struct ClusterDirectory {
     url: String,

@@ -1,15 +1,15 @@
 //! The journal: a file that holds local edits until they are *saved*.
 //!
-//! A journal belongs to one window and one document, and the window holds its file lock. The session writes
-//! each edit immediately (write(2)), so it survives a SIGKILL of the app. A background fsync follows within
-//! [`JOURNAL_SYNC_WAIT`](super::limits::JOURNAL_SYNC_WAIT), so it also survives power loss. Once everything
-//! is saved, the file is truncated to its header. [`StateDir`] finds the journals of windows that have
-//! exited, and the next window adopts their edits.
+//! Each journal belongs to one window and one document, and the window holds a lock on the journal file. The
+//! session writes each edit immediately with write(2), so the edit survives even if the app is killed with
+//! SIGKILL. A background fsync follows within [`JOURNAL_SYNC_WAIT`](super::limits::JOURNAL_SYNC_WAIT), after
+//! which the edit also survives a power loss. Once all edits are saved, the file is truncated to its header.
+//! [`StateDir`] finds journals left by windows that have exited, and the next window recovers their edits.
 //!
 //! # Layout
 //!
 //! - [`record`]: the file format.
-//! - [`state_dir`]: journal directories, and finding orphaned journals.
+//! - [`state_dir`]: manages journal directories and finds orphaned journals.
 
 use std::io::{self, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};

@@ -168,7 +168,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn save_marker_removes_only_edits_up_to_its_sequence_number(steps in prop::collection::vec(prop_oneof![3 => Just(None), 1 => (0u64..40).prop_map(Some)], 0..60)) {
+        fn save_marker_does_not_remove_later_edits(steps in prop::collection::vec(prop_oneof![3 => Just(None), 1 => (0u64..40).prop_map(Some)], 0..60)) {
             let mut bytes = Vec::new();
             write_header(&header(), &mut bytes).unwrap();
             let (mut model, mut number) = (Vec::new(), 0);

@@ -23,7 +23,7 @@ const THREADS: &str = "threads.json";
 /// Maximum length of a file name's readable part, in bytes. File systems allow 255 in total.
 const NAME_BYTES_MAX: usize = 120;
 
-/// The local files for one server's documents.
+/// The directory that stores the local files for the documents on a given server.
 #[derive(Debug, Clone)]
 pub struct StateDir {
     root: PathBuf,
@@ -58,7 +58,8 @@ impl OrphanedJournal {
 }
 
 impl StateDir {
-    /// A server's directory. `state` is the state directory shared by all applications.
+    /// Returns the local state directory for a server. `state` is the base state directory shared by all
+    /// applications.
     pub fn new(state: &Path, server: &str) -> StateDir {
         StateDir { root: state.join("rustidocs").join(to_file_name(server)), server: server.to_owned() }
     }
@@ -186,8 +187,8 @@ impl StateDir {
         }
     }
 
-    /// The root directory. File names that contain a dot are safe to use here, because document directory
-    /// names never contain one.
+    /// Returns the root directory. Any file name that contains a dot is safe to use here, because document
+    /// directory names never contain dots.
     pub(in crate::session) fn root(&self) -> &Path {
         &self.root
     }

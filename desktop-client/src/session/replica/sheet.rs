@@ -20,8 +20,8 @@ pub struct SheetReplica {
 }
 
 impl SheetReplica {
-    /// Creates a document with an empty sheet. `client` must be random: no two windows may ever share an id,
-    /// even at different times.
+    /// Creates a document with an empty sheet. `client` must be a random ID, because a client ID must never
+    /// be reused by another window.
     ///
     /// # Errors
     ///
@@ -72,7 +72,7 @@ impl SheetReplica {
         self.untouched = false;
     }
 
-    /// Sets the user's number and date input conventions.
+    /// Sets the locale conventions used to parse the numbers and dates that the user enters.
     pub fn set_input_context(&mut self, context: InputContext) {
         if let Some(document) = &mut self.document {
             document.set_input_context(context);

@@ -17,7 +17,7 @@ use crate::session::collaborator::Caret;
 #[error("the document can no longer be edited")]
 pub struct CorruptReplicaError;
 
-/// Result of undo, redo or a repair.
+/// The result of an undo, redo or repair operation.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct UndoOutcome {
     /// Changes for the view.
@@ -41,8 +41,8 @@ pub struct TextReplica {
 }
 
 impl TextReplica {
-    /// Creates an empty document. `client` must be random: no two windows may ever share an id, even at
-    /// different times.
+    /// Creates an empty document. `client` must be a random ID, because a client ID must never be reused by
+    /// another window.
     ///
     /// # Errors
     ///
@@ -114,9 +114,9 @@ impl TextReplica {
         Ok(self.document.splice_all(splices).map_err(|_| CorruptReplicaError)?.map(Bytes::from))
     }
 
-    /// Repairs Markdown markup that conflicting edits broke during the latest [`apply`](Self::apply), undo or
-    /// redo. Must be called before any other edit. `is_reconnect` is true for updates that were missed while
-    /// offline.
+    /// Repairs Markdown markup that was broken by conflicting edits during the latest [`apply`](Self::apply),
+    /// undo or redo. Must be called before any other edit. `is_reconnect` is true for updates that were
+    /// missed while offline.
     ///
     /// # Errors
     ///
@@ -183,8 +183,8 @@ impl TextReplica {
         Ok(steps)
     }
 
-    /// Checks whether the document is stored in another editor's format. Only needed after edits outside
-    /// `content`, or if it is already read-only.
+    /// Checks whether the document is stored in another editor's format. This check is only needed after
+    /// edits outside `content`, or if the document is already read-only.
     fn detect_foreign_format(&mut self) -> Result<(), CorruptReplicaError> {
         let others = self.document.document().non_text_block_count();
         if self.is_read_only() || others != self.others {
@@ -246,7 +246,8 @@ impl TextReplica {
         self.document.end_undo_step();
     }
 
-    /// Encodes a selection, given in characters, so that peers can track it through their own edits.
+    /// Encodes a selection, given as character offsets, so that peers can still locate it after making their
+    /// own edits.
     pub fn encode_selection(&self, anchor: usize, head: usize) -> Option<Caret> {
         if self.is_read_only() {
             return None;

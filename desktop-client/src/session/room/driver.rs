@@ -51,7 +51,7 @@ pub enum RoomCommand {
     Show,
     /// The page was closed. The room stays open until everything is saved.
     Drain,
-    /// The window deleted the document.
+    /// The user deleted the document from this window.
     Deleted,
     /// Stops the room immediately. Unsaved edits stay in the journal.
     Stop,
@@ -133,7 +133,7 @@ pub struct Driver {
     is_hidden: bool,
     /// False once the user can no longer return to the page.
     has_page: bool,
-    /// True if the user has already been warned that the page's edits cannot be saved since they last left
+    /// True if the warning about edits that cannot be saved has already been shown since the user last left
     /// the page.
     has_warned: bool,
     gone: bool,

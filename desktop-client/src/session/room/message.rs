@@ -28,7 +28,7 @@ pub enum RoomOutboundMessage {
 pub enum RoomInboundMessage {
     /// A remote edit: one Yjs v1 update.
     Update(Bytes),
-    /// All updates that the room requested have been received.
+    /// The room has received all the updates that it requested.
     Synced,
     /// A peer has requested all updates that are not covered by this state vector.
     Asked(StateVector),

@@ -64,7 +64,7 @@ pub struct Room {
 #[derive(Debug, Default)]
 struct ActiveConnection {
     asked: bool,
-    /// True if the server has already requested its missing updates.
+    /// True if the server has already requested the updates that it is missing.
     questioned: bool,
     /// Sequence number of the last pending edit sent.
     sent: u64,

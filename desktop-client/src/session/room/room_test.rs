@@ -1,4 +1,5 @@
-//! Rooms exchanging messages with each other and with a server that stores everything it receives.
+//! Tests in which rooms exchange messages with each other and with a simulated server that stores everything
+//! it receives.
 
 use proptest::prelude::*;
 use rustidocs_document::TextDocument;
@@ -32,7 +33,7 @@ impl Typist {
     }
 }
 
-/// All messages that the room has to send now.
+/// Drains all messages that the room is ready to send.
 fn drain_messages(room: &mut Room, now_ms: u64) -> Vec<RoomOutboundMessage> {
     std::iter::from_fn(|| {
         room.next_message_at_ms().filter(|at| *at <= now_ms).and_then(|_| room.next_message(now_ms))
@@ -209,8 +210,8 @@ fn step() -> impl Strategy<Value = (usize, Step)> {
     (0usize..2, step)
 }
 
-/// A simulated window with a page, a room, and the sequence numbers of the edits sent on its connection, in
-/// order.
+/// A simulated window. It contains a page, a room, and an ordered list of the sequence numbers of the edits
+/// sent on its connection.
 struct Window {
     page: Typist,
     room: Room,

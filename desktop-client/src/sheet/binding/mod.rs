@@ -68,7 +68,7 @@ pub enum BindingEvent {
     Busy(bool),
     /// The document is no longer usable.
     Failed,
-    /// The session has exited and accepts no more edits.
+    /// The session has ended and no longer accepts edits.
     Ended,
 }
 
@@ -126,7 +126,7 @@ pub(super) struct Binding {
     target: RefCell<Option<(SheetId, CellKey)>>,
     /// The cell's content when editing began. `None` if the user typed over it.
     offered: RefCell<Option<String>>,
-    /// The document state that the user last saw before opening the cell editor.
+    /// The version of the document that was on screen when the user opened the cell editor.
     seen: RefCell<Option<SeenToken>>,
     /// The workbook version that the addresses in the edited formula refer to, if it is not the current
     /// version.

@@ -51,7 +51,7 @@ pub(super) fn range(from: &str, to: &str) -> Selection {
 }
 
 impl SheetFixture {
-    /// An empty sheet in a visible window.
+    /// Creates a fixture with an empty sheet and shows its window.
     pub(super) fn new() -> SheetFixture {
         let (handle, sent) = handle(DocumentKind::Sheet, ANA);
         let parts = SheetWidgets::new();

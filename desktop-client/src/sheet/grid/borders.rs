@@ -84,7 +84,7 @@ impl GridFrame<'_> {
         }
     }
 
-    /// The merged ranges in these rows and columns.
+    /// Returns the merged ranges in the given rows and columns.
     pub(super) fn merges(&self, rows: &Range<usize>, cols: &Range<usize>) -> Vec<CellRange> {
         let (Some(last_row), Some(last_col)) = (rows.end.checked_sub(1), cols.end.checked_sub(1)) else {
             return Vec::new();

@@ -40,7 +40,7 @@ pub struct Decorations {
     pub(super) row_levels: usize,
     /// Number of frozen rows and columns that fit in the window.
     pub(super) fixed: Position,
-    /// The cells that the fill handle was dragged to.
+    /// The range selected by dragging the fill handle.
     pub(super) filling: Option<Selection>,
     /// The index at which the dragged rows or columns will be inserted.
     pub(super) dropping: Option<(sheet::Axis, usize)>,
@@ -70,7 +70,7 @@ impl Decorations {
     }
 }
 
-/// Actions on rows and columns, and on the cells in them.
+/// Row and column actions, including actions on their cells.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DimensionEvent {
     /// Autofills from the selected cells to the corner of this selection.
@@ -163,7 +163,7 @@ impl Model {
         *across.start() == 0 && across.end() + 1 == other.count()
     }
 
-    /// Returns true if a cell has a filter button.
+    /// Returns true if the given cell has a filter button.
     pub(super) fn has_button(&self, at: Position) -> bool {
         self.marks.filter.as_ref().is_some_and(|filter| filter.row == at.row && filter.cols.contains(&at.col))
     }

@@ -51,7 +51,7 @@ pub(super) struct Colors {
 }
 
 impl Colors {
-    /// A cell's fill in this theme.
+    /// Returns a cell's background color, adjusted for the theme.
     pub(super) fn fill(&self, cell: &DisplayCell) -> Option<gdk::RGBA> {
         cell.fill.map(|fill| themed_fill(&fill, &self.base))
     }
@@ -78,7 +78,7 @@ impl Colors {
 }
 
 impl GridFrame<'_> {
-    /// Draws the cells, then the selections, and then the headers on top.
+    /// Draws the cells, selections and headers, in that order.
     pub(super) fn draw(mut self, widget: &gtk::Widget, snapshot: &gtk::Snapshot) {
         let colors = Colors::for_widget(widget);
         let left = self.model.header_width();

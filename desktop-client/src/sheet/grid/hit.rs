@@ -1,4 +1,4 @@
-//! Hit test: finds the part of the grid at a pixel.
+//! Hit testing: determines which part of the grid is at a given point.
 
 use rustidocs_sheet as sheet;
 

@@ -1,4 +1,4 @@
-//! Keyboard handling in the grid.
+//! Tests for keyboard handling in the grid.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -10,7 +10,7 @@ use super::*;
 use crate::sheet::axis::Axis;
 use crate::ui::testing::run_on_display;
 
-/// A grid of 50 × 10 cells, and a list that collects its events.
+/// Creates a 50 × 10 grid and a list that records its events.
 fn grid() -> (Grid, Rc<RefCell<Vec<GridEvent>>>) {
     let grid = Grid::default();
     grid.update(|model| {

@@ -6,7 +6,7 @@
 //! # Layout
 //!
 //! - [`model`]: the content of the grid, as plain data.
-//! - [`hit`]: finds the part of the grid at a pixel. [`panes`]: frozen rows and columns.
+//! - [`hit`]: hit testing. [`panes`]: frozen rows and columns.
 //! - [`decorations`]: filter buttons, the fill handle, row and column moves, and their events.
 //! - [`layouts`]: text layouts, cached across frames.
 //! - [`draw`]: renders a frame. [`borders`]: draws merged cells and borders.
@@ -74,7 +74,7 @@ pub enum GridEvent {
     },
     /// Pastes the clipboard into the selected cells.
     Paste,
-    /// Undoes the user's own last edit.
+    /// Undoes the local user's last edit.
     Undo,
     /// Redoes the last undone edit.
     Redo,
@@ -86,7 +86,7 @@ pub enum GridEvent {
     Viewport,
     /// Enters today's date, or the current time if the flag is true.
     Now(bool),
-    /// Follows a link.
+    /// Opens a link.
     Follow(String),
     /// Opens the active cell's note.
     Note,
@@ -98,7 +98,7 @@ pub enum GridEvent {
     NewSheet,
     /// Switches to the next (`1`) or previous (`-1`) sheet.
     OtherSheet(i32),
-    /// Acts on rows and columns, or fills cells.
+    /// A row, column or autofill action.
     Dimension(DimensionEvent),
 }
 

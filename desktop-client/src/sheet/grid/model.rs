@@ -114,7 +114,7 @@ pub struct Model {
     pub rows: Axis,
     /// Positions and sizes of the columns.
     pub cols: Axis,
-    /// The non-empty cells, covering at least the viewport.
+    /// The non-empty cells that are loaded. This always includes the cells in the viewport.
     pub cells: HashMap<Position, DisplayCell>,
     /// The merged ranges. The first cell in each range is drawn across the whole range.
     pub merges: Merges,

@@ -49,7 +49,7 @@ impl Model {
         (self.cols.offset(self.marks.fixed.col), self.rows.offset(self.marks.fixed.row))
     }
 
-    /// The first visible point (x, y) of a cell's pane, in pixels.
+    /// Returns the top-left visible point (x, y) of the pane that contains a cell, in pixels.
     pub(super) fn pane_start(&self, at: Position) -> (f64, f64) {
         let (fixed, size) = (self.marks.fixed, self.frozen_size());
         let left = if at.col < fixed.col { 0.0 } else { size.0 };
@@ -77,7 +77,7 @@ impl Model {
         if is_hidden { fixed - 1 } else { line }
     }
 
-    /// The unfrozen rows or columns visible in a cell area of this length.
+    /// Returns the range of unfrozen rows or columns that are visible, given the length of the cell area.
     pub(super) fn scrolled_range(&self, axis: sheet::Axis, scroll: f64, room: f64) -> Range<usize> {
         let fixed = self.axis(axis).offset(self.frozen_count(axis));
         self.axis(axis).visible(scroll + fixed, (room - fixed).max(0.0))

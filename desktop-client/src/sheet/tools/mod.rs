@@ -70,12 +70,12 @@ struct ToolbarInner {
     formula_buttons: gtk::Box,
     size: gtk::Label,
     currency: gtk::Label,
-    /// The buttons without a menu, with their ids.
+    /// The buttons that do not open a menu, paired with their ids.
     buttons: RefCell<Vec<(&'static str, gtk::Button)>>,
     settings: RefCell<Settings>,
     letters: ColorIcon,
     fill: ColorIcon,
-    /// The state that the buttons show.
+    /// The state currently displayed by the buttons.
     shown: RefCell<ToolbarState>,
     locale: Cell<Locale>,
     /// The line style to use the next time a border is applied.
@@ -313,7 +313,8 @@ fn is_pressed(id: &str, state: &ToolbarState) -> Option<bool> {
     })
 }
 
-/// A toggle button whose name is also its tooltip. Clicking it does not move keyboard focus.
+/// Creates a toggle button that uses its accessible name as its tooltip. Clicking it does not move keyboard
+/// focus.
 fn toggle(name: &str) -> gtk::ToggleButton {
     let button: gtk::ToggleButton = with_accessible_name(name);
     button.set_focus_on_click(false);

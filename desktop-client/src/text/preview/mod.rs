@@ -1,4 +1,4 @@
-//! The live preview: tags for the Markdown near the viewport.
+//! The live preview, which applies text tags to the Markdown in and around the viewport.
 //!
 //! The buffer always holds the plain source, so positions, input methods and screen readers are unaffected by
 //! the preview.
@@ -51,7 +51,7 @@ impl PreviewMode {
     }
 }
 
-/// The preview of one view.
+/// The live preview state of a text view.
 pub(super) struct Preview {
     view: DocumentView,
     input: Rc<BufferBinding>,
@@ -82,7 +82,7 @@ struct ViewState {
 }
 
 impl Preview {
-    /// Keeps the tags of a view up to date. The view must be in its scrolled window.
+    /// Keeps a view's tags up to date. The view must already have been added to its scrolled window.
     pub(super) fn bind(view: &DocumentView, input: &Rc<BufferBinding>) -> Rc<Preview> {
         let restyle = |preview: Weak<Preview>| move || preview.upgrade().iter().for_each(Preview::restyle);
         let preview = Rc::new_cyclic(|preview| Preview {

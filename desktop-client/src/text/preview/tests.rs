@@ -24,7 +24,7 @@ fn show(text: &str, test: impl FnOnce(&Rc<Preview>, &gtk::TextBuffer)) {
     test(&preview, buffer.upcast_ref());
 }
 
-/// The rectangle of the first character of `words`.
+/// Returns the bounding rectangle of the first character in `words`.
 fn rect_of(preview: &Preview, words: &str) -> gdk::Rectangle {
     settle();
     let start = preview.view.buffer().start_iter();
@@ -128,7 +128,7 @@ fn table_of_contents_tracks_headings() {
 }
 
 #[test]
-fn long_cell_wraps_and_its_lines_are_clickable() {
+fn wrapped_lines_in_a_table_cell_are_clickable() {
     run_on_display(|| {
         show(
             &format!("x\n\n|a|b|\n|-|-|\n|first {}last|c|\n|d|e|", "wörd ".repeat(40)),

@@ -21,10 +21,10 @@ use strips::{Area, Strip, StripElement, Typesetter};
 /// The page margin: 2 cm.
 const MARGIN: f64 = 57.0;
 
-/// Number of blocks typeset before yielding to the UI.
+/// Number of blocks to typeset before yielding to the UI.
 const BLOCKS_AT_ONCE: usize = 100;
 
-/// Maximum image pixels per point: 288 dpi.
+/// Maximum image resolution in pixels per point, equivalent to 288 dpi.
 const PIXELS_PER_POINT_MAX: f64 = 4.0;
 
 /// A document being printed.

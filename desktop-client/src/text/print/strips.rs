@@ -102,7 +102,7 @@ impl Typesetter<'_> {
         }
     }
 
-    /// Adds the footnotes as a numbered list under a rule.
+    /// Adds the footnotes as a numbered list below a horizontal rule.
     pub(super) fn add_footnotes(&self, notes: &[Vec<FlowBlock>], out: &mut Vec<Strip>) {
         if !notes.is_empty() {
             let marks = vec![rule(0.0, GAP, self.width / 3.0)];
@@ -355,7 +355,7 @@ impl Typesetter<'_> {
     }
 }
 
-/// A link's start byte, exclusive end byte, and URL.
+/// A link's start offset, end offset (exclusive) and URL. Offsets are in bytes.
 type LinkSpan = ([i32; 2], Arc<str>);
 
 /// Distributes the available width among columns. Narrow columns keep their preferred width, and the

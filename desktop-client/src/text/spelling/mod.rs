@@ -50,7 +50,7 @@ pub(super) struct SpellChecker {
     /// The word that the context menu was opened on. Marks keep its position valid across remote edits.
     offered: RefCell<Option<(String, gtk::TextMark)>>,
     own_words: RefCell<BTreeSet<String>>,
-    /// False for source code.
+    /// True if the document is prose rather than source code.
     is_prose: Cell<bool>,
     /// Set on each edit and cleared when the user moves the caret.
     is_typing: Cell<bool>,

@@ -7,7 +7,7 @@ use rustidocs_markdown::{SpanKind, spans};
 /// Maximum length of a checked word, in bytes. Suggestions for longer ones would be too slow.
 const WORD_BYTES_MAX: usize = 64;
 
-/// Characters that join letters into tokens that are not words, such as `main.rs`, `a@b` or `$x_i$`.
+/// Characters that indicate a token is not an ordinary word, as in `main.rs`, `a@b` or `$x_i$`.
 const JOINING: &str = "'’.:-_/\\@$<>^#=&{}`";
 
 /// The characters in [`JOINING`] that also appear as punctuation before or after ordinary words.

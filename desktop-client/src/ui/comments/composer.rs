@@ -84,7 +84,7 @@ impl Composer {
         self.edited.as_ref().map(|it| &it.id)
     }
 
-    /// False for a reply box that is empty and unfocused.
+    /// Returns false if this is an empty reply box that does not have focus.
     pub(super) fn is_in_use(&self) -> bool {
         !self.is_reply() || self.action().is_some() || self.focused().is_some()
     }
@@ -102,7 +102,7 @@ impl Composer {
         self.fields().any(|it| it.buffer().char_count() as usize > COMMENT_CHARS_MAX)
     }
 
-    /// Returns the command, or `None` while there is nothing to send.
+    /// Returns the command to send, or `None` if there is nothing to send yet.
     pub(super) fn action(&self) -> Option<CommentAction> {
         let (thread, anchor) = (self.thread.id.clone(), &self.thread.anchor);
         let text = field_text(&self.text).trim().to_owned();
@@ -134,7 +134,8 @@ impl Composer {
     }
 }
 
-/// Ctrl+Enter sends. Escape cancels, unless that would discard text.
+/// Sets up the keyboard shortcuts: Ctrl+Enter to send and Escape to cancel. Escape is ignored if canceling
+/// would discard text.
 fn shortcuts(composer: Weak<Composer>, act: IntentHandler) -> gtk::EventControllerKey {
     let keys = gtk::EventControllerKey::new();
     keys.set_propagation_phase(gtk::PropagationPhase::Capture);

@@ -1,4 +1,4 @@
-//! A document's thread list and the buttons around it.
+//! A document's comment thread list and its controls.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -17,7 +17,8 @@ use crate::session::comments::PendingCommand;
 /// each thread needs many widgets.
 const PAGE: usize = 40;
 
-/// Distances to text lines are clamped to this many pixels, because GTK stores margins in 16 bits.
+/// Maximum distance to a line of text, in pixels. Larger distances are clamped because GTK stores margins as
+/// 16-bit values.
 const DISTANCE_MAX: i32 = 15_000;
 
 /// The y coordinate of the first card, and the index and height of the active card.
@@ -41,7 +42,8 @@ pub(super) struct ThreadListView {
     /// The layout at the time of the last automatic scroll. The user can scroll freely until the layout
     /// changes.
     scrolled_for: Cell<Option<Layout>>,
-    /// False until a commented line comes into view, so that the panel never opens blank.
+    /// True if cards are aligned with their lines. This stays false until a commented line comes into view,
+    /// so that the panel does not look empty when it opens.
     follows_lines: Cell<bool>,
     /// The line position of the card that the user is typing in. The card stays at this position if the
     /// commented text is deleted.

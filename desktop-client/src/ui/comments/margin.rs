@@ -4,7 +4,7 @@
 pub(super) struct Slot {
     /// The y coordinate of the commented line, or `None` if the text was deleted.
     pub(super) line: Option<i32>,
-    /// Includes the gap below the card.
+    /// The card's height, including the gap below it.
     pub(super) height: i32,
 }
 
@@ -29,7 +29,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn comment_cards_are_positioned_around_active_card_without_overlap() {
+    fn comment_cards_are_laid_out_without_overlapping() {
         let slots = [Some(10), Some(20), Some(30), Some(400), None].map(|line| Slot { line, height: 100 });
         assert_eq!(stack_cards(&slots, None), [10, 110, 210, 400, 500]);
         assert_eq!(stack_cards(&slots, Some(1)), [-80, 20, 120, 400, 500]);

@@ -1,4 +1,4 @@
-//! Completes names after `@`. The web app's `comments/mentions.ts` does the same.
+//! Autocompletes names after `@`. Mirrors `comments/mentions.ts` in the web app.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;

@@ -104,7 +104,7 @@ enum Intent {
 /// A callback that handles an [`Intent`] from a widget.
 type IntentHandler = Rc<dyn Fn(Intent)>;
 
-/// The panel, and its button for the header.
+/// The comments panel and its header bar button.
 pub struct Comments {
     flap: adw::Flap,
     button: gtk::ToggleButton,

@@ -65,7 +65,7 @@ fn deleting_a_document_closes_it_for_all_users() {
 }
 
 #[test]
-fn direct_edits_are_saved_across_service_restarts() {
+fn edits_in_direct_mode_survive_service_restarts() {
     let mut backend = Backend::with_nodes(3);
     let mut ana = connect(&backend, "Ana", "text", "plan");
     ana.insert(0, "one\n");

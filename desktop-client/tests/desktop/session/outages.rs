@@ -1,4 +1,4 @@
-//! Editing while the service is unavailable.
+//! Tests for editing while the service is unavailable.
 
 use desktop_client::session::ServerAddress;
 use desktop_client::session::journal::StateDir;
@@ -141,7 +141,7 @@ fn offline_cell_edits_are_merged_after_a_restart() {
 }
 
 #[test]
-fn only_starred_and_recent_documents_open_offline() {
+fn only_starred_and_recent_documents_are_available_offline() {
     let mut backend = Backend::new();
     let request = |method, path: &str, body: &str| {
         let response = backend.service.request(method, path, body).unwrap();

@@ -42,7 +42,7 @@ pub enum Op {
     },
     /// Lists the documents of a workspace.
     List {
-        /// Workspace, if not the default one.
+        /// The workspace, if not the default.
         workspace: Option<String>,
         /// Text that the title must contain.
         #[serde(default)]

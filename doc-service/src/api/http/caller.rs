@@ -1,5 +1,5 @@
-//! The caller's permissions, from `Authorization: Bearer TOKEN`. Tokens that browsers send in other ways are
-//! copied into that header.
+//! Determines the caller's permissions from the `Authorization: Bearer TOKEN` header. If a browser sends its
+//! token another way, the token is first copied into this header.
 
 use std::sync::Arc;
 

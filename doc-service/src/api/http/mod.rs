@@ -39,8 +39,8 @@ use shared::limits::{FILE_BYTES_MAX, HTTP_BODY_BYTES_MAX};
 
 use crate::replica::Replicas;
 
-/// Request timeout, from headers to response, including the body upload. Does not affect WebSockets, which
-/// get their response immediately.
+/// Timeout for handling a request, measured from when its headers arrive and including the body upload. Does
+/// not affect WebSockets, because the upgrade response is sent immediately.
 const REQUEST_DEADLINE: Duration = Duration::from_secs(30);
 
 /// Request timeout for file imports. Each step also has its own timeout. If this value were shorter, the

@@ -29,7 +29,8 @@ mod files {
 
 /// An embedded web app file. Builds without the web app embed no files.
 pub struct EmbeddedFile {
-    /// The name contains a content hash, so the file is immutable and the name doubles as its version.
+    /// The file name. It contains a content hash, so the file is immutable and the name also serves as its
+    /// version.
     name: &'static str,
     plain: &'static [u8],
     gzip: &'static [u8],

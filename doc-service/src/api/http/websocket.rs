@@ -152,8 +152,8 @@ pub(super) fn document(id: Result<Path<String>, PathRejection>) -> Result<Docume
     id?.parse().map_err(HttpError::bad_request)
 }
 
-/// Upgrades a request and serves the WebSocket, with the given message size limit. Unauthenticated limits
-/// apply until the client is [admitted](authorize).
+/// Upgrades a request and serves the WebSocket with the given message size limit. The limits for
+/// unauthenticated connections apply until the client is [admitted](authorize).
 pub(super) fn accept<F: Future<Output = ()> + Send + 'static>(
     upgrade: WebSocketUpgrade,
     bytes_max: usize,

@@ -16,15 +16,15 @@ use tokio::sync::watch;
 
 use crate::runtime::outbox::CloseReason;
 
-/// Open file limit needed for all connection slots.
+/// The open file limit required to support the maximum number of connections.
 pub const OPEN_FILES_NEEDED: usize = CONNECTIONS_MAX + STRANGERS_MAX + OPEN_FILES_RESERVED;
 
 /// Connection limits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ConnectionLimits {
-    /// Unauthenticated connections.
+    /// Maximum number of unauthenticated connections.
     pub strangers: usize,
-    /// Admitted connections.
+    /// Maximum number of admitted connections.
     pub admitted: usize,
     /// Maximum number of admitted connections per user: the WebSocket quota plus an equal number of HTTP
     /// connections.
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn connection_flood_evicts_only_connections_from_the_same_network() {
+    fn connection_flood_does_not_evict_clients_on_other_networks() {
         let admission = admission();
         let arrive = |peer: &str| admission.register(peer.parse().unwrap()).0;
         let (slow, admitted) = (arrive("192.0.2.1"), arrive("2001:db8::1"));

@@ -226,7 +226,7 @@ impl ConnectionState {
     }
 }
 
-/// A no-op message: an awareness update without clients.
+/// Returns a no-op message, which is an awareness update with no entries.
 pub(super) fn keepalive_message() -> Bytes {
     Message::Awareness(&[0]).encode().into()
 }
@@ -277,7 +277,7 @@ mod tests {
         outputs
     }
 
-    /// Yjs client 1 writes "a" into the root type `content`.
+    /// An update in which Yjs client 1 inserts "a" into the `content` root type.
     const LETTER: &[u8] = &[1, 1, 1, 0, 4, 1, 7, b'c', b'o', b'n', b't', b'e', b'n', b't', 1, b'a', 0];
 
     #[test]

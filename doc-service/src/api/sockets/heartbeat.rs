@@ -12,7 +12,7 @@ use shared::protocol::heartbeat::{EVERY, PART_BYTES_MAX, PULSE, split_into_fragm
 /// Whether a client requested heartbeats.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum HeartbeatMode {
-    /// Requested with `?pulse=1`.
+    /// The client requested heartbeats with `?pulse=1`.
     Wanted,
     /// The client only understands complete messages.
     Unwanted,

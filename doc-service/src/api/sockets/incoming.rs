@@ -1,5 +1,6 @@
-//! Counts and limits a connection's incoming bytes. The count shows that a client is alive while it sends a
-//! large message. The limit is needed because messages are buffered until complete.
+//! Counts and limits a connection's incoming bytes. The count is used to detect that a client is still active
+//! while it is sending a large message. The limit is needed because messages are buffered until they are
+//! complete.
 //!
 //! An unauthenticated WebSocket can send [`STRANGER_BYTES_MAX`] in total. After authentication, messages up
 //! to [`LONG_MESSAGE_BYTES_MIN`] are read immediately. A larger message requires write access and must
@@ -60,7 +61,7 @@ pub struct InboundLimiter {
     behind: Mutex<Option<IpAddr>>,
     places: PermitPool,
     received: Arc<AtomicU64>,
-    /// Bytes received when the last message was handled.
+    /// The received byte count at the time the last message was handled.
     handled: AtomicU64,
     /// Bytes received as of the last call to `has_activity`.
     looked_at: AtomicU64,
@@ -75,11 +76,11 @@ pub struct InboundLimiter {
 #[derive(Debug)]
 struct DocumentGrant {
     holder: Option<String>,
-    /// Closed once the client leaves the document.
+    /// Receives role changes. The channel is closed when the client leaves the document.
     role: watch::Receiver<AccessRole>,
 }
 
-/// Permit state of a connection's large message.
+/// The state of a connection's permit to receive a large message.
 #[derive(Default)]
 pub(super) enum PermitState {
     #[default]
@@ -136,8 +137,8 @@ impl InboundLimiter {
         self.ticket.evicted().await;
     }
 
-    /// Marks the start of a WebSocket. It starts unauthenticated, regardless of earlier requests on the
-    /// connection.
+    /// Records that the connection was upgraded to a WebSocket. The WebSocket is initially unauthenticated,
+    /// regardless of earlier requests on the connection.
     pub fn begin_websocket(&self) {
         let until = self.received.load(Ordering::Relaxed) + STRANGER_BYTES_MAX as u64;
         self.stranger_until.store(until, Ordering::Relaxed);
@@ -348,7 +349,7 @@ pub(super) mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn slow_sender_loses_permit_under_contention() {
+    async fn permit_is_revoked_from_a_slow_sender_under_contention() {
         let places = PermitPool::new(2, 1);
         let [mut slow, mut steady, mut next] = ["ana", "ben", "cleo"].map(|name| Client::new(&places, name));
         let begun = [&mut slow, &mut steady, &mut next].map(|one| one.receive(LONG_MESSAGE_BYTES_MIN + 1));

@@ -27,8 +27,8 @@ const PING_EVERY: Duration = Duration::from_secs(20);
 /// Idle timeout. Browsers reply to pings automatically.
 const IDLE_AFTER: Duration = Duration::from_secs(60);
 
-/// Processing time at which a message is considered expensive. Expensive messages delay other clients, so the
-/// sender is paused before its next message.
+/// The processing time threshold for expensive messages. Because they delay other clients, the service pauses
+/// before reading the sender's next message.
 const COSTLY: Duration = Duration::from_millis(5);
 
 /// Length of the pause after an expensive message, as a multiple of its processing time.

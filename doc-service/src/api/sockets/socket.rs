@@ -106,7 +106,7 @@ pub async fn serve(
     }
 }
 
-/// Closes the connection of a client that requested a nonexistent resource, and sends it the reason.
+/// Disconnects a client that requested a nonexistent resource, and includes the reason in the close frame.
 pub async fn reject(socket: WebSocket, service: &Service, reason: &CloseReason) {
     service.metrics.refused_total.inc();
     let (sink, stream) = socket.split();
@@ -269,7 +269,7 @@ pub(super) enum StopReason {
     Close(CloseReason),
 }
 
-/// Executes the output of a client's state machine.
+/// Performs the actions produced by a client's state machine.
 pub(super) async fn execute(
     outputs: impl Iterator<Item = Output>,
     connection: &mut ConnectionState,
@@ -363,7 +363,7 @@ async fn write(
 }
 
 /// Splits a large update into several messages. A y-websocket client reconnects after 30 s without a complete
-/// message, so it would never receive a large document over a slow connection.
+/// message, so without splitting, a large document would never load over a slow connection.
 pub(super) async fn split_message(message: Bytes) -> Box<dyn Iterator<Item = Bytes> + Send> {
     let (update, is_answer) = match protocol::Message::decode_unbounded(&message) {
         Ok(protocol::Message::SyncStep2(update)) => (message.slice_ref(update), true),

@@ -22,7 +22,7 @@ use tokio::sync::{Notify, watch};
 pub use self::source::JwksSource;
 use super::public_key::PublicKey;
 
-/// Maximum refresh interval. A revoked key keeps working for this long.
+/// Maximum refresh interval. This is also the longest that a revoked key can remain valid.
 const READ_EVERY: Duration = Duration::from_secs(5 * 60);
 
 /// Minimum interval between refreshes, regardless of how many tokens refer to unknown keys.
@@ -31,7 +31,7 @@ const READ_PAUSE: Duration = Duration::from_secs(3);
 /// Timeout for one refresh.
 const READ_DEADLINE: Duration = Duration::from_secs(5);
 
-/// The JWKS source, and the claims required in its tokens.
+/// The JWKS source and the claims that tokens signed with its keys must contain.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct JwksSettings {
     /// The file or URL.

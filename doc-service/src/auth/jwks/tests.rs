@@ -28,7 +28,8 @@ async fn open(source: JwksSource) -> Result<Jwks, String> {
     Jwks::open(JwksSettings { source, audience: "rustidocs".into(), issuer: None }).await
 }
 
-/// Responds to every request with these bytes and leaves the connection open. Returns the URL.
+/// Starts a server that responds to every request with the given bytes and leaves the connection open.
+/// Returns its URL.
 async fn serve(tls: Option<ServerTls>, answer: String) -> JwksSource {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let scheme = if tls.is_some() { "https" } else { "http" };

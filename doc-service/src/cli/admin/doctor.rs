@@ -29,7 +29,8 @@ const DISK_FREE_MIN: u64 = 1 << 30;
 /// Maximum clock skew, in milliseconds. Key expiry and version order depend on the clocks.
 const CLOCK_SKEW_MS_MAX: u64 = 2_000;
 
-/// Minimum days until a certificate expires. Let's Encrypt renews well before that.
+/// Minimum remaining validity of a certificate, in days. Let's Encrypt certificates are renewed well before
+/// they reach this threshold.
 const CERTIFICATE_DAYS_MIN: u64 = 10;
 
 /// Age at which a backup counts as stale, in days.

@@ -1,4 +1,5 @@
-//! `invite` and `leave`: add and remove machines. The nodes move the data themselves.
+//! The `invite` and `leave` commands, which add and remove machines. The nodes migrate the data
+//! automatically.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -36,7 +37,7 @@ fn load_machine(data: &Path) -> Result<LocalMachine, Failure> {
     Ok(LocalMachine::load(data)?.ok_or_else(alone)?)
 }
 
-/// Prints an invitation listing this machine and a few other reachable ones.
+/// Prints an invitation that lists this machine and a few other reachable machines.
 pub(super) async fn invite(data: &Path) -> Result<(), Failure> {
     let machine = load_machine(data)?;
     let mut nodes = cluster_status::nodes(&machine.client()).await.unwrap_or_default();

@@ -50,7 +50,7 @@ pub enum BackupTask {
 #[derive(Debug, Serialize, Deserialize)]
 struct Manifest {
     version: u32,
-    /// Unix milliseconds.
+    /// The backup time, as a Unix timestamp in milliseconds.
     time: u64,
     /// The fields of the members hash.
     members: BTreeMap<String, String>,
@@ -63,7 +63,7 @@ struct ArchivedDocument {
     links: Vec<ShareLink>,
     /// Archive path of the document state.
     state: String,
-    /// Archive path of its comment threads.
+    /// The path of the document's comment threads in the archive.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     comments: Option<String>,
 }

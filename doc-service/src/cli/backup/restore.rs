@@ -102,7 +102,7 @@ pub(super) async fn restore(
 }
 
 impl Restorer {
-    /// Restores the members that this service has no record of.
+    /// Restores any members that do not exist in this service.
     async fn restore_members(&mut self, contents: &Manifest) -> Result<(), Failure> {
         let mut archived =
             Team::from_fields(contents.members.iter().map(|(field, json)| (&field[..], json.as_bytes())));

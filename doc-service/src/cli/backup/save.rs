@@ -1,4 +1,5 @@
-//! Writes an archive. Each document is a consistent snapshot. Users can keep editing.
+//! Writes a backup archive. Each document is saved as a consistent snapshot, so users can keep editing during
+//! the backup.
 
 use std::collections::BTreeSet;
 use std::io::Write;

@@ -54,7 +54,7 @@ pub(super) fn resolve_in_workbook(
     anchors.iter().map(place).collect()
 }
 
-/// Replaces the anchored text if it still matches the quote. Returns the updates.
+/// Replaces the anchored text if it still matches the quoted text. Returns the resulting updates.
 pub(super) fn replace(
     document: &mut TextDocument,
     anchor: &TextAnchor,

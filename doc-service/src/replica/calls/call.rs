@@ -63,7 +63,7 @@ pub enum ApiTask {
     Write(WriteOp),
 }
 
-/// A read.
+/// A read operation.
 #[derive(Debug, Clone)]
 pub enum ReadOp {
     /// The cells at an address such as `Sheet2!A1:C9`, in a defined name, or in a whole sheet.
@@ -84,7 +84,7 @@ pub enum ReadOp {
     Places(Vec<CommentAnchor>),
 }
 
-/// A write.
+/// A write operation.
 #[derive(Debug, Clone)]
 pub enum WriteOp {
     /// Enters values at an address. The JSON has `values`, and optionally `raw`.
@@ -112,7 +112,7 @@ pub enum Rendering {
     Computed,
     /// The text as displayed.
     Shown,
-    /// Formulas and text as typed, and other values as computed.
+    /// Formulas and text are returned as they were entered. Other cells return their computed values.
     Formulas,
 }
 
@@ -128,7 +128,7 @@ pub struct CallResponse {
 /// The result of a call.
 #[derive(Debug, Clone)]
 pub enum Body {
-    /// An object.
+    /// A JSON object.
     Json(Value),
     /// An exported document, with a report of any content that the format cannot represent.
     Content(Format, Vec<u8>, Losses),
@@ -221,7 +221,7 @@ pub(super) fn check_revision(revision: u64, if_match: Option<&[u64]>) -> Result<
 }
 
 impl Idempotency {
-    /// Binds a key to the request made up of these parts.
+    /// Associates an idempotency key with a request, which is identified by the given parts.
     ///
     /// # Errors
     ///

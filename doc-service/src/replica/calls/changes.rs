@@ -156,8 +156,9 @@ async fn load_with_deleted_content(
     service.memory.with_copy_reservation(weight, merge).await?
 }
 
-/// Determines the authors of the edits after a log position. When reverting the author `reverted`, deletions
-/// that another user has already undone are left unattributed, so that the content is not restored twice.
+/// Determines the authors of the edits made after a log position. When reverting the edits of the `reverted`
+/// author, deletions that another user has already undone are left unattributed, so that the content is not
+/// restored twice.
 fn authorship(
     stretch: &CatchUp,
     after: LogId,

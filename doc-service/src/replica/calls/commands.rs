@@ -1,4 +1,4 @@
-//! Parses commands from JSON and identifies the invalid field.
+//! Parses commands from JSON and, on failure, reports which field is invalid.
 //!
 //! Serde buffers tagged and flattened types, so it neither tracks error paths nor rejects unknown fields.
 //! This module locates invalid and unknown fields by trial and error.
@@ -14,7 +14,7 @@ use super::Problem;
 /// Fields that select the operation. Removing them always changes the error, so they are tried last.
 const TAGS: [&str; 2] = ["what", "do"];
 
-/// Maximum number of fields to try. No command has this many.
+/// Maximum number of fields to check when locating an error. Every valid command has fewer fields than this.
 const FIELDS_MAX: usize = 16;
 
 /// Splits a request into its commands, each with its JSON pointer.

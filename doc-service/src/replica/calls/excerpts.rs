@@ -10,7 +10,8 @@ use utoipa::ToSchema;
 
 use super::Problem;
 
-/// Maximum number of rows and columns in an embedded range. Every reader fetches the range repeatedly.
+/// Maximum number of rows and columns in an embedded range. The size is limited because every reader fetches
+/// the range repeatedly.
 const ROWS_MAX: usize = 100;
 const COLUMNS_MAX: usize = 26;
 

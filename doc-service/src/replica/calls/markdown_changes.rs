@@ -96,7 +96,7 @@ fn prefix(line: &[DiffRun]) -> String {
 mod tests {
     use super::*;
 
-    /// `parts` holds a line's unchanged prefix, removed text, added text and unchanged suffix.
+    /// `parts` contains a line's unchanged prefix, removed text, added text and unchanged suffix.
     fn texts(parts: [&str; 4]) -> Vec<String> {
         let kinds = [DiffKind::Kept, DiffKind::Removed, DiffKind::Added, DiffKind::Kept];
         let runs = [0, 1, 2, 3].map(|at| DiffRun { text: parts[at].into(), change: kinds[at], author: None });

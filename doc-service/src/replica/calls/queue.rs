@@ -30,7 +30,8 @@ type QueuedCall = (ApiCall, oneshot::Sender<Result<CallResponse, Problem>>);
 #[derive(Debug, Default)]
 pub(crate) struct CallQueues(Mutex<HashMap<DocumentId, (mpsc::Sender<QueuedCall>, Instant)>>);
 
-/// Serves one queue. Holds the document copies used by calls, each with its last access time.
+/// The worker for a single call queue. It owns the document copies that the calls use and tracks when each
+/// copy was last accessed.
 struct Worker {
     registry: Arc<Registry>,
     id: DocumentId,

@@ -19,7 +19,7 @@ use super::text::ScratchText;
 use super::workbook::ScratchWorkbook;
 use super::{Problem, anchors};
 
-/// Deadline after which a request's remaining commands are not started.
+/// Time limit for running a request's commands. No further commands are started after it expires.
 const COMMANDS_DEADLINE: Duration = Duration::from_secs(5);
 
 /// A scratch copy of a text document or a workbook.
@@ -185,7 +185,7 @@ impl PendingEdit {
         (self.begun_at.elapsed() < COMMANDS_DEADLINE).then_some(()).ok_or_else(too_slow)
     }
 
-    /// Merges all updates into one, so they appear atomically.
+    /// Merges all updates into a single update so that they are applied atomically.
     pub(super) fn update(&mut self) -> Result<Bytes, Problem> {
         match self.updates.len() {
             1 => Ok(self.updates.remove(0).into()),

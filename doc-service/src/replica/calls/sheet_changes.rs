@@ -20,7 +20,7 @@ struct SheetPair<'w> {
 }
 
 /// The position of a row or column in the later version, and whether it exists in that version. A deleted row
-/// or column is ordered just before its former successor, and its earlier position is stored as well.
+/// or column is placed just before the one that used to follow it, and its earlier position is also stored.
 type AxisPosition = (usize, bool, usize);
 
 /// Compares two workbook states. If there is no earlier state, every cell that has an author is reported as

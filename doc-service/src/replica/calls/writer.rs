@@ -37,7 +37,7 @@ use crate::store::history::versions::Marker;
 /// Display name for an API client whose token does not include a name.
 const NAMELESS: &str = "API client";
 
-/// How long an API client stays visible after its last write.
+/// How long an API client remains in the collaborator list after its last write.
 const SHOWN_FOR: Duration = Duration::from_secs(10);
 
 /// Handles the writes to one document.
@@ -49,7 +49,7 @@ pub(super) struct ApiWriter {
     /// contains an edit that will never reach the room.
     scratch: Option<Scratch>,
     memory: ReplicaMemory,
-    /// Number of edits sent to the room, and how many are saved.
+    /// The number of edits sent to the room, and the number saved so far.
     sent: u64,
     saved: u64,
     people: Collaborators,

@@ -1,7 +1,7 @@
 //! Buffers a document's recent events so that subscribers can resume after a disconnect.
 //!
-//! An event id is a random feed number plus a counter, so ids from another service or an earlier feed never
-//! match.
+//! An event id consists of a random feed id and a counter, so ids from another service instance or an earlier
+//! feed never match.
 
 use std::collections::VecDeque;
 
@@ -45,7 +45,7 @@ impl RecentEvents {
         }
     }
 
-    /// Returns the events after this id, if all are still buffered.
+    /// Returns the events after the given id, provided that they are all still buffered.
     pub(super) fn after(&self, id: &str) -> Option<Vec<Bytes>> {
         let missed = self.count.checked_sub(id.strip_prefix(&self.prefix)?.parse().ok()?)?;
         Some(self.events.range(self.events.len().checked_sub(missed)?..).cloned().collect())

@@ -125,7 +125,7 @@ impl BrowserScheduler {
         }
     }
 
-    /// Returns whether the replica must stay open for web clients, or for their unsaved edits.
+    /// Returns true if the replica must stay open because web clients need it or have unsaved edits.
     pub(crate) fn needs_replica(&mut self, session: &SheetSession) -> bool {
         let kept = if session.is_saved() { LINGER } else { UNSAVED_KEPT };
         self.abandoned.take_if(|(since, _)| since.elapsed() >= kept);

@@ -40,7 +40,7 @@ pub struct ChartDescriptor {
     /// The SVG image. Omitted if unchanged.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub svg: Option<String>,
-    /// Error code explaining why there is no image.
+    /// An error code that explains why the chart could not be rendered.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub problem: Option<&'static str>,
 }

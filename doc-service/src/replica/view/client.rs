@@ -257,7 +257,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn action_is_saved_when_all_of_its_edits_are_saved() {
+    fn action_is_marked_as_saved_once_all_its_edits_are_saved() {
         let mut client = SheetClient::new(
             ViewOutbox::new(Arc::default()),
             EditorUser::writer("Ana"),

@@ -1,7 +1,8 @@
 //! The layouts (row and column positions) that web clients have seen.
 //!
-//! Suppose a user types `=SUM(A1:A3)` while a colleague inserts a row above. The web app reports which layout
-//! it showed, so the formula refers to the intended cells even if it is entered before the new row arrives.
+//! For example, suppose that one user types `=SUM(A1:A3)` while another inserts a row above that range. The
+//! web app reports which layout it was displaying, so the formula refers to the intended cells even if it was
+//! entered before the new row appeared.
 
 use std::collections::VecDeque;
 
@@ -24,7 +25,7 @@ impl Layouts {
         self.current = None;
     }
 
-    /// Returns the current layout's id, and retains that layout.
+    /// Caches the current layout and returns its id.
     pub(super) fn current(&mut self, workbook: &Workbook) -> u64 {
         *self.current.get_or_insert_with(|| {
             let id = workbook.layout_id();

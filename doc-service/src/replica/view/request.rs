@@ -69,7 +69,8 @@ pub enum ViewRequest {
     },
     /// Goes to an address (`Sheet2!B7`) or a defined name. The reply is `select`.
     Go { name: String },
-    /// Sends the formula being edited, with character offsets, after cells have moved. The reply is `draft`.
+    /// Sends the formula being edited, along with character offsets, so that it can be updated after cells
+    /// have moved. The reply is `draft`.
     Draft { sheet: String, text: String, marks: [usize; 3] },
     /// Queries a table.
     Table(TableQuery),

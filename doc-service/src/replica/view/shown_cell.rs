@@ -119,7 +119,7 @@ impl CellView {
         Some(cell)
     }
 
-    /// Returns a cell with this appearance.
+    /// Creates a cell view from a rendered cell.
     pub fn from_rendered(rendered: RenderedCell, at: Position, chars_max: usize) -> CellView {
         let RenderedCell { text, align, number, error, bold, italic, underline, strike, color, fill, .. } =
             rendered;

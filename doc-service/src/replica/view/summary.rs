@@ -15,7 +15,7 @@ pub(super) struct Summarizer {
     cells_left: usize,
 }
 
-/// The summary has to wait for the next tick.
+/// Indicates that the summary was deferred until the next tick.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct SummaryDeferred;
 

@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn new_connection_replaces_previous_one_from_same_tab() {
+    fn reconnecting_from_the_same_tab_replaces_the_old_connection() {
         let pages = BrowserTabs::default();
         let mut all = [Some(1), Some(2), None, None, Some(1)].map(|page| pages.connect(page));
         let replaced = all.each_mut().map(|connection| connection.replaced().now_or_never().is_some());

@@ -67,8 +67,8 @@ pub struct ViewUpdate {
     /// Cells to select in reply to `jump` and `find`: the active cell and the opposite corner.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub select: Option<[[usize; 2]; 2]>,
-    /// The reply to `find`: the one-based match number, the total match count, and the count hidden from the
-    /// user.
+    /// The reply to `find`: the one-based index of the current match, the total number of matches, and the
+    /// number of matches hidden from the user.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub found: Option<[usize; 3]>,
     /// The reply to `replace`: the number of cells changed, and the number skipped because they are hidden
@@ -152,7 +152,7 @@ pub struct Tab {
 pub struct NamedRangeView {
     /// The name.
     pub name: String,
-    /// The formula it refers to, such as `=Sheet1!$A$1`.
+    /// The formula that the name refers to, such as `=Sheet1!$A$1`.
     pub formula: String,
 }
 
@@ -253,11 +253,11 @@ pub struct ActiveCellContent {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub struct ValidationView {
-    /// Each option, as displayed and as typed.
+    /// The display text and input text of each option.
     pub words: Vec<[String; 2]>,
     /// True if other values are rejected.
     pub strict: bool,
-    /// The list source, as users type it.
+    /// The source of the list, in the form that a user would enter it.
     pub source: String,
 }
 
@@ -289,7 +289,7 @@ pub struct Summary {
 pub struct CollaboratorView {
     /// Name.
     pub name: String,
-    /// `#rrggbb`.
+    /// The collaborator's color, as `#rrggbb`.
     pub color: String,
     /// The selection: the active cell and the opposite corner. Omitted if it is on another sheet.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -452,7 +452,8 @@ impl CellNote {
 }
 
 impl NamedRangeView {
-    /// Returns a document's defined names. The list is capped, because a very long one would not be useful.
+    /// Returns a document's defined names. The number of names is limited, because a very long list would not
+    /// be useful.
     pub fn all(workbook: &Workbook) -> Vec<NamedRangeView> {
         let names = workbook.listed_names().take(SHEET_SHOWN_NAMES_MAX);
         let shown = |(name, formula): (&str, String)| NamedRangeView {

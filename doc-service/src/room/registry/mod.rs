@@ -86,7 +86,7 @@ impl RoomRegistry {
     ///
     /// # Errors
     ///
-    /// [`CloseReason::Full`] if the room has too many clients, and the errors of [`Self::keep_open`].
+    /// Returns [`CloseReason::Full`] if the room has too many clients, or any error from [`Self::keep_open`].
     pub async fn join(
         self: &Arc<Self>,
         id: &DocumentId,
@@ -102,7 +102,7 @@ impl RoomRegistry {
     ///
     /// # Errors
     ///
-    /// [`CloseReason`] if the room limit is reached, or the document does not open in time
+    /// Returns a [`CloseReason`] if the room limit is reached or the document does not open in time
     /// ([`CloseReason::ClusterAway`]).
     pub async fn keep_open(self: &Arc<Self>, id: &DocumentId) -> Result<usize, CloseReason> {
         Ok(self.call(id, RoomMessage::Hold).await?.0)

@@ -1,5 +1,5 @@
 //! Diffs between a text document's recent snapshots, stored newest first in the list `doc:{ID}:changes`. They
-//! are used to work back from the current snapshot to the earlier snapshot that a script read.
+//! are applied in reverse to the current snapshot to reconstruct the snapshot that a script originally read.
 
 use rustidocs_runtime::client::Command;
 use rustidocs_runtime::time::Duration;
@@ -50,7 +50,7 @@ pub struct Hunk {
 }
 
 impl SnapshotDiff {
-    /// Creates the diff for a change that users typed.
+    /// Creates the diff for a change made by typing in an editor.
     pub fn from_typing(before: &str, after: &str, at_ms: u64) -> SnapshotDiff {
         SnapshotDiff { at_ms, is_set: false, bytes: after.len(), hunks: hunks(before, after) }
     }

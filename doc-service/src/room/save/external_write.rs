@@ -48,7 +48,7 @@ const REFUSED_KEPT: Duration = Duration::from_secs(7 * 24 * 3_600);
 /// Maximum attempts to ingest a value. An attempt fails on a concurrent write.
 const TRIES: usize = 8;
 
-/// Memory needed to merge each byte of written text.
+/// Memory needed for a merge, per byte of externally written text.
 const MERGE_BYTES_PER_BYTE: usize = 16;
 
 const DAMAGED: &str = "the document is corrupt";
@@ -102,7 +102,7 @@ pub async fn ingest(
     Err(ClientError::Deadline("too many concurrent writes to this document".into()).into())
 }
 
-/// Ingests the value that was read. Returns false if another client has written since.
+/// Ingests a previously read value. Returns false if another client has written to the key in the meantime.
 async fn try_ingest(
     client: &Client,
     memory: &MemoryBudget,
@@ -139,7 +139,7 @@ async fn try_ingest(
             tracing::info!(
                 document = %id,
                 edits = edits.len(),
-                "merged an external write to the readable key"
+                "merged an external write to the snapshot key"
             );
             for edit in &edits {
                 commands.push(document_client.log_command(edit));
@@ -149,7 +149,7 @@ async fn try_ingest(
             commands.extend(changes.iter().flat_map(|change| change.commands(id)));
         }
         Err(RejectedValue { why, restored }) => {
-            tracing::warn!(document = %id, why, "rejected an external write to the readable key");
+            tracing::warn!(document = %id, why, "rejected an external write to the snapshot key");
             commands.extend(rejection_commands(id, why));
             if let Some(text) = restored {
                 commands.extend(snapshot::write(id, meta.kind, &text, stored.snapshot_position(), false));
@@ -276,7 +276,7 @@ impl ForeignValue {
     }
 }
 
-/// Returns an edit's client id: a hash of everything that determines its bytes.
+/// Derives an edit's client id by hashing all the inputs that determine the edit's content.
 fn client_id(known: &[u8], before: &str, after: &str, hunks: &[Hunk]) -> ClientId {
     let mut hash = Sha1::new().chain_update(known).chain_update(before).chain_update(after);
     for hunk in hunks {

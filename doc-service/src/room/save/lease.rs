@@ -1,8 +1,9 @@
 //! The save lease: when several services have a document open, the lease holder saves it. The lease is a key
 //! with a time to live.
 //!
-//! The lease only avoids duplicate work. If two services save, nothing is lost: each merges the cluster's
-//! state first, and writes only if no other client wrote in between.
+//! The lease is only an optimization that avoids duplicate work. No data is lost if two services save at
+//! once, because each one merges the stored state first and only writes if no other client has written in the
+//! meantime.
 
 use rustidocs_runtime::client::Command;
 use rustidocs_runtime::time::Duration;

@@ -93,8 +93,8 @@ pub fn is_edit(update: &[u8]) -> bool {
 ///
 /// # Errors
 ///
-/// [`CatalogError::Damaged`] if the state is not valid. [`CatalogError::TooBig`] if the service has too
-/// little memory for the document.
+/// Returns [`CatalogError::Damaged`] if the state is invalid, or [`CatalogError::TooBig`] if the service does
+/// not have enough memory for the document.
 pub async fn measure(memory: &MemoryBudget, mut content: CatchUp) -> Result<MeasuredContent, CatalogError> {
     if content.entries.len() < LOG_PAGE_ENTRIES {
         content.entries.retain(|entry| is_edit(&entry.update));
@@ -130,7 +130,7 @@ pub struct LoadResult {
 ///
 /// # Errors
 ///
-/// [`CatalogError::Damaged`] if the state itself cannot be read.
+/// Returns [`CatalogError::Damaged`] if the state itself cannot be read.
 pub fn merge(options: impl Into<DocumentOptions>, content: CatchUp) -> Result<LoadResult, CatalogError> {
     merge_with_client_id(options.into(), READ_ONLY_CLIENT, content)
 }
@@ -221,7 +221,7 @@ pub async fn encode(
 ///
 /// # Errors
 ///
-/// [`ClientError`] if the cluster is unreachable or rejects the command.
+/// Returns [`ClientError`] if the cluster is unreachable or rejects the command.
 pub async fn remove_bad_entries(
     client: &Client,
     id: &DocumentId,

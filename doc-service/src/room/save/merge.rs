@@ -16,7 +16,8 @@ use super::changes::{self, Hunk, SnapshotDiff};
 /// snapshot only qualifies if it is very similar and the diff does not consist solely of deletions.
 const RECENT: Duration = Duration::from_secs(30);
 
-/// Maximum total size of the snapshots to compare, in bytes. Comparing this much takes a third of a second.
+/// Maximum total size of the snapshots to compare, in bytes. At this size, the comparison takes a third of a
+/// second.
 const COMPARED_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 /// Maximum number of counters in a [`SimilaritySketch`].
@@ -101,8 +102,8 @@ impl Weave {
         self.0.iter().filter(|byte| byte.is_seen).map(|byte| byte.value)
     }
 
-    /// Steps back by one change. Returns false if the change does not apply, in which case the [`Weave`] can
-    /// no longer be used.
+    /// Reverts one change. Returns false if the change cannot be applied, in which case the [`Weave`] can no
+    /// longer be used.
     fn undo(&mut self, change: &SnapshotDiff) -> bool {
         let mut woven = Vec::with_capacity(self.0.len());
         let mut hunks = change.hunks.iter().peekable();

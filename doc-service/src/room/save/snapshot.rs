@@ -70,7 +70,7 @@ impl StoredKeys {
         StoredState::decode_header(self.values[2].as_bytes()?).ok()
     }
 
-    /// Returns the position at which the history ends, provided that the history extends up to the stored
+    /// Returns the end position of the history, or `None` if the history does not extend as far as the stored
     /// state.
     pub fn history_end(&self) -> Option<HistoryProgress> {
         HistoryProgress::read(

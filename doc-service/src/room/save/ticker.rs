@@ -50,7 +50,8 @@ impl Ticker {
         self.due_at.is_some() || self.started_at.is_some()
     }
 
-    /// Starts a save if one is due, and returns whether it did. Later changes belong to the next save.
+    /// Starts a save if one is due, and returns true if a save was started. Any later changes are included in
+    /// the next save.
     pub fn start(&mut self, now: Instant) -> bool {
         self.next_save_at().is_some_and(|at| now >= at) && self.start_now(now)
     }

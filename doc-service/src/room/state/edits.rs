@@ -158,9 +158,9 @@ impl Room {
         out.broken |= self.document.is_broken();
     }
 
-    /// Disconnects the client and returns true if its edit cannot be applied. This happens if the document
-    /// would be too large, including the `begun` bytes that other clients' partially sent edits will still
-    /// add, or if the document is already corrupt.
+    /// If the client's edit cannot be applied, disconnects the client and returns true. This happens if the
+    /// document is already corrupt or would become too large. The size check includes `begun`, the number of
+    /// bytes still to come from other clients' partially sent edits.
     fn disconnect_if_rejected(
         &mut self,
         from: ParticipantId,

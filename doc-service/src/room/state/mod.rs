@@ -1,5 +1,5 @@
-//! State machine for an open document. Requests and channel messages go in; client messages and publications
-//! come out. It has no socket, task or clock.
+//! The state machine for an open document. It consumes requests and channel messages, and produces client
+//! messages and publications. It does not own a socket, task or clock.
 //!
 //! A client's edit is applied before it is published, so a malicious edit is rejected before it reaches other
 //! clients. Once the edit is echoed on the channel, it counts as *seen*, and the room relays it to all
@@ -168,7 +168,7 @@ impl Room {
     ///
     /// # Errors
     ///
-    /// [`CloseReason::Full`] if the room has [`ROOM_CLIENTS_MAX`] clients already.
+    /// Returns [`CloseReason::Full`] if the room has [`ROOM_CLIENTS_MAX`] clients already.
     pub fn join(&mut self, outbox: Outbox, wants_saved: bool) -> Result<ParticipantId, CloseReason> {
         if self.participants.len() >= ROOM_CLIENTS_MAX {
             return Err(CloseReason::Full("clients connected to this document"));

@@ -10,7 +10,7 @@ use crate::room::ValidatedEdit;
 use crate::runtime::outbox::{OutboxFrame, WriterAction};
 use crate::store::memory::MemoryBudget;
 
-/// Maximum document weight in these tests.
+/// Maximum estimated memory usage of a document in these tests.
 const WEIGHT_MAX: usize = 1 << 28;
 
 fn size(weight: usize) -> DocumentSize {
@@ -66,7 +66,7 @@ fn channel_message(update: &[u8]) -> Bytes {
 }
 
 #[tokio::test]
-async fn edit_is_relayed_after_it_is_echoed() {
+async fn edit_is_relayed_to_clients_after_its_pubsub_echo_arrives() {
     let (mut room, now) = room();
     let (ana, ben) = (Outbox::new(), Outbox::new());
     let author = room.join(ana.clone(), false).unwrap();
@@ -176,7 +176,7 @@ async fn malicious_edit_is_rejected_before_reaching_other_clients() {
 }
 
 #[tokio::test]
-async fn presence_is_sent_when_a_client_joins_and_removed_when_it_leaves() {
+async fn presence_is_sent_on_join_and_removed_on_leave() {
     let (mut room, now) = room();
     let author = room.join(Outbox::new(), false).unwrap();
     let update = Bytes::from_static(&[1, 5, 0, 2, b'{', b'}']);
@@ -193,7 +193,7 @@ async fn presence_is_sent_when_a_client_joins_and_removed_when_it_leaves() {
 }
 
 #[tokio::test]
-async fn new_connection_takes_over_presence_after_old_one_times_out() {
+async fn presence_moves_to_new_connection_after_old_connection_times_out() {
     let (mut room, now) = room();
     let said = |clock: u8| Bytes::copy_from_slice(&[1, 5, clock, 2, b'{', b'}']);
     let (before, after) = (Outbox::new(), Outbox::new());
@@ -226,7 +226,7 @@ async fn caret_moves_are_coalesced_per_user() {
 }
 
 #[tokio::test]
-async fn missed_edits_are_relayed_once_after_reading_the_log() {
+async fn missed_edits_are_read_from_the_log_and_relayed_exactly_once() {
     let (mut room, now) = room();
     let outbox = Outbox::new();
     room.join(outbox.clone(), false).unwrap();
@@ -242,7 +242,7 @@ async fn missed_edits_are_relayed_once_after_reading_the_log() {
 }
 
 #[tokio::test]
-async fn lost_local_edit_is_relayed_after_reading_the_log_or_timing_out() {
+async fn local_edit_is_still_relayed_if_its_echo_is_lost() {
     let (mut room, now) = room();
     let (ana, ben) = (Outbox::new(), Outbox::new());
     let author = room.join(ana, false).unwrap();
@@ -335,7 +335,7 @@ async fn edit_with_missing_dependency_triggers_log_read() {
 }
 
 #[tokio::test]
-async fn next_save_detects_edit_missing_from_the_log() {
+async fn edit_missing_from_the_log_is_detected_on_the_next_save() {
     let (mut room, now) = room();
     let (ben, mut out) = (Doc::with_client_id(2), Effects::default());
     let [read_first, logged, unlogged] = ["a", "b", "c"].map(|letter| type_text(&ben, letter).update);

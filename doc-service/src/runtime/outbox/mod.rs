@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn caret_updates_do_not_fill_outbox_of_slow_client() {
+    fn caret_updates_do_not_fill_the_outbox_for_slow_clients() {
         let outbox = Outbox::new();
         let picture = "x".repeat(100_000);
         let message = |clock| {

@@ -13,7 +13,8 @@ pub(super) enum PendingAwareness {
     /// Nothing is pending.
     #[default]
     Nothing,
-    /// A single message, shared with other receivers. A client that keeps up never has more than one pending.
+    /// A single message, shared with other recipients. A client that reads quickly enough never has more than
+    /// one pending message.
     One(Bytes),
     /// Several messages, reduced to the latest state of each client. The states are slices of the original
     /// messages.

@@ -72,7 +72,7 @@ impl Catalog {
     ///
     /// # Errors
     ///
-    /// [`CatalogError::Refused`] if the kind, id, title or workspace is invalid.
+    /// Returns [`CatalogError::Refused`] if the kind, id, title or workspace is invalid.
     pub fn build_meta(new: NewDocument) -> Result<Meta, CatalogError> {
         let (kind, keep_deleted) = (new.kind.parse().map_err(CatalogError::rejected)?, new.keep_deleted);
         if keep_deleted && kind != DocumentKind::Text {
@@ -92,7 +92,8 @@ impl Catalog {
     ///
     /// # Errors
     ///
-    /// [`CatalogError::Exists`] if the id is in use, [`CatalogError::Cluster`] if the cluster fails.
+    /// Returns [`CatalogError::Exists`] if the id is in use, or [`CatalogError::Cluster`] if the cluster
+    /// request fails.
     pub async fn insert(&self, meta: &Meta, content: Vec<Command>) -> Result<(), CatalogError> {
         if !self.documents.create(meta, content).await? {
             return Err(CatalogError::Exists(meta.id.clone()));
@@ -118,7 +119,7 @@ impl Catalog {
     ///
     /// # Errors
     ///
-    /// [`CatalogError::Cluster`] if the cluster is unreachable or rejects the command.
+    /// Returns [`CatalogError::Cluster`] if the cluster is unreachable or rejects the command.
     pub async fn find(&self, id: &DocumentId) -> Result<MetaLookup, CatalogError> {
         Ok(self.documents.find(id).await?)
     }
@@ -127,8 +128,8 @@ impl Catalog {
     ///
     /// # Errors
     ///
-    /// [`CatalogError::Unknown`] if the document is missing or deleted, [`CatalogError::Cluster`] if the
-    /// cluster fails.
+    /// Returns [`CatalogError::Unknown`] if the document is missing or deleted, or [`CatalogError::Cluster`]
+    /// if the cluster request fails.
     pub async fn info(&self, id: &DocumentId) -> Result<Meta, CatalogError> {
         match self.find(id).await? {
             MetaLookup::Document(meta) => Ok(meta),
@@ -140,8 +141,8 @@ impl Catalog {
     ///
     /// # Errors
     ///
-    /// [`CatalogError::Refused`] if the workspace name is invalid, [`CatalogError::Cluster`] if the cluster
-    /// fails.
+    /// Returns [`CatalogError::Refused`] if the workspace name is invalid, or [`CatalogError::Cluster`] if
+    /// the cluster request fails.
     pub async fn list(
         &self,
         workspace_name: Option<String>,
@@ -157,8 +158,8 @@ impl Catalog {
     ///
     /// # Errors
     ///
-    /// [`CatalogError::Unknown`] if the document is missing or deleted, [`CatalogError::Refused`] if the
-    /// title is invalid, [`CatalogError::Cluster`] if the cluster fails.
+    /// Returns [`CatalogError::Unknown`] if the document is missing or deleted, [`CatalogError::Refused`] if
+    /// the title is invalid, or [`CatalogError::Cluster`] if the cluster request fails.
     pub async fn rename(&self, mut meta: Meta, new_title: String) -> Result<Meta, CatalogError> {
         meta.title = validate_title(new_title)?;
         self.set(meta.clone(), "title", &meta.title).await
@@ -200,8 +201,8 @@ impl Catalog {
     ///
     /// # Errors
     ///
-    /// [`CatalogError::Unknown`] if the document is missing or deleted, [`CatalogError::Cluster`] if the
-    /// cluster fails.
+    /// Returns [`CatalogError::Unknown`] if the document is missing or deleted, or [`CatalogError::Cluster`]
+    /// if the cluster request fails.
     pub async fn delete(&self, meta: &Meta) -> Result<(), CatalogError> {
         self.documents.delete(&meta.id, &meta.workspace).await?;
         self.webhooks.notify_deleted(meta).await;
@@ -212,7 +213,7 @@ impl Catalog {
     ///
     /// # Errors
     ///
-    /// [`CatalogError::Cluster`] if the cluster is unreachable or rejects the command.
+    /// Returns [`CatalogError::Cluster`] if the cluster is unreachable or rejects the command.
     pub async fn mark_modified(&self, meta: &Meta, time_ms: u64) -> Result<(), CatalogError> {
         self.webhooks.notify_changed(meta).await;
         Ok(self.documents.upsert_listing(&meta.id, &meta.workspace, time_ms).await?)

@@ -1,7 +1,7 @@
 //! Erases permanently deleted data from the nodes' files, and records revocations.
 //!
 //! A node's log retains the old values of a deleted key until the log is rewritten. The rewrite request is
-//! stored as an object in `erase/`, so that it survives a crash.
+//! stored as an object in `erase/` so that it is not lost in a crash.
 
 use std::sync::atomic::Ordering;
 
@@ -15,7 +15,7 @@ use crate::store::catalog::CatalogError;
 
 const ERASE: &str = "erase";
 
-/// Directory with an empty object for each revoked link, session and member.
+/// The directory that contains an empty marker object for each revoked link, session and member.
 pub const REVOKED: &str = "revoked";
 
 /// Minimum interval between rewrites, in milliseconds. Rewrites are expensive because they write out all of a

@@ -43,7 +43,7 @@ pub const DOCUMENTS: &str = "documents";
 #[derive(Debug)]
 pub struct HistoryStore {
     client: Client,
-    /// Storage for all but the most recent data.
+    /// The object store, which contains everything except the most recent history.
     pub store: Store,
     /// Documents with parts awaiting upload.
     uploads: Mutex<BTreeSet<DocumentId>>,

@@ -14,8 +14,9 @@ use super::upload::HistoryParts;
 use super::{HistoryStore, history_dir};
 use crate::store::catalog::CatalogError;
 
-/// A state may include edits past its position, because the room keeps running during a save. A state must be
-/// at least this many milliseconds older than a version to be guaranteed to contain no later edits.
+/// How much older than a version a state must be to guarantee that it contains no later edits, in
+/// milliseconds. A state may include edits beyond its recorded position, because the room keeps running
+/// during a save.
 const SETTLED_MS: u64 = 60_000;
 
 /// Number of parts read concurrently.

@@ -51,7 +51,7 @@ pub struct Marker {
     pub author: Author,
 }
 
-/// Edits undone by a restore or revert. The content they deleted has been restored.
+/// The edits that were undone by a restore or revert. Any content that these edits deleted has been restored.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RevertedEdits {
     /// The timestamp and sequence number after which the edits were made.
@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn versions_are_created_when_editing_pauses_and_before_large_deletions() {
+    fn editing_pauses_and_large_deletions_create_versions() {
         let mut text = TextDocument::new(1).unwrap();
         let mut splice = |deleted, letters: &str| text.splice(0, deleted, letters, 0).unwrap().unwrap();
         let entries = vec![

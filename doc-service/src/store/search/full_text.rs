@@ -25,7 +25,8 @@ const AT_ONCE: usize = 32;
 /// Indexing batch size, in bytes.
 const BATCH_BYTES: usize = 32 * 1024 * 1024;
 
-/// Number of characters that a search snippet shows before the match, and its total length.
+/// The number of characters to show before the match in a search snippet, and the total length of the
+/// snippet.
 const EXCERPT_CHARS: (usize, usize) = (40, 140);
 
 #[derive(Default)]

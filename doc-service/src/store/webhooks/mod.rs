@@ -115,7 +115,7 @@ pub struct Webhooks {
 }
 
 impl Webhooks {
-    /// Creates an instance that has no webhooks until they are [loaded](Webhooks::load).
+    /// Creates an empty instance. The webhooks must be [loaded](Webhooks::load) separately.
     pub fn new(client: Client) -> Webhooks {
         Webhooks { client, known: Mutex::default(), outdated: Notify::new() }
     }

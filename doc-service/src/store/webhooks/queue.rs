@@ -29,7 +29,7 @@ pub(super) const REQUEST_DEADLINE: Duration = Duration::from_secs(15);
 /// round trip.
 const CLAIM_MS: i64 = 5_000;
 
-/// Retry delays, in seconds: three days in total, as Standard Webhooks suggests.
+/// Retry delays, in seconds. They add up to three days, as recommended by Standard Webhooks.
 const PAUSES_S: [u64; 10] = [5, 30, 300, 1_800, 7_200, 18_000, 36_000, 50_400, 72_000, 86_400];
 
 /// Time to live of a webhook's keys after the last write, in seconds. The keys must expire because a service
@@ -120,7 +120,8 @@ impl<'a> DeliveryQueue<'a> {
         Ok(())
     }
 
-    /// Claims due messages for one attempt each. They stay queued in case this service crashes.
+    /// Claims the messages that are due for a delivery attempt. They remain in the queue in case this service
+    /// crashes.
     pub(super) async fn claim_due(&self, now_ms: u64) -> Result<Vec<Message>, ClientError> {
         let due = Command::new("ZRANGEBYSCORE").key(&self.key).arg("-inf").arg(now_ms.to_string());
         let due =

@@ -1,4 +1,4 @@
-//! Change notifications for the apps (`docs/decisions/change-notifications.md`).
+//! Tests change notifications for the desktop and web apps (`docs/decisions/change-notifications.md`).
 
 use futures_util::StreamExt;
 use rustidocs_runtime::net::TcpStream;
@@ -39,7 +39,7 @@ impl Watcher {
 }
 
 #[tokio::test]
-async fn changes_reach_watchers_on_another_instance() {
+async fn watchers_on_other_instances_are_notified_of_changes() {
     let (stage, admin) = start_fixture(&[]);
     let other = start_service_on(
         &stage.cluster,

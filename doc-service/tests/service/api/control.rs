@@ -98,7 +98,7 @@ fn only_one_service_instance_replies_to_a_request() {
 }
 
 #[test]
-fn resp_only_client_appends_row_and_reads_total() {
+fn resp_only_client_can_append_a_row_and_read_the_total() {
     let stage = ServiceFixture::rustidocs();
     let (mut publisher, mut listener) = (stage.cluster.node(1).connect(), stage.cluster.node(2).connect());
     listener.call(&["SUBSCRIBE", "docs:control"]);

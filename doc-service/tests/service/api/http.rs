@@ -128,7 +128,7 @@ fn document_list_is_paginated_newest_first() {
 }
 
 #[tokio::test]
-async fn open_and_closed_documents_export_as_text_csv_or_json() {
+async fn documents_can_be_exported_whether_open_or_closed() {
     let stage = ServiceFixture::with_cluster(
         Cluster::start_rustidocs(3, 0),
         &["--idle-after", "100ms", "--save-every", "50ms"],

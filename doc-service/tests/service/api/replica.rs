@@ -142,7 +142,7 @@ fn exported_random_numbers_match_the_displayed_values() {
 }
 
 #[tokio::test]
-async fn deletion_invalidates_etag() {
+async fn deleting_text_invalidates_the_etag() {
     let stage = ServiceFixture::rustidocs();
     create(&stage.service, json!({ "kind": "text", "id": "plan" }));
     let written = write(&stage.service, "plan/edits", &[], json!([{ "do": "append", "text": "not today" }]));

@@ -53,7 +53,7 @@ fn wait_for_user(provider: &mut Yjs, name: &str) {
 }
 
 #[test]
-fn provider_authenticates_and_collaborates_with_y_websocket() {
+fn provider_authenticates_and_syncs_with_y_websocket_clients() {
     let stage = setup();
     let address = stage.address();
     let admin = token_with_role("admin");
@@ -120,7 +120,7 @@ fn edits_from_read_only_clients_are_never_acknowledged_as_saved() {
 }
 
 #[test]
-fn provider_gets_no_stale_acks_after_resetting_its_count() {
+fn provider_receives_no_stale_acks_after_a_forced_sync() {
     let stage = setup();
     let mut ana = open(&stage, &token_with_role("write"), "");
     ana.wait_synced();

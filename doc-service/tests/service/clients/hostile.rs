@@ -1,4 +1,5 @@
-//! Malformed input and slow clients. The service rejects the offending client without affecting the others.
+//! Tests malformed input and slow clients. The service must reject the offending client without affecting
+//! other clients.
 
 use rustidocs_runtime::testing::wait;
 use rustidocs_runtime::time::Instant;

@@ -1,4 +1,4 @@
-//! Yjs and RESP clients, both well-behaved and hostile.
+//! Tests with both well-behaved and malicious Yjs and RESP clients.
 
 mod editors;
 mod histories;

@@ -15,12 +15,12 @@ use crate::support::resp::{
 use crate::support::ws::{Ws, append_text, new_doc};
 
 #[tokio::test]
-async fn message_missing_from_log_is_relayed_and_saved_on_redis() {
+async fn unlogged_edit_is_relayed_and_saved_on_redis() {
     unlogged_message_is_relayed_and_snapshotted(ServiceFixture::redis()).await;
 }
 
 #[tokio::test]
-async fn message_missing_from_log_is_relayed_and_saved_on_rustidocs_nodes() {
+async fn unlogged_edit_is_relayed_and_saved_on_rustidocs_nodes() {
     unlogged_message_is_relayed_and_snapshotted(ServiceFixture::rustidocs()).await;
 }
 
@@ -147,7 +147,7 @@ async fn typed_text_survives_an_external_write_and_a_restart() {
 }
 
 #[tokio::test]
-async fn counter_updated_with_watch_stays_correct_while_a_user_types() {
+async fn watch_based_counter_stays_correct_during_concurrent_editing() {
     let stage = ServiceFixture::with_cluster(Cluster::start_rustidocs(3, 0), &["--save-every", "10ms"]);
     let second = start_service_on(&stage.cluster, &["--save-every", "10ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;

@@ -12,12 +12,12 @@ use crate::support::ws::Ws;
 use crate::support::yjs::Yjs;
 
 #[test]
-fn two_clients_see_each_others_edits_on_redis() {
+fn edits_sync_between_two_clients_on_redis() {
     two_clients_see_each_others_edits(&ServiceFixture::redis());
 }
 
 #[test]
-fn two_clients_see_each_others_edits_on_rustidocs_nodes() {
+fn edits_sync_between_two_clients_on_rustidocs_nodes() {
     two_clients_see_each_others_edits(&ServiceFixture::rustidocs());
 }
 
@@ -41,7 +41,7 @@ fn two_clients_see_each_others_edits(stage: &ServiceFixture) {
 }
 
 #[test]
-fn clients_and_snapshot_agree_on_split_surrogate_pair() {
+fn split_surrogate_pair_is_consistent_across_clients_and_snapshot() {
     let stage = ServiceFixture::rustidocs();
     let address = stage.address();
     let (mut ana, mut ben) = (Yjs::join(&address, "notes"), Yjs::join(&address, "notes"));

@@ -1,4 +1,4 @@
-//! Threads, suggestions, and the `comment` role.
+//! Tests comment threads, suggestions, and the `comment` role.
 
 use serde_json::{Value, json};
 
@@ -145,7 +145,7 @@ fn comment_threads_survive_edits_and_version_restores() {
 }
 
 #[test]
-fn guest_can_review_in_the_browser_during_an_outage() {
+fn guest_can_review_a_document_in_the_browser_during_an_outage() {
     let (mut stage, root) = start_fixture(&[]);
     let id = root.create_text("Plan", "We meet on Monday.");
     root.request("POST /documents", json!({ "kind": "sheet", "id": "shop" }));

@@ -1,4 +1,4 @@
-//! Images, ranges and charts embedded in documents: `docs/using/documents.md`.
+//! Tests images, ranges and charts embedded in documents (`docs/using/documents.md`).
 
 use serde_json::{Value, json};
 

@@ -107,7 +107,7 @@ fn values_round_trip_through_other_applications() {
 }
 
 #[test]
-fn array_formulas_fill_same_cells_as_libreoffice() {
+fn array_formula_ranges_match_libreoffice() {
     let (stage, folder) = (ServiceFixture::rustidocs(), TestDir::new("arrays"));
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/service/files.py");
     run("/usr/bin/python3", &[script, "arrays", "arrays.xlsx"], folder.path());

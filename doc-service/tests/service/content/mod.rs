@@ -1,4 +1,4 @@
-//! Document features: spreadsheets, files, comments, search and versions.
+//! Tests for spreadsheets, files, comments, search and version history.
 
 mod comments;
 mod figures;

@@ -1,4 +1,4 @@
-//! Search, views, folders and copies.
+//! Tests search, list views, folders and copying documents.
 
 use rustidocs_runtime::testing::wait;
 use serde_json::{Value, json};

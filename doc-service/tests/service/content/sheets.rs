@@ -1,4 +1,4 @@
-//! Spreadsheets in the web app: display and concurrent editing.
+//! Tests how spreadsheets are displayed and edited concurrently in the web app.
 
 use std::collections::BTreeSet;
 
@@ -27,7 +27,7 @@ fn setup() -> ServiceFixture {
 }
 
 #[tokio::test]
-async fn all_clients_agree_with_snapshot() {
+async fn all_clients_are_consistent_with_the_snapshot() {
     let stage = setup();
     let address = stage.address();
     let mut yjs = Yjs::join(&address, "budget");
@@ -168,7 +168,7 @@ async fn view_stays_current_after_rows_move_on_another_sheet() {
 }
 
 #[tokio::test]
-async fn collaborators_see_each_others_selections() {
+async fn selections_are_visible_to_other_collaborators() {
     let stage = setup();
     let address = stage.address();
     let mut yjs = Yjs::join(&address, "budget");
@@ -232,7 +232,7 @@ async fn cells_can_be_copied_moved_and_pasted() {
 }
 
 #[tokio::test]
-async fn selection_supports_sum_search_and_fill() {
+async fn selected_cells_can_be_summed_searched_and_filled() {
     let stage = setup();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;

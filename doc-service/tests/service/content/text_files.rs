@@ -1,5 +1,5 @@
-//! Tests text document import and export: images, and permissions on embedded content. `shared/files` tests
-//! the formats.
+//! Tests importing and exporting text documents, including images and permissions on embedded content. The
+//! file formats themselves are tested in `shared/files`.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! Versions and the trash: `docs/using/history.md`.
+//! Tests version history and the trash (`docs/using/history.md`).
 
 use std::path::Path;
 
@@ -46,7 +46,7 @@ async fn save(ws: &mut Ws, letters: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn restored_version_reaches_online_and_offline_clients() {
+async fn restored_version_syncs_to_online_and_offline_clients() {
     let (mut stage, root) = start_fixture(&[]);
     let (ana, work) = (root.add_member("Ana", "write"), "A year of work. ".repeat(40));
     let id = ana.create_text("Book", &work);
@@ -106,7 +106,7 @@ fn changes_are_attributed_to_their_share_link_and_can_be_reverted() {
 }
 
 #[test]
-fn reverting_changes_by_a_user_keeps_text_that_they_restored() {
+fn reverting_changes_by_author_does_not_remove_restored_text() {
     let (_stage, root) = start_fixture(&[]);
     let (id, cat) = (root.create_text("Plan", "original"), root.add_member("Cat", "write"));
     let named = root.name_version(&id, "First");
@@ -144,7 +144,7 @@ fn version_is_created_before_sorting_a_spreadsheet() {
 }
 
 #[test]
-fn restoring_deleted_document_recovers_owner_and_versions_but_not_links() {
+fn undelete_restores_owner_and_versions_but_not_share_links() {
     let (_stage, root) = start_fixture(&[]);
     let (ana, ben) = (root.add_member("Ana", "write"), root.add_member("Ben", "write"));
     let id = ana.create_text("Diary", "one");
@@ -220,7 +220,7 @@ async fn editing_continues_during_object_store_outage() {
 }
 
 #[test]
-fn diff_replaces_whole_lines_only_where_markup_would_break() {
+fn diff_falls_back_to_whole_lines_only_to_keep_markup_valid() {
     let (_stage, root) = start_fixture(&[]);
     let id = root.create_text("Plan", "- [ ] task\n\n- on Monday\n\n| tea | 3 |");
     let named = root.name_version(&id, "Draft");

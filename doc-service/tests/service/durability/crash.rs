@@ -1,4 +1,5 @@
-//! Kills and restarts every process during typing. No edit that was reported as *saved* may be lost.
+//! Kills and restarts every process while users are typing, and checks that no edit reported as *saved* is
+//! lost.
 //!
 //! The oracle runs on the client side. Simulated users type unique words and record the ones that the service
 //! reports as saved. They stop when the processes are killed, so a lost edit cannot be resent before the
@@ -31,7 +32,7 @@ const WORDS_MAX: usize = 3_000;
 const DOCUMENT: &str = "minutes";
 
 #[test]
-fn saved_edits_survive_killing_all_processes_while_typing() {
+fn saved_edits_are_not_lost_when_all_processes_are_killed() {
     let seed = random_u64();
     println!("seed {seed}");
     let mut rng = Rng::from_seed(seed);
@@ -161,7 +162,7 @@ impl Typist {
         self.socket.send(&Message::Update(&update)).is_ok()
     }
 
-    /// Reads messages until idle. Returns false if the service is down.
+    /// Reads messages until no more arrive. Returns false if the service is down.
     fn drain_messages(&mut self) -> bool {
         loop {
             let frame = match self.socket.read() {

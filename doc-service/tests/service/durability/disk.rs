@@ -64,7 +64,7 @@ async fn acknowledged_edits_survive_full_disk_and_restart() {
 }
 
 #[tokio::test]
-async fn client_stays_connected_while_its_edits_wait_for_disk_space() {
+async fn client_stays_connected_while_the_disk_is_full() {
     // redis-server resumes writes automatically.
     let stage = ServiceFixture::redis();
     let mut ana = fill_disk(&stage).await;

@@ -11,8 +11,8 @@ use crate::support::resp::{connect_to_owner, stored_text, wait_for_snapshot};
 use crate::support::ws::{Ws, append_text, new_doc};
 use crate::support::yjs::Yjs;
 
-/// A `/healthz` timeout that is typical for a process supervisor. It is longer than the service's internal 2
-/// s timeout to allow for a busy machine, and shorter than the 15 s timeout for pending edits.
+/// A typical process supervisor's timeout for `/healthz`. It is longer than the service's internal 2 s
+/// timeout to allow for a busy machine, and shorter than the 15 s timeout for pending edits.
 const HEALTH_MAX: Duration = Duration::from_secs(10);
 
 /// Duration of a short outage: longer than the reply timeout (5 s), so connections are dropped, but shorter
@@ -82,7 +82,7 @@ async fn quick_node_restart_keeps_clients_connected(mut stage: ServiceFixture) {
 }
 
 #[tokio::test]
-async fn long_outage_closes_documents_and_clients_reconnect() {
+async fn clients_reconnect_after_a_long_outage_closes_their_documents() {
     let mut stage = ServiceFixture::rustidocs();
     let address = stage.address();
     let (mut ana, mut ben) = (Yjs::join(&address, "trip"), Yjs::join(&address, "trip"));

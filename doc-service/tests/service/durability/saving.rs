@@ -16,7 +16,7 @@ use crate::support::ws::{Ws, append_text, new_doc};
 
 /// The `room::save::ticker` tests check the timing on a simulated clock.
 #[tokio::test]
-async fn changed_document_is_saved_and_its_log_trimmed() {
+async fn saving_a_modified_document_trims_its_log() {
     let stage = ServiceFixture::rustidocs();
     let mut ana = Ws::join(&stage.address(), "notes").await;
     ana.type_text("line one\nline two").await;
@@ -65,7 +65,7 @@ async fn large_state_is_rewritten_only_when_necessary() {
 }
 
 #[tokio::test]
-async fn edit_missing_from_log_reaches_an_instance_that_joins_later() {
+async fn late_joining_instance_receives_unlogged_edits() {
     let mut stage = ServiceFixture::with_cluster(Cluster::start_rustidocs(3, 0), &["--save-every", "1h"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let edit = Message::Update(&append_text(&new_doc(), "not logged")).encode();
@@ -95,12 +95,12 @@ async fn saving_succeeds_when_document_list_key_has_the_wrong_type() {
 }
 
 #[tokio::test]
-async fn save_acknowledgment_matches_the_edits_sent_on_redis() {
+async fn save_ack_matches_sent_edits_on_redis() {
     saved_ack_covers_exactly_the_sent_edits(ServiceFixture::redis()).await;
 }
 
 #[tokio::test]
-async fn save_acknowledgment_matches_the_edits_sent_on_rustidocs_nodes() {
+async fn save_ack_matches_sent_edits_on_rustidocs_nodes() {
     saved_ack_covers_exactly_the_sent_edits(ServiceFixture::rustidocs()).await;
 }
 
@@ -130,16 +130,16 @@ async fn saved_ack_covers_exactly_the_sent_edits(stage: ServiceFixture) {
 }
 
 #[tokio::test]
-async fn saved_edits_survive_sigkill_while_typing_on_redis() {
+async fn saved_edits_survive_sigkill_during_editing_on_redis() {
     saved_edits_survive_sigkill(Cluster::start_redis(3, 0), "500ms").await;
 }
 
 #[tokio::test]
-async fn saved_edits_survive_sigkill_while_typing_on_rustidocs_nodes() {
+async fn saved_edits_survive_sigkill_during_editing_on_rustidocs_nodes() {
     saved_edits_survive_sigkill(Cluster::start_rustidocs(3, 0), "500ms").await;
 }
 
-/// Saves run constantly, so nearly every kill interrupts one.
+/// The service saves continuously in this test, so it is almost always killed in the middle of a save.
 #[tokio::test]
 async fn saved_edits_survive_sigkill_during_save() {
     saved_edits_survive_sigkill(Cluster::start_rustidocs(3, 0), "10ms").await;
@@ -267,7 +267,7 @@ async fn missed_update_is_recovered_before_log_is_trimmed() {
 }
 
 #[tokio::test]
-async fn echoed_edits_are_always_in_the_state_or_the_log() {
+async fn echoed_edits_are_always_recoverable_from_storage() {
     // Saves run constantly, so many edits arrive in the middle of a snapshot.
     let stage = ServiceFixture::with_cluster(Cluster::start_rustidocs(3, 0), &["--save-every", "10ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;

@@ -1,4 +1,4 @@
-//! Archives and corrupt files: `docs/hosting/backup.md`.
+//! Tests backup archives and the handling of corrupt files, as described in `docs/hosting/backup.md`.
 
 use std::io::Read;
 use std::path::Path;

@@ -1,5 +1,5 @@
-//! Tests multi-machine clusters, using a network namespace for each machine. The machines are set up and
-//! operated with the commands from the guides while users type.
+//! Tests multi-machine clusters, using a network namespace for each machine. The tests run the documented
+//! setup and administration commands while simulated users edit documents.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -149,7 +149,8 @@ impl Deployment {
         }
     }
 
-    /// Waits until every user has saved another word. Only connections to `gone` may have closed.
+    /// Waits until another word has been saved for every user. Only connections to the machine `gone` are
+    /// allowed to close.
     fn wait_for_progress(&self, what: &str, gone: Option<u8>) {
         let before = self.record.lock().saved.each_ref().map(Vec::len);
         wait::until(&format!("everybody saves after {what}"), || {

@@ -30,7 +30,7 @@ fn fragmented_update(number: u64) -> Vec<u8> {
 }
 
 #[tokio::test]
-async fn edits_over_the_memory_limit_are_rejected() {
+async fn edits_that_would_exceed_the_memory_limit_are_rejected() {
     let mut stage = ServiceFixture::with_cluster(
         Cluster::start_rustidocs(3, 0),
         &["--memory", "64M", "--save-every", "50ms"],

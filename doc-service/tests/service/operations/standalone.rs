@@ -11,7 +11,7 @@ use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process, pr
 use crate::support::http::request;
 use crate::support::ws::Ws;
 
-/// Queries a data directory's node for its PID.
+/// Returns the PID of the node that is using the given data directory.
 fn node_pid(folder: &TestDir, port: u16) -> Pid {
     let settings = read_to_string(folder.path().join("node.conf")).unwrap();
     let password = settings.lines().find_map(|line| line.strip_prefix("requirepass ")).unwrap();
@@ -33,7 +33,7 @@ fn exposed_paths(path: &Path) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn saved_edits_survive_killing_either_process() {
+async fn saved_edits_are_not_lost_when_either_process_is_killed() {
     let (folder, port) = (TestDir::new("alone"), ports::free_port());
     let mut service = Service::start_standalone(folder.path(), port, &[]);
     let mut ana = Ws::join(&service.address(), "notes?saved=1").await;
@@ -62,7 +62,7 @@ async fn saved_edits_survive_killing_either_process() {
 }
 
 #[tokio::test]
-async fn node_restarts_after_write_failure_once_disk_space_is_available() {
+async fn failed_node_restarts_once_disk_space_is_freed() {
     let (folder, port) = (TestDir::new("alone"), ports::free_port());
     let service = Service::start_standalone(folder.path(), port, &[]);
     let first = node_pid(&folder, port);

@@ -41,7 +41,7 @@ const TYPISTS: usize = 20;
 const BETWEEN_FAULTS: Duration = Duration::from_secs(5);
 /// Duration of fault injection in normal and deep test runs, in seconds.
 const SECONDS: (u64, u64) = (15, 60);
-/// Replica downtime under load, in seconds.
+/// How long a replica stays down while the cluster is under load, in seconds.
 const AWAY_SECONDS: u64 = 5;
 /// Minimum rate of saved words per second for a run to be valid.
 const WORDS_PER_SECOND_MIN: f64 = 200.0;
@@ -240,7 +240,7 @@ fn wait_until_synced(cluster: &Cluster) {
     cluster.wait_until_healthy();
 }
 
-/// Checks that a replica that was down under load receives only the data that it missed.
+/// Checks that a replica receives only the writes that it missed while it was down.
 fn check_replica_catch_up(cluster: &mut Cluster, time: Duration, oracle: &Oracle) {
     let primary = cluster.owner_of(&format!("{{{}}}", document_name(0)));
     let replica = replica_of(cluster, primary);
@@ -269,7 +269,8 @@ fn check_replica_catch_up(cluster: &mut Cluster, time: Duration, oracle: &Oracle
     assert!(whole <= rewritten && whole < RANGES, "it caught up from the log");
 }
 
-/// Checks that every client has all words typed in its document, and that a document's clients all agree.
+/// Checks that every client has received all the words typed in its document, and that all clients of a
+/// document have the same text.
 fn check_clients(texts: &[(usize, String)], oracle: &Oracle) {
     for (document, text) in texts {
         oracle.check(*document, "a window", text);

@@ -118,7 +118,7 @@ impl ServiceTypist {
         sent
     }
 
-    /// Reads messages until idle. Returns false if the service is down.
+    /// Reads messages until no more arrive. Returns false if the service is down.
     fn drain_messages(&mut self, open: &mut OpenDocument, unsaved: &mut VecDeque<UnsavedWord>) -> bool {
         loop {
             let frame = match open.socket.read() {

@@ -36,7 +36,7 @@ fn connect(address: &str, head: &str) -> TcpStream {
     socket
 }
 
-/// Reads until these bytes arrive.
+/// Reads until the given byte sequence is received.
 fn read_until(socket: &mut TcpStream, words: &str) {
     let mut heard = Vec::new();
     while !heard.ends_with(words.as_bytes()) {
@@ -84,7 +84,7 @@ fn start_after_shell_command(command: &str, cluster: &Cluster) -> (Process, Stri
 }
 
 #[tokio::test]
-async fn one_user_cannot_block_pastes_from_others() {
+async fn one_user_cannot_prevent_other_users_from_pasting() {
     let stage = setup();
     let address = stage.address();
     let begin = |role: &str| {
@@ -103,7 +103,7 @@ async fn one_user_cannot_block_pastes_from_others() {
 }
 
 #[test]
-fn one_user_cannot_block_uploads_from_others() {
+fn one_user_cannot_prevent_other_users_from_uploading() {
     let stage = setup();
     let address = stage.address();
     send_request(&address, "POST", "/documents", Some(json!({ "kind": "text", "id": "plan" })));

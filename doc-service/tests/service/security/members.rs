@@ -1,4 +1,4 @@
-//! Members, owners, sessions and the audit log: `docs/using/sharing.md`.
+//! Tests members, owners, sessions and the audit log, as described in `docs/using/sharing.md`.
 
 use std::time::{Duration, Instant};
 

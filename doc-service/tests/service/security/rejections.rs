@@ -1,5 +1,5 @@
-//! A table of every request that a token-protected service rejects. Each row checks the error, and that no
-//! document or link has changed.
+//! Table-driven tests for all the requests that a token-protected service must reject. Each case checks the
+//! error and verifies that no document or link has changed.
 
 use futures_util::future::join_all;
 use rustidocs_runtime::testing::{Cluster, wait};

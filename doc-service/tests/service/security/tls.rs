@@ -1,4 +1,5 @@
-//! TLS on every hop: `wss://` from y-websocket to the service, and `rediss://` from the service to the nodes.
+//! Tests TLS on every connection: `wss://` from y-websocket to the service, and `rediss://` from the service
+//! to the nodes.
 
 use std::process::Command;
 

@@ -14,7 +14,7 @@ const HANDSHAKE: Duration = Duration::from_secs(1);
 /// A connection to a document.
 pub(crate) struct Socket(WebSocket<TcpStream>);
 
-/// Error: the service is down.
+/// The error returned when the service is down.
 #[derive(Debug)]
 pub(crate) struct Disconnected;
 

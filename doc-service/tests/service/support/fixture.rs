@@ -1,4 +1,4 @@
-//! A cluster with the service in front of it.
+//! A test fixture that runs the document service against a cluster.
 
 use rustidocs_runtime::testing::{Cluster, Service};
 

@@ -1,4 +1,4 @@
-//! A document as seen by a RESP client such as redis-cli.
+//! Helpers for accessing a document through RESP, as a client such as redis-cli would.
 
 use rustidocs_runtime::client::document::StoredState;
 use rustidocs_runtime::testing::{BlockingConnection, Cluster, wait};
@@ -28,7 +28,8 @@ pub(crate) fn wait_for_snapshot(cluster: &Cluster, id: &str, text: &str) {
     });
 }
 
-/// Returns the text a client would get by opening the document now, from an atomic read of its state and log.
+/// Reads the document's state and log atomically, and returns the text that a client would see if it opened
+/// the document now.
 pub(crate) fn stored_text(wire: &mut BlockingConnection, id: &str) -> String {
     let id: DocumentId = id.parse().unwrap();
     wire.call(&["MULTI"]);

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use rustidocs_runtime::testing::{Script, wait};
 
-/// A Node.js process. Most of these processes run `client.mjs`, which has one Yjs document and its provider.
+/// A Node.js process. It usually runs `client.mjs`, which manages a single Yjs document and its provider.
 pub(crate) struct Yjs(Script);
 
 impl Yjs {
@@ -15,7 +15,7 @@ impl Yjs {
         Yjs::start_with_url(&format!("ws://{address}/ws"), room)
     }
 
-    /// Like [`Yjs::start`], with the full server URL.
+    /// Like [`Yjs::start`], but takes the full server URL.
     pub(crate) fn start_with_url(server: &str, room: &str) -> Yjs {
         Yjs::run(&["client.mjs", server, room])
     }
@@ -25,7 +25,7 @@ impl Yjs {
         Yjs::run_with_ca_file(arguments, "")
     }
 
-    /// Like [`Yjs::run`], with a file of CA certificates to trust.
+    /// Like [`Yjs::run`], but also trusts the CA certificates in the given file.
     pub(crate) fn run_with_ca_file(arguments: &[&str], authorities: &str) -> Yjs {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/node");
         Yjs(Script::run(&folder, arguments, authorities))

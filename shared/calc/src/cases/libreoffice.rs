@@ -1,5 +1,5 @@
-//! Compares the results of random formulas with LibreOffice's. Any mismatch in a non-error value is a bug on
-//! our side.
+//! Evaluates random formulas and compares the results with LibreOffice. Any mismatch in a non-error value
+//! indicates a bug in RustiDocs.
 //!
 //! One `soffice` invocation computes all formulas in a run by converting a flat document to CSV. Add any
 //! failing formula and its value to `found.tsv`.

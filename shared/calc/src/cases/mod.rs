@@ -39,7 +39,8 @@ const DATA: &[(usize, &[&str])] = &[
     (19, &["1", "", "x", "TRUE"]),
 ];
 
-/// Evaluates each formula on its own next to the data. Skips formulas that cannot be entered.
+/// Evaluates each formula separately on a sheet that contains the test data. Skips formulas that cannot be
+/// entered.
 fn values(formulas: &[String]) -> BTreeMap<String, CalcValue> {
     let mut document = SheetDocument::new(7).unwrap();
     let cells = DATA.iter().flat_map(|(col, cells)| {

@@ -1,4 +1,5 @@
-//! Scalar functions applied to arrays, and array functions that the engine gets wrong.
+//! Rewrites scalar functions that are applied to arrays, as well as array functions that the engine evaluates
+//! incorrectly.
 
 use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::Error;

@@ -1,4 +1,5 @@
-//! Floating-point cancellation residue: 0.1+0.2-0.3 is 5.55E-17 in binary, but should be 0.
+//! Corrects floating-point cancellation errors. For example, 0.1+0.2-0.3 evaluates to 5.55E-17 in binary
+//! floating point, but should be 0.
 //!
 //! A sum that is compared, multiplied or passed to a function is always rewritten. A top-level sum is
 //! rewritten only after it has produced a rounding error in some cell, because most sums never do.

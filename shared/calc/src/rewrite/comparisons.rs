@@ -1,5 +1,5 @@
-//! Comparisons. The engine treats numbers less than 2.2E-16 apart as equal, so `1E-19>0` is FALSE. It orders
-//! strings by character code, so `Ä` comes after `Z`.
+//! Rewrites comparisons to work around two engine bugs. The engine treats numbers less than 2.2E-16 apart as
+//! equal, so `1E-19>0` is FALSE. It also orders strings by character code, so `Ä` comes after `Z`.
 
 use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::OpCompare;

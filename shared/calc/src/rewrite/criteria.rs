@@ -171,7 +171,8 @@ impl Rewriter {
         }
     }
 
-    /// Builds the call for cells that match `done`, one more criterion, and `rest`.
+    /// Builds the function call for cells that match the given criterion as well as the criteria in `done`
+    /// and `rest`.
     fn build_match_with(
         &mut self,
         goal: Aggregation,

@@ -1,4 +1,4 @@
-//! Replaces formulas that ironcalc gets wrong with equivalents that it gets right.
+//! Works around ironcalc bugs by replacing affected formulas with equivalents that it evaluates correctly.
 //!
 //! The document keeps the formula as typed. Only the engine's copy is rewritten, once for all cells that
 //! share it. A formula that cannot be rewritten is rejected, and its cell shows an error. A rule can be
@@ -71,8 +71,8 @@ pub(super) struct Rewriter {
     filtered: Vec<u32>,
     /// True if a formula needs hidden row information.
     pub(super) reads_hidden_rows: bool,
-    /// For each sheet, the height above which a range is considered mostly empty, based on the contents at
-    /// load time.
+    /// The height threshold for each sheet. Taller ranges are assumed to be mostly empty. The threshold is
+    /// based on the sheet's contents at load time.
     tall: Vec<i32>,
     /// True if a formula reads the used row counts.
     reads_used_rows: bool,

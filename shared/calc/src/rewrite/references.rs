@@ -1,6 +1,6 @@
-//! Nodes that must be references: range endpoints and the cell arguments of `OFFSET`, `ROW` and `COLUMN`. In
-//! these positions, the engine's `INDEX` and `XLOOKUP` return values, whereas its `OFFSET` returns a
-//! reference.
+//! Rewrites nodes that must evaluate to references: range endpoints and the cell arguments of `OFFSET`, `ROW`
+//! and `COLUMN`. In these positions, the engine's `INDEX` and `XLOOKUP` return values, whereas its `OFFSET`
+//! returns a reference.
 
 use ironcalc_base::expressions::parser::Node;
 
@@ -9,7 +9,7 @@ use super::shape::{ValueShape, function_name};
 use super::{RewriteResult, Rewriter, Unsupported};
 
 impl Rewriter {
-    /// Rewrites a node's children that must be references.
+    /// Rewrites any child nodes that must evaluate to references.
     pub(super) fn rewrite_reference_children(
         &mut self,
         name: &str,

@@ -6,7 +6,7 @@ use rustidocs_sheet::formula::functions::{FunctionTrait, has_trait};
 use super::shape::{StaticType, static_type};
 use super::{RewriteResult, Rewriter, Unsupported};
 
-/// A fix for functions that the engine gets wrong for some values.
+/// A workaround for functions that the engine evaluates incorrectly for some inputs.
 struct Rule {
     /// Space-separated function names.
     functions: &'static str,

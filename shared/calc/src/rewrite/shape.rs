@@ -222,7 +222,7 @@ pub(super) fn tall_range(node: &Node) -> Option<(u32, i32)> {
     (absolute_row1 == absolute_row2 && rows >= TALL_ROWS_MIN).then_some((*sheet_index, rows))
 }
 
-/// Returns the tall range that a node was trimmed from.
+/// Returns the original range of a node that was trimmed to the used rows.
 pub(super) fn untrimmed_range(node: &Node) -> Option<&Node> {
     let Node::FunctionKind { args, .. } = node else { return None };
     match &args[..] {

@@ -1,4 +1,5 @@
-//! Number-to-text conversion: with `&`, in text function arguments, or by `TEXT`.
+//! Rewrites the number-to-text conversions performed by `&`, by `TEXT`, and by functions that take text
+//! arguments.
 //!
 //! The engine prints all 17 digits of a number (`0.30000000000000004`), but users expect 15. `ROUND(x,999)`
 //! fixes this, because the engine first reduces the argument to 15 digits, and rounding to 999 decimal places

@@ -23,9 +23,9 @@ pub(super) fn trim_threshold(sheet: &SheetInput) -> i32 {
     (2 * used + TALL_ROWS_MIN).min(LAST_ROW)
 }
 
-/// Returns a template that yields 1 for each value of `_a` that would affect the function's result if it were
-/// repeated many times at the end of an array. Returns `None` if the function is not known to ignore any
-/// values.
+/// Returns a template that tests whether each value of `_a` is significant. It yields 1 if appending many
+/// copies of the value to an array would change the function's result. Returns `None` if the function is not
+/// known to ignore any values.
 fn significance_template(name: &str, args: &[Node]) -> Option<&'static str> {
     let is_off =
         |arg: &Node| matches!(arg, Node::NumberKind(0.0) | Node::BooleanKind(false) | Node::EmptyArgKind);
@@ -119,7 +119,7 @@ impl Rewriter {
     }
 }
 
-/// Calls `visit` for the tall ranges from which an array is computed row by row.
+/// Calls `visit` for each tall range that an array expression reads row by row.
 fn for_each_tall_range(node: &mut Node, visit: &mut dyn FnMut(&mut Node)) {
     if tall_range(node).is_some() {
         return visit(node);

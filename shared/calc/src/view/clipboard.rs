@@ -1,5 +1,5 @@
-//! Copied cells, for pasting here or in other applications. Other applications receive the displayed text as
-//! tab-separated values, plus HTML with the exact values, which LibreOffice can read.
+//! Clipboard support for pasting cells into RustiDocs or other applications. Other applications receive the
+//! displayed text as tab-separated values, plus HTML with the exact values, which LibreOffice can read.
 
 use std::fmt::Write;
 use std::sync::Arc;
@@ -29,8 +29,8 @@ impl ClipboardCells {
     ///
     /// # Errors
     ///
-    /// [`EditError::NoSheet`] if the sheet does not exist, [`EditError::TooLarge`] if the range has too many
-    /// cells.
+    /// Returns [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::TooLarge`] if the range
+    /// has too many cells.
     pub fn capture(
         document: &SheetDocument,
         values: &Values,
@@ -60,7 +60,8 @@ impl ClipboardCells {
     ///
     /// # Errors
     ///
-    /// Same as [`SheetDocument::paste`], [`SheetDocument::paste_html`] or [`SheetDocument::paste_text`].
+    /// Returns the same errors as [`SheetDocument::paste`], [`SheetDocument::paste_html`] or
+    /// [`SheetDocument::paste_text`].
     pub fn paste(
         copied: &mut Option<ClipboardCells>,
         document: &mut SheetDocument,

@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn rules_on_large_ranges_share_a_limit_on_scanned_cells() {
+    fn cell_scan_limit_is_shared_by_all_formatting_rules() {
         use shared::limits::SHEET_REPEATED_CELLS_MAX;
         let mut document = SheetDocument::new(1).unwrap();
         let cells: Vec<_> = (0..4).map(|row| (Position { row, col: 0 }, "7")).collect();

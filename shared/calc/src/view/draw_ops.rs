@@ -25,7 +25,8 @@ pub enum DrawOp {
     Text {
         /// The clipping rectangle.
         clip: Rectangle,
-        /// The baseline's left end, center or right end, depending on alignment.
+        /// The anchor point on the text baseline. It is the left edge, center or right edge of the text,
+        /// depending on the alignment.
         at: [f64; 2],
         /// Font size in pixels.
         size: f64,

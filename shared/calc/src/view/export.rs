@@ -12,7 +12,8 @@ use crate::value::{CalcValue, Values};
 ///
 /// # Errors
 ///
-/// [`SparseSheetError`] if the sheet is so sparse that the output would contain too many commas and newlines.
+/// Returns [`SparseSheetError`] if the sheet is so sparse that the output would contain too many commas and
+/// newlines.
 pub fn to_csv(sheet: &Sheet, values: &Values, separator: char) -> Result<String, SparseSheetError> {
     write_csv(sheet, values, separator, &mut { CSV_SEPARATOR_BYTES_MAX })
 }

@@ -22,7 +22,7 @@ const LOOKED_UP_MAX: usize = 200_000;
 /// A user's change to a filter.
 #[derive(Debug, Clone, PartialEq)]
 pub enum FilterChange {
-    /// Adds a filter to the table at these cells, or removes the current filter.
+    /// Adds a filter to the table that contains these cells, or removes the current filter.
     Toggle(Selection),
     /// Sets the condition for the column at this index. If the flag is true, the filter is shared.
     Set(usize, Option<Condition>, bool),
@@ -161,7 +161,7 @@ impl Values {
         hidden
     }
 
-    /// Returns a column's values in the rows that meet the other columns' conditions.
+    /// Returns the values in a column, skipping rows that are filtered out by conditions on other columns.
     pub fn filter_choices(&self, sheet: &Sheet, filter: &Filter, col: usize) -> Choices {
         let Some(col) = sheet.cols().at(col) else { return Choices::default() };
         let mut others = filter.clone();

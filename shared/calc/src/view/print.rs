@@ -56,11 +56,11 @@ struct Line {
 }
 
 impl Values {
-    /// Paginates a sheet: down first, then across.
+    /// Splits a sheet into pages, ordered from top to bottom and then from left to right.
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] if there are too many pages or their images are too large.
+    /// Returns [`EditError::TooLarge`] if there are too many pages or their images are too large.
     pub fn paginate(&self, workbook: &Workbook, sheet: &Sheet) -> Result<Vec<PrintedPage>, EditError> {
         let (setup, range) = (sheet.properties().page, self.print_area(workbook, sheet));
         if range.rows() > LINES_MAX {

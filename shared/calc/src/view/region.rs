@@ -143,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn detects_table_from_nearby_cells_and_keeps_filter_header() {
+    fn detects_the_table_around_a_cell_and_preserves_the_filter_header() {
         let at = |name: &str| Position::from_a1(name).unwrap();
         let mut document = SheetDocument::new(1).unwrap();
         let names = "Name\tTown\nAna\tRome\nBen\tOslo";

@@ -63,8 +63,8 @@ pub struct DataBar {
 /// Default link color.
 const LINK_COLOR: &str = "#0563c1";
 
-/// Minimum scale when shrinking a number to fit its cell. A number that fits in another application's font
-/// must not become `####`.
+/// The smallest scale factor used when shrinking a number to fit its cell. Shrinking prevents a number that
+/// fits in another application's font from being displayed as `####`.
 pub const SHRINK_MAX: f64 = 0.7;
 
 /// A number in a cell.
@@ -72,7 +72,7 @@ pub const SHRINK_MAX: f64 = 0.7;
 pub enum Number {
     /// A number without a format. It can be shown with fewer decimal places.
     Plain(f64),
-    /// A number with a format. It is shown in full, or not at all.
+    /// A number with a number format. It is never shortened to fit the cell.
     Formatted,
 }
 

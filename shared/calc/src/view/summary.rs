@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn summary_counts_only_numbers_even_when_entire_columns_are_selected() {
+    fn summary_of_entire_columns_counts_only_numeric_cells() {
         let mut document = SheetDocument::new(7).unwrap();
         let cells = [(0, "2"), (1, "two"), (2, "=1/0"), (3, "0.5"), (5, "TRUE")];
         let at = |row| Position { row, col: 1 };

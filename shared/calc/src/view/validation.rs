@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn new_dropdown_list_overrides_the_old_list_and_can_be_undone() {
+    fn replacing_a_dropdown_list_can_be_undone() {
         let mut document = SheetDocument::new(7).unwrap();
         let words = |document: &SheetDocument, name: &str| {
             let offer = Values::default().dropdown(document.workbook(), "s0", at(name));

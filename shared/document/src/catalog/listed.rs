@@ -1,4 +1,4 @@
-//! The document list, as returned to one user.
+//! The document list that is returned to a specific user.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;

@@ -1,4 +1,4 @@
-//! Types of the document catalog. `rustidocs-catalog` stores them in the cluster.
+//! Data types for the document catalog. The `rustidocs-catalog` crate stores them in the cluster.
 //!
 //! # Layout
 //!

@@ -7,7 +7,8 @@ use utoipa::ToSchema;
 
 use crate::users::AccessRole;
 
-/// Access settings for a document with an owner. They do not restrict administrators or links.
+/// Access settings for a document that has an owner. These settings do not apply to administrators or share
+/// links.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Sharing {

@@ -78,7 +78,7 @@ impl Document {
     ///
     /// # Errors
     ///
-    /// [`UpdateValidationError`] if the snapshot is malformed or exceeds a limit. It is
+    /// Returns [`UpdateValidationError`] if the snapshot is malformed or exceeds a limit. The variant is
     /// [`UpdateValidationError::Engine`] if the snapshot is incomplete or the merge engine fails.
     pub fn load(
         options: impl Into<DocumentOptions>,
@@ -108,8 +108,8 @@ impl Document {
     ///
     /// # Errors
     ///
-    /// [`UpdateValidationError`] if the update is malformed, exceeds a limit, or would overflow the pending
-    /// queue. The document is then unchanged, unless it [is broken](Document::is_broken).
+    /// Returns [`UpdateValidationError`] if the update is malformed, exceeds a limit, or would overflow the
+    /// pending queue. The document is then unchanged, unless it [is broken](Document::is_broken).
     pub fn apply(&mut self, update: &[u8]) -> Result<ApplyOutcome, UpdateValidationError> {
         self.apply_with_limits(update, UpdateLimits::MESSAGE)
     }
@@ -128,8 +128,8 @@ impl Document {
     ///
     /// # Errors
     ///
-    /// [`UpdateValidationError::Misplaced`] and [`UpdateValidationError::OutsideSheets`] as described above.
-    /// Also fails if the update is malformed or exceeds a limit, or if the document is broken.
+    /// Returns [`UpdateValidationError::Misplaced`] or [`UpdateValidationError::OutsideSheets`] as described
+    /// above. Also fails if the update is malformed or exceeds a limit, or if the document is broken.
     pub fn accept(&mut self, update: &[u8]) -> Result<ApplyOutcome, UpdateValidationError> {
         self.apply_with_limits(update, UpdateLimits::UNPUBLISHED)
     }
@@ -140,7 +140,7 @@ impl Document {
     ///
     /// # Errors
     ///
-    /// Same as [`Document::apply`].
+    /// Returns the same errors as [`Document::apply`].
     pub fn apply_with_delta(
         &mut self,
         update: &[u8],
@@ -152,7 +152,7 @@ impl Document {
     ///
     /// # Errors
     ///
-    /// Same as [`Document::accept`].
+    /// Returns the same errors as [`Document::accept`].
     pub fn accept_with_delta(
         &mut self,
         update: &[u8],
@@ -164,7 +164,7 @@ impl Document {
     ///
     /// # Errors
     ///
-    /// Same as [`Document::apply`], but with whole-document limits.
+    /// Returns the same errors as [`Document::apply`], except that the limits for a whole document apply.
     pub fn merge_snapshot(&mut self, snapshot: &[u8]) -> Result<Option<Vec<u8>>, UpdateValidationError> {
         Ok(self.apply_with_delta_and_limits(snapshot, UpdateLimits::DOCUMENT)?.1)
     }
@@ -261,7 +261,7 @@ impl Document {
     ///
     /// # Errors
     ///
-    /// [`EnginePanic`] if the document is broken, or the merge engine fails while reading it.
+    /// Returns [`EnginePanic`] if the document is broken, or the merge engine fails while reading it.
     pub fn encode_since(&self, known: &StateVector) -> Result<Vec<u8>, EnginePanic> {
         self.ensure_usable()?;
         let known = yrs::StateVector::decode_v1(&known.encode()).map_err(|_| EnginePanic)?;
@@ -272,7 +272,7 @@ impl Document {
     ///
     /// # Errors
     ///
-    /// [`EnginePanic`] if the document is broken, or the snapshot could not be loaded again.
+    /// Returns [`EnginePanic`] if the document is broken, or the snapshot could not be loaded again.
     pub fn snapshot(&self) -> Result<Vec<u8>, EnginePanic> {
         let snapshot = self.encode_since(&StateVector::new())?;
         let walked = Update::parse(&snapshot, UpdateLimits::DOCUMENT).map_err(|_| EnginePanic)?;
@@ -313,8 +313,8 @@ impl Document {
     ///
     /// # Errors
     ///
-    /// [`EnginePanic`] if the document is already broken or breaks during the edit. A panic in `change` also
-    /// breaks it.
+    /// Returns [`EnginePanic`] if the document is already broken or breaks during the edit. A panic in
+    /// `change` also breaks it.
     pub fn edit<T>(
         &mut self,
         change: impl FnOnce(&mut TransactionMut<'_>) -> T,
@@ -343,7 +343,7 @@ impl Document {
     ///
     /// # Errors
     ///
-    /// Same as [`Document::apply`].
+    /// Returns the same errors as [`Document::apply`].
     pub fn apply_local(&mut self, update: &[u8]) -> Result<(), UpdateValidationError> {
         let mut decoded = Vec::new();
         self.admit(update, &mut { UpdateLimits::MESSAGE }, &mut decoded)?;
@@ -351,8 +351,8 @@ impl Document {
         self.merge(decoded)
     }
 
-    /// Applies a local edit encoded with the id of [`Document::client`]. It is validated as in
-    /// [`Document::accept`], so an edit that exceeds a limit is safely rejected.
+    /// Applies a local edit that was encoded with the local client id ([`Document::client`]). The edit is
+    /// validated as in [`Document::accept`], so it is safely rejected if it exceeds a limit.
     pub(crate) fn accept_local(&mut self, update: &[u8]) -> Result<(), UpdateValidationError> {
         let (mut decoded, impersonated) = (Vec::new(), self.impersonated);
         let applied = self.admit(update, &mut { UpdateLimits::UNPUBLISHED }, &mut decoded);
@@ -413,8 +413,8 @@ impl Document {
         Ok(hasher.hash_one((known, deletions)))
     }
 
-    /// The merge engine's document, for observers. Edits must go through [`Document::edit`] so that the guard
-    /// sees them.
+    /// Returns the merge engine's underlying document, for registering observers. Edits must go through
+    /// [`Document::edit`] so that the guard can track them.
     pub fn doc(&self) -> &Doc {
         &self.doc
     }

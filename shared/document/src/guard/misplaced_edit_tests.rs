@@ -59,7 +59,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(2_000))]
 
     #[test]
-    fn peers_converge_despite_forged_neighbors(
+    fn peers_converge_despite_edits_with_forged_neighbor_ids(
         letters in crafted_chars(),
         turns in proptest::collection::vec(any::<Index>(), 12),
     ) {

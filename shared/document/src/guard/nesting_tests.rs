@@ -11,7 +11,8 @@ use crate::{DocumentKind, TextDocument, text};
 /// Half the stack size of a std or tokio thread.
 const STACK_BYTES: usize = 1024 * 1024;
 
-/// Builds an update that nests types of these kinds, with maximally nested values in the innermost one.
+/// Builds an update with nested shared types of the given kinds. The innermost type contains values nested to
+/// the maximum depth.
 fn nested_types_update(kinds: &[u8]) -> Vec<u8> {
     let depth = UPDATE_NESTING_MAX as u64;
     let mut bytes = Vec::new();

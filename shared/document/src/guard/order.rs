@@ -162,7 +162,7 @@ impl Order {
         self.spans.len()
     }
 
-    /// Returns a list's edits in order, as the first edit and length of each span.
+    /// Returns a list's edits in order. Each span is represented by its first edit and its length.
     pub(super) fn runs(&self, list: u64) -> impl Iterator<Item = (Id, u32)> {
         let mut next = self.heads.get(&list).copied().unwrap_or(NONE);
         std::iter::from_fn(move || {

@@ -35,7 +35,7 @@ fn add_entry(order: &mut Order, entry: &OrderEntry) -> Result<(), OrderRejection
     order.insert_entry(entry, &mut { usize::MAX })
 }
 
-/// An insertion. Its neighbors are given as list positions at the time of insertion, and one of them may be
+/// An insertion. Its neighbors are given as list positions at the time of insertion. A neighbor can also be
 /// the start or end of the list.
 #[derive(Debug, Clone)]
 struct Insert {

@@ -21,8 +21,8 @@ pub struct RebuildOutcome {
 ///
 /// # Errors
 ///
-/// [`UpdateValidationError`] if the snapshot cannot be loaded. [`UpdateValidationError::Engine`] if the
-/// rebuilt document cannot produce a valid snapshot and the failure cannot be traced to an update.
+/// Returns [`UpdateValidationError`] if the snapshot cannot be loaded, or [`UpdateValidationError::Engine`]
+/// if the rebuilt document cannot produce a valid snapshot and the failure cannot be traced to an update.
 pub fn rebuild(
     options: impl Into<DocumentOptions>,
     client: ClientId,

@@ -26,7 +26,7 @@ use crate::update::content::{ARRAY, ItemContent, MAP, TEXT, UNSAID, XML_TEXT};
 use crate::update::parser::{BlockKind, Id, Parent, Update, UpdateBlock};
 use crate::update::wrap::WrapExceptions;
 
-/// A list of edits: a shared type and a key within it.
+/// Identifies a list of edits by its shared type and a key within that type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct List {
     /// Hash of the type and key, using a per-process secret. 0 for garbage-collected edits
@@ -511,7 +511,7 @@ fn is_invalid_content(content: ItemContent, list: List) -> bool {
 struct ClientQueue<'u, 'a> {
     blocks: &'u [UpdateBlock<'a>],
     next: usize,
-    /// True while waiting for a block from a client higher on the stack.
+    /// True while this queue is waiting for a block from a client that is higher on the stack.
     waits: bool,
 }
 

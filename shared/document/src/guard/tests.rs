@@ -139,7 +139,7 @@ fn deduplicated_update_is_self_contained() {
 }
 
 #[test]
-fn edit_and_its_deletions_wait_for_dependencies() {
+fn insertions_and_deletions_are_deferred_until_dependencies_arrive() {
     let (ana, ben) = (client(1), client(2));
     let first = insert(&ana, 0, "abc");
     ben.transact_mut().apply_update(yrs::Update::decode_v1(&first).unwrap()).unwrap();
@@ -189,7 +189,7 @@ fn rejects_mutually_dependent_updates() {
 }
 
 #[test]
-fn discards_blocks_with_foreign_neighbor_or_invalid_parent() {
+fn discards_blocks_with_invalid_neighbor_or_parent_ids() {
     let ana = client(1);
     let mut document = Document::new(DocumentKind::Text, 9);
     document.apply(&insert(&ana, 0, "abc")).unwrap();
@@ -378,7 +378,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn valid_edits_produce_the_same_result_with_and_without_the_guard(
+    fn guard_does_not_change_the_result_of_valid_edits(
         edits in proptest::collection::vec((0..3usize, any::<u32>(), 0..4u32, "[a-z😀]{0,4}", any::<bool>()), 1..60),
     ) {
         let people = [client(1), client(2), client(3)];

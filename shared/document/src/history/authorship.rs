@@ -11,12 +11,12 @@ use crate::update::{Update, UpdateLimits};
 /// The source of an insertion or a deletion.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EditOrigin {
-    /// Predates the updates being examined.
+    /// The edit was made before the updates that are being examined.
     Earlier,
     /// Sent by the author with this index.
     By(usize),
-    /// Not found in any of the examined updates, for example when a value was overwritten by a concurrent
-    /// write.
+    /// The edit was not found in any of the examined updates. This can happen when a value is overwritten by
+    /// a concurrent write.
     Unknown,
 }
 

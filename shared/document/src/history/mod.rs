@@ -1,4 +1,4 @@
-//! Document history: who wrote what, and edits that restore earlier states.
+//! Document history: tracks authorship and generates the edits that restore earlier versions.
 //!
 //! Everything here operates on complete encoded documents, so it works with any Yjs application.
 //!

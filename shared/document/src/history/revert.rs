@@ -60,8 +60,8 @@ impl<'a> Reverter<'_, '_, 'a> {
         staying
     }
 
-    /// Reverts a key's value, and returns the value if it is retained. If a type created by this author is
-    /// retained, it keeps its properties.
+    /// Reverts the value of a key, and returns the value if it is retained. If the author created a shared
+    /// type that is retained, the type's properties are preserved too.
     fn revert_value(
         &self,
         writer: &mut UpdateWriter,

@@ -12,7 +12,7 @@ use crate::users::Author;
 pub struct Version {
     /// Version id.
     pub id: String,
-    /// When the version was last edited or was named, in Unix milliseconds.
+    /// The time of the version's last edit, or the time it was named, in Unix milliseconds.
     pub time: u64,
     /// Why the version is listed.
     pub reason: VersionReason,
@@ -38,7 +38,7 @@ pub struct VersionList {
 pub enum VersionReason {
     /// This is the first version in the history, such as an imported file.
     Start,
-    /// There was a pause in editing, or editing had been going on for a long time.
+    /// The version was created after a pause in editing or a long period of continuous editing.
     Time,
     /// The next edit deleted, replaced or sorted a lot of content.
     BeforeDeletion,

@@ -51,7 +51,8 @@ fn diff_reports_word_level_changes_and_their_authors() {
 }
 
 proptest! {
-    /// Every character is unique, so the expected text follows from who typed and deleted each one.
+    /// Every character is unique, so the expected text can be derived from which author inserted or deleted
+    /// each character.
     #[test]
     fn revert_preserves_changes_by_other_authors(
         steps in prop::collection::vec((any::<bool>(), 0..40usize, 0..6usize, 0..5usize), 1..25),
@@ -110,7 +111,7 @@ fn rich_text_revert_keeps_paragraph_edited_by_others() {
 }
 
 #[test]
-fn restores_documents_from_real_editors() {
+fn restores_documents_created_by_real_world_editors() {
     for fixture in [
         include_str!("../../fixtures/rich/tiptap.json"),
         include_str!("../../fixtures/rich/blocknote.json"),

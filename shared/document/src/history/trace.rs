@@ -32,7 +32,7 @@ pub struct TraceSegment {
     pub removed: Option<EditOrigin>,
     pub(super) len: u32,
     pub(super) content: ItemContent,
-    /// The content's type tag, and the content as encoded in an update.
+    /// The content's type tag and its bytes in the update encoding.
     pub(super) encoded: (u8, Vec<u8>),
 }
 

@@ -52,7 +52,8 @@ fn collect<'a>(trace: &Trace<'_, 'a>, parent: Parent<'a>, unknown: usize, runs: 
     has_letters
 }
 
-/// Scripts from this code point up are written without spaces, so each character counts separately.
+/// Code points from this value up belong to scripts that are written without spaces, so each character is
+/// treated as a separate word.
 fn is_word_char(letter: char) -> bool {
     letter.is_alphanumeric() && letter < '\u{e00}'
 }

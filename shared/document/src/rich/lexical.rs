@@ -28,7 +28,7 @@ pub(super) fn read(parent: &tree::TypeNode<'_>, budget: &ByteBudget) -> Vec<Rich
     nodes
 }
 
-/// Reads the children of an element that may be inside a link to `href`.
+/// Reads an element's children. If the element is inside a link, `href` is the link target.
 fn read_into(
     parent: &tree::TypeNode<'_>,
     href: Option<&str>,
@@ -227,7 +227,7 @@ fn list(items: &[RichTextNode], tag: &str, kind: &str, start: u64) -> NewChild {
     element("list", json!({ "__tag": tag, "__listType": kind, "__start": start }), children)
 }
 
-/// Converts paragraphs to the lines of one element.
+/// Merges paragraphs into a single element, with one line per paragraph.
 fn paragraphs_to_lines(paragraphs: &[RichTextNode]) -> Vec<NewChild> {
     let lines =
         paragraphs.iter().map(|paragraph| std::iter::once(line_break()).chain(inline(paragraph.children())));

@@ -91,7 +91,7 @@ struct Root<'a> {
 ///
 /// # Errors
 ///
-/// [`EnginePanic`] if the document is broken, or its encoded state cannot be read back.
+/// Returns [`EnginePanic`] if the document is broken, or its encoded state cannot be read back.
 pub fn read(document: &Document) -> Result<Option<RichTextNode>, EnginePanic> {
     if document.kind() != DocumentKind::Text
         || (document.non_text_block_count() == 0 && !document.is_broken())

@@ -33,7 +33,8 @@ pub struct RichTextNode {
 pub(super) struct RichTextMark {
     #[serde(rename = "type")]
     pub(super) kind: String,
-    /// An object, unless the format was written by something other than ProseMirror.
+    /// The mark's attributes. This is a JSON object unless the mark was written by an editor other than
+    /// ProseMirror.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) attrs: Option<Value>,
 }
@@ -73,7 +74,7 @@ impl RichTextNode {
         self.content.as_deref().unwrap_or_default()
     }
 
-    /// Returns an attribute, or null.
+    /// Returns the value of an attribute, or null if it is not set.
     pub(super) fn attr(&self, key: &str) -> &Value {
         self.attrs.as_ref().and_then(|attrs| attrs.get(key)).unwrap_or(&Value::Null)
     }
@@ -99,7 +100,7 @@ impl RichTextNode {
 }
 
 impl RichTextMark {
-    /// Returns an attribute, or null.
+    /// Returns the value of an attribute, or null if it is not set.
     pub(super) fn attr(&self, key: &str) -> &Value {
         self.attrs.as_ref().map_or(&Value::Null, |attrs| &attrs[key])
     }

@@ -18,7 +18,7 @@ const LANGUAGE_BYTES_MAX: usize = 32;
 
 const SAFE_SCHEMES: [&str; 4] = ["http", "https", "mailto", "tel"];
 /// Embedded image types that, unlike SVG, cannot contain scripts.
-const SAFE_PICTURES: [&str; 4] =
+const SAFE_IMAGE_TYPES: [&str; 4] =
     ["data:image/png;", "data:image/jpeg;", "data:image/gif;", "data:image/webp;"];
 
 pub(super) enum OutlineBlock<'a> {
@@ -57,7 +57,7 @@ pub(super) struct OutlineCell<'a> {
 /// A uniformly styled part of a line.
 pub(super) struct InlineRun<'a> {
     pub(super) content: Inline<'a>,
-    /// Sorted outermost first.
+    /// The run's styles, ordered from outermost to innermost.
     pub(super) styles: Vec<InlineStyle<'a>>,
 }
 
@@ -192,7 +192,7 @@ fn flatten_to_runs(nodes: &[RichTextNode]) -> Vec<InlineRun<'_>> {
             "paragraph" | "heading" if !out.is_empty() => out.push(plain(Inline::Break)),
             "image" => {
                 let alt = attr(&["alt", "name"]).unwrap_or_default();
-                let is_embedded = |src: &str| SAFE_PICTURES.iter().any(|start| src.starts_with(start));
+                let is_embedded = |src: &str| SAFE_IMAGE_TYPES.iter().any(|start| src.starts_with(start));
                 match attr(&["src", "url"]).filter(|src| is_embedded(src) || is_safe_url(src)) {
                     Some(src) => out.push(plain(Inline::Image { src, alt })),
                     None => push_text(alt, &[], &mut out),

@@ -27,7 +27,7 @@ const NAME_CHARS_MAX: usize = 40;
 const _: () = assert!(2 * DEPTH_MAX + 4 <= shared::limits::UPDATE_NESTING_MAX);
 
 const LISTS: [&str; 3] = ["bulletList", "orderedList", "taskList"];
-/// Non-list blocks that every dialect accepts under these names.
+/// The names of the block types that every dialect accepts, excluding lists.
 const BLOCKS: [&str; 5] = ["paragraph", "heading", "codeBlock", "blockquote", "table"];
 const MARKS: [&str; 6] = ["bold", "italic", "strike", "underline", "code", "link"];
 /// BlockNote-specific block types that contain text.
@@ -42,7 +42,7 @@ const BASIC_NAMES: [&str; 7] =
 /// Names that ProseMirror's example schema shares with Tiptap.
 const SHARED_NAMES: [&str; 6] = ["paragraph", "heading", "blockquote", "text", "code", "link"];
 
-/// The editor's schema, as far as it can be inferred from the document.
+/// The editor's schema, inferred from the document's existing content.
 struct Schema<'a> {
     dialect: Dialect,
     /// Parent-child type pairs found in the document.

@@ -88,7 +88,7 @@ fn tiptap_and_blocknote_json_matches_y_prosemirror() {
 }
 
 #[test]
-fn lexical_paragraphs_and_line_breaks_become_lines() {
+fn lexical_editor_paragraphs_and_line_breaks_convert_to_newlines() {
     let plain = |fixture| text::plain_text(load(fixture).0.document()).unwrap();
     assert_eq!(plain(LEXICAL_LINES), "First bold\nSecond\nline");
     assert_eq!(plain(LEXICAL), "Plan\nBuy milk\tshop.\none\nthree\ntwo\ndone\nsaid\na < b\nc\n\na\nb\n1\n2");
@@ -151,7 +151,7 @@ fn empty_document_defaults_to_tiptap() {
 }
 
 #[test]
-fn blocknote_accepts_native_and_tiptap_blocks_with_new_ids() {
+fn blocknote_accepts_native_and_tiptap_blocks_and_assigns_new_ids() {
     let mut text = load(BLOCKNOTE).0;
     let (own, tiptap) = (doc(&text), doc(&load(TIPTAP).0));
     let after = append(

@@ -25,8 +25,9 @@ impl TextDocument {
             .filter(|at| self.id_at(*at) == Some(next))
     }
 
-    /// Checks whether the characters on both sides of `at` were inserted concurrently, so that neither author
-    /// had seen the other's. If so, returns the intended position of the right-hand character.
+    /// Checks whether the characters on either side of `at` were inserted concurrently, meaning that neither
+    /// author had seen the other author's edit. If so, returns the intended position of the right-hand
+    /// character.
     pub fn concurrent_insert_at(&self, at: usize) -> Option<usize> {
         let left = self.id_at(at.checked_sub(1)?)?;
         let right = self.id_at(at).filter(|right| right.client != left.client)?;

@@ -1,5 +1,5 @@
-//! A text document as used by the desktop app: local edits by position, remote edits as deltas, undo and
-//! anchors.
+//! The text document API used by the desktop app. It accepts local edits by position, reports remote edits as
+//! deltas, and supports undo and anchors.
 
 use std::ops::Range;
 
@@ -47,7 +47,7 @@ impl TextDocument {
     ///
     /// # Errors
     ///
-    /// [`EnginePanic`] if the merge engine fails to set up the empty document.
+    /// Returns [`EnginePanic`] if the merge engine fails to set up the empty document.
     pub fn new(client: ClientId) -> Result<TextDocument, EnginePanic> {
         TextDocument::from_document(Document::new(DocumentKind::Text, client))
     }
@@ -56,18 +56,18 @@ impl TextDocument {
     ///
     /// # Errors
     ///
-    /// [`UpdateValidationError`] if the snapshot is malformed or exceeds a limit, or
+    /// Returns [`UpdateValidationError`] if the snapshot is malformed or exceeds a limit, or
     /// [`UpdateValidationError::Engine`] if it is incomplete or the merge engine fails.
     pub fn load(client: ClientId, snapshot: &[u8]) -> Result<TextDocument, UpdateValidationError> {
         let document = Document::load(DocumentKind::Text, client, snapshot)?;
         TextDocument::from_document(document).map_err(|EnginePanic| UpdateValidationError::Engine)
     }
 
-    /// Wraps a document whose kind is text.
+    /// Wraps an existing document, which must be a text document.
     ///
     /// # Errors
     ///
-    /// [`EnginePanic`] if the document is broken, or a transaction on it is still open.
+    /// Returns [`EnginePanic`] if the document is broken, or a transaction on it is still open.
     pub fn from_document(document: Document) -> Result<TextDocument, EnginePanic> {
         let (content, meta) = {
             let mut txn = document.doc().try_transact_mut().map_err(|_| EnginePanic)?;
@@ -94,7 +94,7 @@ impl TextDocument {
     ///
     /// # Errors
     ///
-    /// [`EnginePanic`] if the document is broken, or its encoded state cannot be read back.
+    /// Returns [`EnginePanic`] if the document is broken, or its encoded state cannot be read back.
     pub fn text_outside_content(&self) -> Result<Option<String>, EnginePanic> {
         if self.document.non_text_block_count() == 0 {
             return Ok(None);
@@ -108,7 +108,7 @@ impl TextDocument {
     ///
     /// # Errors
     ///
-    /// [`EnginePanic`] if the document is already broken or breaks during this change.
+    /// Returns [`EnginePanic`] if the document is already broken or breaks during this change.
     pub fn splice(
         &mut self,
         at: usize,
@@ -128,7 +128,7 @@ impl TextDocument {
     ///
     /// # Errors
     ///
-    /// [`EnginePanic`] if the document is already broken or breaks during this change.
+    /// Returns [`EnginePanic`] if the document is already broken or breaks during this change.
     pub fn repair(
         &mut self,
         splices: &[(Range<usize>, String)],
@@ -158,7 +158,7 @@ impl TextDocument {
     ///
     /// # Errors
     ///
-    /// [`EnginePanic`] if the document is already broken or breaks during this change.
+    /// Returns [`EnginePanic`] if the document is already broken or breaks during this change.
     pub fn splice_all<'a>(
         &mut self,
         splices: impl IntoIterator<Item = (Range<usize>, &'a str)>,
@@ -183,8 +183,8 @@ impl TextDocument {
     ///
     /// # Errors
     ///
-    /// [`RichTextError`] if the document is plain text or its editor could not load the content. The document
-    /// is left unchanged unless it [is broken](Document::is_broken).
+    /// Returns [`RichTextError`] if the document is plain text or its editor could not load the content. The
+    /// document is left unchanged unless it [is broken](Document::is_broken).
     pub fn append_rich(&mut self, content: &rich::RichTextNode) -> Result<Option<Vec<u8>>, RichTextError> {
         let Some(update) = rich::append_update(&self.document, content)? else { return Ok(None) };
         let accepted = self.document.accept_local(&update);
@@ -231,7 +231,7 @@ impl TextDocument {
     ///
     /// # Errors
     ///
-    /// [`EnginePanic`] if the document is already broken or breaks during this change.
+    /// Returns [`EnginePanic`] if the document is already broken or breaks during this change.
     pub fn undo(&mut self) -> Result<Option<TextChange>, EnginePanic> {
         self.undo_or_redo(Direction::Undo)
     }
@@ -240,7 +240,7 @@ impl TextDocument {
     ///
     /// # Errors
     ///
-    /// [`EnginePanic`] if the document is already broken or breaks during this change.
+    /// Returns [`EnginePanic`] if the document is already broken or breaks during this change.
     pub fn redo(&mut self) -> Result<Option<TextChange>, EnginePanic> {
         self.undo_or_redo(Direction::Redo)
     }
@@ -264,7 +264,7 @@ impl TextDocument {
     ///
     /// # Errors
     ///
-    /// [`EnginePanic`] if the document is broken, or the merge engine fails while reading it.
+    /// Returns [`EnginePanic`] if the document is broken, or the merge engine fails while reading it.
     pub fn anchor(&self, at: usize, side: AnchorSide) -> Result<Anchor, EnginePanic> {
         let unit = self.visible.scalar_to_utf16(at) as u32;
         self.document.read(|txn| Anchor::at(&self.content, txn, unit, side))
@@ -287,7 +287,7 @@ impl TextDocument {
     ///
     /// # Errors
     ///
-    /// [`EnginePanic`] if the document is already broken or breaks during this change.
+    /// Returns [`EnginePanic`] if the document is already broken or breaks during this change.
     pub fn set_meta(&mut self, key: &str, value: &str) -> Result<Option<Vec<u8>>, EnginePanic> {
         let meta = &self.meta;
         let outcome = self.document.edit(|txn| {

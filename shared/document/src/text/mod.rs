@@ -6,7 +6,7 @@
 //! - [`visible`]: the visible text as a rope. It converts positions between scalars (GTK), UTF-16 units
 //!   (Yjs), bytes (files) and lines.
 //! - [`delta`]: changes to the visible text.
-//! - [`contents`]: any application's document as text or JSON.
+//! - [`contents`]: converts a document from any Yjs application to text or JSON.
 //! - [`anchor`]: positions that move with the characters around them. They are sent as Yjs relative
 //!   positions.
 //! - `authorship`: which client inserted a character, and which edits it had received at the time.
@@ -43,7 +43,7 @@ pub const EMBED: char = '\u{FFFC}';
 ///
 /// # Errors
 ///
-/// [`EnginePanic`] if the document is broken, or its encoded state cannot be read back.
+/// Returns [`EnginePanic`] if the document is broken, or its encoded state cannot be read back.
 pub fn plain_text(document: &Document) -> Result<String, EnginePanic> {
     if let Some(contents) = contents(document)? {
         return Ok(contents.text());
@@ -55,7 +55,7 @@ pub fn plain_text(document: &Document) -> Result<String, EnginePanic> {
 ///
 /// # Errors
 ///
-/// [`EnginePanic`] if the document is broken, or the merge engine fails while reading it.
+/// Returns [`EnginePanic`] if the document is broken, or the merge engine fails while reading it.
 pub fn content_text(document: &Document) -> Result<String, EnginePanic> {
     document.read(|txn| txn.get_text(CONTENT).map(|text| text.get_string(txn)).unwrap_or_default())
 }
@@ -64,7 +64,7 @@ pub fn content_text(document: &Document) -> Result<String, EnginePanic> {
 ///
 /// # Errors
 ///
-/// [`EnginePanic`] if the document is broken, or its encoded state cannot be read back.
+/// Returns [`EnginePanic`] if the document is broken, or its encoded state cannot be read back.
 pub fn contents(document: &Document) -> Result<Option<Contents>, EnginePanic> {
     if document.non_text_block_count() == 0 { Ok(None) } else { Contents::read(document).map(Some) }
 }

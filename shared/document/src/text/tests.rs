@@ -67,7 +67,7 @@ fn pause_in_typing_starts_a_new_undo_step() {
 }
 
 #[test]
-fn undo_reverts_one_word_at_any_typing_speed() {
+fn undo_reverts_one_word_at_a_time_regardless_of_typing_speed() {
     for pause_ms in [20, 2_000] {
         let mut text = new_replicas(1).remove(0);
         for (at, letter) in "Buy  más\nmilk".chars().enumerate() {

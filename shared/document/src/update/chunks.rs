@@ -27,7 +27,8 @@ pub struct UpdateChunks {
     update: Bytes,
     /// Maximum chunk size. Only exceeded when a single value is larger.
     bytes_max: usize,
-    /// The remaining blocks, in reverse order. Each block is sent after its dependencies.
+    /// The remaining blocks, stored in reverse order. A block is always emitted after the blocks that it
+    /// depends on.
     blocks: Vec<Block>,
     /// Leftover text that did not fit in the current chunk.
     begun: Option<RemainingText>,

@@ -1,6 +1,6 @@
-//! Reads and writes shared map entries directly, bypassing the merge engine. The engine needs several
-//! microseconds and about a kilobyte per entry, which would dominate the cost of processing a large
-//! spreadsheet file.
+//! Reads and writes shared map entries directly, bypassing the merge engine. The engine uses several
+//! microseconds of CPU time and about a kilobyte of memory per entry, which would dominate the cost of
+//! processing a large spreadsheet file.
 //!
 //! A [`FirstEntry`] is the first value ever written to a map key. It references its map and key directly, and
 //! has no other dependencies.

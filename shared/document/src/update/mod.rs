@@ -1,5 +1,5 @@
-//! Encoded Yjs v1 updates. They are treated as untrusted and parsed without recursion before anything reaches
-//! the merge engine.
+//! Parsing and validation of encoded Yjs v1 updates. Updates are treated as untrusted and are parsed without
+//! recursion before they reach the merge engine.
 //!
 //! yrs does not validate its input. Deeply nested values overflow its stack, and a tiny update with a huge
 //! count or a clock near 2³² can make it panic or hang. All remote data is therefore validated here first.
@@ -12,7 +12,7 @@
 //! - [`entries`]: reads and writes map entries in bulk, bypassing the merge engine.
 //! - [`weight`]: an update's memory footprint once applied.
 //! - `content`: kinds of content, their lengths, and nested values.
-//! - `wrap`: hides content that the merge engine would alter or misread.
+//! - `wrap`: encodes content in an opaque form if the merge engine would otherwise alter or misread it.
 
 pub mod chunks;
 pub(super) mod content;
@@ -205,8 +205,8 @@ impl UpdateSummary {
 ///
 /// # Errors
 ///
-/// [`UpdateValidationError`] if the update is malformed or exceeds the message limits. The variant gives the
-/// cause.
+/// Returns [`UpdateValidationError`] if the update is malformed or exceeds the message limits. The variant
+/// gives the cause.
 pub fn validate(update: &[u8]) -> Result<UpdateSummary, UpdateValidationError> {
     Ok(Update::parse(update, UpdateLimits::MESSAGE)?.summary())
 }

@@ -26,7 +26,7 @@ pub struct Id {
 /// Parent of a block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Parent<'a> {
-    /// Not specified; inherited from the block's neighbors.
+    /// The parent is not specified and is inherited from the block's neighbors.
     Neighbours,
     /// A root type of the document.
     Root(&'a str),
@@ -118,7 +118,8 @@ impl<'a> Update<'a> {
     ///
     /// # Errors
     ///
-    /// [`UpdateValidationError`] if the update is malformed or exceeds `bounds`. The variant gives the cause.
+    /// Returns [`UpdateValidationError`] if the update is malformed or exceeds `bounds`. The variant gives
+    /// the cause.
     pub fn parse(bytes: &'a [u8], bounds: UpdateLimits) -> Result<Update<'a>, UpdateValidationError> {
         Ok(Parser::run(bytes, bounds, Retention::All)?.update)
     }
@@ -229,7 +230,7 @@ struct Parser<'a> {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Retention {
     All,
-    /// Only the last block of each client.
+    /// Retains only the last block from each client.
     Last,
 }
 

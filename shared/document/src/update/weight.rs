@@ -42,8 +42,8 @@ impl Weight {
         Weight { own: bytes * BYTES_PER_BYTE, ..Weight::default() }
     }
 
-    /// Adds a block that contains the given number of values. `previous` is the start of the same client's
-    /// previous block.
+    /// Adds the memory cost of a block that contains the given number of values. `previous` is the start of
+    /// the same client's previous block.
     pub(super) fn add_block(&mut self, block: &UpdateBlock<'_>, values: usize, previous: Option<Id>) {
         self.own += BLOCK_BYTES + values * VALUE_BYTES;
         let BlockKind::Item { origin, right_origin, content, .. } = block.kind else { return };

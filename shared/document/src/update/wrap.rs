@@ -1,4 +1,4 @@
-//! Hides content that the merge engine would alter or misread.
+//! Wraps content in an opaque form if the merge engine would otherwise alter or misread it.
 //!
 //! yrs turns BigInts into numbers, reorders object keys, cannot decode XML hooks as Yjs writes them, and
 //! opens every subdocument. Such content is therefore wrapped before it reaches the engine: as binary, or as
@@ -32,7 +32,7 @@ const KEY_JSON: &str = "{\"\\u0000\":";
 /// its first edit.
 #[derive(Debug, Default)]
 pub struct WrapExceptions {
-    /// Blocks embedded in text that we edit.
+    /// Blocks that are embedded in a text type that RustiDocs edits.
     pub(crate) in_text: HashSet<Id>,
     /// Blocks left unwrapped because we read their values through the engine.
     pub(crate) as_they_are: HashSet<Id>,

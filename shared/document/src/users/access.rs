@@ -51,7 +51,7 @@ pub enum AccessRole {
 pub struct ParseRoleError;
 
 impl Access {
-    /// The permissions everyone has when no token is required.
+    /// Returns the permissions that all users have when authentication is disabled.
     pub fn without_auth() -> Access {
         Access {
             role: AccessRole::Admin,

@@ -12,7 +12,7 @@ pub struct Author {
     /// The id of the link that was used.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub link: Option<String>,
-    /// The name from the token, or else the name the user chose.
+    /// The display name from the token, falling back to the name that the user entered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
 }

@@ -32,7 +32,8 @@ pub struct Collaborator {
 }
 
 impl Collaborator {
-    /// Creates a collaborator with the given color if valid, or else a palette color derived from the name.
+    /// Creates a collaborator with the given color. If the color is invalid, a palette color is chosen based
+    /// on the name.
     pub fn new(name: &str, color: Option<&str>) -> Collaborator {
         let name: String = name.trim().chars().filter(|c| !c.is_control()).take(NAME_CHARS_MAX).collect();
         let name = if name.is_empty() { "Someone".to_owned() } else { name };

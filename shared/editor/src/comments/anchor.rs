@@ -65,7 +65,7 @@ pub struct CellAnchor {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(untagged)]
 pub enum CommentLocation {
-    /// In a text document.
+    /// A location in a text document.
     Text {
         /// Zero-based offset in Unicode characters.
         at: usize,
@@ -74,14 +74,14 @@ pub enum CommentLocation {
         /// True if the text no longer matches the quote.
         changed: bool,
     },
-    /// In a workbook.
+    /// A location in a workbook.
     Cell {
         /// The address, such as `Sheet1!B7`.
         cell: String,
     },
 }
 
-/// Resolves anchors against one state of a document. The text is copied at most once, and only if a search is
+/// Resolves anchors against a fixed document state. The text is copied at most once, and only if a search is
 /// needed.
 pub struct Locator<'d> {
     document: &'d TextDocument,

@@ -128,8 +128,8 @@ impl Thread {
         Thread { for_me, ..self }
     }
 
-    /// Deleting the first comment deletes the whole thread, so that comment is protected once other users
-    /// have replied.
+    /// Once other users have replied, the first comment is protected from deletion, because deleting it would
+    /// delete the whole thread.
     fn can_delete(&self, at: usize, person: &Author, role: AccessRole) -> bool {
         let mut going = self.comments.iter().enumerate().filter(|(other, _)| at == 0 || *other == at);
         role == AccessRole::Admin

@@ -41,8 +41,8 @@ impl Fixture {
     }
 }
 
-/// Sends a replica the edits it is missing, simulating a reconnect. The update omits values that have since
-/// been overwritten.
+/// Simulates a reconnect by sending a replica the edits that it is missing. The update omits values that have
+/// since been overwritten.
 fn send(users: &mut [Fixture], from: usize, to: usize) {
     let known = users[to].document.document().state_vector();
     let update = users[from].document.document().encode_since(&known).unwrap();
@@ -106,7 +106,7 @@ fn conflict_is_reported_until_resolved() {
 }
 
 #[test]
-fn stale_command_conflicts_only_with_values_from_other_users() {
+fn stale_command_conflicts_only_with_edits_by_other_users() {
     for command in
         conflicting_commands().into_iter().map(|it| it.0).chain([json!({"do": "clear", "range": "A1:B3"})])
     {
@@ -177,7 +177,7 @@ fn rewritten_formula_is_not_treated_as_user_input() {
 }
 
 #[test]
-fn conflict_survives_later_writes_by_both_authors() {
+fn conflict_is_still_reported_after_both_users_overwrite_the_cell() {
     let mut users = ana_and_ben();
     for texts in [["lost", "won"], ["", ""], ["again", "again"]] {
         for (user, text) in users.iter_mut().zip(texts) {

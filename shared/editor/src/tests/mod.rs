@@ -57,7 +57,7 @@ fn at(address: &str) -> Position {
 }
 
 #[test]
-fn cell_ids_follow_moved_cells_but_addresses_do_not() {
+fn moving_a_cell_changes_its_address_but_not_its_id() {
     let mut fixture = Fixture::with_rows("a\nb\nc");
     let by_id = json!({"do": "type", "sheet": "s0", "at": ["r1", 0], "text": "id"});
     fixture.run(json!({"do": "insert", "range": "1:3", "axis": "rows"})).unwrap();
@@ -176,7 +176,7 @@ fn side_effects_are_reported_as_notices() {
 }
 
 #[test]
-fn formula_references_resolve_against_the_layout_its_author_saw() {
+fn formula_references_are_resolved_using_the_layout_at_edit_time() {
     let mut fixture = Fixture::with_rows("10\n20\n30");
     let (seen, home) = (fixture.document.workbook().layout(), fixture.sheet().id().clone());
     let draft = Draft::new("=SUM(A9,\"A1", &[7], &seen, &home).unwrap();
@@ -234,7 +234,7 @@ fn typed_formulas_are_stored_and_calculated() {
 }
 
 #[test]
-fn total_expands_to_include_value_entered_above_it() {
+fn sum_range_expands_when_a_value_is_entered_above_the_total() {
     for command in [
         json!({"do": "type", "at": "A4", "text": "40"}),
         json!({"do": "paste", "range": "A4", "text": "40.0"}),
@@ -260,7 +260,7 @@ fn total_expands_to_include_value_entered_above_it() {
 }
 
 #[test]
-fn draft_formula_tracks_cells_moved_by_other_users() {
+fn draft_formula_is_updated_when_another_user_moves_referenced_cells() {
     for (axis, cells) in [("rows", ["A2", "A3", "A4"]), ("cols", ["B1", "C1", "D1"])] {
         let mut fixture = Fixture::with_rows("x");
         let home = fixture.sheet().id().clone();

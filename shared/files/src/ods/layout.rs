@@ -25,7 +25,7 @@ type Layout = (ImportedSheet, ArrayFormulas);
 struct Reader<'r> {
     named: Styles,
     styles: &'r mut Vec<Style>,
-    /// Cell style indexes by name.
+    /// Maps cell style names to their indexes.
     places: HashMap<String, usize>,
     losses: &'r mut Losses,
     layout: Layout,

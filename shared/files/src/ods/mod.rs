@@ -88,7 +88,7 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
     Ok((book, losses))
 }
 
-/// Counts the features, other than cell values, that are lost on import.
+/// Counts the features that are lost on import. Cell values are not included in the count.
 fn count_losses(package: &mut Package<'_>, losses: &mut Losses) -> Result<(), FileError> {
     package.visit_elements("content.xml", |element| {
         match element.local_name().as_ref() {

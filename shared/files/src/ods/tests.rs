@@ -71,7 +71,7 @@ fn ods_import_matches_xlsx_import() {
 }
 
 #[test]
-fn formulas_convert_to_input_syntax() {
+fn ods_formulas_are_converted_to_native_syntax() {
     for (theirs, ours) in [
         ("of:=SUM([.A1:.B2];1)", Some("=SUM(A1:B2,1)")),
         ("of:=[$'It''s: 1.5'.$A$1]&\";[.A1]\"", Some("='It''s: 1.5'!$A$1&\";[.A1]\"")),

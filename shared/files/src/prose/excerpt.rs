@@ -1,15 +1,16 @@
-//! The cells of a range embedded in a document: the response to `GET /documents/{id}/excerpts/{range}`.
+//! The cells of a spreadsheet range that is embedded in a document, as returned by
+//! `GET /documents/{id}/excerpts/{range}`.
 
 use rustidocs_sheet::style::Align;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// Cells as displayed. Hidden rows and columns are omitted.
+/// The displayed contents of a cell range. Hidden rows and columns are omitted.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Excerpt {
     /// The range's current address, including the sheet.
     pub range: String,
-    /// Up to 100 rows of up to 26 cells.
+    /// The rows of the excerpt, limited to 100 rows and 26 columns.
     pub rows: Vec<Vec<ExcerptCell>>,
     /// True if rows or columns were omitted because the range is too large.
     pub is_cut: bool,

@@ -128,7 +128,7 @@ pub struct RunStyle {
     pub is_bold: bool,
     /// True if italic.
     pub is_italic: bool,
-    /// True if struck through.
+    /// True if the text has strikethrough formatting.
     pub is_struck: bool,
     /// True for inline code.
     pub is_code: bool,
@@ -165,7 +165,7 @@ struct Builder {
     /// The next item's marker for each open list.
     lists: Vec<Marker>,
     quotes: usize,
-    /// The marker of an item that has no paragraph yet.
+    /// The marker of a list item whose first paragraph has not started yet.
     marker: Option<Marker>,
     /// Counts of open bold, italic and strikethrough elements.
     formats: [usize; 3],

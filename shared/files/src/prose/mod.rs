@@ -28,7 +28,7 @@
 //! Export:
 //!
 //! - `excerpt`: spreadsheet cells embedded in a document.
-//! - `text`: a document with its embedded images and cells. `tokens`: its parsed Markdown.
+//! - `text`: a document with its embedded images and cells. `tokens`: the document's parsed Markdown.
 //! - `to_html`: writes HTML. [`flow`]: paragraphs and tables, for docx and printing.
 //! - `archive`: writes zip files.
 

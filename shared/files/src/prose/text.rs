@@ -137,7 +137,8 @@ impl TextExport {
         Ok(format!("<meta charset=\"utf-8\"><div {COPY_ATTRIBUTE}>{body}</div>"))
     }
 
-    /// Returns the document as paragraphs and tables, plus any losses.
+    /// Returns the document as paragraphs and tables, along with any features that were lost in the
+    /// conversion.
     ///
     /// # Errors
     ///
@@ -195,8 +196,8 @@ impl TextExport {
         Ok(format!("{fence}\n{}\n{fence}", self.source.trim_end_matches('\n')))
     }
 
-    /// Returns the source with ranges replaced by tables and charts by images. Counts embeds that have no
-    /// content.
+    /// Returns the Markdown source with embedded ranges replaced by tables and charts replaced by images.
+    /// Also counts the embeds whose content is missing.
     fn with_tables(&self, losses: &mut Losses) -> Result<String, FileError> {
         let source = &self.source;
         check_length(source)?;

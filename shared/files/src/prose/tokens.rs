@@ -194,7 +194,7 @@ fn referenced_footnotes(source: &str) -> BTreeMap<String, usize> {
     numbers
 }
 
-/// Adds an image. A missing image becomes its alt text, and a remote one becomes a link.
+/// Adds an image. A missing image is replaced with its alt text, and a remote image is replaced with a link.
 fn push_image<'a>(
     address: CowStr<'a>,
     words: String,

@@ -40,7 +40,7 @@ const CHART_SHEET_POINTS: [f64; 2] = [680.0, 420.0];
 #[derive(Default)]
 pub(super) struct Drawings {
     objects: Vec<Object>,
-    /// The object whose shape was just read. Its type record comes next.
+    /// The object whose shape record was just read. The next record specifies the object's type.
     next: Object,
 }
 
@@ -48,8 +48,9 @@ pub(super) struct Drawings {
 struct Object {
     kind: usize,
     id: usize,
-    /// The object's two corners. Each consists of a column, an offset in 1/1024 of the column width, a row,
-    /// and an offset in 1/256 of the row height. `None` for objects inside a group.
+    /// The object's two corners, or `None` for an object inside a group. Each corner consists of a column, a
+    /// horizontal offset in units of 1/1024 of the column width, a row, and a vertical offset in units of
+    /// 1/256 of the row height.
     corners: Option<[[usize; 4]; 2]>,
     /// One-based image index.
     picture: usize,

@@ -6,7 +6,8 @@
 //! - `records`: records and their fields.
 //! - `worksheet`: one sheet's records. `calamine` reads the values.
 //! - `styles`: fonts, formats, fills and borders. `formula`: formulas.
-//! - `rules`: conditional formats. `drawings`: images, text boxes and the positions of `charts`.
+//! - `rules`: conditional formats. `drawings`: images, text boxes and chart positions. `charts`: chart
+//!   definitions.
 //! - `parts`: the xlsx file. `fuzz`: the body of the fuzz target.
 
 use std::collections::HashMap;
@@ -47,7 +48,8 @@ struct Globals {
     sheets: Vec<BoundSheet>,
     names: Vec<DefinedName>,
     books: Vec<SupportingBook>,
-    /// The targets of references. Each consists of a workbook, a first sheet and a last sheet.
+    /// The targets of cross-sheet references. Each target specifies a workbook and the first and last sheets
+    /// of a sheet range.
     links: Vec<[usize; 3]>,
     palette: Palette,
     /// Each font's size in twips.
@@ -80,7 +82,7 @@ struct SupportingBook {
     names: Vec<String>,
 }
 
-/// Returns true if a compound file contains a BIFF8 workbook.
+/// Returns true if an OLE compound file contains a BIFF8 workbook.
 pub(super) fn is_biff8(file: &[u8]) -> bool {
     workbook_stream(file, 6)
         .is_ok_and(|start| matches!(Fields(&start).words(), Some([records::BOF, _, 0x600])))

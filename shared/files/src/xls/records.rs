@@ -193,7 +193,8 @@ impl<'r> Fields<'r> {
         self.words().map(|[row, col]| Position { row, col })
     }
 
-    /// Reads a range. `col` reads a column index, which is one byte in some records.
+    /// Reads a cell range. The `col` callback reads a column index, which is only one byte wide in some
+    /// records.
     pub(super) fn range(&mut self, col: fn(&mut Self) -> Option<usize>) -> Option<CellRange> {
         let [first, last] = self.words()?;
         Some(CellRange::between(

@@ -41,8 +41,8 @@ pub(super) fn rule(mut fields: Fields<'_>, ranges: &[CellRange], globals: &Globa
     ))
 }
 
-/// Reads a rule's formatting. The high flag bits indicate which blocks follow, and the low bits indicate
-/// which properties are unchanged.
+/// Reads a rule's formatting. The high bits of the flags field indicate which blocks follow, and the low bits
+/// indicate which properties are unchanged.
 fn differential_format(mut fields: Fields<'_>, palette: &Palette) -> Option<String> {
     let (flags, has_code, mut xml) = (fields.long()?, fields.word()? & 1 == 1, String::new());
     let [has_number, has_font, has_alignment, has_border, has_fill] =

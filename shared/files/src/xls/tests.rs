@@ -29,7 +29,7 @@ const FORMULAS: [&str; 11] = [
     "=ROUND(PMT(0.5,2,(A1+A2)^2,,1),2)",
 ];
 
-/// An image with one red pixel.
+/// An image that consists of a single red pixel.
 const GIF: &[u8] = b"GIF89a\x01\0\x01\0\x80\0\0\xff\0\0\0\0\0,\0\0\0\0\x01\0\x01\0\0\x02\x02\x44\x01\0;";
 
 fn xlsx() -> Result<Vec<u8>, XlsxError> {
@@ -167,7 +167,7 @@ fn xls_formulas_and_formatting_match_xlsx() {
 }
 
 #[test]
-fn name_that_collides_with_a_cell_address_is_prefixed() {
+fn defined_name_is_prefixed_if_it_looks_like_a_cell_address() {
     let (mut globals, record) = (super::Globals::default(), [&[0, 0, 0, 4][..], &[0; 11], b"Tax1"].concat());
     globals.read_record(super::records::LBL, super::Fields(&record)).unwrap();
     assert_eq!(super::formula::decode(&[0x43, 1, 0, 0, 0], 5, super::FormulaOwner::Cell, &globals), "_Tax1");

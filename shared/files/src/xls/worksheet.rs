@@ -28,7 +28,7 @@ const DIGIT_POINTS: f64 = 5.25;
 /// to files (MS-OSHARED 2.3.7.2).
 const URL_MONIKER: [u8; 4] = [0xe0, 0xc9, 0xea, 0x79];
 
-/// A sheet, as fragments of its xlsx XML.
+/// A worksheet, stored as xlsx XML fragments.
 #[derive(Default)]
 pub(super) struct Worksheet {
     rows: BTreeMap<usize, Row>,

@@ -1,7 +1,7 @@
 //! Chart import and export (ECMA-376 part 1, DrawingML).
 //!
-//! In xlsx, each series has its own ranges. We use a single range for the chart when it yields the same
-//! series, because that is easier for users to edit.
+//! In xlsx, each series has its own ranges. On import, they are combined into a single chart range if that
+//! produces the same series, because a single range is easier to edit.
 
 use std::collections::BTreeSet;
 

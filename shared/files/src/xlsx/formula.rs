@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use rustidocs_sheet::formula::functions::{FunctionTrait, broadcasts_over, has_trait, takes_array};
 use rustidocs_sheet::formula::scan::{FormulaToken, bracketed_len, scan};
 
-/// Prefixes added in files, longest first.
+/// The name prefixes used in xlsx formulas, ordered from longest to shortest.
 const PREFIXES: [&str; 4] = ["_xlfn._xlws.", "_xlfn.", "_xlws.", "_xlpm."];
 
 /// Converts a formula to input syntax, including the `=`. Returns `None` if it refers to another file.
@@ -43,7 +43,8 @@ pub(super) fn to_input_syntax(formula: &str) -> Option<String> {
     Some(restore_operators(out))
 }
 
-/// Replaces the functions that encode `A1#` and `@A1:A9` in files, and removes the parentheses around unions.
+/// Converts the functions that xlsx uses to encode `A1#` and `@A1:A9` back to operators, and removes the
+/// parentheses around unions.
 fn restore_operators(mut formula: String) -> String {
     if !["ANCHORARRAY(", "SINGLE(", "((", ",("].iter().any(|start| formula.contains(start)) {
         return formula;

@@ -1,5 +1,5 @@
-//! Everything in a sheet other than its values: styles, sizes, frozen panes and merged cells. Counts
-//! unsupported features.
+//! Reads a sheet's layout (styles, sizes, frozen panes and merged cells) and counts unsupported features.
+//! Cell values are read separately.
 
 use std::collections::BTreeSet;
 
@@ -40,7 +40,7 @@ pub(super) struct WorksheetLayout {
     pub(super) has_lists: bool,
     pub(super) has_settings: bool,
     pub(super) hides_grid: bool,
-    /// Default column width, in character widths.
+    /// The default column width, measured in characters.
     pub(super) usual_width: Option<f64>,
     /// Outline levels for rows and for columns.
     levels: [Levels; 2],

@@ -35,9 +35,9 @@ pub(super) use read::{cell, read};
 pub(super) use styles::normalize_font;
 pub(super) use write::write;
 
-/// Pixel width of a digit, including a proportion of the cell padding. xlsx measures column width in digits
-/// of the workbook's font. Our font is larger, and numbers that fit in the original column must still fit
-/// after import.
+/// The width of a digit in pixels, including a share of the cell padding. xlsx measures column widths in
+/// multiples of the digit width of the workbook's font. Our font is larger, and numbers that fit in the
+/// original column must still fit after import.
 pub(crate) const DIGIT_PIXELS: f64 = 8.5;
 
 /// Pixels per point of row height, so that a 15-point row gets our default height.

@@ -1,7 +1,8 @@
 //! Reference types that xlsx supports but our documents do not: multi-sheet references and sheet-scoped
 //! names. They are converted to plain references and names, as are references to unsupported tables.
 //!
-//! A name defined without `$` refers to different cells in each formula, so it is expanded in place.
+//! A defined name with relative references (no `$`) refers to different cells depending on where it is used,
+//! so it is expanded inline.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -241,8 +242,8 @@ impl WorkbookScope {
         Some(out + &found?)
     }
 
-    /// Parses `Jan!` or `Jan:Mar!`, starting with this word. Returns the first and last sheet indexes, if
-    /// they exist, and the text after the `!`.
+    /// Parses a sheet prefix such as `Jan!` or `Jan:Mar!` that begins with the given word. Returns the
+    /// indexes of the first and last sheets, if they exist, and the text after the `!`.
     fn parse_sheet_prefix<'t>(&self, word: &str, after: &'t str) -> Option<(Option<[usize; 2]>, &'t str)> {
         let find = |name: &str| {
             self.sheets.iter().position(|sheet| sheet == name || sheet.to_lowercase() == name.to_lowercase())

@@ -57,7 +57,7 @@ fn lists(theirs: &Element) -> Option<Vec<ImportedValidation>> {
     (!ranges.is_empty()).then(|| ranges.iter().map(list).collect())
 }
 
-/// Writes the lists of a sheet.
+/// Writes a sheet's drop-down lists.
 pub(super) fn write(out: &mut Worksheet, lists: &[ImportedValidation], losses: &mut Losses) {
     for (place, list) in lists.iter().enumerate() {
         losses.add(LossKind::InputRules, usize::from(write_list(out, list, &lists[place + 1..]).is_none()));

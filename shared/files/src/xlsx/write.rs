@@ -39,11 +39,11 @@ const AUTHOR_UNITS_MAX: usize = 52;
 const POINTS_MAX: f64 = 409.0;
 const WIDTH_PIXELS_MAX: f64 = 1_790.0;
 
-/// Deflate level. The default of 6 accounts for a fifth of export time.
+/// The Deflate compression level. At the default level of 6, compression takes a fifth of the export time.
 const COMPRESSION_LEVEL: u8 = 2;
 
-/// Prefix for a formula's string result that looks numeric, which `rust_xlsxwriter` would otherwise write as
-/// a number. Stripped from the finished file.
+/// A marker prepended to string formula results that look like numbers, so that `rust_xlsxwriter` does not
+/// write them as numbers. The marker is stripped from the finished file.
 const TEXT_MARK: &str = "\u{e0f5}\u{e0f6}";
 
 /// Writes a document. `arrays` contains each sheet's spill ranges.

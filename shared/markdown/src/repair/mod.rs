@@ -21,8 +21,8 @@ use crate::formats::line_marker;
 use crate::lines::{Prefix, leading_run_len};
 use crate::tables::{is_delimiter_row, is_row};
 
-/// Maximum number of changes examined per update, and of delimiters examined per line. Each one requires a
-/// search through the document's edits.
+/// Maximum number of changes to examine per update, and maximum number of delimiters to examine per line.
+/// Each check requires a search through the document's edits.
 const CHANGES_MAX: usize = 500;
 const DELIMITERS_MAX: usize = 64;
 
@@ -33,7 +33,8 @@ const FENCE: &str = "```\n";
 const LINK: &str = "[";
 const NEW_LINK_END: &str = "](https://)";
 
-/// The opening and closing delimiters that commands insert, in that order and with nothing in between.
+/// The delimiter pairs that commands insert. A command inserts the opening delimiter and then the closing
+/// delimiter, with no other edits in between.
 const PAIRS: [(&str, &str); 6] =
     [(FENCE, "\n```"), ("**", "**"), ("~~", "~~"), ("*", "*"), ("`", "`"), (LINK, "](")];
 
@@ -57,7 +58,7 @@ pub enum ChangeCause {
 ///
 /// # Errors
 ///
-/// [`EnginePanic`] if the merge engine fails.
+/// Returns [`EnginePanic`] if the merge engine fails.
 pub fn repair(
     document: &mut TextDocument,
     before: &VisibleText,

@@ -1,4 +1,4 @@
-//! State that table repair keeps between changes.
+//! State that the table repair logic retains between edits.
 
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;

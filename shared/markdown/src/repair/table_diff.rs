@@ -1,7 +1,7 @@
 //! A table diff, as a single grid containing both deleted and inserted text.
 //!
 //! Commands insert and delete a cell together with its leading pipe, and a row together with its leading line
-//! break. Text is *stranded* if it was inserted into a cell or row that another user concurrently deleted.
+//! break. Text is *orphaned* if it was inserted into a cell or row that another user concurrently deleted.
 
 use std::iter::repeat_n;
 use std::ops::Range;

@@ -138,7 +138,7 @@ impl<'a> TableRepair<'a> {
         self.splices
     }
 
-    /// Finds moved columns, and deleted ones that must be restored.
+    /// Finds the columns that were moved, and any deleted columns that must be restored.
     fn match_columns(&mut self) {
         let fates = self.header.statuses();
         let in_step = Vec::from_iter(self.rows.iter().filter(|row| self.matches_header(row)));
@@ -341,7 +341,8 @@ impl<'a> TableRepair<'a> {
         segment.text(|it| self.should_recover_char(it))
     }
 
-    /// Returns a deleted cell without the text that other editors are responsible for recovering.
+    /// Returns the text of a deleted cell, excluding any text that other editors are responsible for
+    /// recovering.
     fn text_to_recover(&self, cell: Segment<'_>) -> String {
         format!("|{}", Segment(&cell.0[1..]).text(|it| it.fate == Deleted || self.should_recover_char(it)))
     }

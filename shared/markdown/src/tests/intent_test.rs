@@ -43,7 +43,7 @@ struct Round {
     text: &'static str,
     /// Each user's actions. The last user is offline.
     users: Vec<Vec<Action>>,
-    /// The users who then undo their actions, in order.
+    /// The users who undo their actions afterward, in the order in which they do so.
     undoing: Vec<usize>,
 }
 

@@ -10,7 +10,7 @@ use crate::{Selection, SpanKind, spans};
 const SUITES: [(&str, usize); 4] =
     [("spec", 652), ("gfm_table", 8), ("gfm_tasklist", 2), ("gfm_strikethrough", 3)];
 
-/// Examples the web app's parser gets wrong, because it treats any bracketed text as a link.
+/// Examples that the web app parses incorrectly because it treats any bracketed text as a link.
 const DIFFERENT: &[&str] = &["spec 512", "spec 523", "spec 528"];
 
 /// Returns the name and the source of each example.

@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn only_rustidocs_node_is_durable_with_fsync_off() {
+    fn disabling_fsync_is_safe_on_rustidocs_but_not_on_redis() {
         assert_eq!(server(ServerFlavor::Ours, true, Some("no")).unsafe_setting, None);
         assert_eq!(
             server(ServerFlavor::Redis, true, Some("no")).unsafe_setting,

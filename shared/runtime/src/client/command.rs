@@ -35,7 +35,7 @@ pub(crate) enum Route {
     Slot(Slot),
     /// The keys span multiple slots, so the command is rejected.
     Cross,
-    /// This specific node.
+    /// The command is sent to the given node.
     Node(Address),
 }
 

@@ -359,7 +359,7 @@ mod tests {
     }
 
     #[test]
-    fn transaction_is_executed_rejected_or_discarded() {
+    fn classifies_transaction_outcomes() {
         assert!(matches!(outcome_of(&["OK", "QUEUED", "[]"]), Ok(Outcome::Done(_))));
         let moved = outcome_of(&["OK", "-MOVED 1 h:2", "-EXECABORT no"]);
         assert!(matches!(moved, Ok(Outcome::Refused(error)) if error.code() == "MOVED"));

@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn durability_guarantee_displays_as_a_sentence() {
+    fn durability_guarantee_is_formatted_as_a_sentence() {
         let words = |disk, replica| DurabilityGuarantee { disk, replica, is_cluster: true }.to_string();
         assert_eq!(words(DiskGuarantee::Before, true), "on the primary's disk and on a replica");
         assert_eq!(

@@ -94,7 +94,7 @@ impl Scan {
     ///
     /// # Errors
     ///
-    /// The first error from [`Self::next_page`].
+    /// Returns the first error from [`Self::next_page`].
     pub async fn all(mut self) -> Result<Vec<Bytes>, ClientError> {
         let mut keys = Vec::new();
         while let Some(page) = self.next_page().await? {

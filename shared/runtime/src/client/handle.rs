@@ -32,8 +32,8 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// [`ClientError::Auth`] and [`ClientError::Encryption`] are returned immediately. Otherwise returns the
-    /// last error once `call_deadline` has passed.
+    /// Fails immediately on [`ClientError::Auth`] or [`ClientError::Encryption`]. Other errors are retried
+    /// until `call_deadline` has passed, and then the last error is returned.
     pub async fn connect(config: ClientConfig) -> Result<Client, ClientError> {
         if let Some(encryption) = &config.encryption {
             encryption.load().await.map_err(ClientError::Encryption)?;
@@ -58,7 +58,7 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// [`ClientError::Url`] if the URL is malformed, or any error from [`Client::connect`].
+    /// Returns [`ClientError::Url`] if the URL is malformed, or any error from [`Client::connect`].
     pub async fn connect_url(url: &str) -> Result<Client, ClientError> {
         Client::connect(url.parse::<ClientConfig>()?).await
     }
@@ -75,8 +75,8 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// [`ClientError::Server`] for an error reply, [`ClientError::Auth`] if authentication fails, or
-    /// [`ClientError::Deadline`] if no node executes the command in time. [`ClientError::Unknown`] if the
+    /// Returns [`ClientError::Server`] for an error reply, [`ClientError::Auth`] if authentication fails,
+    /// [`ClientError::Deadline`] if no node executes the command in time, or [`ClientError::Unknown`] if the
     /// reply is lost and the command is not idempotent.
     pub async fn call(&self, command: Command) -> Result<Value, ClientError> {
         let lane = if command.blocking_time().is_zero() { Lane::Calls } else { Lane::Blocking };
@@ -89,9 +89,9 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// [`ClientError::Discarded`] if the server rejects a command while queuing, or
-    /// [`ClientError::CrossSlot`] if a command is not in the same slot as `key`. Otherwise as for
-    /// [`Client::call`].
+    /// Returns [`ClientError::Discarded`] if the server rejects a command while queuing, or
+    /// [`ClientError::CrossSlot`] if a command is not in the same slot as `key`. Otherwise, returns the same
+    /// errors as [`Client::call`].
     pub async fn transaction(
         &self,
         key: impl AsRef<[u8]>,
@@ -114,8 +114,8 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// [`ClientError::Server`] if the server rejects the subscription, or [`ClientError::Deadline`] if it is
-    /// not confirmed in time.
+    /// Returns [`ClientError::Server`] if the server rejects the subscription, or [`ClientError::Deadline`]
+    /// if it is not confirmed in time.
     pub async fn subscribe_sharded(&self, channel: impl AsRef<[u8]>) -> Result<Subscription, ClientError> {
         self.hub.subscribe(SubscriptionKind::Sharded, channel.as_ref()).await
     }
@@ -124,8 +124,8 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// [`ClientError::Server`] if the server rejects the subscription, or [`ClientError::Deadline`] if it is
-    /// not confirmed in time.
+    /// Returns [`ClientError::Server`] if the server rejects the subscription, or [`ClientError::Deadline`]
+    /// if it is not confirmed in time.
     pub async fn subscribe(&self, channel: impl AsRef<[u8]>) -> Result<Subscription, ClientError> {
         self.hub.subscribe(SubscriptionKind::Plain, channel.as_ref()).await
     }
@@ -134,8 +134,8 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// [`ClientError::Server`] if the server rejects the subscription, or [`ClientError::Deadline`] if it is
-    /// not confirmed in time.
+    /// Returns [`ClientError::Server`] if the server rejects the subscription, or [`ClientError::Deadline`]
+    /// if it is not confirmed in time.
     pub async fn psubscribe(&self, pattern: impl AsRef<[u8]>) -> Result<Subscription, ClientError> {
         self.hub.subscribe(SubscriptionKind::Pattern, pattern.as_ref()).await
     }

@@ -10,7 +10,7 @@
 //! Measured with `cargo bench -p rustidocs-runtime --bench client` against redis-server 7.0.15, on two shared
 //! cores, with 512 concurrent calls and a single-threaded client:
 //!
-//! - 267,000 100-byte SETs per second over one connection (2.5 µs of client CPU each)
+//! - 267,000 SETs per second with 100-byte values over a single connection (2.5 µs of client CPU time each)
 //! - 122,000 edits per second published and saved (4.4 µs each)
 //! - 178,000 messages per second published and received
 //!

@@ -17,7 +17,7 @@ use super::slot_map::SlotMap;
 pub(crate) enum Lane {
     /// Regular calls.
     Calls,
-    /// Calls that block on the server, kept separate so they do not hold up others.
+    /// The connection for blocking commands. It is kept separate so that they do not delay other commands.
     Blocking,
     /// Document edits. There are two connections, so edits can continue on one while a durability barrier
     /// blocks the other.

@@ -10,7 +10,8 @@ use shared::slot::Slot;
 pub enum RetryDecision {
     /// `MOVED`: the slot now belongs to another node.
     Moved(Slot, Address),
-    /// `ASK`: another node must execute this one command, after `ASKING`.
+    /// `ASK`: the client must send `ASKING` to another node and then retry the command there. The redirect
+    /// applies only to this command.
     Ask(Address),
     /// A transient error, such as a migrating or unassigned slot, a node that is still loading its data, a
     /// full disk, or a missing replica. The client retries later.
@@ -22,7 +23,7 @@ pub enum RetryDecision {
 }
 
 impl RetryDecision {
-    /// Classifies an error reply from the node at `asked`.
+    /// Classifies an error reply. `asked` is the address of the node that sent the reply.
     pub fn classify(error: &ServerError, asked: &Address) -> RetryDecision {
         match error.code() {
             "MOVED" => match parse_target(error, asked) {

@@ -36,11 +36,12 @@ impl SlotMap {
         }
     }
 
-    /// Parses a `CLUSTER SHARDS` reply from the node at `asked`. Returns `None` if it is malformed.
+    /// Parses a `CLUSTER SHARDS` reply. `asked` is the address of the node that sent it. Returns `None` if
+    /// the reply is malformed.
     ///
-    /// Preferred over `CLUSTER SLOTS`, which in Redis 7 omits replicas that have not replicated anything yet.
-    /// The client would then not wait for them before reporting an edit as *saved*. `encrypted` selects the
-    /// TLS ports.
+    /// This command is preferred over `CLUSTER SLOTS`, which in Redis 7 omits replicas that have not
+    /// replicated anything yet. The client would then report an edit as *saved* without waiting for those
+    /// replicas. If `encrypted` is true, the TLS ports are used.
     pub fn from_cluster_shards(answer: &Value, asked: &Address, encrypted: bool) -> Option<SlotMap> {
         let ports = if encrypted { ["tls-port", "port"] } else { ["port", "tls-port"] };
         let mut map = SlotMap::unassigned();

@@ -37,7 +37,7 @@ pub enum WatchOutcome {
     /// A key changed after it was read, or its slot migrated. Nothing was executed, and the caller should
     /// read the keys again.
     Changed,
-    /// `decide` declined the transaction, so nothing was executed.
+    /// The `decide` callback chose not to run the transaction, so nothing was executed.
     NotWanted,
 }
 

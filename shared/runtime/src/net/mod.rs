@@ -59,7 +59,8 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// `AddrNotAvailable` if `port` is 0. Also fails if connecting or the TLS handshake fails.
+    /// Fails with `AddrNotAvailable` if `port` is 0. Also fails if the connection attempt or the TLS
+    /// handshake fails.
     pub async fn connect_with(host: &str, port: u16, tls: Option<&ClientTls>) -> io::Result<TcpStream> {
         if port == 0 {
             // A node advertises port 0 for connection types it does not accept.
@@ -188,7 +189,7 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// `WouldBlock` if no data is available. Any other error means the connection is broken.
+    /// Fails with `WouldBlock` if no data is available. Any other error means the connection is broken.
     pub fn try_read(&self, buffer: &mut [u8]) -> io::Result<usize> {
         match &self.0 {
             Transport::Plain(stream) => stream.try_read(buffer),
@@ -203,7 +204,7 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// `WouldBlock` if no data is available. Any other error means the connection is broken.
+    /// Fails with `WouldBlock` if no data is available. Any other error means the connection is broken.
     pub fn try_read_buf(&self, buffer: &mut impl BufMut) -> io::Result<usize> {
         match &self.0 {
             Transport::Plain(stream) => stream.try_read_buf(buffer),
@@ -221,8 +222,8 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// `WouldBlock` if the socket is not writable; the next write must then start with the same bytes. Any
-    /// other error means the connection is broken.
+    /// Fails with `WouldBlock` if the socket is not writable; the next write must then start with the same
+    /// bytes. Any other error means the connection is broken.
     pub fn try_write(&self, bytes: &[u8]) -> io::Result<usize> {
         match &self.0 {
             Transport::Plain(stream) => stream.try_write(bytes),

@@ -1,5 +1,5 @@
-//! A simulated machine's file system. Extends turmoil's file system with locks, unlinked open files and disk
-//! failures.
+//! The file system of a simulated machine. Extends turmoil's file system with support for file locks,
+//! unlinking open files, and disk failures.
 
 use std::fs::TryLockError as StdTryLockError;
 use std::io::{self, Error, ErrorKind, Read, Seek, SeekFrom, Write};
@@ -52,8 +52,8 @@ fn syncable_host() -> io::Result<SimHost> {
 ///
 /// # Errors
 ///
-/// `AlreadyExists` if the path exists, or `NotFound` if its parent does not. Also fails if the simulated disk
-/// is full or broken, or the process was killed.
+/// Fails with `AlreadyExists` if the path exists, or `NotFound` if its parent does not. Also fails if the
+/// simulated disk is full or broken, or the process was killed.
 pub fn create_dir(path: impl AsRef<Path>) -> io::Result<()> {
     let path = path.as_ref();
     writable_host()?;
@@ -187,7 +187,8 @@ pub fn create_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
     sync_dir(path.parent().unwrap_or(Path::new("/")))
 }
 
-/// Creates a directory and any missing parents. A simulated machine has one user.
+/// Creates a directory and any missing parents. No permissions are set, because a simulated machine has only
+/// one user.
 ///
 /// # Errors
 ///
@@ -214,7 +215,7 @@ pub struct OpenOptions {
 }
 
 impl OpenOptions {
-    /// Creates options with no access enabled.
+    /// Creates a blank set of options, with all access modes disabled.
     pub fn new() -> OpenOptions {
         OpenOptions { options: disk::OpenOptions::new(), append: false, makes: false }
     }
@@ -326,7 +327,7 @@ impl File {
         Ok(())
     }
 
-    /// Duplicates the handle, without the lock.
+    /// Duplicates the file handle. The new handle does not hold the file lock.
     ///
     /// # Errors
     ///
@@ -342,7 +343,7 @@ impl File {
         })
     }
 
-    /// Metadata of the file.
+    /// Returns the file's metadata.
     ///
     /// # Errors
     ///
@@ -352,7 +353,7 @@ impl File {
         self.file.metadata()
     }
 
-    /// Truncates or zero-extends the file to this length in bytes.
+    /// Sets the file's length in bytes, truncating the file or padding it with zeros.
     ///
     /// # Errors
     ///

@@ -1,5 +1,5 @@
-//! A simulated machine. The simulation driver uses it to control the machine, and tasks use it to access the
-//! machine's state.
+//! A simulated machine, which is controlled by the simulation driver and exposes its state to the tasks
+//! running on it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -41,7 +41,7 @@ pub struct SimHost {
 struct State {
     name: OnceLock<String>,
     frozen: AtomicBool,
-    /// True if the process was killed, so its destructors must have no effect.
+    /// True if the process was killed, in which case its destructors must have no effect.
     dead: AtomicBool,
     /// Tasks that were woken while the machine was frozen.
     waiting: Mutex<Vec<Waker>>,
@@ -59,7 +59,7 @@ struct State {
     open: Mutex<BTreeMap<PathBuf, Vec<Weak<UnlinkedFile>>>>,
 }
 
-/// The contents of an unlinked open file. `None` while it is still linked.
+/// The contents of a file that was unlinked while open, or `None` if the file has not been unlinked.
 pub(crate) type UnlinkedFile = Mutex<Option<Vec<u8>>>;
 
 impl SimHost {

@@ -61,7 +61,7 @@ impl<T: Send + 'static> JoinSet<T> {
     ///
     /// # Errors
     ///
-    /// [`JoinError`] if the task panicked or was aborted.
+    /// Fails with [`JoinError`] if the task panicked or was aborted.
     pub fn try_join_next(&mut self) -> Option<Result<T, JoinError>> {
         self.0.try_join_next()
     }
@@ -70,7 +70,7 @@ impl<T: Send + 'static> JoinSet<T> {
     ///
     /// # Errors
     ///
-    /// [`JoinError`] if the task panicked or was aborted.
+    /// Fails with [`JoinError`] if the task panicked or was aborted.
     pub async fn join_next(&mut self) -> Option<Result<T, JoinError>> {
         self.0.join_next().await
     }
@@ -112,7 +112,7 @@ impl Handle {
 pub struct Thread;
 
 impl Thread {
-    /// Drives `until` to completion, along with any tasks spawned on the handle in the meantime.
+    /// Runs the `until` future to completion. Tasks spawned on the handle run until that future completes.
     ///
     /// # Errors
     /// Never fails in the simulation.

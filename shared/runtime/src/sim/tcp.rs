@@ -72,7 +72,7 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// `WouldBlock` if no data is available. Any other error means the connection is broken.
+    /// Fails with `WouldBlock` if no data is available. Any other error means the connection is broken.
     pub fn try_read(&self, buffer: &mut [u8]) -> io::Result<usize> {
         let mut buffer = ReadBuf::new(buffer);
         match self.read(&mut Context::from_waker(Waker::noop()), &mut buffer) {
@@ -85,7 +85,7 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// `WouldBlock` if no data is available. Any other error means the connection is broken.
+    /// Fails with `WouldBlock` if no data is available. Any other error means the connection is broken.
     pub fn try_read_buf(&self, buffer: &mut impl BufMut) -> io::Result<usize> {
         let mut bytes = vec![0; READ_BYTES];
         let read = self.try_read(&mut bytes)?;
@@ -108,7 +108,7 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// `WouldBlock` if the socket is not writable. Any other error means the connection is broken.
+    /// Fails with `WouldBlock` if the socket is not writable. Any other error means the connection is broken.
     pub fn try_write(&self, bytes: &[u8]) -> io::Result<usize> {
         self.stream.lock().try_write(bytes)
     }

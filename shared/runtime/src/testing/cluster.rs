@@ -51,8 +51,8 @@ impl Cluster {
         cluster
     }
 
-    /// Starts a rustidocs-node cluster in which TLS is available on all connections and always used between
-    /// nodes. Clients need a certificate from the CA.
+    /// Starts a rustidocs-node cluster with TLS enabled. Connections between nodes always use TLS, and TLS
+    /// clients need a certificate issued by the CA.
     pub fn start_with_tls(primaries: usize, replicas_each: usize, certificates: &Certificates) -> Cluster {
         let ([certificate, key], authority) =
             (certificates.issue_without_host("node"), certificates.ca_certificate());
@@ -64,7 +64,7 @@ impl Cluster {
         Cluster::with_options(ServerBinary::Ours, primaries, replicas_each, &options)
     }
 
-    /// Returns a node. The initial primaries come first.
+    /// Returns the node at the given index. The initial primaries have the lowest indices.
     pub fn node(&self, index: usize) -> &TestNode {
         &self.nodes[index]
     }
@@ -79,7 +79,7 @@ impl Cluster {
         &self.nodes
     }
 
-    /// The directory containing all nodes' files.
+    /// Returns the root directory under which the nodes store their files.
     pub fn dir(&self) -> &TestDir {
         &self.folder
     }
@@ -129,7 +129,7 @@ impl Cluster {
         wait::until("every node is ok and linked to the others", || wires.iter_mut().all(is_ready));
     }
 
-    /// Adds an empty primary without slots. Returns its index.
+    /// Adds an empty primary with no assigned slots and returns its index.
     pub fn add_primary(&mut self, program: ServerBinary) -> usize {
         let new = self.add_unjoined_node(program);
         meet(&mut self.nodes[new].connect(), self.nodes[0].meet_port());
@@ -179,7 +179,7 @@ impl Cluster {
             });
         }
         for wire in &mut wires[self.primaries..] {
-            wait::until("a replica is in sync", || {
+            wait::until("replica sync completed", || {
                 let info = wire.call(&["INFO", "replication"]);
                 info.as_str().is_some_and(|info| info.contains("master_link_status:up"))
             });

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-/// Runs curl with these arguments and returns the response body. The status must indicate success.
+/// Runs curl with the given arguments and returns the response body. Panics if the request fails.
 pub fn curl(arguments: &[&str]) -> Vec<u8> {
     let mut curl = Command::new("curl");
     curl.args(["--silent", "--show-error", "--fail-with-body", "--noproxy", "*", "--max-time", "60"]);

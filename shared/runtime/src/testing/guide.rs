@@ -1,4 +1,4 @@
-//! Runs the commands from the guides in `docs/` verbatim, on emulated machines.
+//! Runs the example commands in `docs/` on emulated machines, exactly as they are written.
 
 use std::fs;
 use std::net::{SocketAddr, TcpStream};
@@ -30,7 +30,8 @@ fn section(heading: &str) -> String {
     sections.find_map(|section| section.strip_prefix(heading)).expect("a guide has this heading").to_owned()
 }
 
-/// Servers in separate network namespaces. Only their directories and addresses differ from the guide.
+/// Servers running in separate network namespaces. They are set up as described in the guide, except for
+/// their directories and addresses.
 #[derive(Debug)]
 pub struct Servers {
     /// The emulated machines and network that the servers run on.
@@ -87,7 +88,7 @@ impl Servers {
         Process::spawn_with(&binary::installed_binary("ip"), &arguments, &log, |ip| ip.env("PATH", path))
     }
 
-    /// Starts a server on a machine and waits until it reports ready.
+    /// Starts a server on a machine and waits until the server reports that it is ready.
     pub fn start_server(&self, machine: u8, command: &str) -> Process {
         let mut server = self.start(machine, command);
         wait::until(command, || {

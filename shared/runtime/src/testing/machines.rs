@@ -80,7 +80,7 @@ impl Machines {
         }
     }
 
-    /// Changes a machine's IP address to the one derived from the given number.
+    /// Assigns a new IP address to a machine. The address is derived from the given number.
     pub fn set_address(&self, machine: u8, number: u8) {
         let name = self.name(machine);
         self.ip(&["-n", &name, "addr", "flush", "dev", "net"]);
@@ -104,7 +104,8 @@ impl Machines {
         self.test_link_address(machine, 2)
     }
 
-    /// The `ip` arguments that run a program on a machine. Append the program and its arguments.
+    /// Returns the `ip` arguments for running a program on a machine. The caller appends the program name and
+    /// its arguments.
     pub fn exec_args(&self, machine: u8) -> [String; 3] {
         ["netns".to_owned(), "exec".to_owned(), self.name(machine)]
     }
@@ -116,8 +117,8 @@ impl Machines {
         Ipv4Addr::from(network + u32::from(machine) * 4 + side)
     }
 
-    /// Starts one of our binaries on a machine and waits until it listens on this port. Returns the address
-    /// for the test to use.
+    /// Starts a workspace binary on a machine and waits until it is listening on the given port. Returns the
+    /// address that the test should connect to.
     fn spawn(
         &self,
         machine: u8,

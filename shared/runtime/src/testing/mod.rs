@@ -24,8 +24,8 @@
 //!   connection. [`transcript`]: recent traffic, printed when a test fails.
 //! - [`node`]: a single server. [`cluster`]: a cluster of servers. [`service`]: the document service.
 //!   [`npm`]: Node.js packages. [`script`]: Node.js scripts. [`certificates`]: TLS certificates.
-//! - [`machines`]: a cluster on a network that can be partitioned. [`guide`]: runs the guides' commands on
-//!   those machines. [`office`]: LibreOffice.
+//! - [`machines`]: a cluster on a network that can be partitioned. [`guide`]: runs the example commands in
+//!   the guides on emulated machines. [`office`]: LibreOffice.
 //! - [`resp_properties`]: RESP properties that hold for any input.
 
 // Test helpers panic with a message if they cannot continue.

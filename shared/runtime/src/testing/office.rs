@@ -3,11 +3,12 @@
 use std::path::Path;
 use std::process::Command;
 
-/// Timeout for one conversion in seconds, including first startup with a new profile.
+/// Timeout for a conversion, in seconds. It includes the time LibreOffice needs to start with a new profile.
 const SECONDS_MAX: &str = "100";
 
-/// Converts files in a single run. The output and the profile go in the given directory. `filter` is the
-/// output extension plus any options, as for `soffice --convert-to`.
+/// Converts files with a single LibreOffice invocation. The output files and the user profile are written to
+/// the given directory. `filter` is the output extension plus any options, in the format accepted by
+/// `soffice --convert-to`.
 pub fn convert(filter: &str, files: &[&Path], folder: &Path) {
     // `timeout` kills every process that soffice spawns.
     let mut soffice = Command::new("timeout");

@@ -45,7 +45,7 @@ pub fn consecutive_free_ports(count: u16) -> u16 {
     panic!("no {count} free ports in a row between {FIRST} and {LAST}");
 }
 
-/// Locks this port. Returns `None` if another test holds it or something is listening on it.
+/// Tries to reserve a port. Returns `None` if another test has reserved it or it is already in use.
 fn try_reserve(folder: &Path, port: u16) -> Option<File> {
     let lock = File::create(folder.join(port.to_string())).expect("the lock of a port");
     let free = |port: u16| TcpListener::bind(("127.0.0.1", port)).is_ok();

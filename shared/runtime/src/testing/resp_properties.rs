@@ -12,8 +12,8 @@ use shared::resp::{Protocol, ProtocolError, ReplyDecoder, Value, inline};
 /// The requests parsed from a byte stream, and the error that stopped parsing, if any.
 type Requests = (Vec<Vec<Vec<u8>>>, Option<ProtocolError>);
 
-/// Checks that splitting a request stream into chunks yields the same requests without panicking, even if the
-/// decoder is only called after `needed` bytes.
+/// Checks that the decoder returns the same requests and never panics, regardless of how the input is split
+/// into chunks. This must hold even if the decoder is not called again until `needed` bytes are available.
 pub fn check_chunked_requests(bytes: &[u8], cuts: &[usize]) {
     let whole = requests(bytes, &[]);
     let pieces = requests(bytes, cuts);
@@ -70,7 +70,8 @@ pub fn requests_agree_with_redis_protocol(bytes: &[u8]) {
     assert_eq!(theirs.ok().flatten(), Some((RangeFrame::Array(ours), consumed)), "{}", bytes.escape_ascii());
 }
 
-/// Checks that splitting a reply stream into chunks yields the same values without panicking.
+/// Checks that the decoder returns the same replies and never panics, regardless of how the input is split
+/// into chunks.
 pub fn check_chunked_replies(bytes: &[u8], cuts: &[usize], protocol: Protocol) {
     let whole = replies(bytes, &[], protocol);
     let pieces = replies(bytes, cuts, protocol);

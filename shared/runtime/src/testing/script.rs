@@ -18,8 +18,8 @@ pub struct Script {
 }
 
 impl Script {
-    /// Installs a directory's packages and runs a script there with the given arguments. The script trusts
-    /// the CAs in the file `authorities`, which may be empty.
+    /// Installs the npm packages in a directory, then runs a script in that directory with the given
+    /// arguments. The script trusts the CAs in the `authorities` file, which may be empty.
     pub fn run(folder: &Path, arguments: &[&str], authorities: &str) -> Script {
         npm::install(folder);
         let mut child = Command::new("node")

@@ -29,7 +29,8 @@ impl Service {
         Service::start_with(["--cluster", cluster], folder, options)
     }
 
-    /// Starts the service with its own node on `node_port`. Documents and the log go in `folder`.
+    /// Starts the service in standalone mode, with its node listening on `node_port`. The documents and the
+    /// log are stored in `folder`.
     pub fn start_standalone(folder: &Path, node_port: u16, options: &[&str]) -> Service {
         // The service derives the port from this directory's name.
         create_dir_all(folder.join(format!("cluster/{node_port}"))).expect("the folder of a node");

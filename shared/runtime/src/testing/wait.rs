@@ -9,7 +9,7 @@ use crate::time::{Duration, Instant, sleep};
 /// build.
 pub const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Initial and maximum polling intervals. Most waits are short.
+/// The initial and maximum polling intervals. Polling is frequent at first because most waits are short.
 const PAUSE: (Duration, Duration) = (Duration::from_millis(1), Duration::from_millis(10));
 
 /// Blocks until `done` returns true. Panics with the message `what` after [`TIMEOUT`].

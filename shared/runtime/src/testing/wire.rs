@@ -50,7 +50,7 @@ impl BlockingConnection {
         BlockingConnection { stream, decoder: ReplyDecoder::new(Protocol::Resp2), buf: BytesMut::new() }
     }
 
-    /// Closes the connection for all its handles.
+    /// Shuts down the connection. This affects every handle to it.
     pub fn shutdown(&self) {
         let _ended_already = self.stream.shutdown(Shutdown::Both);
     }

@@ -67,7 +67,7 @@ pub enum ClientCertificates {
     Ignored,
     /// A client certificate is optional. If the client presents one, it must be signed by one of these CAs.
     Optional(RootCertificates),
-    /// Every client must present a certificate signed by these CAs.
+    /// Every client must present a certificate signed by one of the given CAs.
     Required(RootCertificates),
 }
 

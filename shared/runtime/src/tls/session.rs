@@ -32,7 +32,7 @@ pub(crate) struct TlsSession {
     /// Outgoing ciphertext. The first `sent` bytes have been sent.
     outgoing: Vec<u8>,
     sent: usize,
-    /// True once the handshake permits application data.
+    /// True once the handshake has progressed far enough for application data to be sent.
     pub(super) is_open: bool,
     /// True once the peer has finished sending.
     pub(super) is_ended: bool,
@@ -52,7 +52,7 @@ enum Progress {
     Open,
 }
 
-/// Data to encrypt as soon as the session allows.
+/// Data to encrypt as soon as the session is ready.
 enum Outgoing<'o> {
     Nothing,
     Data(&'o [u8]),
@@ -193,7 +193,7 @@ impl TlsSession {
         !self.plain.is_empty()
     }
 
-    /// Passes buffered data to `reader` and returns its length.
+    /// Passes buffered data to `reader` and returns the number of bytes consumed.
     pub(super) fn take_data(&mut self, reader: PlaintextSink<'_>) -> usize {
         let taken = reader(&self.plain[self.read..]);
         self.read += taken;
@@ -209,7 +209,7 @@ impl TlsSession {
         &self.outgoing[self.sent..]
     }
 
-    /// Marks this many outgoing bytes as sent.
+    /// Marks the given number of outgoing bytes as sent.
     pub(super) fn mark_sent(&mut self, bytes: usize) {
         self.sent += bytes;
         if self.sent == self.outgoing.len() {

@@ -76,7 +76,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
         Poll::Ready(Ok(()))
     }
 
-    /// Reads data and returns its length. Zero means end of stream.
+    /// Reads data and returns the number of bytes read, or 0 at the end of the stream.
     pub(crate) fn poll_read(
         &mut self,
         cx: &mut Context<'_>,
@@ -107,7 +107,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
         Poll::Ready(Ok(read))
     }
 
-    /// Writes a prefix of `data` and returns its length.
+    /// Writes some or all of `data` and returns the number of bytes written.
     pub(crate) fn poll_write(&mut self, cx: &mut Context<'_>, data: &[u8]) -> Poll<io::Result<usize>> {
         ready!(self.poll_handshake(cx))?;
         if self.unfinished == 0 {
@@ -125,8 +125,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
         }
     }
 
-    /// Waits until data can be read or written. As on a plain socket, an error makes the stream ready: the
-    /// next read or write returns it. Replies may have arrived before a write failed.
+    /// Waits until the stream is readable or writable. As with a plain socket, an error marks the stream as
+    /// ready and is returned by the next read or write. There may still be replies to read after a write has
+    /// failed.
     pub(crate) fn poll_ready(&mut self, cx: &mut Context<'_>, interest: Interest) -> Poll<io::Result<Ready>> {
         let mut found = Ready::EMPTY;
         if interest.is_writable() && self.poll_flush(cx).is_ready() {

@@ -1,4 +1,4 @@
-//! User-facing reasons why a client does not trust a server.
+//! User-facing errors for failed server verification.
 
 use std::io;
 
@@ -17,7 +17,7 @@ pub enum TrustError {
     /// The certificate has expired or is not yet valid.
     #[error("its certificate has expired or is not yet valid")]
     Time,
-    /// Something else is wrong with the certificate.
+    /// The certificate is invalid for another reason.
     #[error("its certificate is invalid ({0})")]
     Certificate(String),
     /// The server did not respond with TLS.

@@ -62,7 +62,7 @@ fn transaction_is_atomic_and_limited_to_one_slot() {
 }
 
 #[test]
-fn error_replies_and_cross_slot_keys_return_errors() {
+fn calls_fail_on_error_replies_and_cross_slot_keys() {
     let cluster = Cluster::start_redis(3, 0);
     run(async {
         let client = client(&cluster).await;
@@ -194,8 +194,8 @@ fn abandoning_a_large_reply_does_not_stall_other_calls() {
     });
 }
 
-/// Tests a slot mid-migration. The old owner serves the keys it still has, and the new one serves the rest
-/// after ASKING.
+/// Tests a partially migrated slot. The source node serves the keys it still has, and the target node serves
+/// the remaining keys to clients that send ASKING.
 #[test]
 fn partially_migrated_slot_is_served_by_both_nodes() {
     let cluster = Cluster::start_redis(3, 0);
@@ -333,8 +333,8 @@ fn calls_and_subscriptions_keep_working_after_failover() {
     });
 }
 
-/// Writes while `redis-cli --cluster reshard` migrates slots. There must be no errors and no lost or
-/// duplicated writes.
+/// Writes to the cluster while `redis-cli --cluster reshard` is migrating slots, and checks that no writes
+/// fail, are lost or are duplicated.
 #[test]
 fn resharding_neither_loses_nor_duplicates_writes() {
     const COUNTERS: usize = 300;

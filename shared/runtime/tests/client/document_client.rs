@@ -53,7 +53,7 @@ fn edit_is_logged_broadcast_and_saved() {
 }
 
 #[test]
-fn readers_catch_up_from_state_and_trimmed_log() {
+fn readers_catch_up_after_the_log_is_trimmed() {
     let folder = TestDir::new("alone");
     let node = TestNode::start_redis(folder.path(), &[]);
     run(async {
@@ -230,7 +230,7 @@ fn barrier_on_new_connection_does_not_confirm_earlier_edits() {
 }
 
 #[test]
-fn two_clients_see_the_same_log_and_all_messages() {
+fn two_clients_read_the_same_log_and_receive_all_messages() {
     let cluster = Cluster::start_redis(3, 0);
     run(async {
         let clients: Vec<Client> = vec![client(&cluster).await, client(&cluster).await];

@@ -19,7 +19,7 @@ const DOCUMENTS: usize = 5;
 const WRITERS: usize = 20;
 /// Number of edits a writer makes before waiting for them to be saved.
 const EDITS: usize = 4;
-/// Number of faults in a normal run and in a deep run.
+/// Number of faults to inject in a normal test run and in a deep run, respectively.
 const FAULTS: (usize, usize) = (3, 12);
 /// Approximate duration of a slot migration in this test, in milliseconds. Faults can occur at any point
 /// during a migration.

@@ -7,7 +7,7 @@ use rustidocs_runtime::time::{Duration, sleep};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::Mutex;
 
-/// Forwards bytes between clients and a server, listening on its own port.
+/// A proxy that listens on its own port and forwards traffic between clients and a server.
 pub(crate) struct Proxy {
     port: u16,
     /// If a client sends this trigger string, its connection is closed after the server executes the command

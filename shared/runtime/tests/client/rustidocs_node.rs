@@ -90,7 +90,7 @@ fn edits_are_saved_while_replica_is_down() {
     });
 }
 
-/// Starts a cluster whose replicas are in sync, so that each can take over.
+/// Starts a cluster and waits until all replicas are in sync and ready for failover.
 fn synced_cluster() -> Cluster {
     let cluster = Cluster::start_rustidocs(3, 1);
     for primary in 0..3 {

@@ -1,4 +1,4 @@
-//! Charts that float over a sheet. Images and text boxes are chart kinds that plot no data.
+//! Floating charts on a sheet. Images and text boxes are represented as charts with no data.
 //!
 //! Each chart property is a string in the sheet's shared map, under the key `chart/<id>/<property>`, so two
 //! users can move and rename a chart concurrently.
@@ -159,7 +159,7 @@ pub enum ChartKind {
     Bar,
     /// A circle with a slice for each value of the first series.
     Pie,
-    /// X-Y points. The first column holds the x values.
+    /// A scatter plot. The first column contains the x values.
     Scatter,
     /// A line for each series, with the area below filled.
     Area,
@@ -224,7 +224,7 @@ pub enum ChartAction {
 }
 
 impl ChartKind {
-    /// The kinds that plot data, in menu order.
+    /// The chart kinds that plot data, in the order they appear in the menu.
     pub const ALL: [ChartKind; 6] = [
         ChartKind::Column,
         ChartKind::Bar,

@@ -60,11 +60,11 @@ pub struct Conflict {
     /// The cell address, such as `B7`. If the row or column was deleted, this is the address the cell would
     /// have if restored. Null if the sheet was deleted.
     pub cell: Option<String>,
-    /// The row, column or sheet that was deleted along with the cell, or null.
+    /// The deleted row, column or sheet that contained the cell, or null if nothing was deleted.
     pub deleted: Option<DeletedPart>,
-    /// The axis of another user's concurrent move, or null. If set, `lost` is the intended range and
-    /// `current` is the range after the move. Both are empty if there is nothing to restore, for example when
-    /// a new row was not included in the move.
+    /// Whether another user concurrently moved rows or columns, or null if there was no move. If set, `lost`
+    /// is the intended range and `current` is the range after the move. Both are empty if there is nothing to
+    /// restore, for example when a new row was not included in the move.
     pub moved: Option<Axis>,
     /// The value that was overwritten or deleted.
     pub lost: AuthoredValue,
@@ -125,8 +125,9 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::NoConflict`] if an id is unknown or already resolved, [`EditError::TooLarge`] if there
-    /// are more than [`CONFLICTS_LISTED_MAX`] ids, or [`EditError::Broken`] if the document is broken.
+    /// Fails with [`EditError::NoConflict`] if an id is unknown or already resolved, [`EditError::TooLarge`]
+    /// if there are more than [`CONFLICTS_LISTED_MAX`] ids, or [`EditError::Broken`] if the document is
+    /// corrupt.
     pub fn resolve_conflicts(&mut self, ids: &[String], keep: ConflictSide) -> Result<SheetEdit, EditError> {
         if ids.len() > CONFLICTS_LISTED_MAX {
             return Err(EditError::TooLarge);

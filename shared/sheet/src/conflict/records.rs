@@ -29,7 +29,7 @@ use crate::{SheetId, key};
 /// removed.
 const BATCH_RECORDS_MAX: usize = 64;
 
-/// The maximum number of cells in a small edit.
+/// The maximum number of cells that an edit can change and still count as small.
 pub(super) const SMALL_EDIT_CELLS: usize = 2;
 
 /// Identifies a batch by its Lamport timestamp and the replica that wrote it.
@@ -77,7 +77,7 @@ struct UnindexedChanges {
     resolved: BTreeSet<RecordKey>,
 }
 
-/// All records of a document.
+/// All of the write records in a document.
 pub(crate) struct Records {
     root: MapRef,
     pub(crate) resolved: MapRef,
@@ -207,14 +207,15 @@ impl Records {
         self.values.range(RecordKey::range_for_target(sheet, target))
     }
 
-    /// Returns the records of each target, like [`Self::for_target`]. It is faster for many nearby targets,
-    /// which must be in ascending order.
+    /// Like [`Self::for_target`], but looks up several targets at once, which is faster when they are close
+    /// together. The targets must be in ascending order.
     pub(super) fn for_targets(
         &self,
         sheet: &SheetId,
         targets: &[WriteTarget],
     ) -> impl Iterator<Item = Vec<(&RecordKey, &Any)>> {
-        /// Searching from the root costs about as much as skipping this many records.
+        /// The maximum number of records to skip over. Beyond this, a new search from the root is usually
+        /// cheaper.
         const SKIPS_MAX: usize = 32;
         let mut rest = self.values.range::<RecordKey, _>(..);
         targets.iter().map(move |target| {
@@ -251,7 +252,7 @@ impl Records {
         self.stale.lock().resolved.contains(record)
     }
 
-    /// Returns the timestamp that a replica's next batch must exceed.
+    /// Returns the latest timestamp. The replica's next batch must have a higher timestamp.
     pub(super) fn latest_timestamp(&self, client: ClientId) -> u64 {
         // Prevent a faulty peer from pushing the Lamport clock to its maximum value.
         let others = self.latest.values().copied().max().unwrap_or(0).min(u64::MAX / 2);

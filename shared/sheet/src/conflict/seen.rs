@@ -7,7 +7,7 @@ use shared::protocol::state_vector::ClientId;
 
 use super::records::BatchId;
 
-/// Maximum number of individually tracked replicas. Keeps the token short.
+/// Maximum number of replicas that are tracked individually. The limit keeps the token short.
 const REPLICAS_MAX: usize = 16;
 
 /// Identifies the latest write from each recently active replica. It is serialized to JSON as an opaque
@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn seen_token_includes_only_earlier_writes() {
+    fn seen_token_does_not_cover_later_writes() {
         for replicas in [3, 40] {
             let seen = SeenToken::from(String::from(SeenToken::from_latest(
                 &(1..=replicas).map(|it| (it, it)).collect(),

@@ -158,8 +158,8 @@ impl SheetDocument {
         Ok(update)
     }
 
-    /// Resolves the move conflicts of formulas restored by an undo. These formulas predate the undone moves,
-    /// but can have the same endpoints as a newer range.
+    /// Resolves move conflicts in formulas that were restored by undo. These formulas were written before the
+    /// moves that were undone, but their ranges can have the same endpoints as a newer range.
     pub(crate) fn resolve_conflicts_after_undo(&mut self, edit: &mut SheetEdit) -> Result<(), EnginePanic> {
         if self.tears.unconfirmed.is_empty() {
             return Ok(());

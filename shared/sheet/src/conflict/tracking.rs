@@ -16,8 +16,8 @@ use crate::{
 /// made them.
 const TURNS_MAX: usize = 4_096;
 
-/// Writes to more cells than this are not recorded, because the records could push the edit over its size
-/// limit.
+/// Maximum number of cells for which an edit creates write records. Larger edits are not recorded, because
+/// the records could cause them to exceed the size limit.
 const RECORDED_CELLS_MAX: usize = 100_000;
 
 /// Maximum number of concurrent deletions or rewrites to examine per target.
@@ -63,7 +63,8 @@ pub(crate) struct ConflictTracker {
     pub(crate) kind: WriteKind,
     /// The last value that this replica replaced in each target, with its author.
     replaced: BTreeMap<(SheetId, WriteTarget), (Any, String)>,
-    /// The author history of this replica. Maps a timestamp to the user who wrote the batches after it.
+    /// The history of author changes on this replica. Each entry maps a timestamp to the user who wrote the
+    /// subsequent batches.
     turns: BTreeMap<u64, (AuthorId, String)>,
 }
 
@@ -115,8 +116,8 @@ impl SheetDocument {
         result
     }
 
-    /// Attributes a value to the current user if they entered the same value without having seen it. This
-    /// happens when a web client retries a command after reconnecting.
+    /// Attributes an existing value to the current user if they entered an identical value without having
+    /// seen the existing one. This happens when a web client retries a command after reconnecting.
     pub(crate) fn claim_identical_value(
         &mut self,
         edit: &mut SheetEdit,
@@ -379,7 +380,7 @@ impl SheetDocument {
             .any(|deletion| self.records.for_target(sheet, deletion).next().is_some())
     }
 
-    /// Returns the deleted sheet, or the deleted row and column, that contain a cell.
+    /// Returns the sheet, row and column deletions that affect a cell.
     pub(super) fn enclosing_deletions(&self, sheet: &str, cell: &WriteTarget) -> Vec<WriteTarget> {
         let Some((sheet, key)) = self.locate(sheet, cell) else {
             return Vec::from_iter(self.workbook.sheet(sheet).is_none().then_some(WriteTarget::Sheet));
@@ -390,8 +391,8 @@ impl SheetDocument {
         row.into_iter().chain(column).collect()
     }
 
-    /// Returns the cells with write records that may be hidden by the deletions in `targets`. The result may
-    /// include unaffected cells.
+    /// Returns the cells that have write records and may be hidden by the deletions in `targets`. The result
+    /// may include unaffected cells.
     fn affected_cells(&self, id: &SheetId, targets: &[WriteTarget]) -> Vec<WriteTarget> {
         if targets.iter().any(|target| matches!(target, WriteTarget::Sheet | WriteTarget::Column(_))) {
             return self.records.targets_from(id, WriteTarget::Cell("".into())).cloned().collect();

@@ -8,7 +8,7 @@
 //! | `"<col>/f"` | the column's condition, as JSON |
 //! | `"<row>/q"` | true if the row is filtered out |
 //!
-//! A user can also have a personal filter. It is not stored, and other users see all rows.
+//! A user can also apply a personal filter, which is not stored and does not hide any rows from other users.
 //!
 //! Rows added or changed later stay visible until the filter is reapplied, so a row never disappears while a
 //! user is editing it.

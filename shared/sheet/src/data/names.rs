@@ -9,8 +9,8 @@ use crate::grid::range::CellRange;
 use crate::workbook::{SheetId, Workbook};
 
 impl Workbook {
-    /// Resolves a user-entered reference: `B7`, `A1:C5`, `Sheet2!B7` or a defined name. Unqualified
-    /// references use the sheet `here`.
+    /// Resolves a user-entered reference: `B7`, `A1:C5`, `Sheet2!B7` or a defined name. References without a
+    /// sheet name are resolved against the current sheet (`here`).
     pub fn resolve_location(&self, name: &str, here: &str) -> Option<(SheetId, CellRange)> {
         let name = name.trim();
         if let Some((sheet, table)) = self.table(name) {

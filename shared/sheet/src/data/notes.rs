@@ -22,7 +22,7 @@ impl Sheet {
         self.notes.get(&cell)
     }
 
-    /// Returns the notes in a range with their cells, row by row.
+    /// Returns the notes in a range and their cell positions, in row-major order.
     pub fn notes_in(&self, range: CellRange) -> Vec<(Position, &Note)> {
         let placed = self.notes.iter().filter_map(|(key, note)| {
             let (row, col) = self.position(*key)?;

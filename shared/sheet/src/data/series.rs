@@ -7,7 +7,7 @@ use crate::format::calendar::{DAY, DateTimeSerial, date_serial};
 use crate::format::{NumberFormat, NumberKind, format_exact};
 use crate::locale::Locale;
 
-/// Maximum number of digits in an incremented numeric suffix.
+/// Maximum number of digits in a numeric suffix that autofill will increment.
 const COUNTED_DIGITS_MAX: usize = 15;
 
 /// An autofill source cell: its content and number format.
@@ -153,7 +153,8 @@ fn detect_date_times(values: &[f64], is_dated: bool, code: &str) -> Option<FillS
     by_month.or_else(|| follows(&even).then_some(even))
 }
 
-/// Returns the serial number of the date this many months later. The day is clamped to the end of the month.
+/// Adds the given number of months to a date and returns the resulting serial number. The day is clamped to
+/// the end of the month.
 fn serial_after_months(year: i32, month: u32, of_month: u32, after: i64) -> Option<i64> {
     let first = NaiveDate::from_ymd_opt(year, month, 1)?;
     let months = Months::new(u32::try_from(after.unsigned_abs()).ok()?);

@@ -158,7 +158,7 @@ impl Sheet {
         &self.tables
     }
 
-    /// Returns the tag that marks a range as expanding with the given table.
+    /// Returns the tag used to mark ranges that expand along with the given table.
     pub(crate) fn table_tag(&self, table: &SheetTable) -> String {
         self.table_tags.get(&table.name).cloned().unwrap_or_else(|| self.new_table_tag(table.range))
     }
@@ -211,7 +211,8 @@ impl Workbook {
         })
     }
 
-    /// Recomputes all table ranges and columns after names, rows, columns or cells change.
+    /// Recomputes the range and columns of every table after a change to defined names, rows, columns or
+    /// cells.
     pub(crate) fn refresh_tables(&mut self) {
         let all = self.names.iter().filter_map(|(name, text)| SheetTable::read(name, text, self));
         let all: Vec<_> =

@@ -16,7 +16,8 @@ const TOTAL_ROWS_MAX: usize = 8;
 const GAP_ROWS_MAX: usize = 100;
 
 impl Workbook {
-    /// Returns a list without its trailing totals and the rows derived from them.
+    /// Returns the range of a list, excluding any trailing total rows and rows that are calculated from those
+    /// totals.
     pub fn without_totals(&self, sheet: &Sheet, list: CellRange) -> CellRange {
         let cells = |row| (list.first_col..=list.last_col).map(move |col| Position { row, col });
         let is_total = |row: usize| cells(row).any(|at| self.is_total(sheet, at, list));

@@ -22,7 +22,7 @@ pub struct DataValidation {
     /// Whether values that are not in the list are rejected. If false, they only trigger a warning.
     #[serde(rename = "x", default)]
     pub strict: bool,
-    /// Sequence number. If a cell has several lists, the latest wins.
+    /// The sequence number. If several lists apply to a cell, the most recent list takes precedence.
     #[serde(rename = "o", default)]
     pub order: u32,
 }

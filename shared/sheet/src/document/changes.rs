@@ -18,7 +18,7 @@ pub enum WorkbookChange {
     Sheets,
     /// Rows or columns of a sheet were added, removed, moved or restyled.
     Dimension(SheetId),
-    /// These cells have new content.
+    /// The contents of the listed cells changed.
     Cells(SheetId, Vec<CellKey>),
     /// The style of these cells changed. `None` means that any cell in the sheet may be affected.
     Styles(SheetId, Option<Vec<CellKey>>),
@@ -48,7 +48,7 @@ pub struct SheetEdit {
     pub updates: Vec<Vec<u8>>,
     /// The changes that the grid and the calculation engine need to process.
     pub changes: Vec<WorkbookChange>,
-    /// True if undo or redo skipped something that other users have since edited.
+    /// True if undo or redo skipped some changes because other users have since edited the same content.
     pub is_partial: bool,
     /// The totals whose ranges were extended to include new values.
     pub extended_totals: Vec<Position>,
@@ -68,7 +68,7 @@ impl SheetEdit {
     ///
     /// # Errors
     ///
-    /// [`EnginePanic`] if an update is malformed.
+    /// Fails with [`EnginePanic`] if an update is malformed.
     pub fn merge_updates(&mut self, first: usize) -> Result<(), EnginePanic> {
         let updates = &self.updates[first..];
         if updates.len() > 1 && updates.iter().map(Vec::len).sum::<usize>() <= PIECE_BYTES {

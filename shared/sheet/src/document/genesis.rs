@@ -17,7 +17,7 @@ pub const GENESIS_CLIENT: ClientId = 0;
 pub const FIRST_SHEET: &str = "s0";
 /// Name of the first sheet.
 pub const FIRST_NAME: &str = "Sheet1";
-/// Number of rows in the shared array of a new sheet. All other rows are implied, see
+/// Number of rows in the shared array of a new sheet. All other rows are implied; see
 /// [`crate::grid::dimension`].
 const ROWS: usize = 100;
 /// Number of columns in the shared array of a new sheet: A to Z.

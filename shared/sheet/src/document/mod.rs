@@ -49,7 +49,7 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`UpdateValidationError::Engine`] if the merge engine fails to set up the first sheet.
+    /// Fails with [`UpdateValidationError::Engine`] if the merge engine fails to set up the first sheet.
     pub fn new(client: ClientId) -> Result<SheetDocument, UpdateValidationError> {
         SheetDocument::from_document(Document::new(DocumentKind::Sheet, client))
     }
@@ -58,7 +58,7 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`UpdateValidationError`] if the snapshot is malformed or exceeds a limit. The variant is
+    /// Fails with [`UpdateValidationError`] if the snapshot is malformed or exceeds a limit. The variant is
     /// [`UpdateValidationError::Engine`] if the snapshot is incomplete or the merge engine fails.
     pub fn load(client: ClientId, snapshot: &[u8]) -> Result<SheetDocument, UpdateValidationError> {
         SheetDocument::from_document(Document::load(DocumentKind::Sheet, client, snapshot)?)
@@ -69,8 +69,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`UpdateValidationError`] if the first sheet cannot be added. The variant is
-    /// [`UpdateValidationError::Engine`] if the document is broken or still has an open transaction.
+    /// Fails with [`UpdateValidationError`] if the first sheet cannot be added. The variant is
+    /// [`UpdateValidationError::Engine`] if the document is corrupt or still has an open transaction.
     pub fn from_document(mut document: Document) -> Result<SheetDocument, UpdateValidationError> {
         document.apply(&genesis())?;
         let broken = |EnginePanic| UpdateValidationError::Engine;
@@ -142,7 +142,7 @@ impl SheetDocument {
         undo_stacks.author = author;
     }
 
-    /// Returns whether an author can undo and whether they can redo.
+    /// Returns whether undo and redo are available to the given author.
     pub fn undo_state(&self, author: AuthorId) -> (bool, bool) {
         let can = |direction| self.undo_stacks.lock().has_step(author, direction);
         (can(Direction::Undo), can(Direction::Redo))

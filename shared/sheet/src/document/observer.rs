@@ -49,8 +49,8 @@ struct DirtySheet {
 enum OrderChange {
     #[default]
     None,
-    /// These ids were inserted before the given entry. Appending a row uses this variant, so handling it must
-    /// not get slower as the sheet grows.
+    /// The ids were inserted before the given entry. This variant is also used to append rows, so the cost of
+    /// handling it must not grow with the size of the sheet.
     Inserted(usize, Vec<Arc<str>>),
     Other,
 }

@@ -1,4 +1,4 @@
-//! Reads the workbook from the merge engine. Peers can write anything, so malformed values are ignored.
+//! Reads the workbook from the merge engine. Peers can write arbitrary data, so malformed values are ignored.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -35,7 +35,7 @@ impl Workbook {
     ///
     /// # Errors
     ///
-    /// [`EnginePanic`] if the document is broken, or the merge engine fails while reading it.
+    /// Fails with [`EnginePanic`] if the document is corrupt, or the merge engine fails while reading it.
     pub fn read(document: &Document) -> Result<Workbook, EnginePanic> {
         document.read(|txn| {
             let mut workbook = Workbook::default();
@@ -168,8 +168,8 @@ pub(crate) fn read_dimension<T: ReadTxn>(txn: &T, map: &MapRef, sheet: &mut Shee
     intern_filter_columns(sheet);
 }
 
-/// Assigns keys to filter columns. A column is only guaranteed to have a key if it is in the column order,
-/// and an undo may have removed it from there.
+/// Assigns keys to the filter's columns. Only columns in the column order are guaranteed to have keys, and an
+/// undo may have removed a column from that order.
 fn intern_filter_columns(sheet: &mut Sheet) {
     for (_, ends) in sheet.rows.filters() {
         for id in ends.splitn(2, ',') {

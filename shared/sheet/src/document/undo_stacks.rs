@@ -84,14 +84,14 @@ pub(crate) struct UndoWrite {
 pub(crate) struct Reordering {
     pub(crate) sheet: SheetId,
     pub(crate) axis: Axis,
-    /// The move, and its key in the log.
+    /// The move, along with its key in the move log.
     pub(crate) moved: Move,
     pub(crate) key: String,
     pub(crate) step: ListUndoEntry,
 }
 
 impl UndoStacks {
-    /// Creates the stacks, observing all maps under these roots.
+    /// Creates the undo stacks and starts observing all maps under the given roots.
     pub(crate) fn observe<'m>(
         roots: impl Iterator<Item = (&'static str, &'m MapRef)>,
     ) -> Arc<Mutex<UndoStacks>> {

@@ -17,7 +17,7 @@ use crate::{
     Cell, CellKey, Chart, DimensionKey, Sheet, SheetDocument, SheetEdit, SheetId, SheetTable, Workbook,
 };
 
-/// Prefix of the tags that extend totals.
+/// The prefix for growth tags that extend the range of a total.
 const TOTAL: &str = "total.";
 
 /// The cell that contains a formula. `None` for a defined name.
@@ -102,7 +102,7 @@ impl SheetDocument {
         Ok(tag)
     }
 
-    /// Tags a table, and every range that covers one of its columns.
+    /// Adds a growth tag to a table and to every range that covers one of the table's columns.
     pub(super) fn tag_table_ranges(&mut self, edit: &mut SheetEdit, name: &str) -> Result<(), EditError> {
         let (here, table) = self.workbook.table(name).ok_or(EditError::Table)?;
         let (sheet, tag, table) = (here.id().clone(), here.table_tag(table), table.clone());
@@ -148,7 +148,7 @@ impl SheetDocument {
         self.rewrite_formulas(edit, sheet, untagged.collect())
     }
 
-    /// Extends all ranges in the formula at `total` down to a row.
+    /// Extends all ranges in the formula at `total` so that they end at the given row.
     pub(super) fn extend_total(
         &mut self,
         edit: &mut SheetEdit,

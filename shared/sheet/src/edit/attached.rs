@@ -20,8 +20,8 @@ pub(super) struct AttachedRanges {
     rules: Vec<(Arc<str>, CellRange)>,
     /// Each chart's data range and position.
     charts: Vec<(String, Option<CellRange>, Position)>,
-    /// All charts in the workbook that have explicit series, each with the ranges it references on this
-    /// sheet.
+    /// Every chart in the workbook that has explicit series, paired with the ranges that it references on
+    /// this sheet.
     series: Vec<(SheetId, String, Vec<Option<CellRange>>)>,
     /// Each drop-down list's validated range and source range.
     lists: Vec<(String, Option<CellRange>, Option<CellRange>)>,
@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn sum_still_includes_remotely_inserted_row_after_undoing_a_sort() {
+    fn undoing_a_sort_keeps_a_remotely_inserted_row_in_the_sum_range() {
         let mut document = table();
         document.enter_input(FIRST_SHEET, at("A7"), "=COUNTA(A2:A5)").unwrap();
         document.set_author(AuthorId(1));
@@ -317,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn undoing_and_redoing_a_sort_does_not_change_a_sum() {
+    fn sum_formula_is_unchanged_after_undoing_and_redoing_a_sort() {
         for (formula, sorted) in [("=SUM(A1:B4)", "=SUM(A1:B5)"), ("=SUM($B$2:B4)", "=SUM($B$2:B5)")] {
             let mut document = table();
             document.enter_input(FIRST_SHEET, at("C4"), formula).unwrap();

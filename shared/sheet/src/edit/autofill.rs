@@ -17,9 +17,9 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] if there are too many cells or too much text, [`EditError::Beyond`] if `into`
-    /// extends beyond the sheet, or [`EditError::Formula`] if a copied formula is invalid. Also fails if the
-    /// sheet does not exist or the document is broken.
+    /// Fails with [`EditError::TooLarge`] if there are too many cells or too much text, [`EditError::Beyond`]
+    /// if `into` extends beyond the sheet, or [`EditError::Formula`] if a copied formula is invalid. Also
+    /// fails if the sheet does not exist or the document is corrupt.
     pub fn autofill(
         &mut self,
         sheet: &str,

@@ -24,9 +24,9 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] if the text is too long, [`EditError::Formula`] if it is an invalid formula,
-    /// or [`EditError::Beyond`] if the cell is outside the sheet. Also fails if the sheet does not exist or
-    /// the document is broken.
+    /// Fails with [`EditError::TooLarge`] if the text is too long, [`EditError::Formula`] if it is an invalid
+    /// formula, or [`EditError::Beyond`] if the cell is outside the sheet. Also fails if the sheet does not
+    /// exist or the document is corrupt.
     pub fn enter_input(&mut self, sheet: &str, at: Position, typed: &str) -> Result<SheetEdit, EditError> {
         let was_empty = self.sheet(sheet)?.cell_at(at.row, at.col).is_none();
         let mut edit = self.begin();
@@ -92,7 +92,8 @@ impl SheetDocument {
         Ok(edit)
     }
 
-    /// Enters user input and exact values in one step. Cells given exact values keep their formats.
+    /// Writes a mix of user input and exact values in a single step. Cells that receive an exact value keep
+    /// their existing format.
     ///
     /// # Errors
     ///
@@ -158,8 +159,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::Broken`] if the document is
-    /// broken.
+    /// Fails with [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::Broken`] if the
+    /// document is corrupt.
     pub fn clear(&mut self, sheet: &str, range: CellRange) -> Result<SheetEdit, EditError> {
         let mut edit = self.begin();
         let here = self.sheet(sheet)?;

@@ -11,7 +11,7 @@ use crate::chart::{self, ChartAction, ChartChange, ChartKind, ChartSeries, USUAL
 use crate::document::read;
 use crate::{Sheet, SheetDocument, SheetEdit, formula};
 
-/// Vertical spacing between two charts of the same table, in rows.
+/// Vertical spacing, in rows, between charts created from the same table.
 const ROWS_BETWEEN: usize = 14;
 
 /// Property names and their new values.
@@ -103,7 +103,8 @@ impl SheetDocument {
     }
 }
 
-/// Returns the properties of a new chart, placed to the right of its data and below any charts there.
+/// Returns the properties for a new chart. The chart is placed to the right of its data, below any existing
+/// charts.
 fn new_chart(here: &Sheet, selected: CellRange) -> ChartChange {
     let ChartSuggestion { range, kind, layout } = ChartSuggestion::for_selection(here, selected);
     let filled =
@@ -234,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn chart_tracks_its_cells_and_is_restored_by_undo() {
+    fn chart_tracks_its_data_range_and_is_restored_by_undo() {
         let mut document = sheet_with_rows(&["Item|Price", "Tea|3", "Milk|2"]);
         apply_action(&mut document, ChartAction::Insert(range("A1", "B3")));
         document.insert_dimension(FIRST_SHEET, Axis::Row, 1, 2).unwrap();
@@ -255,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn concurrent_chart_edits_merge_and_deletion_wins() {
+    fn concurrent_chart_edits_are_merged_unless_the_chart_is_deleted() {
         let mut ana = sheet_with_rows(&["Item|Price", "Tea|3", "Milk|2"]);
         apply_action(&mut ana, ChartAction::Insert(range("A1", "B3")));
         let all = ana.document().encode_since(&StateVector::new()).unwrap();

@@ -62,7 +62,7 @@ impl Clipboard {
         CellRange { last_row, last_col, ..into }
     }
 
-    /// Returns the copied range, up to its last non-empty cell.
+    /// Returns the copied range, trimmed to end at the last non-empty cell.
     pub fn source(&self, range: CellRange) -> CellRange {
         let last_row = self.rows.last().copied().unwrap_or(range.first_row);
         CellRange { last_row, last_col: range.first_col + self.cols - 1, ..range }
@@ -110,8 +110,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::TooLarge`] if the range has too
-    /// many cells.
+    /// Fails with [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::TooLarge`] if the range
+    /// has too many cells.
     pub fn copy(&self, sheet: &str, range: CellRange) -> Result<Clipboard, EditError> {
         let here = self.sheet(sheet)?;
         let range = trim_to_content(here, range);
@@ -159,8 +159,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::TooLarge`] if the range has too
-    /// many cells.
+    /// Fails with [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::TooLarge`] if the range
+    /// has too many cells.
     pub fn cut(&self, sheet: &str, range: CellRange) -> Result<Clipboard, EditError> {
         let here = self.sheet(sheet)?;
         let cut = Some(CutRange::new(here, range));
@@ -173,10 +173,10 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] or [`EditError::Beyond`] if the result does not fit, [`EditError::Formula`] if
-    /// a moved formula is invalid, [`EditError::CopyAgain`] if copied formulas have moved or changed, or
-    /// [`EditError::Filtered`] if a filter hides rows in the cut range or its destination. Also fails if the
-    /// sheet does not exist or the document is broken.
+    /// Fails with [`EditError::TooLarge`] or [`EditError::Beyond`] if the result does not fit,
+    /// [`EditError::Formula`] if a moved formula is invalid, [`EditError::CopyAgain`] if copied formulas have
+    /// moved or changed, or [`EditError::Filtered`] if a filter hides rows in the cut range or its
+    /// destination. Also fails if the sheet does not exist or the document is corrupt.
     pub fn paste(
         &mut self,
         sheet: &str,
@@ -258,8 +258,9 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] or [`EditError::Beyond`] if the result does not fit, or [`EditError::Formula`]
-    /// if a cell has an invalid formula. Also fails if the sheet does not exist or the document is broken.
+    /// Fails with [`EditError::TooLarge`] or [`EditError::Beyond`] if the result does not fit, or
+    /// [`EditError::Formula`] if a cell has an invalid formula. Also fails if the sheet does not exist or the
+    /// document is corrupt.
     pub fn paste_text(&mut self, sheet: &str, into: CellRange, text: &str) -> Result<SheetEdit, EditError> {
         let table = PastedTable::from_text(text, self.workbook.input_context())?;
         self.paste_table(sheet, into, &table)
@@ -270,8 +271,9 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] or [`EditError::Beyond`] if the result does not fit, or [`EditError::Formula`]
-    /// if a cell has an invalid formula. Also fails if the sheet does not exist or the document is broken.
+    /// Fails with [`EditError::TooLarge`] or [`EditError::Beyond`] if the result does not fit, or
+    /// [`EditError::Formula`] if a cell has an invalid formula. Also fails if the sheet does not exist or the
+    /// document is corrupt.
     pub fn paste_html(
         &mut self,
         sheet: &str,
@@ -362,8 +364,8 @@ pub(super) fn trim_to_content(sheet: &Sheet, range: CellRange) -> CellRange {
     }
 }
 
-/// Returns the top-left cell of each tile in a paste. Entire rows and columns get only one copy, because they
-/// were selected by clicking a header.
+/// Returns the top-left cell of each repetition of the pasted content. The content is not repeated across
+/// entire rows or columns, since those are selected by clicking a header.
 fn tile_origins(into: CellRange, rows: usize, cols: usize) -> Result<Vec<Position>, EditError> {
     let (rows, cols) = (rows.max(1), cols.max(1));
     let height = if into.last_row + 1 == SHEET_ROWS_MAX { rows } else { into.rows() };

@@ -24,9 +24,9 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Beyond`] if `at` is outside the sheet or content would be pushed out of it, or
-    /// [`EditError::TooLarge`] if `count` is too high. Also fails if the sheet does not exist or the document
-    /// is broken.
+    /// Fails with [`EditError::Beyond`] if `at` is out of bounds or content would be pushed off the sheet, or
+    /// [`EditError::TooLarge`] if `count` is too large. Also fails if the sheet does not exist or the
+    /// document is corrupt.
     pub fn insert_dimension(
         &mut self,
         sheet: &str,
@@ -85,8 +85,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] if there are too many rows or columns for one edit. Also fails if the sheet
-    /// does not exist or the document is broken.
+    /// Fails with [`EditError::TooLarge`] if there are too many rows or columns for one edit. Also fails if
+    /// the sheet does not exist or the document is corrupt.
     pub fn delete_dimension(
         &mut self,
         sheet: &str,
@@ -134,8 +134,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::Broken`] if the document is
-    /// broken.
+    /// Fails with [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::Broken`] if the
+    /// document is corrupt.
     pub fn undelete_dimension(
         &mut self,
         sheet: &str,
@@ -149,8 +149,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] if there are too many rows or columns to hide in one edit. Also fails if the
-    /// sheet does not exist or the document is broken.
+    /// Fails with [`EditError::TooLarge`] if there are too many rows or columns to hide in one edit. Also
+    /// fails if the sheet does not exist or the document is corrupt.
     pub fn hide_dimension(
         &mut self,
         sheet: &str,
@@ -178,8 +178,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] if there are too many rows or columns for one edit. Also fails if the sheet
-    /// does not exist or the document is broken.
+    /// Fails with [`EditError::TooLarge`] if there are too many rows or columns for one edit. Also fails if
+    /// the sheet does not exist or the document is corrupt.
     pub fn resize_dimension(
         &mut self,
         sheet: &str,
@@ -192,12 +192,13 @@ impl SheetDocument {
         self.set_attribute(sheet, axis, &lines, SIZE, size.map(Any::from))
     }
 
-    /// Freezes the first rows or columns so they stay in view. 0 unfreezes them.
+    /// Freezes the given number of leading rows or columns so that they stay in view. Pass 0 to unfreeze
+    /// them.
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] if `count` is more than [`FROZEN_LINES_MAX`]. Also fails if the sheet does not
-    /// exist or the document is broken.
+    /// Fails with [`EditError::TooLarge`] if `count` is more than [`FROZEN_LINES_MAX`]. Also fails if the
+    /// sheet does not exist or the document is corrupt.
     pub fn freeze_dimension(
         &mut self,
         sheet: &str,
@@ -347,7 +348,8 @@ impl SheetDocument {
     }
 }
 
-/// Inserts ids into the shared array before an existing one. Ids already in the array are moved.
+/// Inserts ids into the shared array in front of an existing entry. Any ids that are already in the array are
+/// moved.
 pub(super) fn insert_ids_before(
     txn: &mut TransactionMut<'_>,
     order: &ArrayRef,

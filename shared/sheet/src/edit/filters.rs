@@ -24,8 +24,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] if a condition is too long, or if there are too many hidden rows or they are
-    /// too scattered. Also fails if the sheet does not exist or the document is broken.
+    /// Fails with [`EditError::TooLarge`] if a condition is too long, or if there are too many hidden rows or
+    /// they are too scattered. Also fails if the sheet does not exist or the document is corrupt.
     pub fn set_shared_filter(
         &mut self,
         sheet: &str,

@@ -22,7 +22,7 @@ pub enum StyleChange {
     Color(Option<String>),
     /// Fill color, as `#rrggbb`. `None` for the default.
     Fill(Option<String>),
-    /// Horizontal alignment. `None` aligns by value type.
+    /// Horizontal alignment. If `None`, the alignment depends on the type of the value.
     Align(Option<Align>),
     /// Vertical alignment. `None` for the default.
     Vertical(Option<VerticalAlign>),
@@ -54,13 +54,13 @@ pub enum BorderSides {
     Outer,
     /// All interior edges of the range.
     Inner,
-    /// Above the first row.
+    /// The top edge of the range.
     Top,
-    /// Right of the last column.
+    /// The right edge of the range.
     Right,
-    /// Below the last row.
+    /// The bottom edge of the range.
     Bottom,
-    /// Left of the first column.
+    /// The left edge of the range.
     Left,
 }
 
@@ -100,9 +100,9 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Beyond`] if the range extends beyond the sheet, or [`EditError::TooLarge`] if it has too
-    /// many cells or a style grows too large. Also fails if the sheet does not exist or the document is
-    /// broken.
+    /// Fails with [`EditError::Beyond`] if the range extends beyond the sheet, or [`EditError::TooLarge`] if
+    /// it has too many cells or a style grows too large. Also fails if the sheet does not exist or the
+    /// document is corrupt.
     pub fn format(
         &mut self,
         sheet: &str,
@@ -275,7 +275,7 @@ mod tests {
         CellRange::between(Position::from_a1(from).unwrap(), Position::from_a1(to).unwrap())
     }
 
-    /// Lists each cell's bordered sides, such as `A1:tl`.
+    /// Lists the sides of each cell that have a border, such as `A1:tl`.
     fn describe_borders(document: &SheetDocument) -> String {
         let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
         let cells = range("A1", "D4").positions().filter_map(|at| {

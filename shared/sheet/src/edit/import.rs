@@ -45,9 +45,9 @@ pub struct SkippedItems {
     pub formulas: usize,
     /// Unsupported defined names.
     pub names: usize,
-    /// Notes over the per-document limit.
+    /// The number of notes skipped because of the per-document limit.
     pub notes: usize,
-    /// Charts over the per-sheet limit.
+    /// The number of charts skipped because of the per-sheet limit.
     pub charts: usize,
     /// Conditional formats that are unsupported or over the limit.
     pub rules: usize,
@@ -66,8 +66,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] or [`EditError::Beyond`] if the workbook exceeds a limit, or
-    /// [`EditError::Broken`] if the document is broken.
+    /// Fails with [`EditError::TooLarge`] or [`EditError::Beyond`] if the workbook exceeds a limit, or
+    /// [`EditError::Broken`] if the document is corrupt.
     pub fn import(
         mut self,
         book: &ImportedWorkbook,
@@ -476,7 +476,8 @@ impl SheetDocument {
         Ok(refused)
     }
 
-    /// Inserts entries into a shared map of a sheet, in updates of about [`PIECE_BYTES`].
+    /// Inserts entries into one of a sheet's shared maps, splitting them into updates of about
+    /// [`PIECE_BYTES`] bytes each.
     fn insert_all(
         &mut self,
         edit: &mut SheetEdit,

@@ -1,6 +1,6 @@
-//! Number formats that formulas inherit from their inputs, as in other spreadsheet apps. The difference
-//! between two times is shown in hours, a date plus seven as a date, and the difference between two dates as
-//! a number of days.
+//! Number formats that formulas inherit from their inputs, as in other spreadsheet apps. For example,
+//! subtracting two times gives a duration in hours, adding 7 to a date gives a date, and subtracting two
+//! dates gives a number of days.
 
 use std::borrow::Cow;
 use std::collections::{HashMap, HashSet};
@@ -97,7 +97,8 @@ fn first_number_format(
     amount.filter(|_| is_number(first)).unwrap_or(first).clone()
 }
 
-/// Cache of the formats that unformatted formulas inherit from referenced cells. Not part of the document.
+/// Caches the number formats that formula cells without an explicit format inherit from the cells they
+/// reference. The cache is not part of the document.
 #[derive(Debug, Default)]
 pub(crate) struct InheritedFormatCache(Mutex<FormatsByCell>);
 
@@ -142,8 +143,8 @@ impl Sheet {
         known.get(&key)?.look.as_ref().map(|(_, format)| Cow::Owned(format.clone()))
     }
 
-    /// Updates inherited formats after cells change. Returns true if formulas may now display differently.
-    /// Their formats are recomputed on display.
+    /// Updates inherited formats after cells change. Returns true if any formula results may now look
+    /// different. Their formats are recomputed the next time they are displayed.
     pub(crate) fn update_inherited_formats(&mut self, changed: &[CellKey]) -> bool {
         let mut known = std::mem::take(&mut self.taken_formats).0.into_inner();
         if known.is_empty() {
@@ -367,7 +368,7 @@ fn binary_op_format(left: InheritedFormat, operator: char, right: InheritedForma
     }
 }
 
-/// Returns the format for hours and minutes that may exceed 24 hours, or `None` for dates.
+/// Returns an hours-and-minutes format for durations that may exceed 24 hours, or `None` for dates.
 fn duration_format(one: &str, other: &str) -> InheritedFormat {
     let is_dated = |format: &str| NumberFormat::parse(format).date_and_duration_flags().0;
     let seconds = if one.contains('s') || other.contains('s') { ":ss" } else { "" };

@@ -17,9 +17,9 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Beyond`] if the range extends beyond the sheet, [`EditError::TooLarge`] if it has too
-    /// many cells, or [`EditError::Filtered`] if the retained content would have to move into or out of a
-    /// filtered-out row. Also fails if the sheet does not exist or the document is broken.
+    /// Fails with [`EditError::Beyond`] if the range extends beyond the sheet, [`EditError::TooLarge`] if it
+    /// has too many cells, or [`EditError::Filtered`] if the retained content would have to move into or out
+    /// of a filtered-out row. Also fails if the sheet does not exist or the document is corrupt.
     pub fn merge(&mut self, sheet: &str, range: CellRange) -> Result<SheetEdit, EditError> {
         let here = self.sheet(sheet)?;
         here.key_at(range.last_row, range.last_col).ok_or(EditError::Beyond)?;
@@ -75,8 +75,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::Broken`] if the document is
-    /// broken.
+    /// Fails with [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::Broken`] if the
+    /// document is corrupt.
     pub fn unmerge(&mut self, sheet: &str, range: CellRange) -> Result<SheetEdit, EditError> {
         let mut edit = self.begin();
         self.unmerge_in_edit(&mut edit, sheet, range)?;

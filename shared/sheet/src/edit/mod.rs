@@ -12,7 +12,7 @@
 //! - `sort`: sorts rows. `anchors`: re-anchors references and extends ranges.
 //! - `reorder`: moves rows and columns. `filters`: shared filters. `autofill`: autofill.
 //! - `replace`: find and replace. `notes`: cell notes and drop-down lists.
-//! - `relative`: keeps running totals correct through concurrent sorts.
+//! - `relative`: keeps running totals correct when rows are sorted concurrently.
 //! - `clipboard`: copy and paste, including from other apps. `cut_paste`: pastes cut cells.
 //! - `import`: imports a file into a new document.
 //! - `restore`: restores a version. `revert`: reverts one author's edits.
@@ -99,7 +99,7 @@ pub enum EditError {
     /// The formula cannot be stored.
     #[error(transparent)]
     Formula(#[from] FormulaError),
-    /// A condition is missing its value, or a comparison is missing its number.
+    /// The condition requires a value, or the comparison requires a number, but none was given.
     #[error("invalid value for this condition")]
     Condition,
     /// The range cannot be converted to a table.

@@ -20,14 +20,14 @@ impl SheetDocument {
         self.define_name(&first, name, formula)
     }
 
-    /// Like [`define_named_formula`](Self::define_named_formula), but unqualified references refer to this sheet. If the name
-    /// belongs to a table, it remains a table with the new range.
+    /// Like [`define_named_formula`](Self::define_named_formula), but unqualified references refer to the
+    /// given sheet. If the name refers to a table, the table is kept and its range is updated.
     ///
     /// # Errors
     ///
-    /// [`EditError::Name`] if the name is not allowed, [`EditError::Formula`] if the formula is invalid,
-    /// [`EditError::TooLarge`] if there are too many names, [`EditError::Table`] if the range is not valid
-    /// for a table, or [`EditError::Broken`] if the document is broken.
+    /// Fails with [`EditError::Name`] if the name is not allowed, [`EditError::Formula`] if the formula is
+    /// invalid, [`EditError::TooLarge`] if there are too many names, [`EditError::Table`] if the range is not
+    /// valid for a table, or [`EditError::Broken`] if the document is corrupt.
     pub fn define_name(&mut self, sheet: &str, name: &str, formula: &str) -> Result<SheetEdit, EditError> {
         if formula.trim().is_empty() {
             return self.write_name(name, None);
@@ -46,9 +46,9 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Name`] if the name is not allowed, [`EditError::Beyond`] if the range extends beyond the
-    /// sheet, or [`EditError::TooLarge`] if there are too many names. Also fails if the sheet does not exist
-    /// or the document is broken.
+    /// Fails with [`EditError::Name`] if the name is not allowed, [`EditError::Beyond`] if the range extends
+    /// beyond the sheet, or [`EditError::TooLarge`] if there are too many names. Also fails if the sheet does
+    /// not exist or the document is corrupt.
     pub fn define_named_range(
         &mut self,
         sheet: &str,

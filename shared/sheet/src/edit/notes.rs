@@ -16,8 +16,9 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] if the text is too long or there are too many notes, or [`EditError::Beyond`]
-    /// if the cell is outside the sheet. Also fails if the sheet does not exist or the document is broken.
+    /// Fails with [`EditError::TooLarge`] if the text is too long or there are too many notes, or
+    /// [`EditError::Beyond`] if the cell is outside the sheet. Also fails if the sheet does not exist or the
+    /// document is corrupt.
     pub fn write_note(
         &mut self,
         sheet: &str,
@@ -54,8 +55,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::Broken`] if the document is
-    /// broken.
+    /// Fails with [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::Broken`] if the
+    /// document is corrupt.
     pub fn delete_notes(&mut self, sheet: &str, range: CellRange) -> Result<SheetEdit, EditError> {
         let here = self.sheet(sheet)?;
         let keys = here.notes_in(range).into_iter().flat_map(|(at, note)| {
@@ -80,9 +81,9 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Formula`] if `source` is an invalid formula, [`EditError::TooLarge`] if it is too long or
-    /// there are too many lists, or [`EditError::Beyond`] if the range extends beyond the sheet. Also fails
-    /// if the sheet does not exist or the document is broken.
+    /// Fails with [`EditError::Formula`] if `source` is an invalid formula, [`EditError::TooLarge`] if it is
+    /// too long or there are too many lists, or [`EditError::Beyond`] if the range extends beyond the sheet.
+    /// Also fails if the sheet does not exist or the document is corrupt.
     pub fn set_validation(
         &mut self,
         sheet: &str,
@@ -156,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn concurrent_note_edits_merge_and_move_with_the_row() {
+    fn notes_keep_concurrent_edits_when_their_row_is_moved() {
         let (mut ana, mut ben) = (SheetDocument::new(7).unwrap(), SheetDocument::new(8).unwrap());
         let told = ana.write_note(FIRST_SHEET, at("B2"), "Ana", "Who pays?").unwrap();
         let answered = ben.write_note(FIRST_SHEET, at("B2"), "Ben", " Me ").unwrap();

@@ -17,8 +17,9 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Beyond`] if the range is empty or outside the sheet, or [`EditError::TooLarge`] if there
-    /// would be too many groups or levels. Also fails if the sheet does not exist or the document is broken.
+    /// Fails with [`EditError::Beyond`] if the range is empty or outside the sheet, or
+    /// [`EditError::TooLarge`] if there would be too many groups or levels. Also fails if the sheet does not
+    /// exist or the document is corrupt.
     pub fn group_dimension(
         &mut self,
         sheet: &str,
@@ -59,8 +60,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::Broken`] if the document is
-    /// broken.
+    /// Fails with [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::Broken`] if the
+    /// document is corrupt.
     pub fn collapse_dimension(
         &mut self,
         sheet: &str,
@@ -172,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn group_includes_remotely_inserted_row_and_is_unaffected_by_sorting() {
+    fn row_group_survives_remote_inserts_and_sorting() {
         let mut people = [1, 2].map(|client| SheetDocument::new(client).unwrap());
         let grouped = perform(&mut people[0], SheetAction::Group(rows(2, 3), true));
         people[1].enter_input(FIRST_SHEET, Position { row: 8, col: 0 }, "x").unwrap();

@@ -1,5 +1,5 @@
-//! Adds [relative anchors](crate::grid::anchor) to filled-down formulas that read neighboring rows, such as
-//! running totals, so they stay correct wherever a concurrent sort puts them.
+//! Adds [relative anchors](crate::grid::anchor) to filled-down formulas that reference neighboring rows, such
+//! as running totals, so that the formulas stay correct if a concurrent sort moves them.
 
 use std::collections::BTreeMap;
 

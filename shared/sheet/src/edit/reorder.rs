@@ -25,7 +25,7 @@ use crate::grid::move_log::{MOVE, Move};
 use crate::grid::sort_log::LogEntry;
 use crate::{CellKey, Sheet, SheetDocument, SheetEdit, SheetId, SheetTable, formula};
 
-/// The intended text of formulas after a reordering.
+/// The text that each formula should have after rows or columns are reordered.
 type PlannedFormulas = Vec<(SheetId, CellKey, String)>;
 
 /// A range's first and last position on one axis.
@@ -61,9 +61,9 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Merged`] if the move would split merged cells, [`EditError::Beyond`] if `to` is outside
-    /// the sheet, or [`EditError::TooLarge`] if `count` is too high. Also fails if the sheet does not exist
-    /// or the document is broken.
+    /// Fails with [`EditError::Merged`] if the move would split merged cells, [`EditError::Beyond`] if `to`
+    /// is outside the sheet, or [`EditError::TooLarge`] if `count` is too high. Also fails if the sheet does
+    /// not exist or the document is corrupt.
     pub fn move_dimension(
         &mut self,
         sheet: &str,
@@ -348,7 +348,7 @@ struct BlockMove {
     is_enclosed: std::cell::Cell<bool>,
     /// True if the affected rows include the first or last row of an enclosing range.
     reaches_edge: std::cell::Cell<bool>,
-    /// True if an observed multi-row range changes address.
+    /// True if the move changes the address of an observed multi-row range.
     shifts_range: std::cell::Cell<bool>,
     /// True if an observed multi-row range has an endpoint inside the moved block.
     has_range_end: std::cell::Cell<bool>,
@@ -407,8 +407,8 @@ impl BlockMove {
         if without >= first { without + count } else { without }
     }
 
-    /// Returns a range's first and last position after the move. An endpoint does not follow a row or column
-    /// that moves out of the range.
+    /// Returns a range's first and last position after the move. If the row or column at an endpoint moves
+    /// out of the range, the endpoint does not move with it.
     fn map_span(&self, (first, last): Span) -> Span {
         let from = &self.from;
         let is_inside = first <= from.start && from.end <= last + 1;

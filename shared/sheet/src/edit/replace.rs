@@ -16,9 +16,9 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] if too many cells would change or their text becomes too long, or
+    /// Fails with [`EditError::TooLarge`] if too many cells would change or their text becomes too long, or
     /// [`EditError::Formula`] if a formula becomes invalid. Also fails if the sheet does not exist or the
-    /// document is broken.
+    /// document is corrupt.
     pub fn replace(&mut self, sheet: &str, replacement: &Replacement) -> Result<SheetEdit, EditError> {
         let Replacement { query, only, cells_max, .. } = replacement;
         let matcher = query.matcher();
@@ -58,7 +58,7 @@ impl SheetDocument {
         Ok(edit)
     }
 
-    /// Parses input in isolation. Other cells must not affect its meaning.
+    /// Parses a cell's input on its own, so that other cells cannot affect how it is interpreted.
     fn reparse(&self, here: &Sheet, key: CellKey, text: String) -> CellInput {
         let format = here.number_format(key);
         if !text.is_empty() && is_text_format(format) {

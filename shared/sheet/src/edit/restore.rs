@@ -1,7 +1,7 @@
 //! Restores an earlier version of a document, as a new edit.
 //!
-//! Rows, columns and sheets keep their ids, so only entries that differ are written and concurrent edits land
-//! in the right cells.
+//! Rows, columns and sheets keep their ids. As a result, only the entries that differ need to be written, and
+//! concurrent edits still apply to the correct cells.
 
 use std::collections::HashSet;
 
@@ -21,8 +21,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::NoSheet`] if the earlier state contains a sheet that never existed in this document.
-    /// [`EditError::Broken`] if either document is broken.
+    /// Fails with [`EditError::NoSheet`] if the earlier state contains a sheet that never existed in this
+    /// document, or [`EditError::Broken`] if either document is corrupt.
     pub fn restore(&mut self, earlier: &SheetDocument) -> Result<SheetEdit, EditError> {
         self.without_undo(|document| {
             let (mut edit, mut is_whole) = (document.begin(), true);

@@ -1,4 +1,4 @@
-//! Reverts one author's edits while keeping everyone else's. Also reports who wrote a cell.
+//! Reverts one author's edits while preserving all other edits. Also determines who last edited a cell.
 //!
 //! Every entry last written by the author is restored to its previous value. Rows, columns and sheets that
 //! the author added are removed unless another user has written to them. The author's sorts and moves are
@@ -28,7 +28,7 @@ struct DimensionEdits<'a> {
     added: Vec<String>,
     /// The ids the author moved.
     moved: BTreeSet<String>,
-    /// The order without the author's sorts and moves, if there were any.
+    /// The row or column order with the author's sorts and moves reverted, or `None` if the author made none.
     order: Option<Vec<String>>,
 }
 
@@ -60,8 +60,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Moved`] if other users' edits depend on the author's sorts or moves; the document must
-    /// then be discarded. [`EditError::Broken`] if the document is broken.
+    /// Fails with [`EditError::Moved`] if other users' edits depend on the author's sorts or moves, in which
+    /// case the document must be discarded. Fails with [`EditError::Broken`] if the document is corrupt.
     pub fn revert(&mut self, trace: &Trace<'_, '_>, them: EditOrigin) -> Result<SheetEdit, EditError> {
         let root = Parent::Root(SHEETS);
         let sheets: Vec<_> = trace.keys(root).filter_map(|id| Some((id, trace.child(root, id)?))).collect();
@@ -270,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn sort_is_reverted_unless_it_would_misplace_a_cell() {
+    fn sort_is_reverted_only_if_no_cell_would_end_up_in_the_wrong_row() {
         let whole: AuthoredStep =
             (GUEST, |it| it.sort_rows(FIRST_SHEET, CellRange::between(at(0, 0), at(2, 1)), &[2, 1, 0]));
         let part: AuthoredStep =

@@ -14,10 +14,10 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Condition`] if the rule is incomplete, [`EditError::Beyond`] if the range extends beyond
-    /// the sheet, or [`EditError::TooLarge`] if the rule is too long, there are too many rules, or too many
-    /// cells would be searched for duplicates. Also fails if the sheet does not exist or the document is
-    /// broken.
+    /// Fails with [`EditError::Condition`] if the rule is incomplete, [`EditError::Beyond`] if the range
+    /// extends beyond the sheet, or [`EditError::TooLarge`] if the rule is too long, there are too many
+    /// rules, or too many cells would be searched for duplicates. Also fails if the sheet does not exist or
+    /// the document is corrupt.
     pub fn add_rule(&mut self, sheet: &str, range: CellRange, rule: &Rule) -> Result<SheetEdit, EditError> {
         let here = self.sheet(sheet)?;
         let corners = here.stored_corners(range, here.growth_tag(range)).ok_or(EditError::Beyond)?;
@@ -79,8 +79,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::Broken`] if the document is
-    /// broken.
+    /// Fails with [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::Broken`] if the
+    /// document is corrupt.
     pub fn remove_rule(&mut self, sheet: &str, id: &str) -> Result<SheetEdit, EditError> {
         self.sheet(sheet)?;
         let mut edit = self.begin();

@@ -14,8 +14,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Name`] if the name is taken or not allowed, [`EditError::TooLarge`] if there are too many
-    /// sheets, or [`EditError::Broken`] if the document is broken.
+    /// Fails with [`EditError::Name`] if the name is taken or not allowed, [`EditError::TooLarge`] if there
+    /// are too many sheets, or [`EditError::Broken`] if the document is corrupt.
     pub fn add_sheet(&mut self, name: Option<&str>) -> Result<(SheetId, SheetEdit), EditError> {
         if self.workbook.sheets().len() >= SHEETS_MAX {
             return Err(EditError::TooLarge);
@@ -49,8 +49,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Name`] if the name is taken or not allowed. Also fails if the sheet does not exist or the
-    /// document is broken.
+    /// Fails with [`EditError::Name`] if the name is taken or not allowed. Also fails if the sheet does not
+    /// exist or the document is corrupt.
     pub fn rename_sheet(&mut self, sheet: &str, name: &str) -> Result<SheetEdit, EditError> {
         self.sheet(sheet)?;
         let name = self.validate_sheet_name(name, Some(sheet))?;
@@ -61,8 +61,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::Broken`] if the document is
-    /// broken.
+    /// Fails with [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::Broken`] if the
+    /// document is corrupt.
     pub fn move_sheet(&mut self, sheet: &str, to: usize) -> Result<SheetEdit, EditError> {
         self.sheet(sheet)?;
         let others: Vec<f64> = self
@@ -86,8 +86,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Last`] if it is the only sheet. Also fails if the sheet does not exist or the document is
-    /// broken.
+    /// Fails with [`EditError::Last`] if it is the only sheet. Also fails if the sheet does not exist or the
+    /// document is corrupt.
     pub fn delete_sheet(&mut self, sheet: &str) -> Result<SheetEdit, EditError> {
         self.sheet(sheet)?;
         if self.workbook.sheets().len() == 1 {
@@ -100,8 +100,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Last`] if no sheet would be visible. Also fails if the sheet does not exist or the
-    /// document is broken.
+    /// Fails with [`EditError::Last`] if no sheet would be visible. Also fails if the sheet does not exist or
+    /// the document is corrupt.
     pub fn change_sheet_setting(
         &mut self,
         sheet: &str,

@@ -35,9 +35,9 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Merged`] if the rows contain merged cells, [`EditError::TooLarge`] if there are too many
-    /// rows, or [`EditError::Beyond`] if `order` does not list exactly the rows of the range. Also fails if
-    /// the sheet does not exist or the document is broken.
+    /// Fails with [`EditError::Merged`] if the rows contain merged cells, [`EditError::TooLarge`] if there
+    /// are too many rows, or [`EditError::Beyond`] if `order` does not list exactly the rows of the range.
+    /// Also fails if the sheet does not exist or the document is corrupt.
     pub fn sort_rows(
         &mut self,
         sheet: &str,
@@ -195,8 +195,8 @@ impl SheetDocument {
     }
 }
 
-/// A formula in the sorted range whose references depend on the row order. There can be one in every row, so
-/// it is rewritten in stored form instead of being converted to text and parsed again.
+/// A formula in the sorted range whose references depend on the row order. Every row may contain such a
+/// formula, so it is rewritten directly in stored form to avoid converting it to text and parsing it again.
 struct SortedFormula {
     key: CellKey,
     /// The address that each reference to this sheet must have after the sort, or `None` for `#REF!`.

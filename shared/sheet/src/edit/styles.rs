@@ -20,9 +20,9 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Beyond`] if the range extends beyond the sheet, or [`EditError::TooLarge`] if it has too
-    /// many cells or a style grows too large. Also fails if the sheet does not exist or the document is
-    /// broken.
+    /// Fails with [`EditError::Beyond`] if the range extends beyond the sheet, or [`EditError::TooLarge`] if
+    /// it has too many cells or a style grows too large. Also fails if the sheet does not exist or the
+    /// document is corrupt.
     pub fn restyle(
         &mut self,
         sheet: &str,

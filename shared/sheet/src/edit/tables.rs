@@ -14,9 +14,9 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Table`] if the range has only one row or overlaps another table, or
+    /// Fails with [`EditError::Table`] if the range has only one row or overlaps another table, or
     /// [`EditError::TooLarge`] if it is too wide or there are too many tables. Also fails if the sheet does
-    /// not exist or the document is broken.
+    /// not exist or the document is corrupt.
     pub fn create_table(&mut self, sheet: &str, range: CellRange) -> Result<SheetEdit, EditError> {
         self.check_table(sheet, range, "")?;
         let range = self.workbook.without_totals(self.sheet(sheet)?, range);
@@ -123,8 +123,8 @@ impl SheetDocument {
         open.collect()
     }
 
-    /// Extends a table to the adjacent columns where the edit entered a header, unless those columns already
-    /// had other content.
+    /// Extends a table to include adjacent columns in which a header was just entered, unless those columns
+    /// already had other content.
     fn extend_table_columns(&self, here: &Sheet, mut table: SheetTable, changed: &[CellKey]) -> SheetTable {
         let is_changed =
             |row, col| here.key_at(row, col).is_some_and(|key| changed.binary_search(&key).is_ok());
@@ -242,8 +242,8 @@ impl SheetDocument {
         Ok(())
     }
 
-    /// Removes the last row from a table if a total was just typed into that row. The row was added to the
-    /// table as a data row when the total's label was typed.
+    /// Removes the last row from a table if the user just entered a total in that row. This is needed because
+    /// typing the total's label added the row to the table as a data row.
     pub(super) fn detach_total_row(
         &mut self,
         edit: &mut SheetEdit,

@@ -1,4 +1,4 @@
-//! Tests typing into formatted cells, pasting, and moving.
+//! Tests for entering values in formatted cells, and for paste and move operations.
 
 use super::*;
 use crate::document::genesis::FIRST_SHEET;
@@ -324,7 +324,7 @@ fn pasting_into_percent_cells_does_not_rescale_numbers() {
 }
 
 #[test]
-fn formatting_to_the_end_of_the_sheet_produces_a_small_update() {
+fn formatting_an_open_ended_range_produces_a_small_update() {
     let mut fixture = Fixture::new();
     let all = CellRange { last_row: SHEET_ROWS_MAX - 1, last_col: SHEET_COLS_MAX - 1, ..range("A1", "A1") };
     let column = CellRange { last_row: SHEET_ROWS_MAX - 1, ..range("B1", "B1") };
@@ -430,7 +430,7 @@ fn chart_range_expands_when_its_table_grows() {
 }
 
 #[test]
-fn renaming_a_table_header_reports_a_change_to_defined_names() {
+fn renaming_a_table_header_marks_defined_names_as_changed() {
     let mut document = Fixture::new().document;
     document.paste_text(FIRST_SHEET, range("A1", "A1"), "Price\n1").unwrap();
     document.create_table(FIRST_SHEET, range("A1", "A2")).unwrap();
@@ -439,7 +439,7 @@ fn renaming_a_table_header_reports_a_change_to_defined_names() {
     assert_eq!(edits.map(|edit| edit.changes.contains(&crate::WorkbookChange::Names)), [true, false]);
 }
 
-/// Returns a list of three costs in A1:B4, with more rows below it.
+/// Creates a sheet with three expenses listed in A1:B4 and additional rows below the list.
 fn cost_list(more: &str) -> Fixture {
     let mut fixture = Fixture::new();
     let rows = format!("Item|Cost;Rent|900;Food|300;Car|400;{more}").replace('|', "\t").replace(';', "\n");
@@ -459,7 +459,7 @@ fn add_chart_and_table(fixture: &mut Fixture, last: &str) {
 }
 
 #[test]
-fn tables_and_charts_exclude_totals_but_not_running_sums() {
+fn table_and_chart_ranges_exclude_totals_but_include_running_sums() {
     for (more, last) in [
         ("Total|=SUM(B2:B4)", "B4"),
         ("Total|=B2+B3+B4", "B4"),
@@ -489,7 +489,7 @@ fn labeled_total_row_is_excluded_from_the_table() {
 }
 
 #[test]
-fn total_includes_number_typed_above_it() {
+fn typing_a_number_above_a_total_extends_the_sum_range() {
     for (total, entry, due) in [
         ("=SUM(B2:B4)", "50", "=SUM(B2:B5)"),
         ("=SUMIF($A$2:$A$4,D1,B2:B4)", "50", "=SUMIF($A$2:$A$5,D1,B2:B5)"),
@@ -520,7 +520,7 @@ fn deleting_total_row_keeps_all_data_rows() {
 }
 
 #[test]
-fn paste_and_fill_extend_total_ranges_and_can_be_undone() {
+fn pasting_or_filling_extends_sum_ranges_and_can_be_undone() {
     let mut fixture = cost_list("|;|;|;|;Total|=SUM(B2:B4)");
     fixture.document.paste_text(FIRST_SHEET, range("B6", "B6"), "1\n2").unwrap();
     fixture

@@ -30,7 +30,7 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EnginePanic`] if the document is already broken or breaks during this change.
+    /// Fails with [`EnginePanic`] if the document is already corrupt or becomes corrupt during this change.
     pub fn undo(&mut self) -> Result<SheetEdit, EnginePanic> {
         self.write_as(WriteKind::Undo, |document| document.undo_or_redo(Direction::Undo))
     }
@@ -39,7 +39,7 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EnginePanic`] if the document is already broken or breaks during this change.
+    /// Fails with [`EnginePanic`] if the document is already corrupt or becomes corrupt during this change.
     pub fn redo(&mut self) -> Result<SheetEdit, EnginePanic> {
         self.undo_or_redo(Direction::Redo)
     }

@@ -139,7 +139,7 @@ fn tokenize(text: &str) -> Vec<DateToken<'_>> {
     pieces
 }
 
-/// Date components as written. The month also carries its format code.
+/// The components of a date as the user entered them. The month is stored with its format code.
 struct DateParts<'a> {
     day: Option<&'a str>,
     month: (u32, String),
@@ -217,7 +217,7 @@ fn parse_date(text: &str, context: &InputContext) -> Option<(i64, String)> {
     }
 }
 
-/// Assigns three numbers to day, month and year.
+/// Determines which of three numbers are the day, the month and the year.
 fn order_components<'a>(
     one: &'a str,
     two: &'a str,

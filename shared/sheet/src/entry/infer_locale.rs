@@ -1,11 +1,11 @@
-//! Infers the notation shared by several inputs. In a column containing `1.234,50`, `2.000` means two
-//! thousand.
+//! Infers the number and date notation used by a set of inputs. For example, if a column contains `1.234,50`,
+//! then `2.000` in the same column means two thousand.
 
 use super::{InputContext, number};
 use crate::locale::{DateOrder, Locale};
 
-/// Returns the context with the decimal separator and date order that the inputs imply, if they are
-/// consistent.
+/// Returns an input context with the decimal separator and date order inferred from the inputs, provided that
+/// the inputs are consistent.
 pub(super) fn infer_context(context: &InputContext, texts: &[&str]) -> InputContext {
     let mut agreed = *context;
     if let Some(decimal) =

@@ -50,7 +50,8 @@ impl CellInput {
         CellInput::read(text, &infer_locale::infer_context(context, &[text]))
     }
 
-    /// Parses several inputs together, such as a column of amounts, since one may disambiguate the others.
+    /// Parses several inputs together, such as a column of amounts, because one input can resolve ambiguities
+    /// in the others.
     pub fn parse_all(texts: &[&str], context: &InputContext) -> Vec<CellInput> {
         let context = infer_locale::infer_context(context, texts);
         let typed = texts.iter().map(|text| match CellInput::read(text, &context) {

@@ -39,7 +39,7 @@ struct Affixes<'a> {
     currency: Option<Currency<'a>>,
 }
 
-/// A currency as written.
+/// A currency symbol or code as it appears in the input.
 #[derive(Clone, Copy)]
 struct Currency<'a> {
     name: &'a str,
@@ -147,7 +147,8 @@ fn parse_fraction(text: &str) -> Option<(f64, String)> {
     (over < under).then(|| (if sign == '-' { -size } else { size }, format!("# {places}/{places}")))
 }
 
-/// Splits off a leading sign. Accepts a minus sign or a dash, which web pages use instead of a hyphen.
+/// Splits off a leading sign. Also accepts the Unicode minus sign and dash, which web pages often use in
+/// place of a hyphen.
 pub(super) fn split_sign(text: &str) -> Option<(char, &str)> {
     let sign = text.chars().next().filter(|sign| matches!(sign, '+' | '-' | '−' | '–'))?;
     Some((if sign == '+' { '+' } else { '-' }, text[sign.len_utf8()..].trim_start()))
@@ -241,8 +242,8 @@ fn is_separator(letter: char, has_places: bool, locale: &Locale) -> bool {
     }
 }
 
-/// Checks that all groups have three digits, or follow the Indian comma style with two-digit groups before
-/// the last.
+/// Checks that the digits are grouped in threes, or follow the Indian numbering system, which uses
+/// comma-separated pairs before the final group.
 fn is_valid_grouping(groups: &[&str], separator: Option<char>) -> bool {
     let [first, between @ .., last] = groups else { return true };
     let of =

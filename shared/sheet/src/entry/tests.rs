@@ -154,7 +154,7 @@ fn currency_dates_and_times_keep_their_input_format() {
 }
 
 #[test]
-fn input_stays_text_unless_it_converts_to_a_number_without_loss() {
+fn input_is_parsed_as_a_number_only_if_the_conversion_is_lossless() {
     for (country, texts) in [
         (
             "en_US",
@@ -228,7 +228,7 @@ fn input_stays_text_unless_it_converts_to_a_number_without_loss() {
 }
 
 #[test]
-fn infers_number_notation_from_column() {
+fn infers_number_notation_from_the_values_in_a_column() {
     let numbers = |texts: &[&str]| -> Vec<f64> {
         let typed = CellInput::parse_all(texts, &context("en_US")).into_iter();
         typed.map(|typed| if let CellInput::Number(number, _) = typed { number } else { f64::NAN }).collect()

@@ -45,12 +45,12 @@ fn looks_like_formula(text: &str) -> bool {
 /// Writes one line per row, up to the last non-empty row. All lines have the same number of fields unless the
 /// sheet is sparse.
 ///
-/// `room` is the remaining byte budget for commas and newlines, shared by all sheets in a document. It starts
-/// at [`CSV_SEPARATOR_BYTES_MAX`](shared::limits::CSV_SEPARATOR_BYTES_MAX).
+/// `room` is the remaining byte budget for commas and newlines, which is shared by all sheets in a document.
+/// Its initial value is [`CSV_SEPARATOR_BYTES_MAX`](shared::limits::CSV_SEPARATOR_BYTES_MAX).
 ///
 /// # Errors
 ///
-/// [`SparseSheetError`] if the cells are so far apart that commas and newlines exceed the budget.
+/// Fails with [`SparseSheetError`] if the cells are so far apart that commas and newlines exceed the budget.
 pub fn write(
     sheet: &Sheet,
     filled: &[CellKey],

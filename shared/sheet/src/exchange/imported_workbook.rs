@@ -1,5 +1,5 @@
-//! A workbook addressed by names and positions instead of ids: the intermediate form between a document and
-//! an external file.
+//! The intermediate representation used to convert between documents and external files. It identifies sheets
+//! and cells by name and position instead of by id.
 //!
 //! Each sheet feature that can be stored in a file has a corresponding field. `file/xlsx` reads and writes
 //! these fields, and `edit/import` loads them into a document.
@@ -36,7 +36,7 @@ pub struct ImportedSheet {
     pub name: String,
     /// Non-empty cells.
     pub cells: Vec<ImportedCell>,
-    /// Explicitly styled cells. If a cell has several styles, the last wins.
+    /// Explicitly styled cells. If a cell is listed more than once, the last style takes precedence.
     pub styles: Vec<(Position, usize)>,
     /// Rows and columns with non-default attributes.
     pub lines: Vec<ImportedDimension>,
@@ -122,7 +122,7 @@ pub struct ImportedChart {
 pub struct ImportedCell {
     /// The cell position.
     pub at: Position,
-    /// The content, or the formula's cached value. Errors are stored as text.
+    /// The cell's value, or the cached result if the cell contains a formula. Errors are stored as text.
     pub value: CellInput,
     /// The formula in display form, including the `=`.
     pub formula: Option<String>,

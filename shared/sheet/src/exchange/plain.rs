@@ -7,7 +7,7 @@ use crate::format::calendar::DateTimeSerial;
 use crate::format::{self, NumberFormat, NumberKind};
 use crate::locale::Locale;
 
-/// Source of a number.
+/// Whether a number was entered directly or computed by a formula.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NumberOrigin {
     /// Entered by a user or API client, so every digit is significant.

@@ -9,7 +9,8 @@ pub(crate) const DAY: i64 = 86_400_000;
 
 /// Number of days from the first day of year 1 to 1899-12-30, inclusive.
 const EPOCH: i64 = 693_594;
-/// Earliest year parsed as a date. Earlier dates usually belong to another calendar.
+/// The earliest year accepted when parsing a date. An earlier year usually indicates a different calendar
+/// system.
 const FIRST_YEAR: i32 = 1583;
 /// Latest year that spreadsheets support.
 const LAST_YEAR: i32 = 9999;

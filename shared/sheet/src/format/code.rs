@@ -9,8 +9,8 @@ pub(super) struct FormatSection {
     pub(super) condition: Option<SectionCondition>,
     pub(super) color: Option<&'static str>,
     pub(super) parts: Vec<FormatToken>,
-    /// Whether the section contains codes, such as an era code, that other apps support but we treat as
-    /// literal text.
+    /// Whether the section contains unsupported codes, such as an era code. Other apps interpret these codes,
+    /// but we treat them as literal text.
     pub(super) is_foreign: bool,
 }
 
@@ -90,7 +90,8 @@ impl SectionCondition {
         }
     }
 
-    /// Returns true if only negative numbers match. The section then supplies its own minus sign.
+    /// Returns true if the condition matches only negative numbers. In that case, the section is responsible
+    /// for displaying the minus sign.
     pub(super) fn matches_only_negatives(self) -> bool {
         match self.relation {
             ComparisonOperator::Less => self.bound <= 0.0,
@@ -170,7 +171,7 @@ impl FormatSection {
         }
     }
 
-    /// Distinguishes minutes from months, and finds the literal text in a date.
+    /// Resolves ambiguous month and minute codes, and identifies the literal text in a date format.
     fn finish(mut self) -> FormatSection {
         if !self.is_date_time() {
             return self;

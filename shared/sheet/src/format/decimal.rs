@@ -43,7 +43,7 @@ impl Decimal {
         self.digits.is_empty()
     }
 
-    /// Returns the power of ten of the first digit.
+    /// Returns the base-10 exponent of the most significant digit.
     pub(super) fn exponent(&self) -> i32 {
         if self.is_zero() { 0 } else { self.point - 1 }
     }
@@ -95,8 +95,8 @@ impl Decimal {
         usize::try_from(self.digits.len() as i32 - self.point).unwrap_or(0)
     }
 
-    /// Writes the shortest form with the given decimal separator, using an exponent if there would be many
-    /// zeros.
+    /// Writes the number in its shortest form, using the given decimal separator. Switches to scientific
+    /// notation to avoid long runs of zeros.
     pub(super) fn write(&self, out: &mut String, decimal: char) {
         let exponent = self.exponent();
         let usual =

@@ -36,7 +36,7 @@ pub struct NumberFormat {
 /// The category of a number format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NumberKind {
-    /// Any number, in its shortest form.
+    /// The default format, which displays a number in its shortest form.
     General,
     /// Plain numbers.
     Number,
@@ -52,15 +52,15 @@ pub enum NumberKind {
     Text,
 }
 
-/// Formats a number for display in a cell. Uses the shortest form if there is no format or it has no
-/// placeholder for the number.
+/// Formats a number for display in a cell. Falls back to the shortest representation if the format is missing
+/// or has no placeholder for the number.
 pub fn format_value(number: f64, format: Option<&str>, locale: &Locale) -> String {
     let format = format.filter(|code| code.len() <= CODE_BYTES_MAX).map(NumberFormat::parse);
     format.map_or_else(|| format_general(number, locale), |format| format.format(number, locale))
 }
 
-/// Formats a plain number in at most `letters` characters, dropping decimals or using an exponent if needed.
-/// Returns `None` if it does not fit.
+/// Formats a plain number to fit within a maximum number of characters (`letters`), dropping decimal places
+/// or using scientific notation if needed. Returns `None` if the number still does not fit.
 pub fn fit_to_width(number: f64, letters: usize, locale: &Locale) -> Option<String> {
     let decimal = Decimal::for_display(number);
     let usual = (0..=decimal.decimal_places()).rev().map(|places| decimal.clone().rounded(places as i32));
@@ -122,8 +122,8 @@ impl NumberFormat {
         (code.len() <= CODE_BYTES_MAX).then(|| NumberFormat::parse(code))
     }
 
-    /// Formats a number as `TEXT` does. `None` if the number is invalid for a date or time format, or the
-    /// format is for another locale, like `#.##0,00`.
+    /// Formats a number like the `TEXT` function. Returns `None` if the number is invalid for a date or time
+    /// format, or if the format uses another locale's notation, such as `#.##0,00`.
     pub fn try_format(&self, number: f64, locale: &Locale) -> Option<String> {
         let (section, _) = self.section(number);
         let decimals: Vec<&FormatToken> =
@@ -199,14 +199,15 @@ impl NumberFormat {
         matches!(parts.iter().find(|part| part.is_date()), Some(FormatToken::Year(_)))
     }
 
-    /// Returns whether the format has a day, month or year, and whether hours may exceed 24.
+    /// Returns two flags: whether the format includes a day, month or year, and whether it can display more
+    /// than 24 hours.
     pub fn date_and_duration_flags(&self) -> (bool, bool) {
         let has =
             |is: fn(&FormatToken) -> bool| self.sections.iter().any(|section| section.parts.iter().any(is));
         (has(FormatToken::is_date), has(|part| matches!(part, FormatToken::Elapsed(..))))
     }
 
-    /// Returns the section for a number, and whether a minus sign is needed.
+    /// Returns the format section that applies to a number, and whether a minus sign is needed.
     fn section(&self, number: f64) -> (&FormatSection, bool) {
         const EMPTY: &FormatSection = &FormatSection::EMPTY;
         if let Some(at) = self.sections.iter().position(|section| section.condition.is_some()) {

@@ -35,7 +35,7 @@ pub enum Choice {
     Text,
 }
 
-/// Maximum number of selectable decimal places, as in other spreadsheets.
+/// Maximum number of decimal places that a user can choose. The limit matches other spreadsheet apps.
 const PLACES_MAX: usize = 30;
 
 impl Choice {

@@ -75,7 +75,7 @@ fn supports_currency_formats_from_other_apps() {
 }
 
 #[test]
-fn fitting_numbers_to_column_width_matches_shared_fixtures() {
+fn number_display_in_narrow_columns_matches_shared_fixtures() {
     for line in include_str!("fitting.tsv").lines().filter(|line| !line.is_empty() && !line.starts_with('#'))
     {
         let [number, width, expected] = line.split('\t').collect::<Vec<_>>()[..] else { panic!("{line}") };

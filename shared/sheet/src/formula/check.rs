@@ -1,5 +1,5 @@
-//! Formula limits, checked before any engine parses a formula. Engines parse recursively, and 700 nested
-//! parentheses overflow a 2 MiB stack.
+//! Limits that are checked before a formula is passed to an engine. The engines use recursive parsers, so 700
+//! nested parentheses are enough to overflow a 2 MiB stack.
 
 use shared::limits::{FORMULA_BYTES_MAX, FORMULA_NESTING_MAX};
 
@@ -11,7 +11,7 @@ use super::FormulaError;
 ///
 /// # Errors
 ///
-/// [`FormulaError::TooLong`] if the formula exceeds [`FORMULA_BYTES_MAX`] bytes, or any error from
+/// Fails with [`FormulaError::TooLong`] if the formula exceeds [`FORMULA_BYTES_MAX`] bytes, or any error from
 /// [`check_nesting`].
 pub fn check(formula: &str) -> Result<usize, FormulaError> {
     if formula.len() > FORMULA_BYTES_MAX {
@@ -24,8 +24,8 @@ pub fn check(formula: &str) -> Result<usize, FormulaError> {
 ///
 /// # Errors
 ///
-/// [`FormulaError::TooDeep`] if the formula is nested too deeply, [`FormulaError::Unbalanced`] for an
-/// unmatched closing bracket, or [`FormulaError::Quote`] for an unclosed quote.
+/// Fails with [`FormulaError::TooDeep`] if the formula is nested too deeply, [`FormulaError::Unbalanced`] for
+/// an unmatched closing bracket, or [`FormulaError::Quote`] for an unclosed quote.
 pub fn check_nesting(formula: &str) -> Result<usize, FormulaError> {
     let (mut open, mut signs, mut quote) = (0usize, 0usize, None);
     let mut column_end = 0;

@@ -15,8 +15,8 @@ use crate::{Axis, CellRange, Dimension, Position, Sheet, Workbook};
 ///
 /// # Errors
 ///
-/// [`FormulaError::Beyond`] if a reference is out of bounds, [`FormulaError::TooLong`] if the stored form is
-/// too long, or any error from [`shift`].
+/// Fails with [`FormulaError::Beyond`] if a reference is out of bounds, [`FormulaError::TooLong`] if the
+/// stored form is too long, or any error from [`shift`].
 pub fn to_stored(typed: &str, workbook: &Workbook, sheet: &str) -> Result<String, FormulaError> {
     let open = check(typed)?;
     let mut out = String::with_capacity(typed.len() * 2);
@@ -45,7 +45,7 @@ pub fn to_display(stored: &str, workbook: &Workbook, sheet: Option<&str>) -> Str
     to_display_with(stored, workbook, sheet, |out, sheet| push_sheet_name(out, sheet.name()))
 }
 
-/// Like [`to_display`], but `push_name` writes sheet names, including the trailing `!`.
+/// Like [`to_display`], but calls `push_name` to write each sheet name, including the trailing `!`.
 pub fn to_display_with(
     stored: &str,
     workbook: &Workbook,
@@ -111,8 +111,8 @@ pub fn resolve_range<'w>(stored: &str, workbook: &'w Workbook) -> Option<(&'w Sh
 ///
 /// # Errors
 ///
-/// [`FormulaError`] if the formula is too long or nested too deeply, or has a stray closing bracket, an
-/// unclosed quote or a reserved character.
+/// Fails with [`FormulaError`] if the formula is too long or nested too deeply, or has a stray closing
+/// bracket, an unclosed quote or a reserved character.
 pub fn shift(typed: &str, rows: isize, cols: isize) -> Result<String, FormulaError> {
     map_references(typed, |_, target| shifted(target, rows, cols))
 }
@@ -142,8 +142,8 @@ pub fn rebase_to_cell(typed: &str, cell: Position) -> Result<String, FormulaErro
 ///
 /// # Errors
 ///
-/// [`FormulaError`] if the formula is too long or nested too deeply, or has a stray closing bracket, an
-/// unclosed quote or a reserved character.
+/// Fails with [`FormulaError`] if the formula is too long or nested too deeply, or has a stray closing
+/// bracket, an unclosed quote or a reserved character.
 pub fn to_absolute(typed: &str) -> Result<String, FormulaError> {
     let part = |part: Option<AddressPart>| part.map(|part| AddressPart { absolute: true, ..part });
     let corner = |corner: Corner| Corner { row: part(corner.row), col: part(corner.col) };
@@ -152,8 +152,8 @@ pub fn to_absolute(typed: &str) -> Result<String, FormulaError> {
     })
 }
 
-/// Maps the references in a display-form formula. `map` receives the sheet name, if any. Returning `None`
-/// produces `#REF!`.
+/// Applies `map` to each reference in a display-form formula. The callback also receives the sheet name, if
+/// any. If it returns `None`, the reference becomes `#REF!`.
 pub(crate) fn map_references(
     typed: &str,
     map: impl Fn(Option<&str>, &Reference) -> Option<Reference>,
@@ -181,8 +181,8 @@ fn resolve_sheet<'w>(workbook: &'w Workbook, name: Option<&str>, here: &str) -> 
     name.map_or_else(|| workbook.sheet(here), |name| workbook.sheet_by_name(name))
 }
 
-/// Replaces references in a stored formula with the strings that `replace` returns. `None` if nothing is
-/// replaced or the result would be too long.
+/// Replaces references in a stored formula with the strings returned by `replace`. Returns `None` if nothing
+/// was replaced or the result would be too long.
 pub(crate) fn replace_references(
     formula: &str,
     mut replace: impl FnMut(&StoredReference<'_>) -> Option<String>,
@@ -204,8 +204,8 @@ pub(crate) fn replace_references(
     (changed && out.len() <= FORMULA_STORED_BYTES_MAX).then_some(out)
 }
 
-/// Writes an address in stored form. A multi-row range gets the growth tag, if any. Returns `None` if the
-/// address is outside the sheet.
+/// Writes an address in stored form. If a growth tag is given, it is added to multi-row ranges. Returns
+/// `None` if the address is outside the sheet.
 pub(crate) fn store_reference(
     out: &mut String,
     sheet_id: Option<&str>,
@@ -247,7 +247,8 @@ pub(crate) fn current_address(sheet: &Sheet, reference: &StoredReference<'_>) ->
     })
 }
 
-/// Returns a range's endpoints on one axis, lowest first. Both are `None` for the entire axis.
+/// Returns a range's endpoints along one axis, in ascending order. Both are `None` if the range spans the
+/// entire axis.
 fn span(
     lines: &Dimension,
     ends: Option<(StoredPart<'_>, StoredPart<'_>)>,

@@ -91,9 +91,9 @@ pub enum FunctionTrait {
     Sum,
     /// Scale-invariant: scaling the inputs does not change the result.
     Ratio,
-    /// Changes value on every recalculation.
+    /// The result changes on every recalculation.
     Volatile,
-    /// Changes value on every call.
+    /// The result is different each time the function is called.
     Random,
     /// May depend on data other than the cell values in its arguments.
     Opaque,

@@ -20,8 +20,8 @@ impl KnownMoves {
         )
     }
 
-    /// Adjusts a newly stored formula's range endpoints for later moves. `None` if there is nothing to
-    /// adjust.
+    /// Adjusts the range endpoints in a newly stored formula to account for moves made since it was typed.
+    /// Returns `None` if there is nothing to adjust.
     pub fn apply_later_moves(&self, stored: &str, workbook: &Workbook, home: &str) -> Option<String> {
         let was_in_effect = |key: &str| self.0.iter().any(|log| log.get(key).is_some_and(|it| !it.is_undone));
         let follow = |lines: &Dimension, one: Option<StoredPart<'_>>, other: Option<StoredPart<'_>>| {

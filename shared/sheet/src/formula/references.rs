@@ -25,7 +25,7 @@ pub struct ReferenceHighlight {
     pub color: usize,
 }
 
-/// Finds the references in a possibly incomplete formula on the sheet `home`.
+/// Finds the references in a formula, which may be incomplete. `home` is the sheet that contains the formula.
 pub fn reference_highlights(typed: &str, workbook: &Workbook, home: &str) -> Vec<ReferenceHighlight> {
     if !typed.starts_with('=') || typed.len() > FORMULA_BYTES_MAX {
         return Vec::new();
@@ -81,8 +81,8 @@ pub fn toggle_absolute(typed: &str, caret: usize) -> Option<(String, usize)> {
     Some((out, end))
 }
 
-/// Returns true if the formula up to the caret expects an operand: after an operator, opening bracket or
-/// separator, but not inside a string.
+/// Returns true if an operand is expected at the caret, which is the case after an operator, opening bracket
+/// or separator that is not inside a string.
 pub fn expects_operand(formula: &str) -> bool {
     let in_string = formula.matches('"').count() % 2 == 1;
     formula.trim_start().starts_with('=')

@@ -22,12 +22,12 @@ pub enum FormulaToken<'a> {
     },
 }
 
-/// Tokenizes a formula. Concatenating the tokens reproduces it.
+/// Tokenizes a formula. Concatenating the tokens reproduces the original text.
 ///
 /// # Errors
 ///
-/// [`FormulaError::Quote`] if a quote is not closed, or [`FormulaError::Character`] for a bracket that is
-/// reserved for stored references.
+/// Fails with [`FormulaError::Quote`] if a quote is not closed, or [`FormulaError::Character`] for a bracket
+/// that is reserved for stored references.
 pub fn scan(formula: &str) -> Result<Vec<FormulaToken<'_>>, FormulaError> {
     let mut scan = Scanner { formula, at: 0, text_from: 0, pieces: Vec::new() };
     while let Some(c) = scan.rest().chars().next() {
@@ -37,7 +37,8 @@ pub fn scan(formula: &str) -> Result<Vec<FormulaToken<'_>>, FormulaError> {
     Ok(scan.pieces)
 }
 
-/// Splits a formula that is still being typed. Everything after an unclosed quote or `[` is text.
+/// Tokenizes a formula that is still being typed. Everything after an unclosed quote or `[` is treated as
+/// plain text.
 pub fn scan_incomplete(formula: &str) -> Vec<FormulaToken<'_>> {
     let mut scan = Scanner { formula, at: 0, text_from: 0, pieces: Vec::new() };
     while let Some(c) = scan.rest().chars().next() {

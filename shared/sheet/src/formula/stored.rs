@@ -75,7 +75,7 @@ pub fn tokenize(formula: &str) -> Vec<StoredToken<'_>> {
     pieces
 }
 
-/// Qualifies every unqualified reference in a stored formula with this sheet.
+/// Adds the given sheet to every reference in a stored formula that does not already specify a sheet.
 pub fn qualify_with_sheet(formula: &str, sheet: &str) -> String {
     let mut out = String::with_capacity(formula.len() + sheet.len());
     for piece in tokenize(formula) {

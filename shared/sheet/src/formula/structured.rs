@@ -1,8 +1,8 @@
 //! Structured references: `Costs[Price]`, `Costs[@Price]`, `Costs[[#Totals],[Price]]` (ECMA-376 part 1,
 //! 18.17.2.3).
 //!
-//! In stored form, a column name is preceded by a reference to its header cell, so the formula tracks header
-//! renames. The name is the fallback if that cell is no longer a header.
+//! In stored form, a column name is preceded by a reference to its header cell, so the formula is updated
+//! when the column is renamed. The name is used as a fallback if that cell is no longer a header.
 
 use std::ops::Range;
 
@@ -22,7 +22,8 @@ pub struct StructuredReference<'f> {
     inside: &'f str,
 }
 
-/// Replaces each structured reference using `map`. Returning `None` leaves it unchanged.
+/// Replaces each structured reference with the result of `map`. If `map` returns `None`, the reference is
+/// left unchanged.
 pub fn replace(formula: String, mut map: impl FnMut(&StructuredReference<'_>) -> Option<String>) -> String {
     if !formula.contains('[') {
         return formula;

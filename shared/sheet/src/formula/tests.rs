@@ -39,7 +39,7 @@ fn references_are_stored_as_ids_and_shown_as_addresses() {
 }
 
 #[test]
-fn formula_tracks_cells_through_insert_delete_and_restore() {
+fn references_stay_correct_when_cells_are_inserted_deleted_or_restored() {
     let mut document = sheet();
     let formula = stored_form(document.workbook(), "=SUM(A2:A5)+A3");
     document.enter_input(FIRST_SHEET, Position { row: 0, col: 1 }, "=SUM(A2:A5)+A3").unwrap();

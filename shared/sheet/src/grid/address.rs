@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use shared::limits::{SHEET_COLS_MAX, SHEET_ROWS_MAX};
 
-/// Returns the letters of a column: 0 is `A`, 26 is `AA`.
+/// Converts a column index to letters. For example, 0 becomes `A` and 26 becomes `AA`.
 pub fn column_name(position: usize) -> String {
     let mut name = String::new();
     push_column(&mut name, position);
@@ -62,8 +62,8 @@ pub struct Reference {
 }
 
 impl Reference {
-    /// Parses a leading reference and returns it with its byte length. Entire rows and columns are always
-    /// ranges.
+    /// Parses a reference at the start of the text and returns it along with its length in bytes. Whole-row
+    /// and whole-column references are always parsed as ranges.
     pub fn read(text: &str) -> Option<(Reference, usize)> {
         let (first, len) = Corner::read(text)?;
         let second = text[len..].strip_prefix(':').and_then(Corner::read);

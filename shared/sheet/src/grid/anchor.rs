@@ -55,7 +55,7 @@ pub(crate) fn has_row_offset(anchor: &str) -> bool {
 }
 
 impl Dimension {
-    /// Returns the relative anchor for the position `target`, in a formula at the position `row`.
+    /// Returns the relative anchor that a formula in `row` uses to refer to the position `target`.
     pub(crate) fn relative_anchor(&self, target: usize, row: usize, column: &str) -> Option<String> {
         let (slot, home) = (self.id(self.slot_at(target)?), self.relative_suffix(row, column)?);
         Some([&*slot, "^", itoa::Buffer::new().format(target as isize - row as isize), &home].concat())

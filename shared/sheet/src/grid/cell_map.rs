@@ -52,7 +52,7 @@ impl<T> Block<T> {
         self.values.get(self.rank(bit)).filter(|_| self.filled & bit != 0)
     }
 
-    /// Returns the number of values before a row.
+    /// Returns the number of values stored in the rows above the given row.
     fn rank(&self, bit: u64) -> usize {
         (self.filled & (bit - 1)).count_ones() as usize
     }

@@ -81,12 +81,13 @@ pub struct Dimension {
     pub(crate) moves: Arc<MoveLog>,
     /// Slots that have a growth mark, grouped by tag; see [`super::anchor`].
     pub(crate) growth_marks: BTreeMap<String, BTreeMap<DimensionKey, bool>>,
-    /// The rows hidden by the user's personal filter, sorted. Overrides the shared filter. Not part of the
-    /// document.
+    /// A sorted list of the rows hidden by the user's personal filter. The personal filter overrides the
+    /// shared filter and is not part of the document.
     own: Option<Arc<[DimensionKey]>>,
     /// All slots in order, including deleted ones.
     placed: Vec<Range<DimensionKey>>,
-    /// The duplicate-free tail of the shared array, as positions in `placed`.
+    /// The trailing part of the shared array that contains no duplicates, as a range of positions in
+    /// `placed`.
     tail: Range<usize>,
     /// Number of ignored entries before the tail.
     skipped: usize,
@@ -375,7 +376,8 @@ impl Dimension {
         self.own = own;
     }
 
-    /// Sets the order from the shared array's entries. For a duplicate id, the first position wins.
+    /// Sets the order from the entries in the shared array. If an id appears more than once, its first
+    /// position is used.
     pub(crate) fn set_order<'a>(&mut self, ids: impl Iterator<Item = Option<&'a str>>) {
         let mut seen: HashSet<DimensionKey, FixedState> = HashSet::default();
         let mut placed: Vec<Range<DimensionKey>> = Vec::new();

@@ -104,7 +104,7 @@ impl Merges {
         self.overlapping(CellRange::cell(at)).next()
     }
 
-    /// Returns the cell displayed at a position: the first cell of its merge, or the cell itself.
+    /// Returns the cell displayed at a position. For a merged range, this is the top-left cell.
     pub fn anchor_cell(&self, at: Position) -> Position {
         self.at(at).map_or(at, |merged| Position { row: merged.first_row, col: merged.first_col })
     }

@@ -30,9 +30,10 @@ pub(crate) struct Move<Slot: Ord = DimensionKey> {
     pub(crate) slots: BTreeSet<Slot>,
     /// The first and last moved slot.
     pub(crate) ends: [Slot; 2],
-    /// The neighbors before the move. The first slot in a sheet has no predecessor.
+    /// The slots on either side of the block before it was moved. The first slot in a sheet has no
+    /// predecessor.
     pub(crate) from: (Option<Slot>, Slot),
-    /// The neighbors after the move.
+    /// The slots on either side of the block after it was moved.
     pub(crate) to: (Option<Slot>, Slot),
     /// True if a slot inserted at the original location may belong to the moved block or to the range that
     /// contains it.

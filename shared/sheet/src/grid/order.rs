@@ -9,7 +9,7 @@ use super::search::partition_point_near;
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Order {
     runs: Vec<KeyRun>,
-    /// Run indexes, sorted by first key.
+    /// The indexes of the runs, sorted by the first key in each run.
     by_line: Vec<u32>,
     /// Number of live keys.
     len: u32,

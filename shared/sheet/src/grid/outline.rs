@@ -7,7 +7,8 @@
 //! | `"<first id>:<last id>/g"` | whether the group is collapsed |
 //!
 //! A row or column inserted into a group therefore becomes part of it. Collapsing a group hides its rows or
-//! columns for all users. Any that were hidden individually stay hidden when the group is expanded.
+//! columns for all users. Rows and columns that were hidden individually stay hidden when the group is
+//! expanded.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -104,7 +105,7 @@ impl Dimension {
         &self.outline.groups
     }
 
-    /// Returns the groups that are not inside a collapsed one.
+    /// Returns the groups that are not nested inside a collapsed group.
     pub fn visible_groups(&self) -> impl Iterator<Item = OutlineGroup> {
         let mut hidden_to = 0;
         self.groups().iter().copied().filter(move |group| {

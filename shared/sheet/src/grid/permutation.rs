@@ -31,7 +31,7 @@ impl Permutation {
         lookup(&self.by_row, row)
     }
 
-    /// Returns the slots that contain a row that was moved by a sort.
+    /// Returns the slots occupied by rows that a sort has moved.
     pub(crate) fn displaced_slots(&self) -> impl ExactSizeIterator<Item = DimensionKey> {
         self.by_slot.iter().map(|(slot, _)| *slot)
     }
@@ -52,8 +52,8 @@ impl Permutation {
         rows
     }
 
-    /// Reorders the `rows` that are in `slots` into the given order. They only swap slots with each other, so
-    /// the result is always a permutation and no row enters or leaves `slots`.
+    /// Rearranges the rows that occupy `slots` into the order given by `rows`. These rows only swap slots
+    /// with each other, so the result is always a permutation and no row enters or leaves `slots`.
     pub(crate) fn sorted(&self, slots: &[DimensionKey], rows: &[DimensionKey]) -> Permutation {
         if slots.iter().map(|slot| self.row(*slot)).eq(rows.iter().copied()) {
             return self.clone();

@@ -1,5 +1,5 @@
-//! Searches a sorted slice, starting from a guess. After a sort, nearly every row has its own entry in the
-//! row indexes, so the row number predicts where its entry is.
+//! Searches a sorted slice, starting from an estimated position. After a sort, nearly every row has its own
+//! entry in the row indexes, so the row number is a good estimate of the entry's position.
 
 /// Like [`slice::partition_point`], but takes logarithmic time in the distance from `guess` to the result.
 pub(super) fn partition_point_near<T>(items: &[T], guess: usize, is_before: impl Fn(&T) -> bool) -> usize {
@@ -19,7 +19,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn result_does_not_depend_on_the_guess() {
+    fn search_result_is_independent_of_the_initial_guess() {
         for len in 0..30 {
             let items = Vec::from_iter(0..len);
             for point in 0..=len {

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use crate::Sheet;
 pub use crate::{CellRange, Position};
 
-/// A rectangle of cells with one active cell in a corner.
+/// A rectangular selection of cells. The active cell is at one of its corners.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Selection {
     /// The cell that receives input.
@@ -73,8 +73,8 @@ impl Selection {
         self.rows().contains(&at.row) && self.cols().contains(&at.col)
     }
 
-    /// Returns the selection after a key press. With `extend` (Shift), the corner opposite the active cell
-    /// moves. `size` is the number of rows and columns.
+    /// Returns the new selection after a key press. If `extend` is true (Shift is held down), the corner
+    /// opposite the active cell moves. `size` is the number of rows and columns.
     pub fn move_by(self, direction: Direction, distance: usize, extend: bool, size: Position) -> Selection {
         let from = self.moving_corner(extend);
         let to = (0..distance)

@@ -20,7 +20,7 @@ pub const SORT: &str = "/s";
 /// Key suffix for hold entries, which list slots that concurrent sorts must skip.
 pub(crate) const HOLD: &str = "/k";
 
-/// The next sort writes a checkpoint when the log has this many entries.
+/// The number of log entries at which the next sort writes a checkpoint.
 const CHECKPOINT_ENTRIES: usize = 32;
 /// Replay cost at which a checkpoint is written, measured in rows visited.
 const CHECKPOINT_WORK: usize = 1 << 19;
@@ -60,7 +60,7 @@ impl<Row> LogEntry<Row> {
 
 type KeyedEntry<'a> = (&'a String, &'a Arc<LogEntry>);
 
-/// The entries, and the result of replaying them.
+/// The sort log's entries, together with the row order produced by replaying them.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct SortLog {
     entries: BTreeMap<String, Arc<LogEntry>>,
@@ -207,7 +207,7 @@ impl SortLog {
         LogEntry { time, after, slots, ..LogEntry::default() }
     }
 
-    /// Returns a single sort that can replace all entries, if the log has grown large.
+    /// If the log has grown large, returns a checkpoint: a single sort that can replace all existing entries.
     pub(crate) fn checkpoint(&self) -> Option<LogEntry> {
         // Only a third-party client could have exhausted the timestamps.
         let time = Some(self.time().saturating_add(1)).filter(|time| *time < u32::MAX);

@@ -171,18 +171,18 @@ pub struct Border {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum BorderLine {
-    /// 1 pixel.
+    /// A solid line, 1 pixel wide.
     #[default]
     Thin,
-    /// 2 pixels.
+    /// A solid line, 2 pixels wide.
     Medium,
-    /// 3 pixels.
+    /// A solid line, 3 pixels wide.
     Thick,
-    /// 1 pixel, dashed.
+    /// A dashed line, 1 pixel wide.
     Dashed,
     /// Dotted.
     Dotted,
-    /// Two lines.
+    /// A double line.
     Double,
 }
 

@@ -59,7 +59,7 @@ pub struct ColorStop {
 pub enum Threshold {
     /// A fixed number.
     Number(f64),
-    /// A percentage of the way from minimum to maximum.
+    /// A percentage of the interval between the minimum and maximum values.
     Percent(f64),
     /// A percentile of the range's values.
     Percentile(f64),
@@ -103,7 +103,7 @@ pub enum Test {
     Empty,
     /// The value occurs more than once in the range.
     Duplicate,
-    /// A formula, written for the range's first cell, is true.
+    /// A custom formula evaluates to true. The formula is written relative to the first cell of the range.
     Formula,
     /// A color scale.
     Scale,

@@ -1,5 +1,6 @@
-//! Random actions by four users on one document. Two users have their own replicas, like desktop apps. The
-//! other two share a replica, like web clients connected to a service. Updates arrive late and in any order.
+//! Tests random actions by four users on the same document. Two users have their own replicas, as in the
+//! desktop app. The other two share a replica, as web clients connected to the same service do. Updates can
+//! be delayed and reordered.
 //!
 //! - All users eventually converge.
 //! - Undo reverts the entire last action without affecting other users' content.
@@ -28,7 +29,8 @@ const REPLICAS: [usize; 4] = [0, 1, 2, 2];
 /// Maximum number of sheets that users add.
 const SHEETS: usize = 4;
 
-/// A user action: a [`SheetAction`], or one that the apps compose from several calls.
+/// A user action, which is either a [`SheetAction`] or a compound operation that the apps implement with
+/// several calls.
 #[derive(Debug, Clone)]
 enum UserAction {
     Does(SheetAction),
@@ -286,7 +288,7 @@ fn perform(document: &mut SheetDocument, sheet: Index, act: &UserAction) -> Resu
 /// Cell contents, styles and notes, keyed by sheet and by row and column id.
 type Contents = BTreeMap<(SheetId, String), String>;
 
-/// Returns all user-written content. Each sheet has an entry with an empty key.
+/// Returns all content entered by users. The result also includes an entry with an empty key for each sheet.
 fn contents(document: &SheetDocument) -> Contents {
     let mut contents = Contents::new();
     for sheet in document.workbook().sheets() {
@@ -469,8 +471,8 @@ fn run_steps(steps: Vec<Step>) {
     }
 }
 
-/// Three tests run in parallel, with 120 cases in total, or 10,000 in a deep run. Regular runs use fixed
-/// seeds, so regressions show up immediately. A deep run uses random seeds.
+/// The configuration shared by three parallel tests, which together run 120 cases (10,000 in a deep run).
+/// Regular runs use fixed seeds so that regressions show up immediately, while deep runs use random seeds.
 fn config(seed: u64) -> ProptestConfig {
     ProptestConfig {
         cases: cases(40, 3_334),

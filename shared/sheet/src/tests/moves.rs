@@ -23,8 +23,8 @@ fn resolve(user: &mut SheetDocument, keep: ConflictSide) {
     user.resolve_conflicts(&Vec::from_iter(ids), keep).unwrap();
 }
 
-/// Returns every possible way to move one or two rows or columns within the first six. Each move consists of
-/// a position, a count and a destination.
+/// Returns every possible move of one or two rows or columns within the first six positions. Each move
+/// consists of a position, a count and a destination.
 fn all_moves() -> impl Iterator<Item = (usize, usize, usize)> {
     let moves = (0..5).flat_map(|at| (1..3).flat_map(move |count| (0..7).map(move |to| (at, count, to))));
     moves.filter(|(at, count, to)| !(*at..=at + count).contains(to))
@@ -72,7 +72,7 @@ fn broken_range_is_reported_until_resolved() {
 }
 
 #[test]
-fn undoing_a_move_reports_broken_range() {
+fn reports_a_range_broken_by_undoing_a_move() {
     let mut all = users_with_rows("1\n2\n3");
     all[0].move_dimension(FIRST_SHEET, Axis::Row, 0, 1, 3).unwrap();
     sync_all(&mut all);
@@ -85,7 +85,7 @@ fn undoing_a_move_reports_broken_range() {
 }
 
 #[test]
-fn concurrent_moves_never_silently_change_a_range() {
+fn concurrent_moves_never_silently_change_a_formula_range() {
     let pairs = all_moves().flat_map(|one| all_moves().map(move |other| [one, other]));
     for moves in pairs.step_by(rustidocs_runtime::testing::cases(13, 1)) {
         let mut all = users_with_rows("0\t1\t2\t3\t4\t5\t6");

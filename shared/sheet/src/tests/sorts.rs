@@ -80,7 +80,7 @@ fn running_total_can_be_filled_down_during_a_sort() {
 }
 
 #[test]
-fn total_excludes_row_moved_out_during_a_sort() {
+fn row_moved_out_of_range_during_a_sort_is_excluded_from_the_total() {
     let mut all = users_with_rows("3\n1\n2\n=SUM(A1:A3)");
     sort(&mut all[0], 0, [2, 1, 0]);
     all[1].move_dimension(FIRST_SHEET, Axis::Row, 0, 1, 4).unwrap();
@@ -119,7 +119,7 @@ fn table_growth_does_not_extend_rolling_ranges() {
 }
 
 #[test]
-fn table_stored_without_a_tag_expands_when_rows_are_added_concurrently() {
+fn untagged_table_expands_when_rows_are_added_concurrently() {
     let mut all = users_with_rows("price\t\t=SUM(A2:A3)\n10\n20");
     let (names, stored) = (all[0].names.clone(), r#"=TABLE(⟦s0!$r0:$c0,$r2:$c0⟧,FALSE,"","")"#);
     all[0]
@@ -155,7 +155,7 @@ fn new_formula_in_a_table_excludes_its_own_row() {
 }
 
 #[test]
-fn ranges_in_a_formula_keep_equal_heights_when_a_table_grows() {
+fn formula_ranges_grow_by_the_same_amount_when_a_table_expands() {
     let mut all =
         users_with_table("a\tb\t\t=SUMPRODUCT(A2:A3,F2:F3)\n1\t1\t\t=SUMPRODUCT(A2:A3,B2:B3)\n2\t2");
     all[0].enter_input(FIRST_SHEET, at(3, 0), "3").unwrap();
@@ -163,7 +163,7 @@ fn ranges_in_a_formula_keep_equal_heights_when_a_table_grows() {
 }
 
 #[test]
-fn moved_table_excludes_deleted_row() {
+fn deleted_row_is_not_included_when_a_table_is_moved() {
     let user = &mut users_with_table("a\tb\n1\t1\n2\t2")[0];
     user.insert_dimension(FIRST_SHEET, Axis::Row, 0, 5).unwrap();
     user.enter_input(FIRST_SHEET, at(8, 0), "3").unwrap();
@@ -183,7 +183,7 @@ fn undoing_overlapping_sorts_restores_formulas() {
 }
 
 #[test]
-fn undoing_a_sort_checkpoint_restores_sorts_by_other_users() {
+fn undoing_a_checkpointed_sort_preserves_sorts_by_other_users() {
     let mut all = users_with_rows("a\nb\nc");
     (0..32).for_each(|_| _ = sort(&mut all[1], 0, [1, 2, 0]));
     let before = column(&mut all, 0);
@@ -201,7 +201,7 @@ fn running_balance_survives_sort() {
 }
 
 #[test]
-fn rule_formula_survives_sort_and_grows_with_its_table() {
+fn rule_formula_stays_correct_when_its_table_is_sorted_or_extended() {
     for is_older_than_table in [false, true] {
         let user =
             &mut (if is_older_than_table { users_with_rows } else { users_with_table })("a\tb\n1\t1\n2\t2")

@@ -8,7 +8,7 @@ use crate::document::genesis::FIRST_SHEET;
 use crate::document::read;
 use crate::*;
 
-/// Ana wins concurrent writes because she has the higher client id.
+/// Ana has the higher client id, so her writes take precedence over concurrent writes.
 const ANA: usize = 1;
 const BEN: usize = 0;
 
@@ -145,7 +145,7 @@ fn move_is_not_undone_if_another_user_filled_the_source_cell() {
 }
 
 #[test]
-fn undo_keeps_map_replaced_by_another_client() {
+fn undo_preserves_a_cell_map_that_another_client_replaced() {
     use yrs::{Map, MapPrelim};
     let mut all = with_column("a");
     let replace = |txn: &mut yrs::TransactionMut<'_>, sheets: &yrs::MapRef| {

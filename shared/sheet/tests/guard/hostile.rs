@@ -1,6 +1,7 @@
-//! Tests 100,000 hostile updates. Some are real updates with mutated bits, bytes and lengths. Others are
-//! crafted to reference existing edits in ways no client would. After each one, valid edits must be accepted,
-//! peers with the same updates must converge, and snapshots must load.
+//! Tests the handling of 100,000 malicious updates. Some are real updates with mutated bits, bytes and
+//! lengths. Others are crafted to reference existing edits in ways that no real client would. After each
+//! update, valid edits must still be accepted, peers with the same updates must converge, and snapshots must
+//! load.
 //!
 //! Seeds are fixed, and the work is split across several tests. A failure reports its seed and step.
 
@@ -260,7 +261,7 @@ impl Receivers {
         }
     }
 
-    /// Applies an update to the service, and relays it as a room does.
+    /// Applies an update to the service and relays it in the same way that a room would.
     fn relay(&mut self, update: &[u8], context: &str) -> Result<ApplyOutcome, UpdateValidationError> {
         let relayed = if self.service.pending_updates().next().is_some() {
             let (applied, news) = self.service.apply_with_delta(update)?;

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 use rustidocs_document::DocumentKind;
 use rustidocs_sheet::invariants;
 
-/// Generates update-like bytes: small numbers, block info bytes and root type names.
+/// Generates bytes that resemble an update by combining small numbers, block info bytes and root type names.
 fn frame() -> impl Strategy<Value = Vec<u8>> {
     let piece = prop_oneof![
         6 => (0..5u8).prop_map(|byte| vec![byte]),
@@ -30,7 +30,7 @@ proptest! {
     }
 
     #[test]
-    fn arbitrary_formula_is_rejected_or_round_trips(
+    fn arbitrary_formula_either_round_trips_or_is_rejected(
         pieces in prop::collection::vec(
             (prop_oneof!["[(){}+@ -]{1,3}", "[A-C]{1,2}[1-9]{1,2}", "'It''s data'!", "[:,!$\"'&^%#é]", "(IF|SUM)\\(", "[a-z0-9.]{1,3}"], prop_oneof![8 => 1..3u16, 1 => 1..40_000u16]),
             0..12,

@@ -1,9 +1,10 @@
 //! A model of concurrent elections in three shards, where the voters are elected too. The checker explores
 //! every interleaving.
 //!
-//! The other model tracks one shard's full log, with fixed voters. This one has three shards, each with a
-//! primary and a replica. It reduces their logs to the one fact that matters for a vote: whether the new
-//! primary is missing a saved write. Only the first shard saves writes, but all three hold elections.
+//! The main model tracks the full log of one shard and has a fixed set of voters. This model has three
+//! shards, each with a primary and a replica. Instead of tracking their logs, it records only whether the new
+//! primary is missing a saved write, since that is all that matters for a vote. Only the first shard saves
+//! writes, but all three hold elections.
 //!
 //! - [`state`]: the state of the nodes. [`rules`]: the steps, with their conditions and effects.
 
@@ -58,7 +59,7 @@ pub const ALONE: &str = "at most one node replies without a quorum";
 pub const ONE: &str = "one primary per epoch";
 /// Goal: a new primary inherited its shard's vote and used it to elect a candidate.
 pub const SUCCESSOR_VOTES: &str = "a successor votes";
-/// Goal: a candidate was elected after an earlier vote went to a candidate that lost.
+/// Goal: an election succeeds even though a voter previously voted for a losing candidate.
 pub const AFTER_VAIN_VOTE: &str = "an election follows an unsuccessful vote";
 
 impl Model for ShardVotes {

@@ -5,7 +5,7 @@ pub const SHARDS: usize = 3;
 /// Number of nodes: each shard has a primary and a replica. Nodes 0, 1 and 2 are the first primaries, and 3,
 /// 4 and 5 their replicas.
 pub const NODES: usize = 2 * SHARDS;
-/// Number of epochs in which there can be candidates.
+/// The number of epochs in which elections can be held.
 pub const EPOCHS_MAX: usize = 5;
 
 /// The shard of a node.
@@ -39,8 +39,8 @@ pub enum ShardRole {
 pub struct Elections {
     /// The newest term that the node has seen.
     pub term: u8,
-    /// For each node in the shard, the epoch of a vote whose outcome is unknown. Includes both this node's
-    /// votes and votes reported by other nodes.
+    /// For each node in the shard, the epoch in which it received a vote, if the outcome of that election is
+    /// still unknown. This includes votes cast by this node and votes reported by other nodes.
     pub votes: [u8; 2],
 }
 
@@ -70,7 +70,7 @@ pub struct InSyncSet {
     pub term: u8,
     /// The version of the set within this term.
     pub version: u8,
-    /// The nodes in the set, one bit each.
+    /// A bit mask of the nodes in the set.
     pub copies: u8,
 }
 
@@ -102,22 +102,23 @@ pub struct ModelNode {
     pub votes: [Option<Vote>; SHARDS],
     /// The node's view of each shard's elections.
     pub elections: [Elections; SHARDS],
-    /// The newest in-sync set that the node has recorded or, for a primary of the first shard, proposed.
+    /// The newest in-sync set that the node has recorded. For a primary of the first shard, this is the
+    /// newest set that it has proposed.
     pub recorded: InSyncSet,
     /// The nodes that a primary of the first shard waits for, in addition to the members of the pending set.
     pub waits_for: u8,
-    /// The nodes that have recorded the pending set, one bit each.
+    /// A bit mask of the nodes that have recorded the pending set.
     pub recorded_by: u8,
     /// The node in the first shard that holds a lease from this node, as a bit mask.
     pub promised: u8,
 }
 
-/// All nodes, and the violations found.
+/// The state of all nodes, along with any invariant violations detected so far.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ElectionState {
     /// The nodes.
     pub nodes: [ModelNode; NODES],
-    /// The nodes that were elected, for each shard and epoch, one bit each.
+    /// A bit mask of the elected nodes for each shard and epoch.
     pub elected: [[u8; EPOCHS_MAX + 1]; SHARDS],
     /// A bit mask of the nodes in the first shard that are missing a saved write.
     pub lacks: u8,

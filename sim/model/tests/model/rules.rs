@@ -1,4 +1,4 @@
-//! Checks the unmodified rules under various bounds.
+//! Checks the protocol under various bounds, with no faults injected.
 
 use failover_model::config::{Config, RelaxedRule, RestartPolicy};
 use failover_model::goals;
@@ -106,7 +106,7 @@ fn invariants_hold_with_leases_and_a_frozen_primary() {
 }
 
 #[test]
-fn restarted_primary_can_resume_with_a_new_history() {
+fn restarted_primary_can_resume_with_a_new_replication_history() {
     let config = Config { crashes: 1, ..HISTORIES };
     assert_holds(
         "two copies, a crash, new histories",
@@ -166,7 +166,7 @@ mod deep {
     }
 
     #[test]
-    fn invariants_hold_with_a_crash_and_a_restart_without_data() {
+    fn invariants_hold_with_a_crash_and_a_restart_that_loses_data() {
         let config = Config { crashes: 2, empties: 1, candidacies: 3, ..TWO };
         assert_holds("deep: two copies, two crashes, one comes back empty", config, &[goals::EMPTY_PRIMARY]);
     }

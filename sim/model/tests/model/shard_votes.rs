@@ -1,4 +1,5 @@
-//! Concurrent elections in three shards: with all rules intact, and with each rule broken.
+//! Tests concurrent elections in three shards, first with the correct protocol and then with each rule broken
+//! in turn.
 
 use failover_model::shard_votes::{AFTER_VAIN_VOTE, ElectionFault, KEPT, SUCCESSOR_VOTES, ShardVotes};
 

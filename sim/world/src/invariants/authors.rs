@@ -1,5 +1,5 @@
-//! Checks the document's words. Every saved or journaled word appears exactly once, none is fabricated, and
-//! each author's words are in typing order.
+//! Checks the words in the document. Every saved or journaled word must appear exactly once, there must be no
+//! words that were never typed, and each author's words must be in the order they were typed.
 
 use std::collections::BTreeSet;
 

@@ -71,8 +71,8 @@ pub(crate) async fn check(world: &Rc<World>) -> Option<String> {
     }
 }
 
-/// Has the script overwrite the document while no user is typing. All copies of the document must then match
-/// the written text.
+/// Overwrites the document using the script while no user is typing, then checks that all copies of the
+/// document match the new text.
 pub(crate) async fn check_overwrite(world: &Rc<World>) {
     let Some(written) = Script::new(Rc::clone(world)).update_markers(0).await else { return };
     if let Some(text) = check(world).await.filter(|text| *text != written) {

@@ -1,5 +1,5 @@
-//! A replica never differs from its primary at the same log offset. Nodes compare their data in the
-//! background.
+//! Checks that a replica and its primary have identical data at the same log offset. The nodes compare their
+//! data in the background.
 
 use std::sync::atomic::Ordering;
 

@@ -18,7 +18,8 @@ const ROUNDS: u32 = 40;
 const LAG_MAX: Duration = Duration::from_secs(5);
 const LOOK: Duration = Duration::from_millis(5);
 
-/// Makes all authors type in rounds and checks their apps. Returns false if any app is missing a word.
+/// Runs several rounds in which every author types a word, and checks what each app displays. Returns false
+/// if any app is missing a word.
 pub(crate) async fn check(world: &Rc<World>) -> bool {
     for _ in 0..ROUNDS {
         world.round.set(world.round.get() + 1);

@@ -13,7 +13,8 @@ use tokio::time::{sleep, timeout};
 
 use crate::world::{DESKS, NODES, World};
 
-/// Timeout for all processes to become idle. A service waits 30 s for an edit lost on its channel.
+/// Timeout for all processes to become idle. It allows for the 30 s that a service waits when an edit is lost
+/// on the document channel.
 const TIMEOUT: Duration = Duration::from_secs(40);
 const LOOK: Duration = Duration::from_millis(100);
 

@@ -2,11 +2,12 @@
 //!
 //! # Layout
 //!
-//! - [`saved`]: every saved write is on every node of its shard. Nothing is fabricated or duplicated.
+//! - [`saved`]: every saved write is on every node of its shard, and there are no spurious or duplicate
+//!   writes.
 //! - [`convergence`]: all copies of the document are the same.
 //! - [`lag`]: every typed word reaches all apps promptly, even if no further edits follow.
-//! - [`authors`]: every saved word is in the document, none is fabricated, and each author's words are in
-//!   order.
+//! - [`authors`]: the document contains every saved word and no spurious words, and each author's words are
+//!   in order.
 //! - [`memory`]: no process leaks memory.
 //! - [`prefix`]: a shard's logs are byte-identical.
 //! - [`digests`]: replicas have the same data as their primaries.

@@ -1,5 +1,5 @@
-//! After all faults are repaired, every saved write is on every node of its shard. Nothing is fabricated or
-//! duplicated, and each author's writes are in order.
+//! Checks that every saved write is on every node of its shard once all faults are repaired. There must be no
+//! spurious or duplicate writes, and each author's writes must be in order.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;

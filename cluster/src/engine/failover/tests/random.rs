@@ -143,8 +143,8 @@ fn split_vote_does_not_leave_primary_without_voters() {
     assert_survives(2, 7_760_800_717_706_299_975, &troubles);
 }
 
-/// The primary added its replica to the in-sync set and then lost its data directory. The voters had received
-/// the set, but the replica had not.
+/// Covers the case where the primary adds its replica to the in-sync set and then loses its data directory.
+/// The voters have received the new set, but the replica has not.
 #[test]
 fn voters_notify_replica_that_it_is_in_sync() {
     assert_survives(1, 10_890_187_948_589_909_665, &[(0, Disruption::Wipe, 508)]);
@@ -190,7 +190,7 @@ fn aborted_transfer_does_not_commit_copied_writes() {
 /// Regression test: when queried about slots that it had never accepted, a node replied with an outdated
 /// owner.
 #[test]
-fn target_reports_that_it_never_accepted_a_transfer() {
+fn target_node_reports_when_a_slot_transfer_was_never_accepted() {
     use Disruption::{Crash, Move, Silence};
     let troubles =
         [(3, Move(0), 2_949), (2, Crash, 81), (6, Move(5), 838), (4, Silence, 1_352), (1, Move(4), 271)];

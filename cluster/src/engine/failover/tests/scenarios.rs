@@ -47,7 +47,7 @@ fn replica_with_the_longer_log_wins_the_election() {
 }
 
 #[test]
-fn lower_priority_number_breaks_election_tie() {
+fn replica_with_lower_priority_number_wins_a_tied_election() {
     for (seed, first) in [(1, 3), (2, 6), (3, 3), (4, 6)] {
         let mut shards = Shards::new(2, seed);
         shards.network.configure(first, |settings| settings.replica_priority = 10);
@@ -63,7 +63,7 @@ fn lower_priority_number_breaks_election_tie() {
 }
 
 #[test]
-fn wiped_primary_stops_serving_and_replica_takes_over() {
+fn replica_takes_over_when_primary_loses_its_data() {
     let mut shards = Shards::new(1, 2);
     shards.write_until_saved(1, 5);
     let shard = shards.shard(1);
@@ -75,7 +75,7 @@ fn wiped_primary_stops_serving_and_replica_takes_over() {
 }
 
 #[test]
-fn wiped_primary_does_not_wipe_its_stale_replica() {
+fn stale_replica_keeps_its_data_when_primary_is_wiped() {
     let mut shards = Shards::new(1, 8);
     shards.write_until_saved(0, 5);
     shards.network.silent[3] = true;
@@ -97,7 +97,7 @@ fn wiped_primary_does_not_wipe_its_stale_replica() {
 }
 
 #[test]
-fn primary_that_was_rolled_back_is_replaced_by_newer_replica() {
+fn newer_replica_takes_over_when_primary_is_rolled_back() {
     let mut shards = Shards::new(1, 3);
     shards.write_until_saved(2, 6);
     let shard = shards.shard(2);
@@ -108,7 +108,7 @@ fn primary_that_was_rolled_back_is_replaced_by_newer_replica() {
 }
 
 #[test]
-fn wiped_replica_is_not_elected() {
+fn replica_that_lost_its_data_is_not_elected() {
     let mut shards = Shards::new(1, 4);
     shards.write_until_saved(0, 5);
     shards.network.blocked.insert((0, 3));
@@ -127,7 +127,7 @@ fn wiped_replica_is_not_elected() {
 }
 
 #[test]
-fn writes_survive_removal_of_stalled_replica_from_in_sync_set() {
+fn no_writes_are_lost_when_a_stalled_replica_leaves_the_in_sync_set() {
     let mut shards = Shards::new(2, 5);
     shards.write_until_saved(0, 3);
     shards.stall(3, true);
@@ -141,7 +141,7 @@ fn writes_survive_removal_of_stalled_replica_from_in_sync_set() {
 }
 
 #[test]
-fn handover_and_forced_failover_replace_live_primary() {
+fn handover_and_forced_failover_work_while_primary_is_running() {
     let mut shards = Shards::new(1, 6);
     shards.write_until_saved(0, 5);
     let shard = shards.shard(0);
@@ -194,7 +194,7 @@ fn resigned_primary_is_reelected_if_its_successor_fails() {
 }
 
 #[test]
-fn new_voter_reelects_resigned_primary_if_successor_fails() {
+fn resigned_primary_can_be_reelected_by_a_new_voter() {
     let mut shards = Shards::new(1, 9);
     shards.write_until_saved(0, 5);
     let (shard, other) = (shards.shard(0), shards.shard(1));
@@ -247,8 +247,8 @@ fn primary_hands_over_to_replica_after_disk_failure() {
     shards.write_until_saved(3, 6);
 }
 
-/// Creates three shards of three nodes each, where the first shard has lost its replicas. Each primary must
-/// retain `migration_barrier` replicas.
+/// Creates a cluster of three shards with three nodes each, in which the first shard has lost its replicas.
+/// `migration_barrier` is the minimum number of replicas that each primary must retain.
 fn with_orphaned_primary(migration_barrier: usize) -> Shards {
     let mut shards = Shards::new(2, 10);
     for node in 0..9 {
@@ -402,7 +402,7 @@ fn slot_with_temporarily_unknown_owner_is_not_claimed() {
 }
 
 #[test]
-fn new_primary_accepts_claim_on_released_slot() {
+fn new_primary_allows_a_released_slot_to_be_claimed() {
     let mut shards = Shards::new(1, 12);
     shards.write_until_saved(0, 5);
     let slot = Slot::new(7).unwrap();

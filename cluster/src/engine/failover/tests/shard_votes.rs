@@ -6,7 +6,7 @@ use super::shards::Shards;
 use crate::engine::failover::handover::FailoverMode;
 use crate::engine::tests::network::{Network, TIMEOUT_MS};
 
-/// Partitions these nodes from the rest.
+/// Creates a network partition between the given nodes and the rest of the cluster.
 fn partition_nodes(shards: &mut Shards, side: &[usize]) {
     for node in 0..shards.nodes() {
         if !side.contains(&node) {
@@ -33,7 +33,7 @@ fn become_candidate_with_one_vote(shards: &mut Shards, candidate: usize, voter: 
 }
 
 #[test]
-fn quorum_excludes_nodes_that_voted_to_replace_the_voter() {
+fn replaced_voter_cannot_form_a_quorum_with_nodes_that_voted_it_out() {
     let mut shards = Shards::new(1, 21);
     shards.write_until_saved(0, 3);
     become_candidate_with_one_vote(&mut shards, 4, 2);
@@ -87,7 +87,7 @@ fn primary_ignores_acks_from_a_node_it_voted_to_replace() {
 }
 
 #[test]
-fn unsuccessful_vote_is_discarded_when_candidate_concedes() {
+fn vote_is_discarded_when_the_candidate_concedes() {
     let mut shards = Shards::new(1, 23);
     shards.write_until_saved(0, 3);
     become_candidate_with_one_vote(&mut shards, 4, 0);

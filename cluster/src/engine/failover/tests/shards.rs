@@ -1,5 +1,5 @@
-//! Simulated shards. Their logs are lists of numbers, which are written, streamed, synced, acknowledged, and
-//! lost in crashes.
+//! Simulated shards. Each log is modeled as a list of numbers. The simulation covers writes, replication,
+//! disk syncs, acknowledgments, and data loss on a crash.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ use crate::topology::{CopyId, MonotonicTime, ShardId};
 /// Step duration in milliseconds.
 pub(super) const STEP_MS: u64 = 20;
 
-/// A node's log, and its view of its replicas' logs.
+/// A simulated node's log, and the replication progress of its replicas.
 #[derive(Debug, Clone)]
 struct Disk {
     store: StoreId,
@@ -28,7 +28,7 @@ struct Disk {
     link: Option<(usize, Epoch)>,
     /// Entries acknowledged by each replica on its current link.
     acked: BTreeMap<usize, usize>,
-    /// Number of entries a replica needs to be up to date.
+    /// Number of log entries that a replica must have to be considered up to date.
     floor: usize,
     /// True if syncing has stalled, so nothing new is acknowledged.
     stalled: bool,
@@ -182,7 +182,8 @@ impl Shards {
         self.run_until(ms, |_| false);
     }
 
-    /// Advances time: streams, syncs and acknowledges logs, and checks the invariants.
+    /// Advances the simulation by one step. Log entries are replicated, synced and acknowledged, and then the
+    /// invariants are checked.
     pub(super) fn step(&mut self) {
         self.network.run(STEP_MS);
         self.apply_pending_effects();
@@ -205,7 +206,7 @@ impl Shards {
         self.check_invariants();
     }
 
-    /// Writes to a node, if it is serving.
+    /// Sends a write to a node if the node is serving requests.
     pub(super) fn write(&mut self, node: usize) {
         let engine = &self.network.engines[node];
         let serves = engine.may_serve() && engine.is_up() && !self.network.silent[node];
@@ -215,7 +216,7 @@ impl Shards {
         }
     }
 
-    /// Writes to a shard's primary until this many writes are saved.
+    /// Sends writes to a shard's primary until the given number of writes have been saved.
     pub(super) fn write_until_saved(&mut self, primary: usize, count: usize) {
         let shard = self.shard(primary);
         for _ in 0..count {
@@ -297,7 +298,7 @@ impl Shards {
         !self.network.silent[from] && !self.network.silent[to] && !self.network.blocked.contains(&(from, to))
     }
 
-    /// Connects a replica, or streams some entries to it from its primary.
+    /// Connects a replica to its primary or, if it is already connected, replicates some log entries.
     fn replicate(&mut self, node: usize) {
         let Some(primary) = self.network.engines[node].topology().me().primary else {
             self.disks[node].link = None;
@@ -374,7 +375,7 @@ impl Shards {
         }
     }
 
-    /// Number of a primary's log entries that all electable nodes have persisted.
+    /// Returns the number of entries in a primary's log that have been persisted by all electable nodes.
     pub(super) fn saved_entry_count(&self, node: usize) -> usize {
         let Some(waits) = self.network.engines[node].required_replicas() else { return 0 };
         let disk = &self.disks[node];

@@ -1,4 +1,5 @@
-//! Slot transfers with faults: simulates non-gossip messages and checks invariants.
+//! Simulates slot transfers under fault injection, including the messages sent outside the gossip protocol,
+//! and checks invariants.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,13 +27,13 @@ pub(super) struct MovingSlots {
     saved: BTreeSet<u32>,
 }
 
-/// A transfer, driven by one task on each node.
+/// A slot transfer in progress. The source and the target each run a task for it.
 #[derive(Debug)]
 struct ActiveTransfer {
     id: TransferId,
     source: usize,
     target: usize,
-    /// How many times the source and target had each been started when the transfer began.
+    /// The start counts of the source and target nodes at the time the transfer began.
     starts: (u64, u64),
     stage: Stage,
 }
@@ -223,7 +224,7 @@ impl Shards {
             && (0..self.nodes()).any(|node| self.serves_migrating_slots(node))
     }
 
-    /// A node's view of the slots' owner and transfers.
+    /// Formats a node's view of slot ownership and pending transfers, for debugging.
     pub(super) fn dump_transfer_state(&self, node: usize) -> String {
         let topology = self.network.engines[node].topology();
         let owner = topology.owner(first_slot()).map(|owner| owner.id.to_string()[..4].to_owned());
@@ -236,7 +237,7 @@ impl Shards {
         format!("owner {owner:?} disclaimed {disclaimed} config epoch {epoch} {transfers:?}")
     }
 
-    /// Checks that the owner of the slots has every saved write to them.
+    /// Checks that every saved write to the slots is present on their current owner.
     pub(super) fn check_transferred_writes(&self) {
         let holder = (0..self.nodes()).find(|node| self.serves_migrating_slots(*node)).unwrap();
         let there: BTreeSet<u32> = self.log(holder).iter().copied().collect();

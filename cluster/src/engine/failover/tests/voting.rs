@@ -145,7 +145,7 @@ fn restarted_voter_waits_for_earlier_leases_to_expire() {
 }
 
 #[test]
-fn new_voter_waits_for_leases_from_previous_voter_to_expire() {
+fn new_voter_waits_until_leases_granted_by_its_predecessor_expire() {
     for resigned in [None, Some(Epoch(0))] {
         let mut shards = Shards::new(1, 1);
         for successor in [4, VOTER] {

@@ -237,7 +237,8 @@ impl List {
         Ok(list)
     }
 
-    /// Modifies the node containing `index`, then splits it if oversized or removes it if empty.
+    /// Modifies the node containing `index`, then splits the node if it is too large or removes it if it is
+    /// empty.
     fn edit(&mut self, index: usize, change: impl FnOnce(&mut Packed, usize)) {
         if let Repr::One(node) = &mut self.repr {
             change(node, index);

@@ -5,7 +5,7 @@ use shared::limits::LIST_NODE_BYTES_MAX;
 use super::ListEnd;
 use crate::keyspace::value::packed::Packed;
 
-/// Returns true if the element fits in the node. An empty node accepts any size.
+/// Returns true if the element fits in the node. An empty node accepts an element of any size.
 pub(super) fn fits(node: &Packed, element: &[u8]) -> bool {
     node.is_empty() || node.entry_bytes() + Packed::encoded_len(element.len()) <= LIST_NODE_BYTES_MAX
 }

@@ -8,7 +8,7 @@ use super::ListEnd;
 use super::node::{drop_entries, fits, push};
 use crate::keyspace::value::packed::Packed;
 
-/// The nodes of a large list. None of them is empty.
+/// The nodes of a large list. Every node contains at least one element.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Nodes {
     /// Nodes from head to tail.

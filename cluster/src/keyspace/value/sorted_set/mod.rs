@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //!
-//! - [`compact`]: small sets, in one allocation.
+//! - [`compact`]: small sets stored in a single allocation.
 //! - [`tree`]: ordering for large sets, with O(log n) rank queries. A [`DenseTable`] stores the members.
 //! - [`range`]: score and lexicographic ranges.
 
@@ -144,7 +144,7 @@ impl SortedSet {
         }
     }
 
-    /// Sets a member's score, which must not be NaN.
+    /// Sets a member's score. The score must not be NaN.
     pub fn insert(&mut self, member: &[u8], score: f64) -> InsertOutcome {
         let new = SortedSetEntry { member, score };
         if let Repr::Compact(compact) = &mut self.repr {

@@ -51,8 +51,8 @@ pub struct LexRange<'a> {
 }
 
 impl LexRange<'_> {
-    /// Returns the ranks of the members in the range. If scores differ, the result is an arbitrary range, as
-    /// in Redis.
+    /// Returns the ranks of the members in the range. As in Redis, the result is unspecified if the members
+    /// do not all have the same score.
     pub fn ranks(&self, set: &SortedSet) -> Range<usize> {
         let start = set.partition_point(|entry| match self.min {
             LexBound::Lowest => false,

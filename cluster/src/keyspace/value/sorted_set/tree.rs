@@ -60,7 +60,7 @@ struct Child {
     node: Node,
 }
 
-/// Consecutive items from a given rank to the end of their leaf.
+/// A run of consecutive items that starts at a given rank and extends to the end of the leaf.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct LeafRun<'a> {
     scores: &'a [f64],
@@ -328,7 +328,7 @@ impl Node {
         }
     }
 
-    /// Returns the length and capacity, in items for a leaf or children for an inner node.
+    /// Returns the node's length and capacity. These count items for a leaf, and children for an inner node.
     fn occupancy(&self) -> (usize, usize) {
         match self {
             Node::Leaf(leaf) => (usize::from(leaf.len), LEAF_ITEMS),
@@ -470,7 +470,7 @@ mod tests {
     }
 
     #[test]
-    fn ascending_insertion_fills_leaves() {
+    fn inserting_in_ascending_order_produces_full_leaf_nodes() {
         let mut tree = Tree::default();
         for n in 0..100_000u32 {
             tree.insert(n as usize, TreeItem { score: f64::from(n), record: n });

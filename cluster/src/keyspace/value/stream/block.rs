@@ -17,7 +17,7 @@ use shared::limits::{STREAM_BLOCK_BYTES_MAX, STREAM_BLOCK_ENTRIES_MAX};
 /// Marks an entry as deleted (XDEL). The entry stays in the block because the next ID is encoded relative to
 /// it.
 const DELETED: u8 = 1;
-/// The entry has its own field names.
+/// Flag indicating that the entry stores its own field names instead of sharing those of the block.
 const OWN_NAMES: u8 = 2;
 
 /// A block of stream entries stored in a single allocation.
@@ -67,7 +67,8 @@ impl StreamBlock {
         allocation_size(self.bytes.capacity())
     }
 
-    /// Returns true if the block has room for an entry with `bytes` of names and values.
+    /// Returns true if the block has room for an entry whose field names and values have a total size of
+    /// `bytes`.
     pub(super) fn has_room(&self, bytes: usize) -> bool {
         self.live + self.deleted < STREAM_BLOCK_ENTRIES_MAX
             && self.bytes.len() + bytes < STREAM_BLOCK_BYTES_MAX
@@ -116,8 +117,8 @@ impl StreamBlock {
         true
     }
 
-    /// Removes entries from the front as long as `goes` returns true for their IDs. Returns the number of
-    /// entries removed, not counting entries that were already deleted.
+    /// Removes entries from the front as long as the predicate `goes` returns true for their IDs. Returns the
+    /// number of entries removed, not counting entries that were already deleted.
     pub(super) fn trim(&mut self, mut goes: impl FnMut(StreamId) -> bool) -> usize {
         let (mut start, mut base, mut live, mut deleted) = (self.start, self.base, 0, 0);
         for step in self.raw_entries() {
@@ -239,7 +240,7 @@ pub struct StreamEntry<'a> {
 /// An entry's field names and values, in order.
 #[derive(Debug, Clone)]
 pub struct Fields<'a> {
-    /// The block's field names, unless the entry has its own.
+    /// The field names shared by the block, or `None` if the entry stores its own names.
     names: Option<&'a [u8]>,
     body: &'a [u8],
     left: usize,

@@ -7,8 +7,8 @@ use super::{Stream, StreamId};
 use crate::keyspace::value::codec::{DecodeError, ValueReader, put_bytes, put_varint};
 use crate::keyspace::value::heap::allocation_size;
 
-/// Bytes per pending entry across the group and consumer trees. IDs mostly arrive in ascending order, which
-/// leaves B-tree nodes half full.
+/// Memory used per pending entry in the group's tree and the consumer's tree combined, in bytes. IDs mostly
+/// arrive in ascending order, which leaves B-tree nodes half full.
 const PENDING_BYTES: usize = 2 * (2 * size_of::<StreamId>() + size_of::<PendingEntry>());
 
 /// Memory used per consumer in bytes, excluding its name. Covers the consumer's entry in the group's tree and
@@ -208,8 +208,8 @@ impl Stream {
         Some(self.entries_added.wrapping_sub(read).cast_signed())
     }
 
-    /// Returns the value that the group's `entries_read` will have after it reads `ids`, which come after its
-    /// `last_id`.
+    /// Returns the value that `entries_read` will have after the group reads `ids`. These IDs must be greater
+    /// than the group's `last_id`.
     pub fn entries_read_after(&self, group: &ConsumerGroup, ids: &[StreamId]) -> Option<u64> {
         let (first_id, mut last_id, mut read) = (self.first_id(), group.last_id, group.entries_read);
         for &id in ids {
@@ -245,7 +245,8 @@ impl Stream {
         known.then(|| self.entries_added.saturating_sub(self.len) + u64::from(id == first_id))
     }
 
-    /// Appends the groups. Writes nothing if there are none, matching the format that predates groups.
+    /// Encodes the consumer groups. Writes nothing if the stream has no groups, so the output matches the
+    /// format used before groups were supported.
     pub(super) fn encode_groups(&self, out: &mut Vec<u8>) {
         if !self.groups.is_empty() {
             put_varint(out, self.groups.len() as u64);

@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn formatted_id_matches_display() {
+    fn id_formatting_matches_the_display_impl() {
         for id in [StreamId::MIN, StreamId::MAX, StreamId::new(1_700_000_000_000, 0), StreamId::new(0, 10)] {
             assert_eq!(id.format_into(&mut [0; StreamId::TEXT_BYTES_MAX]), id.to_string().as_bytes());
         }

@@ -23,7 +23,7 @@ const SCAN_COUNT_DEFAULT: usize = 10;
 /// Default LIMIT for SLOT-STATS ORDERBY.
 const STATS_LIMIT_DEFAULT: usize = 16;
 
-/// The initial and final CLUSTERSCAN cursor.
+/// The cursor value that marks both the start and the end of a CLUSTERSCAN iteration.
 const ENDS: &[u8] = b"0";
 
 /// For each slot, the smallest number that maps to that slot when used as a hash tag.
@@ -146,8 +146,8 @@ fn parse_cursor(cursor: &[u8], own_order: u64) -> Option<(Slot, u64)> {
     Some((Slot::for_key(cursor), if order.parse::<u64>().ok()? == own_order { from } else { 0 }))
 }
 
-/// Scans from a position until it has visited enough entries or reaches a remote slot. Returns the next
-/// position, or `None` when done.
+/// Scans from the given position, stopping after enough entries have been visited or at a slot owned by
+/// another node. Returns the next position, or `None` if the scan is complete.
 fn scan_local_slots(
     node: &Node,
     (first, mut from): (Slot, u64),

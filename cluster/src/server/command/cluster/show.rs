@@ -203,7 +203,7 @@ fn write_shard_node(member: &Member, offset: u64, preferred: EndpointType, reply
     reply.bulk(if member.is_reachable() { b"online" } else { b"fail" });
 }
 
-/// `CLUSTER LINKS`: gossip links sorted by peer, then message links.
+/// `CLUSTER LINKS`: lists the gossip links, sorted by peer, followed by the message links.
 pub(super) fn links(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let bus = bus(context)?;
     let outgoing = |number: u64| {

@@ -16,7 +16,7 @@ type Predicate<'a> = Box<dyn Fn(&ClientInfo) -> bool + 'a>;
 
 /// A request's filters.
 pub(super) struct Filter<'a> {
-    /// Each predicate with its expected result.
+    /// The predicates, each paired with the result that it must return for a client to match.
     tests: Vec<(Predicate<'a>, bool)>,
     /// The client excluded by SKIPME.
     skipped: Option<u64>,

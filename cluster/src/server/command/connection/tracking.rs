@@ -117,8 +117,8 @@ impl<'a> Options<'a> {
     }
 }
 
-/// `CLIENT TRACKING ON|OFF [REDIRECT id] [PREFIX prefix]… [BCAST] [OPTIN] [OPTOUT] [NOLOOP]`: repeating ON
-/// adds prefixes and replaces the other options.
+/// `CLIENT TRACKING ON|OFF [REDIRECT id] [PREFIX prefix]… [BCAST] [OPTIN] [OPTOUT] [NOLOOP]`: if tracking is
+/// already enabled, ON adds the given prefixes and replaces all other options.
 pub(super) fn tracking(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let mut options = Options::parse(context, &args)?;
     if args.is_keyword(2, "off") {

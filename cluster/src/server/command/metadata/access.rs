@@ -15,7 +15,7 @@ pub fn key_flags(facts: &CommandMetadata, args: &Args<'_>, index: usize) -> Vec<
     keys.flags.iter().copied().filter(|flag| *flag != "incomplete").collect()
 }
 
-/// True if the argument at `index` is one of these keys.
+/// True if this key specification covers the argument at `index`.
 fn covers(keys: &KeyMetadata, args: &Args<'_>, index: usize) -> bool {
     let number = |words: &[&str], at: usize| words.get(at).and_then(|word| word.parse::<i64>().ok());
     let first = match keys.begin.as_slice() {

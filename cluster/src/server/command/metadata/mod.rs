@@ -108,8 +108,8 @@ impl CommandMetadata {
         self.categories.iter().any(|known| known.as_bytes()[1..].eq_ignore_ascii_case(category))
     }
 
-    /// Returns the first key, last key and step used by pre-Redis 7 clients. Only defined for keys at fixed
-    /// positions.
+    /// Returns the first key position, last key position and step, as used by clients that predate Redis 7.
+    /// These are only defined for keys at fixed positions.
     pub fn positions(&self) -> (i64, i64, i64) {
         let number = |words: &[&str], at: usize| words.get(at).and_then(|word| word.parse::<i64>().ok());
         let fixed = self.keys.first().and_then(|keys| {
@@ -194,7 +194,7 @@ const TOKEN_MARKS: &[char] = &['@', '^', '?', '+', '&', '(', ')', '[', ']', '|',
 
 const TYPES: &[&str] = &["key", "integer", "double", "pattern", "unix-time"];
 
-/// Parses arguments up to the end of the line, or of a choice or group.
+/// Parses arguments until the end of the line or the end of the enclosing choice or group.
 fn parse_arguments(line: &mut Cursor) -> Option<Vec<Argument>> {
     let mut found = Vec::new();
     loop {

@@ -12,7 +12,7 @@ use crate::server::command::SessionContext;
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// Returns the log for persistence commands.
+/// Returns the log that persistence commands operate on.
 fn require_store(node: &Node) -> Result<&Store> {
     node.log.store().ok_or(CommandError::from_static("ERR persistence is disabled: appendonly is no"))
 }

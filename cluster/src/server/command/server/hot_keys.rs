@@ -14,7 +14,8 @@ const MEMBERS: &[Subcommand] = &[
     Subcommand { name: "list", arity: -2, handler: list, help: &["LIST [<count>]", "    Return this node's hottest keys in the current database, with estimated access counts for the last 10 to 20 seconds."] },
 ];
 
-/// `HOTKEYS subcommand …`. Redis 8.6's subcommands measure different things and are not supported.
+/// `HOTKEYS subcommand …`. The HOTKEYS subcommands in Redis 8.6 report different metrics and are not
+/// supported.
 ///
 /// # Errors
 ///

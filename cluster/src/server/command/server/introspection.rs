@@ -134,7 +134,8 @@ fn allow_script_debug(context: &mut SessionContext<'_>, args: Args<'_>, reply: &
     Ok(())
 }
 
-/// `DEBUG PROTOCOL type`: returns the same samples as Redis, since client test suites expect them.
+/// `DEBUG PROTOCOL type`: returns the same sample replies as Redis, because client test suites depend on
+/// them.
 fn protocol(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     match &args.at(2).to_ascii_lowercase()[..] {
         b"string" => reply.bulk(b"Hello World"),

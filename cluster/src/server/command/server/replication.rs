@@ -222,13 +222,14 @@ fn primary(node: &Node, ordered: PrimaryAddress) -> PrimaryAddress {
     node.my_primary().unwrap_or(ordered)
 }
 
-/// Returns the replication offset. When replicating from Redis or Valkey, this is that server's offset.
+/// Returns the replication offset. When this node replicates from Redis or Valkey, the offset refers to that
+/// server's replication stream.
 fn offset(node: &Node) -> u64 {
     let foreign = node.replication.link.lock().foreign.as_ref().map(|link| link.offset);
     foreign.unwrap_or_else(|| node.log.offset())
 }
 
-/// Returns the lines for INFO.
+/// Returns the lines of the replication section of INFO.
 pub fn info(node: &Node) -> Vec<(String, String)> {
     let replication = &node.replication;
     let mut lines: Vec<(String, String)> = Vec::new();
@@ -333,10 +334,12 @@ fn parse_timeout(args: &Args<'_>, index: usize) -> Result<Option<Duration>> {
     }
 }
 
-/// Returns the latest generation containing this connection's writes, or [`Generation::NONE`] if it has none.
+/// Returns the latest generation that contains a write from this connection, or [`Generation::NONE`] if the
+/// connection has not written anything.
 ///
 /// # Errors
-/// Fails if the node has not been a primary continuously since the writes, because they may have been lost.
+/// Fails if the node has lost its primary role at any point since the writes were made, because the writes
+/// may have been lost.
 fn last_write_generation(context: &SessionContext<'_>) -> Result<Generation> {
     let session = &context.session;
     match session.generation {
@@ -360,8 +363,8 @@ async fn wait_for_timeout(timeout: Option<Duration>) {
     }
 }
 
-/// `WAIT numreplicas timeout`: blocks until that many replicas have this connection's writes or the timeout
-/// expires. Replies with the number of replicas that have them.
+/// `WAIT numreplicas timeout`: blocks until the given number of replicas have acknowledged this connection's
+/// writes, or until the timeout expires. Replies with the number of replicas that acknowledged the writes.
 ///
 /// # Errors
 ///
@@ -491,8 +494,9 @@ pub fn waitaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Rep
     Ok(())
 }
 
-/// Returns whether a generation is on local disk and saved (in a cluster, also persisted by all electable
-/// replicas), and how many replicas have persisted it.
+/// Returns whether a generation is saved, along with the number of replicas that have persisted it. A
+/// generation is saved once it is on the local disk and, in a cluster, has been persisted by all replicas
+/// eligible for failover.
 fn durability_status(node: &Node, generation: Generation) -> (bool, i64) {
     let feeds = &node.replication.feeds;
     let durable = node.log.store().is_some_and(|store| store.durable() >= generation);

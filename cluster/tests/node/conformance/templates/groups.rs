@@ -1,4 +1,5 @@
-//! Consumer group commands. Replies do not depend on the clock, except for the times they contain.
+//! Templates for consumer group commands. Apart from any time values that they contain, the replies do not
+//! depend on the clock.
 
 pub(crate) const TEMPLATES: &str = "
 xadd @j @new u v | xadd @j @new u v | xadd @j @new u v @f v | xadd @j @new u v | xadd @j @new u v | xadd @j maxlen 12 @new u v

@@ -1,4 +1,4 @@
-//! Random commands from templates.
+//! Generates random commands from templates.
 //!
 //! Template tokens starting with `@` are substituted:
 //!

@@ -29,7 +29,7 @@ const DRAW_WAIT: Duration = Duration::from_millis(50);
 /// Name of the menu's action group.
 const GROUP: &str = "chart";
 
-/// Shown if the system has no SVG loader.
+/// The message shown if the system has no SVG loader.
 const NO_LOADER: &str = msgid("To display charts, install librsvg (librsvg2-common on Debian).");
 
 /// The chart widgets.

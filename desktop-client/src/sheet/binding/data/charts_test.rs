@@ -1,4 +1,4 @@
-//! Charts in the desktop app, with concurrent remote edits.
+//! Tests for charts in the desktop app, including concurrent remote edits.
 
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
 

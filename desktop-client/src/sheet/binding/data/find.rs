@@ -85,7 +85,7 @@ impl Binding {
         counts
     }
 
-    /// Drops the matches, because the cells may have changed or moved.
+    /// Clears the cached matches, because the cells may have changed or moved.
     pub(crate) fn clear_matches(&self) {
         self.finding.borrow_mut().matches = None;
     }

@@ -34,7 +34,7 @@ impl Binding {
         self.person.replace(name);
     }
 
-    /// Updates the grid with the current sheet's notes and whether the active cell has a drop-down.
+    /// Updates the grid's note and drop-down indicators for the current sheet.
     pub(crate) fn show_notes(&self) {
         let notes: Option<BTreeMap<Position, Rc<str>>> = self.with_sheet(|_, sheet| {
             let all = CellRange::between(

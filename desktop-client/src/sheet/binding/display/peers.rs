@@ -15,7 +15,7 @@ use crate::sheet::selection::Selection;
 use crate::ui::NAME_SHOWN;
 
 impl Binding {
-    /// Sets the other users in the document.
+    /// Updates the list of other users who have the document open.
     pub(in crate::sheet) fn set_peers(self: &Rc<Self>, peers: Vec<Peer>) {
         self.peers.replace(peers);
         self.show_peers();

@@ -1,4 +1,4 @@
-//! Turns the workbook into grid content.
+//! Populates the grid from the workbook.
 //!
 //! The grid holds only the cells in and around the viewport, so the cost of a change depends on the visible
 //! cells, not the sheet size.

@@ -25,7 +25,7 @@ impl Binding {
         })
     }
 
-    /// Scrolls to compensate when all visible rows or columns have shifted by the same distance. Does not
+    /// Adjusts the scroll position if all visible rows or columns have shifted by the same distance. Does not
     /// compensate for reordering.
     pub(crate) fn restore_viewport(&self, before: AnchoredViewport) {
         if before.sheet != *self.shown.borrow() {

@@ -1,5 +1,5 @@
-//! Long-running document work, such as pasting 50,000 rows. It runs on another thread so the UI never
-//! freezes.
+//! Long-running document operations, such as pasting 50,000 rows. They run on a worker thread so that the UI
+//! never freezes.
 //!
 //! The UI thread blocks briefly, which is long enough for almost every edit to finish and appear immediately.
 //! If the job takes longer, the UI resumes and shows the previous state. Further edits are queued until the
@@ -219,9 +219,9 @@ impl Binding {
         number
     }
 
-    /// Awaits a value from another application or thread and passes it to `then`. Later edits are queued to
-    /// preserve order, but if the UI cannot wait, they are applied first. Must not be called while a
-    /// background job is using the document, and `sent` must have a timeout.
+    /// Waits for a value from another application or thread and passes it to `then`. Later edits are queued
+    /// to preserve their order, unless the UI needs them to be applied immediately. Must not be called while
+    /// a background job is using the document. `sent` must have a timeout.
     pub(crate) fn await_external<T: 'static>(
         self: &Rc<Self>,
         sent: impl Future<Output = T> + 'static,

@@ -23,7 +23,7 @@ const HTML_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Timeout for reading each clipboard format. Edits are queued in the meantime.
 const ANSWER_WAIT: Duration = Duration::from_secs(5);
 
-/// Shown when reading the clipboard times out.
+/// The message shown when reading the clipboard times out.
 const NO_ANSWER: &str = msgid("Couldn’t read the clipboard. Try copying again.");
 
 impl Binding {

@@ -15,7 +15,7 @@ use crate::sheet::selection::{Direction, Selection};
 use crate::sheet::tabs::TabEvent;
 
 impl Binding {
-    /// Connects the widgets.
+    /// Connects the widgets' signal handlers.
     pub(crate) fn attach(self: &Rc<Self>) {
         let binding = Rc::downgrade(self);
         self.parts.grid.connect_event(move |_, event| {

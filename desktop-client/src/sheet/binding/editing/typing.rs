@@ -17,11 +17,11 @@ use crate::sheet::selection::{Position, Selection};
 /// Maximum text size, in bytes, that is guaranteed to fit in an entry widget. GTK truncates at 65,535.
 const ENTRY_BYTES_MAX: usize = 65_530;
 
-/// Shown when the user loses write permission while editing a cell.
+/// The message shown when the user loses write permission while editing a cell.
 pub(crate) const NO_RIGHT: &str =
     msgid("You can’t edit this spreadsheet right now. Changes to this cell won’t be saved.");
 
-/// Shown when the cell being edited is deleted.
+/// The message shown when the cell being edited is deleted.
 pub(crate) const DELETED: &str = msgid("Someone deleted this cell while you were editing.");
 
 impl Binding {

@@ -50,7 +50,7 @@ impl Binding {
         }
     }
 
-    /// Returns the latest computed values, which may be slightly newer than the displayed ones.
+    /// Returns the latest computed values, which may not have been displayed yet.
     pub(crate) fn latest_values(&self) -> Arc<Values> {
         self.evaluator.borrow().as_ref().map_or_else(Arc::default, EvaluatorClient::values)
     }

@@ -1,5 +1,5 @@
-//! Keeps the selection and the formula being edited attached to their cells across remote inserts, deletes,
-//! moves and renames.
+//! Updates the selection and the formula being edited so that they still refer to the same cells after remote
+//! insertions, deletions, moves and renames.
 
 use std::rc::Rc;
 

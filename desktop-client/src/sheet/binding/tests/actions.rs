@@ -1,4 +1,4 @@
-//! Edits to cells, rows, columns and sheets.
+//! Tests for editing cells, rows, columns and sheets.
 
 use rustidocs_sheet::Axis;
 
@@ -59,7 +59,7 @@ fn row_and_column_actions_apply_to_the_selection() {
 }
 
 #[test]
-fn deleting_all_rows_leaves_empty_rows() {
+fn sheet_still_has_blank_rows_after_all_rows_are_deleted() {
     run_on_display(|| {
         let fixture = SheetFixture::new();
         fixture.type_into("A3", "x");

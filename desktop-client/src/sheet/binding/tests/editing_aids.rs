@@ -1,4 +1,4 @@
-//! Editing aids: formula help, named ranges, replace.
+//! Tests for formula help, named ranges, and find and replace.
 
 use relm4::gtk::gdk::{Key, ModifierType};
 

@@ -57,7 +57,7 @@ fn local_selection_is_sent_as_row_and_column_ids() {
 }
 
 #[test]
-fn remote_selection_moves_and_disappears_with_its_cells() {
+fn remote_selection_is_updated_when_cells_are_moved_or_deleted() {
     run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.binding.set_peers(vec![ben_at("r4", "c2")]);

@@ -69,7 +69,7 @@ fn collapsing_a_group_applies_to_all_users() {
 }
 
 #[test]
-fn supports_autofill_moving_cells_and_freezing_panes() {
+fn autofill_cell_moves_and_frozen_panes_work() {
     run_on_display(|| {
         let fixture = table();
         fixture.type_into("C2", "1");
@@ -93,7 +93,7 @@ fn supports_autofill_moving_cells_and_freezing_panes() {
 }
 
 #[test]
-fn sum_broken_by_concurrent_move_can_be_restored() {
+fn sum_formula_can_be_restored_after_a_concurrent_move_breaks_it() {
     run_on_display(|| {
         let mut fixture = table();
         fixture.sync_to_ben();

@@ -1,4 +1,4 @@
-//! The toolbar and merged cells.
+//! Tests for the toolbar and merged cells.
 
 use rustidocs_sheet::StyleChange;
 

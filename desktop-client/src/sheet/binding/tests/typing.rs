@@ -1,4 +1,4 @@
-//! Editing cells while another user changes the sheet.
+//! Tests for editing cells while another user changes the sheet.
 
 use relm4::gtk::prelude::*;
 use rustidocs_sheet::{Axis, CellRange, Position};
@@ -82,7 +82,7 @@ fn selecting_another_cell_commits_edit() {
 }
 
 #[test]
-fn edit_applies_to_the_same_cell_after_another_user_moves_it() {
+fn edit_targets_the_correct_cell_after_a_remote_move() {
     run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A3", "old");
@@ -119,7 +119,7 @@ fn typing_into_concurrently_deleted_row_creates_conflict() {
 }
 
 #[test]
-fn remote_change_to_cell_being_edited_creates_conflict() {
+fn remote_change_while_editing_a_cell_creates_a_conflict() {
     run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.begin_edit("ana");
@@ -296,7 +296,7 @@ fn read_only_sheet_rejects_edits() {
 }
 
 #[test]
-fn typed_text_is_kept_when_permission_is_lost() {
+fn typed_text_is_preserved_when_write_access_is_revoked() {
     run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A1", "before");

@@ -1,5 +1,5 @@
-//! `/documents/{id}/values/{range}`, `…/rows`, `…/edits` and `…/content`: reads and writes by API clients.
-//! Requests for other subresources are delegated.
+//! `/documents/{id}/values/{range}`, `…/rows`, `…/edits` and `…/content`: endpoints that API clients use to
+//! read and write content. Requests for other subresources are forwarded to their own handlers.
 //!
 //! The id in `/documents/{*id}` may contain slashes, so the router cannot tell these paths apart from a
 //! document id. They are therefore intercepted before routing, and slashes in their document id must be
@@ -134,7 +134,7 @@ pub(crate) struct WriteConditions<'h> {
     /// then.
     #[param(rename = "If-Match", nullable = false)]
     if_match: Option<&'h str>,
-    /// Any string. Requests repeated with the same key are applied only once.
+    /// An arbitrary string. Repeated requests with the same key are applied only once.
     #[param(rename = "Idempotency-Key", nullable = false, min_length = 1, max_length = 255)]
     idempotency_key: Option<&'h str>,
 }

@@ -56,7 +56,7 @@ struct EventsQuery {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct CommandMessage {
-    /// Any value. Echoed in the reply.
+    /// An arbitrary value that is echoed in the reply.
     #[serde(default, rename = "request")]
     _request: serde::de::IgnoredAny,
     commands: Value,

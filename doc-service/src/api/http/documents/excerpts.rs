@@ -44,7 +44,7 @@ struct ExcerptQuery {
     dark: Switch,
 }
 
-/// A request from a user who can read the workbook.
+/// A request from a user who has read access to the workbook.
 pub(crate) struct WorkbookRequest<'a> {
     pub(crate) replicas: &'a Replicas,
     pub(crate) claims: &'a Claims,

@@ -93,7 +93,7 @@ pub async fn read(
     respond(&replicas, &claims, &id, body, locale.as_deref(), None).await
 }
 
-/// Responds with an export of a document or one of its versions, and records the export in the audit log.
+/// Sends a document or one of its versions as an exported file, and records the export in the audit log.
 pub(super) async fn respond(
     replicas: &Replicas,
     claims: &Claims,

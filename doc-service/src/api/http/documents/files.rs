@@ -37,7 +37,7 @@ struct ImportedDocument {
     meta: Meta,
     /// Content that could not be imported.
     not_kept: Losses,
-    /// The other documents, if the file contains several notes.
+    /// The additional documents that were created, if the file contains multiple notes.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     others: Vec<Meta>,
 }

@@ -79,8 +79,8 @@ pub(crate) async fn paste(
     Ok(Json(PasteResult { markdown, not_kept: read.losses }))
 }
 
-/// Parses text documents while the caller holds a permit. Images are dropped if no object store is
-/// configured.
+/// Parses the text documents to import. The caller must hold a permit. Images are dropped if no object store
+/// is configured.
 pub(crate) async fn read(
     service: &Service,
     claims: &Claims,

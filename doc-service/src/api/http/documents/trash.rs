@@ -25,7 +25,7 @@ use crate::store::history::trash::restored_meta;
 /// The documents in the trash.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct TrashList {
-    /// Most recently deleted first.
+    /// The documents, most recently deleted first.
     documents: Vec<TrashedDocument>,
 }
 

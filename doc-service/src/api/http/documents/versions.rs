@@ -69,7 +69,8 @@ struct Revert {
 #[derive(Debug, ToSchema)]
 #[expect(dead_code, reason = "only used for the response schema")]
 struct RestoreResult {
-    /// The version just before the operation. Omitted if nothing changed.
+    /// The version from just before the operation, which can be restored to undo it. Omitted if nothing
+    /// changed.
     undo: Option<String>,
 }
 
@@ -163,7 +164,8 @@ pub(crate) async fn read(
     super::export::respond(replicas, claims, id, body, query.locale.as_deref(), Some(version)).await
 }
 
-/// Shows who changed what: by word in a text document, and by cell in a spreadsheet.
+/// Shows the changes and their authors. Text documents are compared word by word, and spreadsheets cell by
+/// cell.
 #[utoipa::path(get, path = "/documents/{id}/versions/{version}/changes", tag = "versions",
     params(DocumentPath, VersionPath, ChangesQuery),
     responses((status = 200, description = "The list of changes.", body = Changes)))]

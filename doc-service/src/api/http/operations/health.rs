@@ -95,8 +95,8 @@ pub async fn metrics(
     Ok(([(CONTENT_TYPE, crate::runtime::metrics::MEDIA_TYPE)], text))
 }
 
-/// Lists the machines with their slots and replicas, and reports whether the cluster can survive the loss of
-/// any single machine.
+/// Lists the cluster's servers with their slots and replicas, and reports whether the cluster can survive the
+/// loss of any single server.
 ///
 /// # Errors
 ///

@@ -33,7 +33,7 @@ pub struct MemberPath {
 /// The members of the team.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct MemberList {
-    /// Sorted by name. Only administrators see email addresses.
+    /// The members, sorted by name. Email addresses are only visible to administrators.
     members: Vec<TeamMember>,
 }
 
@@ -116,7 +116,7 @@ pub async fn list(
 ///
 /// # Errors
 ///
-/// Fails if the caller is not an administrator, a field is malformed, or the email address is taken.
+/// Fails if the caller is not an administrator, a field is malformed, or the email address is already in use.
 #[utoipa::path(post, path = "/members", tag = "rights", operation_id = "add_member", request_body = CreateMemberRequest,
     responses((status = 201, description = "The member was added.", body = IssuedCredential)))]
 pub async fn add(
@@ -359,8 +359,8 @@ fn require_admin_or_self(service: &Service, claims: &Claims, member: Option<&str
     if is_allowed { Ok(()) } else { Err(AccessDenied::Role(AccessRole::Admin).into()) }
 }
 
-/// Checks that the caller is an administrator acting on another member, so that at least one administrator
-/// always remains.
+/// Checks that the caller is an administrator and is not modifying their own account. This ensures that there
+/// is always at least one administrator.
 fn require_admin_not_self(service: &Service, claims: &Claims, member: &str) -> Result<(), HttpError> {
     require_admin_or_self(service, claims, None)?;
     if claims.member() == Some(member) {

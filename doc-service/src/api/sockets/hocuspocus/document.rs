@@ -1,4 +1,4 @@
-//! One document on a HocuspocusProvider connection.
+//! Handles a single document on a HocuspocusProvider connection.
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
@@ -36,7 +36,7 @@ const AGAIN_AFTER: Duration = Duration::from_secs(1);
 /// Maximum number of bytes buffered while the document is opening. Enough for a few minutes of typing.
 const WAITING_BYTES_MAX: usize = 1024 * 1024;
 
-/// How long before token expiry a fresh token is first requested.
+/// How long before a token expires to start requesting a new one.
 const TOKEN_ASKED_BEFORE: Duration = Duration::from_secs(30);
 
 /// Stop requesting a new token once the current token's remaining lifetime drops below this value.
@@ -60,13 +60,13 @@ pub(super) struct Document {
     pub(super) service: Arc<Service>,
     pub(super) incoming: Arc<InboundLimiter>,
     pub(super) key: String,
-    /// Closed when the client leaves.
+    /// Incoming messages from the client. The channel is closed when the client leaves.
     pub(super) from_client: mpsc::Receiver<ClientMessage>,
     pub(super) to_socket: mpsc::Sender<SocketMessage>,
     /// Messages received before the document was open.
     pub(super) waiting: VecDeque<Bytes>,
-    /// True between the client's step 1 and its next step 2. The provider then waits for confirmation that
-    /// everything is saved.
+    /// True from the time the client sends sync step 1 until it sends sync step 2. After that, the provider
+    /// waits for confirmation that everything is saved.
     pub(super) is_syncing: bool,
     /// Number of edits sent to the room.
     pub(super) sent: u64,
@@ -75,7 +75,7 @@ pub(super) struct Document {
     pub(super) uncounted: Arc<AtomicU64>,
     /// Dropped once the token is verified or the rejection has been sent.
     pub(super) checking: Option<oneshot::Sender<()>>,
-    /// A random tag on this client's stateless messages, so they are not echoed.
+    /// A random id attached to this client's stateless messages so that they are not echoed back to it.
     pub(super) sender: u64,
     pub(super) stateless_rate: RateLimiter,
     /// True if the token expired while the document was open.

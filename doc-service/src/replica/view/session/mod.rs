@@ -40,7 +40,7 @@ mod view_updates;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SheetClientId(u64);
 
-/// Build time at which a view update is considered expensive, because it delays other web clients.
+/// The build time threshold for expensive view updates. Updates that take this long delay other web clients.
 const FRAME_COSTLY: Duration = Duration::from_millis(1);
 
 /// Cooldown after an expensive view update, as a multiple of its build time.
@@ -64,7 +64,7 @@ pub struct SheetSession {
     joined: u64,
     /// The document's collaborators.
     pub(crate) people: Collaborators,
-    /// Edits not forwarded yet.
+    /// Edits that have not been forwarded to the room yet.
     edits: Vec<(Bytes, Author)>,
     /// Total number of edits.
     made: u64,
@@ -224,7 +224,7 @@ impl SheetSession {
         self.clients.values_mut().for_each(|client| client.mark_saved_through(edits));
     }
 
-    /// Advances time, so large selections can be summarized again.
+    /// Starts a new tick, which resets the budget for summarizing large selections.
     pub fn tick(&mut self, now: Instant) {
         self.summaries.tick();
         self.calculated_at(now);
@@ -294,12 +294,13 @@ impl SheetSession {
         }
     }
 
-    /// Returns the number of the latest change that formulas must reflect.
+    /// Returns the current generation, which is the sequence number of the latest change that formula values
+    /// must reflect.
     pub fn generation(&self) -> u64 {
         self.evaluator.as_ref().map_or(0, EvaluatorClient::generation)
     }
 
-    /// Returns true if formula values reflect the change with this number.
+    /// Returns true if the formula values are up to date as of the given generation.
     pub fn has_computed(&self, generation: u64) -> bool {
         self.evaluator.as_ref().is_none_or(|evaluator| evaluator.has_computed(generation))
     }

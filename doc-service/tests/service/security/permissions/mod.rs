@@ -17,7 +17,8 @@ use crate::support::http::{TestResponse, send};
 use crate::support::tokens::{ed25519_signer, forge_token, seconds_from_now, token, write_keys};
 use crate::support::ws::Ws;
 
-/// Returns a service that requires tokens, and options for a second one on the same cluster.
+/// Returns a service that requires tokens, along with the options for starting a second service on the same
+/// cluster.
 fn setup() -> (ServiceFixture, Vec<String>) {
     let cluster = Cluster::start_rustidocs(3, 0);
     let options = write_keys(cluster.dir().path()).to_vec();
@@ -41,7 +42,7 @@ fn link_socket_path(link: &Value) -> String {
 }
 
 #[test]
-fn loopback_allows_api_clients_but_not_other_origins() {
+fn loopback_server_accepts_api_clients_but_rejects_cross_origin_requests() {
     let stage = ServiceFixture::with_cluster(
         Cluster::start_rustidocs(3, 0),
         &["--allow-origin", "https://app.example"],
@@ -239,7 +240,7 @@ fn save_error_details_are_visible_only_to_admins() {
 }
 
 #[tokio::test]
-async fn collaborators_see_the_name_from_the_token() {
+async fn display_name_is_taken_from_the_token() {
     let (stage, _) = setup();
     let joined = |claims: Value| format!("notes?token={}", token(claims));
     let ana = joined(json!({ "everything": true, "role": "admin", "name": "Ana" }));

@@ -132,7 +132,7 @@ impl Values {
     ///
     /// # Errors
     ///
-    /// [`PlotError::Deleted`] if the cells were deleted, [`PlotError::TooMany`] or
+    /// Returns [`PlotError::Deleted`] if the cells were deleted, [`PlotError::TooMany`] or
     /// [`PlotError::TooManySeries`] if there are too many cells or series, and [`PlotError::NoNumbers`] or
     /// [`PlotError::NoCoordinates`] if required numeric data is missing.
     pub fn plot(&self, workbook: &Workbook, sheet: &Sheet, chart: &Chart) -> Result<Plot, PlotError> {
@@ -243,7 +243,8 @@ impl Values {
         Ok(plot)
     }
 
-    /// Returns a chart's explicit series, or else the rows or columns of its range.
+    /// Returns a chart's explicitly defined series. If there are none, each row or column in the chart's
+    /// range is used as a series.
     fn series_sources<'w>(
         &self,
         workbook: &'w Workbook,

@@ -158,7 +158,7 @@ fn slot(plot: &Plot, place: usize) -> usize {
     if plot.stacking == Stacking::None { bars.count() } else { 0 }
 }
 
-/// Returns two corners for each bar in a series.
+/// Returns the rectangle of each bar in a series as a pair of corner points.
 fn bars<'a>(plot: &'a Plot, place: usize, spans: &'a [Span]) -> impl Iterator<Item = [Point; 2]> + 'a {
     let (count, width) = (plot.points.len() as f64, BARS / slot(plot, plot.series.len()).max(1) as f64);
     let before = (1.0 - BARS) / 2.0 + slot(plot, place) as f64 * width;

@@ -13,7 +13,8 @@ use super::{axes, legend, pie, text_layout};
 use crate::view::draw_ops::{self, DrawOp};
 use crate::view::rendered::{RenderedCell, font_stack};
 
-/// SVG units per pixel. Coordinates are integers, and whole-pixel lines would look jagged.
+/// The number of SVG units per pixel. Coordinates are integers, so lines would look jagged without subpixel
+/// units.
 pub(super) const UNITS: f64 = 4.0;
 
 /// Font size in pixels.
@@ -60,8 +61,8 @@ impl Plot {
     ///
     /// # Errors
     ///
-    /// [`PlotError`] if the data cannot be shown in this type of chart: the values do not fit on any axis,
-    /// there are too many bars or slices, or a pie chart has negative values or only zeros.
+    /// Returns [`PlotError`] if the data cannot be shown in this type of chart: the values do not fit on any
+    /// axis, there are too many bars or slices, or a pie chart has negative values or only zeros.
     pub fn svg(&self, is_dark: bool) -> Result<String, PlotError> {
         if !self.kind.plots_data() {
             return Ok(self.object_svg());
@@ -148,7 +149,7 @@ impl Plot {
 }
 
 impl ChartRect {
-    /// The part of the rectangle below this height.
+    /// Returns the part of the rectangle below the given y coordinate.
     fn below(self, height: f64) -> ChartRect {
         ChartRect { y: self.y + height, height: self.height - height, ..self }
     }
@@ -178,7 +179,7 @@ pub(super) fn style(size: f64, color: RGBColor) -> TextStyle<'static> {
     ("sans-serif", size * UNITS * BACKEND).into_font().color(&color)
 }
 
-/// Draws text before or after a point, vertically centered.
+/// Draws vertically centered text to the left or right of a point.
 pub(super) fn write(
     sketch: &Canvas<'_>,
     text: &str,

@@ -13,7 +13,7 @@ use super::scale::Scale;
 use super::{Plot, PlotError};
 use crate::Values;
 
-/// A sheet with a chart of all its cells. `|` separates cells.
+/// Creates a sheet with a chart that covers all of its cells. Cells in the input are separated by `|`.
 fn document_with_chart(rows: &[&str]) -> SheetDocument {
     let mut document = SheetDocument::new(7).unwrap();
     let cells = rows.iter().enumerate().flat_map(|(row, texts)| {

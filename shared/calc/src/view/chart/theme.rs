@@ -64,7 +64,7 @@ impl Theme {
         if is_dark { &DARK } else { &LIGHT }
     }
 
-    /// Returns a series' custom color, or else the next theme color.
+    /// Returns the custom color of a series, falling back to the next theme color.
     pub(super) fn series_color(&self, series: &super::plot::Series) -> RGBColor {
         series
             .own_color

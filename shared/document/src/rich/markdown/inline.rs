@@ -172,7 +172,7 @@ fn escape_line_edges(line: &str, place: InlineContext) -> String {
     line
 }
 
-/// Escapes a URL so that it is neither truncated nor parsed as a different one.
+/// Escapes a URL so that Markdown parsers do not truncate or misinterpret it.
 fn escape_url(url: &str) -> String {
     // Parsers decode entities here, and `javascript&colon;` must not become a scheme.
     let has_entities = url.contains(';');

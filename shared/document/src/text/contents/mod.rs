@@ -3,9 +3,10 @@
 //!
 //! # As text
 //!
-//! The text consists of the characters in every text and XML type, root by root: `content` first, then the
-//! rest by name. Blocks such as paragraphs become lines. Roots with no such characters are omitted. If no
-//! root has any, the text falls back to the JSON of all roots. `meta` is not included.
+//! The plain text is built by concatenating the characters of all text and XML types. The `content` root
+//! comes first, followed by the other roots in name order. Blocks such as paragraphs become lines, and roots
+//! without text are omitted. If no root contains text, the JSON of all roots is used instead. `meta` is not
+//! included.
 //!
 //! # As JSON
 //!
@@ -26,7 +27,7 @@
 //! # Layout
 //!
 //! - `tree`: shared types and their content.
-//! - `json`, `xml`, `plain_text`: their conversion to JSON, markup and text.
+//! - `json`, `xml`, `plain_text`: convert shared types to JSON, markup and plain text, respectively.
 //! - `formats`: text formatting attributes, with a limit on repeated output.
 
 pub(crate) mod formats;
@@ -65,7 +66,7 @@ impl Contents {
     ///
     /// # Errors
     ///
-    /// [`EnginePanic`] if the document is broken, or its encoded state cannot be read back.
+    /// Returns [`EnginePanic`] if the document is broken, or its encoded state cannot be read back.
     pub fn read(document: &Document) -> Result<Contents, EnginePanic> {
         let bytes = document.encode_since(&StateVector::new())?;
         let lists = Lists::read(document.kind(), &bytes).map_err(|_| EnginePanic)?;

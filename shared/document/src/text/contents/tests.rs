@@ -24,7 +24,7 @@ fn read(write: impl FnOnce(&mut TransactionMut<'_>)) -> (String, Value, bool) {
 }
 
 #[test]
-fn paragraphs_and_headings_convert_to_lines_and_markup() {
+fn paragraphs_and_headings_are_extracted_as_plain_text_and_markup() {
     let (text, types, is_plain) = read(|txn| {
         let page = txn.get_or_insert_xml_fragment("default");
         let heading =
@@ -46,7 +46,7 @@ fn paragraphs_and_headings_convert_to_lines_and_markup() {
 }
 
 #[test]
-fn formatted_text_with_images_converts_to_text_and_delta() {
+fn rich_text_with_images_is_extracted_as_plain_text_and_a_delta() {
     let (text, types, is_plain) = read(|txn| {
         let quill = txn.get_or_insert_text("quill");
         quill.insert(txn, 0, "Hello world\n");
@@ -120,7 +120,7 @@ fn array_in_content_root_is_read_as_json() {
 }
 
 #[test]
-fn text_in_nested_lists_is_read_quickly() {
+fn extracts_text_from_deeply_nested_lists_efficiently() {
     let (text, ..) = read(|txn| {
         let mut list = txn.get_or_insert_array("outline");
         for _ in 0..100 {

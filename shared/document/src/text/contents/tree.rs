@@ -65,7 +65,7 @@ impl<'a> TypeNode<'a> {
         }
     }
 
-    /// Returns a Lexical node's type, such as `paragraph`.
+    /// Returns the type of a Lexical node, such as `paragraph`.
     pub(crate) fn lexical_type(&self) -> Option<&'a str> {
         self.string("__type")
     }

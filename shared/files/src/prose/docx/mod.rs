@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //!
-//! - `read`: converts a file to HTML. `styles`: its styles and numbering definitions.
+//! - `read`: converts a docx file to HTML. `styles`: reads the file's styles and numbering definitions.
 //! - `write`: exports a document, using the styles in `styles.xml`.
 
 mod read;

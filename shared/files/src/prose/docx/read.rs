@@ -1,4 +1,4 @@
-//! Converts a docx file to HTML, and from there to Markdown. An image's URL is its path within the file.
+//! Converts a docx file to Markdown via HTML. Images use their path inside the docx package as their URL.
 
 use std::collections::BTreeMap;
 
@@ -84,7 +84,7 @@ struct Reader<'l> {
     boxes: String,
 }
 
-/// HTML output for paragraphs and tables, plus the elements still open.
+/// The HTML generated for paragraphs and tables, along with the elements that have not been closed yet.
 #[derive(Default)]
 struct Blocks {
     html: String,

@@ -66,7 +66,7 @@ pub(in crate::prose) fn write(flow: &Flow, text: &TextExport, title: &str) -> Re
 struct Writer<'t> {
     text: &'t TextExport,
     xml: String,
-    /// Maps the kind and target of each relationship in the current part to the relationship's number.
+    /// Maps each relationship in the current part, identified by its kind and target, to its numeric id.
     targets: BTreeMap<(&'static str, Arc<str>), usize>,
     /// The level and the first number of each numbered list.
     lists: Vec<(usize, u64)>,

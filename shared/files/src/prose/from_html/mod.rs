@@ -65,7 +65,7 @@ struct Normalizer<'l> {
     out: HtmlWriter,
     losses: &'l mut Losses,
     depth: usize,
-    /// True after a block of source code in Visual Studio Code's clipboard format.
+    /// True once a block of source code in Visual Studio Code's clipboard format has been encountered.
     is_source: bool,
 }
 
@@ -267,7 +267,7 @@ impl Normalizer<'_> {
     }
 }
 
-/// Records that formatting was lost. Counted only once.
+/// Records that some formatting was lost. Repeated calls are counted only once.
 pub(super) fn record_formatting_loss(losses: &mut Losses) {
     losses.add(LossKind::TextLooks, (losses.count(LossKind::TextLooks) == 0).into());
 }

@@ -11,7 +11,7 @@ pub(super) const SOURCE_TAG: &str = "markdown-source";
 /// URLs.
 pub(super) const AMPERSAND: &str = "\u{fdd0}";
 
-/// The context the next text is written in.
+/// The context in which subsequent text will be written.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 enum TextContext {
     #[default]

@@ -28,7 +28,7 @@ pub trait Connector: Display + Send + Sync + 'static {
     ///
     /// # Errors
     ///
-    /// [`Failure`] if the node cannot be reached in time or rejects the handshake.
+    /// Returns [`Failure`] if the node cannot be reached in time or rejects the handshake.
     fn connect(&self) -> impl Future<Output = Result<(RespConnection, Self::Replies), Failure>> + Send;
 
     /// Waits until the connection to the node is no longer needed, and returns the reason.
@@ -75,8 +75,8 @@ impl<R: Replies> NodeLink<R> {
     ///
     /// # Errors
     ///
-    /// [`Failure::NotSent`] if the queue is still full at `deadline`. The future fails if the connection
-    /// cannot be established or is lost.
+    /// Returns [`Failure::NotSent`] if the queue is still full at `deadline`. The future fails if the
+    /// connection cannot be established or is lost.
     pub async fn queue(
         &self,
         request: LinkRequest,

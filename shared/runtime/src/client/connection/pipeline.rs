@@ -25,7 +25,7 @@ static CONNECTIONS: AtomicU64 = AtomicU64::new(1);
 pub(super) struct Pipeline<R> {
     connection: RespConnection,
     number: u64,
-    /// The empty reply collection each request starts with.
+    /// An empty reply collection, used as the initial value for each request.
     none: R,
     /// Idle timeout, after which the connection is closed.
     idle_max: Option<Duration>,
@@ -104,8 +104,8 @@ impl<R: Replies> Pipeline<R> {
         self.output.extend_from_slice(&request.bytes);
     }
 
-    /// Runs until the connection fails or goes idle, or `gone` completes, and returns the reason. Returns
-    /// `None` once all senders are dropped.
+    /// Drives the connection until it fails, its idle timeout expires, or the `gone` future completes, and
+    /// returns the reason. Returns `None` if all senders have been dropped.
     pub(super) async fn run(
         &mut self,
         requests: &mut mpsc::Receiver<QueuedRequest<R>>,

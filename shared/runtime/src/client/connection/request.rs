@@ -17,7 +17,8 @@ pub struct LinkRequest {
     pub bytes: Bytes,
     /// Number of expected replies; at least one.
     pub replies: usize,
-    /// Maximum time to wait for data from the server, counted from when all earlier requests have completed.
+    /// Maximum time to wait for data from the server. The timer starts once all earlier requests have
+    /// completed.
     pub timeout: Duration,
     /// If set, pins the request to the connection with this id.
     pub only_on: Option<u64>,
@@ -41,7 +42,8 @@ pub trait Replies: Clone + Send + 'static {
     /// Fails if the reply is invalid.
     fn take(&mut self, connection: &mut RespConnection, length: usize) -> io::Result<()>;
 
-    /// A request the connection must send after these replies. Its reply is discarded.
+    /// Returns a follow-up request that the connection must send after receiving these replies. The reply to
+    /// the follow-up is discarded.
     fn follow_up(&self) -> Option<Bytes> {
         None
     }
@@ -66,7 +68,7 @@ pub struct Reply<R = Vec<Value>> {
     pub connection: u64,
 }
 
-/// The reason a request got no replies.
+/// The reason a request failed without a reply.
 #[derive(Debug, Clone)]
 pub enum Failure {
     /// Nothing was sent, so it is safe to retry.

@@ -1,8 +1,8 @@
 //! Per-shard durability barriers, which confirm that published edits are *saved*.
 //!
-//! While edits keep arriving, barriers run one at a time, at most once every [`BARRIER_INTERVAL_MS`]. A
-//! barrier closes the current batch of edits, waits for their replies, and sends `WAITAOF` (or `WAIT` if the
-//! server does not support `WAITAOF`).
+//! As long as edits keep arriving, barriers run one at a time, at most once every [`BARRIER_INTERVAL_MS`].
+//! Each barrier closes the current batch of edits, waits for the server's replies, and sends `WAITAOF` (or
+//! `WAIT` if the server does not support `WAITAOF`).
 //!
 //! A server only confirms writes made on the same connection, so the barrier is sent on the same connection
 //! as the edits. If that connection is lost, the edits are republished, because the primary may have
@@ -238,7 +238,7 @@ async fn republish(publishers: Weak<Publishers>, edits: Vec<UnsavedEdit>) {
             match publishers.deliver(again).await {
                 Ok(_) => {}
                 Err((error, back)) => {
-                    tracing::warn!(document = %back.document, %error, "cannot republish an unsaved edit yet");
+                    tracing::warn!(document = %back.document, %error, "failed to republish an unsaved edit; will retry");
                     sleep_until(Instant::now() + publishers.core.config.backoff_max).await;
                     edit = Some(back);
                 }

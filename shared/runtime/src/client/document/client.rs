@@ -37,7 +37,7 @@ pub struct OpenedDocument {
     pub content: CatchUp,
 }
 
-/// Everything a reader needs to catch up.
+/// The data that a reader needs to catch up with the current state of a document.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CatchUp {
     /// The saved state, if the log no longer contains all the edits the reader needs.
@@ -58,7 +58,7 @@ impl DocumentClient {
     ///
     /// # Errors
     ///
-    /// Any error from [`Client::subscribe_sharded`] or [`Self::load`].
+    /// Returns any error from [`Client::subscribe_sharded`] or [`Self::load`].
     pub async fn open(client: &Client, id: &DocumentId) -> Result<OpenedDocument, ClientError> {
         let document_client = DocumentClient::new(client, id);
         let subscription = client.subscribe_sharded(id.channel()).await?;
@@ -79,8 +79,8 @@ impl DocumentClient {
     ///
     /// # Errors
     ///
-    /// After [`ClientError::Deadline`], the edit may still have been published. Publishing it again is
-    /// harmless.
+    /// If this returns [`ClientError::Deadline`], the edit may still have been published. It is safe to
+    /// publish it again.
     pub async fn publish(&self, update: impl Into<Bytes>) -> Result<LogId, ClientError> {
         self.publish_as(update.into(), Bytes::new()).await
     }
@@ -89,7 +89,7 @@ impl DocumentClient {
     ///
     /// # Errors
     ///
-    /// Same as [`Self::publish`].
+    /// Returns the same errors as [`Self::publish`].
     pub async fn publish_as(&self, update: Bytes, author: Bytes) -> Result<LogId, ClientError> {
         self.client.publishers().publish(&self.id, update, author, &self.unsaved).await
     }
@@ -98,7 +98,7 @@ impl DocumentClient {
     ///
     /// # Errors
     ///
-    /// Same as [`Self::publish_message`].
+    /// Returns the same errors as [`Self::publish_message`].
     pub async fn publish_awareness(&self, update: &[u8]) -> Result<(), ClientError> {
         self.publish_message(&Message::Awareness(update)).await
     }
@@ -107,7 +107,7 @@ impl DocumentClient {
     ///
     /// # Errors
     ///
-    /// [`ClientError::TooLong`] if the message exceeds [`MESSAGE_BYTES_MAX`] bytes, or any error from
+    /// Returns [`ClientError::TooLong`] if the message exceeds [`MESSAGE_BYTES_MAX`] bytes, or any error from
     /// [`Client::call`].
     pub async fn publish_message(&self, message: &Message<'_>) -> Result<(), ClientError> {
         let message = message.encode();
@@ -137,8 +137,8 @@ impl DocumentClient {
     ///
     /// # Errors
     ///
-    /// [`ClientError::TooLong`] if the log exceeds [`LOG_BYTES_MAX`] bytes. Also fails if the cluster is
-    /// unreachable or rejects a command, or if the stored state or log cannot be decoded.
+    /// Returns [`ClientError::TooLong`] if the log exceeds [`LOG_BYTES_MAX`] bytes. Also fails if the cluster
+    /// is unreachable or rejects a command, or if the stored state or log cannot be decoded.
     pub async fn load(&self) -> Result<CatchUp, ClientError> {
         self.read(LogId::START, true).await
     }
@@ -147,7 +147,7 @@ impl DocumentClient {
     ///
     /// # Errors
     ///
-    /// Any error from [`Client::call`]. Also fails if the stored state cannot be decoded.
+    /// Returns any error from [`Client::call`]. Also fails if the stored state cannot be decoded.
     pub async fn load_state(&self) -> Result<Option<StoredState>, ClientError> {
         match self.client.call(Command::new("GET").key(self.id.state_key())).await? {
             Value::Null => Ok(None),
@@ -160,8 +160,8 @@ impl DocumentClient {
     ///
     /// # Errors
     ///
-    /// [`ClientError::TooLong`] if the log exceeds [`LOG_BYTES_MAX`] bytes. Also fails if the cluster is
-    /// unreachable or rejects a command, or if the stored state or log cannot be decoded.
+    /// Returns [`ClientError::TooLong`] if the log exceeds [`LOG_BYTES_MAX`] bytes. Also fails if the cluster
+    /// is unreachable or rejects a command, or if the stored state or log cannot be decoded.
     pub async fn read_log_since(&self, position: LogId) -> Result<CatchUp, ClientError> {
         self.read(position, false).await
     }
@@ -206,7 +206,8 @@ impl DocumentClient {
         }
     }
 
-    /// Runs a state command and reads the log page after `position`, in one transaction.
+    /// Runs a command that reads the saved state, and fetches the log page after `position` in the same
+    /// transaction.
     async fn fetch_page(&self, about_state: Command, position: LogId) -> Result<[Value; 2], ClientError> {
         let page = Command::new("XRANGE").key(self.id.log_key()).arg(format!("({position}"));
         let page = page.arg("+").arg("COUNT").int(LOG_PAGE_ENTRIES as i64);

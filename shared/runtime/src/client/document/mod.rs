@@ -13,8 +13,8 @@
 //!
 //! - The subscription reports [`Event::Lost`](super::Event::Lost), and later `Resumed`. Read the log after
 //!   `Resumed`, because messages can be missing until then.
-//! - The document has pending updates (yrs: `has_missing_updates`): an update arrived before one it depends
-//!   on.
+//! - The document has pending updates (`has_missing_updates` in yrs), which means that an update arrived
+//!   before one of its dependencies.
 //!
 //! Rereading entries is harmless, because applying an edit twice is a no-op.
 //!

@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn barrier_includes_earlier_edits_and_waits_for_in_flight_edits() {
+    fn barrier_covers_all_earlier_edits_including_in_flight_edits() {
         let unsaved = Arc::new(UnsavedTracker::default());
         let mut segments = Segments::default();
         let (a, b) = (segments.begin_publish(), segments.begin_publish());

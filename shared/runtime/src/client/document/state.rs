@@ -21,9 +21,9 @@ use super::log_id::LogId;
 const PLAIN: u8 = 1;
 const COMPRESSED: u8 = 2;
 
-/// Updates whose size in bytes is within this range are compressed. Most documents are closed and consume
-/// only node memory, which compression reduces. Smaller updates would barely benefit, and compressing larger
-/// updates would block other work.
+/// An update is compressed if its size in bytes falls within this range. Compression saves node memory, which
+/// is the only resource that closed documents use, and most documents are closed. Smaller updates would
+/// barely benefit, and compressing larger updates would block other work.
 const COMPRESSED_BYTES: RangeInclusive<usize> = 4 * 1024..=256 * 1024;
 
 /// Header size in bytes.
@@ -69,8 +69,8 @@ impl StoredState {
     ///
     /// # Errors
     ///
-    /// [`StoredStateError::Version`] if the format is unknown, [`StoredStateError::Short`] if the header is
-    /// truncated, or [`StoredStateError::Compression`] if the data is corrupt.
+    /// Returns [`StoredStateError::Version`] if the format is unknown, [`StoredStateError::Short`] if the
+    /// header is truncated, or [`StoredStateError::Compression`] if the data is corrupt.
     pub fn decode(bytes: &Bytes) -> Result<StoredState, StoredStateError> {
         let (covers, update) = (StoredState::decode_header(bytes)?, bytes.slice(HEADER_BYTES..));
         if bytes[0] == PLAIN {
@@ -92,8 +92,8 @@ impl StoredState {
     ///
     /// # Errors
     ///
-    /// [`StoredStateError::Version`] if the format is unknown, or [`StoredStateError::Short`] if the header
-    /// is truncated.
+    /// Returns [`StoredStateError::Version`] if the format is unknown, or [`StoredStateError::Short`] if the
+    /// header is truncated.
     pub fn decode_header(bytes: &[u8]) -> Result<LogId, StoredStateError> {
         match bytes.first() {
             Some(&version) if ![PLAIN, COMPRESSED].contains(&version) => {

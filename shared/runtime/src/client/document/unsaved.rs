@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn waiting_for_save_ignores_later_edits() {
+    fn waiting_for_a_save_is_not_delayed_by_later_edits() {
         let unsaved = UnsavedTracker::default();
         let (first, second) = (unsaved.begin(), unsaved.begin());
         let mut wait = Box::pin(unsaved.wait());

@@ -1,5 +1,5 @@
-//! Verifies that edits can currently be *saved* by sending each primary a test write that mimics an edit,
-//! followed by a barrier.
+//! Verifies that edits can currently be *saved*. Each primary is sent a test write that mimics an edit,
+//! followed by a durability barrier.
 //!
 //! The write deletes its own key in the same transaction, so it is never visible.
 

@@ -66,7 +66,7 @@ impl NearCache {
     ///
     /// # Errors
     ///
-    /// Same as [`Client::call`].
+    /// Returns the same errors as [`Client::call`].
     pub async fn get(&self, key: impl AsRef<[u8]>) -> Result<Option<Bytes>, ClientError> {
         let key = key.as_ref();
         if let Some(tracker) = self.tracker(Slot::for_key(key)) {

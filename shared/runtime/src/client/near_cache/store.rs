@@ -1,7 +1,7 @@
 //! A size-limited cache of the values from one node.
 //!
-//! Values are kept in two generations. When the young one fills up, it replaces the old one. A read moves a
-//! value back to the young generation, so hot keys stay cached.
+//! Values are stored in two generations. When the young generation fills up, it replaces the old generation.
+//! Reading a value moves it back to the young generation, so hot keys stay cached.
 
 use std::collections::BTreeMap;
 

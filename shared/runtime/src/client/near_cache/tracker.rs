@@ -23,7 +23,7 @@ const LEASE: Duration = Duration::from_millis(NEAR_CACHE_LEASE_MS);
 /// Idle time after which a PING renews the lease.
 const PING_AFTER: Duration = Duration::from_millis(NEAR_CACHE_LEASE_MS / 4);
 
-/// Minimum interval between connections to a node.
+/// Minimum interval between attempts to connect to a node.
 const RECONNECT_AFTER: Duration = Duration::from_secs(1);
 
 /// A GET request, or a PING if there is no key. On failure, the reply sender is dropped.

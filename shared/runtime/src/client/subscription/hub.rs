@@ -31,12 +31,12 @@ pub(crate) struct Hub {
     subscribers: mpsc::Sender<Subscriber>,
 }
 
-/// One subscription: its topic, its reader's queue and its state in the hub.
+/// A subscription's topic, event queue and hub state.
 #[derive(Debug)]
 pub(super) struct Subscriber {
     pub(super) topic: SubscriptionTopic,
     pub(super) queue: Arc<SubscriptionQueue>,
-    /// The caller waiting for the first confirmation.
+    /// Notifies the caller when the subscription is first confirmed.
     pub(super) ready: Option<oneshot::Sender<Result<(), ServerError>>>,
     /// True if `Lost` has been sent to the reader but `Resumed` has not.
     pub(super) lost: bool,

@@ -23,7 +23,7 @@ use shared::resp::{ServerError, write};
 /// Capacity of a link's subscriber queue.
 const WAITING_MAX: usize = 256;
 
-/// Interval between checks for dropped readers and an unresponsive server.
+/// How often to check whether readers have been dropped or the server has stopped responding.
 const TICK: Duration = Duration::from_millis(500);
 
 /// A handle to a link.
@@ -161,7 +161,7 @@ impl SubscriberConnection {
         }
     }
 
-    /// Delivers messages until the connection is lost or no longer needed. Returns the reason.
+    /// Delivers messages until the connection is lost or no longer needed. Returns the reason for stopping.
     async fn serve(
         &mut self,
         subscribers: &mut mpsc::Receiver<Subscriber>,

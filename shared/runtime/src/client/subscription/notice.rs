@@ -1,4 +1,5 @@
-//! Server messages on a subscription connection. They are pushes in RESP3, and equivalent arrays in RESP2.
+//! Server messages on a subscription connection. They arrive as push messages in RESP3 and as arrays in
+//! RESP2.
 
 use bytes::Bytes;
 

@@ -67,7 +67,7 @@ impl SubscriptionQueue {
         self.filled.notify_one();
     }
 
-    /// Queues the event that signals possible message loss.
+    /// Queues an event indicating that messages may have been lost.
     pub(super) fn push_lost(&self) {
         let mut state = self.state.lock();
         state.overflowed = false;
@@ -82,7 +82,7 @@ impl SubscriptionQueue {
         self.filled.notify_one();
     }
 
-    /// Queues the event that signals resumed delivery.
+    /// Queues an event indicating that delivery has resumed.
     pub(super) fn push_resumed(&self) {
         self.state.lock().events.push_back(SubscriptionEvent::Resumed);
         self.filled.notify_one();

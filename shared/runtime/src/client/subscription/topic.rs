@@ -1,4 +1,4 @@
-//! The three kinds of channels.
+//! Subscription topics: regular channels, patterns and sharded channels.
 
 use bytes::Bytes;
 

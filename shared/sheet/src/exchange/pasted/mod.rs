@@ -16,7 +16,7 @@ use crate::{Position, Style};
 
 mod css;
 
-/// The table exceeds the sheet's cell limit.
+/// The error returned when a pasted table exceeds the sheet's cell limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct TooLarge;
 
@@ -95,7 +95,7 @@ impl PastedTable {
     }
 }
 
-/// Splits off the first field of delimited text. The rest starts at the next separator or newline.
+/// Splits off the first field of delimited text. The remaining text starts at the next separator or newline.
 pub fn split_field(text: &str, separator: char) -> (Cow<'_, str>, &str) {
     let ends =
         |text: &str| text.is_empty() || text.starts_with([separator, '\n']) || text.starts_with("\r\n");
