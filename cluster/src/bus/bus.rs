@@ -386,8 +386,8 @@ impl Bus {
     }
 
     /// Connects to a peer's bus.
-    pub(super) async fn dial(&self, to: SocketAddr) -> io::Result<TcpStream> {
-        self.encryption.connect(to).await
+    pub(super) async fn dial(&self, to: SocketAddr, timeout: Duration) -> io::Result<TcpStream> {
+        self.encryption.connect(to, timeout).await
     }
 
     /// Negotiates encryption on an incoming connection.

@@ -49,8 +49,8 @@ pub async fn run(bus: Arc<Bus>, listeners: Vec<TcpListener>) {
 }
 
 async fn connect(bus: Arc<Bus>, link: Arc<GossipLink>, to: SocketAddr) {
-    match time::timeout(bus.peer_timeout(), bus.dial(to)).await {
-        Ok(Ok(stream)) => {
+    match bus.dial(to, bus.peer_timeout()).await {
+        Ok(stream) => {
             link.mark_open();
             if let crate::engine::LinkId::Out(number) = link.id {
                 bus.handle(EngineEvent::Connected(number));
@@ -60,8 +60,7 @@ async fn connect(bus: Arc<Bus>, link: Arc<GossipLink>, to: SocketAddr) {
                 bus.encryption.record_rejection(to, is_encrypted);
             }
         }
-        Ok(Err(error)) => tracing::debug!(%to, %error, "cannot connect to a peer"),
-        Err(_) => tracing::debug!(%to, "timed out connecting to a peer"),
+        Err(error) => tracing::debug!(%to, %error, "cannot connect to a peer"),
     }
     close_outgoing_link(&bus, &link);
 }

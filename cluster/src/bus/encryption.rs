@@ -4,18 +4,21 @@
 //! This lets a live cluster switch to TLS one node at a time: first give every node a certificate, then have
 //! every node reject plaintext links.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 use rustidocs_runtime::net::TcpStream;
-use rustidocs_runtime::time::{self, Duration};
+use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::limits::{BUS_HANDSHAKES_MAX, BUS_LINKS_MAX};
 use tokio::sync::Semaphore;
 
 use crate::tls::Tls;
+
+/// Maximum factor by which the handshake timeout is extended for a slow machine.
+const TIMEOUT_FACTOR_MAX: u32 = 8;
 
 /// Link certificates and limits on concurrent TLS handshakes. Excess handshakes wait, because they are
 /// CPU-intensive and must not stall gossip.
@@ -31,32 +34,57 @@ pub(super) struct Encryption {
     /// Peers that rejected our certificate, which may be intended only for client connections. Links to these
     /// peers fall back to plaintext.
     refusing: Mutex<BTreeSet<SocketAddr>>,
+    /// The timeout factor for each machine whose handshakes have been timing out.
+    slow: Mutex<BTreeMap<IpAddr, u32>>,
 }
 
 impl Encryption {
     pub(super) fn new(tls: Arc<Tls>, is_required: bool) -> Encryption {
         let room = || Semaphore::new(BUS_HANDSHAKES_MAX);
         let refusing = Mutex::default();
-        Encryption { tls, is_required, incoming: room(), outgoing: room(), refusing }
+        Encryption { tls, is_required, incoming: room(), outgoing: room(), refusing, slow: Mutex::default() }
     }
 
-    /// Connects to a peer.
-    pub(super) async fn connect(&self, to: SocketAddr) -> io::Result<TcpStream> {
-        let stream = TcpStream::connect(to).await?;
+    /// Connects to a peer. The timeout applies separately to connecting and to the TLS handshake.
+    pub(super) async fn connect(&self, to: SocketAddr, timeout: Duration) -> io::Result<TcpStream> {
+        let stream = time::timeout(timeout, TcpStream::connect(to)).await??;
         if !self.is_required && (!self.tls.has_node_certificate() || self.refusing.lock().contains(&to)) {
             return Ok(stream);
         }
-        let encrypted = {
+        let handshake = async {
             let _turn = self.outgoing.acquire().await;
             self.tls.connect_to_node(stream, &to.ip().to_string()).await
         };
-        match encrypted {
+        match self.with_backoff(to.ip(), timeout, handshake).await? {
             Err(error) if !self.is_required => {
                 tracing::debug!(%to, %error, "using an unencrypted link for this peer");
-                TcpStream::connect(to).await
+                time::timeout(timeout, TcpStream::connect(to)).await?
             }
             encrypted => encrypted,
         }
+    }
+
+    /// Runs a handshake. Each timeout doubles the time allowed for the next handshake with that machine, so
+    /// that an overloaded machine eventually completes one. A fast, successful handshake resets the timeout.
+    async fn with_backoff<T>(
+        &self,
+        peer: IpAddr,
+        timeout: Duration,
+        handshake: impl Future<Output = io::Result<T>>,
+    ) -> io::Result<io::Result<T>> {
+        let factor = self.slow.lock().get(&peer).copied().unwrap_or(1);
+        let started = Instant::now();
+        let outcome = time::timeout(timeout.saturating_mul(factor), handshake).await;
+        let mut slow = self.slow.lock();
+        if outcome.is_err() {
+            if slow.len() >= BUS_LINKS_MAX {
+                slow.clear();
+            }
+            slow.insert(peer, (factor * 2).min(TIMEOUT_FACTOR_MAX));
+        } else if matches!(outcome, Ok(Ok(_))) && started.elapsed() < timeout {
+            slow.remove(&peer);
+        }
+        Ok(outcome?)
     }
 
     /// Records that a peer closed a link without sending anything. In TLS 1.3, that is the only sign of a
@@ -88,7 +116,8 @@ impl Encryption {
             false => Ok(stream),
             true => {
                 let _turn = self.incoming.acquire().await;
-                time::timeout(handshake_max, self.tls.accept_node(stream)).await?
+                let peer = stream.peer_addr()?.ip().to_canonical();
+                self.with_backoff(peer, handshake_max, self.tls.accept_node(stream)).await?
             }
         }
     }
@@ -118,6 +147,19 @@ mod tests {
         let tls = Arc::new(Tls::default());
         tls.read(&Config::from_settings(&settings).unwrap()).unwrap();
         Encryption::new(tls, true)
+    }
+
+    #[tokio::test]
+    async fn handshake_timeout_doubles_for_a_slow_peer() {
+        let encryption = with_certificate(&TestDir::new("slow-handshakes"));
+        // The kernel accepts connections, but nothing answers them.
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let timeout = Duration::from_millis(100);
+        for factor in [1, 2, 4] {
+            let started = Instant::now();
+            assert!(encryption.connect(listener.local_addr().unwrap(), timeout).await.is_err());
+            assert!(started.elapsed() >= timeout * factor);
+        }
     }
 
     #[tokio::test]

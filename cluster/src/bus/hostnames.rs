@@ -50,7 +50,9 @@ async fn probe_hostname(bus: &Bus, id: NodeId, hostname: &Hostname, old: Address
     if ips.is_empty() || tried.is_some_and(|tried| ips.contains(&tried)) {
         return None;
     }
-    let probe = |ip: IpAddr| Box::pin(async move { bus.dial((ip, old.bus_port).into()).await.map(|_| ip) });
+    let probe = |ip: IpAddr| {
+        Box::pin(async move { bus.dial((ip, old.bus_port).into(), PROBE_MAX).await.map(|_| ip) })
+    };
     let (ip, _) = select_ok(ips.into_iter().map(probe)).await.ok()?;
     bus.execute(|engine, now, _| engine.try_resolved_address(id, Address { ip: Some(ip), ..old }, now)).ok()
 }

@@ -95,9 +95,7 @@ pub async fn run(bus: Arc<Bus>, link: Arc<OutgoingLink>) {
 }
 
 async fn connect(bus: &Bus, link: &OutgoingLink) -> LinkCloseReason {
-    let connected = time::timeout(bus.messages.timeout(), bus.dial(link.address)).await;
-    let connected = connected.unwrap_or_else(|_| Err(std::io::ErrorKind::TimedOut.into()));
-    match connected {
+    match bus.dial(link.address, bus.messages.timeout()).await {
         Ok(stream) => {
             let is_encrypted = stream.is_encrypted();
             let ended = serve(bus, link, stream).await;
