@@ -6,8 +6,9 @@ use shared::node_id::NodeId;
 
 use super::engine::Engine;
 use super::event::LinkId;
-use super::message::Heartbeat;
+use super::message::{Heartbeat, Message};
 use super::receive::Packet;
+use crate::topology::contact::UnconfirmedHandshake;
 use crate::topology::{Address, JoinStage, Member, MonotonicTime};
 
 impl Engine {
@@ -73,9 +74,36 @@ impl Engine {
                 self.links.insert(link, packet.sender);
                 self.forgotten.remove(&packet.sender);
                 self.record_contact(packet.sender, now);
+                if let Some(member) = self.topology.member_mut(packet.sender) {
+                    member.contact.unconfirmed = Some(UnconfirmedHandshake { since: now, pinged_on: None });
+                }
                 self.mark_changed();
                 true
             }
+        }
+    }
+
+    /// Records a ping. A handshake sends only one ping per link, so a second one proves that the sender has
+    /// added this node as a member.
+    pub(super) fn confirm_handshake(&mut self, packet: Packet) {
+        if let (LinkId::In(link), Some(member)) = (packet.link, self.topology.member_mut(packet.sender)) {
+            member.contact.unconfirmed.take_if(|handshake| handshake.pinged_on.replace(link) == Some(link));
+        }
+    }
+
+    /// Sends a MEET to peers that appear to have abandoned their side of a handshake. Confirmed handshakes
+    /// are never repeated, because that would undo `CLUSTER FORGET` and `CLUSTER RESET`.
+    pub(super) fn repeat_unconfirmed_handshakes(&mut self, now: MonotonicTime, rng: &mut Rng) {
+        let timeout = self.handshake_timeout_ms();
+        let is_due = |peer: &Member| peer.contact.unconfirmed.is_some_and(|it| now.since(it.since) > timeout);
+        for id in self.peers_where(|peer| is_due(peer) && peer.is_linked()) {
+            if let Some(handshake) =
+                self.topology.member_mut(id).and_then(|it| it.contact.unconfirmed.as_mut())
+            {
+                handshake.since = now;
+            }
+            tracing::info!(%id, "the peer has not completed the handshake; repeating it");
+            self.send_to(id, Message::Meet(self.heartbeat(Some(id), now, rng)));
         }
     }
 

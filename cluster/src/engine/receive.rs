@@ -44,6 +44,7 @@ impl Engine {
                 self.handle_heartbeat(packet, &heartbeat, now);
             }
             Message::Ping(heartbeat) => {
+                self.confirm_handshake(packet);
                 let first = self.is_member(packet.sender) && std::mem::take(&mut self.ip_is_old);
                 self.learn_my_ip(packet.local, first);
                 // Process the sender's state first, because the reply may grant a lease.
@@ -161,9 +162,13 @@ impl Engine {
             // be new.
             self.update_address(packet.sender, packet.address(heartbeat.address), now);
         }
+        if self.reject_stale_role(packet.sender, heartbeat, now) {
+            return;
+        }
         self.update_copy_state(packet.sender, heartbeat, now);
         self.handle_candidacy_report(packet.sender, heartbeat);
         self.update_role(packet.sender, heartbeat.primary);
+        self.break_replication_cycle(packet.sender, heartbeat, now);
         if heartbeat.primary.is_none() {
             self.handle_new_primary(packet.sender, heartbeat.shard, heartbeat.term);
         }

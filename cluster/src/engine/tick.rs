@@ -20,14 +20,14 @@ const BACKOFF_MS_MIN: u64 = 100;
 /// Maximum reconnect delay in milliseconds. A recovered node is found within this time.
 const BACKOFF_MS_MAX: u64 = 1_000;
 /// Minimum handshake timeout in milliseconds, used if the node timeout is shorter. Redis uses one second, but
-/// TLS alone can take longer. If only one side gives up, the handshake stays incomplete until the next
-/// `CLUSTER MEET`.
+/// TLS alone can take longer.
 const HANDSHAKE_MS_MIN: u64 = TLS_HANDSHAKE_MS_MAX;
 
 impl Engine {
     pub(super) fn tick(&mut self, now: MonotonicTime, rng: &mut Rng) {
         self.forgotten.retain(|_, until| *until > now);
         self.expire_handshakes(now);
+        self.repeat_unconfirmed_handshakes(now, rng);
         self.open_links(now);
         if now >= self.next_random_ping {
             self.next_random_ping = now.after(RANDOM_PING_MS);
@@ -84,8 +84,12 @@ impl Engine {
         self.send(LinkId::Out(link), message);
     }
 
+    pub(super) fn handshake_timeout_ms(&self) -> u64 {
+        self.settings.node_timeout_ms.max(HANDSHAKE_MS_MIN)
+    }
+
     fn expire_handshakes(&mut self, now: MonotonicTime) {
-        let timeout = self.settings.node_timeout_ms.max(HANDSHAKE_MS_MIN);
+        let timeout = self.handshake_timeout_ms();
         for id in self.peers_where(
             |p| matches!(p.stage, JoinStage::Handshake { since, .. } if now.since(since) > timeout),
         ) {

@@ -22,8 +22,21 @@ pub struct Contact {
     pub duplicate: Option<Address>,
     /// When the peer announced it was shutting down.
     pub said_stopping: Option<MonotonicTime>,
+    /// True if the peer is a primary whose last heartbeat described a role from before its election.
+    pub has_stale_role: bool,
+    /// Set from the end of a handshake until the peer is known to have completed its side too.
+    pub unconfirmed: Option<UnconfirmedHandshake>,
     /// The link this node sends pings on.
     pub link: OutboundLink,
+}
+
+/// A handshake that this node has completed, but that the peer may have abandoned.
+#[derive(Debug, Clone, Copy)]
+pub struct UnconfirmedHandshake {
+    /// When the handshake was completed or last repeated.
+    pub since: MonotonicTime,
+    /// The incoming link on which the peer last sent a ping.
+    pub pinged_on: Option<u64>,
 }
 
 /// The outgoing link to a peer. Link IDs are never reused.

@@ -57,6 +57,38 @@ impl Engine {
 
     /// True if local state indicates that this node has all saved writes. Voters would reject it otherwise.
     pub(super) fn is_electable(&self) -> bool {
+        self.log_obstacle().is_none()
+    }
+
+    /// The reason this replica could not replace its primary automatically, if there is one.
+    pub fn election_obstacle(&self) -> Option<&'static str> {
+        if let Some(why) = self.log_obstacle() {
+            Some(why)
+        } else if self.settings.replica_priority == 0 {
+            Some("replica-priority is 0")
+        } else if self.settings.replica_no_failover {
+            Some("cluster-replica-no-failover is enabled")
+        } else if !self.is_majority_reachable() {
+            Some("too few primaries of other shards are reachable to form a majority")
+        } else {
+            None
+        }
+    }
+
+    /// Logs why this replica cannot replace a primary that is down, whenever the reason changes.
+    pub(super) fn report_election_obstacle(&mut self, now: MonotonicTime) {
+        let is_idle = |since| now.since(since) > self.settings.node_timeout_ms;
+        let is_down = |primary: &&Member| !primary.is_reachable() || primary.idle_since.is_some_and(is_idle);
+        let obstacle = self.topology.my_primary().filter(is_down).and_then(|_| self.election_obstacle());
+        if std::mem::replace(&mut self.failover.reported_obstacle, obstacle) != obstacle
+            && let Some(why) = obstacle
+        {
+            tracing::warn!("the primary is unavailable, but this replica cannot be elected: {why}");
+        }
+    }
+
+    /// The reason this node's log rules out its election, if there is one.
+    fn log_obstacle(&self) -> Option<&'static str> {
         let recorded = self.topology.shard(self.my_shard()).and_then(|shard| shard.recorded.as_ref());
         let held = |copy: CopyId| {
             recorded.is_some_and(|recorded| recorded.copies.contains(&copy))
@@ -66,10 +98,17 @@ impl Engine {
                     .as_ref()
                     .is_some_and(|state| state.committed.copies.contains(&copy))
         };
-        self.failover.opened
-            && self.failover.log.whole
-            && !self.failover.log.failed
-            && self.my_copy().is_some_and(held)
+        if !self.failover.opened {
+            Some("the log is still loading")
+        } else if self.failover.log.failed {
+            Some("the log cannot be written")
+        } else if !self.failover.log.whole {
+            Some("the log is damaged or a full sync has not finished")
+        } else if !self.my_copy().is_some_and(held) {
+            Some("this node is not in the in-sync set and may be missing saved writes")
+        } else {
+            None
+        }
     }
 
     /// Starts an election when due, retries vote requests, and gives up on timeout.

@@ -18,6 +18,7 @@
 //!   failover (rules 11, 12).
 //! - [`candidate`]: election of a replica as primary (rules 5, 6).
 //! - [`succession`]: switches to replicating from a newly elected primary (rules 2, 7).
+//! - [`stale_role`]: keeps an outdated role from overriding a newer one (rule 13).
 //! - [`handover`]: `CLUSTER FAILOVER`. [`shutdown`]: handover at shutdown.
 //! - [`replica_migration`]: moves replicas to primaries that have none.
 
@@ -28,6 +29,7 @@ mod primary;
 mod replica_migration;
 mod shard_votes;
 mod shutdown;
+mod stale_role;
 mod succession;
 mod voter;
 
@@ -111,6 +113,8 @@ pub(crate) struct Failover {
     /// When this node will start an election, if one is scheduled.
     candidate_at: Option<MonotonicTime>,
     candidacy: Option<Candidacy>,
+    /// The most recently logged reason why this replica cannot be elected.
+    reported_obstacle: Option<&'static str>,
     /// When this node last queried the voters for the in-sync set.
     asked_in_sync: MonotonicTime,
     manual: Option<ManualFailover>,
@@ -142,6 +146,7 @@ impl Failover {
             waited_for: None,
             candidate_at: None,
             candidacy: None,
+            reported_obstacle: None,
             asked_in_sync: MonotonicTime::default(),
             manual: None,
             handing: None,
@@ -181,6 +186,7 @@ impl Engine {
         self.tick_handover(now);
         self.tick_manual_failover(now);
         self.update_candidacy(now, rng);
+        self.report_election_obstacle(now);
         self.migrate_replica(now);
     }
 
@@ -291,6 +297,11 @@ impl Engine {
     /// vote, held by its latest primary.
     fn voters(&self) -> Vec<NodeId> {
         let shard = self.my_shard();
-        self.peers_where(|peer| peer.is_voter() && peer.shard != shard && !self.is_superseded(peer))
+        self.peers_where(|peer| {
+            peer.is_voter()
+                && peer.shard != shard
+                && !self.is_superseded(peer)
+                && !peer.contact.has_stale_role
+        })
     }
 }

@@ -122,8 +122,11 @@ impl Engine {
 
     /// True if a replica should stay in the committed in-sync set. Brief disconnections are tolerated.
     fn should_stay_in_set(&mut self, copy: CopyId, now: MonotonicTime) -> bool {
-        if self.healthy_replica(copy).is_some() {
-            self.failover.absent.remove(&copy);
+        if let Some(replica) = self.healthy_replica(copy) {
+            // Reconnecting is not enough, or a replica that fails on every link would never time out.
+            if replica.level {
+                self.failover.absent.remove(&copy);
+            }
             return true;
         }
         let linked =

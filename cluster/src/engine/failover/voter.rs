@@ -120,6 +120,9 @@ impl Engine {
         if request.shard == self.my_shard() || member.shard != request.shard {
             return Err("the candidate is in this node's shard, or not in the shard it claims");
         }
+        if member.contact.has_stale_role {
+            return Err("the candidate was restored from an old copy of its directory");
+        }
         if now < self.failover.votes_from {
             return Err("this node just started and may have an outstanding promise");
         }

@@ -178,3 +178,26 @@ fn restart_with_tls_is_not_mistaken_for_duplicate() {
     network.dispatch(0, message_event(restarted, Message::Ping(told)));
     assert_eq!(network.engines[0].topology().member(restarted).unwrap().address, Some(address));
 }
+
+#[test]
+fn handshake_abandoned_by_one_side_is_repeated() {
+    let mut network = Network::new(2, 1);
+    let members = |network: &Network| [0, 1].map(|node| network.ownership_view(node).len());
+    network.meet(0, 1);
+    assert!(network.run_until(5_000, |network| members(network) != [1, 1]));
+    network.blocked.extend([(0, 1), (1, 0)]);
+    network.cut_links(0);
+    network.run(15_000);
+    assert_ne!(members(&network), [2, 2]);
+    network.blocked.clear();
+    assert!(network.run_until(5_000, |network| members(network) == [2, 2]));
+}
+
+#[test]
+fn reset_node_is_not_added_back() {
+    let mut network = Network::with_cluster(2, 1);
+    network.run(2_000);
+    network.execute(1, |engine, now, rng| engine.reset(None, now, rng));
+    network.run(30_000);
+    assert_eq!(network.engines[1].topology().len(), 1);
+}

@@ -1,6 +1,7 @@
 //! Failover tests, checking the engine's invariants on a simulated network and disks. Each run is
 //! reproducible from its seed.
 
+mod healing;
 mod random;
 mod scaling;
 mod scenarios;

@@ -12,7 +12,7 @@ use super::transfers::MovingSlots;
 use crate::engine::Effect;
 use crate::engine::failover::{ConnectedReplica, LogStatus};
 use crate::engine::tests::network::Network;
-use crate::topology::{CopyId, MonotonicTime, ShardId};
+use crate::topology::{CopyId, MonotonicTime, ShardId, Topology};
 
 /// Step duration in milliseconds.
 pub(super) const STEP_MS: u64 = 20;
@@ -245,6 +245,13 @@ impl Shards {
         disk.log.truncate(disk.log.len().saturating_sub(entries));
         disk.synced = disk.log.len();
         self.start(node);
+    }
+
+    /// Restarts a node from an old copy of its directory, including its `nodes.conf`.
+    pub(super) fn restore(&mut self, node: usize, topology: Topology, lost_entries: usize) {
+        self.epochs[node] = (topology.current_epoch, topology.last_vote_epoch);
+        self.network.saved[node] = topology;
+        self.roll_back(node, lost_entries);
     }
 
     pub(super) fn stall(&mut self, node: usize, stalled: bool) {

@@ -254,6 +254,12 @@ pub fn info(node: &Node) -> Vec<(String, String)> {
         line("slave_priority", node.settings().get("replica-priority").unwrap_or_default().to_owned());
         line("slave_read_only", "1".into());
         line("replica_announced", "1".into());
+        if let Some(bus) = &node.bus {
+            line(
+                "election_blocked_by",
+                bus.read(|engine| engine.election_obstacle()).unwrap_or_default().into(),
+            );
+        }
     } else {
         line("role", "master".into());
     }

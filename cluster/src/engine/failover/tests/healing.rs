@@ -1,0 +1,88 @@
+//! Recovery from partial failures: unstable replicas, restored directories and cut links.
+
+use super::shards::Shards;
+use crate::engine::failover::ConnectedReplica;
+use crate::engine::failover::handover::FailoverMode;
+use crate::engine::tests::network::TIMEOUT_MS;
+
+fn hand_over(shards: &mut Shards, to: usize) {
+    shards.run(2 * TIMEOUT_MS);
+    shards
+        .network
+        .execute(to, |engine, now, rng| engine.fail_over(FailoverMode::HandOver, now, rng))
+        .unwrap();
+    wait_for_primary(shards, to);
+}
+
+fn wait_for_primary(shards: &mut Shards, node: usize) {
+    let done = |shards: &Shards| shards.primary(shards.shard(node)) == Some(node) && shards.all_in_sync();
+    assert!(shards.run_until(10_000, done), "{}", shards.dump_state());
+}
+
+#[test]
+fn replica_that_reconnects_without_acknowledging_leaves_the_set() {
+    let mut shards = Shards::new(1, 1);
+    shards.save(0, 5);
+    let replica = ConnectedReplica { level: false, ..shards.network.logs[0].followers[0] };
+    for _ in 0..10 {
+        for followers in [vec![replica], Vec::new()] {
+            shards.network.logs[0].followers = followers;
+            shards.network.run(100);
+        }
+    }
+    assert_eq!(shards.copies_in_sync(0), 1);
+}
+
+#[test]
+fn primary_restored_as_a_replica_is_replaced() {
+    for seed in 0..4 {
+        let mut shards = Shards::new(1, seed);
+        let backup = shards.network.saved[3].clone();
+        hand_over(&mut shards, 3);
+        shards.save(3, 5);
+        shards.restore(3, backup, 5);
+        wait_for_primary(&mut shards, 0);
+        assert_eq!(shards.log(3).len(), 5, "seed {seed}");
+    }
+}
+
+#[test]
+fn primary_restored_to_an_earlier_term_is_not_reelected() {
+    let mut shards = Shards::new(1, 1);
+    let backup = shards.network.saved[0].clone();
+    hand_over(&mut shards, 3);
+    hand_over(&mut shards, 0);
+    shards.save(0, 5);
+    shards.network.silent[3] = true;
+    shards.restore(0, backup, 5);
+    shards.run(10 * TIMEOUT_MS);
+    assert_eq!(shards.primary(shards.shard(0)), None);
+    shards.network.silent[3] = false;
+    wait_for_primary(&mut shards, 3);
+    assert_eq!(shards.log(0).len(), 5);
+}
+
+#[test]
+fn empty_nodes_do_not_remain_replicas_of_each_other() {
+    let mut shards = Shards::unconnected(1, 1, 1);
+    shards.network.meet_all();
+    shards.run(2 * TIMEOUT_MS);
+    for node in 0..2 {
+        let other = shards.network.id(1 - node);
+        shards.network.execute(node, |engine, now, rng| engine.replicate(other, true, now, rng)).unwrap();
+    }
+    assert!(shards.run_until(5_000, |shards| shards.copies_in_sync(0) == 2), "{}", shards.dump_state());
+}
+
+#[test]
+fn all_shards_keep_saving_while_two_of_three_machines_are_disconnected() {
+    let mut shards = Shards::new(1, 1);
+    // Each machine runs a primary and the replica of another shard.
+    for (one, other) in [(0, 1), (0, 3), (5, 1), (5, 3)] {
+        shards.network.blocked.extend([(one, other), (other, one)]);
+    }
+    shards.run(5 * TIMEOUT_MS);
+    (0..3).for_each(|primary| shards.save(primary, 5));
+    shards.network.blocked.clear();
+    assert!(shards.run_until(3_000, Shards::all_in_sync), "{}", shards.dump_state());
+}
