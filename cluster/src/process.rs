@@ -1,5 +1,6 @@
 //! The process entry point, from arguments to exit code.
 
+use std::cell::Cell;
 use std::io::Write;
 use std::process::ExitCode;
 
@@ -120,14 +121,14 @@ fn run(mut args: Vec<String>) -> Result<(), String> {
     if let Some(socket) = &manager {
         daemon::notify_service_manager(socket, "READY=1");
     }
-    let nodes = vec![node];
-    let joining = async {
-        if let Some((seed, running)) = seed.zip(nodes.first()) {
+    // A node that is restarted within this process must not join again.
+    let seed = Cell::new(seed);
+    let joining = async |nodes: &[RunningNode]| {
+        if let Some((seed, running)) = seed.take().zip(nodes.first()) {
             rebalance::auto_join::join(running.node(), seed).await;
         }
     };
-    signals.wait(&nodes, joining, handover::hand_over(&nodes));
-    let served = stop(nodes);
+    let served = serve(signals, vec![node], joining, handover::hand_over);
     if let Some(socket) = &manager {
         daemon::notify_service_manager(socket, "STOPPING=1");
     }
@@ -151,16 +152,19 @@ fn run_local(args: impl Iterator<Item = String>) -> Result<(), String> {
     let signals = prepare(&arguments.settings)?;
     let nodes = local::start(&arguments.settings).map_err(|error| error.to_string())?;
     // The replicas exit with this process, so there is no node to hand over to.
-    signals.wait(&nodes, local::form::form(&nodes, arguments.primaries), async {});
-    stop(nodes)
+    serve(signals, nodes, async |nodes| local::form::form(nodes, arguments.primaries).await, async |_| {})
 }
 
 fn run_machine(args: impl Iterator<Item = String>) -> Result<(), String> {
     let arguments = machine::MachineArgs::parse(args)?;
     let signals = prepare(&arguments.settings)?;
     let nodes = local::start(&arguments.settings).map_err(|error| error.to_string())?;
-    signals.wait(&nodes, machine::reconciler::run(&nodes, &arguments), handover::hand_over(&nodes));
-    stop(nodes)
+    serve(
+        signals,
+        nodes,
+        async |nodes| machine::reconciler::run(nodes, &arguments).await,
+        handover::hand_over,
+    )
 }
 
 /// Runs `rebalance`, a cluster client that prints progress to the terminal.
@@ -192,9 +196,16 @@ fn prepare(nodes: &[RawSettings]) -> Result<Signals, String> {
     Signals::install().map_err(|error| format!("cannot wait for signals: {error}"))
 }
 
-/// Shuts down all nodes gracefully.
-fn stop(nodes: Vec<RunningNode>) -> Result<(), String> {
-    nodes.into_iter().try_for_each(|node| node.stop().map_err(|error| error.to_string()))
+/// Runs the nodes until the process should exit ([`Signals::wait`]), then shuts them down gracefully.
+fn serve(
+    signals: Signals,
+    mut nodes: Vec<RunningNode>,
+    meanwhile: impl AsyncFn(&[RunningNode]),
+    after_signal: impl AsyncFn(&[RunningNode]),
+) -> Result<(), String> {
+    let served = signals.wait(&mut nodes, meanwhile, after_signal);
+    let stopped = nodes.into_iter().try_for_each(RunningNode::stop);
+    served.and(stopped).map_err(|error| error.to_string())
 }
 
 /// Makes new files and directories owner-only, and tightens permissions left by earlier versions. `dir`

@@ -63,7 +63,9 @@ impl Core {
     }
 
     pub(crate) fn poison(&self, error: &Error) {
-        self.poison_with_reason(&error.to_string());
+        self.poison.set_error(error);
+        self.written.wake();
+        self.durable.wake();
     }
 
     pub(crate) fn poison_with_reason(&self, reason: &str) {

@@ -23,6 +23,7 @@ use super::foreign;
 use super::frame::{self, FRAME_BYTES_MAX, HEADER_BYTES, PrimaryFrame};
 use super::handshake::{HandshakeError, request_sync};
 use super::ingest::{IngestError, Ingester};
+use super::silence::{Silence, wait_for_primary};
 use crate::engine::slots::transfer::ShardSlots;
 use crate::node::Node;
 use crate::node::replicas::Ack;
@@ -73,8 +74,8 @@ enum ConnectionError {
     Greeting(#[from] HandshakeError),
     #[error("the primary sent an invalid frame")]
     Protocol,
-    #[error("no response within repl-timeout")]
-    Silent,
+    #[error("{0}")]
+    Silent(#[from] Silence),
     #[error("the peer is not this node's primary")]
     Stranger,
     #[error("cannot write nodes.conf: {0}")]
@@ -171,11 +172,11 @@ async fn open<'l>(
     source: &PrimaryAddress,
     may_replace: bool,
 ) -> Result<(PrimaryLink<'l>, Ingester<'l>), ConnectionError> {
+    // The primary would wait for acknowledgments that a failed log can never provide.
+    store.check()?;
     node.replication.link.lock().state = LinkState::Connecting;
     let repl_timeout = Duration::from_secs(node.config().repl_timeout_s.max(1));
-    let greeted = timeout(repl_timeout, request_sync(node, store, source))
-        .await
-        .map_err(|_| ConnectionError::Silent)?;
+    let greeted = wait_for_primary(node, repl_timeout, request_sync(node, store, source)).await?;
     let (stream, input, primary) = greeted?;
     let may_replace = can_replace_data(node, primary, may_replace)?;
     let mut link = PrimaryLink {
@@ -218,9 +219,7 @@ async fn open<'l>(
     for range in intake.unstarted_ranges() {
         let mut digests = Vec::new();
         catch_up::range_digests(&node.keyspace, range).await.encode(&mut digests);
-        timeout(repl_timeout, link.stream.write_all(&digests))
-            .await
-            .map_err(|_| ConnectionError::Silent)??;
+        timeout(repl_timeout, link.stream.write_all(&digests)).await.map_err(|_| Silence::TimedOut)??;
     }
     Ok((link, intake))
 }
@@ -286,8 +285,8 @@ impl PrimaryLink<'_> {
             {
                 return Ok(found);
             }
-            let read = timeout(self.repl_timeout, self.stream.read_buf(&mut self.input)).await;
-            let bytes = read.map_err(|_| ConnectionError::Silent)??;
+            let read = self.stream.read_buf(&mut self.input);
+            let bytes = wait_for_primary(self.node, self.repl_timeout, read).await??;
             self.node.stats.increment(Counter::ReplicationInputBytes, bytes as u64);
             if bytes == 0 {
                 return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into());
@@ -531,7 +530,7 @@ impl PrimaryLink<'_> {
         Ack { applied, durable, offset: self.store.ends().iter().sum() }.encode(&mut frame);
         if !self.write_failed {
             let written = timeout(self.repl_timeout, self.stream.write_all(&frame)).await;
-            self.write_failed = written.map_err(|_| ConnectionError::Silent)?.is_err();
+            self.write_failed = written.map_err(|_| Silence::TimedOut)?.is_err();
         }
         Ok(())
     }

@@ -11,7 +11,7 @@
 //! - [`digests`]: compares replica data with the primary's. `catch_up`: does the same during a full sync.
 //! - [`feed`]: the primary's side of a link.
 //! - [`link`]: the replica's side. `handshake`: the handshake. [`ingest`]: applies frames to the log and
-//!   keyspace. `buffered`: buffers partially received writes.
+//!   keyspace. `buffered`: buffers partially received writes. `silence`: timeouts for a silent primary.
 //! - `foreign`: the link to a Redis or Valkey primary.
 
 mod buffered;
@@ -24,3 +24,4 @@ pub mod frame;
 pub(crate) mod handshake;
 pub mod ingest;
 pub mod link;
+mod silence;

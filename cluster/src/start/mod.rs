@@ -4,12 +4,14 @@
 //!
 //! - [`effects`]: applies the cluster engine's state changes to the node.
 //! - [`redis_files`]: imports Redis and Valkey data files.
+//! - [`full_disk`]: restarts a node once its disk has space again.
 //! - [`local`]: a self-forming cluster in a single process.
 //! - [`daemon`]: reports to the parent process. [`signals`]: termination signals. [`handover`]: primary
 //!   handover on shutdown.
 
 pub mod daemon;
 mod effects;
+pub mod full_disk;
 pub mod handover;
 pub mod local;
 pub mod redis_files;

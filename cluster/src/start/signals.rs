@@ -2,11 +2,12 @@
 
 use std::io;
 
+use rustidocs_runtime::time::Instant;
 use tokio::runtime::{Builder, Runtime};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::task::JoinSet;
 
-use super::RunningNode;
+use super::{NodeError, RunningNode, full_disk};
 
 /// SIGTERM and SIGINT handlers. Create this before starting the node, so a signal during startup triggers a
 /// graceful shutdown afterward instead of killing the process.
@@ -30,13 +31,35 @@ impl Signals {
     }
 
     /// Waits for a signal or for a node to stop itself (SHUTDOWN). Runs one task while waiting, and another
-    /// after a signal.
+    /// after a signal. Whenever a node is restarted after a full disk, the first task starts over.
+    ///
+    /// # Errors
+    /// A node failed to restart. It has been removed from `nodes`.
     pub fn wait(
         mut self,
+        nodes: &mut Vec<RunningNode>,
+        meanwhile: impl AsyncFn(&[RunningNode]),
+        after_signal: impl AsyncFn(&[RunningNode]),
+    ) -> Result<(), NodeError> {
+        let mut next_restart = Instant::now();
+        while let Some(ready) = self.wait_once(nodes, next_restart, meanwhile(nodes), after_signal(nodes)) {
+            for index in ready {
+                let restarted = full_disk::restart(nodes.remove(index))?;
+                nodes.insert(index, restarted);
+            }
+            next_restart = Instant::now() + full_disk::RESTART_INTERVAL;
+        }
+        Ok(())
+    }
+
+    /// Returns the indexes of the nodes to restart, or `None` if the process should exit.
+    fn wait_once(
+        &mut self,
         nodes: &[RunningNode],
+        next_restart: Instant,
         meanwhile: impl Future<Output = ()>,
         after_signal: impl Future<Output = ()>,
-    ) {
+    ) -> Option<Vec<usize>> {
         self.runtime.block_on(async {
             let mut ends = JoinSet::new();
             for running in nodes {
@@ -51,10 +74,15 @@ impl Signals {
                 biased;
                 _ = self.term.recv() => tracing::info!("Received SIGTERM scheduling shutdown..."),
                 _ = self.int.recv() => tracing::info!("Received SIGINT scheduling shutdown..."),
-                _ = ends.join_next() => return tracing::info!("User requested shutdown..."),
+                _ = ends.join_next() => {
+                    tracing::info!("User requested shutdown...");
+                    return None;
+                }
+                ready = full_disk::wait_for_space(nodes, next_restart) => return Some(ready),
                 () = meanwhile => {}
             }
             after_signal.await;
-        });
+            None
+        })
     }
 }

@@ -4,7 +4,7 @@ use std::fs;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::node::{ServerBinary, TestNode};
@@ -93,7 +93,7 @@ fn primary_with_wiped_directory_is_replaced_and_resynced() {
 fn full_disk_triggers_failover_without_data_loss() {
     /// Maximum file size in bytes once the disk is full.
     const FULL_BYTES: u64 = 64 * 1024;
-    let mut cluster = cluster();
+    let cluster = cluster();
     let tag = tag(&cluster);
     let mut client = raw(cluster.node(0));
     // Once it has been replaced, the primary closes the connection instead of replying.
@@ -117,11 +117,45 @@ fn full_disk_triggers_failover_without_data_loss() {
     for number in 0..saved {
         wait::until("it serves", || client.cmd(&format!("STRLEN {{{tag}}}:{number}")) == ":1000");
     }
-    // Space is available again; a restart clears the error.
-    cluster.node_mut(0).kill();
-    cluster.node_mut(0).start();
-    wait::until("the old primary follows", || replication_field(cluster.node(0), "role:") == "slave");
+    cluster.node(0).process().unwrap().limit_file_size(None);
     wait_in_sync(cluster.node(3));
+}
+
+#[test]
+fn replica_with_full_disk_leaves_the_set_and_rejoins_automatically() {
+    let mut cluster = long_timeout_cluster();
+    let tag = tag(&cluster);
+    let (primary, replica) = (cluster.node(0), cluster.node(3));
+    assert_eq!(raw(replica).cmd("CONFIG SET replica-priority 7"), "+OK");
+    replica.process().unwrap().limit_file_size(Some(64 * 1024));
+    let mut client = raw(primary);
+    assert_eq!(client.cmd("CLIENT CONSISTENCY QUORUM"), "+OK");
+    let started = Instant::now();
+    assert_eq!(client.call(&["SET", &tag, &"x".repeat(100_000)]).text, b"OK");
+    println!("the write was saved after {:?}", started.elapsed());
+    assert_eq!(replication_field(primary, "in_sync_copies:"), "1");
+    wait::until("the replica reports its failed log", || {
+        replication_field(replica, "election_blocked_by:") == "the log cannot be written"
+    });
+    replica.process().unwrap().limit_file_size(None);
+    wait_in_sync(primary);
+    assert_eq!(replication_field(replica, "slave_priority:"), "7");
+    cluster.node_mut(0).kill();
+    wait::until("it serves the write", || raw(cluster.node(3)).cmd(&format!("STRLEN {tag}")) == ":100000");
+}
+
+#[test]
+fn replica_abandons_silent_link_and_reports_why_it_cannot_be_elected() {
+    let cluster = cluster();
+    let (primary, replica) = (cluster.node(0), cluster.node(3));
+    assert_eq!(raw(replica).cmd("CONFIG SET replica-priority 0"), "+OK");
+    primary.process().unwrap().pause();
+    wait::until("it closes the link", || replication_field(replica, "master_link_status:") == "down");
+    assert_eq!(replication_field(replica, "election_blocked_by:"), "replica-priority is 0");
+    let log = fs::read_to_string(replica.log_path()).unwrap();
+    assert!(log.contains("cannot be elected: replica-priority is 0"), "{log}");
+    primary.process().unwrap().resume();
+    wait::until("it reconnects", || replication_field(replica, "master_link_status:") == "up");
 }
 
 #[test]
