@@ -2,9 +2,8 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use rilua::vm::closure::Closure;
+use rilua::LuaError;
 use rilua::vm::state::{HookState, MASK_COUNT};
-use rilua::{LuaError, error::chunkid};
 use shared::resp::Protocol;
 
 use crate::compile::compile;
@@ -12,7 +11,7 @@ use crate::library::{self, Globals, json};
 use crate::resp::{COUNTED, ReplyWriter};
 use crate::scope::{self, Function, RegisteredFunction, ScriptCommand, ScriptHost, ScriptScope, ScriptState};
 use crate::values::{self, State, Val, Values, number};
-use crate::{header, heap, sandbox};
+use crate::{frames, header, heap, sandbox};
 
 /// Capacity at which a buffer is no longer reused for the next script, in bytes.
 const KEPT_BYTES_MAX: usize = 1 << 20;
@@ -235,13 +234,6 @@ fn bare_message(failure: &ScriptError) -> &str {
 
 /// Returns the innermost line of Lua code on the call stack, such as `@user_script:3`.
 fn source_location(state: &State) -> Option<String> {
-    state.call_stack.get(1..=state.ci)?.iter().rev().find_map(|frame| {
-        let Val::Function(function) = state.stack_get(frame.func) else { return None };
-        let proto = &state.gc.closures.get(function).and_then(Closure::as_lua)?.proto;
-        Some(format!(
-            "@{}:{}",
-            chunkid(&proto.source),
-            proto.line_info.get(frame.saved_pc.saturating_sub(1))?
-        ))
-    })
+    let mut calls = state.call_stack.get(1..=state.ci)?.iter().rev();
+    Some(format!("@{}", calls.find_map(|frame| frames::location(state, frame))?))
 }

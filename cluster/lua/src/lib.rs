@@ -3,13 +3,14 @@
 //!
 //! # Layout
 //!
-//! - `interpreter`: compiles and runs scripts. `compile`: compilation limits.
+//! - `interpreter`: compiles and runs scripts. `compile`: bytecode generation and its limits.
 //! - `scope`: the running script's host and state. `heap`: garbage collection and memory limits.
 //! - `sandbox`: the read-only globals. `library`: the functions they expose.
 //! - `resp`: conversion between replies and Lua values. `values`: Rust access to tables and strings.
-//! - [`header`]: the `#!lua` line and script flags.
+//! - [`header`]: the `#!lua` line and script flags. `frames`: the call stack.
 
 mod compile;
+mod frames;
 pub mod header;
 mod heap;
 mod interpreter;

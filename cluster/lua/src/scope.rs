@@ -146,6 +146,11 @@ pub(crate) fn visit(state: &mut State) -> Result<()> {
     if visits % VISITS_PER_CHECK == 0 { check(state) } else { check_stack(start) }
 }
 
+/// Returns whether there is enough native stack left to recurse.
+pub(crate) fn has_stack_space() -> bool {
+    check_stack(with(|scope| scope.run.stack_start)).is_ok()
+}
+
 #[inline]
 fn check_stack(start: usize) -> Result<()> {
     if start.abs_diff(stack_position()) > NATIVE_STACK_BYTES_MAX {

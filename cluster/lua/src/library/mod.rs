@@ -2,12 +2,15 @@
 //!
 //! - [`redis`]: the server API.
 //! - [`standard`]: Lua's built-ins, with limits where rilua has none. [`patterns`]: `string.find` and related
-//!   functions.
+//!   functions. [`mod@format`]: `string.format`. [`coroutines`], [`numbers`]: corrections to rilua.
 //! - [`json`], [`msgpack`], [`bit`], [`packing`]: `cjson`, `cmsgpack`, `bit` and `struct`.
 
 mod bit;
+mod coroutines;
+mod format;
 pub(crate) mod json;
 mod msgpack;
+pub(crate) mod numbers;
 mod packing;
 mod patterns;
 pub(crate) mod redis;
@@ -19,7 +22,7 @@ use crate::sandbox;
 use crate::values::{Functions, LuaTable, Result, State, Val, Values, add_functions};
 
 /// rilua globals that are exposed to scripts unchanged.
-const TAKEN: &str = "_VERSION assert error gcinfo getmetatable ipairs rawequal select tonumber tostring type";
+const TAKEN: &str = "_VERSION gcinfo getmetatable ipairs rawequal tostring type";
 
 /// The global tables.
 pub(crate) struct Globals {
@@ -54,6 +57,7 @@ pub(crate) fn open(state: &mut State) -> Result<Globals> {
         state.set_field(running, name, value)?;
     }
     add_functions(state, running, standard::BASE)?;
+    add_functions(state, running, numbers::BASE)?;
     let next = state.field(running, "next");
     let pairs = state.function(standard::pairs, &[next]);
     state.set_field(running, "pairs", pairs)?;
@@ -61,8 +65,8 @@ pub(crate) fn open(state: &mut State) -> Result<Globals> {
         ("string", standard::STRING),
         ("string", patterns::FUNCTIONS),
         ("table", standard::TABLE),
-        ("math", &[]),
-        ("coroutine", standard::COROUTINE),
+        ("math", numbers::MATH),
+        ("coroutine", coroutines::FUNCTIONS),
         ("cjson", json::FUNCTIONS),
         ("cmsgpack", msgpack::FUNCTIONS),
         ("bit", bit::FUNCTIONS),

@@ -1,28 +1,28 @@
-//! Wrappers for Lua standard library functions that could modify a read-only table or exceed the time or
-//! memory limits.
+//! Wrappers for Lua standard library functions that could modify a read-only table, exceed the time or
+//! memory limits, or return a different result than in Redis.
 
 use rilua::RustFn;
-use rilua::stdlib::{base, coroutine, string, table};
+use rilua::stdlib::{base, string, table};
 
 use crate::compile::compile;
 use crate::values::{Functions, RESULTS_MAX, Result, State, Val, Values, fail, number};
-use crate::{heap, sandbox, scope};
+use crate::{frames, heap, sandbox, scope};
 
 /// Maximum amount of source code that a script can compile with `loadstring`, in bytes. Compiled code does
 /// not count toward the heap limit.
 const COMPILED_BYTES_MAX: usize = 8 << 20;
 
-/// Maximum coroutine nesting depth.
-const COROUTINES_NESTED_MAX: usize = 32;
-
 pub(super) const BASE: Functions = &[
+    ("assert", assert),
     ("collectgarbage", collect_garbage),
+    ("error", error),
     ("load", load),
     ("loadstring", load_string),
     ("next", |state| call_unproxied(state, base::lua_next)),
     ("pcall", protected_call),
     ("rawget", |state| call_unproxied(state, base::lua_rawget)),
     ("rawset", raw_set),
+    ("select", select),
     ("setmetatable", |state| sandbox::writable_table(state).and_then(|_| base::lua_setmetatable(state))),
     ("unpack", unpack),
     ("xpcall", |state| call_with_heap_check(state, base::lua_xpcall)),
@@ -30,7 +30,8 @@ pub(super) const BASE: Functions = &[
 
 pub(super) const STRING: Functions = &[
     ("byte", byte),
-    ("format", format),
+    ("char", from_codes),
+    ("format", super::format::format),
     ("lower", |state| call_with_heap_check(state, string::str_lower)),
     ("rep", repeat),
     ("reverse", |state| call_with_heap_check(state, string::str_reverse)),
@@ -38,9 +39,7 @@ pub(super) const STRING: Functions = &[
     ("upper", |state| call_with_heap_check(state, string::str_upper)),
 ];
 
-pub(super) const TABLE: Functions = &[("concat", concat), ("insert", insert)];
-
-pub(super) const COROUTINE: Functions = &[("resume", resume), ("wrap", wrap)];
+pub(super) const TABLE: Functions = &[("concat", concat), ("insert", insert), ("remove", remove)];
 
 /// Runs a function that may copy a string, if the heap has room.
 fn call_with_heap_check(state: &mut State, function: RustFn) -> Result<u32> {
@@ -63,8 +62,55 @@ pub(super) fn pairs(state: &mut State) -> Result<u32> {
     Ok(3)
 }
 
+/// Converts an argument in place, for rilua functions that reject numeric strings such as those in `ARGV`.
+fn convert_to_integer(state: &mut State, number: usize) -> Result<i64> {
+    let value = state.check_integer(number)?;
+    state.stack_set(state.base + number - 1, Val::Num(value as f64));
+    Ok(value)
+}
+
+fn select(state: &mut State) -> Result<u32> {
+    if state.bytes(state.argument(1)) != b"#" {
+        convert_to_integer(state, 1)?;
+    }
+    base::lua_select(state)
+}
+
+fn assert(state: &mut State) -> Result<u32> {
+    if state.argument(1).is_truthy() || state.argument(2).is_nil() {
+        return base::lua_assert(state);
+    }
+    let message = state.string_argument(2)?;
+    raise_at(state, message, 1)
+}
+
+fn error(state: &mut State) -> Result<u32> {
+    raise_at(state, state.argument(1), state.opt_integer(2, 1)?)
+}
+
+/// Raises a value. A message is prefixed with the location `level` calls up, and need not be UTF-8.
+pub(super) fn raise_at(state: &mut State, value: Val, level: i64) -> Result<u32> {
+    let text = match value {
+        Val::Str(_) if level > 0 => state.bytes(value).to_vec(),
+        Val::Num(_) if level > 0 => value.to_string().into_bytes(),
+        _ => return Err(state.raise(value)),
+    };
+    // A function that made a tail call still counts as a level, but has no location.
+    let mut levels = state.call_stack[..=state.ci].iter().rev().flat_map(|frame| {
+        std::iter::once(Some(frame)).chain(std::iter::repeat_n(None, frame.tail_calls as usize))
+    });
+    let location = levels.nth(level as usize).flatten().and_then(|frame| frames::location(state, frame));
+    let prefix = location.map(|location| location + ": ").unwrap_or_default();
+    heap::check_capacity(state, text.len())?;
+    let message = state.string([prefix.as_bytes(), &text].concat());
+    Err(state.raise(message))
+}
+
 fn raw_set(state: &mut State) -> Result<u32> {
     let table = sandbox::writable_table(state)?;
+    if state.count() < 3 {
+        return Err(state.arg_error(state.count() + 1, "value expected"));
+    }
     state.set(table, state.argument(2), state.argument(3))?;
     state.return_value(Val::Table(table))
 }
@@ -167,88 +213,20 @@ fn byte(state: &mut State) -> Result<u32> {
     Ok(span.len() as u32)
 }
 
+/// `string.char`. rilua's version turns negative codes into zero.
+fn from_codes(state: &mut State) -> Result<u32> {
+    let code = |number| {
+        u8::try_from(state.check_integer(number)?).map_err(|_| state.arg_error(number, "invalid value"))
+    };
+    let bytes = (1..=state.count()).map(code).collect::<Result<Vec<u8>>>()?;
+    state.return_string(bytes)
+}
+
 fn repeat(state: &mut State) -> Result<u32> {
     let (text, times) = (state.string_argument(1)?, state.check_integer(2)?.max(0) as usize);
     heap::reserve(state, state.bytes(text).len().saturating_mul(times))?;
     let repeated = state.bytes(text).repeat(times);
     state.return_string(repeated)
-}
-
-/// `string.format`. Integers are preformatted, because rilua's version loses their sign and precision.
-fn format(state: &mut State) -> Result<u32> {
-    let format = state.check_string(1)?;
-    let (mut rest, mut number) = (&format[..], 1);
-    let (mut passed, mut size) = (Vec::with_capacity(format.len()), format.len());
-    while let Some(at) = rest.iter().position(|byte| *byte == b'%') {
-        passed.extend_from_slice(&rest[..=at]);
-        rest = &rest[at + 1..];
-        let (options, after) =
-            rest.split_at(rest.iter().take_while(|byte| b"-+ #.0123456789".contains(byte)).count());
-        let mut numbers = options.split(|byte| !byte.is_ascii_digit());
-        if numbers.any(|digits| digits.iter().skip_while(|digit| **digit == b'0').count() > 2) {
-            return fail("invalid format (width or precision too long)");
-        }
-        number += usize::from(after.first() != Some(&b'%'));
-        let length = state.bytes(state.argument(number)).len();
-        size += if after.first() == Some(&b'q') { 4 * length } else { length };
-        let (directive, next) = rest.split_at(rest.len().min(options.len() + 1));
-        match after.first() {
-            Some(b's') if !matches!(state.argument(number), Val::Str(_) | Val::Num(_)) => {
-                return Err(state.type_error(number, "string"));
-            }
-            Some(&kind @ (b'd' | b'i' | b'o' | b'u' | b'x' | b'X')) => {
-                let text = format_integer(state.check_number(number)?, options, kind);
-                let text = state.string(text);
-                state.stack_set(state.base + number - 1, text);
-                passed.push(b's');
-            }
-            _ => passed.extend_from_slice(directive),
-        }
-        rest = next;
-    }
-    passed.extend_from_slice(rest);
-    let passed = state.string(passed);
-    state.stack_set(state.base, passed);
-    heap::reserve(state, size)?;
-    string::str_format(state)
-}
-
-/// Formats a number as a 64-bit integer, like C's `printf`. `options` is the part between `%` and `kind`.
-fn format_integer(value: f64, options: &[u8], kind: u8) -> String {
-    let (flags, sizes) = options.split_at(options.iter().take_while(|byte| b"-+ #0".contains(byte)).count());
-    let size = |digits: &[u8]| {
-        digits
-            .iter()
-            .filter(|it| it.is_ascii_digit())
-            .fold(0, |size, digit| size * 10 + usize::from(digit - b'0'))
-    };
-    let mut sizes = sizes.split(|byte| *byte == b'.').map(size);
-    let (width, precision, has) = (sizes.next().unwrap_or(0), sizes.next(), |flag| flags.contains(&flag));
-    let (signed, bits) =
-        (value as i64, if value < 0.0 { (value as i64).cast_unsigned() } else { value as u64 });
-    let is_marked = has(b'#') && bits != 0;
-    let (prefix, digits) = match kind {
-        b'x' => (if is_marked { "0x" } else { "" }, format!("{bits:x}")),
-        b'X' => (if is_marked { "0X" } else { "" }, format!("{bits:X}")),
-        b'o' => ("", format!("{}{bits:o}", if is_marked { "0" } else { "" })),
-        b'u' => ("", bits.to_string()),
-        _ if signed < 0 => ("-", signed.unsigned_abs().to_string()),
-        _ => (
-            if has(b'+') {
-                "+"
-            } else if has(b' ') {
-                " "
-            } else {
-                ""
-            },
-            signed.to_string(),
-        ),
-    };
-    let digits = if precision == Some(0) && digits == "0" { "" } else { &digits };
-    let least =
-        precision.unwrap_or(if has(b'0') && !has(b'-') { width.saturating_sub(prefix.len()) } else { 0 });
-    let text = format!("{prefix}{digits:0>least$}");
-    if has(b'-') { format!("{text:<width$}") } else { format!("{text:>width$}") }
 }
 
 fn concat(state: &mut State) -> Result<u32> {
@@ -279,39 +257,18 @@ fn insert(state: &mut State) -> Result<u32> {
         return state.set(list, number(state.length(list) + 1), state.argument(2)).map(|()| 0);
     }
     // The operation iterates over every index from this position to the end of the table.
-    if state.count() == 3 && state.check_integer(2)? < -(RESULTS_MAX as i64) {
+    if state.count() == 3 && convert_to_integer(state, 2)? < -(RESULTS_MAX as i64) {
         return Err(state.arg_error(2, "position out of bounds"));
     }
     state.gc.gc_state.total_bytes += size_of::<Val>();
     table::tab_insert(state)
 }
 
-/// `coroutine.resume`. The coroutine inherits its caller's hook and depth, so the limits still apply.
-fn resume(state: &mut State) -> Result<u32> {
-    heap::tick(state)?;
-    if state.saved_threads.len() >= COROUTINES_NESTED_MAX {
-        return fail("C stack overflow");
+/// `table.remove`. rilua's version removes the last element if the position is out of range.
+fn remove(state: &mut State) -> Result<u32> {
+    let length = state.length(state.table_argument(1)?) as i64;
+    if !state.argument(2).is_nil() && !(1..=length).contains(&convert_to_integer(state, 2)?) {
+        return Ok(0);
     }
-    let Val::Thread(thread) = state.argument(1) else { return Err(state.arg_error(1, "coroutine expected")) };
-    let size = |state: &State| state.gc.threads.get(thread).map_or(0, heap::stack_bytes);
-    let before = size(state);
-    if let Some(thread) = state.gc.threads.get_mut(thread) {
-        (thread.hook, thread.call_depth) = (state.hook.clone(), state.call_depth);
-    }
-    let results = coroutine::co_resume(state);
-    state.gc.gc_state.total_bytes += size(state).saturating_sub(before);
-    results
-}
-
-fn wrap(state: &mut State) -> Result<u32> {
-    let resume_it = |state: &mut State| {
-        let thread = state.upvalues().first().copied().unwrap_or(Val::Nil);
-        state.push(thread);
-        state.stack[state.base..state.top].rotate_right(1);
-        let results = resume(state)?;
-        if state.argument(1).is_truthy() { Ok(results - 1) } else { Err(state.raise(state.argument(2))) }
-    };
-    coroutine::co_create(state)?;
-    let wrapped = state.function(resume_it, &[state.stack_get(state.top - 1)]);
-    state.return_value(wrapped)
+    table::tab_remove(state)
 }

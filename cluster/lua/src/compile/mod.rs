@@ -1,12 +1,23 @@
 //! Compiles source code, subject to limits. External bytecode is never loaded.
+//!
+//! rilua parses the source, but the bytecode is generated here, because rilua's own generator miscompiles
+//! valid programs (docs/decisions/lua.md). Ours never revises an instruction to optimize it.
+//!
+//! - [`builder`]: registers, constants, variables and jumps.
+//! - [`statements`], [`expressions`]: the code for each kind of syntax.
 
+mod builder;
+mod expressions;
+mod statements;
+
+use rilua::ProtoRef;
 use rilua::compiler::lexer::Lexer;
+use rilua::compiler::parser;
 use rilua::compiler::token::Token;
-use rilua::vm::closure::Closure;
-use rilua::vm::instructions::{Instruction, MAXARG_SBX, OpCode};
-use rilua::vm::proto::Proto;
-use rilua::{LuaApiMut, ProtoRef};
+use rilua::error::chunkid;
+use rilua::vm::closure::{Closure, LuaClosure};
 
+use self::builder::Builder;
 use crate::values::{LuaTable, Result, State, Val, fail};
 
 /// Maximum source size in bytes.
@@ -15,24 +26,21 @@ const SOURCE_BYTES_MAX: usize = 4 << 20;
 /// Maximum expression depth, counting operators, calls and indexing. The compiler recurses once for each.
 const DEPTH_MAX: usize = 500;
 
-/// Maximum number of strings concatenated by one instruction. Memory is checked only between instructions.
-const JOINED_MAX: u32 = 4;
-
 /// Compiles a chunk into a function with the given globals.
 pub(crate) fn compile(state: &mut State, source: &[u8], name: &str, globals: LuaTable) -> Result<Val> {
     if source.len() > SOURCE_BYTES_MAX {
         return fail(format!("the script must be at most {SOURCE_BYTES_MAX} bytes"));
     }
-    // The leading space stops rilua from detecting bytecode or skipping the first line.
+    // The leading space stops rilua from skipping a first line that starts with `#`.
     let source = [b" ", source].concat();
     check_depth(&source, name)?;
-    let function = state.load_bytes(&source, name)?.gc_ref();
-    let Some(closure) = state.gc.closures.get_mut(function).and_then(Closure::as_lua_mut) else {
-        return fail("invalid function");
-    };
-    closure.env = globals;
-    split_concats(ProtoRef::make_mut(&mut closure.proto))?;
-    Ok(Val::Function(function))
+    let block = parser::parse(&source, name)?;
+    let mut builder = Builder::new(state, name);
+    if let Err(message) = builder.chunk(&block) {
+        return fail(format!("{}:{}: {message}", chunkid(name), builder.line));
+    }
+    let closure = LuaClosure::new(ProtoRef::new(builder.function.proto), globals);
+    Ok(Val::Function(state.gc.alloc_closure(Closure::Lua(closure))))
 }
 
 /// Expression depth within one pair of brackets or one block.
@@ -93,42 +101,4 @@ fn check_depth(source: &[u8], name: &str) -> Result<()> {
         }
     }
     Ok(())
-}
-
-/// Replaces each concatenation (`..`) of more than [`JOINED_MAX`] values with a jump to a sequence of shorter
-/// concatenations.
-fn split_concats(proto: &mut Proto) -> Result<()> {
-    proto.protos.iter_mut().try_for_each(|inner| split_concats(ProtoRef::make_mut(inner)))?;
-    let mut is_data = false;
-    for at in 0..proto.code.len() {
-        // In a large table constructor, the word after SETLIST is an operand rather than an instruction.
-        if std::mem::take(&mut is_data) {
-            continue;
-        }
-        let instruction = Instruction::from_raw(proto.code[at]);
-        let (target, first, mut last) = (instruction.a(), instruction.b(), instruction.c());
-        is_data = instruction.opcode() == OpCode::SetList && last == 0;
-        if instruction.opcode() != OpCode::Concat || last - first < JOINED_MAX {
-            continue;
-        }
-        proto.code[at] = jump(at, proto.code.len())?;
-        while last - first >= JOINED_MAX {
-            let from = last + 1 - JOINED_MAX;
-            proto.code.push(Instruction::abc(OpCode::Concat, from, from, last).raw());
-            last = from;
-        }
-        proto.code.push(Instruction::abc(OpCode::Concat, target, first, last).raw());
-        proto.code.push(jump(proto.code.len(), at + 1)?);
-        proto.line_info.resize(proto.code.len(), proto.line_info.get(at).copied().unwrap_or(0));
-    }
-    Ok(())
-}
-
-fn jump(from: usize, to: usize) -> Result<u32> {
-    match i32::try_from(to as i64 - from as i64 - 1) {
-        Ok(distance) if distance.abs() <= MAXARG_SBX => {
-            Ok(Instruction::a_sbx(OpCode::Jmp, 0, distance).raw())
-        }
-        _ => fail("control structure too long"),
-    }
 }

@@ -1,11 +1,12 @@
-//! Tests for limits and the sandbox. The node's tests compare results with Redis.
+//! Tests for limits and the sandbox. [`differential`] compares results with Redis.
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on ends")]
 
 use shared::resp::{Protocol, write};
 
 use crate::{Interpreter, ScriptCall, ScriptCommand, ScriptHost};
 
-#[path = "../../fuzz/script_body.rs"]
+mod differential;
+#[path = "../../../fuzz/script_body.rs"]
 mod fuzzed;
 
 /// Echoes each command's last argument, and aborts the script after a set number of checks.
@@ -107,6 +108,22 @@ fn depth_limit_prevents_worker_stack_overflow() {
         ),
         ("return cjson.decode(string.rep('[', 1001))".into(), "too many nested"),
         ("return cmsgpack.unpack(string.rep('\\145', 1002))".into(), "too many nested"),
+    ] {
+        let result = run(&source);
+        assert!(result.contains(expected), "{expected}: {result}");
+    }
+}
+
+#[test]
+fn large_programs_run_correctly_or_are_rejected() {
+    let ones = |count| "1, ".repeat(count);
+    for (source, expected) in [
+        (format!("local t = {{{} 7}} return #t + t[30001]", ones(30_000)), ":30008"),
+        (format!("return select('#', {} 1)", ones(240)), ":241"),
+        (format!("return select('#', {} 1)", ones(260)), "too complex"),
+        (format!("if KEYS then return {{{}}} end", ones(132_000)), "control structure too long"),
+        (format!("local t = {{}} t.t = t return #t{}", ".t".repeat(480)), ":0"),
+        (format!("local x if x{} then return 1 end return 2", " or x".repeat(480)), ":2"),
     ] {
         let result = run(&source);
         assert!(result.contains(expected), "{expected}: {result}");
