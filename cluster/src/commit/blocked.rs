@@ -14,7 +14,6 @@ use crate::command::{Args, Clock, CommandSpec, OwnedRequest, Reply, flag, table}
 use crate::keyspace::blocked::{BlockedClient, WakeReason};
 use crate::keyspace::database::Database;
 use crate::keyspace::tracking::NO_CLIENT;
-use crate::keyspace::value::Value;
 use crate::keyspace::{Keyspace, PartitionLocks, Partitions};
 use crate::node::Node;
 
@@ -71,17 +70,6 @@ pub fn dequeue(keyspace: &Keyspace, wait: &KeyWait) {
     for key in &wait.keys {
         keyspace.lock(Slot::for_key(key).partition()).blocked.remove(key, &wait.client);
     }
-}
-
-/// Returns true if a key the client was blocked on no longer holds a stream, and has not moved to another
-/// node.
-pub fn is_stream_deleted(node: &Node, wait: &KeyWait) -> bool {
-    wait.keys.iter().any(|key| {
-        let slot = Slot::for_key(key);
-        let partition = node.keyspace.lock(slot.partition());
-        let value = partition.find(slot, key).and_then(|position| partition.at(slot, position)?.as_object());
-        !matches!(value, Some(Value::Stream(_))) && node.view.is_mine(slot) && !node.replication.is_replica()
-    })
 }
 
 /// Serves clients blocked on keys that are now ready, in FIFO order.

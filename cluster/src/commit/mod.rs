@@ -27,7 +27,7 @@ mod undeclared;
 
 use shared::slot::Slot;
 
-pub use self::blocked::{KeyWait, dequeue, is_stream_deleted};
+pub use self::blocked::{KeyWait, dequeue};
 pub use self::globals::change_global;
 pub use self::migration::{InFlightKey, InFlightKeys, check_queued, redirect_blocked};
 pub use self::removal::{clear_slot, evict, expire_key, remove_all_keys, remove_expired, remove_slot_keys};

@@ -23,11 +23,9 @@ pub enum WakeReason {
         /// The log generation containing the command's write, if anything was logged.
         generation: Option<Generation>,
     },
-    /// The client must retry the command itself, because its keys span several locks, or a key or slot has
-    /// moved.
+    /// The client must retry the command itself, because its keys span several locks, a key or slot has
+    /// moved, or its stream was removed.
     Retry,
-    /// The value of a required key was removed, and possibly replaced.
-    Removed,
 }
 
 /// A blocked client, present in the queue of each of its keys.
@@ -100,7 +98,7 @@ impl BlockedClients {
     pub fn on_value_removed(&self, key: &[u8]) {
         if self.has(key) {
             for client in self.blocked_on(key).iter().filter(|client| client.in_group) {
-                client.wake(WakeReason::Removed);
+                client.wake(WakeReason::Retry);
             }
         }
     }

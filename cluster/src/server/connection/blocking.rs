@@ -12,7 +12,7 @@ use shared::resp::write;
 use tokio::sync::oneshot;
 
 use super::{CloseReason, Connection, READ_BYTES, Suspension};
-use crate::command::{Args, CommandError};
+use crate::command::Args;
 use crate::commit::{self, KeyWait};
 use crate::keyspace::blocked::WakeReason;
 use crate::node::clients::ClientInfo;
@@ -250,15 +250,7 @@ impl Connection {
                 self.hold_until_sent(dependencies.generation_to_send(consistency));
                 self.wait_for_barriers(dependencies.barriers(&node, consistency, None)).await?;
             }
-            Some(WakeReason::Removed) if commit::is_stream_deleted(&node, &wait) => {
-                let error = CommandError::text("UNBLOCKED the stream key no longer exists");
-                node.stats.record_error(&error);
-                self.count_failed(&wait);
-                let mut reply = Vec::new();
-                write::error(&mut reply, &error.to_string());
-                self.reply(&reply);
-            }
-            Some(WakeReason::Retry | WakeReason::Removed) => {
+            Some(WakeReason::Retry) => {
                 // Push the request back onto the input so it reruns with all the locks it needs.
                 let mut input = wait.request();
                 input.append(&mut self.input);

@@ -263,7 +263,7 @@ fn groups_are_scoped_to_their_database() {
         format!("{:?}", consumer.read())
     };
     assert_eq!(waits("XADD s 1 u v"), "*[*[$s, *[*[$1-0, *[$u, $v]]]]]");
-    assert_eq!(waits("SWAPDB 3 4"), "-UNBLOCKED the stream key no longer exists");
+    assert!(waits("SWAPDB 3 4").starts_with("-NOGROUP"));
     assert_eq!(client.cmd("WAITAOF 1 0 0"), SAVED);
     check(
         &mut kill_and_start(&mut server),
@@ -308,13 +308,13 @@ fn new_entry_wakes_one_consumer_per_group() {
 fn blocked_consumer_is_notified_of_deleted_stream_or_group() {
     let server = TestServer::start(&[]);
     let mut client = server.connect();
-    let gone = "-UNBLOCKED the stream key no longer exists";
+    let gone = "-NOGROUP No such key 's' or consumer group 'g'";
     for (line, reply) in [
         ("DEL s", gone),
-        ("SET s text", gone),
+        ("SET s text", "-WRONGTYPE"),
         ("PEXPIRE s 1", gone),
         ("RENAME s away", gone),
-        ("SUNIONSTORE s set", gone),
+        ("SUNIONSTORE s set", "-WRONGTYPE"),
         ("FLUSHALL", gone),
         ("XGROUP DESTROY s g", "-NOGROUP"),
         ("RENAME plain s", "-NOGROUP"),
