@@ -11,8 +11,8 @@ use crate::command::keys::reads_by_pattern;
 use crate::command::{Args, CommandError, CommandSpec, flag};
 use crate::config::Config;
 
-/// Commands that would copy a slot range to another node or overwrite it.
-const COPYING: [&str; 5] = ["replsync", "sync", "slotsync", "replicaof", "slaveof"];
+/// Commands that would copy a slot range to a file or another node, or overwrite it.
+const COPYING: [&str; 7] = ["save", "bgsave", "replsync", "sync", "slotsync", "replicaof", "slaveof"];
 
 /// `CLUSTER` subcommands that read or move a slot's keys.
 const OF_SLOTS: [&str; 6] =

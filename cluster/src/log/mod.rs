@@ -1,9 +1,11 @@
 //! The node's append-only log. Records writes, and rewrites each slot range's log as it grows.
 //!
 //! - [`replay`]: restores the keyspace. [`damage`]: handles slot ranges that cannot be restored.
+//! - [`snapshot_file`]: the RDB file for backups.
 
 pub mod damage;
 pub mod replay;
+pub mod snapshot_file;
 
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 
@@ -14,6 +16,7 @@ use shared::limits::RANGES;
 use shared::slot::Slot;
 
 use self::replay::{KeyspaceReplay, write_base_entry};
+use self::snapshot_file::SnapshotStatus;
 use crate::command::CommandError;
 use crate::config::Config;
 use crate::config::validated::AppendFsync;
@@ -35,8 +38,8 @@ pub struct Log {
     rewrite_failed: AtomicU32,
     /// Number of range rewrites since startup.
     rewrites: AtomicU64,
-    /// When all data was last known to be on disk, in Unix seconds (LASTSAVE).
-    saved_s: AtomicU64,
+    /// The progress of SAVE and BGSAVE.
+    pub snapshot: Mutex<SnapshotStatus>,
     /// Per-range locks for [`Log::lock_intake`].
     intake: [Mutex<()>; RANGES],
     /// The log's end offset at the start of the current [`Log::with_frozen_offset`] call, or `u64::MAX` if no
@@ -63,7 +66,11 @@ impl Log {
             asked: AtomicU32::new(0),
             rewrite_failed: AtomicU32::new(0),
             rewrites: AtomicU64::new(0),
-            saved_s: AtomicU64::new(time::now_ms() / 1_000),
+            snapshot: Mutex::new(SnapshotStatus {
+                is_running: false,
+                has_failed: false,
+                saved_s: time::now_ms() / 1_000,
+            }),
             intake: Default::default(),
             applied_up_to: AtomicU64::new(u64::MAX),
         };
@@ -187,16 +194,6 @@ impl Log {
         self.rewrites.load(Ordering::Relaxed)
     }
 
-    /// Records that all data is now on disk.
-    pub fn mark_saved(&self) {
-        self.saved_s.store(time::now_ms() / 1_000, Ordering::Relaxed);
-    }
-
-    /// Returns when all data was last known to be on disk, in Unix seconds.
-    pub fn last_save_s(&self) -> u64 {
-        self.saved_s.load(Ordering::Relaxed)
-    }
-
     /// Waits until this generation is on disk.
     ///
     /// # Errors
@@ -277,7 +274,6 @@ impl Log {
         });
         match result {
             Ok(report) => {
-                self.mark_saved();
                 self.rewrites.fetch_add(1, Ordering::Relaxed);
                 self.rewrite_failed.fetch_and(!(1 << range), Ordering::Relaxed);
                 tracing::info!(

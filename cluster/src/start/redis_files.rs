@@ -1,10 +1,10 @@
-//! Redis and Valkey data files in the node's directory. They are imported once and never modified.
+//! Redis and Valkey data files in the node's directory. They are imported once, without being modified.
 //!
 //! A marker in the log directory lists the files. It is named `importing` until all their data is persisted,
 //! then `imported`. If startup finds `importing`, the import restarts.
 
 use std::collections::BTreeSet;
-use std::io::{self, ErrorKind, Read, Seek, SeekFrom};
+use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
@@ -20,14 +20,12 @@ use crate::config::Config;
 use crate::keyspace::database::Database;
 use crate::keyspace::entry::KeyEntry;
 use crate::log::damage;
+use crate::log::snapshot_file::{self, fingerprint};
 use crate::node::Node;
 use crate::rdb::file::{self, Snapshot, SnapshotReader, quoted};
 
 /// Extensions of the files Redis 7 keeps in `appenddirname`. No store file uses them.
 const ENDINGS: [&str; 3] = ["manifest", "aof", "rdb"];
-
-/// Trailing bytes used to fingerprint a file. A snapshot ends with its checksum.
-const TAIL_BYTES: u64 = 4_096;
 
 /// Leading bytes of a snapshot that contain its creation time.
 const HEAD_BYTES: u64 = 256;
@@ -89,7 +87,9 @@ pub(super) fn import(node: &Node) -> Result<(), ImportError> {
         return fs::create_private(&passed_over, lines.as_bytes()).map_err(error_for(&passed_over));
     }
     if !was_interrupted {
-        let marks = [&imported].into_iter().chain((!node.keyspace.is_empty()).then_some(&passed_over));
+        let exported = snapshot_file::marker(&config);
+        let marks =
+            [&imported, &exported].into_iter().chain((!node.keyspace.is_empty()).then_some(&passed_over));
         let known: String = marks.map(|mark| fs::read_to_string(mark).unwrap_or_default() + "\n").collect();
         let known: BTreeSet<_> = known.lines().collect();
         let Some(new) = lines.iter().position(|line| !known.contains(&**line)) else { return Ok(()) };
@@ -130,15 +130,6 @@ fn find(config: &Config) -> Vec<PathBuf> {
 
 fn has_data(path: &Path) -> bool {
     fs::metadata(path).is_ok_and(|file| !file.is_dir() && file.len() > 0)
-}
-
-/// Returns a line that identifies a file, even in a copy of the directory.
-fn fingerprint(path: &Path) -> io::Result<String> {
-    let (mut file, mut tail) = (fs::File::open(path)?, Vec::new());
-    let size = file.metadata()?.len();
-    file.seek(SeekFrom::Start(size.saturating_sub(TAIL_BYTES)))?;
-    file.read_to_end(&mut tail)?;
-    Ok(format!("{:?} {size} {:08x}", path.file_name().unwrap_or_default(), crc32fast::hash(&tail)))
 }
 
 /// Imports the append-only files or the snapshot, whichever is newer. `found` is one of the files.

@@ -55,9 +55,9 @@ fn in_place_of(redis: &TestNode, options: &[&str]) -> TestServer {
     TestServer::start(&[&["--appendonly", "yes", "--dir", redis.dir().to_str().unwrap()], options].concat())
 }
 
+/// Restarts a node after a clean shutdown, which syncs the log but leaves the RDB file alone.
 fn restart(server: &mut TestServer) -> RawClient {
-    assert_eq!(server.connect().cmd("SAVE"), "+OK");
-    server.node.kill();
+    server.node.terminate();
     server.node.start();
     server.connect()
 }
@@ -97,6 +97,40 @@ fn redis_files_are_imported_once_and_left_untouched() {
         assert_eq!(restart(&mut server).cmd("DBSIZE"), ":0");
         assert!(files.iter().all(|(bytes, path)| fs::read(path).ok() == *bytes));
     }
+}
+
+#[test]
+fn save_writes_a_file_that_redis_loads_and_the_node_does_not_import() {
+    let folder = TestDir::new("redis");
+    let (mut redis, mut server) = (TestNode::redis(folder.path(), &[]), primary());
+    fill(&mut server.connect());
+    for command in ["SAVE", "BGSAVE"] {
+        let mut client = server.connect();
+        run(&mut client, &format!("SET last {command} | {command}"));
+        wait::until("the save ends", || server.number("persistence", "rdb_bgsave_in_progress") == 0);
+        redis.kill();
+        fs::copy(server.node.dir().join("dump.rdb"), redis.dir().join("dump.rdb")).unwrap();
+        redis.start();
+        assert_same(
+            &describe_keys(&mut client),
+            &describe_keys(&mut RawClient::connect(redis.port(), false)),
+        );
+        run(&mut client, "SET last later");
+        assert_eq!(restart(&mut server).cmd("GET last"), "$later");
+    }
+}
+
+#[test]
+fn failed_save_is_reported_and_keeps_the_previous_file() {
+    let mut server = primary();
+    let (mut client, file) = (server.connect(), server.node.dir().join("dump.rdb"));
+    run(&mut client, "SET key old | SAVE | SET key new");
+    let before = fs::read(&file).unwrap();
+    fs::create_dir(file.with_extension("saving")).unwrap();
+    assert!(client.cmd("SAVE").starts_with("-ERR cannot write the RDB file"));
+    assert!(client.cmd("INFO persistence").contains("rdb_last_bgsave_status:err"));
+    assert_eq!(fs::read(&file).unwrap(), before);
+    assert_eq!(restart(&mut server).cmd("GET key"), "$new");
 }
 
 #[test]

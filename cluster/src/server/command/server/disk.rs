@@ -3,9 +3,12 @@
 use std::sync::Arc;
 
 use persistence::Store;
+use rustidocs_runtime::{task, time};
 use shared::resp::write;
 
+use super::snapshot::snapshot;
 use crate::command::{Args, CommandError, Reply};
+use crate::log::snapshot_file;
 use crate::node::Node;
 use crate::server::blocked::BlockReason;
 use crate::server::command::SessionContext;
@@ -17,21 +20,40 @@ fn store(node: &Node) -> Result<&Store> {
     node.log.store().ok_or(CommandError::text("ERR persistence is disabled: appendonly is no"))
 }
 
-/// `SAVE`: replies once all prior writes are on disk.
+/// Starts writing the RDB file on another thread. The work continues even if the client disconnects.
+fn start_snapshot(node: &Arc<Node>) -> Result<task::JoinHandle<Result>> {
+    if std::mem::replace(&mut node.log.snapshot.lock().is_running, true) {
+        return Err(CommandError::text("ERR Background save already in progress"));
+    }
+    let node = Arc::clone(node);
+    Ok(task::spawn_blocking(move || {
+        let result = snapshot(&node, false).and_then(|bytes| {
+            snapshot_file::write(&node.config(), &bytes)
+                .map_err(|error| CommandError::owned(format!("ERR cannot write the RDB file: {error}")))
+        });
+        let mut status = node.log.snapshot.lock();
+        (status.is_running, status.has_failed) = (false, result.is_err());
+        match &result {
+            Ok(()) => status.saved_s = time::now_ms() / 1_000,
+            Err(error) => tracing::error!(%error, "saving a snapshot failed"),
+        }
+        result
+    }))
+}
+
+/// `SAVE`: replies once all prior writes are on disk, both in the RDB file and in the log.
 ///
 /// # Errors
 ///
-/// The log is disabled. Disk failures are reported later, in the reply.
+/// The log is disabled, or a save is in progress. Disk failures are reported later, in the reply.
 pub fn save(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) -> Result {
-    let store = store(context.node)?;
-    let (node, generation) = (Arc::clone(context.node), store.generation());
+    let (node, generation) = (Arc::clone(context.node), store(context.node)?.generation());
+    let saving = start_snapshot(&node)?;
     context.block_on(BlockReason::Reply(Box::pin(async move {
+        let saved = saving.await.unwrap_or(Err(CommandError::text("ERR the save was interrupted")));
         let mut reply = Vec::new();
-        match node.log.wait_durable(generation).await {
-            Ok(()) => {
-                node.log.mark_saved();
-                write::simple(&mut reply, "OK");
-            }
+        match node.log.wait_durable(generation).await.and(saved) {
+            Ok(()) => write::simple(&mut reply, "OK"),
             Err(error) => write::error(&mut reply, &error.to_string()),
         }
         reply
@@ -39,17 +61,18 @@ pub fn save(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) ->
     Ok(())
 }
 
-/// `BGSAVE [SCHEDULE]`: rewrites the log, whose base files serve as the snapshot.
+/// `BGSAVE [SCHEDULE]`: starts writing the RDB file.
 ///
 /// # Errors
 ///
-/// [`CommandError::Syntax`] for any other argument. Also fails if the log is disabled.
+/// [`CommandError::Syntax`] for any other argument. Also fails if the log is disabled, or a save is in
+/// progress.
 pub fn bgsave(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.len() > 2 || args.len() == 2 && !args.is(1, "schedule") {
         return Err(CommandError::Syntax);
     }
     store(context.node)?;
-    context.node.log.request_rewrite();
+    let _detached = start_snapshot(context.node)?;
     reply.simple("Background saving started");
     Ok(())
 }
@@ -73,7 +96,7 @@ pub fn bgrewriteaof(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut R
 /// The log is disabled.
 pub fn lastsave(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     store(context.node)?;
-    reply.int(context.node.log.last_save_s() as i64);
+    reply.int(context.node.log.snapshot.lock().saved_s as i64);
     Ok(())
 }
 

@@ -195,10 +195,11 @@ fn persistence(node: &Node) -> Vec<(String, String)> {
     let mut lines = lines! { "loading" => u8::from(node.replication.is_partial()) };
     if status.is_some() {
         // Without a log there are no saves to report.
+        let snapshot = *node.log.snapshot.lock();
         lines.extend(lines! {
-            "rdb_bgsave_in_progress" => u8::from(node.log.is_rewriting()),
-            "rdb_last_save_time" => node.log.last_save_s(),
-            "rdb_last_bgsave_status" => ok(!poisoned && !node.log.rewrite_failed()),
+            "rdb_bgsave_in_progress" => u8::from(snapshot.is_running),
+            "rdb_last_save_time" => snapshot.saved_s,
+            "rdb_last_bgsave_status" => ok(!snapshot.has_failed),
         });
     }
     lines.extend(lines! {

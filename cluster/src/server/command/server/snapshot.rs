@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use rustidocs_runtime::time;
-use shared::limits::PARTITIONS;
 use shared::slot::Slot;
 
 use crate::command::{Args, CommandError, Reply};
+use crate::keyspace::PartitionLocks;
 use crate::keyspace::globals::Global;
 use crate::node::Node;
 use crate::rdb::file::SnapshotWriter;
@@ -70,9 +70,12 @@ pub fn sync(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) ->
 }
 
 /// Returns a point-in-time snapshot. Locks all partitions, releasing each once it is written.
-fn snapshot(node: &Node, functions_only: bool) -> Result<Vec<u8>, CommandError> {
-    let partitions = if functions_only { 0 } else { PARTITIONS };
-    let locked: Vec<_> = (0..partitions).map(|index| node.keyspace.lock(index)).collect();
+pub(super) fn snapshot(node: &Node, functions_only: bool) -> Result<Vec<u8>, CommandError> {
+    let mut locks = (!functions_only).then(|| PartitionLocks::all(&node.keyspace));
+    let locked = match &mut locks {
+        Some(PartitionLocks::All(locked, _)) => std::mem::take(locked),
+        _ => Vec::new(),
+    };
     if node.replication.is_partial() {
         return Err(CommandError::Loading);
     }
