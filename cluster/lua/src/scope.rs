@@ -147,6 +147,11 @@ pub(crate) fn check_traversal_limits(state: &mut State) -> Result<()> {
     if visits % VISITS_PER_CHECK == 0 { check_can_continue(state) } else { check_stack(start) }
 }
 
+/// Returns whether there is enough native stack left to recurse.
+pub(crate) fn has_stack_space() -> bool {
+    check_stack(with_current(|scope| scope.run.stack_start)).is_ok()
+}
+
 #[inline]
 fn check_stack(start: usize) -> Result<()> {
     if start.abs_diff(stack_position()) > NATIVE_STACK_BYTES_MAX {

@@ -21,8 +21,7 @@ use super::wheel::{ExpiringKey, TimingWheel};
 /// Slots per partition.
 const SLOTS_PER_PARTITION: usize = SLOTS / PARTITIONS;
 
-/// The tables for 64 adjacent slots. All key changes go through this type's methods, which keep the totals
-/// accurate.
+/// The tables for 64 adjacent slots. Keys are modified only through this type, so its totals stay accurate.
 pub struct Partition {
     tables: Box<[SlotTable]>,
     hasher: KeyHasher,
@@ -313,8 +312,7 @@ impl Partition {
         }
     }
 
-    /// Hides a hash from [`Partition::next_hash_with_expired_fields`] until `until_ms` (Unix milliseconds) or
-    /// its next change.
+    /// Postpones field expiry for a hash until `until_ms` (Unix milliseconds), or until the hash is modified.
     pub fn postpone_field_expiry(&mut self, slot: Slot, position: EntryPosition, until_ms: u64) {
         if let Some(entry) = self.tables[slot.index() % SLOTS_PER_PARTITION].at_mut(position) {
             self.expiring_hashes.schedule(slot, entry, self.hasher, until_ms);
@@ -571,8 +569,8 @@ impl PartitionStats {
     /// Returns the sizes of non-empty databases.
     pub fn database_sizes(&self) -> Vec<(Database, Size)> {
         let others = self.others.lock();
-        database_sizes::all(Size { keys: self.key_count(), volatile: self.volatile_key_count() }, &others)
-            .collect()
+        let total = Size { keys: self.key_count(), volatile: self.volatile_key_count() };
+        database_sizes::all(total, &others).collect()
     }
 
     /// Returns the number of lookup hits.

@@ -247,7 +247,7 @@ impl AppWindow {
             std::thread::sleep(pause);
             pause = LOOK_PAUSE.1.min(pause * 2);
         }
-        panic!("not seen: {what}\nseen instead: {last:#?}");
+        panic!("timed out waiting until {what}\nseen instead: {last:#?}");
     }
 
     /// Waits until the text view has this text.

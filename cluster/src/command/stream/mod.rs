@@ -4,7 +4,7 @@
 //!
 //! - [`add`]: XADD and XTRIM.
 //! - [`read`]: XRANGE, XREVRANGE and XREAD.
-//! - [`claim`]: XCLAIM and XAUTOCLAIM. [`delivery`]: the logged results of reads and claims.
+//! - [`info`]: the XINFO subcommands.
 //! - [`group`]: XGROUP. [`read_group`]: XREADGROUP. [`pending`]: XACK and XPENDING. [`claim`]: XCLAIM and
 //!   XAUTOCLAIM. [`delivery`]: the logged results of consumer group reads and claims.
 

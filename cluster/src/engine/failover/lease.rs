@@ -98,7 +98,9 @@ impl Engine {
     pub(super) fn is_rejected_by_voters(&self) -> bool {
         let (voters, needed) = (self.voters(), self.topology.voter_count() / 2);
         let left = voters.iter().filter(|voter| !self.failover.overruled_by.contains(voter)).count();
-        self.topology.me().is_voter() && left < needed
+        // A voter with an outdated role is only absent until it is replaced. It has not voted against anyone.
+        let absent = self.peers_where(|peer| peer.is_voter() && peer.contact.has_stale_role).len();
+        self.topology.me().is_voter() && left + absent < needed
     }
 
     /// The time until which this primary can serve its slots without contacting the voters. `None` means
