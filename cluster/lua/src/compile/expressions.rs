@@ -153,10 +153,11 @@ impl Builder<'_> {
         self.copy(left, call + 1)?;
         self.copy(right, call + 2)?;
         self.emit(OpCode::Call, call, 3, 2);
-        self.emit(OpCode::TestSet, target, call, 1);
+        self.emit(OpCode::Test, call, 0, 1);
         let done = self.jump();
-        self.emit(OpCode::Mod, target, left, right);
-        self.link_here(&[done])
+        self.emit(OpCode::Mod, call, left, right);
+        self.link_here(&[done])?;
+        self.copy(call, target)
     }
 
     fn logical(&mut self, is_or: bool, left: &Expr, right: &Expr, target: u32) -> Result {
@@ -332,32 +333,33 @@ impl Builder<'_> {
         let has_computed_keys = fields.iter().any(
             |field| matches!(field, TableField::IndexField { key, .. } if !matches!(key, Expr::Str(..))),
         );
-        if let Some(tail) = tail.filter(|_| !has_computed_keys) {
-            self.multiple(tail, OpCode::Call, None)?;
+        if let Some(tail) = tail {
+            if has_computed_keys {
+                self.push_tail(table, listed, tail)?;
+            } else {
+                self.multiple(tail, OpCode::Call, None)?;
+            }
             self.store_batch(table, ALL, batch);
-            return Ok(());
-        }
-        if self.function.free > table + 1 {
+        } else if self.function.free > table + 1 {
             self.store_batch(table, self.function.free - table - 1, batch);
         }
-        tail.map_or(Ok(()), |tail| self.assign_tail(table, listed, tail))
+        Ok(())
     }
 
-    /// Stores the last values of a constructor one by one, after `listed` elements. A batch that grows the
-    /// table would not replace its existing keys.
-    fn assign_tail(&mut self, table: u32, listed: usize, tail: &Expr) -> Result {
-        let assign = |state: &mut State| {
+    /// Pushes the last values of a constructor, which follow `listed` elements, and clears their keys. A
+    /// batch that grows the table would not replace its existing keys.
+    fn push_tail(&mut self, table: u32, listed: usize, tail: &Expr) -> Result {
+        let clear = |state: &mut State| {
             let (table, listed) = (state.table_argument(1)?, state.check_integer(2)? as usize);
-            (3..=state.count())
-                .try_for_each(|at| state.set(table, number(listed + at - 2), state.argument(at)))?;
-            Ok(0)
+            (3..=state.count()).try_for_each(|at| state.set(table, number(listed + at - 2), Val::Nil))?;
+            Ok(state.count() as u32 - 2)
         };
-        let (call, assign) = (self.reserve(3)?, self.state.function(assign, &[]));
-        self.load(assign, call)?;
+        let (call, clear) = (self.reserve(3)?, self.state.function(clear, &[]));
+        self.load(clear, call)?;
         self.copy(table, call + 1)?;
         self.load(number(listed), call + 2)?;
         self.multiple(tail, OpCode::Call, None)?;
-        self.emit(OpCode::Call, call, ALL, 1);
+        self.emit(OpCode::Call, call, ALL, ALL);
         Ok(())
     }
 

@@ -215,6 +215,7 @@ impl Builder<'_> {
         let (mut place, table) = (self.variable(first)?, self.reserve(1)?);
         for field in fields.iter().chain(&name.method) {
             self.read(place, table)?;
+            self.function.free = table + 1;
             place = Place::Element { table, key: self.name_operand(field)? };
         }
         let value = self.reserve(1)?;
@@ -299,7 +300,7 @@ impl Builder<'_> {
     }
 
     fn generic_for(&mut self, names: &[String], iterators: &[Expr], body: &Block) -> Result {
-        let line = self.line;
+        let line = iterators.first().map_or(self.line, |first| first.span().line);
         let control = self.push_exactly(iterators, 3)?;
         self.declare(&["(for generator)", "(for state)", "(for control)"])?;
         // The iterator is called with a copy of these three values.

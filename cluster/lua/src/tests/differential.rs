@@ -19,6 +19,8 @@ const DEPTH_MAX: usize = 6;
 
 /// Programs that unmodified rilua gets wrong.
 const REGRESSIONS: &str = "\
+local k = 'n' local function f(...) return {[k] = 1, ...} end log[1] = #f(1, nil, 3) log[2] = #f(nil, 2)
+local t = {} log[1] = select(2, pcall(function() return t.x % 7 end))
 emit((a or b) and true or false)
 emit(table.remove(list, 4), list)
 local function g(x) x = nil return x end emit(g(4))
