@@ -109,7 +109,7 @@ async fn measure(app: &adw::Application, rows: usize) {
     // A second user opens the document.
     let mut ben = SheetDocument::new(8).expect("a sheet");
     let sheet = ben.workbook().sheets()[0].id().clone();
-    let _ = ben.paste_text(&sheet, CellRange::cell(Position::default()), &text).expect("a paste");
+    let _ = ben.paste_text(&sheet, CellRange::cell(Position::default()), &text).expect("the paste succeeds");
     let snapshot = ben.document().snapshot().expect("a snapshot");
     drop((ben, text));
     let replica = SheetReplica::new(handle.client).expect("a replica");

@@ -214,11 +214,11 @@ mod tests {
     #[test]
     fn parses_common_command_lines() {
         let Ok(options) = parse_line("--server ws://127.0.0.1:9 --name Ben --kind=sheet budget") else {
-            panic!("no window")
+            panic!("expected window options")
         };
         assert_eq!(options.person.name, "Ben");
         assert_eq!(options.document, Some(("budget".parse().unwrap(), DocumentKind::Sheet)));
-        let Ok(options) = parse_line("") else { panic!("no window") };
+        let Ok(options) = parse_line("") else { panic!("expected window options") };
         assert_eq!((options.person.name.as_str(), options.document), ("ana", None));
         assert_eq!(options.server.to_string(), DEFAULT_SERVER);
     }
@@ -231,11 +231,13 @@ mod tests {
             "--server http://docs.example:8080/#T.t-9 team/plan",
             "--server ws://docs.example:8080 --token T.t-9 team/plan",
         ] {
-            let Ok(options) = parse_line(line) else { panic!("no window: {line}") };
+            let Ok(options) = parse_line(line) else { panic!("expected window options: {line}") };
             assert_eq!(options.document, Some(("team/plan".parse().unwrap(), DocumentKind::Text)), "{line}");
             assert_eq!(Ok(options.server), expected, "{line}");
         }
-        let Ok(options) = parse_line("--server http://a/#T http://b/d/c") else { panic!("no window") };
+        let Ok(options) = parse_line("--server http://a/#T http://b/d/c") else {
+            panic!("expected window options")
+        };
         assert_eq!(Ok(options.server), "ws://b".parse(), "the token is for the other server");
         for line in ["http://a/d/%C3#SECRET", "--server http://a:x/#SECRET", "--token SECRET! a"] {
             let error = parse_line(line).unwrap_err();

@@ -45,7 +45,7 @@ fn kill(number: u64) -> f64 {
     let mut cluster = Cluster::start_rustidocs(3, 1);
     for primary in 0..3 {
         let mut wire = cluster.node(primary).connect();
-        wait::until("its replica is in sync", || {
+        wait::until("the replica is in sync", || {
             let info = wire.call(&["INFO", "replication"]);
             info.as_str().is_some_and(|info| info.contains("in_sync_copies:2"))
         });

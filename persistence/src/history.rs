@@ -164,7 +164,7 @@ mod tests {
                 let [a, b] = [nodes[primary].clone(), nodes[other].clone()];
                 let agreed = a.history.common_prefix(&a.end_offsets(), &b.history, &b.end_offsets());
                 let same = a.log.iter().zip(&b.log).take_while(|(a, b)| a == b).count() as u64;
-                prop_assert!(agreed.is_none_or(|agreed| agreed[0] <= same), "{agreed:?}, but {same} are the same");
+                prop_assert!(agreed.is_none_or(|agreed| agreed[0] <= same), "agreed on {agreed:?}, but the common prefix is only {same}");
                 // Only some of the primary's latest writes arrive.
                 let from = agreed.map_or(0, |agreed| agreed[0] as usize);
                 let to = a.log.len() - (count as usize / 2).min(a.log.len() - from);
@@ -190,7 +190,7 @@ mod tests {
         assert_eq!(
             promoted.common_prefix(&at(90), &first, &at(100)),
             Some(at(70)),
-            "the old primary wrote 30 more"
+            "the old primary's extra writes should be excluded"
         );
         let other = LogHistory::default().with_new_segment(at(0));
         assert_eq!(promoted.common_prefix(&at(90), &other, &at(60)), None);

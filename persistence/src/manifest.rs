@@ -214,7 +214,7 @@ mod tests {
             assert!(Manifest::decode(&flipped).is_err(), "bit {bit}");
         }
         for end in 0..text.len() {
-            assert!(Manifest::decode(&text[..end]).is_err(), "cut at {end}");
+            assert!(Manifest::decode(&text[..end]).is_err(), "truncated at {end}");
         }
     }
 

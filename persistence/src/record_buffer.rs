@@ -164,7 +164,7 @@ mod tests {
         let panicked = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
             let _ = buffer.push(1, |bytes| {
                 bytes.push(1);
-                assert!(bytes.is_empty(), "an encoder's fault");
+                assert!(bytes.is_empty(), "simulated encoder failure");
             });
         }));
         assert!(panicked.is_err());

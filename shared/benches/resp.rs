@@ -61,7 +61,7 @@ fn decode_requests(bytes: &[u8]) {
     let mut rest = bytes;
     while !rest.is_empty() {
         let DecodedRequest::Request { consumed } = decode(rest, &mut args).unwrap() else {
-            panic!("a request")
+            panic!("expected a request")
         };
         black_box(&args);
         rest = &rest[consumed..];

@@ -216,7 +216,7 @@ proptest! {
         bytes[6..8].copy_from_slice(&kind.to_be_bytes());
         bytes.extend_from_slice(&body);
         if let Ok(Some(Packet { sender, message })) = read(&finish(bytes.clone())) {
-            prop_assert_eq!(encode(sender, &message), finish(bytes), "what is read has one form");
+            prop_assert_eq!(encode(sender, &message), finish(bytes), "the encoding is canonical");
         }
     }
 

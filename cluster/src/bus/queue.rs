@@ -119,7 +119,7 @@ mod tests {
         assert_eq!(queue.bytes(), 0);
         queue.close();
         assert!(!queue.take(&mut out).await);
-        assert!(queue.push(packet_of_size(1)) && queue.bytes() == 0, "nobody waits for it");
+        assert!(queue.push(packet_of_size(1)) && queue.bytes() == 0, "the packet is not queued");
     }
 
     #[test]

@@ -131,7 +131,7 @@ mod tests {
         let (from, to) = (source.bus().my_id().to_string(), target.bus().my_id().to_string());
         assert!(new.call(&["CLUSTER", "SETSLOT", &slot, "IMPORTING", &from]).is_ok());
         assert!(old.call(&["CLUSTER", "SETSLOT", &slot, "MIGRATING", &to]).is_ok());
-        wait::until("the changes are on the disk", || {
+        wait::until("the changes are on disk", || {
             source.bus().unsynced.pending_revision().is_none()
                 && target.bus().unsynced.pending_revision().is_none()
         });
@@ -180,11 +180,15 @@ mod tests {
             let failed = answer.as_error().is_some_and(|error| error.code() == "IOERR");
             assert_eq!(failed, !takes, "{answer}");
             let mut counting = source.connect();
-            wait::until("it stays here", || {
+            wait::until("the key is stored on this node", || {
                 counting.call(&["CLUSTER", "COUNTKEYSINSLOT", &slot]).as_int() == Some(1)
             });
             node.bus().unsynced.simulate_durability(true);
-            assert_eq!(source.connect().call(&["GET", "k"]).as_str(), Some("1"), "it is still here");
+            assert_eq!(
+                source.connect().call(&["GET", "k"]).as_str(),
+                Some("1"),
+                "the key is still on the source"
+            );
         }
         assert!(migrate(true).is_ok());
     }

@@ -261,7 +261,7 @@ mod tests {
                 entries.each_ref().map(digest)
             };
             let before = whole(&texts);
-            prop_assert_eq!(before[0] == before[1], false, "a deadline shows");
+            prop_assert_eq!(before[0] == before[1], false, "an expiry changes the digest");
             // Number the strings to make them unique, since a set cannot hold duplicates.
             texts.iter_mut().zip(0_u8..).for_each(|(text, number)| text.insert(0, number));
             let before = whole(&texts);

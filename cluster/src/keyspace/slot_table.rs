@@ -357,7 +357,7 @@ mod tests {
                 more += 1;
             }
         }
-        assert!(more >= 20_000, "the table grew while it was walked");
+        assert!(more >= 20_000, "the table grew during the scan");
         assert!((0..1_000).all(|number| met.contains(&key(number))));
     }
 }

@@ -123,7 +123,7 @@ mod tests {
         let mut budget = PollBudget::new();
         (0..10).for_each(|_| _ = count_empty_polls(&mut budget));
         assert!(budget.should_poll_again(true) && budget.left == 0, "one check");
-        assert!(budget.should_poll_again(true), "and it finds something");
+        assert!(budget.should_poll_again(true), "the poll finds work");
         assert_eq!(budget.left, CHECKS_MAX - 1);
     }
 }

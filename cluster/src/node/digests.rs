@@ -73,7 +73,7 @@ mod tests {
     fn range_repairs_are_rate_limited() {
         let (digests, now) = (Digests::default(), Instant::now());
         assert!(digests.record_mismatch(3, now));
-        assert!(!digests.record_mismatch(3, now), "it is asked for already");
+        assert!(!digests.record_mismatch(3, now), "a repair was already requested");
         assert!(digests.is_repair_requested(3) && !digests.is_repair_requested(4));
         digests.mark_received(3);
         digests.mark_received(4);

@@ -153,7 +153,7 @@ mod tests {
         assert_eq!((client.wake_count(), client.check(&sent, 7)), (1, SendState::Sent));
         assert_eq!(client.check(&sent, 8), SendState::FirstWaiter);
         sent.mark_sent(0, 8);
-        assert_eq!(client.check(&sent, 8), SendState::FirstWaiter, "listed anew when it was woken");
+        assert_eq!(client.check(&sent, 8), SendState::FirstWaiter, "registered again after waking");
         sent.untrack(1);
         assert_eq!((client.wake_count(), client.check(&sent, 8)), (3, SendState::Sent));
     }

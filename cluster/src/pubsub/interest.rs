@@ -197,19 +197,19 @@ mod tests {
         assert_eq!(
             (interest.required_version(), *interest.watch_version().borrow()),
             (1, 1),
-            "the second changed nothing"
+            "the second call changed nothing"
         );
         interest.remove(slot(7));
         interest.sweep();
-        assert_eq!(interest.changes_since(Some(1)), None, "there is another one");
+        assert_eq!(interest.changes_since(Some(1)), None, "another subscriber remains");
         interest.remove(slot(7));
-        assert_eq!(interest.changes_since(Some(1)), None, "somebody may come back");
+        assert_eq!(interest.changes_since(Some(1)), None, "a client may resubscribe");
         interest.sweep();
         assert_eq!(
             interest.changes_since(Some(1)),
             Some((2, InterestUpdate::Changes(vec![(slot(7), false)])))
         );
-        assert_eq!(interest.required_version(), 1, "nobody waits for what is not wanted any more");
+        assert_eq!(interest.required_version(), 1, "removals need no acknowledgment");
     }
 
     #[test]

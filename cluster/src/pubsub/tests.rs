@@ -47,7 +47,7 @@ fn delivers_to_channel_and_matching_patterns() {
     assert_eq!(all[0].take_messages(), "*3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$2\r\nhi\r\n");
     assert_eq!(all[1].take_messages(), "*4\r\n$8\r\npmessage\r\n$2\r\nn*\r\n$4\r\nnews\r\n$2\r\nhi\r\n");
     assert_eq!(all[2].take_messages(), "");
-    assert_eq!(pubsub.deliver_sharded(b"news", b"hi"), 0, "a sharded channel is another one");
+    assert_eq!(pubsub.deliver_sharded(b"news", b"hi"), 0, "sharded channels are separate");
 }
 
 #[test]
@@ -68,7 +68,7 @@ fn sharded_channels_are_counted_separately() {
     let listener = listeners(&pubsub, 1).remove(0);
     let subscription = &listener.subscription;
     assert_eq!(subscription.subscribe(SubscriptionKind::Channel, b"a"), 1);
-    assert_eq!(subscription.subscribe(SubscriptionKind::Channel, b"a"), 1, "twice is once");
+    assert_eq!(subscription.subscribe(SubscriptionKind::Channel, b"a"), 1, "subscribing is idempotent");
     assert_eq!(subscription.subscribe(SubscriptionKind::Pattern, b"a*"), 2);
     assert_eq!(subscription.subscribe(SubscriptionKind::Shard, b"a"), 1);
     assert_eq!(subscription.count(), 3);
@@ -157,6 +157,6 @@ fn disconnects_only_subscribers_that_stop_reading() {
         taken += all[1].outbox.take().len();
     }
     assert_eq!(taken, 20);
-    assert_eq!(all[0].outbox.bytes(), 0, "what it did not take is given back");
-    assert_eq!(all[0].outbox.push("late".into()), 0, "a closed outbox takes nothing");
+    assert_eq!(all[0].outbox.bytes(), 0, "unread messages are freed");
+    assert_eq!(all[0].outbox.push("late".into()), 0, "a closed outbox rejects messages");
 }

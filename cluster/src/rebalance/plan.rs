@@ -102,7 +102,7 @@ mod tests {
         let place = |id| primaries.iter().position(|primary| primary.id == id).unwrap();
         for step in steps {
             for slot in step.slots.iter() {
-                assert!(owned[place(step.from)].remove(slot), "it has what it gives");
+                assert!(owned[place(step.from)].remove(slot), "the source owns the slot");
                 assert!(owned[place(step.to)].insert(slot));
             }
         }
@@ -134,7 +134,7 @@ mod tests {
         assert!(plan(&three_primaries()[..2], &[]).unwrap_err().starts_with("slot 10923 has no owner"));
         let mut empty = three_primaries();
         empty.push(Primary { reachable: false, ..primary(4, SlotSet::new()) });
-        assert_eq!(plan(&empty, &[]).unwrap(), [], "an empty node that does not answer gets nothing");
+        assert_eq!(plan(&empty, &[]).unwrap(), [], "an unreachable empty node gets no slots");
     }
 
     proptest! {
@@ -155,7 +155,7 @@ mod tests {
             prop_assert!(kept.iter().all(|n| owned[*n] == each || owned[*n] == each + 1), "{owned:?}");
             prop_assert_eq!(kept.iter().map(|n| owned[*n]).sum::<usize>(), SLOTS);
             let must: usize = kept.iter().map(|n| each.saturating_sub(primaries[*n].slots.len())).sum();
-            prop_assert!(moved >= must && moved <= must + kept.len(), "{moved} moved, {must} had to");
+            prop_assert!(moved >= must && moved <= must + kept.len(), "{moved} slots moved, {must} required");
         }
     }
 }

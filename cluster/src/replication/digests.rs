@@ -358,14 +358,14 @@ mod tests {
             prop_assert_eq!(compare_chunks(&here, &there, || {}), (0, count as usize));
             let chosen = seed % count;
             put(&there, chosen, b"");
-            prop_assert_eq!(compare_chunks(&here, &there, || {}).0, 1, "another value");
+            prop_assert_eq!(compare_chunks(&here, &there, || {}).0, 1, "a value differs");
             remove(&there, chosen);
             prop_assert!(compare_chunks(&here, &there, || {}).0 > 0, "a key is missing");
             put(&there, count, b"");
-            prop_assert!(compare_chunks(&here, &there, || {}).0 > 0, "a key has another name");
+            prop_assert!(compare_chunks(&here, &there, || {}).0 > 0, "a key was renamed");
             put(&there, chosen, b"");
             put(&here, chosen, b"");
-            prop_assert!(compare_chunks(&here, &there, || {}).0 > 0, "a key too many");
+            prop_assert!(compare_chunks(&here, &there, || {}).0 > 0, "there is an extra key");
         }
 
         #[test]

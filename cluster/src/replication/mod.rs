@@ -11,7 +11,8 @@
 //! - [`digests`]: compares replica data with the primary's. `catch_up`: does the same during a full sync.
 //! - [`feed`]: the primary's side of a link.
 //! - [`link`]: the replica's side of a link. `handshake`: connection setup. [`ingest`]: applies frames to the
-//!   log and keyspace. `buffered`: buffers partially received writes. `silence`: timeouts for a silent primary.
+//!   log and keyspace. `buffered`: buffers partially received writes. `silence`: timeouts for a silent
+//!   primary.
 //! - `foreign`: the link to a Redis or Valkey primary.
 
 mod buffered;

@@ -100,7 +100,7 @@ mod tests {
     #[test]
     fn prefetches_each_pipelined_request_once() {
         let get = b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n";
-        assert_eq!(prefetch_group_sizes(get), [0], "nothing stands behind it");
+        assert_eq!(prefetch_group_sizes(get), [0], "no command follows");
         assert_eq!(prefetch_group_sizes(&get.repeat(2)), [2]);
         assert_eq!(prefetch_group_sizes(&get.repeat(GROUP)), [GROUP]);
         assert_eq!(prefetch_group_sizes(&get.repeat(2 * GROUP + 3)), [GROUP, GROUP, 3]);

@@ -15,7 +15,7 @@ pub(crate) const COMMANDS: &[CommandEntry] = &[CommandEntry {
 }];
 
 fn panicking_command(_: &mut KeyContext<'_>, _: Args<'_>, _: &mut Reply<'_>) -> Result<(), CommandError> {
-    panic!("as the test wants it");
+    panic!("intentional test panic");
 }
 
 #[test]
@@ -31,8 +31,8 @@ fn panic_disconnects_only_the_affected_client() {
         (BlockingConnection::connect(node.port), BlockingConnection::connect(node.port));
     assert_eq!(other.call(&["SET", "k", "v"]).as_str(), Some("OK"));
     assert_eq!(fallen.call(&["WATCH", "k"]).as_str(), Some("OK"));
-    assert!(fallen.try_call(&["TEST.PANIC"]).is_none(), "its connection ends");
-    wait::until("the client is forgotten", || node.clients.len() == 1);
+    assert!(fallen.try_call(&["TEST.PANIC"]).is_none(), "the connection is closed");
+    wait::until("the client is removed", || node.clients.len() == 1);
     let partition = node.keyspace.lock(Slot::for_key(b"k").partition());
     assert_eq!(partition.watched.keys().count(), 0);
     drop(partition);

@@ -144,7 +144,7 @@ mod tests {
             slots: slots(&[9]),
         };
         topology.transfers.insert(TransferId(id(5)), transfer);
-        assert!(!topology.claim(id(3), Epoch(6), &slots(&[9])).changed, "an old owner that comes back");
+        assert!(!topology.claim(id(3), Epoch(6), &slots(&[9])).changed, "a former owner's claim is ignored");
         assert_eq!(topology.claim(id(2), Epoch(6), &slots(&[9])).lost, slots(&[9]));
         assert_eq!(topology.owner(slot).unwrap().id, id(2));
     }
@@ -158,7 +158,7 @@ mod tests {
         assert_eq!(
             topology.owner(Slot::new(1).unwrap()).unwrap().id,
             id(2),
-            "until then it is shown as before"
+            "the previous owner is still listed"
         );
         topology.claim(id(3), Epoch(4), &slots(&[1, 2]));
         assert_eq!(topology.member(id(3)).unwrap().slots(), &slots(&[1]));
@@ -173,7 +173,10 @@ mod tests {
         topology.moves.importing.insert(slot, id(2));
         let replica = topology.member_mut(id(3)).unwrap();
         (replica.term, replica.config_epoch) = (Epoch(4), Epoch(4));
-        assert!(!topology.claim(id(3), Epoch(4), &slots(&[9])).changed, "of another shard");
+        assert!(
+            !topology.claim(id(3), Epoch(4), &slots(&[9])).changed,
+            "a claim from another shard is ignored"
+        );
         let shard = topology.member(id(2)).unwrap().shard;
         topology.member_mut(id(3)).unwrap().shard = shard;
         assert!(topology.claim(id(3), Epoch(4), &slots(&[9])).changed);

@@ -60,7 +60,7 @@ mod tests {
         let mut other = Backoff::new(Rng::from_seed(2));
         assert_ne!(waits, (0..12).map(|_| other.next_delay()).collect::<Vec<_>>());
         assert!(!backoff.reset_if_stable(LINK_HELD_MIN - Duration::from_millis(1)));
-        assert!(backoff.next_delay() >= LONGEST / 2, "who is refused at once does not come back at once");
+        assert!(backoff.next_delay() >= LONGEST / 2, "an immediate rejection does not reset the backoff");
         assert!(backoff.reset_if_stable(LINK_HELD_MIN));
         assert!(backoff.next_delay() <= FIRST);
     }

@@ -159,7 +159,7 @@ mod tests {
         assert_eq!(pending.iter().count(), 1);
         assert_eq!(pending.edit_count(), 500);
         assert_eq!(text_of(pending.iter().map(|edit| &edit.update)), before);
-        assert!(!pending.mark_saved_through(499), "half of a merged edit is not saved");
+        assert!(!pending.mark_saved_through(499), "a partly acknowledged edit is not saved");
         assert!(pending.mark_saved_through(500));
         assert!(pending.is_empty() && pending.bytes() == 0);
     }

@@ -171,13 +171,13 @@ mod tests {
         ana.on_disconnect(1);
         assert_eq!(ana.peers(), []);
         ana.receive(&ben.awareness.encode_all(), 200);
-        assert_eq!(ana.peers().len(), 1, "with the clock that was known before");
+        assert_eq!(ana.peers().len(), 1, "the previous clock is accepted");
         let mut other = RoomPresence::new(3, &Collaborator::new("Carla", None));
         other.receive(&ana.message(300).unwrap(), 300);
         ana.on_disconnect(400);
         ana.set(CURSOR, json!(1));
         other.receive(&ana.message(500).unwrap(), 500);
-        assert_eq!(other.peers()[0].state[CURSOR], json!(1), "one's own clock goes on");
+        assert_eq!(other.peers()[0].state[CURSOR], json!(1), "the local clock keeps advancing");
         ana.tick(31_000);
         assert_eq!(ana.peers(), []);
     }

@@ -25,7 +25,7 @@ impl TempDir {
     #[expect(clippy::new_without_default, reason = "making a folder is no default")]
     pub fn new() -> TempDir {
         let path = std::env::temp_dir().join(format!("rustidocs-{:016x}", random_u64()));
-        fs::create_dir_all(&path).expect("a folder for the test");
+        fs::create_dir_all(&path).expect("a test directory");
         TempDir(path)
     }
 

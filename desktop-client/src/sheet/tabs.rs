@@ -205,9 +205,11 @@ mod tests {
                 (1..=30).map(|number| Tab { name: format!("Sheet{number}"), ..Tab::default() }).collect();
             tabs.set(names.clone(), 29);
             let row = tabs.scrolled.clone();
-            wait_for("the last tab", || row.value() > 0.0 && row.value() + row.page_size() >= row.upper());
+            wait_for("the last tab is visible", || {
+                row.value() > 0.0 && row.value() + row.page_size() >= row.upper()
+            });
             tabs.set(names, 0);
-            wait_for("the first tab", || row.value() == 0.0);
+            wait_for("the first tab is visible", || row.value() == 0.0);
         });
     }
 }

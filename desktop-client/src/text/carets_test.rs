@@ -24,7 +24,7 @@ impl Fixture {
         view.buffer().set_text(text);
         let window = gtk::Window::builder().child(&view).default_width(700).default_height(300).build();
         window.present();
-        wait_for("letters have places", || view.iter_location(&view.buffer().iter_at_offset(1)).x() > 0);
+        wait_for("the text is laid out", || view.iter_location(&view.buffer().iter_at_offset(1)).x() > 0);
         Fixture { view, carets: Carets::default(), _window: window }
     }
 
@@ -81,11 +81,11 @@ fn unresolved_caret_keeps_its_last_position() {
         fixture.place(Some((4, 4)));
         let drawn = fixture.caret();
         assert!(drawn.is_some());
-        assert!(fixture.place(None), "it is said that a place is not known");
+        assert!(fixture.place(None), "an unresolved position is reported");
         assert_eq!(fixture.caret(), drawn);
         assert!(!fixture.carets.update_positions(&fixture.view.buffer(), &[], |_| None));
         assert_eq!(fixture.caret(), None);
-        assert_eq!(fixture.marks_at(4), before, "nothing of it is left in the text");
+        assert_eq!(fixture.marks_at(4), before, "no caret marks remain in the text");
     });
 }
 
@@ -95,7 +95,7 @@ fn name_label_is_hidden_when_caret_is_idle() {
         let mut fixture = Fixture::new("The garden is green");
         fixture.place(Some((4, 4)));
         let named = fixture.caret().expect("a caret");
-        wait_for("the name goes", || !fixture.carets.has_visible_names());
+        wait_for("the name label is hidden", || !fixture.carets.has_visible_names());
         fixture.place(Some((4, 4)));
         let unnamed = fixture.caret().expect("a caret");
         assert!(unnamed.width() < named.width() && unnamed.height() < named.height(), "{unnamed:?}");

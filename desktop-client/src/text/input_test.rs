@@ -166,7 +166,7 @@ fn undo_moves_caret_to_the_reverted_edit() {
         assert_eq!((fixture.buffer_text(), fixture.caret()), ("mine his".into(), 4));
         assert_eq!(fixture.sync_to_ben(), 2);
         assert_eq!(fixture.ben.visible().to_string(), "mine his");
-        assert_eq!(fixture.edited.get(), 1, "undo is no typing");
+        assert_eq!(fixture.edited.get(), 1, "undo does not count as typing");
     });
 }
 
@@ -183,7 +183,7 @@ fn encoded_caret_positions_resolve_correctly_after_edits() {
             caret,
             state: serde_json::Value::Null,
         };
-        assert_eq!(fixture.input.resolve(&peer), Some((9, 6)), "from where it began to where it blinks");
+        assert_eq!(fixture.input.resolve(&peer), Some((9, 6)), "the range runs from anchor to caret");
         fixture.sync_to_ben();
         fixture.remote_splice(0, 0, "😀");
         fixture.sync_from_ben();

@@ -33,7 +33,7 @@ pub(crate) fn run_on_display(body: impl FnOnce()) {
     }
     let test = std::thread::current().name().expect("tests have names").to_owned();
     let folder = TestDir::new("display");
-    let program = std::env::current_exe().expect("the path of the test");
+    let program = std::env::current_exe().expect("the test binary's path");
     let display = Display::acquire_from_pool(&program.with_file_name("displays"));
     let output = Command::new(program)
         .args([&test[..], "--exact", "--nocapture"])
@@ -48,7 +48,7 @@ pub(crate) fn run_on_display(body: impl FnOnce()) {
         .env("DBUS_SESSION_BUS_ADDRESS", "disabled:")
         .env("GDK_DEBUG", "gl-disable")
         .output()
-        .expect("the test starts itself");
+        .expect("the test subprocess starts");
     let words = String::from_utf8_lossy(&output.stdout);
     assert!(words.contains("1 passed"), "{words}\n{}", String::from_utf8_lossy(&output.stderr));
 }

@@ -50,11 +50,12 @@ impl ScreenReader {
     }
 
     fn request(&mut self, request: &[&str]) -> Option<AccessibilityTree> {
-        writeln!(self.0.stdin.as_mut().expect("a pipe"), "{}", json!(request)).expect("the reader runs");
+        writeln!(self.0.stdin.as_mut().expect("a pipe"), "{}", json!(request))
+            .expect("the reader is running");
         let mut line = String::new();
         BufReader::new(self.0.stdout.as_mut().expect("a pipe"))
             .read_line(&mut line)
-            .expect("the reader runs");
+            .expect("the reader is running");
         serde_json::from_str(&line).expect("the reader responds")
     }
 }

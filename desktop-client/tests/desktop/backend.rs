@@ -30,7 +30,7 @@ impl Backend {
     pub(crate) fn with_link_auth() -> Backend {
         let folder = TestDir::new("desktop");
         let secret = folder.path().join(SECRET).display().to_string();
-        std::fs::write(&secret, "a secret for the tests of the desktop app").expect("a file");
+        std::fs::write(&secret, "a secret for the tests of the desktop app").expect("the file is written");
         Backend::start(folder, 1, &["--secret-file", &secret])
     }
 

@@ -50,9 +50,9 @@ fn type_concurrently_with_two_browsers(desktop: &Desktop, ana: &AppWindow) {
             && words.len() == 15
             && words.iter().zip("aaaaabbbbbccccc".chars()).all(|(word, by)| word.starts_with(by))
     };
-    let seen = ana.wait_for("all words", |sight| sight.text().is_some_and(|text| expected(&text)));
+    let seen = ana.wait_for("all words appear", |sight| sight.text().is_some_and(|text| expected(&text)));
     pages.call("showText", json!({ "text": seen.text() }));
-    ana.wait_for("Ben and Cleo", |sight| {
+    ana.wait_for("Ben and Cleo are listed", |sight| {
         sight.has_description("Ben and Cleo are here") || sight.has_description("Cleo and Ben are here")
     });
     assert_eq!(pages.call("faults", json!({})), json!([]));
@@ -99,7 +99,7 @@ fn compose_a_character(ana: &AppWindow, ben: &AppWindow) {
     ana.wait_for_text("one café");
     ben.wait_for_text("one café");
     ana.press(&["ctrl+z"]);
-    ben.wait_for("a composed letter is undone as one", |sight| {
+    ben.wait_for("a composed character is undone in one step", |sight| {
         sight.text().is_some_and(|text| !text.contains('é') && text.starts_with("one "))
     });
 }

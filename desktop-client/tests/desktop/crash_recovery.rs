@@ -51,7 +51,7 @@ fn edits_are_recovered_after_killing_everything() {
         let windows = PEOPLE.map(|person| desktop.window(person, "minutes"));
         let clerk = desktop.sheet(CLERK, "ledger");
         for window in &windows {
-            window.wait_for("everybody's words", |sight| {
+            window.wait_for("every user's text appears", |sight| {
                 seen.iter().all(|seen| contains_all(sight, &seen.kept))
             });
             window.wait_for_label("All changes saved");
@@ -82,12 +82,14 @@ fn edits_are_recovered_after_killing_everything() {
     }
     let windows = PEOPLE.map(|person| desktop.window(person, "minutes"));
     for window in &windows {
-        window.wait_for("everybody's words", |sight| seen.iter().all(|seen| contains_all(sight, &seen.kept)));
+        window.wait_for("every user's text appears", |sight| {
+            seen.iter().all(|seen| contains_all(sight, &seen.kept))
+        });
         window.wait_for_label("All changes saved");
     }
     let counts = seen.each_ref().map(|seen| (seen.saved.len(), seen.kept.len()));
     println!("words saved and seen: {counts:?}; of these only in a journal after a kill: {by_journal}");
-    assert!(by_journal > 0, "no kill came between a word and its way to the cluster");
+    assert!(by_journal > 0, "no kill happened while an edit was unsent");
 }
 
 /// Has each user type a few words and wait until they are saved. The users take turns, because otherwise
@@ -95,11 +97,13 @@ fn edits_are_recovered_after_killing_everything() {
 /// word.
 fn type_burst(windows: &[AppWindow], round: usize, seen: &mut [ObservedWords]) {
     for (place, (window, person)) in windows.iter().zip(PEOPLE).enumerate() {
-        window.wait_for("everybody's words", |sight| seen.iter().all(|seen| contains_all(sight, &seen.kept)));
+        window.wait_for("every user's text appears", |sight| {
+            seen.iter().all(|seen| contains_all(sight, &seen.kept))
+        });
         window.press(&["ctrl+End"]);
         let burst: BTreeSet<String> = (0..BURST).map(|number| word(person, round, number)).collect();
         window.type_text(&burst.iter().map(|word| format!("{word} ")).collect::<String>());
-        window.wait_for("the words of the burst", |sight| contains_all(sight, &burst));
+        window.wait_for("the burst of text appears", |sight| contains_all(sight, &burst));
         // The status label is checked after the words appear, so it confirms that they are saved.
         window.wait_for_label("All changes saved");
         seen[place].saved.extend(burst.iter().cloned());
@@ -116,12 +120,14 @@ fn fill_some_cells(clerk: &AppWindow, round: usize, filled: &mut BTreeSet<String
     for number in 0..BURST {
         let word = word(CLERK, round, number);
         clerk.type_text(&word);
-        clerk.wait_for("the cell's words", |sight| sight.entry("Formula bar").as_deref() == Some(&word));
+        clerk.wait_for("the cell's text appears", |sight| {
+            sight.entry("Formula bar").as_deref() == Some(&word)
+        });
         clerk.press(&["Return"]);
         filled.insert(word);
     }
     let next = format!("{column}{}: empty", BURST + 1);
-    clerk.wait_for("the next cell", |sight| sight.sheet().as_deref() == Some(&next));
+    clerk.wait_for("the next cell is active", |sight| sight.sheet().as_deref() == Some(&next));
     clerk.wait_for_label("All changes saved");
 }
 
@@ -141,9 +147,9 @@ fn observe_typing(windows: &[AppWindow], round: usize, seen: &mut [ObservedWords
             let words = (0..BURST + WORDS_MAX).map(|number| word(person, round, number));
             words.filter(|word| text.contains(word.as_str())).collect::<BTreeSet<_>>()
         };
-        let words = typed(&window.wait_for("more words", |sight| !typed(sight).is_subset(&seen.kept)));
+        let words = typed(&window.wait_for("more words appear", |sight| !typed(sight).is_subset(&seen.kept)));
         seen.kept.extend(words);
-        window.wait_for("a further word", |sight| !typed(sight).is_subset(&seen.kept));
+        window.wait_for("another word appears", |sight| !typed(sight).is_subset(&seen.kept));
     }
 }
 

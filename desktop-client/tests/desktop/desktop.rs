@@ -135,8 +135,8 @@ impl Screen {
     /// Creates an empty screen. Logs and app files go in `folder`.
     pub(crate) fn new(folder: &Path) -> Screen {
         let settings = folder.join("config/gtk-4.0");
-        std::fs::create_dir_all(&settings).expect("a directory");
-        std::fs::write(settings.join("settings.ini"), GTK_SETTINGS).expect("a file");
+        std::fs::create_dir_all(&settings).expect("the directory is created");
+        std::fs::write(settings.join("settings.ini"), GTK_SETTINGS).expect("the file is written");
         let (screen, display) = start_x_server(folder);
         let (bus_process, bus) = start_session_bus(folder, &display);
         Screen {
@@ -153,7 +153,7 @@ impl Screen {
     /// Makes the app resolve a host name to this machine. The test must be `isolated`.
     pub(crate) fn with_host_alias(mut self, name: &str) -> Screen {
         let hosts = self.folder.join("hosts");
-        std::fs::write(&hosts, format!("127.0.0.1 localhost {name}\n")).expect("a file");
+        std::fs::write(&hosts, format!("127.0.0.1 localhost {name}\n")).expect("the file is written");
         self.hosts = Some(hosts);
         self
     }
@@ -205,7 +205,7 @@ impl Drop for BackgroundTypist {
 impl AppWindow {
     /// Reads the window's current accessibility tree.
     pub(crate) fn accessibility_tree(&self) -> AccessibilityTree {
-        self.wait_for("the window", |_| true)
+        self.wait_for("the window appears", |_| true)
     }
 
     /// Waits for the named widget. Returns its bounds within the window, in pixels: left, top, width, height.
@@ -217,7 +217,7 @@ impl AppWindow {
             let area = sight.area(name).filter(|[.., width, height]| *width > 0 && *height > 0);
             std::mem::replace(&mut last, area) == area && area.is_some()
         });
-        sight.area(name).expect("an area")
+        sight.area(name).expect("the widget has bounds")
     }
 
     /// Waits until the window satisfies the predicate. On timeout, panics with the last observed state.
@@ -423,9 +423,9 @@ fn start_session_bus(folder: &Path, display: &str) -> (Process, String) {
 /// Isolates a command from the local user's files and settings.
 fn with_clean_env<'a>(command: &'a mut Command, folder: &Path, display: &str, bus: &str) -> &'a mut Command {
     let runtime: PathBuf = folder.join("run");
-    std::fs::create_dir_all(&runtime).expect("a runtime folder");
+    std::fs::create_dir_all(&runtime).expect("a runtime directory");
     let private = std::fs::Permissions::from_mode(0o700);
-    std::fs::set_permissions(&runtime, private).expect("a private runtime folder");
+    std::fs::set_permissions(&runtime, private).expect("a private runtime directory");
     if bus.is_empty() {
         command.env_remove("DBUS_SESSION_BUS_ADDRESS");
     } else {

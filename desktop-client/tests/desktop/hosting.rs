@@ -37,7 +37,9 @@ fn collaboration_works_over_slow_or_stalled_connections() {
         assert_eq!(team.pages.call("faults", json!({})), json!([]));
 
         team.pages.call("pasteSlowly", json!({}));
-        text.wait_for("the long text", |sight| sight.text().is_some_and(|text| text.ends_with("the end")));
+        text.wait_for("the long text arrives", |sight| {
+            sight.text().is_some_and(|text| text.ends_with("the end"))
+        });
         team.pages.call("stayedConnected", json!({}));
     });
 }
@@ -64,12 +66,17 @@ fn guest_reviewed_minutes_can_be_opened_in_libreoffice() {
         let (_service, [ana, ben]) = start(&servers);
         let Team { mut pages, screen, folder } = Team::new(servers.address(8080), "minutes.mjs");
         let links = pages.call("begin", json!({ "ana": ana, "ben": ben }));
-        let [list, id] = ["list", "id"].map(|name| links[name].as_str().expect("an address"));
+        let [list, id] =
+            ["list", "id"].map(|name| links[name].as_str().expect("the link should be a string"));
         let ben = screen.open(&["--server", list, id], "Ben");
-        ben.wait_for("the picture", |sight| sight.text().is_some_and(|text| text.contains("](pictures/")));
+        ben.wait_for("the image is inserted", |sight| {
+            sight.text().is_some_and(|text| text.contains("](pictures/"))
+        });
         ben.press(&["ctrl+End"]);
         ben.click("Insert linked range or chart");
-        ben.wait_for("the first sheet", |sight| sight.entry("Range").as_deref() == Some("Sheet1"));
+        ben.wait_for("the range is set to the first sheet", |sight| {
+            sight.entry("Range").as_deref() == Some("Sheet1")
+        });
         ben.click("Insert");
         pages.call("seeCells", json!({}));
 
@@ -87,8 +94,9 @@ fn guest_reviewed_minutes_can_be_opened_in_libreoffice() {
         let file = folder.path().join("minutes.docx");
         assert_eq!(pages.call("download", json!({ "file": file })), json!([]));
         office::convert("fodt", &[&file], folder.path());
-        let read = std::fs::read_to_string(file.with_extension("fodt")).expect("the file of LibreOffice");
-        let mut rest = read.split_once("<office:body>").expect("a body").1;
+        let read = std::fs::read_to_string(file.with_extension("fodt"))
+            .expect("failed to read LibreOffice's output");
+        let mut rest = read.split_once("<office:body>").expect("the document should have a body").1;
         let (table, picture) = ("<table:table ", "<draw:image");
         for part in [
             "<text:h ",
@@ -123,13 +131,13 @@ fn start(servers: &Servers) -> (Process, [String; 2]) {
 
 /// Sends a request such as `GET /help`, asserts success, and returns the response.
 fn request(address: SocketAddr, what: &str, token: &str, body: &str) -> String {
-    let mut stream = TcpStream::connect(address).expect("a connection");
-    stream.set_read_timeout(Some(wait::TIMEOUT)).expect("a time limit");
+    let mut stream = TcpStream::connect(address).expect("failed to connect");
+    stream.set_read_timeout(Some(wait::TIMEOUT)).expect("failed to set the read timeout");
     let head = format!("host: {NAME}\r\nauthorization: Bearer {token}\r\ncontent-type: application/json");
     write!(stream, "{what} HTTP/1.0\r\n{head}\r\ncontent-length: {}\r\n\r\n{body}", body.len())
-        .expect("a request");
+        .expect("failed to send the request");
     let mut answer = String::new();
-    stream.read_to_string(&mut answer).expect("an answer");
+    stream.read_to_string(&mut answer).expect("failed to read the response");
     assert!(answer.split(' ').nth(1).is_some_and(|status| status.starts_with('2')), "{what}: {answer}");
     answer
 }
@@ -153,14 +161,16 @@ impl Team {
     /// document window.
     fn run_scenario(&mut self, anas_link: &str, bens_link: &str) -> AppWindow {
         let links = self.pages.call("begin", json!({ "ana": anas_link, "ben": bens_link }));
-        let link = |name: &str| links[name].as_str().expect("a link");
+        let link = |name: &str| links[name].as_str().expect("the link should be a string");
         let text = self.screen.open(&[link("text")], "Ben");
         let sheet =
             self.screen.open(&["--server", link("list"), "--kind", "sheet", link("sheetId")], "Ben-2");
         text.wait_for_text("Ana Cleo");
         text.press(&["ctrl+End"]);
         text.type_text(" Ben");
-        sheet.wait_for("the sheet", |sight| sight.sheet().is_some_and(|words| words.starts_with("A1: 6")));
+        sheet.wait_for("the sheet loads", |sight| {
+            sight.sheet().is_some_and(|words| words.starts_with("A1: 6"))
+        });
         sheet.go_to("C1");
         sheet.type_text("=A1*B1");
         sheet.press(&["Return"]);

@@ -73,7 +73,7 @@ fn shared_invoice_opens_correctly_in_libreoffice() {
     cleo.call("drawChart", json!({ "from": "A1", "to": "B6", "name": "Column, 1 series" }));
     cleo.call("filter", json!({ "header": "A1", "without": "Work" }));
     for window in [&ana, &ben] {
-        window.wait_for("the chart", |sight| sight.has_description("Number, Column, 1 series"));
+        window.wait_for("the chart appears", |sight| sight.has_description("Number, Column, 1 series"));
         for (cell, value) in [("A6", "Work"), ("D5", "$7.00"), ("D9", "$91.40"), ("D10", "$572.47")] {
             window.go_to(cell);
             let words = format!("{cell}: {value}");
@@ -92,11 +92,12 @@ fn shared_invoice_opens_correctly_in_libreoffice() {
     // Cleo is warned that the `LET` formula is exported only as its computed value.
     let file = desktop.dir().join("invoice.xlsx");
     cleo.call("download", json!({ "path": file }));
-    let bytes = std::fs::read(&file).expect("a file");
+    let bytes = std::fs::read(&file).expect("failed to read the CSV file");
     assert!(String::from_utf8_lossy(&bytes).contains("xl/charts/chart1.xml"));
     // Export the values with their display formatting.
     office::convert("csv:Text - txt - csv (StarCalc):44,34,76", &[&file], desktop.dir());
-    let read = std::fs::read_to_string(desktop.dir().join("invoice.csv")).expect("a file");
+    let read =
+        std::fs::read_to_string(desktop.dir().join("invoice.csv")).expect("failed to read the CSV file");
     let expected = "Item,Number,Price,Amount\n\
                     Cable,12,$0.35,$4.20\n\
                     Lamps,3,$19.99,$59.97\n\

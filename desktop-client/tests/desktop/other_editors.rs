@@ -24,7 +24,7 @@ fn view_a_foreign_document(desktop: &Desktop) {
         }
         txn.encode_update_v1()
     };
-    let id: DocumentId = "page".parse().expect("an id");
+    let id: DocumentId = "page".parse().expect("the ID should be valid");
     let key = id.log_key();
     let mut wire = desktop.backend.cluster.node(desktop.backend.cluster.owner_of(&key)).connect();
     wire.call(&[&b"XADD"[..], key.as_bytes(), b"*", b"u", &update]);
@@ -33,11 +33,15 @@ fn view_a_foreign_document(desktop: &Desktop) {
     ana.wait_for_label(
         "This document uses another app’s format. You can view the text here and edit it in that app.",
     );
-    assert!(!ana.accessibility_tree().has_text("Remove…"), "the page is all that the document has");
+    assert!(!ana.accessibility_tree().has_text("Remove…"), "the document should contain only the page");
     ana.type_text("typed");
     ana.wait_for_label("All changes saved");
     ana.wait_for_text("Plan\nBuy milk");
-    let read = desktop.backend.service.request("GET", "/documents/page?format=text", "").expect("a response");
+    let read = desktop
+        .backend
+        .service
+        .request("GET", "/documents/page?format=text", "")
+        .expect("the request failed");
     assert!(read.ends_with("\r\n\r\nPlan\nBuy milk"), "{read}");
 }
 
@@ -49,7 +53,7 @@ fn remove_a_foreign_root(desktop: &Desktop) {
         txn.get_or_insert_text("junk").push(&mut txn, "x");
         txn.encode_update_v1()
     };
-    let key = "notes".parse::<DocumentId>().expect("an id").log_key();
+    let key = "notes".parse::<DocumentId>().expect("the ID should be valid").log_key();
     let mut wire = desktop.backend.cluster.node(desktop.backend.cluster.owner_of(&key)).connect();
     wire.call(&[&b"XADD"[..], key.as_bytes(), b"*", b"u", &update]);
     let ana = desktop.window("Ana", "notes");
@@ -59,11 +63,13 @@ fn remove_a_foreign_root(desktop: &Desktop) {
     ana.click("Remove…");
     ana.wait_for_label("Remove data from other apps?");
     ana.press(&["alt+r"]);
-    ana.wait_for("no notice", |sight| !sight.has_text(notice) && sight.text().as_deref() == Some("mine"));
+    ana.wait_for("the notice disappears", |sight| {
+        !sight.has_text(notice) && sight.text().as_deref() == Some("mine")
+    });
     ana.press(&["ctrl+End"]);
     ana.type_text(" again");
     ana.wait_for_text("mine again");
     ana.wait_for_label("All changes saved");
-    let read = desktop.backend.service.request("GET", "/roots/notes", "").expect("a response");
+    let read = desktop.backend.service.request("GET", "/roots/notes", "").expect("the request failed");
     assert!(read.contains(r#""count":0"#), "{read}");
 }

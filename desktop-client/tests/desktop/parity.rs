@@ -28,8 +28,11 @@ const STEPS: [(&str, &str, &[&str], &str); 11] = [
 /// Returns the content and the style of the first cells.
 fn cells(documents: &str, id: &str) -> Vec<(String, String)> {
     let state = curl(&[&format!("{documents}/{id}/content?as=yjs")]);
-    let document = SheetDocument::load(1, &state).expect("a workbook");
-    let (workbook, sheet) = (document.workbook(), document.workbook().sheets().first().expect("a sheet"));
+    let document = SheetDocument::load(1, &state).expect("the workbook should load");
+    let (workbook, sheet) = (
+        document.workbook(),
+        document.workbook().sheets().first().expect("the workbook should have a sheet"),
+    );
     let keys = (0..4).flat_map(|row| (0..3).filter_map(move |col| sheet.key_at(row, col)));
     keys.map(|key| (workbook.input_text(sheet, key), format!("{:?}", sheet.style(key)))).collect()
 }

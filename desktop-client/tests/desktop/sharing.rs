@@ -23,7 +23,7 @@ fn write_until_the_link_is_revoked(desktop: &Desktop, ana: &AppWindow) {
     ana.click("Role");
     ana.press(&["Down", "Down", "Return"]);
     ana.click("Create link");
-    let link = ana.wait_for("a link", |sight| sight.link().is_some()).link().unwrap_or_default();
+    let link = ana.wait_for("a link appears", |sight| sight.link().is_some()).link().unwrap_or_default();
     let ben = desktop.open(&[&link], "Ben");
     ben.wait_for_text("Ana");
     ben.type_text("Ben and ");
@@ -37,7 +37,7 @@ fn write_until_the_link_is_revoked(desktop: &Desktop, ana: &AppWindow) {
     ben.press(&["ctrl+z", "BackSpace"]);
     ben.wait_for_text("Ben and Ana");
     ana.press(&["Escape"]);
-    ana.wait_for("no dialog", |sight| !sight.has_text("Share “notes”"));
+    ana.wait_for("the dialog closes", |sight| !sight.has_text("Share “notes”"));
     ana.press(&["ctrl+End"]);
     ana.type_text("!");
     ana.wait_for_text("Ben and Ana!");
@@ -58,7 +58,9 @@ fn suggest_offline_and_crash(desktop: &mut Desktop, ana: &AppWindow) {
     gil.click("Suggest");
 
     desktop.backend.service.kill();
-    gil.wait_for("the field", |sight| sight.entry("Replace with").as_deref() == Some("Monday"));
+    gil.wait_for("the replacement field is filled in", |sight| {
+        sight.entry("Replace with").as_deref() == Some("Monday")
+    });
     gil.type_text("Sunday");
     gil.press(&["ctrl+Return"]);
     gil.wait_for_label("Not sent yet");
@@ -75,7 +77,7 @@ fn suggest_offline_and_crash(desktop: &mut Desktop, ana: &AppWindow) {
     gil.wait_for_text("We meet on Sunday");
     // The reply box keeps its text and keyboard focus.
     gil.type_text("ks");
-    gil.wait_for("the draft", |sight| sight.entry("Your reply").as_deref() == Some("Thanks"));
+    gil.wait_for("the draft reply appears", |sight| sight.entry("Your reply").as_deref() == Some("Thanks"));
 }
 
 /// The link does not indicate that the document is a spreadsheet, so the app has to switch to the spreadsheet

@@ -52,7 +52,7 @@ impl TargetDocument {
         let mut document = Vec::new();
         let (mut is_complete, mut is_asked) = (false, false);
         while !(is_complete && is_asked) {
-            let message = receiver.next().await.expect("the document");
+            let message = receiver.next().await.expect("the server should send the document");
             match Message::decode_unbounded(&message) {
                 Ok(Message::SyncStep2(update)) => {
                     document.push(message.slice_ref(update));
@@ -79,7 +79,7 @@ impl TargetDocument {
         let socket = TcpStream::connect(server).await.expect("the server should be listening");
         socket.set_nodelay(true).expect("nodelay");
         let (socket, _) =
-            client_async(format!("ws://{server}/ws/{document}"), socket).await.expect("a handshake");
+            client_async(format!("ws://{server}/ws/{document}"), socket).await.expect("the handshake failed");
         let (sink, stream) = socket.split();
         let (mut prefix, mut token) = (Vec::new(), Vec::new());
         if self.protocol == Protocol::Hocuspocus {

@@ -18,8 +18,9 @@ use super::client::TargetDocument;
 pub(crate) async fn run(target: &TargetDocument, cluster: &str, count: usize, in_flight: usize) -> Value {
     let edits = generate_updates(count);
     let (_sender, mut receiver, _) = target.open().await;
-    let client = Client::connect_url(cluster).await.expect("the cluster");
-    let document_client = DocumentClient::new(&client, &target.document.parse().expect("a document id"));
+    let client = Client::connect_url(cluster).await.expect("failed to connect to the cluster");
+    let document_client =
+        DocumentClient::new(&client, &target.document.parse().expect("invalid document ID"));
     let started_at = Instant::now();
     let heard = tokio::spawn(async move {
         // Each edit is one character, so the clock counts edits even if the service relays a burst as one
@@ -27,7 +28,7 @@ pub(crate) async fn run(target: &TargetDocument, cluster: &str, count: usize, in
         let mut letters = 0;
         while letters < count as u32 {
             let update = receiver.next_update().await.expect("the service should keep running");
-            let facts = validate(&update).expect("an update");
+            let facts = validate(&update).expect("the update should be valid");
             letters = facts.clocks.iter().map(|range| range.end).fold(letters, u32::max);
         }
         Instant::now()
@@ -43,7 +44,7 @@ pub(crate) async fn run(target: &TargetDocument, cluster: &str, count: usize, in
         published.expect("the cluster should accept edits");
     }
     let published_in = started_at.elapsed().as_secs_f64();
-    let heard_in = (heard.await.expect("the reader") - started_at).as_secs_f64();
+    let heard_in = (heard.await.expect("the reader task panicked") - started_at).as_secs_f64();
     json!({
         "edits": count,
         "published_seconds": published_in,

@@ -77,7 +77,10 @@ struct Flags {
 
 fn main() {
     let flags = parse_flags();
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().expect("a runtime");
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .enable_all()
+        .build()
+        .expect("failed to build the runtime");
     let result = runtime.block_on(async {
         let target = &flags.target;
         let (targets, time) = (target.series(flags.documents), Duration::from_secs(flags.seconds));

@@ -21,7 +21,9 @@ impl Meter {
     /// Adds a process and its children.
     pub(crate) fn watch(&mut self, pid: u32) {
         self.pids.push(pid);
-        for thread in fs::read_dir(format!("/proc/{pid}/task")).expect("a running process").flatten() {
+        for thread in
+            fs::read_dir(format!("/proc/{pid}/task")).expect("the process should be running").flatten()
+        {
             let children = fs::read_to_string(thread.path().join("children")).unwrap_or_default();
             self.pids.extend(children.split_whitespace().flat_map(str::parse::<u32>));
         }
@@ -52,6 +54,9 @@ impl Meter {
         let read = |pid| {
             fs::read_to_string(format!("/proc/{pid}/{file}")).expect("the server should still be running")
         };
-        self.pids.iter().map(|pid| figure(&read(pid)).expect("a kernel counter")).reduce(|a, b| a + b)
+        self.pids
+            .iter()
+            .map(|pid| figure(&read(pid)).expect("failed to read a kernel counter"))
+            .reduce(|a, b| a + b)
     }
 }

@@ -48,7 +48,7 @@ impl ClientReplica {
     pub(crate) fn take_arrivals(&mut self) -> Vec<ReceivedChar> {
         let mut news = Vec::new();
         for (update, at) in self.updates().skip(self.known) {
-            for range in validate(update).expect("a valid update").clocks {
+            for range in validate(update).expect("the update should be valid").clocks {
                 news.extend((range.start..range.end).map(|clock| ReceivedChar {
                     author: range.client,
                     letter: clock as usize,
@@ -75,7 +75,7 @@ impl ClientReplica {
         let doc = Doc::new();
         let mut transaction = doc.transact_mut();
         for (update, _) in self.updates() {
-            let update = Update::decode_v1(update).expect("a valid update");
+            let update = Update::decode_v1(update).expect("the update should be valid");
             transaction.apply_update(update).expect("the update should apply");
         }
         drop(transaction);

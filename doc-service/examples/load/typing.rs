@@ -54,7 +54,7 @@ pub(crate) async fn run(targets: &[TargetDocument], plan: &Workload, meter: &Met
             let sent = audience.latencies.author_send_times(doc.client_id().get());
             tokio::spawn(run_typist(sender, doc, sent, end, per_second))
         });
-        let typed = try_join_all(typists).await.expect("a typist");
+        let typed = try_join_all(typists).await.expect("a typist task failed");
         (audience, typed)
     });
     let mut rooms = join_all(rooms).await;

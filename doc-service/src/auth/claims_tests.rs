@@ -72,6 +72,6 @@ fn token_is_valid_between_nbf_and_exp() {
     assert!(at(now + 1.0, NOW_S).is_ok());
     assert_eq!(at(now, NOW_S), Err(TokenValidationError::Expired));
     assert_eq!(at(now + 0.5, NOW_S), Err(TokenValidationError::Expired));
-    assert!(at(now + 1.0, NOW_S + CLOCK_SKEW_S).is_ok(), "clocks differ a little");
+    assert!(at(now + 1.0, NOW_S + CLOCK_SKEW_S).is_ok(), "a small clock skew should be tolerated");
     assert_eq!(at(now + 9e9, NOW_S + CLOCK_SKEW_S + 1), Err(TokenValidationError::Early));
 }

@@ -44,7 +44,7 @@ fn keys() -> (Keys, Ed25519KeyPair, String) {
     std::fs::write(&public, &pem).unwrap();
     let settings =
         AuthSettings { secret_file: Some(secret), public_key: Some(public), ..AuthSettings::default() };
-    let keys = open(&settings, |_| panic!("the secret exists")).unwrap().unwrap();
+    let keys = open(&settings, |_| panic!("the secret should already exist")).unwrap().unwrap();
     (keys, pair, pem)
 }
 

@@ -136,7 +136,7 @@ mod tests {
         refused(&ana, None, "connections");
         let _other = quotas.acquire(&ben, Some(&sheet(0))).unwrap();
         drop(permits);
-        assert_eq!(quotas.used.lock().len(), 1, "only Ben is left");
+        assert_eq!(quotas.used.lock().len(), 1, "only Ben should remain");
         assert!(quotas.acquire(&ana, Some(&sheet(99))).is_ok());
     }
 

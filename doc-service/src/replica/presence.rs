@@ -240,9 +240,9 @@ mod tests {
             people.update(clients[0], |present| present.person.name = format!("{ms}"));
             lists += u64::from(people.refresh_list(ms));
         }
-        assert_eq!(lists, 4, "one each 250 ms");
-        assert!(people.refresh_list(1_000), "the latest state is not forgotten");
-        assert!(!people.refresh_list(2_000), "nothing has changed");
+        assert_eq!(lists, 4, "expected one refresh every 250 ms");
+        assert!(people.refresh_list(1_000), "the latest state should not be dropped");
+        assert!(!people.refresh_list(2_000), "an unchanged list should not be refreshed");
     }
 
     #[test]
@@ -256,6 +256,6 @@ mod tests {
         here.receive(&forged, 1);
         there.receive(&here.announcement(2).unwrap(), 2);
         assert_eq!(names(&mut there, 0), ["Ana"]);
-        assert!(here.announcement(RENEW_MS + 2).is_some(), "a state is repeated before it is outdated");
+        assert!(here.announcement(RENEW_MS + 2).is_some(), "a state should be renewed before it expires");
     }
 }

@@ -68,13 +68,13 @@ mod tests {
         document.apply(&encode_state(&doc)).unwrap();
         assert!(is_already_applied(&document, &reader) && is_already_applied(&document, &encode_state(&doc)));
         delete(&doc, 1, 1);
-        assert!(!is_already_applied(&document, &encode_state(&doc)), "a deletion");
+        assert!(!is_already_applied(&document, &encode_state(&doc)), "a deletion should count as new");
         let letter = Doc::with_client_id(2);
         {
             let mut transaction = letter.transact_mut();
             let content = transaction.get_or_insert_text("content");
             content.push(&mut transaction, "x");
         }
-        assert!(!is_already_applied(&document, &encode_state(&letter)), "a letter");
+        assert!(!is_already_applied(&document, &encode_state(&letter)), "an insertion should count as new");
     }
 }

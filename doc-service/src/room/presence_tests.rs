@@ -42,7 +42,7 @@ fn connected_client_cannot_be_impersonated() {
     assert_eq!(
         presence.announce(MALLORY, &both).publish,
         Some(awareness_update(6, 2, "{}")),
-        "its own client only"
+        "only the sender's own state should be published"
     );
     let moved = awareness_update(5, 2, "{\"a\":1}");
     assert_eq!(presence.announce(ANA, &moved).publish, Some(moved.clone()));
@@ -83,17 +83,21 @@ fn disconnect_clears_presence() {
     presence.announce(ANA, &last);
     assert_eq!(presence.leave(ANA, 1), Some(awareness_update(5, 2, "null")));
     presence.apply_remote(&last, 1).unwrap();
-    assert_eq!(presence.encode_clients(&[5]), awareness_update(5, 2, "null"), "it was on its way and is old");
+    assert_eq!(
+        presence.encode_clients(&[5]),
+        awareness_update(5, 2, "null"),
+        "a stale in-flight state should be ignored"
+    );
     let echo = presence.announce(MALLORY, &awareness_update(5, 1, "{}"));
     assert_eq!(
         (echo.publish, echo.answer),
         (None, Some(awareness_update(5, 2, "null"))),
-        "a late echo is corrected"
+        "a late echo should be corrected"
     );
     assert_eq!(
         presence.leave(MALLORY, 1),
         Some(awareness_update(6, 1, "null")),
-        "what it echoed was never its own"
+        "a client should not own the states it echoed"
     );
 }
 
@@ -119,7 +123,7 @@ fn liveness_of_remote_clients_is_checked_via_pubsub() {
     assert_eq!(
         presence.announce(MALLORY, &awareness_update(7, NUMBER_MAX, "{}")).publish,
         None,
-        "it speaks for another"
+        "a state for another client should not be published"
     );
     presence.remove_outdated(awareness::OUTDATED_MS);
     let moved_here = awareness_update(7, 5, "{}");

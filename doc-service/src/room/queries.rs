@@ -122,7 +122,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn queries_do_not_starve_other_work() {
         let mut questions = QueryQueue::new(Instant::now());
-        assert!(questions.due().now_or_never().is_none(), "nobody asks");
+        assert!(questions.due().now_or_never().is_none(), "no query should be pending");
         questions.add(client_query(1));
         questions.add(client_query(2));
         questions.due().await;

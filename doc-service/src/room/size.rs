@@ -143,7 +143,10 @@ mod tests {
         assert!(matches!(full.admit(1, false, now), Err(CloseReason::TooBig(_, MAX))));
         assert_eq!(full.admit(1_000, true, now), Ok(()));
         full.add(size(10, 1_000));
-        assert!(matches!(full.admit(1, false, now), Err(CloseReason::Full(_))), "it may be lighter now");
+        assert!(
+            matches!(full.admit(1, false, now), Err(CloseReason::Full(_))),
+            "expected Full, since the document may have shrunk"
+        );
         assert_eq!(full.state_requirement(), StateRequirement::Urgent);
         full.record_measurement(size(10, MAX / 2), full.log(), now);
         assert_eq!((full.admit(1, false, now), full.state_requirement()), (Ok(()), StateRequirement::None));

@@ -258,9 +258,9 @@ mod tests {
                 .split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_')
                 .filter(|word| word.starts_with("rustidocs_") && !word.starts_with("rustidocs_node_"))
                 .collect();
-            assert!(!names.is_empty(), "{file} names no series");
+            assert!(!names.is_empty(), "{file} does not mention any metrics");
             for name in names {
-                assert!(series.contains(&name), "{file} names {name}, which the service does not have");
+                assert!(series.contains(&name), "{file} mentions {name}, which the service does not export");
             }
         }
     }

@@ -169,7 +169,7 @@ mod tests {
         assert!(first.try_resize(memory.document_limit()) && second.try_resize(memory.document_limit()));
         assert!(!third.try_resize(memory.document_limit()));
         while third.try_resize(third.bytes + (1 << 20)) {}
-        assert!(memory.reserve().try_resize(1 << 20), "a light document");
+        assert!(memory.reserve().try_resize(1 << 20), "a small document should still fit");
         drop(first);
         assert!(third.try_resize(memory.document_limit()));
         assert_eq!(memory.reserved(), 2 * memory.document_limit());

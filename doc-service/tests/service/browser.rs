@@ -27,14 +27,19 @@ fn create_document_beyond_list_limit(stage: &ServiceFixture, title: &str) {
         let body = json!({ "kind": "text", "id": id, "title": title });
         assert_eq!(request(&stage.service, "POST", "/documents", Some(body)).status, 201);
     }
-    let key = |id: &str| id.parse::<DocumentId>().expect("an id").meta_key();
+    let key = |id: &str| id.parse::<DocumentId>().expect("the ID should be valid").meta_key();
     let mut wire = stage.cluster.node(0).connect();
     let [workspace, modified] = ["workspace", "modified"]
         .map(|field| wire.call(&["HGET", &key("newer"), field]).as_str().expect(field).to_owned());
     let dump = wire.call(&["DUMP", &key("newer")]);
     let copies = DOCUMENTS_LISTED_MAX + 50;
     for id in (0..copies).map(|number| format!("newer-{number}")) {
-        wire.send(&[&b"RESTORE"[..], key(&id).as_bytes(), b"0", dump.as_bytes().expect("a dump")]);
+        wire.send(&[
+            &b"RESTORE"[..],
+            key(&id).as_bytes(),
+            b"0",
+            dump.as_bytes().expect("DUMP should return bytes"),
+        ]);
         wire.send(&["ZADD", &workspace_key(&workspace), &modified, &id]);
     }
     for _ in 0..copies {
@@ -47,7 +52,7 @@ fn create_document_beyond_list_limit(stage: &ServiceFixture, title: &str) {
 fn users_can_collaborate_on_a_document_in_the_browser() {
     let mut stage = single_node();
     let page = stage.service.get("/").unwrap();
-    assert!(page.contains("<script"), "the page is not built into the service: type `cargo xtask web`");
+    assert!(page.contains("<script"), "the web app is not built into the service: run `cargo xtask web`");
     let mut people = Yjs::run(&["browser.mjs", &stage.address()]);
     let mut ask = |step: &str, with: Value| people.call(step, with);
 

@@ -190,7 +190,7 @@ fn records_of_a_multi_slot_write_stay_close_together_in_the_backlog() {
         } else {
             held + records.len()
         };
-        assert!(held < 200, "{held} bytes wait for other records");
+        assert!(held < 200, "{held} bytes are waiting for other records");
     }
     assert_eq!((ends, held), (store.end_offsets(), 0));
 }

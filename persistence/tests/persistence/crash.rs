@@ -69,7 +69,9 @@ fn files(dir: &Path) -> Vec<PathBuf> {
 fn recovered_counts(histories: &[RangeHistory], state: &KeyspaceState) -> Vec<usize> {
     let prefix = |(range, history): (usize, &RangeHistory)| {
         let state = range_state(state, range);
-        history.prefix(&state).unwrap_or_else(|| panic!("range {range} holds what it never held: {state:?}"))
+        history
+            .prefix(&state)
+            .unwrap_or_else(|| panic!("range {range} recovered to a state it never had: {state:?}"))
     };
     histories.iter().enumerate().map(prefix).collect()
 }
@@ -125,7 +127,7 @@ proptest! {
             prop_assert!((history.durable..=history.written).contains(&prefix));
         }
         let (again, report) = reopen(&folder).unwrap();
-        prop_assert_eq!(again, state, "recovery is done once");
+        prop_assert_eq!(again, state, "recovery should be idempotent");
         prop_assert_eq!(report.truncated_tails().count(), 0);
     }
 
@@ -150,7 +152,7 @@ proptest! {
                     // All other corruption shows in the file itself.
                     let folder_of = |path: &Path| path.parent().unwrap().to_path_buf();
                     prop_assert_eq!(folder_of(&file), folder_of(path));
-                    prop_assert!(file == *path || !matches!(damage, Damage::Flip { .. }), "{} instead of {}", file.display(), path.display());
+                    prop_assert!(file == *path || !matches!(damage, Damage::Flip { .. }), "got {}, expected {}", file.display(), path.display());
                     // The journal may have restored the file to its old length.
                     prop_assert!(file != *path || offset <= bytes.len().max(length) as u64);
                 }

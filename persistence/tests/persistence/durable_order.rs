@@ -95,7 +95,7 @@ fn store_id_is_written_last_during_creation() {
     assert_eq!(steps[..2], ["fsync .", "fsync new"]);
     let place = |step: &str| {
         let found = steps.iter().position(|found| found == step);
-        found.unwrap_or_else(|| panic!("{step} was not done: {steps:#?}"))
+        found.unwrap_or_else(|| panic!("step {step} is missing: {steps:#?}"))
     };
     let named = place("fsync new/store/format.new");
     for range in 0..16 {
@@ -124,14 +124,21 @@ fn rewrite_syncs_files_before_adding_them_to_the_manifest() {
     steps(folder.path());
     let mut rewrite = store.begin_rewrite(0).unwrap();
     let manifest = ["fsync range-00/manifest.new", "rename range-00/manifest.new", "fsync range-00"];
-    assert_eq!(steps(folder.path()), manifest, "the increment counts before it gets a byte");
-    assert_eq!(rewrite.step(&mut |_, _| panic!("before the switch")).unwrap(), RewriteStep::Waiting);
+    assert_eq!(
+        steps(folder.path()),
+        manifest,
+        "the manifest should list the new log before it is written to"
+    );
+    assert_eq!(
+        rewrite.step(&mut |_, _| panic!("should not be called before the switch")).unwrap(),
+        RewriteStep::Waiting
+    );
     keyspace.add(&store, slot(0), 2).unwrap();
     writer.step().unwrap();
     assert_eq!(
         steps(folder.path()),
         ["fsync range-00/log.1"],
-        "what came before the switch is durable first"
+        "writes before the switch should be synced first"
     );
     keyspace.add(&store, slot(0), 3).unwrap();
     while rewrite.step(&mut |slot, dump| keyspace.dump(slot, dump)).unwrap() == RewriteStep::Working {}
@@ -286,7 +293,7 @@ fn data_is_written_to_the_journal_first_when_a_caller_is_waiting() {
         store.wait_durable_blocking(appended.generation).unwrap();
         before > 0 && before == length()
     });
-    assert!(kept.is_some(), "every time it was in the log");
+    assert!(kept.is_some(), "every write went directly to the log");
     // The process is killed here.
     let (_other, recovered, _) = open(&on_demand_config(&folder.copy())).unwrap();
     assert_eq!(recovered.state(), keyspace.state());
@@ -317,7 +324,7 @@ fn journal_grows_to_fit_large_commits() {
     let folder = TestDir::in_memory();
     let (store, _keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     let (mut writer, mut syncer) = store.drivers().unwrap();
-    wait::until("the journal holds what was appended", || {
+    wait::until("the journal contains the appended records", || {
         store.append(slot(0), |buffer| buffer.resize(buffer.len() + 300 * 1024, 1)).unwrap();
         writer.step().unwrap();
         store.request_sync(store.written());

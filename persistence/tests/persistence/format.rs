@@ -107,7 +107,7 @@ fn error_identifies_missing_or_unrecognized_file() {
     let refused = |change: &dyn Fn(&Path), file: &str, what: &str| {
         let copy = folder.copy();
         change(copy.path());
-        let Err(error) = open(&on_demand_config(&copy)).map(drop) else { panic!("{file} was not refused") };
+        let Err(error) = open(&on_demand_config(&copy)).map(drop) else { panic!("{file} was not rejected") };
         assert!(matches!(error, Error::Damaged { .. } | Error::Version { .. }), "{error:?}");
         let text = error.to_string();
         assert!(text.starts_with(copy.path().join(file).to_str().unwrap()) && text.contains(what), "{text}");

@@ -31,7 +31,10 @@ fn all_waiters_share_a_single_fsync() {
     // One waiter cancels without affecting the others.
     waiters.truncate(99);
     writer.step().unwrap();
-    assert!(waiters.iter_mut().all(|waiter| poll(waiter.as_mut()).is_pending()), "written is not durable");
+    assert!(
+        waiters.iter_mut().all(|waiter| poll(waiter.as_mut()).is_pending()),
+        "writes should not be durable before an fsync"
+    );
     assert_eq!(syncer.step(Instant::now()).unwrap(), NextSync::Woken);
     assert!(waiters.iter_mut().all(|waiter| matches!(poll(waiter.as_mut()), Poll::Ready(Ok(())))));
     assert_eq!(store.status().group_commits, 1);
@@ -52,7 +55,7 @@ fn everysec_policy_syncs_once_per_second_unless_a_caller_is_waiting() {
         assert_eq!(store.written(), generation);
         generation
     };
-    assert_eq!(syncer.step(start).unwrap(), NextSync::Woken, "nothing to do");
+    assert_eq!(syncer.step(start).unwrap(), NextSync::Woken, "the syncer should be idle");
     let first = write(1);
     syncer.step(start).unwrap();
     assert_eq!(store.durable(), first);
@@ -65,7 +68,7 @@ fn everysec_policy_syncs_once_per_second_unless_a_caller_is_waiting() {
     let mut waiter = Box::pin(store.wait_durable(third));
     assert!(poll(waiter.as_mut()).is_pending());
     syncer.step(start + second * 5 / 4).unwrap();
-    assert!(poll(waiter.as_mut()).is_ready(), "who waits starts the next fsync at once");
+    assert!(poll(waiter.as_mut()).is_ready(), "a waiter should trigger the next fsync immediately");
 }
 
 #[test]
@@ -154,7 +157,10 @@ fn backpressure_clears_once_data_is_written() {
         .map(|_| store.append(slot(0), |bytes| bytes.extend_from_slice(&megabyte)).unwrap().backpressure)
         .collect();
     assert_eq!(backpressure, [false, false, false, true, true]);
-    assert!(!store.append(slot(1_024), |bytes| bytes.push(1)).unwrap().backpressure, "another range");
+    assert!(
+        !store.append(slot(1_024), |bytes| bytes.push(1)).unwrap().backpressure,
+        "other ranges should be unaffected"
+    );
     assert!(store.status().pending_bytes > 40 << 20);
     writer.step().unwrap();
     assert!(!store.append(slot(0), |bytes| bytes.push(1)).unwrap().backpressure);

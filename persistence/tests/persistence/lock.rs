@@ -11,7 +11,7 @@ fn directory_cannot_be_opened_twice_in_one_process() {
     let folder = TestDir::new();
     let (store, ..) = open(&on_demand_config(&folder)).unwrap();
     let Err(Error::InUse { dir, owner }) = open(&on_demand_config(&folder)).map(drop) else {
-        panic!("opened twice")
+        panic!("the store was opened twice")
     };
     assert_eq!((dir.as_path(), owner), (folder.path(), Some(std::process::id().to_string())));
     store.close().unwrap();
@@ -24,7 +24,7 @@ fn second_process_cannot_open_the_store_until_the_first_exits() {
     let folder = TestDir::new();
     let mut child = Child::start(KEEP_OPEN, &folder);
     assert_eq!(child.read_line(), "open");
-    let Err(error) = open(&on_demand_config(&folder)).map(drop) else { panic!("opened twice") };
+    let Err(error) = open(&on_demand_config(&folder)).map(drop) else { panic!("the store was opened twice") };
     assert!(error.to_string().contains(&format!("in use by another process ({})", child.id())), "{error}");
     child.kill();
     open(&on_demand_config(&folder)).unwrap();

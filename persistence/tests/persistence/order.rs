@@ -52,7 +52,7 @@ fn appends_to_a_range_are_logged_in_lock_acquisition_order() {
     drop(store);
     let recorder = Recorder::default();
     let _store = Store::open(&on_demand_config(&folder), &recorder).unwrap();
-    assert!(*recorder.seen.lock() == *order.lock(), "another order");
+    assert!(*recorder.seen.lock() == *order.lock(), "records were replayed in a different order");
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn per_thread_order_is_preserved_without_a_shared_lock() {
                     let number = thread << 32 | number;
                     let appended =
                         store.append(slot, |bytes| bytes.extend_from_slice(&number.to_le_bytes())).unwrap();
-                    assert!(appended.generation >= last, "generations come in order");
+                    assert!(appended.generation >= last, "generations should never decrease");
                     last = appended.generation;
                 }
             });

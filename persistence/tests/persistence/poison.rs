@@ -90,7 +90,7 @@ fn restart_discards_partial_write_and_keeps_acknowledged_data() {
     assert!(refusal.contains("log.1: cannot write: File too large"), "{refusal}");
     drop(child);
     let log = std::fs::metadata(folder.path().join("range-00/log.1")).unwrap();
-    assert_eq!(log.len(), 64 * 1024, "the disk took a part of the last write");
+    assert_eq!(log.len(), 64 * 1024, "the last write should be partially on disk");
     let (_store, recovered, report) = open(&on_demand_config(&folder)).unwrap();
     let expected: Vec<u64> = (1..=acknowledged).collect();
     assert_eq!(recovered.state().into_values().collect::<Vec<_>>(), [expected]);
@@ -158,7 +158,7 @@ fn durable_writes_are_recovered_in_order_after_a_crash() {
             let run = list.iter().rposition(|number| *number == 1).unwrap();
             let expected: Vec<u64> = (1..).take(list.len() - run).collect();
             assert_eq!(&list[run..], expected, "slot {slot}");
-            assert!(*list.last().unwrap() >= last, "slot {slot}: {last} was durable");
+            assert!(*list.last().unwrap() >= last, "slot {slot}: durable write {last} was lost");
         }
         assert_eq!(last, 20);
         drop(store);

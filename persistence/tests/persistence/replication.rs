@@ -160,7 +160,7 @@ fn partially_received_range_is_empty_after_a_crash() {
             crashes.push(to.folder.copy());
         }
     }
-    assert!(!receive.is_caught_up(), "the log is behind the last cut");
+    assert!(!receive.is_caught_up(), "the log should not have caught up yet");
     append_without_applying(&from, &to, &mut follower);
     assert!(receive.is_caught_up());
     crashes.push(to.folder.copy());
@@ -170,7 +170,7 @@ fn partially_received_range_is_empty_after_a_crash() {
         assert_eq!(
             (keyspace.state().len(), store.end_offsets()[0]),
             (1, 0),
-            "only the other range holds something"
+            "only the other range should contain data"
         );
         store.start().unwrap();
         store.reset_range(0).unwrap();
@@ -178,7 +178,7 @@ fn partially_received_range_is_empty_after_a_crash() {
         store.close().unwrap();
         drop(store);
         let (_store, keyspace, _) = open(&on_demand_config(&crash)).unwrap();
-        assert_eq!(keyspace.state().len(), 2, "what is written into the emptied range stays");
+        assert_eq!(keyspace.state().len(), 2, "writes to the emptied range should persist");
     }
     to.store.close().unwrap();
     let whole = to.folder.copy();
@@ -210,12 +210,15 @@ fn aborted_transfer_leaves_range_empty_and_can_be_retried() {
         let rewriting = to.store.begin_rewrite(0).map(drop);
         assert!(
             matches!(rewriting, Err(Error::RewriteRunning { range: 0 })),
-            "a part would count as the whole"
+            "a partial range should not be treated as complete"
         );
     }
     let (store, keyspace, _) = open(&on_demand_config(&to.folder.copy())).unwrap();
     assert_eq!((keyspace.state().len(), store.end_offsets()[0]), (0, 0));
-    assert!(store.is_receiving(0) && !store.is_receiving(1), "it is not taken for one that is empty");
+    assert!(
+        store.is_receiving(0) && !store.is_receiving(1),
+        "the range should not be mistaken for an empty range"
+    );
     // The range can also be reset to empty. Later writes then persist.
     to.store.reset_range(0).unwrap();
     assert!(!to.store.is_receiving(0));

@@ -59,7 +59,7 @@ fn rewrite_allows_concurrent_writes_and_survives_any_crash() {
         // range 0 was written.
         let (_store, recovered, _) = open(&on_demand_config(&crash)).unwrap();
         for (slot, list) in recovered.state() {
-            assert!(all[&slot].starts_with(&list), "slot {slot} holds what was never there");
+            assert!(all[&slot].starts_with(&list), "slot {slot} contains data that was never written");
         }
     }
 }

@@ -53,14 +53,18 @@ impl Log {
                 let torn: Vec<_> = report.truncated_tails().collect();
                 let left = fs::read(&self.path).unwrap();
                 assert!(bytes.starts_with(&left));
-                assert_eq!(torn.len(), usize::from(left.len() < bytes.len()), "a report for every cut");
+                assert_eq!(
+                    torn.len(),
+                    usize::from(left.len() < bytes.len()),
+                    "every truncation should be reported"
+                );
                 assert!(torn.iter().all(|torn| torn.file == self.path));
                 let effects = keyspace.state().values().map(Vec::len).sum();
                 Outcome::Opened { effects, cut: torn.first().map(|torn| (torn.at, torn.bytes)) }
             }
             Err(Error::Damaged { file, offset, what }) => {
                 assert_eq!(file, self.path);
-                assert_eq!(fs::read(&self.path).unwrap(), bytes, "what is refused is left as it is");
+                assert_eq!(fs::read(&self.path).unwrap(), bytes, "a rejected file should be left unchanged");
                 Outcome::Damaged { at: offset, what }
             }
             Err(other) => panic!("{other}"),
@@ -257,7 +261,7 @@ fn unrelated_file_is_not_accepted_as_a_log() {
     .filter(|bytes| !log_header().starts_with(bytes))
     .map(<[u8]>::to_vec)
     .collect();
-    assert_eq!(foreign.len(), 24, "`R` alone is how a header begins");
+    assert_eq!(foreign.len(), 24, "a lone `R` is a valid header prefix");
     for bytes in &foreign {
         log.assert_rejected(0, bytes);
     }

@@ -15,7 +15,9 @@ use rustidocs_calc::EvaluatorClient;
 use rustidocs_sheet::{CellRange, Position, SheetDocument};
 
 fn main() {
-    let number = |at, usual| std::env::args().nth(at).map_or(usual, |text| text.parse().expect("a number"));
+    let number = |at, usual| {
+        std::env::args().nth(at).map_or(usual, |text| text.parse().expect("the argument must be a number"))
+    };
     let (rows, cols): (usize, usize) = (number(1, 50_000), number(2, 4));
     let chain = number(3, 100_000);
 
@@ -31,27 +33,27 @@ fn main() {
             };
         }
     }
-    let mut ana = SheetDocument::new(7).expect("a sheet");
+    let mut ana = SheetDocument::new(7).expect("failed to create the spreadsheet");
     let sheet = ana.workbook().sheets()[0].id().clone();
     let first = CellRange::cell(Position::default());
-    let mut evaluator = EvaluatorClient::spawn_with(None, || {}).expect("an evaluator");
+    let mut evaluator = EvaluatorClient::spawn_with(None, || {}).expect("failed to start the evaluator");
     evaluator.load(ana.workbook());
 
-    let pasted = step("paste", || ana.paste_text(&sheet, first, &text).expect("a paste"));
+    let pasted = step("paste", || ana.paste_text(&sheet, first, &text).expect("failed to paste"));
     step("evaluator", || evaluator.apply_changes(ana.workbook(), &pasted.changes));
     let bytes: usize = pasted.updates.iter().map(Vec::len).sum();
     println!("{:>14} {bytes} bytes in {} updates", "", pasted.updates.len());
-    let mut ben = SheetDocument::new(8).expect("a sheet");
+    let mut ben = SheetDocument::new(8).expect("failed to create the spreadsheet");
     let updates: Vec<&[u8]> = pasted.updates.iter().map(|update| &update[..]).collect();
     step("receive", || ben.apply(&updates));
-    let snapshot = step("snapshot", || ana.document().snapshot().expect("a snapshot"));
-    let loaded = step("load", || SheetDocument::load(9, &snapshot).expect("a document"));
+    let snapshot = step("snapshot", || ana.document().snapshot().expect("failed to take a snapshot"));
+    let loaded = step("load", || SheetDocument::load(9, &snapshot).expect("failed to load the snapshot"));
     step("used", || loaded.workbook().sheets()[0].used_extent());
-    step("undo", || ana.undo().expect("an undo"));
-    step("redo", || ana.redo().expect("a redo"));
+    step("undo", || ana.undo().expect("failed to undo"));
+    step("redo", || ana.redo().expect("failed to redo"));
     step("close", || drop((loaded, ben, ana)));
 
-    let mut ana = SheetDocument::new(7).expect("a sheet");
+    let mut ana = SheetDocument::new(7).expect("failed to create the spreadsheet");
     let formulas: Vec<(Position, String)> = (0..chain)
         .map(|row| (Position { row, col: 0 }, if row == 0 { "1".into() } else { format!("=A{row}+1") }))
         .collect();
@@ -74,7 +76,7 @@ fn main() {
         ("all depend", in_chain(chain)),
     ] {
         let text = if at.row > beside.row { format!("=A{}+2", at.row) } else { "12".into() };
-        let edit = ana.enter_input(&sheet, at, &text).expect("an edit");
+        let edit = ana.enter_input(&sheet, at, &text).expect("the edit should succeed");
         step(name, || {
             evaluator.apply_changes(ana.workbook(), &edit.changes);
             computed(&evaluator);
@@ -86,14 +88,14 @@ fn main() {
         let list = if row < 100 { format!("\t{row}\t{}", row * 2) } else { String::new() };
         format!("{}\t=XLOOKUP(A{},$C$1:$C$100,$D$1:$D$100){list}\n", row % 100, row + 1)
     };
-    let mut ana = SheetDocument::new(7).expect("a sheet");
-    ana.paste_text(&sheet, first, &(0..rows).map(line).collect::<String>()).expect("a paste");
+    let mut ana = SheetDocument::new(7).expect("failed to create the spreadsheet");
+    ana.paste_text(&sheet, first, &(0..rows).map(line).collect::<String>()).expect("failed to paste");
     step("lookups", || {
         evaluator.load(ana.workbook());
         computed(&evaluator);
     });
     for text in ["7", "8", "9"] {
-        let edit = ana.enter_input(&sheet, Position::default(), text).expect("an edit");
+        let edit = ana.enter_input(&sheet, Position::default(), text).expect("the edit should succeed");
         step("one lookup", || {
             evaluator.apply_changes(ana.workbook(), &edit.changes);
             computed(&evaluator);

@@ -38,7 +38,7 @@ impl Fixture {
     }
 
     fn displayed_in(&self, sheet: &str, cell: &str) -> String {
-        let values = self.evaluator.wait(LONG).expect("computed in time");
+        let values = self.evaluator.wait(LONG).expect("the calculation timed out");
         let sheet = self.document.workbook().sheet(sheet).unwrap();
         let (row, col) = parse_cell(cell).unwrap();
         values.display_text(sheet, sheet.key_at(row, col).unwrap())
@@ -229,7 +229,7 @@ fn whole_column_lookup_finds_appended_rows() {
     fixture.put(FIRST_SHEET, "A40", "");
     fixture.put(FIRST_SHEET, "A41", "=SEQUENCE(10)");
     fixture.put(FIRST_SHEET, "B47", "found");
-    assert_eq!(fixture.displayed("D1"), "found", "below the last cell that anybody filled");
+    assert_eq!(fixture.displayed("D1"), "found", "a cell below the used range should be found");
 }
 
 #[test]
@@ -400,6 +400,6 @@ fn handles_long_cycles_and_dependency_chains_in_any_direction() {
     assert_eq!(
         (fixture.displayed("C1"), fixture.displayed("A1")),
         ("7".into(), (LONG_ONE + 4).to_string()),
-        "a circle that is broken up computes"
+        "formulas should evaluate once the cycle is removed"
     );
 }

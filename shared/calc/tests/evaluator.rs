@@ -43,7 +43,7 @@ impl Fixture {
     }
 
     fn displayed(&self, row: usize, col: usize) -> String {
-        let values = self.evaluator.wait(LONG).expect("a calculation ends");
+        let values = self.evaluator.wait(LONG).expect("the calculation timed out");
         let sheet = self.document.workbook().sheet(&self.sheet).unwrap();
         values.display_text(sheet, sheet.key_at(row, col).unwrap())
     }
@@ -62,11 +62,11 @@ fn assert_hits_limit(what: &str, hostile: &[String]) {
     assert_eq!(fixture.displayed(0, 2), "2");
     fixture.fill_column(0, hostile);
     assert_eq!(fixture.displayed(hostile.len() - 1, 0), LIMIT_ERROR, "{what}");
-    assert_eq!(fixture.displayed(0, 2), "2", "{what}: the other formulas keep their values");
+    assert_eq!(fixture.displayed(0, 2), "2", "{what}: other formulas should keep their values");
     fixture.fill_column(3, &["=C1*2".to_owned()]);
-    assert_eq!(fixture.displayed(0, 3), "4", "{what}: people go on working");
+    assert_eq!(fixture.displayed(0, 3), "4", "{what}: editing should still work");
     fixture.fill_column(0, &vec![String::new(); hostile.len()]);
-    assert_eq!(fixture.displayed(0, 2), "2", "{what}: a new engine computes what is left");
+    assert_eq!(fixture.displayed(0, 2), "2", "{what}: a new engine should evaluate the remaining formulas");
 }
 
 #[test]
@@ -146,9 +146,9 @@ fn engine_exits_when_evaluator_is_dropped() {
     let mut fixture =
         Fixture::with_program(Program { seconds: SECONDS, ..Program::new(workspace_binary(SERVER)) });
     fixture.fill_column(0, &["=MAP(SEQUENCE(1000000),LAMBDA(x,SUM(SEQUENCE(1000000))))".to_owned()]);
-    wait::until("the engine runs", || count_processes(SECONDS) == 1);
+    wait::until("the engine is running", || count_processes(SECONDS) == 1);
     drop(fixture);
-    wait::until("the engine has ended", || count_processes(SECONDS) == 0);
+    wait::until("the engine has exited", || count_processes(SECONDS) == 0);
 }
 
 #[test]

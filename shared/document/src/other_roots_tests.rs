@@ -80,7 +80,7 @@ fn lists_and_removes_extra_data_in_a_text_document() {
             (0, "mine".into()),
             "{name}"
         );
-        assert!(document.snapshot().unwrap().len() < 200, "{name}: the bytes are gone");
+        assert!(document.snapshot().unwrap().len() < 200, "{name}: the data should be removed");
         assert!(text::contents::Contents::read(&document).unwrap().is_plain_text());
     }
 }
@@ -142,7 +142,11 @@ fn spreadsheet_rejects_extra_root_types() {
         assert_eq!(document.snapshot().unwrap(), before);
 
         assert_eq!(document.apply(&update), Ok(ApplyOutcome::New));
-        assert_eq!(document.accept(&update), Ok(ApplyOutcome::Known), "clients may bring it back");
+        assert_eq!(
+            document.accept(&update),
+            Ok(ApplyOutcome::Known),
+            "clients should be able to resend the update"
+        );
         assert_eq!(names(&document), [root]);
         remove(&mut document, None);
         let len = |root| document.read(|txn| txn.get_map(root).unwrap().len(txn)).unwrap();

@@ -305,7 +305,10 @@ mod tests {
         assert!(fits(insert(10_000)) && !fits(insert(10_001)));
         let bold = |last| SheetAction::Toggle(range("A1", last).into(), FontStyle::Bold);
         assert!(fits(bold("A100000")) && !fits(bold("B100000")));
-        assert!(fits(bold("B1048576")) && fits(bold("XFD1048576")), "whole columns have one style");
+        assert!(
+            fits(bold("B1048576")) && fits(bold("XFD1048576")),
+            "formatting whole columns should be allowed"
+        );
         let fill = |last| SheetAction::Fill(range("A1", last), Axis::Row);
         assert!(fits(fill("J10000")) && !fits(fill("K10000")));
     }
@@ -320,7 +323,7 @@ mod tests {
         };
         assert!(copies(&document, range("A1", "A20000")));
         assert!(!copies(&document, range("A1", "A20001")));
-        assert!(!copies(&document, range("A1", "A1048576")), "a whole column");
+        assert!(!copies(&document, range("A1", "A1048576")), "a whole column should be too large to copy");
         let long = format!("\"{}\"0", "x".repeat(900));
         document
             .restyle("s0", range("A1", "A10000"), |style| style.number_format = Some(long.clone()))
@@ -349,11 +352,14 @@ mod tests {
         let fits = |into, text: &str| check_paste(into, text, None).is_ok();
         let lines = "1\t2\r\n".repeat(40_000);
         assert!(fits(range("A1", "A1"), &lines) && fits(range("A1", "B1048576"), &lines));
-        assert!(!fits(range("A1", "D1048576"), &lines), "two copies side by side");
+        assert!(!fits(range("A1", "D1048576"), &lines), "two copies side by side should not fit");
         assert!(!fits(range("A1", "A1"), &lines.repeat(2)));
         assert!(fits(range("A1", "XFD5000"), "x") && !fits(range("A1", "XFD5000"), &"x\t".repeat(30)));
-        assert!(fits(range("A1", "J1048576"), &format!("\"{lines}\"")), "one cell with many lines");
-        assert!(!fits(range("A1", "J1048576"), &format!("\"{lines}")), "an open quote");
+        assert!(fits(range("A1", "J1048576"), &format!("\"{lines}\"")), "a single multiline cell should fit");
+        assert!(
+            !fits(range("A1", "J1048576"), &format!("\"{lines}")),
+            "text with an unclosed quote should not fit"
+        );
         assert!(fits(range("A1", "XFD1048576"), "x") && !fits(range("A1", "Z9999"), "x"));
         let html = format!("<table>{}</table>", "<TR><td>1</td></TR>".repeat(50_000));
         assert!(check_paste(range("A1", "A1"), "x", Some(&html)).is_ok());

@@ -299,7 +299,8 @@ pub fn check(document: &SheetDocument, editors: &[&ListEditor], is_conflict_free
         assert_eq!(sum, total, "{what} is {}", range.name());
     };
     let summed = |formula: &str| {
-        let address = formula.split(['(', ')']).nth(1).unwrap_or_else(|| panic!("no sum: {formula:?}"));
+        let address =
+            formula.split(['(', ')']).nth(1).unwrap_or_else(|| panic!("expected a sum: {formula:?}"));
         covers(workbook.resolve_location(address, sheet.id()).unwrap().1, formula);
     };
     if list == PriceListKind::Plain {
@@ -311,7 +312,7 @@ pub fn check(document: &SheetDocument, editors: &[&ListEditor], is_conflict_free
         let share = view.text(row, SHARE);
         assert!(share.starts_with(&format!("=B{}/", row + 1)), "row {}: {share:?}", row + 1);
         summed(&share);
-        assert_eq!(view.text(row, RUNNING), format!("=SUM(B$1:B{})", row + 1), "running total");
+        assert_eq!(view.text(row, RUNNING), format!("=SUM(B$1:B{})", row + 1), "wrong running total");
     }
     for (name, stored) in workbook.stored_names().filter(|(name, _)| name.starts_with("Prices")) {
         covers(formula::resolve_range(stored, workbook).unwrap().1, name);

@@ -191,7 +191,7 @@ mod tests {
         assert_ne!(
             replicas[0].document().revision(),
             revision,
-            "a deletion counts, although it has no clock"
+            "a deletion should change the revision despite having no clock"
         );
     }
 }

@@ -55,7 +55,7 @@ fn formatting_round_trips_through_xlsx() {
     ours.change_sheet_setting(&other, &SheetChange::Hidden(true)).unwrap();
     assert!(
         ours.change_sheet_setting(FIRST_SHEET, &SheetChange::Hidden(true)).is_err(),
-        "one sheet must stay"
+        "one sheet must remain visible"
     );
     let seen = |document: &SheetDocument| {
         let settings = document.workbook().sheets().iter().map(|sheet| sheet.properties().clone());
@@ -202,7 +202,7 @@ fn custom_table_style_applies_cell_colors() {
     assert_eq!(
         document(&bytes).1.count(LossKind::TableDetails),
         1,
-        "built-in styles have no such stripes here"
+        "unsupported banding should be reported as lost"
     );
     let style = &ours.workbook().sheets()[0].tables()[0].style;
     let (theirs, _) = document(&replace_in_parts(&bytes, ("xl/tables/", style, "Own")).unwrap());

@@ -91,7 +91,7 @@ fn document_round_trips_through_xlsx() {
     assert_eq!(exported.losses.descriptions(), lost);
     let (back, losses) = document(&exported.bytes);
     assert!(losses.is_empty(), "{losses:?}");
-    let [sheet, second] = back.workbook().sheets() else { panic!("two sheets") };
+    let [sheet, second] = back.workbook().sheets() else { panic!("expected two sheets") };
     assert_eq!((sheet.name(), second.name()), ("Sheet1", &long_name[..31]));
     for (name, text) in cells.iter().filter(|(name, _)| *name != "A4") {
         assert_eq!(input_text(&back, sheet, name), *text, "{name}");
@@ -108,7 +108,7 @@ fn document_round_trips_through_xlsx() {
     assert_eq!(note.as_deref(), Some("Ana: Is this < 2?\nYes"));
     assert_eq!(sheet.cols().sizes().collect::<Vec<_>>(), [(1, 170.0)]);
     let hidden: Vec<usize> = sheet.rows().sizes().map(|(row, _)| row).collect();
-    assert_eq!(hidden, [6, 7, 11, 12], "two of them are in a collapsed group");
+    assert_eq!(hidden, [6, 7, 11, 12], "rows in a collapsed group should also be hidden");
     for axis in [Axis::Row, Axis::Col] {
         let groups = ours.workbook().sheets()[0].dimension(axis).groups();
         assert!(!groups.is_empty());

@@ -246,7 +246,10 @@ fn circular_formulas_converge_to_the_values_in_the_source_file() {
     document.enter_input(&sheet, at("A1"), "1900").unwrap();
     assert_eq!(input_and_value(&document, "B1").1, CalcValue::Number(200.0));
     document.enter_input(&sheet, at("A2"), "=A3+1").unwrap();
-    assert!(matches!(input_and_value(&document, "B1").1, CalcValue::Error(_)), "this circle never settles");
+    assert!(
+        matches!(input_and_value(&document, "B1").1, CalcValue::Error(_)),
+        "this circular reference should not converge"
+    );
 }
 
 #[test]
@@ -263,10 +266,14 @@ fn table_grows_with_new_rows_and_round_trips() {
     assert_eq!(
         input_and_value(&document, "E1").1,
         CalcValue::Number(14.0),
-        "the new row has the formula of its column"
+        "the new row should inherit the column's formula"
     );
     document.enter_input(&sheet, at("C5"), "=SUM(C2:C4)").unwrap();
-    assert_eq!(input_and_value(&document, "E1").1, CalcValue::Number(14.0), "a total is no row of the table");
+    assert_eq!(
+        input_and_value(&document, "E1").1,
+        CalcValue::Number(14.0),
+        "the total row should not count as table data"
+    );
     document.enter_input(&sheet, at("C1"), "Twice").unwrap();
     assert_eq!(input_and_value(&document, "E1"), ("=SUM(Table1[Twice])".to_owned(), CalcValue::Number(14.0)));
     document.insert_dimension(&sheet, rustidocs_sheet::Axis::Row, 2, 1).unwrap();
@@ -274,7 +281,7 @@ fn table_grows_with_new_rows_and_round_trips() {
     assert_eq!(
         input_and_value(&document, "E1").1,
         CalcValue::Number(34.0),
-        "an inserted row has the formula too"
+        "an inserted row should also inherit the formula"
     );
 }
 

@@ -68,7 +68,7 @@ fn run(program: &str, arguments: &[&str], input: &str) -> Value {
         .spawn()
         .unwrap();
     child.stdin.take().unwrap().write_all(input.as_bytes()).unwrap();
-    serde_json::from_slice(&child.wait_with_output().unwrap().stdout).expect("`cargo xtask web` has run")
+    serde_json::from_slice(&child.wait_with_output().unwrap().stdout).expect("run `cargo xtask web` first")
 }
 
 /// Runs one of the tasks defined in `doc-service/web/test/markdown-peer.ts` on each input.

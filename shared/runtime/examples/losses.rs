@@ -51,7 +51,8 @@ enum Scenario {
 }
 
 fn main() {
-    let rounds = env::args().nth(1).map_or(ROUNDS, |rounds| rounds.parse().expect("a number of rounds"));
+    let rounds =
+        env::args().nth(1).map_or(ROUNDS, |rounds| rounds.parse().expect("the round count must be a number"));
     let mut figures = Vec::new();
     for (case, name) in [(Scenario::Stalled, "stalled"), (Scenario::Stopped, "stopped")] {
         let mut lost = [const { Vec::new() }; SERVERS.len()];
@@ -110,15 +111,16 @@ fn measure(case: Scenario, (name, program, consistency): (&str, ServerBinary, Op
             process.pause();
             thread::sleep(STOP);
             process.resume();
-            wait::until("the replica is primary", || is_primary(&cluster, 3));
+            wait::until("the replica is promoted", || is_primary(&cluster, 3));
             wait::until("the old primary is a replica", || !is_primary(&cluster, 0));
         }
     }
-    let answered: Vec<i64> = clients.into_iter().map(|client| client.join().expect("a client")).collect();
+    let answered: Vec<i64> =
+        clients.into_iter().map(|client| client.join().expect("a client thread panicked")).collect();
     let mut wire = cluster.node(if elected { 3 } else { 0 }).connect();
     let there = keys.iter().map(|key| {
         let mut value = wire.call(&["GET", key]);
-        wait::until("the cluster should be serving requests", || {
+        wait::until("the cluster is serving requests", || {
             value = wire.call(&["GET", key]);
             value.as_error().is_none()
         });
@@ -159,6 +161,6 @@ fn increment_until_error(port: u16, key: &str, consistency: Option<&str>) -> i64
         answered = value;
     }
     wire.shutdown();
-    sender.join().expect("a sender");
+    sender.join().expect("the sender thread panicked");
     answered
 }

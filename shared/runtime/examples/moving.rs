@@ -96,7 +96,13 @@ fn fill(wire: &mut BlockingConnection) {
 }
 
 fn id(cluster: &Cluster, node: usize) -> String {
-    cluster.node(node).connect().call(&["CLUSTER", "MYID"]).as_str().expect("its name").to_owned()
+    cluster
+        .node(node)
+        .connect()
+        .call(&["CLUSTER", "MYID"])
+        .as_str()
+        .expect("the node should return its ID")
+        .to_owned()
 }
 
 async fn measure(way: MigrationMethod) -> MigrationResult {
@@ -107,7 +113,7 @@ async fn measure(way: MigrationMethod) -> MigrationResult {
         MigrationMethod::RedisCli(ServerBinary::Redis) => Cluster::start_redis(3, 0),
     };
     fill(&mut cluster.node(0).connect());
-    let client = Client::connect_url(&cluster.url()).await.expect("a client");
+    let client = Client::connect_url(&cluster.url()).await.expect("failed to connect");
     let stop = Arc::new(AtomicBool::new(false));
     let slowest_us = Arc::new(AtomicU64::new(0));
     let counters: Vec<_> = (0..CLIENTS)
@@ -129,7 +135,7 @@ async fn measure(way: MigrationMethod) -> MigrationResult {
                 let last = (SLOTS - 1).to_string();
                 let words = ["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", &last, "NODE", &target];
                 assert!(control.call(&words).is_ok());
-                wait::until("slot migration completed", || {
+                wait::until("the slot migration completes", || {
                     format!("{:?}", control.call(&["CLUSTER", "GETSLOTMIGRATIONS"])).contains("success")
                 });
             }
@@ -158,7 +164,7 @@ async fn measure(way: MigrationMethod) -> MigrationResult {
         let (counted, errors) = counter.await.expect("counted");
         seen.errors += errors;
         for (key, counted) in names(number).into_iter().zip(counted) {
-            let there = client.call(Command::new("GET").key(&key)).await.expect("a counter");
+            let there = client.call(Command::new("GET").key(&key)).await.expect("failed to read the counter");
             let there: u64 = there.as_str().and_then(|text| text.parse().ok()).unwrap_or(0);
             seen.lost += counted.saturating_sub(there);
         }

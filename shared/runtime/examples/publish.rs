@@ -82,12 +82,17 @@ fn receive_messages(subscriber: &mut BlockingConnection, messages: usize) {
 /// Returns the user plus system time of all nodes, in seconds.
 fn cpu_seconds(nodes: &[TestNode]) -> f64 {
     let ticks = nodes.iter().map(|node| {
-        let id = node.process().expect("a running node").id();
-        let stat = read_to_string(format!("/proc/{id}/stat")).expect("the node's CPU times");
+        let id = node.process().expect("the node should be running").id();
+        let stat = read_to_string(format!("/proc/{id}/stat")).expect("failed to read the node's CPU times");
         // The name in parentheses may contain any character. After it, utime and stime are the 12th and 13th
         // fields.
-        let (_, behind) = stat.rsplit_once(") ").expect("its name");
-        behind.split(' ').skip(11).take(2).map(|field| field.parse::<f64>().expect("a time")).sum::<f64>()
+        let (_, behind) = stat.rsplit_once(") ").expect("stat should contain the process name");
+        behind
+            .split(' ')
+            .skip(11)
+            .take(2)
+            .map(|field| field.parse::<f64>().expect("the CPU time should be a number"))
+            .sum::<f64>()
     });
     ticks.sum::<f64>() / TICKS_PER_SECOND
 }

@@ -43,8 +43,11 @@ pub fn messages_leave_document_intact(kind: DocumentKind, frames: &[Vec<u8>]) {
     assert_eq!(read, self::read(&loaded));
     let Some(edit) = valid_edit(loaded) else { return };
     let heard = service.apply(&edit);
-    assert!(matches!(heard, Ok(ApplyOutcome::New | ApplyOutcome::Known)), "a valid edit: {heard:?}");
-    service.snapshot().expect("a snapshot after a valid edit");
+    assert!(
+        matches!(heard, Ok(ApplyOutcome::New | ApplyOutcome::Known)),
+        "a valid edit was not applied: {heard:?}"
+    );
+    service.snapshot().expect("failed to take a snapshot after a valid edit");
 }
 
 /// Extracts the update from a frame, or returns the frame itself if it is not a message. Other message types
@@ -57,7 +60,7 @@ fn extract_update<'a>(frame: &'a [u8], document: &Document) -> Option<&'a [u8]> 
         Message::SyncStep1(vector) => {
             if let Ok(known) = StateVector::decode(vector) {
                 assert_eq!(StateVector::decode(&known.encode()), Ok(known.clone()));
-                document.encode_since(&known).expect("a diff for the state vector");
+                document.encode_since(&known).expect("failed to encode a diff for the state vector");
             }
             None
         }
@@ -73,17 +76,19 @@ fn extract_update<'a>(frame: &'a [u8], document: &Document) -> Option<&'a [u8]> 
 fn base(kind: DocumentKind) -> Vec<u8> {
     match kind {
         DocumentKind::Text => {
-            let mut text = TextDocument::new(ANA).expect("a new text document");
-            text.splice(0, 0, "common 😀 ground", 0).expect("an edit");
-            text.splice(3, 4, "e\0", 0).expect("an edit");
-            text.document().snapshot().expect("a snapshot")
+            let mut text = TextDocument::new(ANA).expect("failed to create the document");
+            text.splice(0, 0, "common 😀 ground", 0).expect("the edit should succeed");
+            text.splice(3, 4, "e\0", 0).expect("the edit should succeed");
+            text.document().snapshot().expect("failed to take a snapshot")
         }
         DocumentKind::Sheet => {
-            let mut sheet = SheetDocument::new(ANA).expect("a new sheet");
+            let mut sheet = SheetDocument::new(ANA).expect("failed to create the spreadsheet");
             for (col, typed) in ["1", "text", "=SUM(A1:B2)"].iter().enumerate() {
-                sheet.enter_input(FIRST_SHEET, Position { row: 1, col }, typed).expect("an edit");
+                sheet
+                    .enter_input(FIRST_SHEET, Position { row: 1, col }, typed)
+                    .expect("the edit should succeed");
             }
-            sheet.document().snapshot().expect("a snapshot")
+            sheet.document().snapshot().expect("failed to take a snapshot")
         }
     }
 }
@@ -113,12 +118,12 @@ fn read(document: &Document) -> String {
 fn valid_edit(document: Document) -> Option<Vec<u8>> {
     match document.kind() {
         DocumentKind::Text => {
-            let mut text = TextDocument::from_document(document).expect("a text");
+            let mut text = TextDocument::from_document(document).expect("expected a text document");
             let at = text.visible().len() / 2;
-            text.splice(at, 1, "ok", 0).expect("an edit")
+            text.splice(at, 1, "ok", 0).expect("the edit should succeed")
         }
         DocumentKind::Sheet => {
-            let mut sheet = SheetDocument::from_document(document).expect("a sheet");
+            let mut sheet = SheetDocument::from_document(document).expect("expected a spreadsheet");
             let edit = sheet.enter_input(FIRST_SHEET, Position { row: 1, col: 1 }, "ok").ok()?;
             edit.updates.into_iter().next()
         }
@@ -133,8 +138,8 @@ pub fn formulas_round_trip(pieces: &[(String, u16)]) {
         let room = (TYPED_BYTES_MAX - typed.len().min(TYPED_BYTES_MAX)) / piece.len().max(1);
         typed.extend(std::iter::repeat_n(&piece[..], room.min(usize::from(*times))));
     }
-    let mut document = SheetDocument::new(ANA).expect("a new sheet");
-    document.add_sheet(Some("It's data")).expect("a second sheet");
+    let mut document = SheetDocument::new(ANA).expect("failed to create the spreadsheet");
+    document.add_sheet(Some("It's data")).expect("failed to add a second sheet");
     let _ = formula::shift(&typed, 3, -2);
     let _ = formula::to_absolute(&typed);
     formula::to_display(&typed, document.workbook(), Some(FIRST_SHEET));
@@ -149,6 +154,6 @@ pub fn formulas_round_trip(pieces: &[(String, u16)]) {
 
 fn displayed_formula(document: &SheetDocument, at: Position) -> String {
     let workbook = document.workbook();
-    let sheet = workbook.sheet(FIRST_SHEET).expect("the first sheet");
-    workbook.input_text(sheet, sheet.key_at(at.row, at.col).expect("a cell"))
+    let sheet = workbook.sheet(FIRST_SHEET).expect("the first sheet should exist");
+    workbook.input_text(sheet, sheet.key_at(at.row, at.col).expect("the cell should exist"))
 }

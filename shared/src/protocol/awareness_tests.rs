@@ -33,7 +33,7 @@ fn higher_clock_wins_and_null_state_breaks_ties() {
     assert_eq!(awareness.apply(&leave_update(BEN, 5), Some(ANA), 0).unwrap().removed, [BEN]);
     assert!(
         awareness.apply(&state_update(BEN, 5, "1"), Some(ANA), 0).unwrap().is_empty(),
-        "an old word brings nobody back"
+        "a stale update should not restore a removed client"
     );
     assert_eq!(awareness.apply(&state_update(BEN, 6, "3"), Some(ANA), 0).unwrap().added, [BEN]);
 }
@@ -43,7 +43,7 @@ fn peers_cannot_remove_the_local_client() {
     let mut awareness = Awareness::new();
     awareness.set(ANA, Some("1".into()), 0);
     let changes = awareness.apply(&leave_update(ANA, 7), Some(ANA), 0).unwrap();
-    assert_eq!(changes.updated, [ANA], "it must say its state again");
+    assert_eq!(changes.updated, [ANA], "the client should resend its state");
     assert_eq!(awareness.state(ANA), Some("1"));
     let mut other = Awareness::new();
     other.apply(&leave_update(ANA, 7), None, 0).unwrap();
@@ -55,7 +55,7 @@ fn peers_cannot_overwrite_the_local_state() {
     let mut awareness = Awareness::new();
     awareness.set(ANA, Some("1".into()), 0);
     let changes = awareness.apply(&state_update(ANA, 7, "forged"), Some(ANA), 0).unwrap();
-    assert_eq!(changes.updated, [ANA], "it must say its state again");
+    assert_eq!(changes.updated, [ANA], "the client should resend its state");
     assert_eq!(awareness.state(ANA), Some("1"));
     let mut other = Awareness::new();
     other.apply(&state_update(ANA, 7, "forged"), None, 0).unwrap();
@@ -106,7 +106,7 @@ fn only_large_awareness_states_count_toward_the_size_limit() {
     assert_eq!(awareness.states().count(), AWARENESS_BYTES_MAX / AWARENESS_STATE_BYTES_MAX);
     assert_eq!(awareness.apply(&state_update(200, 1, "{}"), None, 0).unwrap().added, [200]);
     awareness.apply(&state_update(0, 2, &picture), None, 0).unwrap();
-    assert_eq!(awareness.clock(0), Some(2), "whose picture has room may move");
+    assert_eq!(awareness.clock(0), Some(2), "a client whose avatar already fits can still update its state");
 }
 
 #[test]
@@ -119,7 +119,10 @@ fn rejects_too_many_clients() {
     let all = AWARENESS_CLIENTS_MAX as u64;
     assert_eq!(awareness.apply(&crowd(0..all + 1), None, 0), Err(AwarenessError::TooManyClients));
     assert_eq!(awareness.apply(&crowd(0..all), None, 0).unwrap().added.len(), AWARENESS_CLIENTS_MAX);
-    assert!(awareness.apply(&state_update(all + 9, 1, "1"), None, 0).unwrap().is_empty(), "the map is full");
+    assert!(
+        awareness.apply(&state_update(all + 9, 1, "1"), None, 0).unwrap().is_empty(),
+        "a full map should reject new clients"
+    );
 }
 
 proptest! {

@@ -250,7 +250,7 @@ mod tests {
         assert_eq!(
             Message::decode_unbounded(&payload),
             Err(InvalidMessage::Trailing(14)),
-            "no client names an author"
+            "clients must not specify an author"
         );
         assert_eq!(Message::decode(&[1, 1, 0, b'{', b'}']), Err(InvalidMessage::Trailing(2)));
     }

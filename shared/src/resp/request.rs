@@ -326,7 +326,7 @@ mod tests {
                 }
             }
         }
-        assert!(walked < 20 * bytes.len(), "{walked} bytes walked for {}", bytes.len());
+        assert!(walked < 20 * bytes.len(), "scanned {walked} bytes for a {}-byte input", bytes.len());
     }
 
     #[test]

@@ -381,7 +381,11 @@ mod tests {
         assert_eq!(above("fn f(node: &super::super::node::Node) {}"), 1);
         assert_eq!(above("//! [`crate::node::Node`]\nconst A: &str = \"crate::node::Node\";"), 0);
         assert_eq!(above("#[cfg(test)]\nmod tests { use crate::node::Node; }"), 0);
-        assert_eq!(violations(&[("cluster/src/attic.rs", "")]).len(), 1, "it stands on no floor");
+        assert_eq!(
+            violations(&[("cluster/src/attic.rs", "")]).len(),
+            1,
+            "a module outside every layer should be reported"
+        );
     }
 
     #[test]

@@ -2,7 +2,8 @@
 //!
 //! - [`redis`]: the server API.
 //! - [`standard`]: Lua's built-in functions, with limits that rilua does not enforce. [`patterns`]:
-//!   `string.find` and related functions. [`mod@format`]: `string.format`. [`coroutines`], [`numbers`]: corrections to rilua.
+//!   `string.find` and related functions. [`mod@format`]: `string.format`. [`coroutines`], [`numbers`]:
+//!   corrections to rilua.
 //! - [`json`], [`msgpack`], [`bit`], [`packing`]: `cjson`, `cmsgpack`, `bit` and `struct`.
 
 mod bit;

@@ -148,7 +148,7 @@ fn slow_peer_does_not_affect_other_peers() {
     }
     (0..8).for_each(|_| messages.publish(node_id(9), b"c", &long, &counters).unwrap());
     assert_eq!(counters.overflows(), 1);
-    assert_eq!(messages.queued_bytes(), 0, "nothing old waits");
+    assert_eq!(messages.queued_bytes(), 0, "no stale messages are queued");
     messages.publish(node_id(9), b"c", b"m", &counters).unwrap();
     assert!(links[0].queue.bytes() > 0);
 }
@@ -161,7 +161,7 @@ fn address_change_reconnects_only_the_affected_peer() {
     assert!(messages.set_peers(&[(node_id(1), address(1)), (node_id(2), address(7))], 0).is_empty());
     messages.publish(node_id(9), b"c", b"m", &counters).unwrap();
     assert!(links[0].queue.bytes() > 0 && new[0].queue.bytes() > 0);
-    assert_eq!((links[1].queue.bytes(), links[2].queue.bytes()), (0, 0), "nobody sends it");
+    assert_eq!((links[1].queue.bytes(), links[2].queue.bytes()), (0, 0), "nothing is queued on either link");
 }
 
 #[tokio::test]
@@ -174,11 +174,11 @@ async fn new_subscription_waits_until_all_peers_acknowledge_or_time_out() {
     assert!(!messages.incoming.all_acked(5));
     let heard = async { messages.incoming.record_ack(&two, 6) };
     tokio::join!(biased; messages.wait_for_interest_ack(5), heard);
-    assert_eq!(messages.incoming.len(), 2, "all have heard");
+    assert_eq!(messages.incoming.len(), 2, "all peers have acknowledged");
 
     messages.wait_for_interest_ack(6).await;
     let left: Vec<_> = messages.incoming.all().iter().map(|link| link.peer).collect();
-    assert_eq!(left, [node_id(2)], "who has not heard begins anew");
+    assert_eq!(left, [node_id(2)], "peers that did not acknowledge are disconnected");
 
     let gone = async { messages.incoming.remove(&two) };
     tokio::join!(biased; messages.wait_for_interest_ack(7), gone);

@@ -31,7 +31,7 @@ fn one_failure_report_does_not_mark_a_node_as_failed() {
     let (back, before) = (0, network.engines[0].topology().clone());
     assert!(
         before.peers().all(|p| !matches!(p.health, Health::Failed { .. })),
-        "a minority of one decides nothing"
+        "a single node cannot mark peers as failed"
     );
     wake(&mut network, back);
     assert!(network.run_until(10 * TIMEOUT_MS, Network::all_up));
@@ -81,7 +81,7 @@ fn link_is_reset_on_pong_timeout_despite_incoming_traffic() {
     network.run(4 * TIMEOUT_MS);
     assert!(asked_on(&network, 1) != old[0] && asked_on(&network, 2) != old[1]);
     let now = crate::topology::MonotonicTime::from_ms(network.now);
-    assert!(network.engines[0].lease_expiry().is_some_and(|until| until > now), "it may answer again");
+    assert!(network.engines[0].lease_expiry().is_some_and(|until| until > now), "the lease is valid again");
 }
 
 #[test]
@@ -91,7 +91,7 @@ fn restarted_node_serves_requests_only_after_contacting_a_majority() {
     silence(&mut network, 2);
     network.restart(0);
     network.run(5 * TIMEOUT_MS);
-    assert!(!network.engines[0].is_up(), "it knows nothing of the others since its start");
+    assert!(!network.engines[0].is_up(), "the node has not reached any peer since startup");
     wake(&mut network, 1);
     wake(&mut network, 2);
     assert!(network.run_until(10 * TIMEOUT_MS, Network::all_up));

@@ -198,7 +198,7 @@ proptest! {
             if liar.rng.below(10) == 0 {
                 network.dispatch(0, EngineEvent::Tick);
                 let topology = network.engines[0].topology();
-                prop_assert!(topology.shards().count() <= topology.len(), "nobody makes up shards without end");
+                prop_assert!(topology.shards().count() <= topology.len(), "the number of shards is bounded");
             }
             let topology = network.engines[0].topology();
             prop_assert_eq!(topology.my_id(), me);
@@ -208,7 +208,7 @@ proptest! {
             prop_assert_eq!(owned, by_slot, "each slot has at most one owner, and both sides agree");
             let text = nodes_conf::render(topology, WallClock { started_unix_ms: 0 });
             let read = nodes_conf::parse(&text).map(drop);
-            prop_assert_eq!(read, Ok(()), "what it writes down it can read when it is started again");
+            prop_assert_eq!(read, Ok(()), "the saved config can be parsed on restart");
         }
     }
 }

@@ -75,7 +75,7 @@ fn all_nodes_learn_new_owner_of_migrated_slot() {
     assert!(network.engines[1].topology().me().config_epoch > before);
     assert!(network.run_until(2_000, |n| n.all_agree() && (0..3).all(|node| owner(n, node, slot) == to)));
     let lost: SlotSet = [slot].into_iter().collect();
-    assert_eq!(network.lost[0], lost, "its subscribers are told");
+    assert_eq!(network.lost[0], lost, "the slot's subscribers are notified");
     assert!(network.engines.iter().all(|e| e.topology().moves == SlotMoves::default()));
 }
 
@@ -299,7 +299,7 @@ fn slot_being_imported_is_not_reassigned_by_other_claims() {
     claim(&mut network, slot, 2).unwrap();
     network.run(3_000);
     assert_eq!(owner(&network, 0, slot), third);
-    assert_eq!(owner(&network, 1, slot), from, "it imports from whom it was told");
+    assert_eq!(owner(&network, 1, slot), from, "the node imports from the specified source");
     // The old owner also rejects the importing node's claim.
     assert_eq!(claim(&mut network, slot, 1), Err(ClusterAdminError::NotLetGo(slot.number())));
     network.execute(1, |engine, _, _| {

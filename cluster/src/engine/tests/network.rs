@@ -177,7 +177,7 @@ impl Network {
         let before = DurableState::from_engine(&self.engines[node]);
         let effects = self.engines[node].handle(event, MonotonicTime::from_ms(self.now), &mut self.rng);
         if !DurableState::from_engine(&self.engines[node]).is_covered_by(&before) {
-            assert_eq!(effects.first(), Some(&Effect::Save), "what changed is on disk before it is said");
+            assert_eq!(effects.first(), Some(&Effect::Save), "changes are saved before they are announced");
         }
         self.apply_effects(node, effects);
     }

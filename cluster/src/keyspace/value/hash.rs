@@ -508,7 +508,7 @@ mod tests {
         let mut bytes = vec![];
         hash.encode(&mut bytes);
         for cut in 0..bytes.len() {
-            assert!(Hash::decode(&bytes[..cut]).is_err(), "cut at {cut}");
+            assert!(Hash::decode(&bytes[..cut]).is_err(), "truncated at {cut}");
         }
         let twice = [codec::VERSION, 2, 1, b'a', 0, 1, b'a', 0];
         assert_eq!(Hash::decode(&twice).unwrap_err(), DecodeError::Damaged("duplicate hash field"));

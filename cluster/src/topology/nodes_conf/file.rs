@@ -439,7 +439,7 @@ mod tests {
             *conf.unsynced_record().unwrap().journal.synced.lock() = SyncState::Failed;
             way(&mut conf, &contents_with_epoch(102)).unwrap();
             assert!(fs::read_to_string(folder.file()).unwrap().contains("currentEpoch 102 "));
-            assert_ne!(fs::read(folder.journal()).unwrap(), before, "the journal is a new one");
+            assert_ne!(fs::read(folder.journal()).unwrap(), before, "the journal was replaced");
             assert!(conf.unsynced_record().is_none());
         }
     }

@@ -57,11 +57,13 @@ fn large_values_stay_compressed_after_restart() {
     assert!(memory_usage(&mut client, "base") < 1_000 && memory_usage(&mut client, "short") > 199);
     // `used_memory` includes log data that is not yet written.
     assert!(server.info_number("memory", "used_memory_dataset") < 2_000);
-    wait::until("the replica has it", || replica.connect().call(&["GET", "base"]).text == long.as_bytes());
+    wait::until("the replica has the value", || {
+        replica.connect().call(&["GET", "base"]).text == long.as_bytes()
+    });
     assert!(memory_usage(&mut replica.connect(), "base") >= long.len());
 
     client.cmd("BGREWRITEAOF");
-    wait::until("it is in a base", || {
+    wait::until("the value is in the AOF base file", || {
         server.info_number("persistence", "aof_base_size") >= long.len() as u64
     });
     client.call_all(&[&["SET", "log", &long][..], &["WAITAOF", "1", "0", "0"]]);

@@ -89,7 +89,7 @@ fn volatile_policies_reject_writes_rather_than_evict_persistent_keys() {
     assert_eq!(fill(&mut client, "keep", KEPT, &[]), 0);
     assert_eq!(fill(&mut client, "k", 10_000, &["EX", "10000"]), 0);
     assert_eq!(count_existing(&mut client, "keep", KEPT), KEPT);
-    assert!(fill(&mut client, "more", 10_000, &[]) > 0, "writes without a deadline fill it up in the end");
+    assert!(fill(&mut client, "more", 10_000, &[]) > 0, "keys without a TTL eventually fill memory");
     assert_eq!(count_existing(&mut client, "keep", KEPT), KEPT);
 }
 
@@ -117,7 +117,7 @@ fn lru_evicts_least_recently_used_keys() {
         assert!(number < 200);
     }
     let used = count_existing(&mut client, "used", KEPT);
-    assert!(used > KEPT * 9 / 10, "{used} of {KEPT} that were used are left");
+    assert!(used > KEPT * 9 / 10, "{used} of {KEPT} recently used keys remain");
 }
 
 #[test]
@@ -131,8 +131,8 @@ fn lfu_evicts_least_frequently_used_keys() {
     fill(&mut client, "seldom", 20_000, &[]);
     let (often, seldom) =
         (count_existing(&mut client, "often", KEPT), count_existing(&mut client, "seldom", KEPT));
-    assert!(often > KEPT * 9 / 10, "{often} of {KEPT} that were used often are left");
-    assert!(seldom < KEPT / 2, "{seldom} of the first {KEPT} that were used once are left");
+    assert!(often > KEPT * 9 / 10, "{often} of {KEPT} frequently used keys remain");
+    assert!(seldom < KEPT / 2, "{seldom} of the first {KEPT} rarely used keys remain");
 }
 
 #[test]
@@ -146,7 +146,7 @@ fn sieve_eviction_keeps_hot_keys_during_a_long_scan() {
     assert_eq!(fill(&mut client, "scan", 30_000, &[]), 0);
     for name in ["used", "{used}"] {
         let left = count_existing(&mut client, name, KEPT);
-        assert!(left > KEPT * 9 / 10, "{left} of {KEPT} keys {name} are left");
+        assert!(left > KEPT * 9 / 10, "{left} of {KEPT} {name} keys remain");
     }
     client.cmd("SET last v");
     assert!(client.cmd("OBJECT IDLETIME last").contains("idle time not tracked"));
@@ -160,7 +160,10 @@ fn volatile_ttl_evicts_keys_closest_to_expiring() {
     fill(&mut client, "near", KEPT, &["EX", "1000"]);
     fill(&mut client, "k", 14_000, &["EX", "50000"]);
     let (far, near) = (count_existing(&mut client, "far", KEPT), count_existing(&mut client, "near", KEPT));
-    assert!(far > KEPT * 9 / 10 && near < KEPT / 5, "{far} far and {near} near of {KEPT} are left");
+    assert!(
+        far > KEPT * 9 / 10 && near < KEPT / 5,
+        "{far} long-TTL and {near} short-TTL keys of {KEPT} remain"
+    );
 }
 
 #[test]
@@ -177,7 +180,7 @@ fn volatile_ttl_eviction_compares_keys_across_sparse_partitions() {
         assert_eq!(client.call(&["SET", &format!("k{number}"), &value]).kind, '+', "k{number}");
     }
     let (far, near) = (count_existing(&mut client, "far", 100), count_existing(&mut client, "near", 100));
-    assert!(far >= 95 && near < 70, "{far} far and {near} near of 100 are left");
+    assert!(far >= 95 && near < 70, "{far} long-TTL and {near} short-TTL keys of 100 remain");
 }
 
 #[test]
@@ -188,7 +191,7 @@ fn lowering_maxmemory_evicts_keys_immediately() {
     fill(&mut client, "k", 5_000, &[]);
     assert_eq!(client.cmd("CONFIG SET maxmemory 500000"), "+OK");
     assert!(server.info_number("stats", "evicted_keys") > 0);
-    rustidocs_runtime::testing::wait::until("there is room", || {
+    rustidocs_runtime::testing::wait::until("memory is freed", || {
         client.cmd("SET k0 v");
         server.info_number("memory", "used_memory") < 600_000
     });

@@ -11,7 +11,7 @@ use crate::support::server::TestServer;
 /// Waits until `size` keys remain. DBSIZE counts expired keys that have not been removed yet, and does not
 /// trigger their removal.
 fn wait_for_size(client: &mut RawClient, size: usize) {
-    wait::until("the keys are given back", || client.cmd("DBSIZE") == format!(":{size}"));
+    wait::until("the keys are reclaimed", || client.cmd("DBSIZE") == format!(":{size}"));
 }
 
 #[test]

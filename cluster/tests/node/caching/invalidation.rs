@@ -83,7 +83,7 @@ fn invalidation_covers_every_key_in_a_migrating_slot() {
     assert_eq!(source.cmd(&format!("CLUSTER SETSLOT {slot} MIGRATING {target_id}")), "+OK");
     assert_eq!(source.cmd(&format!("MIGRATE 127.0.0.1 {port} {{{tag}}}0 0 5000")), "+OK");
     let id = start(&mut client, "*");
-    wait::until("the slot has refused a step", || source.cmd("INFO errorstats").contains("TRYAGAIN"));
+    wait::until("the source has returned TRYAGAIN", || source.cmd("INFO errorstats").contains("TRYAGAIN"));
     assert_eq!(source.cmd(&format!("MIGRATE 127.0.0.1 {port} {{{tag}}}1 0 5000")), "+OK");
     for node in [&mut target, &mut source] {
         assert_eq!(node.cmd(&format!("CLUSTER SETSLOT {slot} NODE {target_id}")), "+OK");

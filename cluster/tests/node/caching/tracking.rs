@@ -139,7 +139,7 @@ fn noloop_suppresses_invalidations_only_for_own_writes() {
     other.cmd("SET k w");
     assert_invalidated(&mut client, "k");
     other.send_line("BLMOVE from to LEFT LEFT 0");
-    wait::until("it waits", || server.info_number("clients", "blocked_clients") == 1);
+    wait::until("the client is blocked", || server.info_number("clients", "blocked_clients") == 1);
     assert_eq!(client.cmd("LPUSH from x"), ":1");
     assert_invalidated(&mut client, "to");
 }

@@ -17,13 +17,13 @@ const BETWEEN: Duration = Duration::from_millis(20);
 fn cluster_nodes_line(cluster: &Cluster, at: usize, id: &str) -> Vec<String> {
     let nodes = cluster.node(at).connect().call(&["CLUSTER", "NODES"]);
     let nodes = nodes.as_str().expect("CLUSTER NODES");
-    let line = nodes.lines().find(|line| line.starts_with(id)).expect("it knows the node");
+    let line = nodes.lines().find(|line| line.starts_with(id)).expect("the node is listed");
     let told = line.split(' ').enumerate().filter(|(place, _)| ![4, 5].contains(place));
     told.map(|(_, word)| word.trim_start_matches("myself,").to_owned()).collect()
 }
 
 fn log_contains(cluster: &Cluster, node: usize, what: &str) -> bool {
-    cluster.node(node).process().expect("it runs").log().contains(what)
+    cluster.node(node).process().expect("the node is running").log().contains(what)
 }
 
 fn my_id(cluster: &Cluster, node: usize) -> String {
@@ -47,7 +47,10 @@ fn cloned_primary_does_not_affect_the_cluster() {
             Some("CLUSTERDOWN"),
             "{answer}"
         );
-        assert!(cluster.node(0).connect().call(&["SET", &key, "true"]).is_ok(), "the true one goes on");
+        assert!(
+            cluster.node(0).connect().call(&["SET", &key, "true"]).is_ok(),
+            "the original node keeps serving"
+        );
         std::thread::sleep(BETWEEN);
     }
     assert_eq!((1..6).map(|at| cluster_nodes_line(&cluster, at, &id)).collect::<Vec<_>>(), before);
@@ -60,14 +63,16 @@ fn cloned_replica_does_not_count_toward_quorum() {
     let id = my_id(&cluster, 3);
     let before: Vec<_> = (0..3).map(|at| cluster_nodes_line(&cluster, at, &id)).collect();
     let duplicate = cluster.add_cloned_node(3);
-    wait::until("its link is refused", || log_contains(&cluster, duplicate, "already used by another node"));
+    wait::until("the duplicate is rejected", || {
+        log_contains(&cluster, duplicate, "already used by another node")
+    });
     let link = |node: usize| {
         let info = cluster.node(node).connect().call(&["INFO", "replication"]);
         info.as_str().is_some_and(|info| info.contains("master_link_status:up"))
     };
     let end = Instant::now() + WATCHED;
     while Instant::now() < end {
-        assert!(link(3) && !link(duplicate), "one of them is linked");
+        assert!(link(3) && !link(duplicate), "only the original is connected");
         std::thread::sleep(BETWEEN);
     }
     assert_eq!((0..3).map(|at| cluster_nodes_line(&cluster, at, &id)).collect::<Vec<_>>(), before);

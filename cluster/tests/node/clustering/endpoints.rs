@@ -50,7 +50,7 @@ fn hostnames_and_preferred_endpoints_match_redis() {
         // One node has no host name.
         let mut client = RawClient::connect(cluster.node(2).port(), false);
         assert_eq!(client.call(&["CONFIG", "SET", "cluster-announce-hostname", ""]).text, b"OK");
-        wait::until("the first one has heard that", || {
+        wait::until("the first node sees the change", || {
             let nodes = cluster.node(0).connect().call(&["CLUSTER", "NODES"]);
             nodes.as_str().is_some_and(|nodes| nodes.matches("node.example").count() == 2)
         });

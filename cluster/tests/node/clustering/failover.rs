@@ -63,22 +63,24 @@ fn failover_preserves_committed_writes() {
     cluster.node_mut(0).kill();
     let killed = Instant::now();
     let mut replica = raw_client(cluster.node(3));
-    wait::until("it takes over", || replica.call(&["SET", &key, "after"]).text == b"OK");
+    wait::until("the replica takes over", || replica.call(&["SET", &key, "after"]).text == b"OK");
     println!("writes again after {:?}", killed.elapsed());
     assert_eq!(replication_field(cluster.node(3), "role:"), "master");
     assert_eq!(replica.cmd("WAITAOF 1 0 5000"), "*[:1, :0]");
     // The old primary rejoins as a replica of the new one and catches up.
     cluster.node_mut(0).start();
-    wait::until("the old primary follows", || replication_field(cluster.node(0), "role:") == "slave");
-    wait::until("it is in sync", || replication_field(cluster.node(3), "in_sync_copies:") == "2");
+    wait::until("the old primary is a replica", || replication_field(cluster.node(0), "role:") == "slave");
+    wait::until("the old primary is in sync", || {
+        replication_field(cluster.node(3), "in_sync_copies:") == "2"
+    });
     cluster.wait_until_healthy();
     let mut old = raw_client(cluster.node(0));
     assert_eq!(old.cmd("READONLY"), "+OK");
-    wait::until("both are the same", || contents(&mut old) == contents(&mut replica));
+    wait::until("both nodes have the same data", || contents(&mut old) == contents(&mut replica));
     assert_eq!(old.cmd(&format!("GET {{{key}}}:saved")), "$saved");
     // The two nodes then swap roles again.
     cluster.node_mut(3).kill();
-    wait::until("it takes over again", || old.call(&["SET", &key, "back"]).text == b"OK");
+    wait::until("the old primary takes over again", || old.call(&["SET", &key, "back"]).text == b"OK");
 }
 
 #[test]
@@ -103,12 +105,12 @@ fn resumed_primary_needs_a_majority_to_acknowledge_writes() {
     let told = [client.try_read(), reader.try_read()];
     assert!(
         told.iter().flatten().all(|told| told.kind == '-'),
-        "what it did when it woke is not answered: {told:?}"
+        "writes after resuming are not acknowledged: {told:?}"
     );
-    wait::until("it follows", || replication_field(cluster.node(1), "role:") == "slave");
+    wait::until("the old primary is a replica", || replication_field(cluster.node(1), "role:") == "slave");
     let mut old = raw_client(cluster.node(1));
     assert_eq!(old.cmd("READONLY"), "+OK");
-    wait::until("what it did is given up", || old.cmd(&format!("GET {key}")) == "$after");
+    wait::until("the stale writes are discarded", || old.cmd(&format!("GET {key}")) == "$after");
 }
 
 /// The point at which a client considers a write complete.
@@ -173,16 +175,14 @@ fn acknowledged_writes_survive_when_primary_freezes() {
             for (key, answers) in keys.iter().zip(answers) {
                 clients.push(scope.spawn(move || increment_loop(old.port(), key, level, answers, stop)));
             }
-            wait::until("every client has had answers", || answers.iter().all(busy));
+            wait::until("every client has received replies", || answers.iter().all(busy));
         }
         old.process().unwrap().pause();
         let stopped = Instant::now();
         wait::until("the replica takes over", || replication_field(new, "role:") == "master");
-        wait::until("two node timeouts are over", || stopped.elapsed() > 2 * node_timeout);
+        wait::until("two node timeouts have elapsed", || stopped.elapsed() > 2 * node_timeout);
         old.process().unwrap().resume();
-        wait::until("the connections of its clients end", || {
-            clients.iter().all(|client| client.is_finished())
-        });
+        wait::until("the clients are disconnected", || clients.iter().all(|client| client.is_finished()));
     });
     let mut client = raw_client(new);
     for (key, answers) in keys.iter().zip(&answers) {
@@ -232,13 +232,17 @@ fn handover_causes_no_errors_or_data_loss() {
             }
             written
         });
-        wait::until("it writes", || raw_client(cluster.node(2)).cmd(&format!("EXISTS {key}")) == ":1");
+        wait::until("the writer has started", || {
+            raw_client(cluster.node(2)).cmd(&format!("EXISTS {key}")) == ":1"
+        });
         let began = Instant::now();
         assert_eq!(raw_client(cluster.node(5)).cmd("CLUSTER FAILOVER"), "+OK");
         wait::until("the replica is primary", || replication_field(cluster.node(5), "role:") == "master");
         println!("handed over in {:?}", began.elapsed());
         assert!(began.elapsed() < Duration::from_secs(4));
-        wait::until("the old one follows", || replication_field(cluster.node(5), "in_sync_copies:") == "2");
+        wait::until("the old primary is in sync", || {
+            replication_field(cluster.node(5), "in_sync_copies:") == "2"
+        });
         drop(stops);
         writer.join().unwrap()
     });
@@ -270,16 +274,18 @@ fn primary_hands_over_to_replica_before_shutdown() {
             pause
         }
     });
-    wait::until("it writes", || raw_client(cluster.node(0)).cmd(&format!("EXISTS {key}")) == ":1");
+    wait::until("the writer has started", || {
+        raw_client(cluster.node(0)).cmd(&format!("EXISTS {key}")) == ":1"
+    });
     cluster.node_mut(0).terminate();
     assert_eq!(replication_field(cluster.node(3), "role:"), "master");
     // This time includes the first node timeout after startup, during which nodes do not vote.
     println!("writes paused for {:?}", writer.join().unwrap());
     let ended = Instant::now();
-    wait::until("it counts as failed", || {
+    wait::until("the node is marked as failed", || {
         raw_client(cluster.node(3)).cmd("CLUSTER NODES").contains("slave,fail ")
     });
-    assert!(ended.elapsed() < 2 * NODE_TIMEOUT, "that took the node timeout of this cluster");
+    assert!(ended.elapsed() < 2 * NODE_TIMEOUT, "failure detection took too long");
     set_durably(&mut raw_client(cluster.node(3)), &key, "after");
 }
 
@@ -303,13 +309,13 @@ fn consistency_level_controls_how_many_replicas_must_ack() {
             } else {
                 // If the reply were held back, it would only arrive after the replica had left the in-sync
                 // set.
-                wait::until("the reply comes", || !client.is_silent_for(Duration::from_millis(250)));
+                wait::until("the reply arrives", || !client.is_silent_for(Duration::from_millis(250)));
                 assert_eq!(replication_field(cluster.node(0), "in_sync_copies:"), "2", "{level} {words:?}");
             }
             process.resume();
             let reply = client.read();
             assert_ne!(reply.kind, '-', "{reply:?}");
-            wait::until("it is in sync again", || {
+            wait::until("the replica is in sync again", || {
                 replication_field(cluster.node(0), "in_sync_copies:") == "2"
             });
         }
@@ -324,12 +330,15 @@ fn consistency_level_controls_how_many_replicas_must_ack() {
     assert_eq!(reader.cmd("READONLY"), "+OK");
     assert_eq!(reader.cmd(&format!("GET {key}")), "$all");
     assert_eq!(reader.cmd("CLIENT CONSISTENCY QUORUM"), "+OK");
-    assert!(reader.cmd(&format!("GET {key}")).starts_with("-MOVED"), "a replica confirms nothing alone");
+    assert!(
+        reader.cmd(&format!("GET {key}")).starts_with("-MOVED"),
+        "a replica cannot confirm a read on its own"
+    );
     // Consistency level ALL also waits for a replica that has left the in-sync set. After the timeout, the
     // connection is closed.
     assert_eq!(client.cmd("CLIENT CONSISTENCY ALL"), "+OK");
     process.pause();
-    wait::until("the set is the primary alone", || {
+    wait::until("only the primary is in sync", || {
         let mut other = raw_client(cluster.node(0));
         other.cmd(&format!("SET {key} other"));
         other.cmd("WAITAOF 1 0 100");
@@ -376,7 +385,7 @@ fn quorum_write_takes_one_round_trip_to_replica() {
     let key = key_in_shard(&cluster, 0);
     let (port, counts) = counting_proxy(cluster.node(0).port());
     assert_eq!(raw_client(cluster.node(0)).cmd(&format!("CONFIG SET cluster-announce-port {port}")), "+OK");
-    wait::until("it is known where it is", || {
+    wait::until("the node's address is known", || {
         let nodes = raw_client(cluster.node(3)).call(&["CLUSTER", "NODES"]).text;
         String::from_utf8(nodes).unwrap().contains(&format!("127.0.0.1:{port}@"))
     });
@@ -385,7 +394,7 @@ fn quorum_write_takes_one_round_trip_to_replica() {
     let said = || [&counts[0], &counts[1]].map(|count| count.load(Ordering::Relaxed));
     let mut client = raw_client(cluster.node(0));
     assert_eq!(client.cmd("CLIENT CONSISTENCY QUORUM"), "+OK");
-    wait::until("it is linked and in sync", || {
+    wait::until("the replica is connected and in sync", || {
         said()[0] > 0 && replication_field(cluster.node(0), "in_sync_copies:") == "2"
     });
     assert_eq!(client.cmd(&format!("SET {key} warm")), "+OK");
@@ -430,7 +439,11 @@ fn consistency_level_all_waits_for_out_of_sync_replicas() {
         for replica in &replicas {
             let mut reader = raw_client(replica);
             assert_eq!(reader.cmd("READONLY"), "+OK");
-            assert_eq!(reader.cmd(&format!("GET {key}")), format!("${value}"), "as soon as it was answered");
+            assert_eq!(
+                reader.cmd(&format!("GET {key}")),
+                format!("${value}"),
+                "visible as soon as it is acknowledged"
+            );
         }
     };
     let mut all = level("ALL");
@@ -441,14 +454,16 @@ fn consistency_level_all_waits_for_out_of_sync_replicas() {
     let stopped = replicas[1].process().unwrap();
     stopped.pause();
     let mut quorum = level("QUORUM");
-    wait::until("it has left the set", || quorum.cmd(&format!("SET {key} quorum")) == "+OK" && in_sync("2"));
+    wait::until("the replica leaves the in-sync set", || {
+        quorum.cmd(&format!("SET {key} quorum")) == "+OK" && in_sync("2")
+    });
     let mut reader = level("ALL");
     all.send(&["SET", &key, "waits"]);
     reader.send(&["GET", &key]);
     assert!(all.is_silent_for(Duration::from_millis(300)) && reader.is_silent_for(Duration::from_millis(1)));
-    wait::until("two of three have it", || quorum.cmd(&format!("GET {key}")) == "$waits");
+    wait::until("two of three nodes have the write", || quorum.cmd(&format!("GET {key}")) == "$waits");
     stopped.resume();
-    wait::until("it is in the set again", || in_sync("3"));
+    wait::until("the replica is in sync again", || in_sync("3"));
     let mut all = level("ALL");
     assert_eq!(all.cmd(&format!("SET {key} again")), "+OK");
     on_all("again");
@@ -468,11 +483,11 @@ fn primary_restores_corrupt_range_from_replica() {
     bytes[30] ^= 1;
     std::fs::write(manifest, bytes).unwrap();
     cluster.node_mut(primary).start();
-    wait::until("it follows its replica", || {
+    wait::until("the old primary is replicating", || {
         replication_field(cluster.node(primary), "master_link_status:") == "up"
     });
     let mut client = raw_client(cluster.node(primary));
     client.cmd("READONLY");
-    wait::until("it has all again", || client.cmd("DBSIZE") == ":5");
+    wait::until("all keys are restored", || client.cmd("DBSIZE") == ":5");
     assert_eq!(contents(&mut client), wanted);
 }

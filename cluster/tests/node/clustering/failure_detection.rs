@@ -16,7 +16,7 @@ fn killed_node_is_marked_as_failed_until_it_restarts() {
     cluster.node_mut(2).kill();
     for node in 0..2 {
         let mut wire = cluster.node(node).connect();
-        wait::until("the others say FAIL", || {
+        wait::until("the other nodes report FAIL", || {
             let nodes = wire.call(&["CLUSTER", "NODES"]);
             nodes
                 .as_str()
@@ -30,7 +30,7 @@ fn killed_node_is_marked_as_failed_until_it_restarts() {
     assert_eq!(
         cluster.node(2).connect().call(&["CLUSTER", "MYID"]).as_str(),
         Some(&*id),
-        "nodes.conf keeps the name"
+        "nodes.conf preserves the node ID"
     );
     let owner = cluster.owner_of("foo");
     assert_eq!(reply_text(&cluster, owner, &["SET", "foo", "1"]), "");
@@ -54,7 +54,7 @@ fn remaining_nodes_keep_serving_when_full_coverage_is_not_required() {
         Cluster::with_options(ServerBinary::Ours, 3, 0, &["--cluster-require-full-coverage", "no"]);
     cluster.node_mut(2).kill();
     let mut wire = cluster.node(0).connect();
-    wait::until("the others say FAIL", || {
+    wait::until("the other nodes report FAIL", || {
         wire.call(&["CLUSTER", "INFO"]).as_str().is_some_and(|info| info.contains("cluster_slots_fail:5462"))
     });
     let served: Vec<String> = (0..2).map(|n| reply_text(&cluster, n, &["GET", "{06S}"])).collect();

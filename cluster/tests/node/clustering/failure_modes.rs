@@ -24,7 +24,7 @@ fn replication_field(node: &TestNode, name: &str) -> String {
 }
 
 pub(crate) fn wait_in_sync(node: &TestNode) {
-    wait::until("its replica is in sync", || replication_field(node, "in_sync_copies:") == "2");
+    wait::until("the replica is in sync", || replication_field(node, "in_sync_copies:") == "2");
 }
 
 /// Starts a cluster of three shards, each with a primary and an in-sync replica.
@@ -61,7 +61,9 @@ fn write_keys_durably(node: &TestNode, tag: &str, count: usize) {
 fn assert_keys_exist(node: &TestNode, tag: &str, count: usize) {
     let mut client = raw_client(node);
     for number in 0..count {
-        wait::until("it serves", || client.cmd(&format!("GET {{{tag}}}:{number}")) == format!("${number}"));
+        wait::until("the node serves reads", || {
+            client.cmd(&format!("GET {{{tag}}}:{number}")) == format!("${number}")
+        });
     }
 }
 
@@ -78,7 +80,7 @@ fn primary_with_wiped_directory_is_replaced_and_resynced() {
     }
     cluster.node_mut(0).start();
     wait::until("the replica is the primary", || replication_field(cluster.node(3), "role:") == "master");
-    wait::until("it follows", || replication_field(cluster.node(0), "role:") == "slave");
+    wait::until("the old primary is a replica", || replication_field(cluster.node(0), "role:") == "slave");
     wait_in_sync(cluster.node(3));
     assert_keys_exist(cluster.node(3), &tag, 100);
     assert_eq!(
@@ -86,7 +88,7 @@ fn primary_with_wiped_directory_is_replaced_and_resynced() {
         "-ERR You should send CLUSTER FAILOVER to a replica"
     );
     assert_eq!(raw_client(cluster.node(0)).cmd("CLUSTER FAILOVER"), "+OK");
-    wait::until("it is primary again", || replication_field(cluster.node(0), "role:") == "master");
+    wait::until("the node is a primary again", || replication_field(cluster.node(0), "role:") == "master");
     assert_keys_exist(cluster.node(0), &tag, 100);
 }
 
@@ -109,14 +111,14 @@ fn full_disk_triggers_failover_without_data_loss() {
         && replies("WAITAOF 1 1 2000", "*[:1, :1]")
     {
         saved += 1;
-        assert!(saved < 1_000, "the disk is never full");
+        assert!(saved < 1_000, "the disk never filled up");
     }
     assert!(saved > 0, "nothing was saved before the disk was full");
     println!("{saved} writes were saved before the disk was full");
     wait::until("the replica takes over", || replication_field(cluster.node(3), "role:") == "master");
     let mut client = raw_client(cluster.node(3));
     for number in 0..saved {
-        wait::until("it serves", || client.cmd(&format!("STRLEN {{{tag}}}:{number}")) == ":1000");
+        wait::until("the node serves reads", || client.cmd(&format!("STRLEN {{{tag}}}:{number}")) == ":1000");
     }
     cluster.node(0).process().unwrap().limit_file_size(None);
     wait_in_sync(cluster.node(3));
@@ -168,21 +170,23 @@ fn spare_replica_migrates_to_orphaned_primary() {
     let first = cluster.node(0).port();
     assert_eq!(raw_client(cluster.node(replica)).cmd(&format!("CLUSTER MEET 127.0.0.1 {first}")), "+OK");
     let id = String::from_utf8(raw_client(cluster.node(0)).call(&["CLUSTER", "MYID"]).text).unwrap();
-    wait::until("it follows the first primary", || {
+    wait::until("the node replicates the first primary", || {
         raw_client(cluster.node(replica)).cmd(&format!("CLUSTER REPLICATE {id}")) == "+OK"
     });
-    wait::until("that one has two in sync", || replication_field(cluster.node(0), "in_sync_copies:") == "3");
+    wait::until("the first primary has two in-sync replicas", || {
+        replication_field(cluster.node(0), "in_sync_copies:") == "3"
+    });
     cluster.wait_until_healthy();
     // The second primary has no replica now.
     cluster.node_mut(4).kill();
     let orphan = cluster.node(1).port().to_string();
-    wait::until("one of the two follows the orphan", || {
+    wait::until("a replica migrates to the orphaned primary", || {
         [3, replica].iter().any(|node| replication_field(cluster.node(*node), "master_port:") == orphan)
     });
     wait_in_sync(cluster.node(1));
     // The new replica can take over.
     cluster.node_mut(1).kill();
-    wait::until("it takes over", || {
+    wait::until("the replica is promoted", || {
         [3, replica].iter().any(|node| replication_field(cluster.node(*node), "role:") == "master")
     });
 }
@@ -195,10 +199,10 @@ fn forced_failover_replaces_unresponsive_primary() {
     let process = cluster.node(0).process().unwrap();
     process.pause();
     assert_eq!(raw_client(cluster.node(3)).cmd("CLUSTER FAILOVER FORCE"), "+OK");
-    wait::until("it is primary", || replication_field(cluster.node(3), "role:") == "master");
+    wait::until("the replica is promoted", || replication_field(cluster.node(3), "role:") == "master");
     assert_keys_exist(cluster.node(3), &tag, 50);
     process.resume();
-    wait::until("the old one follows", || replication_field(cluster.node(0), "role:") == "slave");
+    wait::until("the old primary is a replica", || replication_field(cluster.node(0), "role:") == "slave");
     wait_in_sync(cluster.node(3));
 }
 
@@ -211,7 +215,7 @@ fn takeover_promotes_replica_without_majority() {
         cluster.node_mut(gone).kill();
     }
     assert_eq!(raw_client(cluster.node(3)).cmd("CLUSTER FAILOVER TAKEOVER"), "+OK");
-    wait::until("it is primary", || replication_field(cluster.node(3), "role:") == "master");
+    wait::until("the replica is promoted", || replication_field(cluster.node(3), "role:") == "master");
     for other in [4, 5] {
         assert_eq!(raw_client(cluster.node(other)).cmd("CLUSTER FAILOVER TAKEOVER"), "+OK");
     }
@@ -219,7 +223,7 @@ fn takeover_promotes_replica_without_majority() {
     for gone in [0, 1, 2] {
         cluster.node_mut(gone).start();
     }
-    wait::until("the old primaries follow", || {
+    wait::until("the old primaries are replicas", || {
         (0..3).all(|old| replication_field(cluster.node(old), "role:") == "slave")
     });
     cluster.nodes()[3..].iter().for_each(wait_in_sync);
@@ -259,7 +263,7 @@ fn reconnected_replica_catches_up_without_full_sync() {
         assert!(missed > 0);
         assert_eq!(whole, "0");
     });
-    wait::until("it has everything", || {
+    wait::until("the replica has caught up", || {
         replication_field(cluster.node(3), "slave_repl_offset:")
             == replication_field(cluster.node(0), "master_repl_offset:")
     });
@@ -286,7 +290,7 @@ fn stalled_replica_recovers_writes_from_its_socket_buffers() {
     cluster.node(3).process().unwrap().resume();
     wait::until("the replica takes over", || replication_field(cluster.node(3), "role:") == "master");
     let mut client = raw_client(cluster.node(3));
-    wait::until("it serves", || client.cmd(&format!("GET {{{tag}}}:first")) == "$1");
+    wait::until("the node serves reads", || client.cmd(&format!("GET {{{tag}}}:first")) == "$1");
     for number in 0..WRITES {
         assert_eq!(client.cmd(&format!("GET {{{tag}}}:{number}")), format!("${value}"), "write {number}");
     }
@@ -341,7 +345,9 @@ fn quorum_writes_survive_failover_to_a_stalled_replica() {
             saved
         }
     });
-    wait::until("both have answers", || first.iter().all(|first| first.load(Ordering::Relaxed)));
+    wait::until("both clients have received replies", || {
+        first.iter().all(|first| first.load(Ordering::Relaxed))
+    });
     cluster.node(3).process().unwrap().pause();
     thread::sleep(STALL);
     cluster.node_mut(0).kill();
@@ -351,7 +357,7 @@ fn quorum_writes_survive_failover_to_a_stalled_replica() {
     wait::until("the replica takes over", || replication_field(cluster.node(3), "role:") == "master");
     let mut client = raw_client(cluster.node(3));
     let mut there = 0;
-    wait::until("it serves", || {
+    wait::until("the node serves reads", || {
         let said = client.cmd(&format!("GET {{{tag}}}"));
         said.strip_prefix('$').and_then(|text| text.parse().ok()).is_some_and(|value: i64| {
             there = value;

@@ -25,7 +25,7 @@ fn info_number(wire: &mut BlockingConnection, asked: &[&str], name: &str) -> u64
 fn wait_for_message_links(node: &TestNode) {
     let mut wire = node.connect();
     for name in ["cluster_message_links_to", "cluster_message_links_from"] {
-        wait::until("message links stand", || info_number(&mut wire, &["INFO", "cluster"], name) == 2);
+        wait::until("the message links are up", || info_number(&mut wire, &["INFO", "cluster"], name) == 2);
     }
 }
 
@@ -67,7 +67,7 @@ fn pattern_subscription_causes_all_messages_to_be_forwarded() {
     assert_eq!(publish_count(cluster.node(1), "received"), 0);
     listener.call(&["SUBSCRIBE", "c"]);
     drop(listener);
-    wait::until("nobody is sent anything", || {
+    wait::until("messages are no longer forwarded", || {
         let before = publish_count(cluster.node(0), "sent");
         publisher.call(&["PUBLISH", "c", "m"]);
         publish_count(cluster.node(0), "sent") == before
@@ -175,7 +175,7 @@ fn pubsub_backlog_does_not_cause_pfail() {
     });
     let mut publisher = BlockingConnection::connect(port);
     let message = "x".repeat(4 << 20);
-    wait::until("more waits than may", || {
+    wait::until("the queue overflows", || {
         publisher.call(&["PUBLISH", "c", &message]);
         info_number(&mut publisher, &["CLUSTER", "INFO"], "total_cluster_links_buffer_limit_exceeded") > 0
     });
@@ -191,7 +191,7 @@ fn pubsub_backlog_does_not_cause_pfail() {
         pongs(&mut publisher) > enough
     });
     drop(busy);
-    wait::until("it reads again", || {
+    wait::until("the subscriber receives messages again", || {
         publisher.call(&["PUBLISH", "c", "short"]);
         read_strings(&mut listener)[2] == "short"
     });

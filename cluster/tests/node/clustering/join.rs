@@ -20,7 +20,9 @@ fn adding_a_node_moves_only_the_keys_assigned_to_it() {
     cluster.node(0).connect().call(&["ACL", "SETUSER", "ana", "on", ">secret", "+get", "(+fcall ~a:*)"]);
     let seed = format!("localhost:{}", cluster.node(0).port());
     let new = TestNode::start_in(ServerBinary::Ours, cluster.dir().path(), &["--join", &seed]);
-    wait::until("it has joined", || new.process().unwrap().log().contains("finished rebalancing slots"));
+    wait::until("the node has joined", || {
+        new.process().unwrap().log().contains("finished rebalancing slots")
+    });
     let mut ana = new.connect();
     assert!(ana.call(&["AUTH", "ana", "secret"]).is_ok());
     assert_eq!(ana.call(&["FCALL", "one", "0"]).as_int(), Some(1));
@@ -28,7 +30,7 @@ fn adding_a_node_moves_only_the_keys_assigned_to_it() {
     assert!((170..230).contains(&moved.len()), "{} of 600 keys have moved", moved.len());
     for (node, mut had) in cluster.nodes().iter().zip(before) {
         had.retain(|key| !moved.contains(key));
-        wait::until("it has kept the rest", || {
+        wait::until("only the unmoved keys remain", || {
             node.connect().call(&["DBSIZE"]).as_int() == Some(had.len() as i64)
         });
         assert!(keys(node).iter().all(|key| had.contains(key)));

@@ -41,7 +41,7 @@ fn keys_are_scanned_counted_and_flushed_by_slot() {
     assert_eq!(scan(&cluster, "0", "MATCH key29? COUNT 50 TYPE string").len(), 10);
     assert_eq!(scan(&cluster, "0", "TYPE list").len(), 0);
     assert_eq!(scan(&cluster, "0", "SLOT 3300").len(), 300);
-    assert_eq!(scan(&cluster, "1-{b}-400000000000", "SLOT 3300").len(), 300, "a cursor of another process");
+    assert_eq!(scan(&cluster, "1-{b}-400000000000", "SLOT 3300").len(), 300, "a cursor from another process");
 
     let mut client = raw_client(cluster.node(0));
     for (line, due) in [
@@ -60,9 +60,9 @@ fn keys_are_scanned_counted_and_flushed_by_slot() {
     assert_eq!(scan(&cluster, "0", "").len(), 300);
     let left = client.cmd("DBSIZE");
     let mut replica = raw_client(cluster.node(2));
-    wait::until("the replica has it", || replica.cmd("DBSIZE") == left);
+    wait::until("the replica has caught up", || replica.cmd("DBSIZE") == left);
     assert!(replica.cmd("CLUSTER FLUSHSLOT 1").starts_with("-READONLY"));
     cluster.node_mut(0).kill();
     cluster.node_mut(0).start();
-    wait::until("it has its keys", || raw_client(cluster.node(0)).cmd("DBSIZE") == left);
+    wait::until("the node has loaded its keys", || raw_client(cluster.node(0)).cmd("DBSIZE") == left);
 }

@@ -32,7 +32,7 @@ fn forms_cluster_and_recovers_all_keys_after_sigkill() {
     let port = ports::consecutive_free_ports(3);
     let mut process = start(&folder, port);
     let before = ids(port);
-    wait::until("it says that the cluster is formed", || process.log().contains("Cluster created"));
+    wait::until("cluster creation is logged", || process.log().contains("Cluster created"));
     assert_eq!(process.log().matches("Ready to accept connections").count(), 3);
     let keys = ["a", "b", "c", "d", "e", "f"];
     // Nodes that do not own the slot reply with MOVED.
@@ -69,7 +69,7 @@ fn six_nodes_form_three_replicated_shards() {
     let in_sync = || {
         for port in port..port + 3 {
             let mut wire = wait::until_some("a node listens", || BlockingConnection::try_connect(port));
-            wait::until("its replica is in sync", || {
+            wait::until("the replica is in sync", || {
                 let info = wire.call(&["INFO", "replication"]);
                 info.as_str().is_some_and(|info| info.contains("in_sync_copies:2"))
             });
@@ -91,6 +91,6 @@ fn rejects_options_that_nodes_cannot_share() {
         &["local", "--cluster-port", "1"],
         &folder.path().join("log"),
     );
-    wait::until("it ends", || !process.is_running());
+    wait::until("the process exits", || !process.is_running());
     assert!(process.log().contains("--cluster-port cannot be set for a local cluster"));
 }

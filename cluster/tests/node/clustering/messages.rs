@@ -117,7 +117,7 @@ fn resp2_subscriber_is_restricted_until_it_unsubscribes() {
     assert!(wire.call(&["GET", &key]).is_null());
     let mut resp3 = cluster.node(0).connect().use_resp3();
     resp3.call(&["SUBSCRIBE", "a"]);
-    assert!(resp3.call(&["GET", &key]).is_null(), "RESP3 tells pushes from answers");
+    assert!(resp3.call(&["GET", &key]).is_null(), "RESP3 allows commands while subscribed");
 }
 
 #[test]
@@ -135,7 +135,7 @@ fn pubsub_command_reports_local_subscribers() {
         "ERR wrong number of arguments for 'pubsub|numpat' command"
     );
     drop(listener);
-    wait::until("who is gone listens no more", || wire.call(&["PUBSUB", "NUMPAT"]).as_int() == Some(0));
+    wait::until("the subscription is removed", || wire.call(&["PUBSUB", "NUMPAT"]).as_int() == Some(0));
 }
 
 #[test]
@@ -151,7 +151,7 @@ fn stalled_subscriber_is_disconnected_without_affecting_others() {
     good.call(&["SUBSCRIBE", "c"]);
     let mut publisher = cluster.node(0).connect();
     let message = "x".repeat(100_000);
-    wait::until("the one that does not read is gone", || {
+    wait::until("the stalled subscriber is disconnected", || {
         let listeners = publisher.call(&["PUBLISH", "c", &message]).as_int();
         assert_eq!(next_message(&mut good)[2].len(), message.len());
         listeners == Some(1)

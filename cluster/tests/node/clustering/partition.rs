@@ -45,8 +45,10 @@ fn write(client: &mut RawClient, name: &str, most: usize) -> Vec<String> {
 
 /// Waits until a replica has become the first shard's primary and is serving requests.
 fn wait_for_promotion(node: &RemoteServer) {
-    wait::until("the majority elects", || node.replication_field("role:") == "master");
-    wait::until("the new primary serves", || raw_client(node).cmd(&format!("EXISTS {}", tag())) == ":0");
+    wait::until("the majority elects a new primary", || node.replication_field("role:") == "master");
+    wait::until("the new primary serves reads", || {
+        raw_client(node).cmd(&format!("EXISTS {}", tag())) == ":0"
+    });
 }
 
 /// Checks the cluster after the network partition ends: the primary and its replica must both have all
@@ -59,7 +61,7 @@ fn check_after_partition(spread: &MultiHostCluster, primary: usize, replica: usi
     assert_eq!(second.cmd("READONLY"), "+OK");
     for key in answered {
         assert_eq!(first.cmd(&format!("GET {key}")), format!("${key}"));
-        wait::until("the replica holds it", || second.cmd(&format!("GET {key}")) == format!("${key}"));
+        wait::until("the replica has the key", || second.cmd(&format!("GET {key}")) == format!("${key}"));
     }
 }
 
@@ -88,9 +90,12 @@ fn isolated_primary_stops_serving_while_majority_stays_available() {
         at_quorum.send(&["SET", &format!("{{{}}}:minority", tag()), "x"]);
         let last_one = last_accepted_write(&mut at_one, cut);
         println!("cut: the last at ONE after {last_one:?}");
-        assert!(last_one < Duration::from_millis(NODE_TIMEOUT_MS), "it answered alone for {last_one:?}");
+        assert!(
+            last_one < Duration::from_millis(NODE_TIMEOUT_MS),
+            "the isolated primary replied for {last_one:?}"
+        );
         let held = at_quorum.is_silent_for(Duration::from_millis(1)) || at_quorum.try_read().is_none();
-        assert!(held, "its replica cannot have it");
+        assert!(held, "the write cannot reach the replica");
         wait_for_promotion(new);
         let majority = write(&mut quorum_client(new), "majority", 200);
         assert_eq!(majority.len(), 200);
@@ -100,7 +105,7 @@ fn isolated_primary_stops_serving_while_majority_stays_available() {
         reader.send(&["GET", &read]);
         let told = if reader.is_silent_for(SILENCE) { None } else { reader.try_read() };
         assert!(told.as_ref().is_none_or(|told| told.kind == '-'), "{told:?}");
-        wait::until("the minority says that it is down", || {
+        wait::until("the minority reports the cluster as down", || {
             let info = raw_client(old).call(&["CLUSTER", "INFO"]).text;
             String::from_utf8_lossy(&info).contains("cluster_state:fail")
         });
@@ -124,7 +129,10 @@ fn primary_is_replaced_when_its_outgoing_traffic_is_blocked() {
         let mut at_one = raw_client(old);
         let last_one = last_accepted_write(&mut at_one, cut);
         println!("mute: the last at ONE after {last_one:?}");
-        assert!(last_one < Duration::from_millis(NODE_TIMEOUT_MS), "it answered alone for {last_one:?}");
+        assert!(
+            last_one < Duration::from_millis(NODE_TIMEOUT_MS),
+            "the isolated primary replied for {last_one:?}"
+        );
         wait_for_promotion(new);
         let majority = write(&mut quorum_client(new), "majority", 50);
         assert_eq!(majority.len(), 50);
@@ -148,7 +156,7 @@ fn partition_between_primary_and_replica_does_not_cause_failover() {
         let cut = Instant::now();
         // The primary continues alone once a majority has recorded that the replica is out of sync.
         let mut again = Vec::new();
-        wait::until("it answers at QUORUM without its replica", || {
+        wait::until("QUORUM writes succeed without the replica", || {
             again = write(&mut quorum_client(old), "alone", 50);
             again.len() == 50
         });

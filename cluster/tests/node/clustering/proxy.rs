@@ -30,7 +30,7 @@ pub(crate) fn info(node: &TestNode, name: &str) -> String {
 pub(crate) fn cluster_with_replicas() -> Cluster {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 1, &OPTIONS);
     for primary in 0..3 {
-        wait::until("its replica is in sync", || info(cluster.node(primary), "in_sync_copies") == "2");
+        wait::until("the replica is in sync", || info(cluster.node(primary), "in_sync_copies") == "2");
     }
     cluster
 }
@@ -211,20 +211,20 @@ fn blocked_client_does_not_stall_others_and_can_be_unblocked() {
     for (how, answer) in [("TIMEOUT", "*null[]"), ("ERROR", "-UNBLOCKED client unblocked via CLIENT UNBLOCK")]
     {
         waits.send_line(&format!("BLPOP {{{tag}}}queue 0"));
-        wait::until("it waits at the owner", || info(cluster.node(1), "blocked_clients") == "1");
+        wait::until("the client is blocked on the owner", || info(cluster.node(1), "blocked_clients") == "1");
         assert_eq!(other.cmd(&format!("INCR {tag}")).chars().next(), Some(':'));
         assert_eq!(other.cmd(&format!("CLIENT UNBLOCK {id} {how}")), ":1");
         assert_eq!(format!("{:?}", waits.read()), answer);
     }
     waits.send_line(&format!("BLMOVE {{{tag}}}queue {{{tag}}}done LEFT RIGHT 0"));
-    wait::until("it waits at the owner", || info(cluster.node(1), "blocked_clients") == "1");
+    wait::until("the client is blocked on the owner", || info(cluster.node(1), "blocked_clients") == "1");
     assert_eq!(raw_client(cluster.node(2)).cmd(&format!("RPUSH {{{tag}}}queue x")), ":1");
     assert_eq!(format!("{:?}", waits.read()), "$x");
     // If the client closes its connection, the owner also stops waiting.
     waits.send_line(&format!("BLPOP {{{tag}}}queue 0"));
-    wait::until("it waits at the owner", || info(cluster.node(1), "blocked_clients") == "1");
+    wait::until("the client is blocked on the owner", || info(cluster.node(1), "blocked_clients") == "1");
     drop(waits);
-    wait::until("it waits no longer", || info(cluster.node(1), "blocked_clients") == "0");
+    wait::until("the client is no longer blocked", || info(cluster.node(1), "blocked_clients") == "0");
     assert_eq!(other.cmd(&format!("RPUSH {{{tag}}}queue x")), ":1");
     assert_eq!(other.cmd(&format!("LRANGE {{{tag}}}queue 0 -1")), "*[$x]");
 }
@@ -323,7 +323,7 @@ fn waitaof_fails_if_the_slot_owner_restarted_after_the_write() {
     cluster.node_mut(1).kill();
     cluster.node_mut(1).start();
     cluster.wait_until_healthy();
-    wait::until("it is reached again", || client.cmd(&format!("GET {tag}")).starts_with('$'));
+    wait::until("the owner is reachable again", || client.cmd(&format!("GET {tag}")).starts_with('$'));
     let answer = client.cmd("WAITAOF 1 0 1000");
     assert!(answer.starts_with("-ERR ") && answer.contains("is unknown"), "{answer}");
     // The client receives this error only once. After that, only newer writes are considered.
@@ -360,9 +360,11 @@ fn consistency_level_applies_to_forwarded_requests() {
     assert_eq!(client.cmd(&format!("GET {tag}")), "$1");
     cluster.node(4).process().unwrap().pause();
     client.send_line(&format!("SET {tag} 2"));
-    assert!(client.is_silent_for(Duration::from_millis(300)), "the replica cannot hold it");
+    assert!(client.is_silent_for(Duration::from_millis(300)), "the write cannot reach the replica");
     // Other clients do not wait, because they use another connection.
-    wait::until("another client reads it", || raw_client(cluster.node(0)).cmd(&format!("GET {tag}")) == "$2");
+    wait::until("another client sees the write", || {
+        raw_client(cluster.node(0)).cmd(&format!("GET {tag}")) == "$2"
+    });
     cluster.node(4).process().unwrap().resume();
     assert_eq!(format!("{:?}", client.read()), "+OK");
 }
@@ -459,7 +461,7 @@ fn frozen_node_delays_only_requests_forwarded_to_it() {
     assert!(since.elapsed() < Duration::from_secs(15), "{:?}", since.elapsed());
     cluster.node(1).process().unwrap().resume();
     cluster.wait_until_healthy();
-    wait::until("it is reached again", || stuck.cmd(&format!("INCR {}", tags[1])).starts_with(':'));
+    wait::until("the owner is reachable again", || stuck.cmd(&format!("INCR {}", tags[1])).starts_with(':'));
 }
 
 #[test]

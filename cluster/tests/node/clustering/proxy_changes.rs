@@ -83,7 +83,7 @@ fn pipeline(rng: &mut Rng, clients: &mut [RawClient], tags: &[String], model: &m
     let commands: Vec<Vec<String>> = (0..1 + rng.below(60)).map(|_| command(rng, tags)).collect();
     for (place, (words, reply)) in commands.iter().zip(client.call_all(&commands)).enumerate() {
         let expected = model.reply(words);
-        assert_eq!(format!("{reply:?}"), expected, "{words:?}, the {place}. of its pipeline");
+        assert_eq!(format!("{reply:?}"), expected, "{words:?}, at pipeline position {place}");
     }
 }
 
@@ -164,7 +164,7 @@ fn under_load(cluster: &Cluster, tags: &[String], work: impl FnOnce(&dyn Fn())) 
         // Wait for the load to start, so that it runs concurrently with `work`.
         work(&|| {
             let before = all();
-            wait::until("all clients send more", || {
+            wait::until("all clients make progress", || {
                 all().iter().zip(&before).all(|(now, before)| *now > before + 3)
             });
         });
@@ -215,8 +215,8 @@ fn slot_transfer_under_load_is_transparent_to_clients() {
                 let mut node = raw_client(cluster.node(from));
                 more_load();
                 let order = format!("CLUSTER MIGRATESLOTS SLOTSRANGE {slot} {slot} NODE {id}");
-                wait::until("the slot may move", || node.cmd(&order) == "+OK");
-                wait::until("everybody knows its new node", || {
+                wait::until("the migration is accepted", || node.cmd(&order) == "+OK");
+                wait::until("all nodes agree on the new owner", || {
                     (0..3).all(|asked| owner(&cluster, asked, *slot) == cluster.node(to).port())
                 });
             }
@@ -244,12 +244,12 @@ fn blocking_commands_and_watches_work_across_slot_migration() {
     let (mut waits, mut watches, mut other) =
         (raw_client(cluster.node(0)), raw_client(cluster.node(0)), raw_client(cluster.node(2)));
     waits.send_line(&format!("BLPOP {{{tag}}}queue 0"));
-    wait::until("it waits at the owner", || {
+    wait::until("the client is blocked on the owner", || {
         crate::clustering::proxy::info(cluster.node(1), "blocked_clients") == "1"
     });
     assert_eq!(watches.cmd(&format!("WATCH {tag}")), "+OK");
     move_slot(&cluster, slot, 1, 2);
-    wait::until("it waits at the new owner", || {
+    wait::until("the client is blocked on the new owner", || {
         crate::clustering::proxy::info(cluster.node(2), "blocked_clients") == "1"
     });
     assert_eq!(other.cmd(&format!("RPUSH {{{tag}}}queue x")), ":1");
@@ -315,12 +315,12 @@ fn writes_are_not_duplicated_when_the_slot_owner_is_killed() {
             .collect();
         let _stops = StopGuard(&over);
         let mut watcher = raw_client(cluster.node(2));
-        wait::until("it counts", || {
+        wait::until("the counter exceeds 50", || {
             watcher.cmd(&format!("GET {}", keys[1]))[1..].parse::<u64>().is_ok_and(|count| count > 50)
         });
         cluster.node_mut(1).kill();
         let killed = Instant::now();
-        wait::until("writes go on", || watcher.cmd(&format!("SET {{{}}}other 1", keys[1])) == "+OK");
+        wait::until("writes resume", || watcher.cmd(&format!("SET {{{}}}other 1", keys[1])) == "+OK");
         println!("writes go on after {:?}", killed.elapsed());
         over.store(true, Ordering::Relaxed);
         counting.into_iter().map(|counting| counting.join().unwrap()).collect()
@@ -330,7 +330,7 @@ fn writes_are_not_duplicated_when_the_slot_owner_is_killed() {
         let answer = raw_client(cluster.node(2)).cmd(&format!("GET {key}"));
         let value: i64 = answer[1..].parse().unwrap();
         println!("{key}: {done} done, {unknown} unknown, {value} in the end, slowest {slowest:?}");
-        assert!(value <= done + unknown, "done twice: {value} of {done} and {unknown}");
+        assert!(value <= done + unknown, "applied twice: {value} exceeds {done} + {unknown}");
         assert!(slowest < Duration::from_secs(8) && unknown <= 1);
     }
 }

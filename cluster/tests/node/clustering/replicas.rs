@@ -34,7 +34,7 @@ fn assert_replicas_match(cluster: &Cluster, primaries: usize) {
             (raw_client(cluster.node(index)), raw_client(cluster.node(primaries + index)));
         assert_eq!(replica.cmd("READONLY"), "+OK");
         let mut held = None;
-        wait::until("the replica has everything", || {
+        wait::until("the replica has caught up", || {
             held = Some((contents(&mut primary), contents(&mut replica)));
             held.as_ref().is_some_and(|(ours, theirs)| ours == theirs)
         });
@@ -57,7 +57,7 @@ fn replicas_mirror_primaries_and_serve_readonly_clients() {
     assert_eq!(reader.cmd("SET key:1 x"), moved, "writes go to the primary");
     let other = (0..60).map(|number| format!("key:{number}")).find(|key| cluster.owner_of(key) != owner);
     let answer = reader.cmd(&format!("GET {}", other.unwrap()));
-    assert!(answer.starts_with("-MOVED "), "{answer}: a slot of another primary");
+    assert!(answer.starts_with("-MOVED "), "{answer}: another primary owns the slot");
     assert_eq!(reader.cmd("READWRITE"), "+OK");
     assert_eq!(reader.cmd("GET key:1"), moved);
     // WAIT and WAITAOF count the replicas.
@@ -72,7 +72,7 @@ fn replica_assignments_propagate_and_survive_restarts() {
     let [first, second] = [id(cluster.node(0)), id(cluster.node(1))];
     for node in cluster.nodes() {
         let mut client = raw_client(node);
-        wait::until("all know who follows whom", || {
+        wait::until("all nodes list the replicas", || {
             let replicas =
                 |of: &str, client: &mut RawClient| client.call(&["CLUSTER", "REPLICAS", of]).items.len();
             replicas(&first, &mut client) == 2 && replicas(&second, &mut client) == 2
@@ -95,7 +95,7 @@ fn replica_assignments_propagate_and_survive_restarts() {
         fill(&cluster, &format!("after{index}"), 20);
     }
     for replica in 2..4 {
-        wait::until("the link stands", || {
+        wait::until("the replication link is up", || {
             let info = raw_client(cluster.node(replica)).call(&["INFO", "replication"]).text;
             let info = String::from_utf8(info).unwrap();
             info.contains("role:slave") && info.contains("master_link_status:up")
@@ -132,7 +132,7 @@ fn replicating_from_invalid_primary_is_rejected() {
     assert_eq!(refused(2, &["CLUSTER", "FORGET", &ids[0]]), "-ERR Can't forget my master!");
     let setslot = ["CLUSTER", "SETSLOT", "1", "IMPORTING", &ids[1]];
     assert_eq!(refused(2, &setslot), "-ERR You can use SETSLOT only with masters.");
-    wait::until("the others know that it is a replica", || {
+    wait::until("the node is recognized as a replica", || {
         refused(0, &["CLUSTER", "REPLICAS", &ids[2]]) == "-ERR The specified node is not a master"
     });
     let setslot = ["CLUSTER", "SETSLOT", "1", "NODE", &ids[2]];
@@ -146,7 +146,7 @@ fn replicating_from_invalid_primary_is_rejected() {
             String::from_utf8(raw_client(cluster.node(node)).call(&["INFO", "replication"]).text).unwrap();
         info.lines().find_map(|line| line.strip_prefix(name).map(str::to_owned)).unwrap_or_default()
     };
-    wait::until("it follows the other one", || {
+    wait::until("the replica has switched primaries", || {
         field(2, "master_port:") == cluster.node(1).port().to_string()
             && field(2, "master_sync_in_progress:") == "0"
             && field(2, "master_link_status:") == "up"
@@ -154,7 +154,7 @@ fn replicating_from_invalid_primary_is_rejected() {
     });
     client.cmd("READONLY");
     // The keys become visible once the replica has received the list of slots that its new primary owns.
-    wait::until("it shows the same keys", || {
+    wait::until("both nodes have the same keys", || {
         contents(&mut client) == contents(&mut raw_client(cluster.node(1)))
     });
     assert_eq!(client.cmd("CLUSTER RESET"), "+OK");
@@ -187,7 +187,7 @@ fn redis_cli_creates_replicated_cluster_with_default_settings() {
         });
         online.count() == 3
     });
-    wait::until("all agree", || {
+    wait::until("all nodes agree", || {
         let checked = cli(&["--cluster", "check", &addresses[0]]);
         checked.contains("[OK] All nodes agree") && checked.matches("1 additional replica(s)").count() == 3
     });

@@ -33,7 +33,7 @@ fn failover_over_tls_preserves_committed_writes() {
     let certificates = Certificates::new(folder.path(), "ours");
     let mut cluster = Cluster::start_with_tls(3, 1, &certificates);
     let in_sync = |node: &TestNode| query(node, "INFO replication").contains("in_sync_copies:2");
-    wait::until("its replica is in sync", || in_sync(cluster.node(0)));
+    wait::until("the replica is in sync", || in_sync(cluster.node(0)));
     let key = (0..).map(|n| format!("key:{n}")).find(|key| cluster.owner_of(key) == 0).unwrap();
     let mut owner = cluster.node(0).connect();
     assert!(owner.call(&["SET", &key, "saved"]).is_ok());
@@ -54,13 +54,13 @@ fn failover_over_tls_preserves_committed_writes() {
     wait::until("the replica takes over", || set(&mut replica));
     assert_eq!(replica.call(&["GET", &key]).as_str(), Some("saved"));
     cluster.node_mut(0).start();
-    wait::until("the old primary follows", || in_sync(cluster.node(3)));
+    wait::until("the old primary is a replica", || in_sync(cluster.node(3)));
     cluster.wait_until_healthy();
 
     // Slots move over encrypted connections, too.
     let to = query(cluster.node(1), "CLUSTER MYID");
     assert_eq!(query(cluster.node(3), &format!("CLUSTER MIGRATESLOTS SLOTSRANGE 0 99 NODE {to}")), "OK");
-    wait::until("slot migration completed", || {
+    wait::until("the slot migration completes", || {
         query(cluster.node(1), "CLUSTER NODES").contains(" 0-99 5461-")
     });
 }
@@ -127,7 +127,7 @@ fn supports_rolling_upgrade_to_tls() {
                 let info = query(node, "INFO replication");
                 info.contains("role:master") || info.contains("master_link_status:up")
             };
-            wait::until("every replica follows", || cluster.nodes().iter().all(replicates));
+            wait::until("every replica is replicating", || cluster.nodes().iter().all(replicates));
         }
     }
     check_keys(&cluster, "GET");
@@ -213,11 +213,11 @@ fn advertised_ports_match_client_connection_type() {
     }
     let announced = cluster.node(2).connect().call(&["CONFIG", "SET", "cluster-announce-tls-port", "7777"]);
     assert!(announced.is_ok(), "{announced}");
-    wait::until("the other port is told", || {
+    wait::until("the configured port is announced", || {
         redis_cli(&certificates, &["-p", &port, "CLUSTER", "NODES"]).contains("127.0.0.1:7777@")
     });
     assert!(cluster.node(2).connect().call(&["CONFIG", "SET", "cluster-announce-tls-port", "0"]).is_ok());
-    wait::until("and the real one again", || {
+    wait::until("the real port is announced again", || {
         !redis_cli(&certificates, &["-p", &port, "CLUSTER", "NODES"]).contains("127.0.0.1:7777@")
     });
     let checked = redis_cli(&certificates, &["--cluster", "check", &format!("127.0.0.1:{port}")]);

@@ -10,7 +10,7 @@ fn blocked_client(server: &TestServer, words: &[&str]) -> RawClient {
     let blocked = blocked_count(server);
     let mut client = server.connect();
     client.send(words);
-    wait::until("the client waits", || self::blocked_count(server) == blocked + 1);
+    wait::until("the client is blocked", || self::blocked_count(server) == blocked + 1);
     client
 }
 
@@ -112,7 +112,7 @@ fn timeout_returns_null() {
 fn disconnected_client_is_not_served() {
     let server = TestServer::start(&[]);
     drop(blocked_client(&server, &["BLPOP", "k", "0"]));
-    wait::until("the client that went is forgotten", || blocked_count(&server) == 0);
+    wait::until("the disconnected client is removed", || blocked_count(&server) == 0);
     let mut writer = server.connect();
     writer.call(&["RPUSH", "k", "v"]);
     assert_eq!(writer.call(&["LLEN", "k"]).text, b"1");

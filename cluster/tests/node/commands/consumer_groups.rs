@@ -132,11 +132,11 @@ fn groups_are_replicated_and_persisted() {
     rewrite(&primary);
     let replica = replica_of(&primary);
     wait_in_sync(&primary, &replica);
-    assert_eq!(states(&replica), states(&primary), "from a base");
+    assert_eq!(states(&replica), states(&primary), "restored from a base file");
     write(&primary);
     wait_in_sync(&primary, &replica);
     let before = states(&primary);
-    assert_eq!(states(&replica), before, "from the log");
+    assert_eq!(states(&replica), before, "restored from the log");
     kill_and_start(&mut primary);
     assert_eq!(states(&primary), before);
 }
@@ -258,7 +258,7 @@ fn groups_are_scoped_to_their_database() {
     consumer.cmd("SELECT 3");
     let mut waits = |line: &str| {
         consumer.send_line("XREADGROUP GROUP g c BLOCK 0 STREAMS s >");
-        wait::until("the consumer waits", || info(&server.node, "blocked_clients") == "1");
+        wait::until("the consumer is blocked", || info(&server.node, "blocked_clients") == "1");
         client.cmd(line);
         format!("{:?}", consumer.read())
     };
@@ -279,7 +279,7 @@ fn groups_are_scoped_to_their_database() {
 fn blocked_client(node: &TestNode, count: usize, line: &str) -> RawClient {
     let mut client = raw_client(node);
     client.send_line(line);
-    wait::until("the client waits", || info(node, "blocked_clients") == count.to_string());
+    wait::until("the client is blocked", || info(node, "blocked_clients") == count.to_string());
     client
 }
 
@@ -337,7 +337,7 @@ fn spurious_wakeup_preserves_consumer_timeout() {
     client.call_all(&STREAMS.map(|key| ["XGROUP", "CREATE", key, "g", "$", "MKSTREAM"]));
     let mut consumer = server.connect();
     consumer.send_line("XREADGROUP GROUP g c BLOCK 500 STREAMS j0 j1 > >");
-    wait::until("the timeout passes", || {
+    wait::until("the timeout expires", || {
         client.cmd("XADD j0 MAXLEN 0 * u v");
         !consumer.is_silent_for(std::time::Duration::from_millis(5))
     });
@@ -381,7 +381,7 @@ fn proxied_consumer_stays_blocked_during_slot_migration() {
     }
     let mut consumer = raw_client(to);
     consumer.send_line(&format!("XREADGROUP GROUP streams c BLOCK 0 STREAMS {key} >"));
-    wait::until("the owner has the consumer", || info(from, "blocked_clients") == "1");
+    wait::until("the consumer is blocked on the owner", || info(from, "blocked_clients") == "1");
     let before = state(&mut client, &key);
     let (slot, id) = (Slot::for_key(key.as_bytes()), client.cmd("CLUSTER MYID"));
     assert_eq!(

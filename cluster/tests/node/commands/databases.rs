@@ -120,7 +120,7 @@ fn watches_and_blocking_commands_are_scoped_to_their_database() {
         for change in ["MOVE l 1", "COPY l l DB 1", "SWAPDB 0 1"] {
             other.cmd("FLUSHALL");
             waiter.send_line(request);
-            wait::until("it waits", || server.info_number("clients", "blocked_clients") == 1);
+            wait::until("the client is blocked", || server.info_number("clients", "blocked_clients") == 1);
             other.cmd("RPUSH l x");
             other.cmd(change);
             assert_eq!(format!("{:?}", waiter.read()), "*[$l, $x]", "{request}, {change}");
@@ -150,7 +150,9 @@ fn clients_cannot_access_keys_in_other_databases() {
     assert!(server.info("keyspace", "db3").contains("expires=1"));
     assert_eq!(third.cmd("GET k"), "$three");
     let id = third.cmd("INVALIDATE START *");
-    wait::until("it is done", || third.cmd(&format!("INVALIDATE STATUS {}", &id[1..])).contains("$done"));
+    wait::until("the invalidation completes", || {
+        third.cmd(&format!("INVALIDATE STATUS {}", &id[1..])).contains("$done")
+    });
     assert_eq!((third.cmd("DBSIZE"), first.cmd("DBSIZE")), (":0".into(), ":1".into()));
 }
 

@@ -175,7 +175,7 @@ fn fields_expire_regardless_of_how_ttl_was_set() {
     );
     let many: String = (0..3_000).map(|number| format!(" f{number} v")).collect();
     client.cmd(&format!("HSETEX large PX 20 FIELDS 3000 {many}"));
-    wait::until("the fields are given back", || server.info_number("stats", "expired_fields") == 3_009);
+    wait::until("the fields are reclaimed", || server.info_number("stats", "expired_fields") == 3_009);
     assert_eq!(client.cmd("DBSIZE"), ":2");
     assert_eq!(client.cmd("HMGET stays a b c d e"), "*[$1, $9, $3, $null, $null]");
     let mut heard = events(&mut client, &mut listener);
@@ -231,11 +231,11 @@ fn replica_hides_expired_fields_and_deletes_them_after_promotion() {
     assert_eq!(send_all(&mut primary.connect(), lines), ":1");
     primary.node.kill();
     let mut client = replica.connect();
-    wait::until("the last field is overdue", || client.cmd("HGET h b") == "$null");
+    wait::until("the last field has expired", || client.cmd("HGET h b") == "$null");
     (0..10).for_each(|question| assert_expired_fields_hidden(&mut client, question));
     assert_eq!((client.cmd("DBSIZE"), replica.info_number("stats", "expired_fields")), (":2".into(), 0));
     assert_eq!(client.cmd("REPLICAOF NO ONE"), "+OK");
-    wait::until("the fields are given back", || replica.info_number("stats", "expired_fields") == 3);
+    wait::until("the fields are reclaimed", || replica.info_number("stats", "expired_fields") == 3);
     assert_eq!(client.cmd("DBSIZE"), ":1");
 }
 
@@ -253,7 +253,7 @@ fn random_commands_are_replicated_and_persisted() {
         let commands = (0..2_000).map(|number| generators[[0, 0, 1, 0, 0, 0, 2, 0][number % 8]].command());
         client.call_all(&commands.collect::<Vec<_>>());
         client.cmd("SET last 1 PX 200");
-        wait::until("the brief fields are gone", || client.cmd("EXISTS last") == ":0");
+        wait::until("the short-lived fields have expired", || client.cmd("EXISTS last") == ":0");
     };
     run(&mut client);
     rewrite(&primary);
@@ -277,11 +277,11 @@ fn field_expiry_is_preserved_when_a_slot_or_key_moves() {
     from.cmd(&format!("HSETEX {{{tag}}}soon PX 300 FIELDS 1 a 1"));
     assert_eq!(from.cmd(&format!("CLUSTER MIGRATESLOTS SLOTSRANGE {slot} {slot} NODE {to_id}")), "+OK");
     wait::until("the slot has moved", || to.cmd(&told) == "*[:-1, :4000000000400]");
-    wait::until("what is due goes off there", || to.cmd("DBSIZE") == ":1");
-    wait::until("the slot may come back", || {
+    wait::until("expired data is removed on the target", || to.cmd("DBSIZE") == ":1");
+    wait::until("the import is accepted", || {
         from.cmd(&format!("CLUSTER SETSLOT {slot} IMPORTING {to_id}")) == "+OK"
     });
-    wait::until("the slot may leave", || {
+    wait::until("the migration is accepted", || {
         to.cmd(&format!("CLUSTER SETSLOT {slot} MIGRATING {from_id}")) == "+OK"
     });
     assert_eq!(to.cmd(&format!("MIGRATE 127.0.0.1 {} {tag} 0 10000", cluster.node(0).port())), "+OK");

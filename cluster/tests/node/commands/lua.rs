@@ -166,7 +166,7 @@ fn write_pause_blocks_only_scripts_that_may_write() {
     reader.call(&["FUNCTION", "LOAD", LIBRARY]);
     assert_eq!(reader.cmd("CLIENT PAUSE 600000 WRITE"), "+OK");
     writer.send_line("FCALL add 1 n 1");
-    wait::until("the writer waits", || server.info_number("clients", "blocked_clients") == 1);
+    wait::until("the writer is blocked", || server.info_number("clients", "blocked_clients") == 1);
     let script = "#!lua flags=no-writes\nreturn redis.call('exists', 'n')";
     assert_eq!(eval(&mut reader, script, "0"), ":0");
     assert_eq!(

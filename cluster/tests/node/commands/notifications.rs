@@ -129,7 +129,7 @@ fn blocking_commands_emit_events() {
     client.cmd("DEL l");
     assert_eq!(client.cmd("CONFIG SET notify-keyspace-events Klg"), "+OK");
     waiter.send_line("BLPOP l 0");
-    wait::until("it waits", || server.info_number("clients", "blocked_clients") == 1);
+    wait::until("the client is blocked", || server.info_number("clients", "blocked_clients") == 1);
     client.cmd("RPUSH l a");
     let heard: Vec<_> = (0..3).map(|_| format!("{:?}", listener.read().items[2])).collect();
     assert_eq!(heard, ["$rpush", "$lpop", "$del"]);

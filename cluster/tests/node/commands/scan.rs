@@ -78,7 +78,7 @@ fn scan_options_filter_the_results() {
     assert_eq!(count(&["TYPE", "LIST", "MATCH", "*1"]), 50);
     assert_eq!(count(&["TYPE", "stream"]), 0);
     let dead = scan_all(&mut client, &["MATCH", "dead*"], || {});
-    assert!(dead.is_empty(), "keys past their deadline: {dead:?}");
+    assert!(dead.is_empty(), "expired keys were returned: {dead:?}");
 }
 
 #[test]

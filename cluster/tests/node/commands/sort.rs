@@ -49,7 +49,7 @@ fn stored_result_is_replicated_and_persisted() {
         &(0..2_000).map(|n| ["RPUSH".to_owned(), "l".to_owned(), n.to_string()]).collect::<Vec<_>>(),
     );
     waiter.send_line("BLPOP out 0");
-    wait::until("it waits", || server.info_number("clients", "blocked_clients") == 1);
+    wait::until("the client is blocked", || server.info_number("clients", "blocked_clients") == 1);
     check(&mut client, "MSET w_7 -2 w_9 -1 → +OK\nSORT l BY w_* STORE out → :2000");
     assert_eq!(format!("{:?}", waiter.read()), "*[$out, $7]");
     check(&mut client, "DEL w_7 w_9 → :2\nWAITAOF 1 0 0 → *[:1");

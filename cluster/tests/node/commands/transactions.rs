@@ -192,7 +192,7 @@ fn exec_aborts_if_a_watched_key_expires_without_being_accessed() {
     let mut client = server.connect();
     assert_eq!(client.cmd("SET k 1 PX 2500"), "+OK");
     assert_eq!(client.cmd("WATCH k"), "+OK");
-    wait::until("the key is given back", || server.info_number("stats", "expired_keys") == 1);
+    wait::until("the key is reclaimed", || server.info_number("stats", "expired_keys") == 1);
     assert_eq!([client.cmd("MULTI"), client.cmd("PING"), client.cmd("EXEC")], ["+OK", "+QUEUED", "*null[]"]);
 }
 

@@ -67,7 +67,7 @@ fn check_filters(port: u16) {
 fn check_redirects(primary_port: u16, replica_port: u16) {
     let (mut client, redirect) =
         (RawClient::connect(replica_port, false), format!("-REDIRECT 127.0.0.1:{primary_port}"));
-    wait::until("it serves", || client.cmd("GET k") == "$null");
+    wait::until("the node serves reads", || client.cmd("GET k") == "$null");
     assert!(client.cmd("SET k v").starts_with("-READONLY"));
     for (line, due) in [
         ("CLIENT CAPA redirect", "+OK"),

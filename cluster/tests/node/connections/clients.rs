@@ -171,9 +171,9 @@ fn client_list_reports_connection_state() {
     one.cmd("RESET");
     one.cmd("CLIENT SETNAME one");
     one.send_line("BLPOP nothing 0");
-    wait::until("it waits", || field(&mut other, "one", "flags").as_deref() == Some("b"));
+    wait::until("the client is blocked", || field(&mut other, "one", "flags").as_deref() == Some("b"));
     drop(one);
-    wait::until("it is gone", || field(&mut other, "one", "id").is_none());
+    wait::until("the client is disconnected", || field(&mut other, "one", "id").is_none());
 }
 
 #[test]
@@ -192,17 +192,17 @@ fn client_kill_disconnects_only_the_target_client() {
     waiting.send_line("BLPOP nothing 0");
     let mut listening = server.connect();
     listening.cmd("SUBSCRIBE c");
-    wait::until("one waits", || server.info_number("clients", "blocked_clients") == 1);
+    wait::until("one client is blocked", || server.info_number("clients", "blocked_clients") == 1);
     assert_eq!(killer.cmd("CLIENT KILL TYPE pubsub"), ":1");
     assert!(listening.try_read().is_none());
     assert_eq!(killer.cmd("CLIENT KILL ADDR 1.2.3.4:5 SKIPME no"), ":0");
     assert_eq!(killer.cmd(&format!("CLIENT KILL ADDR {} TYPE normal", waiting.address())), ":1");
     assert!(waiting.try_read().is_none());
-    wait::until("none waits", || server.info_number("clients", "blocked_clients") == 0);
+    wait::until("no clients are blocked", || server.info_number("clients", "blocked_clients") == 0);
     assert_eq!(killer.cmd("PING"), "+PONG");
     assert_eq!(killer.cmd(&format!("CLIENT KILL {}", killer.address())), "+OK");
-    assert!(killer.try_read().is_none(), "who kills itself is answered first");
-    wait::until("only who asks is there", || server.info_number("clients", "connected_clients") == 1);
+    assert!(killer.try_read().is_none(), "the connection closes after the reply");
+    wait::until("only one client remains", || server.info_number("clients", "connected_clients") == 1);
 }
 
 #[test]
@@ -211,7 +211,7 @@ fn client_pause_temporarily_blocks_writes_or_all_commands() {
     let (mut operator, mut client) = (server.connect(), server.connect());
     operator.cmd("SET k 1");
     assert_eq!(operator.cmd("CLIENT PAUSE 100000 WRITE"), "+OK");
-    assert_eq!(client.cmd("GET k"), "$1", "reads go on");
+    assert_eq!(client.cmd("GET k"), "$1", "reads are not paused");
     client.send_line("SET k 2");
     assert!(client.is_silent_for(Duration::from_millis(100)));
     assert_eq!(operator.cmd("GET k"), "$1");
@@ -226,7 +226,7 @@ fn client_pause_temporarily_blocks_writes_or_all_commands() {
 
     let begin = Instant::now();
     assert_eq!(operator.cmd("CLIENT PAUSE 150 ALL"), "+OK");
-    assert_eq!(client.cmd("GET k"), "$2", "it ends by itself");
+    assert_eq!(client.cmd("GET k"), "$2", "the pause expires");
     assert!(begin.elapsed() >= Duration::from_millis(149), "{:?}", begin.elapsed());
 
     client.cmd("MULTI");
@@ -249,9 +249,9 @@ fn client_unblock_causes_a_timeout_or_error_reply() {
     ] {
         let mut client = server.connect();
         let id = client.cmd("CLIENT ID")[1..].to_owned();
-        assert_eq!(operator.cmd(&format!("CLIENT UNBLOCK {id}{how}")), ":0", "it does not wait yet");
+        assert_eq!(operator.cmd(&format!("CLIENT UNBLOCK {id}{how}")), ":0", "the client is not blocked yet");
         client.send_line("BLPOP nothing 0");
-        wait::until("it waits", || server.info_number("clients", "blocked_clients") == 1);
+        wait::until("the client is blocked", || server.info_number("clients", "blocked_clients") == 1);
         assert_eq!(operator.cmd(&format!("CLIENT UNBLOCK {id}{how}")), ":1");
         assert_eq!(format!("{:?}", client.read()), said);
         assert_eq!(client.cmd("PING"), "+PONG");
@@ -264,7 +264,9 @@ fn connections_beyond_maxclients_are_rejected_with_error() {
     // Use one of the five existing clients for the query. An extra connection would still be counted for a
     // short time after it closed.
     let mut clients = vec![server.connect()];
-    wait::until("the test's own are gone", || clients[0].cmd("INFO clients").contains("connected_clients:1"));
+    wait::until("the setup connections are closed", || {
+        clients[0].cmd("INFO clients").contains("connected_clients:1")
+    });
     clients.extend((1..5).map(|_| server.connect()));
     clients.iter_mut().for_each(|client| assert_eq!(client.cmd("PING"), "+PONG"));
     let mut refused = server.connect();
@@ -272,7 +274,7 @@ fn connections_beyond_maxclients_are_rejected_with_error() {
     assert!(refused.try_read().is_none());
     assert!(clients[0].cmd("INFO stats").contains("rejected_connections:1"));
     clients.pop();
-    wait::until("there is room for another", || {
+    wait::until("a new connection is accepted", || {
         let mut client = server.connect();
         client.send_line("PING");
         client.try_read().is_some_and(|reply| format!("{reply:?}") == "+PONG")
@@ -304,7 +306,7 @@ fn longest_pause_takes_precedence() {
     assert_eq!(client.cmd("CLIENT PAUSE 60000 WRITE"), "+OK");
     assert_eq!(client.cmd("CLIENT PAUSE 1 WRITE"), "+OK");
     writer.send_line("SET k v");
-    assert!(writer.is_silent_for(Duration::from_millis(200)), "the first pause goes on");
+    assert!(writer.is_silent_for(Duration::from_millis(200)), "the first pause is still in effect");
     assert_eq!(client.cmd("CLIENT UNPAUSE"), "+OK");
     assert_eq!(format!("{:?}", writer.read()), "+OK");
 }
@@ -319,6 +321,6 @@ fn output_buffer_limit_disconnects_only_offending_client() {
     greedy.cmd("CLIENT SETNAME greedy");
     // The kernel buffers absorb some of the 64 MB, but not all.
     greedy.send_bytes(&b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n".repeat(64));
-    wait::until("it is disconnected", || !other.cmd("CLIENT LIST").contains("name=greedy"));
+    wait::until("the client is disconnected", || !other.cmd("CLIENT LIST").contains("name=greedy"));
     assert_eq!(other.cmd("STRLEN k"), ":1048576");
 }

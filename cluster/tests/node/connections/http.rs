@@ -207,7 +207,7 @@ fn new_node_serves_all_keys_at_the_requested_consistency_level() {
     http.expect(200, "GET /livez", &[]);
     http.expect(503, "GET /keys/k", &[]);
     http.expect(202, &format!("POST /join?addr={}", cluster.node(0).address()), &[]);
-    wait::until("it has joined", || http.request("GET /healthz", &[]).status == 200);
+    wait::until("the node has joined", || http.request("GET /healthz", &[]).status == 200);
     for (owner, key) in keys.iter().enumerate() {
         http.expect(204, &format!("PUT /keys/{key}"), &["-d", "a"]);
         http.expect(204, &format!("PUT /keys/{key}"), &["-d", "b", "-H", &format!("If-Match: {TAG_OF_A}")]);
@@ -230,12 +230,14 @@ fn write_is_not_acknowledged_if_slot_owner_has_crashed() {
     let mut cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &["--appendonly", "yes"]);
     let key = tag_in_shard(&cluster, 1);
     let http = Http::enable_on_node(cluster.node_mut(0));
-    wait::until("it forwards", || http.request(&format!("PUT /keys/{key}"), &[]).status == 204);
+    wait::until("the request is forwarded", || http.request(&format!("PUT /keys/{key}"), &[]).status == 204);
     assert_eq!(raw_client(cluster.node(1)).cmd("CLIENT PAUSE 20000 WRITE"), "+OK");
     let forwarded = info(cluster.node(0), "proxy_forwarded_requests");
     std::thread::scope(|scope| {
         let request = scope.spawn(|| http.request(&format!("PUT /keys/{key}"), &[]));
-        wait::until("it is forwarded", || info(cluster.node(0), "proxy_forwarded_requests") != forwarded);
+        wait::until("the request is forwarded", || {
+            info(cluster.node(0), "proxy_forwarded_requests") != forwarded
+        });
         cluster.node_mut(1).kill();
         let answer = request.join().unwrap();
         assert!((502..=504).contains(&answer.status), "{answer:?}");
@@ -289,11 +291,11 @@ fn metrics_reflect_activity() {
 
     let primary = server.node.port().to_string();
     let (replica, of_replica) = Http::start(&["--appendonly", "yes", "--replicaof", "127.0.0.1", &primary]);
-    wait::until("it follows", || of_replica.metric("primary_link_up") == 1.0);
+    wait::until("the replication link is up", || of_replica.metric("primary_link_up") == 1.0);
     of_replica.expect(503, "PUT /keys/k", &[]);
     replica.node.process().unwrap().pause();
     client.call(&["SET", "k", &"x".repeat(5_000)]);
-    wait::until("it lags", || http.metric("replica_lag_bytes") >= 5_000.0);
+    wait::until("the replica is lagging", || http.metric("replica_lag_bytes") >= 5_000.0);
     replica.node.process().unwrap().resume();
-    wait::until("it has caught up", || http.metric("replica_lag_bytes") == 0.0);
+    wait::until("the replica has caught up", || http.metric("replica_lag_bytes") == 0.0);
 }

@@ -87,7 +87,7 @@ fn disconnects_unauthenticated_client_that_never_reads() {
     for client in &mut clients {
         // Kernel buffers do not count toward the node's memory.
         let closed = (0..1_000).any(|_| !client.send_bytes(requests.as_bytes()));
-        assert!(closed, "100 MB of requests were taken");
+        assert!(closed, "100 MB of requests were accepted");
     }
     let grown = server_memory(&server).saturating_sub(before);
     assert!(grown < 8 * 1024 * 1024, "{grown} bytes");

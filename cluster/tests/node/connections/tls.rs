@@ -80,7 +80,7 @@ fn redis_cli_and_redis_py_connect_over_tls() {
     assert_eq!(
         encrypted.node.connect().call(&["GET", "k"]).as_str(),
         Some("v"),
-        "the plain port is open too"
+        "the plaintext port is also open"
     );
     let [certificate, key] = encrypted.certificates.issue("python");
     let mut python = Command::new("/usr/bin/python3");
@@ -114,7 +114,7 @@ fn client_without_valid_certificate_gets_clear_error() {
         .args(["-p", &encrypted.port, "SET", "k", "v"])
         .output();
     assert!(!output_text(&plain.unwrap()).contains("OK"));
-    assert!(encrypted.node.connect().call(&["GET", "k"]).is_null(), "nobody has changed anything");
+    assert!(encrypted.node.connect().call(&["GET", "k"]).is_null(), "nothing was written");
 }
 
 #[test]
@@ -219,9 +219,9 @@ fn enabling_tls_replication_closes_plaintext_link() {
         let info = replica.connect().call(&["INFO", "replication"]);
         info.as_str().is_some_and(|info| info.contains(&format!("master_link_status:{is}")))
     };
-    wait::until("the link stands", || link("up"));
+    wait::until("the replication link is up", || link("up"));
     assert!(wire.call(&["CONFIG", "SET", "tls-replication", "yes"]).is_ok());
-    wait::until("the plain link has ended", || link("down"));
+    wait::until("the plaintext link is down", || link("down"));
     assert!(wire.call(&["REPLICAOF", "127.0.0.1", &encrypted.port]).is_ok());
-    wait::until("the encrypted link stands", || link("up"));
+    wait::until("the encrypted link is up", || link("up"));
 }

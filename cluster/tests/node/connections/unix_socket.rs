@@ -45,7 +45,7 @@ fn unix_socket_behaves_like_tcp() {
 
     server.node.kill();
     server.node.start();
-    assert!(query(&socket, "AUTH pw").unwrap().starts_with("+OK"), "the socket of the dead node is replaced");
+    assert!(query(&socket, "AUTH pw").unwrap().starts_with("+OK"), "the stale socket is replaced");
     server.node.terminate();
     assert!(!socket.exists());
 }

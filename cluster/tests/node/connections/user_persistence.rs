@@ -89,8 +89,10 @@ fn users_survive_slot_migration_and_failover() {
     });
     cluster.node_mut(0).kill();
     expect(&mut raw_client(cluster.node(heir)), "CLUSTER FAILOVER TAKEOVER");
-    wait::until("it is a primary", || info(cluster.node(heir), "role") == "master");
-    wait::until("it takes changes", || raw_client(cluster.node(heir)).cmd("ACL DELUSER ana") == ":1");
+    wait::until("the replica is promoted", || info(cluster.node(heir), "role") == "master");
+    wait::until("the new primary accepts ACL changes", || {
+        raw_client(cluster.node(heir)).cmd("ACL DELUSER ana") == ":1"
+    });
     cluster.node_mut(0).start();
     assert_users(cluster.node(0), "*[$cleo, $default]");
 }

@@ -185,7 +185,9 @@ fn acl_rules_cannot_be_bypassed_with_patterns_or_other_databases() {
     );
     let migrate = client.call(&["MIGRATE", "127.0.0.1", "1", "", "0", "1", "AUTH", "KEYS"]);
     assert!(migrate.text.starts_with(b"NOPERM"), "{migrate:?}");
-    wait::until("only her key is gone", || server.connect().cmd("MGET mine:1 theirs:1") == "*[$null, $1]");
+    wait::until("only the user's own key is deleted", || {
+        server.connect().cmd("MGET mine:1 theirs:1") == "*[$null, $1]"
+    });
 }
 
 #[test]
@@ -197,11 +199,13 @@ fn acl_change_disconnects_waiting_clients_only_if_they_lose_access() {
         expect(client, "AUTH ana any");
         client.send(&["BLPOP", key, "0"]);
     }
-    wait::until("both wait", || server.info_number("clients", "blocked_clients") == 2);
+    wait::until("both clients are blocked", || server.info_number("clients", "blocked_clients") == 2);
     expect(&mut monitor, "AUTH ana any\nMONITOR");
     expect(&mut admin, "ACL SETUSER ana resetkeys ~a -monitor");
     assert!(loses.try_read().is_none());
-    wait::until("both are gone", || admin.cmd("CLIENT LIST").matches("user=ana").count() == 1);
+    wait::until("both clients are disconnected", || {
+        admin.cmd("CLIENT LIST").matches("user=ana").count() == 1
+    });
     expect(&mut admin, "RPUSH a 1 → :1\nRPUSH b 1 → :1\nLLEN b → :1");
     assert_eq!(keeps.try_read().unwrap().items.len(), 2);
 }

@@ -44,7 +44,7 @@ fn disk_errors_are_reported_to_the_client() {
         let log = log_file_for_key(&server, "{t}");
         let (mut client, mut other) = (server.connect(), server.connect());
         client.cmd(&format!("SET {ELSEWHERE}2 kept"));
-        assert_eq!(client.cmd("WAITAOF 1 0 0"), SAVED, "the other ranges are well");
+        assert_eq!(client.cmd("WAITAOF 1 0 0"), SAVED, "the other ranges are unaffected");
         // The node accepts the write in memory. The disk error surfaces later.
         assert_eq!(client.cmd("SET {t} lost"), "+OK");
         let said = client.cmd("WAITAOF 1 0 0");
@@ -89,7 +89,7 @@ fn unsynced_write_is_not_acknowledged_with_appendfsync_always() {
 fn rewrite(server: &TestServer) {
     let said = server.connect().cmd("BGREWRITEAOF");
     assert_eq!(said, "+Background append only file rewriting started");
-    wait::until("the rewriting ends", || server.info("persistence", "aof_rewrite_in_progress") == "0");
+    wait::until("the rewrite finishes", || server.info("persistence", "aof_rewrite_in_progress") == "0");
 }
 
 #[test]

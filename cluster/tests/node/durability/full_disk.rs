@@ -53,19 +53,19 @@ fn full_disk_makes_the_node_read_only() {
             said if said == SAVED => saved += 1,
             said => break said,
         }
-        assert!(saved < 2_000, "the disk is never full");
+        assert!(saved < 2_000, "the disk never filled up");
     };
     assert!(refused.starts_with("-MISCONF Errors writing to the AOF file: "), "{refused}");
     assert!(
         refused.contains("range-") && refused.contains("File too large"),
-        "it says what and why: {refused}"
+        "the error names the file and cause: {refused}"
     );
     assert!(saved > 150, "{saved} keys were saved");
     for line in ["SET {t}more v", "SET elsewhere v", "DEL {t}0", "FLUSHALL", "EXPIRE {t}0 1"] {
         let said = other.cmd(line);
         assert!(said.starts_with("-MISCONF "), "{line}: {said}");
     }
-    assert!(other.cmd("WAITAOF 1 0 0").starts_with("-MISCONF "), "nothing is called saved");
+    assert!(other.cmd("WAITAOF 1 0 0").starts_with("-MISCONF "), "nothing is reported as saved");
     assert_eq!(client.cmd("MULTI"), "+OK");
     assert!(client.cmd("SET {t}more v").starts_with("-MISCONF "));
     assert_eq!(client.cmd("EXEC"), "-EXECABORT Transaction discarded because of previous errors.");
@@ -104,16 +104,16 @@ fn only_persisted_writes_are_acknowledged_with_appendfsync_always() {
             Some(reply) => break assert!(format!("{reply:?}").starts_with("-MISCONF "), "{reply:?}"),
             None => break,
         }
-        assert!(answered < 2_000, "the disk is never full");
+        assert!(answered < 2_000, "the disk never filled up");
     }
-    assert!(answered > 150, "{answered} were answered");
+    assert!(answered > 150, "{answered} writes were acknowledged");
     assert!(reader.cmd("SET k v").starts_with("-MISCONF "));
     assert_eq!(reader.cmd("STRLEN {t}0"), ":1000");
     process.kill();
     let _process = start(folder.path(), port, "always");
-    wait::until("it answers", || RawClient::connect(port, false).cmd("PING") == "+PONG");
+    wait::until("the server responds", || RawClient::connect(port, false).cmd("PING") == "+PONG");
     let size: usize = RawClient::connect(port, false).cmd("DBSIZE")[1..].parse().unwrap();
-    assert!(size >= answered, "{answered} were answered, {size} are there");
+    assert!(size >= answered, "{answered} writes acknowledged, {size} found");
 }
 
 #[test]

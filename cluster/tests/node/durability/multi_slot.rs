@@ -129,7 +129,7 @@ fn partially_logged_multi_slot_write_is_discarded() {
         let mut client = server.connect();
         let (before, durable) = (contents(&mut client), length());
         send_all(&mut client, lines);
-        wait::until("it is written", || {
+        wait::until("the write reaches the log", || {
             length() > durable && server.info_number("persistence", "aof_pending_bytes") == 0
         });
         server.node.kill();

@@ -125,17 +125,17 @@ fn expiry_survives_a_crash() {
     client.cmd("SET again v PX 3000");
     client.cmd("SET again v2 KEEPTTL");
     let far = client.cmd("PEXPIRETIME far");
-    wait::until("it has expired", || client.cmd("EXISTS gone") == ":0");
+    wait::until("the key has expired", || client.cmd("EXISTS gone") == ":0");
     assert_eq!(client.cmd("WAITAOF 1 0 0"), SAVED);
     let mut client = kill_and_start(&mut server);
     assert_eq!(client.cmd("PEXPIRETIME far"), far);
     assert_eq!(client.cmd("TTL kept"), ":-1");
-    wait::until("the others expire", || client.cmd("EXISTS near list again gone") == ":0");
-    wait::until("and are given back", || client.cmd("DBSIZE") == ":2");
+    wait::until("the other keys expire", || client.cmd("EXISTS near list again gone") == ":0");
+    wait::until("the expired keys are reclaimed", || client.cmd("DBSIZE") == ":2");
     let mut client = kill_and_start(&mut server);
     // No client waited for these keys to be deleted, so the deletion may not have been logged before the
     // kill. In that case, the keys expire again.
-    wait::until("they stay away", || client.cmd("DBSIZE") == ":2");
+    wait::until("only the unexpired keys remain", || client.cmd("DBSIZE") == ":2");
 }
 
 #[test]
@@ -173,7 +173,7 @@ fn acked_writes_survive_sigkill_with_appendfsync_always() {
         for (writer, answered) in answered.iter_mut().enumerate() {
             let len: u64 = client.cmd(&format!("LLEN {{{writer}}}l"))[1..].parse().unwrap();
             // The last write may have been logged but not acknowledged.
-            assert!(len == *answered || len == *answered + 1, "{answered} were answered, {len} are there");
+            assert!(len == *answered || len == *answered + 1, "{answered} writes acknowledged, {len} found");
             *answered = len;
             assert_eq!(client.cmd(&format!("GET {{{writer}}}k")), format!("${}", len - 1));
         }
@@ -195,7 +195,7 @@ fn write_until_disconnected(port: u16, writer: usize, first: u64, killed: &Atomi
         match answers {
             Some(answers) => assert_eq!(answers[3].items.len(), 2, "{answers:?}"),
             None => {
-                wait::until("it was killed", || killed.load(Ordering::Acquire));
+                wait::until("the server is killed", || killed.load(Ordering::Acquire));
                 return number;
             }
         }
@@ -238,7 +238,7 @@ fn killed_node_with_records() -> (TestServer, PathBuf) {
     for number in 0..20 {
         let value = format!("value-{number}-of-twenty");
         client.cmd(&format!("SET {{t}}{number} {value}"));
-        wait::until("it is in the log", || {
+        wait::until("the write reaches the log", || {
             fs::read(&log).unwrap().windows(value.len()).any(|window| window == value.as_bytes())
         });
     }
@@ -318,7 +318,10 @@ fn journal_restores_log_data_lost_in_power_failure() {
         server.node.start();
         assert_eq!(server.connect().cmd("DBSIZE"), ":20");
         assert_eq!(fs::read(&log).unwrap(), whole);
-        assert!(!server.node.dir().join("appendonlydir/journal").exists(), "it is in the logs now");
+        assert!(
+            !server.node.dir().join("appendonlydir/journal").exists(),
+            "the journal was merged into the logs"
+        );
     }
 }
 
@@ -433,7 +436,7 @@ fn sigterm_and_shutdown_flush_everything_and_exit_cleanly() {
         let mut client = server.connect();
         let mut waiting = server.connect();
         waiting.send_line("BLPOP nothing 0");
-        wait::until("one waits", || server.info_number("clients", "blocked_clients") == 1);
+        wait::until("the client is blocked", || server.info_number("clients", "blocked_clients") == 1);
         for number in 0..2_000 {
             client.send_line(&format!("SET {round}-{number} v"));
         }
@@ -456,11 +459,11 @@ fn blocking_pop_is_persisted_across_a_crash() {
     let mut server = start();
     let (mut client, mut waiting) = (server.connect(), server.connect());
     waiting.send_line("BLPOP l 0");
-    wait::until("it waits", || client.cmd("INFO clients").contains("blocked_clients:1"));
+    wait::until("the client is blocked", || client.cmd("INFO clients").contains("blocked_clients:1"));
     assert_eq!(client.cmd("RPUSH l a b"), ":2");
     assert_eq!(format!("{:?}", waiting.read()), "*[$l, $a]");
     waiting.send_line("BLMOVE other moved LEFT LEFT 0");
-    wait::until("it waits", || client.cmd("INFO clients").contains("blocked_clients:1"));
+    wait::until("the client is blocked", || client.cmd("INFO clients").contains("blocked_clients:1"));
     assert_eq!(client.cmd("RPUSH other c"), ":1");
     assert_eq!(format!("{:?}", waiting.read()), "$c");
     assert_eq!(client.cmd("WAITAOF 1 0 0"), SAVED);

@@ -82,7 +82,9 @@ fn redis_files_are_imported_once_and_left_untouched() {
         run(&mut theirs, "XACK jobs g 2-0 | SAVE");
         if options.contains(&"yes") {
             run(&mut theirs, "BGREWRITEAOF");
-            wait::until("a base", || theirs.cmd("INFO persistence").contains("aof_rewrite_in_progress:0"));
+            wait::until("the base file is written", || {
+                theirs.cmd("INFO persistence").contains("aof_rewrite_in_progress:0")
+            });
             run(&mut theirs, "MULTI | INCR int | SELECT 3 | RPUSH elsewhere b | EXEC | SELECT 0 | SPOP set");
         }
         let before = describe_keys(&mut theirs);

@@ -27,7 +27,7 @@ fn field(client: &mut RawClient, name: &str) -> String {
 
 /// Waits until a node has caught up, by comparing replication offsets as an operator would.
 fn wait_for_catch_up(theirs: &mut RawClient, server: &TestServer) {
-    wait::until("the node has everything", || {
+    wait::until("the node has caught up", || {
         let trouble = server.info("replication", "master_link_trouble");
         assert!(!trouble.contains("stopped"), "{trouble}");
         server.info("replication", "master_link_status") == "up"
@@ -59,12 +59,14 @@ fn node_replicates_from_redis_and_takes_over_under_load() {
     let (rounds, port) = (AtomicUsize::new(0), redis.port());
     let some_more = || {
         let now = rounds.load(Ordering::Relaxed);
-        wait::until("more writes", || rounds.load(Ordering::Relaxed) > now + 30);
+        wait::until("more writes complete", || rounds.load(Ordering::Relaxed) > now + 30);
     };
     std::thread::scope(|scope| {
         let operator = scope.spawn(|| {
             run(&mut server.connect(), &format!("REPLICAOF 127.0.0.1 {port}"));
-            wait::until("the snapshot is here", || server.info("replication", "master_link_status") == "up");
+            wait::until("the snapshot is loaded", || {
+                server.info("replication", "master_link_status") == "up"
+            });
             wait::until("a write is acknowledged", || {
                 theirs.cmd("INCR marks");
                 theirs.cmd("WAIT 1 1000") == ":1"
@@ -201,7 +203,7 @@ fn premature_promotion_requires_confirmation() {
     let mut ours = server.connect();
     run(&mut theirs, "SET k v");
     run(&mut ours, &format!("REPLICAOF 127.0.0.1 {}", redis.port()));
-    wait::until("the node has asked", || field(&mut theirs, "connected_slaves") == "1");
+    wait::until("the node has connected", || field(&mut theirs, "connected_slaves") == "1");
     assert!(ours.cmd("REPLICAOF NO ONE").starts_with("-ERR the snapshot has not been received"));
     run(&mut ours, "REPLICAOF NO ONE | SET own 1");
 }

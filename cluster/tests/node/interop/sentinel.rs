@@ -22,7 +22,9 @@ fn sentinel_promotes_replica_and_demotes_old_primary() {
     };
     let mut replica = start_replica();
     primary.connect().call(&["SET", "key", "kept"]);
-    wait::until("the replica has it", || primary.connect().call(&["WAIT", "1", "100"]).as_int() == Some(1));
+    wait::until("the replica has caught up", || {
+        primary.connect().call(&["WAIT", "1", "100"]).as_int() == Some(1)
+    });
 
     let rules =
         format!("sentinel monitor ours 127.0.0.1 {port} 1\nsentinel down-after-milliseconds ours 500\n");
@@ -33,24 +35,24 @@ fn sentinel_promotes_replica_and_demotes_old_primary() {
     let say =
         |port, words: &[&str]| Some(BlockingConnection::try_connect(port)?.try_call(words)?.to_string());
     let says = |port, words: &[&str], part: &str| say(port, words).is_some_and(|said| said.contains(part));
-    wait::until("it has heard from the replica", || {
+    wait::until("Sentinel has discovered the replica", || {
         let replicas = BlockingConnection::try_connect(sentinel_port)
             .map(|mut it| it.call(&["SENTINEL", "REPLICAS", "ours"]));
         let fields = replicas.as_ref().and_then(|replicas| replicas.elements()?.first()?.elements());
         fields.is_some_and(|fields| fields.iter().any(|field| field.as_str() == Some("ok")))
     });
     primary.kill();
-    wait::until("it has switched", || sentinel.log().contains("+switch-master"));
+    wait::until("Sentinel has failed over", || sentinel.log().contains("+switch-master"));
     assert!(says(replica_port, &["APPEND", "key", "!"], "5"));
 
     replica.terminate();
     let _replica = start_replica();
-    wait::until("it is still the primary", || says(replica_port, &["APPEND", "key", "!"], "6"));
+    wait::until("the new primary accepts another write", || says(replica_port, &["APPEND", "key", "!"], "6"));
     // Send the commands directly, since Sentinel would wait 8 seconds before sending them.
     primary.start();
     let mut old = primary.connect();
     old.call(&["MULTI"]);
     old.call(&["SLAVEOF", "127.0.0.1", &replica_port.to_string()]);
     old.call(&["EXEC"]);
-    wait::until("the old one follows", || says(port, &["GET", "key"], "kept!!"));
+    wait::until("the old primary is replicating", || says(port, &["GET", "key"], "kept!!"));
 }

@@ -145,7 +145,10 @@ fn unusually_slow_call_appears_in_slow_log() {
     assert_eq!(client.cmd("SLOWLOG RESET"), "+OK");
     assert_eq!(client.cmd("UNLINK key0"), ":1");
     // On a busy machine, any other command may take a millisecond too.
-    assert!(slow_log_requests(&mut client).iter().any(|entry| entry == "UNLINK key0"), "one that came alone");
+    assert!(
+        slow_log_requests(&mut client).iter().any(|entry| entry == "UNLINK key0"),
+        "a request sent on its own"
+    );
 }
 
 #[test]
@@ -178,7 +181,7 @@ fn client_list_reports_last_command() {
     one.send_bytes(b"GET a\r\nGET b\r\nSTRLEN c\r\n");
     (0..3).for_each(|_| drop(one.read()));
     assert_eq!(command(&mut other).as_deref(), Some("strlen"));
-    assert_eq!(command(&mut one).as_deref(), Some("client|list"), "also while it runs");
+    assert_eq!(command(&mut one).as_deref(), Some("client|list"), "the running command is also shown");
 }
 
 #[test]

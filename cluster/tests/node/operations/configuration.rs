@@ -14,7 +14,7 @@ fn run_to_exit(options: &[&str]) -> Output {
     let folder = TestDir::new("refused");
     let mut command = Command::new(binary::workspace_binary(binary::NODE));
     command.args(["--port", "0", "--dir"]).arg(folder.path()).args(options);
-    command.output().expect("a program that ends")
+    command.output().expect("the program runs to completion")
 }
 
 /// Names and values, as returned by CONFIG GET in RESP2.

@@ -10,7 +10,9 @@ fn traffic_counters_include_disconnected_clients() {
     let server = TestServer::start(&["--availability-zone", "north"]);
     assert_eq!(server.info("server", "availability_zone"), "north");
     let mut client = server.connect();
-    wait::until("the test's own are gone", || client.cmd("INFO clients").contains("connected_clients:1\\r"));
+    wait::until("the setup connections are closed", || {
+        client.cmd("INFO clients").contains("connected_clients:1\\r")
+    });
     client.cmd("CONFIG RESETSTAT");
     let mut other = server.connect();
     other.send_bytes(b"PING\r\nQUIT\r\n");
@@ -20,7 +22,9 @@ fn traffic_counters_include_disconnected_clients() {
     for field in ["total_commands_processed:3", "total_net_input_bytes:37", "total_net_output_bytes:17"] {
         assert!(stats.contains(&format!("{field}\\r")), "{field} in {stats}");
     }
-    wait::until("there is a rate", || server.info_number("stats", "instantaneous_ops_per_sec") > 0);
+    wait::until("the command rate is nonzero", || {
+        server.info_number("stats", "instantaneous_ops_per_sec") > 0
+    });
 }
 
 #[test]
@@ -52,7 +56,7 @@ fn keys_do_not_expire_during_a_pause() {
         &["EXEC"],
     ]);
     writer.send_line("SET other v");
-    wait::until("it waits", || server.info_number("clients", "blocked_clients") == 1);
+    wait::until("the client is blocked", || server.info_number("clients", "blocked_clients") == 1);
     wait::until("the key is hidden", || client.cmd("GET k") == "$null");
     assert_eq!(server.info("clients", "paused_actions"), "write");
     assert_eq!(server.info_number("stats", "expired_keys"), 0);

@@ -59,7 +59,7 @@ fn latency_monitor_keeps_spikes_until_reset() {
     let text = "ab".repeat(700);
     client.call(&["MSET", "a", &text, "b", &text]);
     client.cmd("LCS a b LEN");
-    assert_eq!(client.cmd("LATENCY LATEST"), "*[]", "it is off");
+    assert_eq!(client.cmd("LATENCY LATEST"), "*[]", "latency monitoring is off");
     client.cmd("CONFIG SET latency-monitor-threshold 1");
     client.cmd("LCS a b LEN");
     client.cmd("CONFIG SET latency-monitor-threshold 0");

@@ -302,7 +302,7 @@ fn debian_config_starts_a_daemon_with_persistence() {
     let log = fs::read_to_string(folder.path().join("log")).unwrap();
     assert!(log.contains("'appendonly' is forced to yes"), "{log}");
     client.send(&["SHUTDOWN"]);
-    wait::until("it ends", || !Path::new(&process).exists());
+    wait::until("the process exits", || !Path::new(&process).exists());
     for (options, kept) in [(&[][..], ":1"), (&["--save", ""], ":0")] {
         assert!(
             Command::new(binary::workspace_binary(binary::NODE))
@@ -317,7 +317,7 @@ fn debian_config_starts_a_daemon_with_persistence() {
         let exists = client.cmd("EXISTS k");
         client.send(&["SHUTDOWN"]);
         assert_eq!(exists, kept);
-        wait::until("it ends", || !folder.path().join("pid").exists());
+        wait::until("the process exits", || !folder.path().join("pid").exists());
     }
     fs::write(&file, "daemonize yes\nport 0\nmaxmemory 1mb\ndir /dev/null\n").unwrap();
     let refused = Command::new(binary::workspace_binary(binary::NODE)).arg(&file).output().unwrap();
@@ -333,7 +333,7 @@ fn tolerates_newer_settings_and_unwritable_pid_file() {
     let server = TestServer::start(&options.split(' ').collect::<Vec<_>>());
     let mut client = server.connect();
     assert_eq!(client.cmd("CONFIG GET slowlog-log-slower-than"), "*[$slowlog-log-slower-than, $7]");
-    assert_eq!(client.cmd("CONFIG SET appendonly no hz 50"), "+OK", "the first is no change");
+    assert_eq!(client.cmd("CONFIG SET appendonly no hz 50"), "+OK", "the first setting is unchanged");
     let log = fs::read_to_string(server.node.log_path()).unwrap();
     assert!(log.contains("Failed to write PID file") && log.contains("'hz' has no effect here"), "{log}");
 }
@@ -376,12 +376,15 @@ fn settings_control_file_names_and_thread_count() {
     for file in ["kept", "known.conf", "events"] {
         assert!(node.dir().join(file).exists(), "{file}");
     }
-    assert!(BlockingConnection::try_connect(bus.parse().unwrap()).is_some(), "the bus listens there");
+    assert!(
+        BlockingConnection::try_connect(bus.parse().unwrap()).is_some(),
+        "the bus listens on the given port"
+    );
     let mut client = RawClient::connect(node.port(), false);
     let info = client.call(&["INFO", "server"]);
     assert!(String::from_utf8_lossy(&info.text).contains("io_threads_active:3\r\n"));
     let log = || fs::read_to_string(node.dir().join("events")).unwrap();
-    assert!(!log().contains("Ready to accept connections"), "that is a notice: {}", log());
+    assert!(!log().contains("Ready to accept connections"), "notices should not be logged: {}", log());
 }
 
 #[test]
@@ -435,6 +438,6 @@ fn log_is_rewritten_when_it_reaches_the_growth_threshold() {
         server
     };
     let server = grown("100");
-    wait::until("the log is short again", || server.info_number("persistence", "aof_current_size") < 100_000);
+    wait::until("the log has shrunk", || server.info_number("persistence", "aof_current_size") < 100_000);
     assert!(grown("0").info_number("persistence", "aof_current_size") > 300_000);
 }

@@ -49,7 +49,7 @@ impl ClientProcess {
             if self.process.log().contains(words) {
                 return;
             }
-            assert!(is_running, "the program ended before it said {words:?}");
+            assert!(is_running, "the program exited before printing {words:?}");
             thread::sleep(Duration::from_millis(20));
         }
     }

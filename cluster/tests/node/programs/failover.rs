@@ -75,18 +75,18 @@ pub(super) fn run(queue: JobQueue, server: ServerBinary, stall: Duration) -> Job
     let mut client = ClientProcess::start(&job, cluster.node(PRIMARY).port(), "cluster");
     client.wait_for("under load\n");
 
-    cluster.node(REPLICA).process().expect("it runs").pause();
+    cluster.node(REPLICA).process().expect("the node is running").pause();
     thread::sleep(stall);
     cluster.node_mut(PRIMARY).kill();
-    cluster.node(REPLICA).process().expect("it runs").resume();
+    cluster.node(REPLICA).process().expect("the node is running").resume();
     let killed = Instant::now();
     let is_elected = || replication_info(&cluster, REPLICA).contains("role:master");
-    wait::until("the time for an election is over", || is_elected() || killed.elapsed() > ELECTION);
+    wait::until("the election completes or times out", || is_elected() || killed.elapsed() > ELECTION);
     let elected = is_elected();
     if !elected {
         cluster.node_mut(PRIMARY).start();
     }
-    fs::write(client.folder.path().join("recovered"), "").expect("a file");
+    fs::write(client.folder.path().join("recovered"), "").expect("the file is written");
 
     let log = client.finish();
     let line = log.lines().find_map(|line| line.strip_prefix("counts: ")).expect("the counts");

@@ -102,7 +102,7 @@ fn only_the_changed_slot_is_sent_when_log_history_is_unavailable() {
     primary.node.process().unwrap().resume();
     client.cmd("INCR key:7x");
     assert_same_data(&primary, &replica);
-    assert_eq!(sync_counts(&replica), (0, 0, 0), "the log leads on");
+    assert_eq!(sync_counts(&replica), (0, 0, 0), "the log is enough to catch up");
 }
 
 #[test]
@@ -142,7 +142,7 @@ fn diverged_replica_receives_only_the_differences() {
     fill(&old);
     wait_in_sync(&old, &new);
     assert_eq!(new.connect().cmd("REPLICAOF NO ONE"), "+OK");
-    wait::until("it takes writes", || new.connect().cmd("SET on:new 1") == "+OK");
+    wait::until("the node accepts writes", || new.connect().cmd("SET on:new 1") == "+OK");
     // The nodes diverge in every range.
     write_and_undo(&mut old.connect());
     write_and_undo(&mut new.connect());
@@ -157,7 +157,7 @@ fn diverged_replica_receives_only_the_differences() {
     assert_eq!(old.connect().cmd("EXISTS lost:7 kept:7"), ":1");
     let (received, equal, slots) = sync_counts(&old);
     assert_eq!(received + equal, RANGES as u64);
-    assert!((ALONE..=2 * ALONE + 1).contains(&(slots as usize)), "{slots} slots came");
+    assert!((ALONE..=2 * ALONE + 1).contains(&(slots as usize)), "{slots} slots were received");
 }
 
 #[test]
@@ -197,7 +197,7 @@ fn writes_during_digest_comparison_are_neither_lost_nor_duplicated() {
             });
         }
         replica.node.start();
-        wait::until("every range has come", || {
+        wait::until("every range is synced", || {
             let (received, equal, _) = sync_counts(&replica);
             received + equal == RANGES as u64 && replica.info("replication", "master_sync_in_progress") == "0"
         });
@@ -205,7 +205,7 @@ fn writes_during_digest_comparison_are_neither_lost_nor_duplicated() {
     assert_same_data(&primary, &replica);
     let (_, _, slots) = sync_counts(&replica);
     println!("{slots} slots came");
-    assert!(slots < (WRITERS * RANGES) as u64, "no slot was the same while it was written");
+    assert!(slots < (WRITERS * RANGES) as u64, "no slot matched during the writes");
 }
 
 fn raw_client(node: &TestNode) -> RawClient {
@@ -224,7 +224,7 @@ fn info_number(node: &TestNode, name: &str) -> u64 {
 }
 
 fn wait_both_in_sync(primary: &TestNode) {
-    wait::until("its replica is in sync", || info_field(primary, "in_sync_copies") == "2");
+    wait::until("the replica is in sync", || info_field(primary, "in_sync_copies") == "2");
 }
 
 /// Keeps writing until it is stopped or the primary fails. Returns the highest number that was acknowledged
@@ -268,7 +268,7 @@ fn quorum_writes_survive_replica_crash_during_catch_up() {
         let writer = scope.spawn(|| write_at_quorum(port, &keys[..50], &stop));
         for kill in 0..kills {
             cluster.node_mut(3).kill();
-            wait::until("it is taken out of the set", || {
+            wait::until("the replica leaves the in-sync set", || {
                 info_field(cluster.node(0), "in_sync_copies") == "1"
             });
             // All logs grow, and are rewritten.
@@ -286,7 +286,7 @@ fn quorum_writes_survive_replica_crash_during_catch_up() {
             cluster.node_mut(3).start();
             // Each round kills the replica a little later: in the middle of the first range, or after several
             // ranges.
-            wait::until("some ranges have come", || {
+            wait::until("some ranges are synced", || {
                 let replica = cluster.node(3);
                 let ranges = info_number(replica, "ranges_received") + info_number(replica, "ranges_equal");
                 info_field(replica, "master_sync_in_progress") == "1" && ranges >= kill
@@ -303,7 +303,7 @@ fn quorum_writes_survive_replica_crash_during_catch_up() {
     cluster.node_mut(0).kill();
     wait::until("the replica takes over", || info_field(cluster.node(3), "role") == "master");
     let mut client = raw_client(cluster.node(3));
-    wait::until("it serves", || client.cmd(&format!("EXISTS {}", keys[0])) == ":1");
+    wait::until("the node serves reads", || client.cmd(&format!("EXISTS {}", keys[0])) == ":1");
     let after = contents(&mut client);
     for (key, value) in &before {
         assert_eq!(after.get(key), Some(value), "{} of {answered} writes", key.escape_ascii());
@@ -347,8 +347,8 @@ fn replica_that_crashed_mid_sync_is_not_promoted() {
     cluster.node_mut(0).start();
     wait_both_in_sync(cluster.node(0));
     let mut client = raw_client(cluster.node(0));
-    wait::until("it serves", || client.cmd(&format!("GET {key}")) == "$saved");
+    wait::until("the node serves reads", || client.cmd(&format!("GET {key}")) == "$saved");
     let mut reader = raw_client(cluster.node(3));
     reader.cmd("READONLY");
-    wait::until("the replica serves", || reader.cmd(&format!("GET {key}")) == "$saved");
+    wait::until("the replica serves reads", || reader.cmd(&format!("GET {key}")) == "$saved");
 }

@@ -79,7 +79,7 @@ fn tamper_with_log(node: &Path, key: &[u8], old: &[u8], new: &[u8]) {
         }
         fs::write(&log, bytes).unwrap();
     }
-    assert_eq!(altered, 1, "the log holds it once");
+    assert_eq!(altered, 1, "exactly one match in the log");
 }
 
 /// Tampers with an in-sync replica's log and waits until the replica matches its primary again.
@@ -228,7 +228,7 @@ fn digest_comparison_has_no_false_positives_under_mixed_load() {
         wait::until("keys have expired", || primary.info_number("stats", "expired_keys") > 0);
     });
     // A key that expires between the two comparisons would be missing on one node.
-    wait::until("what was to die soon is gone", || primary.connect().cmd("KEYS short:*") == "*[]");
+    wait::until("the short-lived keys have expired", || primary.connect().cmd("KEYS short:*") == "*[]");
     assert_same_data(&primary, &replica);
     wait_for_rounds(&replica, 1);
     let differed = info_number(&replica, "range_digests_differed");

@@ -41,12 +41,12 @@ fn invalid_data_from_primary_has_no_effect() {
     for (said, trouble) in nonsense {
         let (mut link, _listener) = attach_to_fake_primary(&server);
         std::io::Write::write_all(&mut link, &said).unwrap();
-        wait::until("it says what is wrong", || {
+        wait::until("the link error is reported", || {
             server.info("replication", "master_link_trouble").contains(trouble)
         });
         assert_eq!(client.cmd("GET kept"), "$1", "{trouble}");
         assert_eq!(client.cmd("REPLICAOF NO ONE"), "+OK");
-        wait::until("it takes writes", || {
+        wait::until("the node accepts writes", || {
             // A write during the role change may get no reply and lose its connection.
             client = server.connect();
             client.send(&["SET", "kept", "1"]);
@@ -90,7 +90,7 @@ fn records_before_a_mismatch_are_still_applied() {
     let mut server = primary();
     let (mut link, listener) = attach_to_fake_primary(&server);
     std::io::Write::write_all(&mut link, &said.concat()).unwrap();
-    wait::until("it says what is wrong", || {
+    wait::until("the link error is reported", || {
         server.info("replication", "master_link_trouble").contains("range 2")
     });
     drop((link, listener));
@@ -98,7 +98,7 @@ fn records_before_a_mismatch_are_still_applied() {
         let mut client = server.connect();
         [&first, &second, &third].map(|key| client.cmd(&format!("GET {key}")))
     };
-    assert_eq!(there(&server), ["$1", "$1", "$1"], "among the keys");
+    assert_eq!(there(&server), ["$1", "$1", "$1"], "in the keyspace");
     assert_eq!(server.connect().cmd("REPLICAOF NO ONE"), "+OK");
     // Shut down cleanly, because SIGKILL could lose writes that no client has waited for.
     server.node.terminate();
@@ -121,9 +121,13 @@ fn misbehaving_replica_is_disconnected_without_affecting_others() {
             format!("{:?}", bad.call(&["REPLSYNC", "7", "1", &history, &zeros, "-", "-", "-1", "0"])),
             "+SYNC - 0"
         );
-        wait::until("it is fed", || primary.info_number("replication", "connected_slaves") == 2);
+        wait::until("the faulty replica is connected", || {
+            primary.info_number("replication", "connected_slaves") == 2
+        });
         bad.send_bytes(said);
-        wait::until("it is hung up on", || primary.info_number("replication", "connected_slaves") == 1);
+        wait::until("the faulty replica is disconnected", || {
+            primary.info_number("replication", "connected_slaves") == 1
+        });
     }
     primary.connect().cmd("SET a 1");
     assert_same_data(&primary, &good);

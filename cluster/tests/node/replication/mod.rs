@@ -35,7 +35,7 @@ pub(crate) fn replica_of(primary: &TestServer) -> TestServer {
 /// Waits until a replica has caught up. Comparing offsets is sufficient because the replica's log is a prefix
 /// of the primary's log.
 pub(crate) fn wait_in_sync(primary: &TestServer, replica: &TestServer) {
-    wait::until("the replica has everything", || {
+    wait::until("the replica has caught up", || {
         replica.info("replication", "master_link_status") == "up"
             && replica.info("replication", "master_sync_in_progress") == "0"
             && replica.info_number("replication", "slave_repl_offset")
@@ -83,7 +83,7 @@ fn replica_receives_and_persists_all_writes() {
     random_commands(&primary, seed.wrapping_add(1));
     let mut replica = replica_of(&primary);
     assert_same_data(&primary, &replica);
-    assert!(ranges_received(&replica) > 0, "no range came whole");
+    assert!(ranges_received(&replica) > 0, "no range needed a full sync");
     random_commands(&primary, seed.wrapping_add(2));
     assert_same_data(&primary, &replica);
     let mut client = primary.connect();
@@ -94,7 +94,7 @@ fn replica_receives_and_persists_all_writes() {
     replica.node.start();
     assert_eq!(contents(&mut replica.connect()), before, "on the replica's own disk");
     assert_same_data(&primary, &replica);
-    assert_eq!(ranges_received(&replica), 0, "nothing was to be received again");
+    assert_eq!(ranges_received(&replica), 0, "no range had to be resent");
 }
 
 #[test]
@@ -129,7 +129,7 @@ fn writes_during_full_sync_are_applied_exactly_once() {
             });
         }
         let replica = replica_of(&primary);
-        wait::until("every range has come", || {
+        wait::until("every range is synced", || {
             replica.info("replication", "master_link_status") == "up"
                 && replica.info("replication", "master_sync_in_progress") == "0"
         });
@@ -150,7 +150,7 @@ fn reconnected_replica_resyncs_only_ranges_missing_from_log() {
     random_commands(&primary, 2);
     replica.node.start();
     assert_same_data(&primary, &replica);
-    assert_eq!(ranges_received(&replica), 0, "the log leads there");
+    assert_eq!(ranges_received(&replica), 0, "the log is enough to catch up");
     replica.node.kill();
     // Write to one range, then rewrite the logs of all ranges. The replica is already up to date on the
     // remaining ranges.
@@ -158,7 +158,7 @@ fn reconnected_replica_resyncs_only_ranges_missing_from_log() {
     rewrite(&primary);
     replica.node.start();
     assert_same_data(&primary, &replica);
-    assert_eq!(ranges_received(&replica), 1, "the log of one range does not lead there");
+    assert_eq!(ranges_received(&replica), 1, "one range needs a full sync");
 }
 
 #[test]
@@ -200,7 +200,7 @@ fn replica_hides_expired_key_without_changing_its_log() {
     assert_eq!(
         replica.info("replication", "slave_repl_offset"),
         offset,
-        "a replica writes nothing by itself"
+        "a replica makes no writes of its own"
     );
     process.resume();
     client.cmd("SET b 1");
@@ -262,9 +262,9 @@ fn wait_and_waitaof_count_replica_acknowledgments() {
     assert_eq!(primary.info_number("replication", "min_slaves_good_slaves"), 2);
     stopped.pause();
     client.cmd("CONFIG SET min-replicas-max-lag 1");
-    wait::until("one has been silent for too long", || client.cmd("SET a 5").starts_with("-NOREPLICAS"));
+    wait::until("a replica exceeds the maximum lag", || client.cmd("SET a 5").starts_with("-NOREPLICAS"));
     client.cmd("CONFIG SET min-replicas-max-lag 0");
-    assert_eq!(client.cmd("SET a 6"), "+OK", "no lag is asked for: nor are replicas");
+    assert_eq!(client.cmd("SET a 6"), "+OK", "a maximum lag of 0 disables the check");
     stopped.resume();
 }
 
@@ -287,7 +287,7 @@ fn info_has_all_redis_replication_fields() {
                 info.as_str().unwrap().lines().filter_map(|line| Some(line.split_once(':')?.0.to_owned()));
             lines.collect::<BTreeSet<String>>()
         };
-        wait::until("it follows", || {
+        wait::until("the replica is connected", || {
             section(&primary).contains("slave0")
                 && !section(&replica).contains("master_link_down_since_seconds")
         });
@@ -308,7 +308,7 @@ fn old_primary_resyncs_from_the_point_of_divergence() {
     random_commands(&old, 3);
     wait_in_sync(&old, &new);
     assert_eq!(new.connect().cmd("REPLICAOF NO ONE"), "+OK");
-    wait::until("it takes writes", || new.connect().cmd("SET on:new 1") == "+OK");
+    wait::until("the node accepts writes", || new.connect().cmd("SET on:new 1") == "+OK");
     // The nodes diverge for a while. The old primary's later writes are dropped.
     for number in 0..100 {
         old.connect().cmd(&format!("SET lost:{number} 1"));
@@ -319,11 +319,11 @@ fn old_primary_resyncs_from_the_point_of_divergence() {
     assert_same_data(&new, &old);
     assert_eq!(old.connect().cmd("GET kept:7"), "$1");
     assert_eq!(old.connect().cmd("EXISTS lost:7"), ":0");
-    assert!(ranges_received(&old) > 0, "ranges that both had written in are received");
+    assert!(ranges_received(&old) > 0, "diverged ranges are resynced");
     // Then the roles swap back. Now one log is a prefix of the other.
     let before = ranges_received(&old);
     assert_eq!(old.connect().cmd("REPLICAOF NO ONE"), "+OK");
-    wait::until("it takes writes", || old.connect().cmd("SET on:old 1") == "+OK");
+    wait::until("the node accepts writes", || old.connect().cmd("SET on:old 1") == "+OK");
     let port = old.node.port();
     new.connect().cmd(&format!("REPLICAOF 127.0.0.1 {port}"));
     assert_same_data(&old, &new);
@@ -342,7 +342,7 @@ fn empty_or_stale_primary_does_not_wipe_replica() {
     fs::rename(&log, &older).unwrap();
     primary.node.start();
     let refused = |replica: &TestServer| {
-        wait::until("the replica refuses", || {
+        wait::until("the replica refuses to sync", || {
             replica.info("replication", "master_link_trouble").contains("the primary is missing data")
         });
         assert_eq!(replica.connect().cmd("GET precious"), "$1");
@@ -366,7 +366,7 @@ fn empty_or_stale_primary_does_not_wipe_replica() {
     fs::rename(&copy, &log).unwrap();
     primary.node.start();
     primary.connect().cmd(&format!("SET precious {}", "x".repeat(100)));
-    wait::until("the replica refuses", || {
+    wait::until("the replica refuses to sync", || {
         replica.info("replication", "master_link_trouble").contains("the primary is missing data")
     });
     assert_eq!(replica.connect().cmd("GET precious"), "$2");
@@ -374,7 +374,7 @@ fn empty_or_stale_primary_does_not_wipe_replica() {
     let port = primary.node.port();
     let mut client = replica.connect();
     client.cmd("REPLICAOF NO ONE");
-    wait::until("it takes writes", || client.cmd("SET mine 1") == "+OK");
+    wait::until("the node accepts writes", || client.cmd("SET mine 1") == "+OK");
     client.cmd(&format!("REPLICAOF 127.0.0.1 {port}"));
     assert_same_data(&primary, &replica);
 }
@@ -425,7 +425,7 @@ fn partially_synced_range_never_counts_as_complete() {
     let replica = replica_of(&primary);
     let mut broken = 0;
     // Each attempt breaks the link a little later, until one sync succeeds.
-    wait::until("the link was broken in the middle", || {
+    wait::until("the link is cut mid-sync", || {
         let list = String::from_utf8(client.call(&["CLIENT", "LIST"]).text).unwrap();
         for line in list.lines().filter(|line| line.contains("cmd=replsync")) {
             let id = line.split(' ').next().unwrap().trim_start_matches("id=").to_owned();
@@ -477,10 +477,10 @@ fn incompatible_setup_is_rejected_with_clear_error() {
     let nobody = rustidocs_runtime::testing::ports::free_port();
     lonely.connect().cmd("SET kept 1");
     assert_eq!(lonely.connect().cmd(&format!("REPLICAOF 127.0.0.1 {nobody}")), "+OK");
-    wait::until("it says what is wrong", || {
+    wait::until("the link error is reported", || {
         lonely.info("replication", "master_link_trouble").contains("refused")
     });
     assert_eq!(lonely.connect().cmd("GET kept"), "$1");
     assert_eq!(lonely.connect().cmd("REPLICAOF NO ONE"), "+OK");
-    wait::until("it takes writes", || lonely.connect().cmd("SET kept 2") == "+OK");
+    wait::until("the node accepts writes", || lonely.connect().cmd("SET kept 2") == "+OK");
 }

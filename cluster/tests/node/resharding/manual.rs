@@ -13,7 +13,7 @@ use shared::slot::Slot;
 pub(crate) fn tag_with_slot_below(bound: u16) -> (String, u16) {
     let tags = (0..).map(|number| format!("t{number}"));
     let mut found = tags.map(|tag| (Slot::for_key(tag.as_bytes()).number(), tag));
-    let (slot, tag) = found.find(|(slot, _)| *slot < bound).expect("a tag of every slot");
+    let (slot, tag) = found.find(|(slot, _)| *slot < bound).expect("every slot has a tag");
     (tag, slot)
 }
 
@@ -22,7 +22,7 @@ const PATIENT: [&str; 4] = ["--appendonly", "yes", "--cluster-node-timeout", "10
 
 /// A node's id.
 pub(crate) fn id(wire: &mut BlockingConnection) -> String {
-    wire.call(&["CLUSTER", "MYID"]).as_str().expect("its name").to_owned()
+    wire.call(&["CLUSTER", "MYID"]).as_str().expect("a node ID").to_owned()
 }
 
 /// Commands from several clients of a cluster, and their replies. Node ids and ports are replaced with node
@@ -154,7 +154,7 @@ fn migrate_slot_manually(program: ServerBinary) -> Vec<String> {
         if (node, words) == (0, "CLUSTER SETSLOT # NODE ID1") && talk.said.last().unwrap().contains("OK") {
             // The old owner keeps redirecting requests key by key until it receives the new owner's claim to
             // the slot.
-            wait::until("the claim is heard", || {
+            wait::until("the claim has propagated", || {
                 talk.wires[0].call(&["GET", &line("{t}a")]).to_string().contains("MOVED")
             });
         }
@@ -164,7 +164,7 @@ fn migrate_slot_manually(program: ServerBinary) -> Vec<String> {
     talk.said.push(format!("a deadline moves along: {}", (90_000..=100_000).contains(&left)));
     let sent_away = waiting.read().to_string();
     talk.said.push(talk.normalize(&format!("BLPOP: {sent_away}")));
-    wait::until("the third node knows", || {
+    wait::until("the third node sees the new owner", || {
         let answer = talk.wires[2].call(&["GET", &soon]).to_string();
         talk.normalize(&answer).contains("NODE1")
     });
@@ -242,7 +242,7 @@ fn power_loss_rolls_back_unsynced_migration() {
     let (mut source, mut target) = (cluster.node(0).connect(), cluster.node(1).connect());
     let answer = source.call(&["GET", &key]);
     assert_eq!(answer.as_str(), Some("1"), "{answer}");
-    assert!(source.call(&["GET", &format!("{{{tag}}}none")]).is_null(), "nobody is sent after it");
+    assert!(source.call(&["GET", &format!("{{{tag}}}none")]).is_null(), "clients are not redirected");
     let moved = target.call(&["GET", &key]).to_string();
     assert!(moved.contains(&format!("MOVED {slot} {}", cluster.node(0).address())), "{moved}");
     // Restart the migration.
@@ -269,13 +269,13 @@ fn start_migration(cluster: Cluster) -> (Cluster, String) {
 fn request_waits_for_key_that_is_being_migrated() {
     let (cluster, key) = start_migration(Cluster::with_options(ServerBinary::Ours, 3, 0, &PATIENT));
     let port = cluster.node(1).port().to_string();
-    let target = cluster.node(1).process().expect("it runs");
+    let target = cluster.node(1).process().expect("the node is running");
     target.pause();
     let (mut migrating, mut wanting) = (cluster.node(0).connect(), cluster.node(0).connect());
     // The next steps must all happen before this timeout.
     migrating.send(&["MIGRATE", "127.0.0.1", &port, &key, "0", "3000"]);
     let slot = Slot::for_key(key.as_bytes()).to_string();
-    wait::until("the key is on its way", || {
+    wait::until("the key is in transit", || {
         cluster.node(0).connect().call(&["CLUSTER", "COUNTKEYSINSLOT", &slot]).as_int() == Some(0)
     });
     wanting.send(&["APPEND", &key, "2"]);
@@ -287,7 +287,7 @@ fn request_waits_for_key_that_is_being_migrated() {
     assert!(other.call(&["PING"]).as_str() == Some("PONG"));
     let failed = migrating.read();
     assert!(failed.as_error().is_some_and(|error| error.code() == "IOERR"), "{failed}");
-    assert_eq!(wanting.read().as_int(), Some(2), "it did not leave, so it is written here");
+    assert_eq!(wanting.read().as_int(), Some(2), "the key did not move, so the write is local");
     assert_eq!(queueing.read().as_str(), Some("QUEUED"));
     assert_eq!(queueing.call(&["EXEC"]).elements().and_then(|answers| answers[0].as_int()), Some(2));
     target.resume();
@@ -332,7 +332,7 @@ fn fake_target(listener: &TcpListener, kept: &str, allowed: impl FnOnce()) {
     while !heard.windows(7).any(|word| word == b"WAITAOF") {
         let mut some = [0; 1024];
         let read = connection.read(&mut some).unwrap();
-        assert!(read > 0, "it asks whether the key is kept");
+        assert!(read > 0, "the source checks that the key was stored");
         heard.extend_from_slice(&some[..read]);
     }
     connection.write_all(b"+OK\r\n").unwrap();
@@ -365,7 +365,7 @@ fn key_migration_is_pending_until_the_target_confirms_durability() {
             assert!(source.call(&["CLUSTER", "SETSLOT", &slot, "NODE", &to_id]).is_ok());
             let mut wanting = cluster.node(0).connect();
             wanting.send(&["GET", &key]);
-            wait::until("it waits", || {
+            wait::until("the client is blocked", || {
                 source.call(&["CLIENT", "LIST"]).as_str().is_some_and(|clients| clients.contains("cmd=get "))
             });
             allow.send(()).unwrap();
@@ -414,20 +414,21 @@ fn next_command_waits_when_too_many_slot_claims_are_pending() {
         assert!(target.call(&["CLUSTER", "SETSLOT", slot, "IMPORTING", &from_id]).is_ok());
         assert!(source.call(&["CLUSTER", "SETSLOT", slot, "MIGRATING", &to_id]).is_ok());
     }
-    let owner = cluster.node(0).process().expect("it runs");
+    let owner = cluster.node(0).process().expect("the node is running");
     owner.pause();
     let mut ordering = cluster.node(1).connect();
     slots.iter().for_each(|slot| ordering.send(&["CLUSTER", "SETSLOT", slot, "NODE", &to_id]));
     slots.iter().skip(1).for_each(|_| assert!(ordering.read().is_ok()));
     // Unlike the slots about to be claimed, the last slot does not block clients yet.
     let keys = (0..).map(|number| format!("t{number}"));
-    let key = keys.into_iter().find(|key| Slot::for_key(key.as_bytes()).number() == 32).expect("a key of it");
+    let key =
+        keys.into_iter().find(|key| Slot::for_key(key.as_bytes()).number() == 32).expect("a key in the slot");
     let answer = target.call(&["GET", &key]);
     assert!(answer.as_error().is_some_and(|error| error.code() == "MOVED"), "{answer}");
     owner.resume();
     assert!(ordering.read().is_ok());
     let moved = |line: &str| line.starts_with(&to_id) && line.split(' ').any(|word| word == "0-32");
-    wait::until("all are claimed", || {
+    wait::until("all slots are claimed", || {
         let nodes = source.call(&["CLUSTER", "NODES"]);
         nodes.as_str().is_some_and(|nodes| nodes.lines().any(moved))
     });

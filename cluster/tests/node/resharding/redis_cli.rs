@@ -30,7 +30,7 @@ fn run(words: &[&str]) -> String {
 }
 
 fn wait_for_agreement(address: &str) {
-    wait::until("all agree", || redis_cli(&["check", address]).0);
+    wait::until("all nodes agree", || redis_cli(&["check", address]).0);
 }
 
 #[test]
@@ -109,7 +109,7 @@ impl InterruptedMigration {
 /// several attempts, because a slot's new owner may not have propagated to every node yet.
 fn fix(cluster: &Cluster, keys: &[String]) {
     let address = cluster.node(0).address();
-    wait::until("redis-cli has mended it", || {
+    wait::until("redis-cli has fixed the cluster", || {
         let mut fixing = Process::new(binary::installed_binary("redis-cli"));
         fixing.args(["--cluster", "fix", &address]).stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut fixing = fixing.spawn().unwrap();
@@ -157,7 +157,7 @@ fn redis_cli_fixes_migration_after_target_failover() {
     let InterruptedMigration { mut cluster, keys, to, .. } = InterruptedMigration::new(1);
     wait_in_sync(cluster.node(to));
     cluster.node_mut(to).kill();
-    wait::until("its replica is elected", || {
+    wait::until("the replica is promoted", || {
         let role = cluster.node(to + 3).connect().call(&["ROLE"]);
         role.elements().is_some_and(|role| role[0].as_str() == Some("master"))
     });
@@ -224,7 +224,7 @@ fn redis_cli_can_add_a_shard_and_rebalance() {
         assert_eq!(value.as_str(), Some(key.as_str()));
     }
     let keys_of = |node: usize| cluster.node(node).connect().call(&["DBSIZE"]).as_int();
-    wait::until("the replica holds what its primary does", || {
+    wait::until("the replica has the same key count", || {
         keys_of(new).is_some_and(|keys| keys > 0) && keys_of(replica) == keys_of(new)
     });
 }
@@ -287,17 +287,17 @@ async fn redis_cli_reshards_without_losing_or_duplicating_writes() {
         reshard.args(["--cluster", "reshard", &address, "--cluster-from", &from, "--cluster-to", &to]);
         reshard.args(["--cluster-slots", &count, "--cluster-yes"]).output()
     });
-    let moved = moved.await.expect("it ran").expect("redis-cli");
+    let moved = moved.await.expect("redis-cli ran").expect("redis-cli");
     let text = String::from_utf8_lossy(&moved.stdout) + String::from_utf8_lossy(&moved.stderr);
     assert!(moved.status.success(), "{text}");
     let written = writers.stop().await;
-    assert!(written.values().all(|count| *count > 1), "they wrote all the time: {written:?}");
+    assert!(written.values().all(|count| *count > 1), "every writer made progress: {written:?}");
     let mut owner = cluster.node(new).connect();
     for (key, count) in &written {
         let value = owner.call(&["GET", key]);
         assert_eq!(value.as_str(), Some(count.to_string().as_str()), "{key}");
     }
-    wait::until("the old owner has none of them", || {
+    wait::until("the source has no keys left", || {
         cluster.node(0).connect().call(&["DBSIZE"]).as_int() == Some(0)
     });
 }

@@ -16,7 +16,7 @@ fn has_in_sync_count(cluster: &Cluster, node: usize, copies: usize) -> bool {
 /// Also returns the slot and a key in it.
 fn migrating_cluster() -> (Cluster, String, String) {
     let cluster = Cluster::start_rustidocs(3, 1);
-    wait::until("all are in sync", || (0..3).all(|node| has_in_sync_count(&cluster, node, 2)));
+    wait::until("all replicas are in sync", || (0..3).all(|node| has_in_sync_count(&cluster, node, 2)));
     let (tag, slot) = tag_with_slot_below(5_000);
     let slot = slot.to_string();
     let (mut source, mut target) = (cluster.node(0).connect(), cluster.node(1).connect());
@@ -46,7 +46,7 @@ fn owns_slot(cluster: &Cluster, at: usize, owner: &str, slot: &str) -> bool {
 fn wait_for_promotion(cluster: &Cluster, observer: usize, promoted: usize) {
     let (promoted, mut observer) =
         (id(&mut cluster.node(promoted).connect()), cluster.node(observer).connect());
-    wait::until("the election result has spread", || {
+    wait::until("the election result has propagated", || {
         let nodes = observer.call(&["CLUSTER", "NODES"]);
         nodes.as_str().unwrap().lines().any(|line| line.starts_with(&promoted) && line.contains(" master "))
     });
@@ -78,15 +78,15 @@ fn migrated_keys_are_still_redirected_after_source_failover() {
     cluster.node_mut(from).kill();
 
     let mut elected = cluster.node(replica).connect();
-    wait::until("its replica takes over", || elected.call(&["SET", &stays, "2"]).is_ok());
+    wait::until("the replica is promoted", || elected.call(&["SET", &stays, "2"]).is_ok());
     is_sent_on(&mut elected);
     // The redirect also survives a restart: the old primary rejoins as a replica, receives the migration
     // state, and is promoted again.
     cluster.node_mut(from).start();
-    wait::until("the old primary follows", || has_in_sync_count(&cluster, replica, 2));
+    wait::until("the old primary is replicating", || has_in_sync_count(&cluster, replica, 2));
     cluster.node_mut(replica).kill();
     let mut elected = cluster.node(from).connect();
-    wait::until("it takes over again", || elected.call(&["SET", &stays, "3"]).is_ok());
+    wait::until("the old primary takes over again", || elected.call(&["SET", &stays, "3"]).is_ok());
     is_sent_on(&mut elected);
     // The target replies CLUSTERDOWN until it has learned of the election.
     wait_for_promotion(&cluster, to, from);
@@ -100,14 +100,14 @@ fn redirect_waits_until_key_deletion_is_replicated() {
     let (cluster, slot, key) = migrating_cluster();
     let mut source = cluster.node(0).connect();
     let asks = |answer: shared::resp::Value| answer.as_error().is_some_and(|error| error.code() == "ASK");
-    assert!(asks(source.call(&["GET", &format!("{{{key}}}none")])), "all copies know what there is to know");
-    let replica = cluster.node(3).process().expect("it runs");
+    assert!(asks(source.call(&["GET", &format!("{{{key}}}none")])), "all replicas are up to date");
+    let replica = cluster.node(3).process().expect("the node is running");
     replica.pause();
     // The deletion is acknowledged at level ONE, so a failover may resurrect the key, but only if no client
     // has written the key on the target.
     assert_eq!(source.call(&["DEL", &key]).as_int(), Some(1), "slot {slot}");
     assert!(asks(source.call(&["RPUSH", &key, "new"])));
-    assert!(has_in_sync_count(&cluster, 0, 1), "it was not waited for, and could be elected");
+    assert!(has_in_sync_count(&cluster, 0, 1), "the skipped replica could still be elected");
     replica.resume();
 }
 
@@ -122,16 +122,16 @@ fn slot_claim_waits_for_electable_replicas_in_both_shards() {
         // slot claim.
         let asked = cluster.node(0).connect().call(&["GET", &tag_with_slot_below(5_000).0]);
         assert!(asked.as_error().is_some_and(|error| error.code() == "ASK"), "{asked}");
-        let paused = cluster.node(replica).process().expect("it runs");
+        let paused = cluster.node(replica).process().expect("the node is running");
         paused.pause();
         assert!(target.call(&["CLUSTER", "SETSLOT", &slot, "NODE", &to_id]).is_ok());
-        wait::until("the old owner hears of it", || owns_slot(&cluster, 0, &to_id, &slot));
+        wait::until("the old owner sees the change", || owns_slot(&cluster, 0, &to_id, &slot));
         assert!(
             has_in_sync_count(&cluster, primary, 1),
-            "node {replica} was not waited for, and could be elected"
+            "node {replica} was skipped but could still be elected"
         );
         paused.resume();
-        wait::until("it knows the slot", || owns_slot(&cluster, replica, &to_id, &slot));
+        wait::until("the replica sees the new slot owner", || owns_slot(&cluster, replica, &to_id, &slot));
     }
 }
 
@@ -169,17 +169,17 @@ fn released_slot_stays_released_after_crash_or_failover() {
     // This command blocks until the key's migration has been replicated.
     let asked = source.call(&["GET", &format!("{{{}}}none", tag_with_slot_below(5_000).0)]);
     assert!(asked.as_error().is_some_and(|error| error.code() == "ASK"), "{asked}");
-    wait::until("it is in nodes.conf", || {
+    wait::until("the change is saved to nodes.conf", || {
         let conf = std::fs::read_to_string(cluster.node(0).dir().join("nodes.conf")).unwrap();
         conf.contains(&format!("[{slot}->>-{to_id}]"))
     });
     cluster.node_mut(0).kill();
     let mut elected = cluster.node(3).connect();
-    wait::until("its replica takes over", || stays(&mut elected) == refused);
+    wait::until("the replica is promoted", || stays(&mut elected) == refused);
     wait_for_promotion(&cluster, 1, 3);
     let mut target = cluster.node(1).connect();
     assert!(target.call(&["CLUSTER", "SETSLOT", &slot, "NODE", &to_id]).is_ok());
-    wait::until("who was elected accepts the claim", || owns_slot(&cluster, 3, &to_id, &slot));
+    wait::until("the new primary accepts the claim", || owns_slot(&cluster, 3, &to_id, &slot));
 }
 
 #[test]
@@ -189,10 +189,10 @@ fn promoted_replica_inherits_pending_slot_claim() {
     let to_id = id(&mut target);
     target.send(&["CLUSTER", "SETSLOT", &slot, "NODE", &to_id]);
     // Wait until the source reports the target as the slot's owner.
-    wait::until("the old owner hears of it", || owns_slot(&cluster, 0, &to_id, &slot));
+    wait::until("the old owner sees the change", || owns_slot(&cluster, 0, &to_id, &slot));
     cluster.node_mut(1).kill();
     let successor = id(&mut cluster.node(4).connect());
-    wait::until("its replica has the slot", || {
+    wait::until("the promoted replica owns the slot", || {
         owns_slot(&cluster, 0, &successor, &slot) && owns_slot(&cluster, 2, &successor, &slot)
     });
 }
@@ -203,7 +203,7 @@ fn slot_cannot_be_migrated_manually_during_streamed_migration() {
     let (mut source, mut target) = (cluster.node(0).connect(), cluster.node(1).connect());
     let (from_id, to_id) = (id(&mut source), id(&mut target));
     // The new owner is unresponsive, so the migration stays unfinished.
-    cluster.node(1).process().expect("it runs").pause();
+    cluster.node(1).process().expect("the node is running").pause();
     assert!(source.call(&["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", "9", "NODE", &to_id]).is_ok());
     for words in [["MIGRATING", &to_id], ["NODE", &to_id]] {
         let answer = source.call(&["CLUSTER", "SETSLOT", "5", words[0], words[1]]);
@@ -211,7 +211,7 @@ fn slot_cannot_be_migrated_manually_during_streamed_migration() {
         assert_eq!(error.as_deref(), Some("ERR Slot 5 is already being migrated"));
     }
     assert!(source.call(&["CLUSTER", "SETSLOT", "10", "MIGRATING", &to_id]).is_ok());
-    cluster.node(1).process().expect("it runs").resume();
-    wait::until("slot migration completed", || owns_slot(&cluster, 0, &to_id, "0-9"));
+    cluster.node(1).process().expect("the node is running").resume();
+    wait::until("the slot migration completes", || owns_slot(&cluster, 0, &to_id, "0-9"));
     assert!(target.call(&["CLUSTER", "SETSLOT", "10", "IMPORTING", &from_id]).is_ok());
 }

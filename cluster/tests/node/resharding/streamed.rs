@@ -85,7 +85,7 @@ impl<'c> Counter<'c> {
                 Some((_, to)) => {
                     let address = to.split_whitespace().nth(1).unwrap();
                     let node = self.cluster.nodes().iter().find(|node| node.address() == address);
-                    self.client = dial(node.expect("a node of the cluster"));
+                    self.client = dial(node.expect("a cluster node"));
                 }
             }
         }
@@ -120,10 +120,10 @@ fn slots_migrate_safely_under_write_load() {
         // Migrate the slots back and forth while the writers follow the redirects.
         for (from, to) in [(0, 1), (1, 0), (0, 1)] {
             migrate(cluster.node(from), "0 4095", cluster.node(to));
-            wait::until("slot migration completed", || state(cluster.node(from)) == "success");
-            wait::until("both say so", || state(cluster.node(to)) == "success");
+            wait::until("the slot migration completes", || state(cluster.node(from)) == "success");
+            wait::until("the target also reports success", || state(cluster.node(to)) == "success");
             let before = dial(cluster.node(to)).cmd(&format!("GET {}false", tags[0]));
-            wait::until("writes go on", || {
+            wait::until("writes resume", || {
                 dial(cluster.node(to)).cmd(&format!("GET {}false", tags[0])) != before
             });
         }
@@ -139,16 +139,16 @@ fn slots_migrate_safely_under_write_load() {
         }
         assert_eq!(client.cmd(&format!("LLEN {tag}true:list")), format!(":{}", counted[1]));
     }
-    wait::until("nothing stays where they were", || dial(cluster.node(0)).cmd("DBSIZE") == ":0");
+    wait::until("the source has no keys left", || dial(cluster.node(0)).cmd("DBSIZE") == ":0");
     for (primary, replica) in [(0, 2), (1, 3)] {
         let (mut reader, mut writer) = (dial(cluster.node(replica)), dial(cluster.node(primary)));
         assert_eq!(reader.cmd("READONLY"), "+OK");
-        wait::until("the replica has as much", || reader.cmd("DBSIZE") == writer.cmd("DBSIZE"));
-        wait::until("it knows whose the slots are", || {
+        wait::until("the replica has the same key count", || reader.cmd("DBSIZE") == writer.cmd("DBSIZE"));
+        wait::until("the replica sees the new slot owner", || {
             let moved = reader.cmd(&format!("GET {}false", tags[0])).starts_with("-MOVED");
             moved == (primary == 0)
         });
-        wait::until("it is the same", || contents(&mut reader) == contents(&mut writer));
+        wait::until("the replica has the same data", || contents(&mut reader) == contents(&mut writer));
     }
     cluster.wait_until_healthy();
 }
@@ -178,8 +178,10 @@ fn all_data_types_migrate_intact_with_their_expiry() {
         assert_eq!(client.cmd(&format!("SET {key}:soon 1 PX 500")), "+OK");
     }
     migrate(from, "100 2000", to);
-    wait::until("slot migration completed", || state(from) == "success");
-    wait::until("what is due goes off there", || dial(to).cmd("DBSIZE") == format!(":{}", before.len()));
+    wait::until("the slot migration completes", || state(from) == "success");
+    wait::until("expired keys are removed on the target", || {
+        dial(to).cmd("DBSIZE") == format!(":{}", before.len())
+    });
     assert_eq!(contents(&mut dial(to)), before);
     // The data also survives a restart.
     let mut cluster = cluster;
@@ -215,19 +217,21 @@ fn canceled_migration_has_no_effect() {
     to.process().unwrap().pause();
     migrate_to(from, "0 1000", &target);
     migrate_to(from, "2000 2001", &target);
-    wait::until("it is under way", || dial(from).cmd("CLUSTER GETSLOTMIGRATIONS").contains("connecting"));
+    wait::until("the migration has started", || {
+        dial(from).cmd("CLUSTER GETSLOTMIGRATIONS").contains("connecting")
+    });
     let again = format!("CLUSTER MIGRATESLOTS SLOTSRANGE 500 500 NODE {}", "0".repeat(40));
     assert_eq!(dial(from).cmd(&again), format!("-ERR Unknown node {}", "0".repeat(40)));
     assert_eq!(dial(from).cmd("CLUSTER CANCELSLOTMIGRATIONS"), "+OK");
-    wait::until("it is cancelled", || {
+    wait::until("the migration is canceled", || {
         dial(from).cmd("CLUSTER GETSLOTMIGRATIONS").matches("$cancelled").count() == 2
     });
     to.process().unwrap().resume();
     cluster.wait_until_healthy();
     assert_eq!(dial(from).cmd(&format!("GET {tag}")), "$here");
-    wait::until("nothing of it is left there", || dial(to).cmd("DBSIZE") == ":0");
+    wait::until("the target has no keys left", || dial(to).cmd("DBSIZE") == ":0");
     migrate(from, "0 1000", to);
-    wait::until("it can be done anew", || state(from) == "success");
+    wait::until("the retry succeeds", || state(from) == "success");
     assert_eq!(dial(to).cmd(&format!("GET {tag}")), "$here");
 }
 
@@ -264,31 +268,33 @@ fn migration_reports_progress_and_can_be_canceled_midway() {
     let is_at = |port: u16| {
         assert_eq!(dial(to).cmd(&format!("CONFIG SET cluster-announce-port {port}")), "+OK");
         let place = format!(" 127.0.0.1:{port}@");
-        wait::until("it is known where it is", || dial(from).cmd("CLUSTER NODES").contains(&place));
+        wait::until("the target's address is known", || dial(from).cmd("CLUSTER NODES").contains(&place));
     };
     let (port, proxy) = limiting_proxy(to, 1 << 20);
     is_at(port);
     migrate(from, "0 1000", to);
     let sent = |told: &BTreeMap<String, String>| told["slots_sent"].parse::<u64>().unwrap();
-    wait::until("something is there", || dial(to).cmd("DBSIZE") != ":0" && sent(&last_migration(from)) > 0);
+    wait::until("some keys reach the target", || {
+        dial(to).cmd("DBSIZE") != ":0" && sent(&last_migration(from)) > 0
+    });
     let told = last_migration(from);
     let names =
         ["operation", "slot_ranges", "source_node", "target_node", "state"].map(|name| told[name].as_str());
     assert_eq!(names, ["EXPORT", "0-1000", &id(from), &id(to), "snapshotting"]);
     assert!(sent(&told) < 1_001, "{told:?}");
     assert_eq!(dial(from).cmd("CLUSTER CANCELSLOTMIGRATIONS"), "+OK");
-    wait::until("it is cancelled", || state(from) == "cancelled");
+    wait::until("the migration is canceled", || state(from) == "cancelled");
     drop(proxy);
     is_at(to.port());
-    wait::until("nothing of it is left there", || dial(to).cmd("DBSIZE") == ":0");
+    wait::until("the target has no keys left", || dial(to).cmd("DBSIZE") == ":0");
     for tag in &tags {
         assert_eq!(client.call(&["STRLEN", tag]).text, value.len().to_string().as_bytes());
     }
     migrate(from, "0 1000", to);
-    wait::until("it can be done anew", || state(from) == "success");
+    wait::until("the retry succeeds", || state(from) == "success");
     assert_eq!(last_migration(from)["slots_sent"], "1001");
     assert_eq!(dial(to).cmd("DBSIZE"), format!(":{KEYS}"));
-    wait::until("nothing of it is left here", || dial(from).cmd("DBSIZE") == ":0");
+    wait::until("the source has no keys left", || dial(from).cmd("DBSIZE") == ":0");
 }
 
 #[test]
@@ -370,9 +376,9 @@ fn rebalance_can_add_and_drain_nodes() {
     let address = cluster.node(new).address();
     let (planned, said) = rebalance(&cluster, &["--add", &address, "--plan"]);
     assert!(planned && said.contains("4 primaries, 4096 of 16384 slots to move:"), "{said}");
-    assert_eq!(slot_counts(&cluster)[new], 0, "only planned");
+    assert_eq!(slot_counts(&cluster)[new], 0, "a dry run moves no slots");
     let known = dial(cluster.node(new)).call(&["CLUSTER", "NODES"]).text;
-    assert_eq!(String::from_utf8_lossy(&known).lines().count(), 1, "a plan lets no node join");
+    assert_eq!(String::from_utf8_lossy(&known).lines().count(), 1, "a dry run adds no nodes");
     let (moved, said) = rebalance(&cluster, &["--add", &address]);
     assert!(moved && said.ends_with("4096 slots have moved\n"), "{said}");
     let bar: Vec<&str> = said.lines().filter(|line| line.contains(" % ")).collect();
@@ -393,7 +399,7 @@ fn rebalance_can_add_and_drain_nodes() {
     let (refused, said) = rebalance(&cluster, &["--drain", "nobody"]);
     assert!(!refused && said.ends_with("unknown primary nobody\n"), "{said}");
     cluster.node_mut(2).kill();
-    wait::until("it is known to have failed", || {
+    wait::until("the node is marked as failed", || {
         dial(cluster.node(0)).cmd("CLUSTER NODES").contains("master,fail")
     });
     let (refused, said) = rebalance(&cluster, &[]);
@@ -414,7 +420,7 @@ fn interrupted_rebalance_keeps_its_progress() {
         &args,
         &cluster.dir().path().join("rebalance"),
     );
-    wait::until("some have moved", || run.log().contains(" of 5461 slots  "));
+    wait::until("some slots have moved", || run.log().contains(" of 5461 slots  "));
     cluster.node(new).process().unwrap().pause();
     run.interrupt();
     assert!(!run.wait().success());
@@ -424,7 +430,7 @@ fn interrupted_rebalance_keeps_its_progress() {
     let over = |node: usize| {
         !["connecting", "snapshotting", "streaming"].contains(&state(cluster.node(node)).as_str())
     };
-    wait::until("what was under way is over", || over(0) && over(1));
+    wait::until("the running migrations finish", || over(0) && over(1));
     let moved = slot_counts(&cluster)[new];
     assert!((1..5_461).contains(&moved), "{moved} {said}");
     let (done, said) = rebalance(&cluster, &[]);
@@ -450,11 +456,11 @@ fn interrupted_rebalance_resumes_when_run_again() {
         &cluster.dir().path().join("rebalance"),
     );
     let states = || [state(cluster.node(0)), state(cluster.node(1))];
-    wait::until("it has begun", || states().contains(&"connecting".to_owned()));
+    wait::until("the migration has started", || states().contains(&"connecting".to_owned()));
     run.interrupt();
     assert!(!run.wait().success());
     assert!(run.log().contains("slots have moved; run the command again to continue"), "{}", run.log());
-    wait::until("it is cancelled", || states().contains(&"cancelled".to_owned()));
+    wait::until("the migration is canceled", || states().contains(&"cancelled".to_owned()));
     cluster.node(new).process().unwrap().resume();
     cluster.wait_until_healthy();
     let (moved, said) = rebalance(&cluster, &[]);
@@ -538,13 +544,13 @@ fn target_does_not_expire_keys_during_import() {
     let mut client = dial(cluster.node(1));
     let own = &tags(9_000, 9_999, 1)[0];
     assert_eq!(client.cmd(&format!("SET {own} x PX 200")), "+OK");
-    wait::until("its own has gone off", || client.cmd("DBSIZE") == ":2");
+    wait::until("the target's own key has expired", || client.cmd("DBSIZE") == ":2");
     source.send_effect(&keys[0], &format!("*2\r\n$7\r\nPERSIST\r\n${}\r\n{}\r\n", keys[0].len(), keys[0]));
     assert_eq!(source.request_confirmation(), ACK);
     assert_eq!(source.request_takeover(), TAKEN);
     assert_eq!(client.cmd(&format!("GET {}", keys[0])), "$value");
-    wait::until("the other one is removed by itself", || client.cmd("DBSIZE") == ":1");
-    wait::until("the old node has heard", || {
+    wait::until("the other key expires", || client.cmd("DBSIZE") == ":1");
+    wait::until("the old owner sees the change", || {
         dial(cluster.node(0)).cmd(&format!("GET {}", keys[0])).starts_with("-MOVED")
     });
 }
@@ -568,7 +574,7 @@ fn failed_import_is_cleaned_up() {
         assert_eq!(client.cmd("DBSIZE"), ":1");
         wrong(&mut source, inside, outside);
         assert_eq!(source.read_reply(), REFUSED, "{number}");
-        wait::until("nothing is left", || client.cmd("DBSIZE") == ":0");
+        wait::until("the target has no keys left", || client.cmd("DBSIZE") == ":0");
     }
     let mut source = FakeSource::new(&cluster);
     source.send_key(inside, never);
@@ -579,7 +585,7 @@ fn failed_import_is_cleaned_up() {
     source.send_key(inside, never);
     assert_eq!(source.request_confirmation(), ACK);
     drop(source);
-    wait::until("what broke off is removed", || client.cmd("DBSIZE") == ":0");
+    wait::until("the partial import is removed", || client.cmd("DBSIZE") == ":0");
     assert_eq!(dial(cluster.node(0)).cmd(&format!("SET {inside} served")), "+OK");
     assert!(client.cmd(&format!("GET {inside}")).starts_with("-MOVED"));
 }

@@ -34,7 +34,7 @@ fn read_requests<'k>(key: &'k [u8], kind: &str) -> Vec<Vec<&'k [u8]>> {
         "set" => &["SMEMBERS K"],
         "zset" => &["ZRANGE K 0 -1 WITHSCORES"],
         "stream" => &["XRANGE K - +", "XINFO STREAM K"],
-        other => panic!("a key of type {other}"),
+        other => panic!("unexpected key type {other}"),
     };
     let word = |word: &'static str| if word == "K" { key } else { word.as_bytes() };
     let all = ["PEXPIRETIME K"].iter().chain(questions);

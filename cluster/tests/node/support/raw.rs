@@ -85,7 +85,7 @@ impl RawClient {
     /// Reads the given number of bytes.
     pub(crate) fn read_bytes(&mut self, count: usize) -> Vec<u8> {
         let mut bytes = vec![0; count];
-        self.stream.read_exact(&mut bytes).expect("bytes in time");
+        self.stream.read_exact(&mut bytes).expect("the bytes arrive in time");
         bytes
     }
 
@@ -133,7 +133,7 @@ impl RawClient {
             Err(error) if error.kind() == ErrorKind::WouldBlock => panic!("no reply within {DEADLINE:?}"),
             Err(_) => return None,
             Ok(_) if line.is_empty() => return None,
-            Ok(_) => assert!(line.ends_with(b"\r\n"), "cut short: {}", line.escape_ascii()),
+            Ok(_) => assert!(line.ends_with(b"\r\n"), "truncated line: {}", line.escape_ascii()),
         }
         line.truncate(line.len() - 2);
         let kind = char::from(line.remove(0));

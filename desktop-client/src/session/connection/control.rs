@@ -82,7 +82,7 @@ mod tests {
         assert_eq!(request["op"], "open");
         assert_eq!(request["document"], "Ana's\"plan\"");
         assert_eq!(request["id"], "0000000000000007");
-        assert_ne!(request["reply"], CONTROL_CHANNEL, "or every service reads every answer");
+        assert_ne!(request["reply"], CONTROL_CHANNEL, "replies must not go to every service");
     }
 
     #[test]

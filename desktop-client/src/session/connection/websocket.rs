@@ -436,8 +436,8 @@ mod tests {
         [3, 4, 9].into_iter().for_each(|number| sent.push(number));
         assert_eq!(sent.mark_saved(0), None);
         assert_eq!(sent.mark_saved(2), Some(4));
-        assert_eq!(sent.mark_saved(2), None, "a repeated word is no news");
+        assert_eq!(sent.mark_saved(2), None, "a duplicate acknowledgment is ignored");
         assert_eq!(sent.mark_saved(3), Some(9));
-        assert_eq!(sent.mark_saved(7), None, "more than was sent is nobody's");
+        assert_eq!(sent.mark_saved(7), None, "acknowledging unsent edits has no effect");
     }
 }

@@ -192,9 +192,9 @@ mod tests {
         journal.mark_saved(3, &pending).unwrap();
         assert_eq!(contents(&path), Contents { header: Some(header()), edits: Vec::new() });
         journal.append(pending.push(Bytes::from_static(b"later"))).unwrap();
-        assert_eq!(contents(&path).edits.len(), 1, "appending goes on after the file shrank");
+        assert_eq!(contents(&path).edits.len(), 1, "appending works after the file shrinks");
         journal.close().unwrap();
-        assert!(path.exists(), "edits that are not saved outlive their window");
+        assert!(path.exists(), "unsaved edits survive closing the window");
     }
 
     #[test]
@@ -209,7 +209,7 @@ mod tests {
         pending.mark_saved_through(3);
         journal.rewrite(&pending).unwrap();
         assert_eq!(contents(&path).edits.iter().map(|edit| edit.last).collect::<Vec<_>>(), [4, 5]);
-        assert!(File::open(&path).unwrap().try_lock().is_err(), "its window is alive");
+        assert!(File::open(&path).unwrap().try_lock().is_err(), "the journal is still locked");
         pending.mark_saved_through(5);
         journal.mark_saved(5, &pending).unwrap();
         journal.close().unwrap();

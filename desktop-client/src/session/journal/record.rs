@@ -146,8 +146,8 @@ mod tests {
         for cut in 0..=bytes.len() {
             let contents = read(&bytes[..cut]);
             let whole = ends.iter().filter(|&&end| end <= cut).count();
-            assert_eq!(contents.header.is_some(), whole >= 1, "cut at {cut}");
-            assert_eq!(contents.edits, edits[..whole.saturating_sub(1)], "cut at {cut}");
+            assert_eq!(contents.header.is_some(), whole >= 1, "truncated at {cut}");
+            assert_eq!(contents.edits, edits[..whole.saturating_sub(1)], "truncated at {cut}");
         }
     }
 

@@ -296,7 +296,7 @@ mod tests {
         let (_journal, taken) = folder.open(&id("notes"), "text", &mut next).unwrap();
         assert_eq!(taken.iter().map(|edit| &edit.update[..]).collect::<Vec<_>>(), [b"one", b"two"]);
         assert_eq!(next.edit_count(), 2);
-        assert!(folder.documents_with_orphaned_edits().is_empty(), "they are ours now");
+        assert!(folder.documents_with_orphaned_edits().is_empty(), "the orphaned edits were adopted");
         living.close().unwrap();
     }
 

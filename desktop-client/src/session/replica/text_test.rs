@@ -76,7 +76,7 @@ fn undo_reverts_only_local_edits() {
     assert_eq!(ana.text(), " world");
     assert!(!ana.replica.can_undo());
     ana.undo();
-    assert_eq!(ana.text(), " world", "what Ben wrote is not Ana's to undo");
+    assert_eq!(ana.text(), " world", "Ana cannot undo Ben's edit");
     ana.redo();
     assert_eq!(ana.text(), "Hello world");
     ben.receive(&ana.sent);
@@ -212,7 +212,7 @@ fn document_from_another_editor_is_read_only() {
     ana.receive(std::slice::from_ref(&page));
     assert_eq!(ana.text(), "Plan\nBuy milk\nDone.");
     assert!(ana.replica.is_read_only());
-    assert_eq!(ana.replica.splice(0, 0, "typed"), Ok(None), "nothing is put beside it");
+    assert_eq!(ana.replica.splice(0, 0, "typed"), Ok(None), "read-only text cannot be edited");
     assert!(ana.replica.encode_selection(0, 1).is_none() && !ana.replica.can_undo());
 
     // Another editor's content arrives while a user is typing here. Both are shown.

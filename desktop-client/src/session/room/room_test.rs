@@ -55,7 +55,7 @@ fn new_connection_sends_the_initial_sync_messages() {
     let (mut room, mut ana) = (room(), Typist::new(PAGE));
     room.apply_local_edit(ana.type_text(0, "ab"), 0).unwrap();
     room.apply_local_edit(ana.delete_text(0, 1), 0).unwrap();
-    assert_eq!(drain_messages(&mut room, 0), [], "without a connection nothing is said");
+    assert_eq!(drain_messages(&mut room, 0), [], "nothing is sent while disconnected");
     room.on_connect(Access::without_auth());
     let first = drain_messages(&mut room, 0);
     assert!(
@@ -68,10 +68,10 @@ fn new_connection_sends_the_initial_sync_messages() {
     assert_eq!(room.status(NOW_MS).label(), "Saving…");
     let late = room.next_status_change_ms(NOW_MS).unwrap();
     assert_eq!(room.status(late).label(), "2 unsaved changes");
-    assert_eq!(room.on_message(RoomInboundMessage::Saved(1), 0), None, "half of it is nothing");
+    assert_eq!(room.on_message(RoomInboundMessage::Saved(1), 0), None, "a partial acknowledgment is ignored");
     assert_eq!(room.status(late).label(), "2 unsaved changes");
     assert_eq!(room.on_message(RoomInboundMessage::Saved(2), 0), Some(2));
-    assert_eq!(room.status(0).label(), "Saving…", "the next letter may follow");
+    assert_eq!(room.status(0).label(), "Saving…", "another keystroke may follow");
     assert_eq!(room.status(room.next_status_change_ms(0).unwrap()).label(), "All changes saved");
     assert_eq!(room.status(NOW_MS).label(), "All changes saved");
 }
@@ -146,17 +146,14 @@ fn resends_edits_when_server_requests_them_again() {
     let is_answer = |message: &RoomOutboundMessage| matches!(message, RoomOutboundMessage::Answer(_));
     drain_messages(&mut room, 0);
     room.on_message(RoomInboundMessage::Asked(StateVector::new()), 0);
-    assert!(!drain_messages(&mut room, 0).iter().any(is_answer), "it is on its way");
+    assert!(!drain_messages(&mut room, 0).iter().any(is_answer), "the reply is already in flight");
     room.on_message(RoomInboundMessage::Asked(StateVector::new()), 0);
-    assert!(drain_messages(&mut room, 0).iter().any(is_answer), "it was not taken");
+    assert!(drain_messages(&mut room, 0).iter().any(is_answer), "the reply was not accepted");
     let mut ben = Typist::new(9);
     let _missed = ben.type_text(0, "a");
     room.on_message(RoomInboundMessage::Update(ben.type_text(1, "b")), 0);
     room.on_message(RoomInboundMessage::Asked(StateVector::new()), 0);
-    assert!(
-        !drain_messages(&mut room, 0).iter().any(is_answer),
-        "an answer would not be all that it was told"
-    );
+    assert!(!drain_messages(&mut room, 0).iter().any(is_answer), "a reply would be incomplete");
 }
 
 #[test]

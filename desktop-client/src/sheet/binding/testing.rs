@@ -76,7 +76,7 @@ impl SheetFixture {
         binding.attach_charts(&overlay);
         let ben = SheetDocument::new(BEN).expect("a document");
         let fixture = SheetFixture { binding, ben, unheard: Vec::new(), sent, notes, window };
-        wait_for("the grid is seen", || fixture.binding.parts.grid.viewport().0.len() > 5);
+        wait_for("the grid is visible", || fixture.binding.parts.grid.viewport().0.len() > 5);
         fixture
     }
 

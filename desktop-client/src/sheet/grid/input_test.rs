@@ -67,7 +67,7 @@ fn key_bindings_follow_spreadsheet_conventions() {
         for (key, modifiers) in
             [(Key::f, control), (Key::Escape, none), (Key::a, ModifierType::ALT_MASK), (Key::Shift_L, none)]
         {
-            assert!(!handle_key(&grid, key, modifiers), "{key:?} belongs to the window");
+            assert!(!handle_key(&grid, key, modifiers), "{key:?} is handled by the window");
         }
         assert_eq!(*said.borrow(), []);
         press(&grid, "Ctrl+a");
@@ -140,7 +140,7 @@ fn mouse_can_select_and_resize_cells() {
         assert!(
             matches!(said.borrow_mut().pop(), Some(GridEvent::Menu(GridPart::Cell(cell), ..)) if cell == at(2, 1))
         );
-        assert!(!grid.read(|model| model.selection.is_single()), "the menu is about what is selected");
+        assert!(!grid.read(|model| model.selection.is_single()), "the menu applies to the selection");
         on_click(&grid, gtk::gdk::BUTTON_PRIMARY, 2, false, x, y);
         assert_eq!(said.borrow_mut().pop(), Some(GridEvent::Edit(None)));
         on_click(&grid, gtk::gdk::BUTTON_PRIMARY, 1, false, x, 4.0);

@@ -119,7 +119,7 @@ mod tests {
         };
         assert_eq!([cell(10.0, 5.0), cell(110.0, 5.0), cell(10.0, 25.0)], [(0, 0), (0, 5), (21, 0)]);
         let border = part_at(&model, left + 102.0, 1.0, scroll);
-        assert_eq!(border, Some(GridPart::ColumnBorder(1)), "the border that is seen there");
+        assert_eq!(border, Some(GridPart::ColumnBorder(1)), "the visible border is hit");
         assert_eq!(model.scrolled_range(sheet::Axis::Row, scroll.1, 200.0), 21..31);
         let panes = model.panes(sheet::Axis::Col, scroll.0, left, 400.0);
         let seen: Vec<_> = panes.iter().map(|pane| (pane.lines.clone(), pane.start - left)).collect();

@@ -19,7 +19,7 @@ fn show(text: &str, test: impl FnOnce(&Rc<Preview>, &gtk::TextBuffer)) {
     buffer.set_text(text);
     buffer.place_cursor(&buffer.start_iter());
     gtk::Window::builder().default_width(600).default_height(400).child(&scroller).build().present();
-    wait_for("the view has its size", || view.width() > 0);
+    wait_for("the view is laid out", || view.width() > 0);
     settle();
     test(&preview, buffer.upcast_ref());
 }
@@ -98,7 +98,7 @@ fn only_visible_text_is_styled() {
             assert_eq!(touched.borrow().iter().min().zip(touched.borrow().iter().max()), Some((&1, &1)));
             let far = buffer.create_mark(None, &buffer.iter_at_line(1_000).unwrap(), true);
             preview.view.scroll_mark_onscreen(&far);
-            wait_for("the far line is styled", || is_styled(1_000));
+            wait_for("the distant line is styled", || is_styled(1_000));
         });
     });
 }
@@ -117,7 +117,7 @@ fn table_of_contents_tracks_headings() {
             wait_for("both headings are listed", || entry(1).is_some());
             let before = rect_of(preview, "One").y();
             buffer.insert(&mut buffer.end_iter(), "\n# Three");
-            wait_for("the new one is listed", || entry(2).is_some());
+            wait_for("the new heading is listed", || entry(2).is_some());
             assert!(rect_of(preview, "One").y() > before.max(entry(2).unwrap()));
             let (x, y) =
                 preview.view.buffer_to_window_coords(gtk::TextWindowType::Widget, 45, entry(1).unwrap());

@@ -38,7 +38,7 @@ fn editing_works_without_the_service() {
     }
 
     let [mut ana, mut ben] = ["Ana", "Ben"].map(|user| connect(&backend, user, "text", "plan"));
-    ana.wait_for("Ben is here", |ana| ana.reported.peers == ["Ben"]);
+    ana.wait_for("Ben joins", |ana| ana.reported.peers == ["Ben"]);
     ana.insert(0, "direct");
     ben.wait_for_text("direct");
     ana.wait_saved();
@@ -56,7 +56,7 @@ fn deleting_a_document_closes_it_for_all_users() {
     let [mut ana, carl] = ["Ana", "Carl"].map(|user| connect(&backend, user, "sheet", "plan"));
     let mut ben = SessionClient::sheet(&backend, "Ben", "plan");
     ben.wait_saved();
-    ana.wait_for("the list", |ana| ana.reported.titles == ["plan"]);
+    ana.wait_for("the document list loads", |ana| ana.reported.titles == ["plan"]);
     ana.session().request(DirectoryRequest::Delete(ana.handle.document.clone())).unwrap();
     for mut client in [ana, ben, carl] {
         client.wait_for("the document closes", |client| client.reported.closed.is_some());
@@ -96,14 +96,14 @@ fn unsaved_edits_are_kept_when_a_background_document_is_deleted() {
     ana.wait_for_label("5 unsaved changes");
     ana.session.as_mut().unwrap().open("other".parse().unwrap(), ana.handle.kind, true).unwrap();
     ben.session().request(DirectoryRequest::Delete(ben.handle.document.clone())).unwrap();
-    ben.wait_for("the deletion", |ben| ben.reported.closed.is_some());
+    ben.wait_for("the deletion is reported", |ben| ben.reported.closed.is_some());
     backend.service.start();
-    ana.wait_for("the warning", |ana| ana.reported.unsaved == ["notes"]);
+    ana.wait_for("the warning appears", |ana| ana.reported.unsaved == ["notes"]);
     drop(ana);
     backend.service.kill();
     SessionClient::text(&backend, "Ana", "notes").wait_for_text("draft");
     backend.service.start();
-    SessionClient::text(&backend, "Ana", "other").wait_for("the warning at the next launch", |ana| {
+    SessionClient::text(&backend, "Ana", "other").wait_for("the warning appears at the next launch", |ana| {
         ana.reported.notices.iter().any(|notice| notice == "Your changes to “notes” couldn’t be saved.")
     });
 }

@@ -28,11 +28,14 @@ fn read_only_user_receives_edits_but_cannot_write() {
 fn expired_or_missing_token_shows_an_error() {
     let backend = Backend::with_link_auth();
     let expired = backend.link("--document notes --role write --expires 1s");
-    let token = format!("Authorization: Bearer {}", expired.split_once('#').expect("a token").1);
+    let token = format!(
+        "Authorization: Bearer {}",
+        expired.split_once('#').expect("the link should contain a token").1
+    );
     let list = format!("http://{}/documents", backend.service.address());
     wait::until("the link has expired", || {
         let answer = Command::new("curl").args(["-s", "--noproxy", "*", "-H", &token, &list]).output();
-        String::from_utf8_lossy(&answer.expect("curl is installed").stdout).contains("has expired")
+        String::from_utf8_lossy(&answer.expect("curl should be installed").stdout).contains("has expired")
     });
     let without_token = format!("http://{}/d/notes", backend.service.address());
     for (link, banner) in [
@@ -62,7 +65,7 @@ fn https_link_requires_trusted_ca() {
     let log = backend.dir().join("https.log");
     let _service = Process::spawn(&binary::workspace_binary(binary::SERVER), options.as_flattened(), &log);
     let link = backend.link("--document notes --role write");
-    let (_, token) = link.split_once('#').expect("a token");
+    let (_, token) = link.split_once('#').expect("the link should contain a token");
     let encrypted = format!("https://localhost:{port}/d/notes#{token}");
     let mut ana =
         SessionClient::open(&backend, "Ana", &[&encrypted, "--tls-ca-cert", &certificates.ca_certificate()]);

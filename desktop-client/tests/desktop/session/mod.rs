@@ -49,16 +49,17 @@ impl SessionClient {
     /// directory.
     pub(crate) fn open(backend: &Backend, user: &str, arguments: &[&str]) -> SessionClient {
         let flags = DesktopArgs::parse_from([&["rustidocs", "--name", user], arguments].concat());
-        let options = command_line::options(flags, Defaults::default()).expect("valid arguments");
+        let options =
+            command_line::options(flags, Defaults::default()).expect("the arguments should be valid");
         let state = backend.dir().join(format!("state-{user}"));
         let settings = SessionSettings { server: options.server, person: options.person, state };
-        let mut session = SessionHandle::start(settings, || {}).expect("a session");
-        let (id, kind) = options.document.expect("a document");
-        let handle = session.open(id, kind, true).expect("the session runs");
+        let mut session = SessionHandle::start(settings, || {}).expect("failed to start the session");
+        let (id, kind) = options.document.expect("the arguments should specify a document");
+        let handle = session.open(id, kind, true).expect("the session should be running");
         SessionClient {
             session: Some(session),
-            text: TextReplica::new(handle.client).expect("a text"),
-            spreadsheet: SheetDocument::new(handle.client).expect("a spreadsheet"),
+            text: TextReplica::new(handle.client).expect("failed to create the document"),
+            spreadsheet: SheetDocument::new(handle.client).expect("failed to create the spreadsheet"),
             handle,
             is_untouched: true,
             reported: ReportedState::default(),
@@ -76,21 +77,21 @@ impl SessionClient {
     }
 
     fn session(&self) -> &SessionHandle {
-        self.session.as_ref().expect("an open session")
+        self.session.as_ref().expect("the session should be open")
     }
 
     /// Types at a position in the text, one edit per character.
     fn insert(&mut self, at: usize, text: &str) {
         for (at, character) in (at..).zip(text.chars()) {
-            let update = self.text.splice(at, 0, &character.to_string()).expect("an edit");
-            self.send(update.expect("an update"));
+            let update = self.text.splice(at, 0, &character.to_string()).expect("the edit should succeed");
+            self.send(update.expect("the edit should produce an update"));
         }
     }
 
     /// Types into a cell.
     pub(crate) fn fill(&mut self, cell: &str, text: &str) {
-        let at = Position::from_a1(cell).expect("an address");
-        let edit = self.spreadsheet.enter_input(FIRST_SHEET, at, text).expect("an edit");
+        let at = Position::from_a1(cell).expect("invalid cell address");
+        let edit = self.spreadsheet.enter_input(FIRST_SHEET, at, text).expect("the edit should succeed");
         self.send_edit(edit);
     }
 
@@ -102,15 +103,15 @@ impl SessionClient {
         self.is_untouched = false;
         // An earlier "All changes saved" does not cover this edit.
         self.reported.status = DocumentStatus::default();
-        self.handle.edit(update).expect("the session runs");
+        self.handle.edit(update).expect("the session should be running");
     }
 
     /// Returns a cell's raw input.
     fn cell(&self, cell: &str) -> String {
-        let Position { row, col } = Position::from_a1(cell).expect("an address");
+        let Position { row, col } = Position::from_a1(cell).expect("invalid cell address");
         let workbook = self.spreadsheet.workbook();
-        let sheet = workbook.sheet(FIRST_SHEET).expect("the first sheet");
-        workbook.input_text(sheet, sheet.key_at(row, col).expect("a cell"))
+        let sheet = workbook.sheet(FIRST_SHEET).expect("the first sheet should exist");
+        workbook.input_text(sheet, sheet.key_at(row, col).expect("the cell should exist"))
     }
 
     #[track_caller]
@@ -173,10 +174,10 @@ impl SessionClient {
             return;
         }
         match self.handle.kind {
-            DocumentKind::Text => drop(self.text.apply(&news.updates).expect("valid updates")),
+            DocumentKind::Text => drop(self.text.apply(&news.updates).expect("the updates should be valid")),
             DocumentKind::Sheet => {
                 let changes = sheet::apply(&mut self.spreadsheet, self.is_untouched, &news.updates);
-                reported.changes.extend(changes.expect("valid updates"));
+                reported.changes.extend(changes.expect("the updates should be valid"));
             }
         }
         self.is_untouched = false;

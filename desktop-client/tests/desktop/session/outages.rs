@@ -37,13 +37,15 @@ fn background_document_syncs_when_shown_again() {
     let backend = Backend::new();
     let [mut ana, mut ben] = ["Ana", "Ben"].map(|user| SessionClient::text(&backend, user, "notes"));
     ana.wait_saved();
-    ben.wait_for("Ana to join", |client| !client.reported.peers.is_empty());
-    let session = ana.session.as_mut().expect("an open session");
-    session.open("other".parse().expect("an id"), DocumentKind::Text, true).expect("the session runs");
-    ben.wait_for("Ana to leave", |client| client.reported.peers.is_empty());
+    ben.wait_for("Ana joins", |client| !client.reported.peers.is_empty());
+    let session = ana.session.as_mut().expect("the session should be open");
+    session
+        .open("other".parse().expect("the ID should be valid"), DocumentKind::Text, true)
+        .expect("the session should be running");
+    ben.wait_for("Ana leaves", |client| client.reported.peers.is_empty());
     ben.insert(0, "missed");
     ben.wait_saved();
-    session.show(&ana.handle).expect("the session runs");
+    session.show(&ana.handle).expect("the session should be running");
     ana.wait_for_text("missed");
 }
 
@@ -52,7 +54,7 @@ fn session_goes_offline_when_service_is_unresponsive() {
     let backend = Backend::new();
     let mut ana = SessionClient::text(&backend, "Ana", "notes");
     ana.wait_saved();
-    let service = backend.service.process().expect("the service runs");
+    let service = backend.service.process().expect("the service should be running");
     service.pause();
     ana.wait_for_banner(OFFLINE);
     ana.insert(0, "while it slept");
@@ -97,7 +99,9 @@ fn offline_text_is_not_merged_into_spreadsheet_with_same_id() {
     ana.insert(0, "words");
     ana.wait_for_label("5 unsaved changes");
     backend.service.start();
-    ana.wait_for("the real kind", |ana| ana.reported.reopen_as == Some(DocumentKind::Sheet));
+    ana.wait_for("the actual document kind is reported", |ana| {
+        ana.reported.reopen_as == Some(DocumentKind::Sheet)
+    });
     assert_eq!(ana.reported.notices, ["“R&D” is a spreadsheet. Your changes are saved on this computer."]);
     drop(ana);
 
@@ -155,7 +159,7 @@ fn only_starred_and_recent_documents_are_available_offline() {
     request("PUT", "/recent/recent", "");
     let server: ServerAddress = backend.url().parse().unwrap();
     let folder = StateDir::new(&backend.dir().join("state-Ana"), &server.to_string());
-    SessionClient::text(&backend, "Ana", "notes").wait_for("the downloads", |_| {
+    SessionClient::text(&backend, "Ana", "notes").wait_for("the downloads finish", |_| {
         ["starred", "recent"]
             .iter()
             .all(|id| folder.has_local_copy(&id.parse().unwrap(), DocumentKind::Sheet))
@@ -166,10 +170,10 @@ fn only_starred_and_recent_documents_are_available_offline() {
     }
 
     let mut ana = SessionClient::sheet(&backend, "Ana", "other");
-    ana.wait_for("the document to be unavailable", |ana| ana.reported.status.is_unavailable);
+    ana.wait_for("the document is unavailable", |ana| ana.reported.status.is_unavailable);
     assert_eq!((ana.reported.is_ready, ana.reported.status.banner()), (false, None));
     backend.service.start();
-    ana.wait_for("the document", |ana| ana.reported.is_ready && !ana.reported.status.is_unavailable);
+    ana.wait_for("the document loads", |ana| ana.reported.is_ready && !ana.reported.status.is_unavailable);
     assert_eq!(ana.cell("A1"), "data");
 }
 
@@ -197,5 +201,5 @@ fn offline_formula_conflict_is_reported_on_reopen() {
     backend.wait_for_csv("budget", "Sheet1", "moved\n\"\"\n0");
     drop(ana);
     SessionClient::sheet(&backend, "Ana", "budget")
-        .wait_for("the conflict", |ana| ana.spreadsheet.conflicts(&Default::default()).total == 1);
+        .wait_for("the conflict appears", |ana| ana.spreadsheet.conflicts(&Default::default()).total == 1);
 }

@@ -77,11 +77,11 @@ mod tests {
         assert_eq!(
             rewritten_state(lie, None, None),
             r##"{"cursor":{"head":1},"user":{"color":"#30bced","name":"Boss"}}"##,
-            "a free name, but no id"
+            "the name should be kept and the ID removed"
         );
         assert_eq!(rewritten_state("{}", Some("Ben"), None), r#"{"user":{"name":"Ben"}}"#);
         assert_eq!(rewritten_state(r#"{"user":"Boss"}"#, Some("Ben"), None), r#"{"user":{"name":"Ben"}}"#);
-        assert_eq!(rewritten_state("null", Some("Ben"), None), "null", "it leaves");
+        assert_eq!(rewritten_state("null", Some("Ben"), None), "null", "a null state should be unchanged");
     }
 
     #[test]

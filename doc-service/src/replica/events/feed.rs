@@ -186,7 +186,7 @@ mod tests {
             let event: Value = serde_json::from_slice(&follower.next().await.unwrap()[0]).unwrap();
             json!([event["author"]["name"], event["delta"]])
         };
-        assert_eq!(next().await, json!([null, null]), "the content comes first");
+        assert_eq!(next().await, json!([null, null]), "the content should be sent first");
         assert_eq!(next().await, json!(["Ana", [{ "insert": "a" }]]));
         tokio::time::advance(LAG_MAX).await;
         assert_eq!(next().await, json!([null, [{ "retain": 1 }, { "insert": "bc" }]]));

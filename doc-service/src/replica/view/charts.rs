@@ -192,7 +192,7 @@ mod tests {
             charts
                 .map(|charts| charts.into_iter().map(|chart| (chart.svg.is_some(), chart.problem)).collect())
         };
-        assert_eq!(update(&document, &mut pictures), Some(Vec::new()), "it may show old ones");
+        assert_eq!(update(&document, &mut pictures), Some(Vec::new()), "any stale charts should be cleared");
         assert_eq!(update(&document, &mut pictures), None::<Vec<_>>);
         let insert = SheetAction::Chart(ChartAction::Insert(CellRange::between(at(0, 0), at(1, 1))));
         document.apply_action("s0", &insert).unwrap();
@@ -203,7 +203,11 @@ mod tests {
         document.clear("s0", CellRange::between(at(0, 1), at(1, 1))).unwrap();
         assert_eq!(update(&document, &mut pictures), Some(vec![(false, Some("no_numbers"))]));
         document.undo().unwrap();
-        assert_eq!(update(&document, &mut pictures), Some(vec![(true, None)]), "the browser has dropped it");
+        assert_eq!(
+            update(&document, &mut pictures),
+            Some(vec![(true, None)]),
+            "a chart that the browser dropped should be resent"
+        );
         let id = document.workbook().sheet("s0").unwrap().charts().next().unwrap().0.to_owned();
         document.apply_action("s0", &SheetAction::Chart(ChartAction::Delete(id))).unwrap();
         assert_eq!(update(&document, &mut pictures), Some(vec![]));
@@ -225,7 +229,7 @@ mod tests {
             (charts.unwrap().remove(0).svg.unwrap(), drawn.0.len())
         };
         let (first, second, dark) = (open(false), open(false), open(true));
-        assert_eq!((first.1, &second), (1, &first), "it is drawn once");
+        assert_eq!((first.1, &second), (1, &first), "the chart should be rendered only once");
         assert!(dark.0 != first.0 && dark.1 == 2);
     }
 }

@@ -285,7 +285,10 @@ mod tests {
         assert!(view.find_merges(sheet).is_empty());
         view.frozen.row = 1;
         assert_eq!(view.find_merges(sheet).len(), 1);
-        assert!(view.outside.contains(&Position::default()), "its text is in a column that is not seen");
+        assert!(
+            view.outside.contains(&Position::default()),
+            "the cell with the text should be outside the viewport"
+        );
     }
 
     #[test]

@@ -43,6 +43,6 @@ fn web_message_types_are_up_to_date() {
     let due: String = [HEAD.to_owned()].into_iter().chain(declarations).collect();
     if std::fs::read_to_string(FILE).ok().as_ref() != Some(&due) {
         std::fs::write(FILE, due).unwrap();
-        panic!("{FILE} was out of date, and is written anew");
+        panic!("{FILE} was out of date and has been regenerated");
     }
 }

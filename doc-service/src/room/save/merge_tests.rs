@@ -41,7 +41,7 @@ impl Scenario {
         for hunk in hunks.iter().rev() {
             back.replace_range(hunk.at..hunk.at + hunk.inserted, &hunk.deleted);
         }
-        assert_eq!(back, self.text, "the hunks lead back");
+        assert_eq!(back, self.text, "reverting the hunks should restore the text");
         self.changes.insert(0, SnapshotDiff { at_ms: now_ms, is_set: true, bytes: merged.len(), hunks });
         self.text = merged;
         &self.text
@@ -63,7 +63,7 @@ fn script_write_preserves_concurrent_user_edits() {
     assert_eq!(
         Scenario::from_snapshots(&snapshots).set(snapshots[0]),
         snapshots[2],
-        "a script that changed nothing"
+        "a no-op script should have no effect"
     );
 }
 

@@ -94,12 +94,12 @@ mod tests {
     fn later_changes_do_not_reset_save_timer() {
         let start = Instant::now();
         let mut ticker = Ticker::new(EVERY, TickOrigin(start));
-        assert!(!ticker.start(at(start, 10_000)), "nothing changed");
+        assert!(!ticker.start(at(start, 10_000)), "no save should start without a change");
         ticker.mark_dirty(at(start, 10_000));
         ticker.mark_dirty(at(start, 12_900));
         assert!(!ticker.start(at(start, 12_999)));
         assert!(ticker.start(at(start, 13_000)));
-        assert!(!ticker.start(at(start, 20_000)), "one at a time");
+        assert!(!ticker.start(at(start, 20_000)), "only one save should run at a time");
     }
 
     #[test]
@@ -122,7 +122,7 @@ mod tests {
         ticker.mark_dirty(at(start, 3_000));
         ticker.finish(at(start, 5_000));
         assert!(!ticker.start(at(start, 12_999)));
-        assert!(ticker.start(at(start, 13_000)), "2 s of saving, 8 s of rest");
+        assert!(ticker.start(at(start, 13_000)), "a 2 s save should be followed by an 8 s pause");
         ticker.record_failure(at(start, 13_001));
         assert!(!ticker.start(at(start, 13_002)));
         assert!(ticker.start(at(start, 16_001)));

@@ -29,7 +29,7 @@ fn room() -> (Room, Instant) {
 
 /// Returns a client's queued messages, or an error if its connection is closing.
 async fn messages(outbox: &Outbox) -> Result<Vec<Bytes>, CloseReason> {
-    match timeout(Duration::from_secs(5), outbox.wait()).await.expect("something to say") {
+    match timeout(Duration::from_secs(5), outbox.wait()).await.expect("timed out waiting for a message") {
         WriterAction::Close(reason) => Err(reason),
         WriterAction::Frames(frames) => Ok(frames
             .into_iter()
@@ -81,11 +81,19 @@ async fn edit_is_relayed_to_clients_after_its_pubsub_echo_arrives() {
     assert!(room.take_changed() && !room.take_changed());
     let heard = channel_message(&edit.update);
     room.on_channel_messages(std::slice::from_ref(&heard), now, &mut Effects::default());
-    assert_eq!(messages(&ana).await.unwrap(), std::slice::from_ref(&heard), "seen by its author too");
+    assert_eq!(
+        messages(&ana).await.unwrap(),
+        std::slice::from_ref(&heard),
+        "the author should also receive the edit"
+    );
     assert_eq!(messages(&ben).await.unwrap(), [heard]);
-    assert!(!room.take_changed(), "it came back: nothing is new");
+    assert!(!room.take_changed(), "an echo should not count as a change");
     room.request(author, RoomRequest::Edit(ValidatedEdit::default()), now, &mut out);
-    assert_eq!((out.publish.len(), room.take_changed()), (2, false), "an empty edit is no change");
+    assert_eq!(
+        (out.publish.len(), room.take_changed()),
+        (2, false),
+        "an empty edit should not count as a change"
+    );
 }
 
 #[tokio::test]
@@ -101,13 +109,13 @@ async fn offline_edits_are_deduplicated_before_publishing() {
     let mut out = Effects::default();
     room.request(author, RoomRequest::Offline(everything.clone()), now, &mut out);
     assert_eq!(out.publish.len(), 1);
-    assert!(out.publish[0].update.len() < everything.update.len(), "only what is news");
+    assert!(out.publish[0].update.len() < everything.update.len(), "only new changes should be published");
     let mut again = Effects::default();
     room.request(author, RoomRequest::Offline(everything), now, &mut again);
     assert_eq!(
         again.publish,
         [without_author(&Bytes::from_static(NOTHING))],
-        "nothing new, but its author wants to hear that it is saved"
+        "a redundant edit still needs a save acknowledgment"
     );
 }
 
@@ -129,7 +137,11 @@ async fn save_ack_is_sent_only_to_the_author() {
     assert_eq!(messages(&ana).await.unwrap(), [encode_message(&Message::Saved { vector, edits: 1 })]);
     room.confirm_saved(publication, now);
     ben.push(&[Bytes::from_static(b"end")]);
-    assert_eq!(messages(&ben).await.unwrap(), ["end"], "not told what another sent");
+    assert_eq!(
+        messages(&ben).await.unwrap(),
+        ["end"],
+        "Ben should not be notified about another client's edit"
+    );
 }
 
 #[tokio::test]
@@ -145,11 +157,11 @@ async fn read_only_client_is_warned_only_once() {
         room.confirm_saved(room.in_flight().last_publication(), now);
     }
     let told = encode_message(&Message::PermissionDenied("you do not have permission to edit this document"));
-    assert_eq!(messages(&outbox).await.unwrap(), [told], "and not that it is saved");
+    assert_eq!(messages(&outbox).await.unwrap(), [told], "the edit should not be reported as saved");
     room.handle_query(reader, RoomQuery::Echo(Bytes::from_static(NOTHING)), now, &mut out);
     room.confirm_saved(room.in_flight().last_publication(), now);
     let saved = encode_message(&Message::Saved { vector: StateVector::new(), edits: 0 });
-    assert_eq!(messages(&outbox).await.unwrap(), [saved], "it has nothing of its own");
+    assert_eq!(messages(&outbox).await.unwrap(), [saved], "the client should have no edits of its own");
     assert_eq!((out, text::plain_text(room.document()).unwrap().as_str()), (Effects::default(), ""));
 }
 
@@ -207,10 +219,10 @@ async fn presence_moves_to_new_connection_after_old_connection_times_out() {
     assert_eq!(out.presence, [] as [Bytes; 0]);
     room.tick(now + Duration::from_secs(1), &mut out);
     assert_eq!(out.presence, [Bytes::from_static(&[1, 5, 1, 4, b'n', b'u', b'l', b'l']), said(3)]);
-    assert!(!room.participants().is_closed(old), "it may be busy with a long document");
+    assert!(!room.participants().is_closed(old), "the client may be busy with a large document");
     let mut out = Effects::default();
     room.tick(now + Duration::from_secs(9), &mut out);
-    assert_eq!(out, Effects::default(), "that is said once");
+    assert_eq!(out, Effects::default(), "the message should be sent only once");
 }
 
 #[tokio::test]
@@ -314,13 +326,13 @@ async fn reload_delivers_edits_not_yet_relayed() {
     room.replace(anew, &mut Effects::default());
     let news = messages(&ben).await.unwrap();
     let Ok(Message::Update(update)) = Message::decode(&news[0]) else { panic!("{news:?}") };
-    assert_eq!(update, &on_its_way.update[..], "and not what it heard");
+    assert_eq!(update, &on_its_way.update[..], "updates already received should not be resent");
     room.on_channel_messages(
         &[channel_message(&on_its_way.update), channel_message(&type_text(&doc, "!").update)],
         now,
         &mut Effects::default(),
     );
-    assert_eq!(messages(&ben).await.unwrap().len(), 1, "it comes back, and is old");
+    assert_eq!(messages(&ben).await.unwrap().len(), 1, "a stale echo should be ignored");
 }
 
 #[tokio::test]
@@ -344,7 +356,7 @@ async fn edit_missing_from_the_log_is_detected_on_the_next_save() {
     room.unlogged().begin_save();
     room.on_channel_messages(&[channel_message(&unlogged)], now, &mut out);
     room.read(&log(&[logged]), now, &mut out);
-    assert!(!room.unlogged().has_missing(), "the last one came after the log was read");
+    assert!(!room.unlogged().has_missing(), "the last update arrived after the log was read");
     room.unlogged().begin_save();
     assert!(room.unlogged().has_missing());
 }
@@ -370,7 +382,7 @@ async fn pending_log_entry_does_not_mark_document_as_changed() {
     type_text(&doc, "lost ");
     let waits = type_text(&doc, "waits").update;
     room.read(&log(std::slice::from_ref(&waits)), now, &mut Effects::default());
-    assert!(!room.take_changed(), "or it would be saved again and again");
+    assert!(!room.take_changed(), "the document should not be saved repeatedly");
 }
 
 #[tokio::test]
@@ -392,7 +404,7 @@ async fn client_that_sends_an_invalid_edit_is_disconnected() {
     let edit = ValidatedEdit { update: misfit(3), saves: [(3, 1)].into_iter().collect(), weight_behind: 0 };
     room.request(author, RoomRequest::Edit(edit), now, &mut out);
     assert!(matches!(messages(&mallory).await, Err(CloseReason::Refused(_))));
-    assert_eq!(out, Effects::default(), "nothing is published");
+    assert_eq!(out, Effects::default(), "nothing should be published");
     room.on_channel_messages(&[channel_message(&misfit(4))], now, &mut Effects::default());
     let relayed = messages(&ana).await.unwrap();
     assert!(relayed.len() == 1 && relayed[0] != channel_message(&misfit(4)), "{relayed:?}");
@@ -407,7 +419,7 @@ async fn client_that_sends_an_invalid_edit_is_disconnected() {
         now,
         &mut Effects::default(),
     );
-    assert!(room.unlogged().has_missing(), "the replacement goes into the state");
+    assert!(room.unlogged().has_missing(), "the replacement should be saved in the state");
 }
 
 #[tokio::test]
@@ -492,13 +504,21 @@ async fn missing_dependencies_are_requested_until_all_arrive() {
     for _ in 0..2 {
         room.request(author, RoomRequest::Edit(second.clone()), now, &mut out);
     }
-    assert_eq!(messages(&outbox).await.unwrap(), std::slice::from_ref(&step_1), "asked once");
-    assert_eq!(out, Effects { read_log: true, ..Effects::default() }, "nobody is handed what may not fit");
+    assert_eq!(
+        messages(&outbox).await.unwrap(),
+        std::slice::from_ref(&step_1),
+        "a sync should be requested only once"
+    );
+    assert_eq!(
+        out,
+        Effects { read_log: true, ..Effects::default() },
+        "a possibly invalid update should not be published"
+    );
     room.tick(now + Duration::from_millis(900), &mut Effects::default());
     outbox.push(&["end".into()]);
     assert_eq!(messages(&outbox).await.unwrap(), ["end"]);
     room.tick(now + Duration::from_secs(1), &mut Effects::default());
-    assert_eq!(messages(&outbox).await.unwrap(), [step_1], "asked again");
+    assert_eq!(messages(&outbox).await.unwrap(), [step_1], "a sync should be requested again");
     let both = yrs::merge_updates_v1([&unsent.update[..], &second.update[..]]).unwrap();
     let answer = ValidatedEdit { update: both.into(), saves: second.saves, weight_behind: 0 };
     room.request(author, RoomRequest::Offline(answer), now, &mut out);
@@ -509,7 +529,7 @@ async fn missing_dependencies_are_requested_until_all_arrive() {
     room.tick(now + Duration::from_secs(9), &mut Effects::default());
     messages(&outbox).await.unwrap();
     outbox.push(&["end".into()]);
-    assert_eq!(messages(&outbox).await.unwrap(), ["end"], "nothing is missing");
+    assert_eq!(messages(&outbox).await.unwrap(), ["end"], "nothing should be missing");
 }
 
 #[tokio::test]

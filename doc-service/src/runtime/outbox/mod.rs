@@ -245,7 +245,7 @@ mod tests {
         let outbox = Outbox::new();
         let message = Bytes::from(vec![0; OUTBOX_BYTES_MAX / 4]);
         let pushed = (0..10).take_while(|_| outbox.push(std::slice::from_ref(&message))).count();
-        assert_eq!(pushed, 4, "full when more than the bound waits");
+        assert_eq!(pushed, 4, "the outbox should be full once it exceeds the limit");
         assert_eq!(outbox.take(), Some(WriterAction::Close(CloseReason::TooSlow)));
         assert!(outbox.shared.queue.lock().frames.is_empty());
     }
@@ -255,7 +255,7 @@ mod tests {
         let outbox = Outbox::new();
         let message = Bytes::from(vec![0; 2 * OUTBOX_BYTES_MAX]);
         for _ in 0..3 {
-            assert!(outbox.push(std::slice::from_ref(&message)), "one long message fits");
+            assert!(outbox.push(std::slice::from_ref(&message)), "a single large message should fit");
             assert!(matches!(outbox.take(), Some(WriterAction::Frames(_))));
         }
     }

@@ -239,7 +239,11 @@ mod tests {
         let queue = DeliveryQueue::new(&client, "one");
         for now_ms in (0..DEBOUNCE_MS_MAX).step_by(3_000) {
             queue.add(EventType::Changed, subject("notes"), now_ms).await.unwrap();
-            assert_eq!(queue.claim_due(now_ms + 2_999).await.unwrap(), [], "somebody still types");
+            assert_eq!(
+                queue.claim_due(now_ms + 2_999).await.unwrap(),
+                [],
+                "nothing should be due while a user is typing"
+            );
         }
         let [mut message] = queue.claim_due(DEBOUNCE_MS_MAX).await.unwrap().try_into().unwrap();
         let (first, mut now_ms) = (message.clone(), DEBOUNCE_MS_MAX);
@@ -250,7 +254,10 @@ mod tests {
             [message] = queue.claim_due(now_ms).await.unwrap().try_into().unwrap();
             assert_eq!((&message.id, &message.body), (&first.id, &first.body));
         }
-        assert!(queue.record_attempt(message, Err("503".into()), now_ms).await.unwrap(), "it is given up");
+        assert!(
+            queue.record_attempt(message, Err("503".into()), now_ms).await.unwrap(),
+            "the delivery should be abandoned"
+        );
 
         queue.add(EventType::Changed, subject("gone"), 0).await.unwrap();
         queue.add(EventType::Deleted, subject("gone"), 1).await.unwrap();

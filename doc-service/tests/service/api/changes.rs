@@ -34,7 +34,7 @@ impl Watcher {
                 }
             }
         };
-        timeout(DEADLINE, next).await.expect("a notification")
+        timeout(DEADLINE, next).await.expect("timed out waiting for a notification")
     }
 }
 
@@ -56,7 +56,7 @@ async fn watchers_on_other_instances_are_notified_of_changes() {
         ),
     ] {
         let mut watcher = Watcher::open(&other, &admin, query).await;
-        assert_eq!(watcher.next().await, "changed", "on connecting to {query}");
+        assert_eq!(watcher.next().await, "changed", "expected a notification on connecting to {query}");
         admin.request(request, body);
         assert_eq!(watcher.next().await, "changed", "after {request}");
     }

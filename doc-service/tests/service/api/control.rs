@@ -93,7 +93,7 @@ fn only_one_service_instance_replies_to_a_request() {
         if message == "end" {
             break;
         }
-        assert!(message.contains("\"op\""), "a second answer: {message}");
+        assert!(message.contains("\"op\""), "unexpected second response: {message}");
     }
 }
 

@@ -88,7 +88,7 @@ async fn text_events_are_delivered_across_instances() {
     assert_eq!(
         Events::open(&stage.service, &path, &last).next().0,
         content("tea!"),
-        "the id of another service"
+        "an ID from another service should return the full content"
     );
 
     ask("DELETE", &format!("/links/notes?link={}", link["id"].as_str().unwrap()), json!({}));

@@ -75,7 +75,7 @@ fn flight_board_example_stays_consistent_during_failover() {
     let mut sheet = FlightSheet::default();
     sheet.wait_for(&stage, "the flights are there", |rows| rows[3][0] == "RD104");
     let mut change_gate = |stage: &ServiceFixture, gate: &str| {
-        wait::until("the gate is saved", || {
+        wait::until("the gate change is saved", || {
             let body = json!({ "values": [[gate]] });
             request(&stage.service, "PUT", "/documents/flights/values/E5", Some(body)).status == 200
         });
@@ -114,7 +114,7 @@ impl FlightSheet {
             let rows = answer.json()["values"].clone();
             for (row, reached) in self.reached.iter_mut().enumerate() {
                 let status = STATUSES.iter().position(|status| rows[row][5] == *status);
-                assert!(status >= *reached, "a status has gone back: {}", rows[row]);
+                assert!(status >= *reached, "a status has regressed: {}", rows[row]);
                 *reached = status;
             }
             done(&rows)

@@ -123,7 +123,7 @@ fn document_list_is_paginated_newest_first() {
     assert_eq!(
         request(service, "GET", "/documents", None).json()["documents"],
         json!([]),
-        "another workspace"
+        "another workspace should list no documents"
     );
 }
 

@@ -88,7 +88,7 @@ async fn written_values_are_attributed_to_the_api_client() {
     assert_eq!(values(service, "A1:B1?as=shown"), json!([["$4.50", "$9.00"]]));
     assert_eq!(values(service, "A1:B2?as=formulas"), json!([[4.5, "=A1*2"], ["007", "'=A1"]]));
     write(service, "shop/values/F1", &[], json!({ "values": [["1,500", "1,5"]] }));
-    assert_eq!(values(service, "F1:G1"), json!([[1500, 1.5]]), "each value is read by itself");
+    assert_eq!(values(service, "F1:G1"), json!([[1500, 1.5]]), "each value should be parsed independently");
     write(service, "shop/edits", &[], json!([{ "do": "clear", "range": "F:G" }]));
     // Acknowledged writes are saved.
     stage.service.kill();
@@ -114,7 +114,7 @@ fn concurrent_appends_across_instances_keep_all_rows() {
         }
     });
     let wanted: BTreeSet<_> = (0..80).map(|at| json!([at / 20, at % 20]).to_string()).collect();
-    wait::until("all rows are there", || values(&other, "A:B").as_array().unwrap().len() >= 80);
+    wait::until("all rows have arrived", || values(&other, "A:B").as_array().unwrap().len() >= 80);
     let rows = values(&other, "A:B");
     assert_eq!(rows.as_array().unwrap().iter().map(Value::to_string).collect::<BTreeSet<_>>(), wanted);
 }
@@ -160,7 +160,7 @@ fn etags_and_idempotency_keys_prevent_duplicate_writes() {
     assert_eq!(statuses, [200, 412]);
 
     let key = [("idempotency-key", "order-1")];
-    wait::until("both have the cell", || values(services[1], "A1") == json!([[1]]));
+    wait::until("both services have the cell", || values(services[1], "A1") == json!([[1]]));
     let answers = services.map(|service| write(service, "shop/rows", &key, json!({ "values": [[2]] })).body);
     assert_eq!(answers, [r#"{"range":"Sheet1!A2"}"#; 2]);
     assert_eq!(

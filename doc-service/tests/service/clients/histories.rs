@@ -48,7 +48,7 @@ fn check_histories(version: &str, first_seed: u64) {
                     Err(bad) => panic!("{context}: {bad}: {}", hex(&update)),
                 }
             }
-            assert!(waiting.len() < before, "{context}: {before} updates wait for ever");
+            assert!(waiting.len() < before, "{context}: {before} updates are permanently pending");
         }
         assert_eq!(hex(&service.state_vector().encode()).len(), history["vector"].as_str().unwrap().len());
         for document in [&service, &listener] {

@@ -104,7 +104,7 @@ fn edits_from_read_only_clients_are_never_acknowledged_as_saved() {
     ana.wait_synced();
     let mut cleo = open(&stage, &token_with_role("read"), "Cleo");
     // The read-only client sends its own text before receiving the other clients' text.
-    wait::until("Cleo reads", || cleo.text().contains("Ana"));
+    wait::until("Cleo receives the text", || cleo.text().contains("Ana"));
     cleo.append("!");
     cleo.call("present", json!({ "name": "Cleo" }));
     wait_for_user(&mut ana, "Cleo");
@@ -113,7 +113,7 @@ fn edits_from_read_only_clients_are_never_acknowledged_as_saved() {
     ana.append(" saves");
     ana.wait_synced();
     ana.append(" all");
-    wait::until("Cleo reads on", || cleo.text().contains(" saves all"));
+    wait::until("Cleo receives the next edit", || cleo.text().contains(" saves all"));
     assert_eq!(cleo.call("synced", json!({})), json!(false));
     assert_eq!(cleo.call("events", json!({})), json!(["readonly"]));
     assert_eq!(ana.text(), "Ana saves all");
@@ -135,12 +135,12 @@ fn provider_receives_no_stale_acks_after_a_forced_sync() {
     }
     ana.call("forceSync", json!({}));
     // The service replies and sends its own sync request.
-    wait::until("the answer", || heard(&mut ana, 0) >= syncs + 2);
+    wait::until("the response arrives", || heard(&mut ana, 0) >= syncs + 2);
     stage.cluster.nodes().iter().for_each(|node| node.process().unwrap().resume());
     ana.wait_synced();
     ana.append("d");
     ana.wait_synced();
-    assert_eq!(heard(&mut ana, 8) - saved, 2, "one for the sync, and one for the last letter");
+    assert_eq!(heard(&mut ana, 8) - saved, 2, "expected one ack for the sync and one for the last keystroke");
 }
 
 #[test]
@@ -176,7 +176,11 @@ fn document_that_fails_to_open_does_not_block_other_documents() {
     ana.append(" there");
     wire.call(&["DEL", &id.log_key()]);
     ana.wait_synced();
-    assert_eq!(ana.call("events", json!({})), json!(["read-write", "read-write"]), "one connection");
+    assert_eq!(
+        ana.call("events", json!({})),
+        json!(["read-write", "read-write"]),
+        "all documents should share one connection"
+    );
     let mut ben = open(&stage, &writes, "");
     ben.wait_for_text("Hello there");
 }
@@ -191,7 +195,9 @@ async fn size_limits_apply_before_authentication() {
         let socket = TcpStream::connect(&address).await.unwrap();
         let (mut socket, _) = client_async(format!("ws://{address}/hocuspocus"), socket).await.unwrap();
         socket.send(Frame::binary(frame)).await.unwrap();
-        let Some(Ok(Frame::Close(Some(closed)))) = socket.next().await else { panic!("it is not closed") };
+        let Some(Ok(Frame::Close(Some(closed)))) = socket.next().await else {
+            panic!("expected a close frame")
+        };
         assert_eq!(u16::from(closed.code), code, "{closed}");
     }
 }
@@ -245,7 +251,7 @@ async fn stateless_messages_are_scoped_to_their_document() {
         match Message::decode(&frame) {
             Ok(Message::Update(_)) => break,
             Ok(Message::Awareness(_)) => {}
-            other => panic!("a client of y-websocket got {other:?}"),
+            other => panic!("a y-websocket client received {other:?}"),
         }
     }
 }
@@ -261,7 +267,9 @@ fn stateless_messages_have_rate_and_size_limits() {
     payloads.push("x".repeat(STATELESS_BYTES_MAX));
     let start = Instant::now();
     ana.call("sendStateless", json!({ "payloads": payloads }));
-    wait::until("all came", || ben.call("stateless", json!({})).as_array().unwrap().len() >= payloads.len());
+    wait::until("all messages have arrived", || {
+        ben.call("stateless", json!({})).as_array().unwrap().len() >= payloads.len()
+    });
     assert_eq!(ben.call("stateless", json!({})), json!(payloads));
     assert!(start.elapsed() >= Duration::from_millis(500), "{:?}", start.elapsed());
     ana.call("sendStateless", json!({ "payloads": ["x".repeat(STATELESS_BYTES_MAX + 1)] }));
@@ -286,11 +294,13 @@ fn open_documents_are_limited_per_connection() {
         ana.call("append", json!({ "document": number.to_string(), "text": "a" }));
     }
     for number in 0..SOCKET_DOCUMENTS_MAX {
-        wait::until("it is saved", || ana.call("synced", json!({ "document": number.to_string() })) == true);
+        wait::until("the document is saved", || {
+            ana.call("synced", json!({ "document": number.to_string() })) == true
+        });
     }
     let events = ana.call("events", json!({}));
     let opened = events.as_array().unwrap().iter().filter(|event| **event == "read-write").count();
-    assert_eq!(opened, SOCKET_DOCUMENTS_MAX, "one connection");
+    assert_eq!(opened, SOCKET_DOCUMENTS_MAX, "all documents should share one connection");
     assert_eq!(ana.call("text", json!({ "document": "notes" })), "");
 
     ana.call("destroy", json!({ "document": "1" }));
@@ -320,13 +330,13 @@ fn provider_refreshes_token_on_request_and_stays_connected() {
     assert_eq!(ben.call("events", json!({})), json!(["read-write", "read-write", "read-write"]));
     assert_eq!(dan.text(), "");
     let events = dan.call("events", json!({}));
-    assert!(events.as_array().unwrap().len() < 16, "he is not asked without end: {events}");
+    assert!(events.as_array().unwrap().len() < 16, "the client should not be prompted endlessly: {events}");
 
     // Sending an old token just before a fresh one is harmless, and the edits that Dan makes in between are
     // not lost.
     dan.append("!");
     dan.call("tokens", json!({ "first": short, "then": writes, "from": 0, "times": 2 }));
-    wait::until("Ana reads it", || ana.text().contains('!'));
+    wait::until("Ana receives the edit", || ana.text().contains('!'));
 }
 
 #[test]
@@ -341,5 +351,5 @@ fn token_grants_access_only_to_its_own_subdocuments() {
     wait_for_event(&mut ana, "does not grant access");
     ana.call("append", json!({ "document": name, "text": "Hello" }));
     wait_for_event(&mut ben, "does not grant access");
-    wait::until("Ben reads it", || ben.call("text", json!({ "document": name })) == "Hello");
+    wait::until("Ben receives the edit", || ben.call("text", json!({ "document": name })) == "Hello");
 }

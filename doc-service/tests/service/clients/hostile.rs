@@ -232,7 +232,7 @@ async fn throttles_fast_sender_without_losing_edits() {
     while !ana.text().contains("last") {
         ana.receive().await.unwrap();
     }
-    assert!(began_at.elapsed().as_millis() >= 500, "half a second's messages above the burst");
+    assert!(began_at.elapsed().as_millis() >= 500, "messages over the burst limit should take half a second");
 }
 
 #[tokio::test]
@@ -277,7 +277,7 @@ async fn survives_100k_mutated_updates_on_the_channel() {
     let last = append_text(&new_doc(), "the end of mallory");
     spublish(&mut wire, "notes", &Message::Update(&last).encode());
     while !ana.text().contains("the end of mallory") {
-        ana.receive().await.expect("the connection stays");
+        ana.receive().await.expect("the connection should stay open");
     }
     let late = Ws::join(&stage.address(), "notes").await;
     assert_eq!(late.text(), ana.text(), "seed {seed}");

@@ -188,7 +188,7 @@ async fn invalid_value_is_replaced_with_the_snapshot() {
         assert!(wire.call(&[&b"SET"[..], id.snapshot_key().as_bytes(), value]).is_ok());
         request(&stage.service, "GET", &format!("/documents/{name}"), None);
         let refused = || wire_value(&stage, name, &id.rejected_key());
-        wait::until("it is kept apart", || refused().as_deref() == Some(value));
+        wait::until("the rejected value is stored separately", || refused().as_deref() == Some(value));
         let why_not = wire.call(&["HGET", &id.meta_key(), "refused"]);
         assert!(why_not.as_str().unwrap().contains(why), "{why_not}");
         assert_eq!(snapshot(&stage.cluster, name).as_deref(), Some(before));

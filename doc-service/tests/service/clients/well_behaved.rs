@@ -36,7 +36,7 @@ fn large_messages_do_not_interrupt_editing() {
     let id = ana.call("clientId", json!({})).to_string();
     set_name(&mut ana, "Ana");
     ana.call("picture", json!({ "bytes": 20_000 }));
-    wait::until("Ben sees Ana's picture", || {
+    wait::until("Ben sees Ana's avatar", || {
         ben.call("states", json!({}))[&id]["picture"].as_str().is_some_and(|picture| picture.len() == 20_000)
     });
     // Only the oversized state is dropped.
@@ -44,10 +44,14 @@ fn large_messages_do_not_interrupt_editing() {
     ana.append("typed ");
     ben.wait_for_text("typed ");
     ana.call("paste", json!({ "bytes": 17_000_000, "end": "the end" }));
-    wait::until("Ben has the paste", || ben.call("endsWith", json!({ "text": "the end" })) == true);
+    wait::until("Ben receives the pasted text", || {
+        ben.call("endsWith", json!({ "text": "the end" })) == true
+    });
     ben.append(", says Ben");
-    wait::until("Ana reads on", || ana.call("endsWith", json!({ "text": "the end, says Ben" })) == true);
-    wait::until("it is saved", || {
+    wait::until("Ana receives Ben's edit", || {
+        ana.call("endsWith", json!({ "text": "the end, says Ben" })) == true
+    });
+    wait::until("the document is saved", || {
         snapshot(&stage.cluster, "notes").is_some_and(|text| text.ends_with("the end, says Ben"))
     });
     for client in [&mut ana, &mut ben] {
@@ -62,7 +66,7 @@ fn oversized_paste_does_not_cause_a_reconnect_loop() {
     let stage = ServiceFixture::rustidocs();
     let (mut ana, mut ben) = (Yjs::join(&stage.address(), "notes"), Yjs::join(&stage.address(), "notes"));
     ana.call("paste", json!({ "bytes": LONG_MESSAGE_BYTES_MAX, "end": "" }));
-    wait::until("Ana's program gives up", || ana.call("stopped", json!({})) == true);
+    wait::until("Ana's client stops reconnecting", || ana.call("stopped", json!({})) == true);
     let closed = ana.call("closed", json!({}));
     assert_eq!(
         (&closed["code"], &closed["reason"]),
@@ -79,18 +83,18 @@ fn new_and_reconnecting_users_appear_immediately() {
     let (mut ana, mut ben) = (Yjs::join(&address, "people"), Yjs::join(&address, "people"));
     let id = ana.call("clientId", json!({})).to_string();
     let began_at = Instant::now();
-    wait::until("Ben sees that Ana is here, though she said nothing yet", || {
+    wait::until("Ben sees Ana before she has set any state", || {
         ben.call("states", json!({}))[&id].is_object()
     });
     set_name(&mut ana, "Ana");
     wait::until("Ben sees Ana", || sees_user(&mut ben, &id, "Ana"));
     for _ in 0..3 {
         ana.call("disconnect", json!({}));
-        wait::until("Ana is gone", || ben.call("states", json!({}))[&id].is_null());
+        wait::until("Ben no longer sees Ana", || ben.call("states", json!({}))[&id].is_null());
         ana.call("connect", json!({}));
         wait::until("Ben sees Ana again", || sees_user(&mut ben, &id, "Ana"));
     }
-    assert!(began_at.elapsed() < RENEWS_AFTER, "nobody waited for Ana's program to say it again by itself");
+    assert!(began_at.elapsed() < RENEWS_AFTER, "presence should not depend on the client's periodic renewal");
 }
 
 #[tokio::test]
@@ -104,13 +108,13 @@ async fn user_reappears_after_network_change() {
     let mut lost = Ws::connect(&address, "people").await;
     let report = AwarenessEntry { client, clock: 1, state: r#"{"user":{"name":"Ana, before"}}"# };
     lost.send(&Message::Awareness(&awareness::encode(&[report])).encode()).await;
-    wait::until("Ben sees her as she was", || sees_user(&mut ben, &id, "Ana, before"));
+    wait::until("Ben sees Ana's old state", || sees_user(&mut ben, &id, "Ana, before"));
     // Ana's client has sent newer awareness states that never reached the service.
     set_name(&mut ana, "Ann");
     set_name(&mut ana, "Ana");
     let began_at = Instant::now();
     ana.call("connect", json!({}));
-    wait::until("Ben sees Ana as she is", || sees_user(&mut ben, &id, "Ana"));
+    wait::until("Ben sees Ana's current state", || sees_user(&mut ben, &id, "Ana"));
     assert!(began_at.elapsed() < RENEWS_AFTER);
     drop(lost);
 }
@@ -147,7 +151,7 @@ fn invalid_name_does_not_cause_a_reconnect_loop() {
     let address = stage.address();
     let refused = |client: &mut Yjs, word: &str| {
         client.call("connect", json!({}));
-        wait::until("it gives up", || client.call("stopped", json!({})) == true);
+        wait::until("the client stops reconnecting", || client.call("stopped", json!({})) == true);
         let closed = client.call("closed", json!({}));
         assert!(closed["code"] == 4404 && closed["reason"].as_str().unwrap().contains(word), "{closed}");
         assert_eq!(client.call("closings", json!({})), 1);
@@ -171,7 +175,9 @@ fn reconnect_loop_is_throttled() {
     ana.call("connect", json!({}));
     ana.wait_synced();
     ana.call("deep", json!({ "levels": UPDATE_NESTING_MAX + 1 }));
-    wait::until("it came back twice", || ana.call("closings", json!({})).as_u64().unwrap() >= 3);
+    wait::until("the client has reconnected twice", || {
+        ana.call("closings", json!({})).as_u64().unwrap() >= 3
+    });
     assert!(began_at.elapsed() >= Duration::from_secs(6));
     assert_eq!(ana.call("closed", json!({}))["reason"], "message rejected: values are nested too deeply");
 }
@@ -188,7 +194,7 @@ async fn large_paste_is_sent_gradually_to_a_slow_client() {
     let mut next = interval(Duration::from_millis(50));
     while u64::from(ben.clock(id)) < end {
         next.tick().await;
-        ben.receive().await.expect("the connection stays");
+        ben.receive().await.expect("the connection should stay open");
     }
     assert_eq!(ana.call("closings", json!({})), 0, "{}", ana.call("closed", json!({})));
 }

@@ -52,7 +52,9 @@ fn split_surrogate_pair_is_consistent_across_clients_and_snapshot() {
     ana.call("remove", json!({ "index": 1, "length": 1 }));
     ana.call("insert", json!({ "index": 4, "text": "!" }));
     let length = ana.call("length", json!({}));
-    wait::until("Ben has it", || ben.call("length", json!({})) == length && ben.text() == ana.text());
+    wait::until("Ben receives the text", || {
+        ben.call("length", json!({})) == length && ben.text() == ana.text()
+    });
     let text = ana.text();
     assert!(text.starts_with('a') && text.ends_with('c') && text.contains('!'), "{text}");
     wait_for_snapshot(&stage.cluster, "notes", &text);
@@ -75,7 +77,7 @@ fn merges_offline_edits_from_both_clients() {
     for client in [&mut ana, &mut ben] {
         client.call("connect", json!({}));
     }
-    wait::until("both read the same", || {
+    wait::until("both clients converge", || {
         let (a, b) = (ana.text(), ben.text());
         a == b && a.contains("ana ") && a.contains("ben ") && a.starts_with("tart ")
     });
@@ -91,10 +93,10 @@ fn presence_is_broadcast_until_client_disconnects() {
     let sees_ana = |client: &mut Yjs| client.call("states", json!({}))[&id]["user"]["name"] == "Ana";
     wait::until("Ben sees Ana", || sees_ana(&mut ben));
     let mut cleo = Yjs::join(&address, "people");
-    wait::until("Cleo is told of Ana", || sees_ana(&mut cleo));
+    wait::until("Cleo sees Ana", || sees_ana(&mut cleo));
     drop(ana);
-    wait::until("Ana is gone for Ben", || ben.call("states", json!({}))[&id].is_null());
-    wait::until("Ana is gone for Cleo", || cleo.call("states", json!({}))[&id].is_null());
+    wait::until("Ben no longer sees Ana", || ben.call("states", json!({}))[&id].is_null());
+    wait::until("Cleo no longer sees Ana", || cleo.call("states", json!({}))[&id].is_null());
 }
 
 #[tokio::test]
@@ -120,10 +122,10 @@ async fn forged_clock_cannot_suppress_updates_from_another_client() {
     mallory.send(&Message::Awareness(&own).encode()).await;
     wait::until("Ben sees Mallory", || ben.call("states", json!({}))["7"].is_object());
     drop(mallory);
-    wait::until("Mallory is gone for Ben", || ben.call("states", json!({}))["7"].is_null());
+    wait::until("Ben no longer sees Mallory", || ben.call("states", json!({}))["7"].is_null());
     assert_eq!(name_of_ana(&mut ben), "Ana");
     says(&mut ana, "Ana María");
-    wait::until("Ben hears Ana", || name_of_ana(&mut ben) == "Ana María");
+    wait::until("Ben sees Ana's new name", || name_of_ana(&mut ben) == "Ana María");
     assert_eq!(name_of_ana(&mut ana), "Ana María");
 }
 

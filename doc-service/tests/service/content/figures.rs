@@ -67,7 +67,7 @@ fn embedded_range_stays_up_to_date_and_requires_spreadsheet_access() {
         json!({ "do": "table", "what": "sort", "range": "A1:B3", "by": [{ "col": "A", "down": false }], "header": false }),
     );
     let all = "cake 3 pie 9 tea 1,5";
-    assert_eq!(["A1:B3", "Prices", "Sheet1"].map(seen), [all; 3], "sorting drops no row");
+    assert_eq!(["A1:B3", "Prices", "Sheet1"].map(seen), [all; 3], "sorting should not drop rows");
     edit(json!({ "do": "insert", "range": "A1", "axis": "rows" }));
     assert_eq!(["A1:B3", "Prices", "Sheet1"].map(seen), ["cake 3 pie 9", all, all]);
     assert_eq!(root.get("/documents/shop/excerpts/A1:B101")["is_cut"], true);

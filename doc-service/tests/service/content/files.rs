@@ -33,7 +33,9 @@ fn exchange(service: &Service, method: &str, path: &str, body: &[u8]) -> (u16, S
     stream.write_all(&[head.as_bytes(), body].concat()).unwrap();
     let mut answer = Vec::new();
     stream.read_to_end(&mut answer).unwrap();
-    let end = answer.windows(4).position(|bytes| bytes == b"\r\n\r\n").expect("a head") + 4;
+    let end =
+        answer.windows(4).position(|bytes| bytes == b"\r\n\r\n").expect("the response should have headers")
+            + 4;
     let head = String::from_utf8_lossy(&answer[..end]).to_lowercase();
     (head.split(' ').nth(1).unwrap().parse().unwrap(), head, answer.split_off(end))
 }
@@ -51,7 +53,7 @@ fn run(program: &str, arguments: &[&str], folder: &Path) -> String {
     command.args([SECONDS_MAX, program]).args(arguments).current_dir(folder);
     let output = command.output().unwrap();
     let printed = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{program} (cargo xtask setup installs it): {printed}");
+    assert!(output.status.success(), "{program} failed (install it with cargo xtask setup): {printed}");
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 

@@ -18,7 +18,7 @@ fn search_ignores_word_order_and_respects_permissions() {
     let id = ana.create_text("Minutes", "> The **budget** of the [café](https://example.org) was approved.");
     root.request("POST /documents", json!({ "kind": "sheet", "id": "shop", "title": "Shop" }));
     root.request("PUT /documents/shop/values/A1", json!({ "values": [["Budget, \"final\"", null, 3]] }));
-    wait::until("both are found", || titles(&ana, "search=budget") == ["Shop", "Minutes"]);
+    wait::until("both documents are found", || titles(&ana, "search=budget") == ["Shop", "Minutes"]);
     assert_eq!(titles(&ben, "search=budget"), ["Shop"]);
     assert_eq!(ben.get("/documents?search=budget")["documents"][0]["excerpt"], "Budget, \"final\" · 3");
     let found = ana.get("/documents?search=approv+CAFE+minutes")["documents"].take();

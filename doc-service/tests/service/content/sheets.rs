@@ -104,7 +104,7 @@ async fn formula_references_survive_concurrent_insert() {
     ana.perform(json!({ "do": "type", "at": at, "text": "=SUM(A1:A3)", "layout_id": seen })).await;
     ben.wait_for_text("A5", "60").await;
     ana.perform(json!({ "do": "type", "at": at, "text": "=A1", "layout_id": seen + 1 })).await;
-    assert_eq!(ana.notes[0]["code"], "moved", "nobody knows that layout");
+    assert_eq!(ana.notes[0]["code"], "moved", "an unknown layout should be rejected");
 }
 
 #[tokio::test]
@@ -192,7 +192,7 @@ async fn selections_are_visible_to_other_collaborators() {
     let states = |yjs: &mut Yjs| -> Vec<Value> {
         yjs.call("states", json!({})).as_object().unwrap().values().cloned().collect()
     };
-    wait::until("the Yjs client sees them all", || {
+    wait::until("the Yjs client sees all users", || {
         let states = states(&mut yjs);
         let is_here = |state: &&Value| state["user"]["name"].is_string();
         let seven = states.iter().find(|state| state["user"]["name"] == "Person 7");
@@ -201,7 +201,7 @@ async fn selections_are_visible_to_other_collaborators() {
     });
     drop(people);
     ana.wait("they are gone", |ana| ana.latest["people"] == json!([])).await;
-    wait::until("they are gone for the Yjs client", || {
+    wait::until("the Yjs client no longer sees the other users", || {
         states(&mut yjs).iter().filter(|state| state["user"]["name"].is_string()).count() == 1
     });
 }

@@ -192,9 +192,14 @@ fn permanent_deletion_purges_content_from_all_files() {
         (user.create_text("Letter", "my-secret-words"), user.create_text("Other", "words-that-stay"));
     user.name_version(&id, "Draft");
     user.request(&format!("DELETE /documents/{id}"), NULL);
-    assert!(files_containing(folder.path(), "my-secret-words").len() > 1, "the node and the store have it");
+    assert!(
+        files_containing(folder.path(), "my-secret-words").len() > 1,
+        "both the node and the store should contain the text"
+    );
     user.request(&format!("DELETE /trash/{id}"), NULL);
-    wait::until("no file has it", || files_containing(folder.path(), "my-secret-words").is_empty());
+    wait::until("no file contains the text", || {
+        files_containing(folder.path(), "my-secret-words").is_empty()
+    });
     assert_eq!(user.read(&other), "words-that-stay");
 }
 

@@ -53,7 +53,7 @@ fn saved_edits_are_not_lost_when_all_processes_are_killed() {
             })
             .collect();
         let goal = SAVED_MIN + rng.below(SAVED_MIN as u64) as usize;
-        wait::until("typists are told saved", || saved.load(Ordering::Relaxed) >= goal);
+        wait::until("enough edits are reported as saved", || saved.load(Ordering::Relaxed) >= goal);
 
         let mut victims = [0, 1, 2, 3];
         for last in (1..victims.len()).rev() {
@@ -78,7 +78,7 @@ fn saved_edits_are_not_lost_when_all_processes_are_killed() {
         let lost: Vec<&String> = must_be_there.iter().filter(|word| !text.contains(word.as_str())).collect();
         assert!(
             lost.is_empty(),
-            "round {round}, seed {seed}: {} of {} saved words are gone: {lost:?}",
+            "round {round}, seed {seed}: {} of {} saved words were lost: {lost:?}",
             lost.len(),
             must_be_there.len()
         );
@@ -103,7 +103,7 @@ impl TypistThread {
     /// Stops the simulated user and returns the words that were reported as saved.
     fn stop(self) -> Vec<String> {
         self.stop.store(true, Ordering::Relaxed);
-        self.thread.join().expect("a typist")
+        self.thread.join().expect("a typist thread panicked")
     }
 }
 
@@ -125,7 +125,7 @@ impl Typist {
             wait::until_some("the service listens", || Socket::open(server, DOCUMENT, BETWEEN_WORDS).ok());
         let mut rng = Rng::from_seed(seed);
         let client = rng.next_u64() >> 32;
-        let document = TextDocument::new(client).expect("a document");
+        let document = TextDocument::new(client).expect("failed to create the document");
         Typist { name, rng, socket, document, typed: Vec::new(), saved: 0 }
     }
 
@@ -156,8 +156,11 @@ impl Typist {
             .chain(text.chars().enumerate().filter(|(_, letter)| *letter == '>').map(|(at, _)| at + 1))
             .collect();
         let at = ends[self.rng.below(ends.len() as u64) as usize];
-        let update =
-            self.document.splice(at, 0, &word, now_ms()).expect("a sound document").expect("an edit");
+        let update = self
+            .document
+            .splice(at, 0, &word, now_ms())
+            .expect("the document should be intact")
+            .expect("the edit should produce an update");
         self.typed.push(word);
         self.socket.send(&Message::Update(&update)).is_ok()
     }
@@ -170,14 +173,15 @@ impl Typist {
                 Ok(None) => return true,
                 Err(Disconnected) => return false,
             };
-            match Message::decode(&frame).expect("a message of the service") {
+            match Message::decode(&frame).expect("the service sent an invalid message") {
                 Message::SyncStep2(update) | Message::Update(update) => {
                     let (_, applied) = self.document.apply(&[update]);
                     assert!(applied.iter().all(Result::is_ok), "the service sent a bad update: {applied:?}");
                 }
                 Message::SyncStep1(known) => {
-                    let known = StateVector::decode(known).expect("a state vector");
-                    let update = self.document.document().encode_since(&known).expect("a sound document");
+                    let known = StateVector::decode(known).expect("the state vector should be valid");
+                    let update =
+                        self.document.document().encode_since(&known).expect("the document should be intact");
                     if self.socket.send(&Message::SyncStep2(&update)).is_err() {
                         return false;
                     }

@@ -28,7 +28,7 @@ async fn fill_disk(stage: &ServiceFixture) -> Ws {
     for _ in 0..EDITS {
         ana.type_text(&"x".repeat(EDIT)).await;
     }
-    wait::until("the service says that a disk is full", || {
+    wait::until("the service reports a full disk", || {
         let health = request(&stage.service, "GET", "/healthz", None);
         health.status == 503 && health.error().contains("disk")
     });
@@ -47,7 +47,7 @@ async fn acknowledged_edits_survive_full_disk_and_restart() {
     ana.receive_until(Instant::now() + Duration::from_secs(1)).await;
     let (client, end) = ana.own_clock();
     let told = ana.saved.clock(client);
-    assert!(told < end, "more is called saved than the disk holds");
+    assert!(told < end, "more data was reported as saved than fits on the disk");
     // Kill the service so that nothing can resend an edit the node did not persist.
     stage.service.kill();
     let node = owning_node(&stage);
@@ -55,7 +55,7 @@ async fn acknowledged_edits_survive_full_disk_and_restart() {
     stage.cluster.node_mut(node).start();
     stage.cluster.wait_until_healthy();
     let kept = stored_text(&mut connect_to_owner(&stage.cluster, "notes"), "notes").len();
-    assert!(kept >= told as usize, "{told} letters are called saved, {kept} are there");
+    assert!(kept >= told as usize, "{told} characters were reported as saved, but only {kept} were stored");
     stage.service.start();
     let mut back = Ws::with_doc(&stage.address(), "notes?saved=1", ana.into_doc()).await;
     back.sync().await;
@@ -72,7 +72,7 @@ async fn client_stays_connected_while_the_disk_is_full() {
     let (client, end) = ana.own_clock();
     ana.wait_saved(client, end).await;
     assert_eq!(stored_text(&mut connect_to_owner(&stage.cluster, "notes"), "notes").len(), end as usize);
-    wait::until("the service is well again", || {
+    wait::until("the service is healthy again", || {
         request(&stage.service, "GET", "/healthz", None).status == 200
     });
 }

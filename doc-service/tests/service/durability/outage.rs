@@ -36,7 +36,11 @@ async fn edits_stay_pending_while_nodes_are_paused() {
     }
     ana.receive_until(back_at - Duration::from_secs(1)).await;
     ben.receive_until(back_at).await;
-    assert_eq!((ana.saved.clock(client), ben.text().as_str()), (before, "before "), "nobody has it");
+    assert_eq!(
+        (ana.saved.clock(client), ben.text().as_str()),
+        (before, "before "),
+        "the edit should be neither saved nor delivered"
+    );
     let metrics = request(&stage.service, "GET", "/metrics", None).body;
     assert!(metrics.contains("\nrustidocs_edits_waiting 20\n"), "{metrics}");
     stage.cluster.nodes().iter().for_each(|node| node.process().unwrap().resume());
@@ -95,15 +99,15 @@ async fn clients_reconnect_after_a_long_outage_closes_their_documents() {
         stage.cluster.node_mut(node).kill();
     }
     ana.append("typed into silence ");
-    wait::until("the service says that the cluster is away", || {
+    wait::until("the service reports that the cluster is unavailable", || {
         let asked_at = Instant::now();
         let health = request(&stage.service, "GET", "/healthz", None);
         let took = asked_at.elapsed();
-        assert!(took < HEALTH_MAX, "{took:?}: longer than who asks waits");
+        assert!(took < HEALTH_MAX, "the health check took too long: {took:?}");
         health.status == 503 && !health.error().is_empty()
     });
     for client in [&mut ana, &mut ben, &mut quiet] {
-        wait::until("a client is told to come again", || {
+        wait::until("the client is disconnected with code 1013", || {
             client.call("closed", serde_json::json!({}))["code"] == 1013
         });
     }
@@ -113,13 +117,13 @@ async fn clients_reconnect_after_a_long_outage_closes_their_documents() {
     for node in 0..3 {
         stage.cluster.node_mut(node).start();
     }
-    wait::until("both read what both wrote", || {
+    wait::until("both clients have each other's edits", || {
         let (a, b) = (ana.text(), ben.text());
         a == b && a.contains("typed into silence ") && a.contains("typed offline ")
     });
     wait_for_snapshot(&stage.cluster, "trip", &ana.text());
     quiet.wait_synced();
-    wait::until("the service is well again", || {
+    wait::until("the service is healthy again", || {
         request(&stage.service, "GET", "/healthz", None).status == 200
     });
 }

@@ -52,7 +52,9 @@ async fn large_state_is_rewritten_only_when_necessary() {
     assert_eq!(logged_after(&mut ana, &"more ".repeat(600)).await, 0);
     let mut wire = connect_to_owner(&stage.cluster, "notes");
     spublish(&mut wire, "notes", &Message::Update(&append_text(&new_doc(), "not logged")).encode());
-    wait::until("the state has it", || stored_text(&mut wire, "notes").contains("not logged"));
+    wait::until("the stored state includes the edit", || {
+        stored_text(&mut wire, "notes").contains("not logged")
+    });
     while !ana.text().contains("not logged") {
         ana.receive().await.unwrap();
     }
@@ -61,7 +63,11 @@ async fn large_state_is_rewritten_only_when_necessary() {
     drop(ana);
     wait::until("the log is trimmed", || log_length(&stage.cluster, "notes") == 0);
     assert_eq!(stored_text(&mut wire, "notes"), text);
-    assert_eq!(wire.call(&["HGET", "doc:{notes}:meta", "modified"]), modified, "closing is no edit");
+    assert_eq!(
+        wire.call(&["HGET", "doc:{notes}:meta", "modified"]),
+        modified,
+        "closing should not count as an edit"
+    );
 }
 
 #[tokio::test]
@@ -86,10 +92,14 @@ async fn saving_succeeds_when_document_list_key_has_the_wrong_type() {
     let mut ana = Ws::join(&stage.address(), "notes").await;
     ana.type_text("one").await;
     wait_for_snapshot(&stage.cluster, "notes", "one");
-    assert_eq!(list.call(&["GET", &key]).as_str(), Some("mine"), "and is nobody else's");
+    assert_eq!(
+        list.call(&["GET", &key]).as_str(),
+        Some("mine"),
+        "the existing key should not be overwritten"
+    );
     assert_eq!(list.call(&["DEL", &key]).as_int(), Some(1));
     ana.type_text(" two").await;
-    wait::until("it is listed with the next snapshot", || {
+    wait::until("the document is listed after the next snapshot", || {
         request(&stage.service, "GET", "/documents", None).json()["documents"][0]["id"] == "notes"
     });
 }
@@ -114,7 +124,7 @@ async fn saved_ack_covers_exactly_the_sent_edits(stage: ServiceFixture) {
     let (client, clock) = ana.own_clock();
     ana.wait_saved(client, clock).await;
     let only: StateVector = [(client, clock)].into_iter().collect();
-    assert_eq!((ana.saved.clone(), ana.saved_edits), (only, 2), "not Ben's edit");
+    assert_eq!((ana.saved.clone(), ana.saved_edits), (only, 2), "Ben's edit should not be included");
     // A deletion has no clock, so check the edit count.
     ana.delete_prefix(1).await;
     while ana.saved_edits < 3 {
@@ -186,7 +196,7 @@ async fn open_documents_are_saved_on_sigterm() {
     assert_eq!(log_length(&stage.cluster, "notes"), 0);
     let id: DocumentId = "notes".parse().unwrap();
     let lease = connect_to_owner(&stage.cluster, "notes").call(&["EXISTS", &id.lease_key()]);
-    assert_eq!(lease.as_int(), Some(0), "the lease is given back");
+    assert_eq!(lease.as_int(), Some(0), "the lease should be released");
 }
 
 #[tokio::test]
@@ -256,8 +266,11 @@ async fn missed_update_is_recovered_before_log_is_trimmed() {
     assert!(added.as_str().is_some(), "{added}");
     ana.type_text("more").await;
     let mut wire = connect_to_owner(&stage.cluster, "notes");
-    wait::until("the snapshot has both", || {
-        assert!(stored_text(&mut wire, "notes").contains("unheard"), "trimmed before it was in the state");
+    wait::until("the snapshot includes both edits", || {
+        assert!(
+            stored_text(&mut wire, "notes").contains("unheard"),
+            "the log was trimmed before the edit was stored"
+        );
         snapshot(&stage.cluster, "notes")
             .is_some_and(|text| text.contains("unheard") && text.contains("more"))
     });
@@ -284,13 +297,13 @@ async fn echoed_edits_are_always_recoverable_from_storage() {
         let stored: HashSet<&str> = stored.split_inclusive(['>', ')']).collect();
         let lost: Vec<&str> =
             seen.split_inclusive(['>', ')']).filter(|word| !stored.contains(word)).collect();
-        assert!(lost.is_empty(), "round {round}: {lost:?} are gone");
+        assert!(lost.is_empty(), "round {round}: {lost:?} were lost");
     }
     ana.wait_for_text(&stored_text(&mut wire, "notes")).await;
     wait_for_snapshot(&stage.cluster, "notes", &ana.text());
     let metrics = request(&stage.service, "GET", "/metrics", None).body;
     let saves = metrics.lines().find_map(|line| line.strip_prefix("rustidocs_states_total ")).unwrap();
-    assert!(saves.parse::<u64>().unwrap() >= 3, "{saves} states: too few came between edits");
+    assert!(saves.parse::<u64>().unwrap() >= 3, "only {saves} saves occurred between edits");
 }
 
 #[tokio::test]
@@ -326,12 +339,12 @@ async fn edits_stay_in_log_until_dependencies_arrive() {
         ana.type_text(&format!("{number} ")).await;
         wait_for_snapshot(&stage.cluster, "notes", &ana.text());
     }
-    wait::until("the log has what waits, and no more", || log_length(&stage.cluster, "notes") == 1);
+    wait::until("the log contains only the pending update", || log_length(&stage.cluster, "notes") == 1);
     log(&lost);
     ana.type_text("!").await;
     while !ana.text().contains("late early ") {
         ana.receive().await.unwrap();
     }
     wait_for_snapshot(&stage.cluster, "notes", &ana.text());
-    wait::until("nothing waits", || log_length(&stage.cluster, "notes") == 0);
+    wait::until("no updates are pending", || log_length(&stage.cluster, "notes") == 0);
 }

@@ -62,7 +62,7 @@ impl MigrationMethod {
                 let mut source = BlockingConnection::connect(port);
                 let order = ["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", &last, "NODE", to];
                 assert!(source.call(&order).is_ok());
-                wait::until("slot migration completed", || {
+                wait::until("the slot migration completes", || {
                     match source.call(&["CLUSTER", "GETSLOTMIGRATIONS"]) {
                         Value::Array(all) => format!("{:?}", all.last()).contains("success"),
                         other => panic!("{other:?}"),

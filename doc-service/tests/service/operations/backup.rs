@@ -171,7 +171,7 @@ fn corrupt_document_is_reported_at_startup_and_can_be_restored() {
     let refused = user.try_request("GET /documents/plan/content", NULL);
     assert!(refused.status == 500 && refused.error().contains("need repair"), "{refused:?}");
     assert_eq!(user.read("notes"), "the words of notes");
-    wait::until("health names it", || {
+    wait::until("the health check reports the damaged document", || {
         user.get("/healthz")["damage"].as_str().is_some_and(|words| words.contains("\"plan\""))
     });
     assert!(user.list_field("/documents", "documents", "damaged").contains(&json!(true)));

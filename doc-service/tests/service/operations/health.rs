@@ -107,9 +107,14 @@ fn document_can_be_deleted_when_memory_is_full() {
         assert_eq!(request(&service, "DELETE", "/documents/notes", None).status, 204);
         let delete = json!({ "id": "1", "op": "delete", "document": "plan" }).to_string();
         wire.call(&["PUBLISH", "docs:control", &delete]);
-        wait::until("both are deleted", || wire.call(&["ZCARD", "docs:{default}"]).as_int() == Some(0));
+        wait::until("both documents are deleted", || {
+            wire.call(&["ZCARD", "docs:{default}"]).as_int() == Some(0)
+        });
         assert_eq!(wire.call(&["EXISTS", "doc:{notes}"]).as_int(), Some(0));
-        assert!(wire.call(&["PTTL", "doc:{notes}:meta"]).as_int() > Some(0), "the deletion is remembered");
+        assert!(
+            wire.call(&["PTTL", "doc:{notes}:meta"]).as_int() > Some(0),
+            "the deletion should be recorded"
+        );
         config_set(&mut wire, "maxmemory", "0");
         assert_eq!(request(&service, "GET", "/documents/notes?format=info", None).status, 404);
         assert_eq!(create("notes").status, 201);

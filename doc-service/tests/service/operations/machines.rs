@@ -144,7 +144,7 @@ impl Deployment {
             if shares.map(|slots| slots.unwrap() / 3).eq([5_461 / 3; 3]) && report["risk"].is_null() {
                 return self.wait_for_doctor(machine, "can survive the loss of any one machine");
             }
-            assert!(Instant::now() < deadline, "not arranged: {report}");
+            assert!(Instant::now() < deadline, "the cluster layout did not settle: {report}");
             std::thread::sleep(TYPING_PAUSE);
         }
     }
@@ -170,7 +170,7 @@ impl Deployment {
             let id = DOCUMENTS[person % DOCUMENTS.len()];
             let text = self.request(machine, &format!("GET /documents/{id}?format=text"), None).body;
             let lost: Vec<_> = words.iter().filter(|word| text.matches(*word).count() != 1).collect();
-            assert!(lost.is_empty(), "{id} has not exactly once: {lost:?}");
+            assert!(lost.is_empty(), "{id} has missing or duplicated words: {lost:?}");
         }
         println!("all {} saved words are there", record.saved.iter().map(Vec::len).sum::<usize>());
     }

@@ -74,7 +74,7 @@ async fn failed_node_restarts_once_disk_space_is_freed() {
     ana.wait_saved(client, clock).await;
     assert_ne!(node_pid(&folder, port), first);
     assert!(service.process().unwrap().log().contains("restarting the node"));
-    wait::until("the service is well again", || request(&service, "GET", "/healthz", None).status == 200);
+    wait::until("the service is healthy again", || request(&service, "GET", "/healthz", None).status == 200);
 }
 
 #[test]

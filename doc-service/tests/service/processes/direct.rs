@@ -28,10 +28,10 @@ pub(crate) struct DirectTypist {
 impl DirectTypist {
     /// Types until stopped, then keeps reading until all words have been received. Returns the final text.
     pub(crate) async fn run(mut self) -> String {
-        let id = super::document_name(self.document).parse().expect("a name");
-        let opened = DocumentClient::open(&self.client, &id).await.expect("the document opens");
+        let id = super::document_name(self.document).parse().expect("the document name should be valid");
+        let opened = DocumentClient::open(&self.client, &id).await.expect("the document should open");
         let (document_client, mut subscription) = (opened.document_client, opened.subscription);
-        let mut text = TextDocument::new(self.rng.next_u64() >> 32).expect("a document");
+        let mut text = TextDocument::new(self.rng.next_u64() >> 32).expect("failed to create the document");
         read(&mut text, &opened.content);
         // Missed ticks fire immediately, so a delayed typist catches up on all overdue words.
         let mut ticks = time::interval(BETWEEN_WORDS);
@@ -39,17 +39,17 @@ impl DirectTypist {
         while !self.oracle.is_stopped() {
             tokio::select! {
                 biased;
-                event = subscription.next() => handle_event(&mut text, &document_client, event.expect("it stays")).await,
+                event = subscription.next() => handle_event(&mut text, &document_client, event.expect("the subscription should stay open")).await,
                 _ = ticks.tick() => {
                     let word = format!("<{}.{written}>", self.number);
                     written += 1;
                     let visible = text.visible().to_string();
                     let at = word_boundary(&visible, self.rng.below(visible.len() as u64 + 1) as usize);
-                    let update = text.splice(at, 0, &word, now_ms()).expect("sound").expect("an edit");
+                    let update = text.splice(at, 0, &word, now_ms()).expect("sound").expect("the edit should produce an update");
                     self.oracle.record_typed(self.document, &word);
                     let typed_at = Instant::now();
                     unsaved.push((word, typed_at));
-                    document_client.publish(update).await.expect("tried until it succeeds");
+                    document_client.publish(update).await.expect("loading should be retried until it succeeds");
                     if unsaved.len() >= WORDS {
                         self.confirm_saved(&document_client, &mut unsaved).await;
                     }
@@ -65,13 +65,16 @@ impl DirectTypist {
                 return visible;
             }
             if let Ok(event) = timeout(BETWEEN_WORDS, subscription.next()).await {
-                handle_event(&mut text, &document_client, event.expect("it stays")).await;
+                handle_event(&mut text, &document_client, event.expect("the subscription should stay open"))
+                    .await;
             }
         }
     }
 
     async fn confirm_saved(&self, document_client: &DocumentClient, unsaved: &mut Vec<(String, Instant)>) {
-        timeout(wait::TIMEOUT, document_client.wait_until_saved()).await.expect("saved in time");
+        timeout(wait::TIMEOUT, document_client.wait_until_saved())
+            .await
+            .expect("timed out waiting for the save");
         for (word, typed_at) in unsaved.drain(..) {
             self.oracle.record_saved(self.document, word, typed_at);
         }
@@ -87,7 +90,7 @@ async fn handle_event(text: &mut TextDocument, document_client: &DocumentClient,
         }
         SubscriptionEvent::Lost => {}
         SubscriptionEvent::Resumed => {
-            read(text, &document_client.load().await.expect("tried until it succeeds"))
+            read(text, &document_client.load().await.expect("loading should be retried until it succeeds"))
         }
     }
 }

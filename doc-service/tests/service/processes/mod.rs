@@ -94,7 +94,7 @@ impl Fault {
                     None => cluster.node(self.victim).process(),
                     Some(service) => services[service].process(),
                 };
-                let process = process.expect("it runs");
+                let process = process.expect("the primary should be running");
                 process.pause();
                 thread::sleep(self.down);
                 process.resume();
@@ -107,12 +107,12 @@ impl Fault {
             (None, how) => {
                 let stalled = find_replica(cluster, self.victim).filter(|_| how == FaultKind::KilledUnheard);
                 if let Some(replica) = stalled {
-                    cluster.node(replica).process().expect("it runs").pause();
+                    cluster.node(replica).process().expect("the primary should be running").pause();
                     thread::sleep(STALL);
                 }
                 cluster.node_mut(self.victim).kill();
                 if let Some(replica) = stalled {
-                    cluster.node(replica).process().expect("it runs").resume();
+                    cluster.node(replica).process().expect("the primary should be running").resume();
                 }
                 thread::sleep(self.down);
                 cluster.node_mut(self.victim).start();
@@ -179,14 +179,17 @@ fn clients_converge_without_loss_when_processes_are_killed_or_paused() {
     let took = began.elapsed().as_secs_f64();
     let texts: Vec<(usize, String)> = typists
         .into_iter()
-        .map(|(document, typist)| (document, typist.join().expect("a typist")))
+        .map(|(document, typist)| (document, typist.join().expect("a typist task panicked")))
         .chain(
-            directs.into_iter().map(|(document, task)| (document, runtime.block_on(task).expect("a typist"))),
+            directs
+                .into_iter()
+                .map(|(document, task)| (document, runtime.block_on(task).expect("a typist task panicked"))),
         )
         .collect();
     check_clients(&texts, &oracle);
     for document in 0..DOCUMENTS {
-        let (_, text) = texts.iter().find(|(of, _)| *of == document).expect("a window");
+        let (_, text) =
+            texts.iter().find(|(of, _)| *of == document).expect("the document should have a client");
         check_copies(&cluster, &services, document, text, &oracle);
     }
     let saved = oracle.saved_count();
@@ -194,7 +197,7 @@ fn clients_converge_without_loss_when_processes_are_killed_or_paused() {
         "{faults} faults; {saved} words saved in {took:.0} s, none lost, invented or twice; all windows and copies equal"
     );
     let rate = saved as f64 / took;
-    assert!(rate >= WORDS_PER_SECOND_MIN, "only {rate:.0} words a second were saved");
+    assert!(rate >= WORDS_PER_SECOND_MIN, "only {rate:.0} words per second were saved");
 }
 
 fn config(cluster: &Cluster) -> ClientConfig {
@@ -245,7 +248,7 @@ fn check_replica_catch_up(cluster: &mut Cluster, time: Duration, oracle: &Oracle
     let primary = cluster.owner_of(&format!("{{{}}}", document_name(0)));
     let replica = replica_of(cluster, primary);
     let rewritten = |cluster: &Cluster| {
-        let log = cluster.node(primary).process().expect("it runs").log();
+        let log = cluster.node(primary).process().expect("the primary should be running").log();
         log.matches("rewrote a range").count()
     };
     let (before, rewritten_before) = (oracle.saved_count(), rewritten(cluster));
@@ -257,16 +260,17 @@ fn check_replica_catch_up(cluster: &mut Cluster, time: Duration, oracle: &Oracle
     wait_until_synced(cluster);
     let whole =
         replication_field(cluster, replica, "ranges_received").and_then(|text| text.parse::<usize>().ok());
-    let (whole, rewritten) = (whole.expect("a count"), rewritten(cluster) - rewritten_before);
+    let (whole, rewritten) =
+        (whole.expect("the log should contain a count"), rewritten(cluster) - rewritten_before);
     println!(
         "a replica was away for {time:?}, {missed} words in all: in sync {:?} after its start began, {whole} of {RANGES} ranges \
          came whole, {rewritten} logs were rewritten meanwhile",
         began.elapsed()
     );
-    assert!(missed > 0, "no load while it was away");
+    assert!(missed > 0, "nothing was written during the downtime");
     // If a slot range's log was rewritten during the downtime, it no longer goes back far enough for a
     // partial sync. Only those ranges are sent in full.
-    assert!(whole <= rewritten && whole < RANGES, "it caught up from the log");
+    assert!(whole <= rewritten && whole < RANGES, "the node should catch up from the log");
 }
 
 /// Checks that every client has received all the words typed in its document, and that all clients of a
@@ -274,8 +278,9 @@ fn check_replica_catch_up(cluster: &mut Cluster, time: Duration, oracle: &Oracle
 fn check_clients(texts: &[(usize, String)], oracle: &Oracle) {
     for (document, text) in texts {
         oracle.check(*document, "a window", text);
-        let (_, first) = texts.iter().find(|(of, _)| of == document).expect("a window");
-        assert_eq!(text, first, "two windows of document {document} differ");
+        let (_, first) =
+            texts.iter().find(|(of, _)| of == document).expect("the document should have a client");
+        assert_eq!(text, first, "two clients have diverged on document {document}");
     }
 }
 
@@ -285,13 +290,13 @@ fn check_copies(cluster: &Cluster, services: &[Service], document: usize, text: 
     for service in services {
         let answer = http::request(service, "GET", &format!("/documents/{id}?format=text"), None);
         oracle.check(document, "a service", &answer.body);
-        assert_eq!(answer.body, text, "a service and a window differ");
+        assert_eq!(answer.body, text, "a service and a client have diverged");
     }
     let owner = cluster.owner_of(&format!("{{{id}}}"));
     let stored = stored_text(&mut cluster.node(owner).connect(), &id);
     oracle.check(document, "the cluster", &stored);
-    wait::until("the snapshot is what the windows show", || snapshot(cluster, &id).as_deref() == Some(text));
+    wait::until("the snapshot matches the clients' text", || snapshot(cluster, &id).as_deref() == Some(text));
     let mut replica = cluster.node(replica_of(cluster, owner)).connect();
     assert!(replica.call(&["READONLY"]).is_ok());
-    wait::until("the replica holds the same", || stored_text(&mut replica, &id) == text);
+    wait::until("the replica has the same text", || stored_text(&mut replica, &id) == text);
 }

@@ -96,14 +96,14 @@ impl Oracle {
         let lost: Vec<_> = words.saved.difference(&there).collect();
         assert!(
             lost.is_empty(),
-            "document {document}, {whose}: {} saved words are lost: {lost:?}",
+            "document {document}, {whose}: {} saved words were lost: {lost:?}",
             lost.len()
         );
         let invented: Vec<_> = there.difference(&words.typed).collect();
-        assert!(invented.is_empty(), "document {document}, {whose}: nobody typed {invented:?}");
-        assert_eq!(found.len(), there.len(), "document {document}, {whose}: words are there twice");
+        assert!(invented.is_empty(), "document {document}, {whose}: unexpected words: {invented:?}");
+        assert_eq!(found.len(), there.len(), "document {document}, {whose}: some words are duplicated");
         let missing: Vec<_> = words.typed.difference(&there).collect();
-        assert!(missing.is_empty(), "document {document}, {whose}: typed and missing: {missing:?}");
+        assert!(missing.is_empty(), "document {document}, {whose}: typed words are missing: {missing:?}");
     }
 }
 

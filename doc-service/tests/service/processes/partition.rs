@@ -55,10 +55,12 @@ fn edits_merge_after_partition_heals() {
         more_is_saved(1);
 
         spread.machines.disconnect(ALONE);
-        wait::until("the majority elects", || spread.nodes[3].replication_field("role:") == "master");
+        wait::until("the majority elects a new primary", || {
+            spread.nodes[3].replication_field("role:") == "master"
+        });
         let alone = saved_by(0);
         more_is_saved(1);
-        assert_eq!(saved_by(0), alone, "nobody could keep that if this machine were lost");
+        assert_eq!(saved_by(0), alone, "an isolated machine should not report edits as saved");
 
         spread.machines.reconnect(ALONE);
         more_is_saved(0);
@@ -66,7 +68,7 @@ fn edits_merge_after_partition_heals() {
         oracle.stop();
         let texts: Vec<(usize, String)> = typists
             .into_iter()
-            .map(|(document, typist)| (document, typist.join().expect("a typist")))
+            .map(|(document, typist)| (document, typist.join().expect("a typist thread panicked")))
             .collect();
         check_clients(&texts, &oracle);
     });

@@ -96,7 +96,7 @@ impl ServiceTypist {
             socket.send(&Message::Update(&edit.update)).ok()?;
         }
         let client = self.rng.next_u64() >> 32;
-        let text = TextDocument::new(client).expect("a document");
+        let text = TextDocument::new(client).expect("failed to create the document");
         Some(OpenDocument { socket, client, clock: 0, text, synced: false })
     }
 
@@ -109,7 +109,11 @@ impl ServiceTypist {
     ) -> bool {
         let text = open.text.visible().to_string();
         let at = word_boundary(&text, self.rng.below(text.len() as u64 + 1) as usize);
-        let update = open.text.splice(at, 0, &word, now_ms()).expect("a sound document").expect("an edit");
+        let update = open
+            .text
+            .splice(at, 0, &word, now_ms())
+            .expect("the document should be intact")
+            .expect("the edit should produce an update");
         open.clock += word.len() as u32;
         self.oracle.record_typed(self.document, &word);
         let sent = open.socket.send(&Message::Update(&update)).is_ok();
@@ -126,7 +130,7 @@ impl ServiceTypist {
                 Ok(None) => return true,
                 Err(Disconnected) => return false,
             };
-            match Message::decode(&frame).expect("a message of the service") {
+            match Message::decode(&frame).expect("the service sent an invalid message") {
                 Message::SyncStep2(update) => {
                     apply(&mut open.text, update);
                     open.synced = true;
@@ -135,7 +139,7 @@ impl ServiceTypist {
                 Message::Saved { vector, .. } => {
                     let is_saved = |edit: &UnsavedWord| vector.clock(edit.client) >= edit.clock;
                     while unsaved.front().is_some_and(is_saved) {
-                        let edit = unsaved.pop_front().expect("the one that was looked at");
+                        let edit = unsaved.pop_front().expect("the queue should not be empty");
                         self.oracle.record_saved(self.document, edit.word, edit.typed_at);
                     }
                 }
@@ -153,5 +157,5 @@ impl ServiceTypist {
 /// Applies an update from the service or the channel.
 pub(crate) fn apply(text: &mut TextDocument, update: &[u8]) {
     let (_, applied) = text.apply(&[update]);
-    assert!(applied.iter().all(Result::is_ok), "a bad update: {applied:?}");
+    assert!(applied.iter().all(Result::is_ok), "invalid update: {applied:?}");
 }

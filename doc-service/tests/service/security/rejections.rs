@@ -409,7 +409,7 @@ async fn forbidden_requests_return_errors_and_change_nothing() {
         assert_eq!(answer.status, status, "{what}: {method} {path}: {answer:?}");
         assert!(answer.error().contains(words), "{what}: {method} {path}: {answer:?}");
         assert!(!answer.head.to_lowercase().contains("access-control"), "{what}: {answer:?}");
-        assert!(!answer.body.contains("eyJ"), "a token in the answer: {what}: {answer:?}");
+        assert!(!answer.body.contains("eyJ"), "the response leaked a token: {what}: {answer:?}");
         assert_eq!(state(&stage), before, "{what}");
     }
 
@@ -438,5 +438,5 @@ async fn forbidden_requests_return_errors_and_change_nothing() {
     }))
     .await;
     assert_eq!(state(&stage), before);
-    assert!(!stage.service.process().unwrap().log().contains("eyJ"), "a token in the log");
+    assert!(!stage.service.process().unwrap().log().contains("eyJ"), "a token leaked into the log");
 }

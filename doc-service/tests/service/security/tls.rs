@@ -64,7 +64,7 @@ fn all_connections_are_encrypted() {
 
     // Certificate rotation needs no restart and drops no clients.
     let second = Certificates::new(folder.path(), "second");
-    assert!(!is_well(&second.ca_certificate()), "it is another authority");
+    assert!(!is_well(&second.ca_certificate()), "verification against a different CA should fail");
     let [new_certificate, new_key] = second.issue("service");
     std::fs::copy(new_key, &key).unwrap();
     std::fs::copy(new_certificate, &certificate).unwrap();

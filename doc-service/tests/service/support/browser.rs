@@ -29,7 +29,7 @@ pub(crate) struct Browser {
 
 /// The row and column of a cell such as `B2`.
 fn at(name: &str) -> Value {
-    let Position { row, col } = Position::from_a1(name).expect("a cell");
+    let Position { row, col } = Position::from_a1(name).expect("invalid cell address");
     json!([row, col])
 }
 
@@ -62,7 +62,7 @@ impl Browser {
 
     /// Sends a raw frame. Does nothing if disconnected.
     pub(crate) async fn send(&mut self, frame: Frame) {
-        let _ = timeout(TIMEOUT, self.socket.send(frame)).await.expect("the service reads");
+        let _ = timeout(TIMEOUT, self.socket.send(frame)).await.expect("timed out sending to the service");
     }
 
     /// Sends an action and waits until it is applied or rejected. Returns the action's sequence number.
@@ -91,7 +91,7 @@ impl Browser {
 
     /// A cell's displayed text.
     pub(crate) fn text(&self, cell: &str) -> &str {
-        let Position { row, col } = Position::from_a1(cell).expect("a cell");
+        let Position { row, col } = Position::from_a1(cell).expect("invalid cell address");
         self.cells.get(&(row as u64, col as u64)).map_or("", |text| text)
     }
 
@@ -125,7 +125,9 @@ impl Browser {
     /// Waits until the service closes the connection.
     pub(crate) async fn wait_closed(&mut self) -> SocketClosed {
         loop {
-            if let Err(closed) = timeout(TIMEOUT, self.receive()).await.expect("the service closes") {
+            if let Err(closed) =
+                timeout(TIMEOUT, self.receive()).await.expect("the service should close the connection")
+            {
                 return closed;
             }
         }

@@ -17,7 +17,8 @@ pub(crate) struct TestResponse {
 
 impl TestResponse {
     fn read(answer: &str) -> TestResponse {
-        let (head, body) = answer.split_once("\r\n\r\n").unwrap_or_else(|| panic!("no answer: {answer:?}"));
+        let (head, body) =
+            answer.split_once("\r\n\r\n").unwrap_or_else(|| panic!("malformed response: {answer:?}"));
         let status = head.split(' ').nth(1).unwrap().parse().unwrap();
         TestResponse { status, head: head.to_owned(), body: body.to_owned() }
     }
@@ -29,14 +30,14 @@ impl TestResponse {
 
     /// Returns the error message. The response must be an error.
     pub(crate) fn error(&self) -> String {
-        self.json()["error"].as_str().unwrap_or_else(|| panic!("no error: {self:?}")).to_owned()
+        self.json()["error"].as_str().unwrap_or_else(|| panic!("expected an error: {self:?}")).to_owned()
     }
 }
 
 /// Sends one request, with or without a JSON body.
 pub(crate) fn request(service: &Service, method: &str, path: &str, body: Option<Value>) -> TestResponse {
     let body = body.map(|body| body.to_string()).unwrap_or_default();
-    TestResponse::read(&service.request(method, path, &body).expect("the service answers"))
+    TestResponse::read(&service.request(method, path, &body).expect("the service should respond"))
 }
 
 /// Sends one request with these headers, adding `Host` if it is missing.

@@ -27,7 +27,7 @@ impl ProcessLines {
     /// Waits for the next line.
     #[track_caller]
     pub(crate) fn next(&self) -> String {
-        self.lines.recv_timeout(wait::TIMEOUT).expect("the program prints a line")
+        self.lines.recv_timeout(wait::TIMEOUT).expect("the program should print a line")
     }
 }
 

@@ -46,7 +46,7 @@ impl Ws {
 
     /// Connects with an existing document.
     pub(crate) async fn with_doc(address: &str, path: &str, doc: Doc) -> Ws {
-        Ws::try_with_doc(address, path, doc).await.expect("the service takes a WebSocket")
+        Ws::try_with_doc(address, path, doc).await.expect("the service should accept the WebSocket")
     }
 
     /// Returns `None` if the service is down.
@@ -91,7 +91,7 @@ impl Ws {
 
     /// Sends a raw frame. Does nothing if disconnected.
     pub(crate) async fn send_frame(&mut self, frame: Frame) {
-        let _ = timeout(TIMEOUT, self.socket.send(frame)).await.expect("the service reads");
+        let _ = timeout(TIMEOUT, self.socket.send(frame)).await.expect("timed out sending to the service");
     }
 
     /// Appends text and sends the edit. Returns the update.
@@ -122,7 +122,7 @@ impl Ws {
     pub(crate) async fn wait_for_echo(&mut self) {
         while self.heard_own.unwrap_or(0) < self.own_clock().1 {
             if let Err(closed) = self.receive().await {
-                panic!("{closed:?} while waiting for what it typed");
+                panic!("{closed:?} while waiting for the edit to be echoed");
             }
         }
     }
@@ -151,7 +151,8 @@ impl Ws {
         let deadline = Instant::now() + TIMEOUT;
         let reassurance = Message::Awareness(&[0]).encode();
         loop {
-            let frame = timeout_at(deadline, self.socket.next()).await.expect("the service says something");
+            let frame =
+                timeout_at(deadline, self.socket.next()).await.expect("timed out waiting for a message");
             match frame {
                 Some(Ok(Frame::Binary(bytes))) if bytes[..] == reassurance[..] => {}
                 Some(Ok(Frame::Binary(bytes))) => {
@@ -189,7 +190,7 @@ impl Ws {
             tokio::select! {
                 biased;
                 () = sleep_until(moment) => return,
-                heard = self.receive() => drop(heard.expect("the connection stays")),
+                heard = self.receive() => drop(heard.expect("the connection should stay open")),
             }
         }
     }
@@ -204,7 +205,7 @@ impl Ws {
     }
 
     async fn handle(&mut self, bytes: &[u8]) {
-        match Message::decode(bytes).expect("the service sends what is sound") {
+        match Message::decode(bytes).expect("the service sent an invalid message") {
             Message::SyncStep1(vector) => {
                 let vector = yrs::StateVector::decode_v1(vector).unwrap();
                 let update = self.doc.transact().encode_state_as_update_v1(&vector);

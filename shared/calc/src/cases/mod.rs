@@ -56,7 +56,7 @@ fn values(formulas: &[String]) -> BTreeMap<String, CalcValue> {
     }
     let mut evaluator = EvaluatorClient::spawn(|| {}).unwrap();
     evaluator.load(document.workbook());
-    let values = evaluator.wait(std::time::Duration::from_secs(120)).expect("computed in time");
+    let values = evaluator.wait(std::time::Duration::from_secs(120)).expect("the calculation timed out");
     let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
     let of = |at: Position| values.cell_value(sheet, sheet.key_at(at.row, at.col).unwrap());
     places.into_iter().map(|(formula, at)| (formula.clone(), of(at))).collect()

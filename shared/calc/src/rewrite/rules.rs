@@ -239,7 +239,7 @@ mod tests {
     fn every_rule_has_a_test_formula() {
         let tables = [include_str!("../cases/formulas.tsv"), include_str!("../cases/found.tsv")].concat();
         for function in RULES.iter().flat_map(|rule| rule.functions.split(' ')) {
-            assert!(tables.contains(&format!("{function}(")), "no formula has {function}");
+            assert!(tables.contains(&format!("{function}(")), "no formula uses {function}");
         }
     }
 }

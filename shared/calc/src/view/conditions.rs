@@ -237,7 +237,7 @@ mod tests {
         assert_eq!(found(Test::Other, &["5"]), Some(vec![2, 3, 4, 5, 6, 7, 10]));
         assert_eq!(found(Test::Contains, &["a"]), Some(vec![4, 5, 7]));
         assert_eq!(found(Test::Duplicate, &[]), Some(vec![2, 5, 7, 10]));
-        assert_eq!(found(Test::Greater, &["many"]), None, "a comparison needs a number");
+        assert_eq!(found(Test::Greater, &["many"]), None, "a comparison should require a number");
         assert_eq!(found(Test::Between, &["1"]), None);
     }
 
@@ -254,7 +254,7 @@ mod tests {
         }
         let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
         let values = Values::default().find_duplicates(sheet);
-        assert_eq!(values.len(), 2, "equal areas are searched once");
+        assert_eq!(values.len(), 2, "identical ranges should be searched only once");
         assert!(values.iter().all(|(_, values)| values.repeated.contains("7")), "{values:?}");
         // Two of the ranges fit within the filled cell limit, but not the third.
         let key = sheet.key_at(0, 0).unwrap();

@@ -325,7 +325,7 @@ mod tests {
             (Condition::Between(0.0, 0.3), vec![1, 2, 6, 7, 8]),
         ] {
             fixture.change_filter(FilterChange::Set(1, Some(condition), false));
-            assert_eq!(fixture.visible_rows(), seen, "a rest of binary arithmetic does not count");
+            assert_eq!(fixture.visible_rows(), seen, "floating-point rounding errors should be ignored");
         }
     }
 
@@ -361,7 +361,11 @@ mod tests {
         fixture.document.enter_input(FIRST_SHEET, at("A6"), "salt").unwrap();
         assert_eq!(ben(&fixture).visible_rows(), [1, 2, 4, 6, 7, 8]);
         fixture.change_filter(FilterChange::Again);
-        assert_eq!(ben(&fixture).visible_rows(), [1, 2, 4, 8], "all rows up to the first empty one");
+        assert_eq!(
+            ben(&fixture).visible_rows(),
+            [1, 2, 4, 8],
+            "the filter should extend to the first empty row"
+        );
         let mut other = ben(&fixture);
         other.change_filter(FilterChange::Set(0, None, false));
         assert_eq!((other.visible_rows().len(), ben(&other).visible_rows()), (8, vec![1, 2, 4, 8]));

@@ -157,7 +157,7 @@ mod tests {
         for cell in ["B3", "C5", "B2"] {
             assert_eq!(region(&document, cell), Some(Region { range: table, header: false }), "{cell}");
         }
-        assert_eq!(region(&document, "H4"), None, "other cells in the same row are no table around it");
+        assert_eq!(region(&document, "H4"), None, "distant cells in the same row should not form a region");
         let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
         let col = |at| sheet.cols().at(at).unwrap();
         let header = sheet.rows().at(2).unwrap();

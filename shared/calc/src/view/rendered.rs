@@ -223,6 +223,10 @@ mod tests {
         let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
         let rendered = Values::default().render(sheet, sheet.key_at(0, 0).unwrap());
         assert!(rendered.is_some_and(|rendered| rendered.wrap));
-        assert_eq!(sheet.rows().sizes().collect::<Vec<_>>(), [(0, 46.0)], "the row has room for both");
+        assert_eq!(
+            sheet.rows().sizes().collect::<Vec<_>>(),
+            [(0, 46.0)],
+            "the row should be tall enough for both"
+        );
     }
 }

@@ -132,7 +132,7 @@ mod tests {
         assert_eq!((found.at, found.count, matches.hidden_count()), (at("A4"), 2, 3));
         let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
         let jumped = sheet.jump(Selection::cell(at("A1")), Direction::Down, false).active;
-        assert_eq!(jumped, at("A4"), "Ctrl and an arrow pass over them too");
+        assert_eq!(jumped, at("A4"), "Ctrl+arrow should also skip these cells");
 
         let replacement = Replacement { query, with: "ash".into(), only: None, cells_max: 9 };
         assert_eq!(document.workbook().hidden_match_count(FIRST_SHEET, &replacement), 3);

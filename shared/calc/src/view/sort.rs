@@ -197,7 +197,11 @@ mod tests {
         sort(&mut both[1], "A1", &[(1, false)]);
         exchange_updates(&mut both);
         assert_eq!(input_text(&both[0], "A2 A3 A4 A5"), input_text(&both[1], "A2 A3 A4 A5"));
-        assert_eq!(input_text(&both[0], "A2 A3 A4 A5"), "Ana Ben Cem Dan", "the order of one of them");
+        assert_eq!(
+            input_text(&both[0], "A2 A3 A4 A5"),
+            "Ana Ben Cem Dan",
+            "one of the two sort orders should win"
+        );
     }
 
     #[test]

@@ -159,7 +159,11 @@ mod tests {
             [fit(&document, "B2", "no"), fit(&document, "B2", "maybe")],
             [ValidationResult::Listed, ValidationResult::Unlisted]
         );
-        assert_eq!(fit(&document, "A1", "all"), ValidationResult::Listed, "the inserted row has no list");
+        assert_eq!(
+            fit(&document, "A1", "all"),
+            ValidationResult::Listed,
+            "the inserted row should have no dropdown list"
+        );
     }
 
     #[test]

@@ -70,7 +70,7 @@ proptest! {
         }
         let read = text::plain_text(&live).unwrap();
         let loaded = Document::load(DocumentKind::Text, 101, &live.snapshot().unwrap()).unwrap();
-        prop_assert_eq!(text::plain_text(&loaded).unwrap(), read.clone(), "after a snapshot was loaded");
+        prop_assert_eq!(text::plain_text(&loaded).unwrap(), read.clone(), "the text differs after loading a snapshot");
 
         let mut other = Document::new(DocumentKind::Text, 102);
         for turn in turns {
@@ -82,7 +82,7 @@ proptest! {
             }
         }
         prop_assert!(rest.is_empty());
-        prop_assert_eq!(text::plain_text(&other).unwrap(), read, "in another order");
+        prop_assert_eq!(text::plain_text(&other).unwrap(), read, "the text depends on the update order");
         prop_assert_eq!(other.state_vector(), live.state_vector());
     }
 }

@@ -18,7 +18,10 @@ impl Order {
         while number != NONE {
             let span = self.span(number);
             assert_eq!(span.previous, previous);
-            assert!(previous == NONE || self.span(previous).label < span.label, "labels grow");
+            assert!(
+                previous == NONE || self.span(previous).label < span.label,
+                "labels should be increasing"
+            );
             let client = self.client(span.first.author).unwrap();
             all.extend((span.first.clock..span.end()).map(|clock| Id { client, clock }));
             (previous, number) = (number, span.next);
@@ -106,7 +109,7 @@ proptest! {
                 Err(refusal) => {
                     prop_assert_eq!(refusal, OrderRejection::Misplaced);
                     prop_assert!(!insert.side_by_side, "{:?}", entry);
-                    prop_assert_eq!(order.list(LIST), list, "what is refused leaves no trace");
+                    prop_assert_eq!(order.list(LIST), list, "a rejected update should change nothing");
                 }
             }
         }

@@ -86,7 +86,7 @@ mod tests {
         for (client, clock) in [(1, 5), (2, 9), (2, 3), (2, 3), (3, u32::MAX)] {
             assert!(pending.push(id(client, clock), &[client as u8, clock as u8]));
         }
-        assert_eq!(pending.iter().count(), 4, "the same twice is one");
+        assert_eq!(pending.iter().count(), 4, "duplicates should be stored only once");
         let known = |id: Id| id.client == 2 && id.clock < 5;
         assert_eq!(pending.take_ready(known), Some(vec![2, 3]));
         assert_eq!(pending.take_ready(known), None);
@@ -104,6 +104,9 @@ mod tests {
             assert!(pending.push(id(1, clock), &clock.to_le_bytes()));
         }
         assert!(!pending.push(id(1, u32::MAX), b"one more"));
-        assert!(pending.push(id(1, 0), &0u32.to_le_bytes()), "what waits already is not refused");
+        assert!(
+            pending.push(id(1, 0), &0u32.to_le_bytes()),
+            "an update that is already pending should be accepted"
+        );
     }
 }

@@ -129,12 +129,12 @@ fn deduplicated_update_is_self_contained() {
     assert_eq!(
         document.apply_with_delta(&everything),
         Ok((ApplyOutcome::Known, None)),
-        "all its deletions are known"
+        "all deletions should already be applied"
     );
     let deletion = delete(&ana, 0, 1);
     assert!(
         matches!(document.apply_with_delta(&deletion), Ok((ApplyOutcome::Known, Some(_)))),
-        "a deletion is news"
+        "a new deletion should produce a delta"
     );
 }
 
@@ -200,7 +200,7 @@ fn discards_blocks_with_invalid_neighbor_or_parent_ids() {
     let child_of_a_letter = CraftedUpdate::blocks(1, 3, 1).byte(0x04).numbers(&[0, 1, 1]).text("x").finish();
     assert!(is_sanitized(document.apply(&child_of_a_letter)));
     assert_eq!(document_text(&document), "abc");
-    assert_eq!(document.clock(3), 2, "their clocks count, so that peers agree");
+    assert_eq!(document.clock(3), 2, "the clock should advance so that peers agree");
     document.snapshot().unwrap();
 }
 
@@ -255,8 +255,14 @@ fn misplaced_edit_is_rejected_or_sanitized() {
         .finish();
     assert_eq!(document.accept(&crafted), Err(UpdateValidationError::Misplaced));
     assert_eq!(document.accept_with_delta(&crafted), Err(UpdateValidationError::Misplaced));
-    assert_eq!((document.clock(3), document_text(&document)), (0, "abc".into()), "nothing of it is left");
-    let Ok(ApplyOutcome::Cleaned(cleaned)) = document.apply(&crafted) else { panic!("it fits") };
+    assert_eq!(
+        (document.clock(3), document_text(&document)),
+        (0, "abc".into()),
+        "a rejected update should change nothing"
+    );
+    let Ok(ApplyOutcome::Cleaned(cleaned)) = document.apply(&crafted) else {
+        panic!("expected the update to be cleaned")
+    };
     assert_eq!((document.clock(3), document_text(&document)), (2, "abcy".into()));
     let bare = client(4);
     let first = insert(&client(1), 0, "abc");
@@ -264,7 +270,11 @@ fn misplaced_edit_is_rejected_or_sanitized() {
         bare.transact_mut().apply_update(yrs::Update::decode_v1(&update).unwrap()).unwrap();
     }
     let txn = bare.transact();
-    assert_eq!(txn.get_text("content").unwrap().get_string(&txn), "abcy", "who has no guard reads the same");
+    assert_eq!(
+        txn.get_text("content").unwrap().get_string(&txn),
+        "abcy",
+        "a client without the guard should see the same text"
+    );
 }
 
 #[test]
@@ -279,7 +289,7 @@ fn nesting_limit_applies_across_updates() {
     assert_eq!(deepest, Some(shared::limits::UPDATE_NESTING_MAX as u64));
     document.snapshot().unwrap();
     let read = text::plain_text(&document).unwrap();
-    assert_eq!(read.matches("[]").count(), 1, "it is read to its end: {read}");
+    assert_eq!(read.matches("[]").count(), 1, "the whole document should be read: {read}");
 }
 
 #[test]
@@ -329,7 +339,7 @@ fn rebuilds_document_from_snapshot_and_log() {
     let log: Vec<&[u8]> = log.iter().map(|update| &update[..]).collect();
     let rebuilt = rebuild(DocumentKind::Text, 10, &snapshot, &log).unwrap();
     assert_eq!(document_text(&rebuilt.document), "abcdef");
-    assert!(rebuilt.culprits.is_empty(), "a refused update breaks nothing");
+    assert!(rebuilt.culprits.is_empty(), "a rejected update should not corrupt the document");
 }
 
 #[test]

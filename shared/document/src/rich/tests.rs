@@ -159,7 +159,7 @@ fn blocknote_accepts_native_and_tiptap_blocks_and_assigns_new_ids() {
         &mut text,
         &RichTextNode::new("doc", [own.children(), tiptap.children()].concat()),
     );
-    assert_eq!(after.children().len(), 1, "one blockGroup holds all");
+    assert_eq!(after.children().len(), 1, "expected a single top-level blockGroup");
     let joined_lists = tiptap.to_html().replace("</ul><ul>", "");
     assert_eq!(after.to_html(), own.to_html().repeat(2) + &joined_lists);
     text.append_rich(&node(paragraph("again"))).unwrap();

@@ -15,9 +15,9 @@ const PEOPLE: u64 = 26;
 ///
 /// Using a single author would take minutes, because a local yrs edit scans all preceding blocks.
 pub fn generate(edits: usize, mut random_below: impl FnMut(u64) -> u64) -> Bytes {
-    let mut whole = TextDocument::new(7).expect("a text");
+    let mut whole = TextDocument::new(7).expect("failed to create the document");
     for person in 1..=PEOPLE {
-        let mut document = TextDocument::new(7 + person).expect("a text");
+        let mut document = TextDocument::new(7 + person).expect("failed to create the document");
         let mut at = 0;
         for edit in 0..edits / PEOPLE as usize {
             if edit % 40 == 0 {
@@ -26,16 +26,16 @@ pub fn generate(edits: usize, mut random_below: impl FnMut(u64) -> u64) -> Bytes
             // The next deletion must not remove the line feed.
             let at_once = if edit % 60 == 57 { "\n" } else { ["a", "e", "n", " ", "t", "o"][edit % 6] };
             if edit % 5 == 4 && at > 0 {
-                document.splice(at - 1, 1, "", 0).expect("an edit");
+                document.splice(at - 1, 1, "", 0).expect("the edit should succeed");
                 at -= 1;
             } else {
-                document.splice(at, 0, at_once, 0).expect("an edit");
+                document.splice(at, 0, at_once, 0).expect("the edit should succeed");
                 at += 1;
             }
         }
-        let typed = document.document().snapshot().expect("a snapshot");
+        let typed = document.document().snapshot().expect("failed to take a snapshot");
         let (_, applied) = whole.apply(&[&typed]);
         assert!(applied.iter().all(Result::is_ok), "the edit should be accepted");
     }
-    whole.document().snapshot().expect("a snapshot").into()
+    whole.document().snapshot().expect("failed to take a snapshot").into()
 }

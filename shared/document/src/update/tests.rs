@@ -26,7 +26,7 @@ fn parses_all_client_content_types() {
     assert_eq!(facts.state_vector().clock(7), txn.state_vector().get(&yrs::ClientID::new(7)));
     assert_eq!(facts.deletes.len(), 1);
     for cut in 0..update.len() {
-        assert!(validate(&update[..cut]).is_err(), "cut at {cut}");
+        assert!(validate(&update[..cut]).is_err(), "truncated at {cut}");
     }
 }
 

@@ -100,7 +100,11 @@ fn conflict_is_reported_until_resolved() {
             assert_eq!(users[user].run(again), Err(EditError::NoConflict.into()));
             users[user].run(json!({"do": "undo"})).unwrap();
             synchronize(&mut users);
-            assert_eq!(users[0].conflicts(), std::slice::from_ref(conflict), "{deleted:?}: undo of {keep}");
+            assert_eq!(
+                users[0].conflicts(),
+                std::slice::from_ref(conflict),
+                "{deleted:?}: after undoing {keep}"
+            );
         }
     }
 }

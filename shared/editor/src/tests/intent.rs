@@ -99,7 +99,7 @@ fn play_all<'a>(pairs: impl Iterator<Item = [&'a str; 2]>) {
     // A long run reports several failing seeds, not only the first.
     let results =
         pairs.zip(seeded_rounds(0)).map(|(pair, round)| catch_unwind(AssertUnwindSafe(|| round.play(pair))));
-    assert_eq!(results.filter(Result::is_err).take(10).count(), 0, "failed rounds");
+    assert_eq!(results.filter(Result::is_err).take(10).count(), 0, "some rounds failed");
 }
 
 #[test]

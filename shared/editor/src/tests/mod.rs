@@ -103,7 +103,11 @@ fn filter_changes_by_a_viewer_stay_local() {
         EditorUser { role: AccessRole::Read, ..EditorUser::writer("Ben") },
     );
 
-    assert_eq!(fixture.run(toggle), Err(CommandRejection::ReadOnly), "the shared filter cannot be ended");
+    assert_eq!(
+        fixture.run(toggle),
+        Err(CommandRejection::ReadOnly),
+        "a read-only user cannot remove the shared filter"
+    );
     let outcome = fixture.run(above("2")).unwrap();
     assert!(outcome.is_filtered_anew && outcome.edit.updates.is_empty());
     assert_eq!(fixture.visible_rows(), [0, 3]);
@@ -141,7 +145,11 @@ fn command_size_limit_applies_only_in_a_shared_process() {
 fn selection_follows_moved_rows() {
     let mut fixture = Fixture::with_rows("a\nb\nc\nd");
     let step = |range: &str, back| json!({"do": "table", "what": "move", "range": range, "axis": "rows", "back": back});
-    assert_eq!(fixture.run(step("A1", true)), Ok(CommandOutcome::default()), "there is nothing above");
+    assert_eq!(
+        fixture.run(step("A1", true)),
+        Ok(CommandOutcome::default()),
+        "the command should do nothing in the first row"
+    );
     let moved = fixture.run(step("A1:A2", false)).unwrap().selection;
     assert_eq!(
         (moved, fixture.input_text("A1")),
@@ -268,7 +276,7 @@ fn draft_formula_is_updated_when_another_user_moves_referenced_cells() {
         let followed = cells.map(|cell| {
             let moved =
                 fixture.run(json!({"do": "table", "what": "move", "range": cell, "axis": axis})).unwrap();
-            assert_eq!(moved.edit.updates.len(), 1, "a draft must not see half of a move");
+            assert_eq!(moved.edit.updates.len(), 1, "a move should be a single atomic update");
             draft.rebase(fixture.document.workbook()).map(|(text, _)| text)
         });
         let without_line = if axis == "rows" { "=SUM($B$2:D3" } else { "=SUM($B$2:C4" };

@@ -13,16 +13,17 @@ pub const DESKTOP: &str = "rustidocs";
 
 /// The path of one of our binaries, built in the same profile as the running test.
 pub fn workspace_binary(name: &str) -> PathBuf {
-    let test = std::env::current_exe().expect("the path of the running test");
+    let test = std::env::current_exe().expect("failed to locate the test binary");
     // The test executable is at `target/PROFILE/deps/test-HASH`.
-    let profile = test.parent().and_then(|deps| deps.parent()).expect("the folder of the profile");
+    let profile =
+        test.parent().and_then(|deps| deps.parent()).expect("failed to locate the profile directory");
     let path = profile.join(name);
     let package = match name {
         NODE => "cluster",
         SERVER => "doc-service",
         _ => "desktop-client",
     };
-    assert!(path.exists(), "{} is missing: cargo build -p {package}", path.display());
+    assert!(path.exists(), "{} is missing: run cargo build -p {package}", path.display());
     path
 }
 
@@ -39,5 +40,5 @@ pub fn installed_binary(name: &str) -> PathBuf {
     std::env::split_paths(&path)
         .map(|folder| folder.join(name))
         .find(|file| file.exists())
-        .unwrap_or_else(|| panic!("{name} is not installed: cargo xtask test installs it"))
+        .unwrap_or_else(|| panic!("{name} is not installed: run cargo xtask test to install it"))
 }

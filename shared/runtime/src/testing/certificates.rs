@@ -35,8 +35,8 @@ impl Certificates {
     /// Creates a CA in a new directory under `parent`.
     pub fn new(parent: &Path, name: &str) -> Certificates {
         let folder = parent.join(name);
-        create_dir_all(&folder).expect("a folder for certificates");
-        write(folder.join("extensions"), EXTENSIONS).expect("the configuration of openssl");
+        create_dir_all(&folder).expect("failed to create the certificate directory");
+        write(folder.join("extensions"), EXTENSIONS).expect("failed to write the OpenSSL configuration");
         let certificates = Certificates { folder };
         certificates.key("authority");
         certificates.openssl(&format!(

@@ -104,7 +104,10 @@ impl Cluster {
             }
             _ => None,
         });
-        self.nodes.iter().position(|node| Some(i64::from(node.port())) == port).expect("an owner of the slot")
+        self.nodes
+            .iter()
+            .position(|node| Some(i64::from(node.port())) == port)
+            .expect("the slot should have an owner")
     }
 
     /// Blocks until the cluster is ready. Every running node must report `cluster_state:ok`, have discovered
@@ -126,7 +129,7 @@ impl Cluster {
                     .is_some_and(|info| info.contains("cluster_state:ok") && info.contains(&known))
         };
         // Check all nodes in one pass, because the first node may go down again while the last is coming up.
-        wait::until("every node is ok and linked to the others", || wires.iter_mut().all(is_ready));
+        wait::until("all nodes are healthy and connected", || wires.iter_mut().all(is_ready));
     }
 
     /// Adds an empty primary with no assigned slots and returns its index.
@@ -152,7 +155,11 @@ impl Cluster {
     }
 
     fn connect(&self) -> BlockingConnection {
-        self.nodes.iter().find(|node| node.process().is_some()).expect("a running node").connect()
+        self.nodes
+            .iter()
+            .find(|node| node.process().is_some())
+            .expect("at least one node should be running")
+            .connect()
     }
 
     fn form_cluster(&self) {
@@ -174,12 +181,12 @@ impl Cluster {
         for index in self.primaries..self.nodes.len() {
             let id = wires[index % self.primaries].call(&["CLUSTER", "MYID"]);
             let id = id.as_str().expect("CLUSTER MYID").to_owned();
-            wait::until("a replica knows its primary", || {
+            wait::until("the replica is attached to its primary", || {
                 wires[index].call(&["CLUSTER", "REPLICATE", &id]).is_ok()
             });
         }
         for wire in &mut wires[self.primaries..] {
-            wait::until("replica sync completed", || {
+            wait::until("the replica is in sync", || {
                 let info = wire.call(&["INFO", "replication"]);
                 info.as_str().is_some_and(|info| info.contains("master_link_status:up"))
             });
@@ -187,7 +194,7 @@ impl Cluster {
         // Other nodes only learn of a new replica over the cluster bus.
         let replicas = self.nodes.len() - self.primaries;
         for wire in &mut wires {
-            wait::until("all know the replicas", || {
+            wait::until("all nodes have discovered the replicas", || {
                 let nodes = wire.call(&["CLUSTER", "NODES"]);
                 nodes.as_str().is_some_and(|nodes| nodes.matches("slave").count() == replicas)
             });

@@ -19,7 +19,7 @@ pub fn commands<const N: usize>(heading: &str) -> [String; N] {
     let joined = prose.replace("\\\n", "");
     let commands: Vec<String> =
         joined.lines().filter_map(|line| line.strip_prefix("    ")).map(str::to_owned).collect();
-    commands.try_into().unwrap_or_else(|found| panic!("{heading} has other commands: {found:?}"))
+    commands.try_into().unwrap_or_else(|found| panic!("unexpected commands under {heading}: {found:?}"))
 }
 
 fn section(heading: &str) -> String {
@@ -27,7 +27,10 @@ fn section(heading: &str) -> String {
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/hosting");
     let guides = ["setup.md", "cluster.md"].map(|name| fs::read_to_string(docs.join(name)).expect(name));
     let mut sections = guides.iter().flat_map(|guide| guide.split("\n## "));
-    sections.find_map(|section| section.strip_prefix(heading)).expect("a guide has this heading").to_owned()
+    sections
+        .find_map(|section| section.strip_prefix(heading))
+        .expect("the heading should exist in a guide")
+        .to_owned()
 }
 
 /// Servers running in separate network namespaces. They are set up as described in the guide, except for
@@ -43,7 +46,9 @@ impl Servers {
     /// Creates `count` servers. Call it once, inside [`machines::run_isolated`].
     pub fn new(count: u8) -> Servers {
         let servers = Servers { machines: Machines::new(count), folder: TestDir::new("hosting") };
-        (0..count).for_each(|machine| fs::create_dir(servers.data_dir(machine)).expect("a folder"));
+        (0..count).for_each(|machine| {
+            fs::create_dir(servers.data_dir(machine)).expect("failed to create the data directory")
+        });
         servers.map_host_names(&(0..count).collect::<Vec<_>>());
         servers
     }
@@ -56,7 +61,7 @@ impl Servers {
                 |at: usize| if at == own { [127, 0, 1, 1].into() } else { machines::address(numbers[at]) };
             let lines: String = (0..numbers.len()).map(|at| format!("{} {}\n", ip(at), NAMES[at])).collect();
             let file = self.folder.path().join(format!("hosts-{own}"));
-            fs::write(file, format!("127.0.0.1 localhost\n{lines}")).expect("a file");
+            fs::write(file, format!("127.0.0.1 localhost\n{lines}")).expect("failed to write nginx.conf");
         }
     }
 
@@ -117,13 +122,14 @@ impl Servers {
     pub fn start_nginx(&self) -> Process {
         let section = section("Behind nginx");
         let site = section.split("```").nth(1).and_then(|site| site.strip_prefix("nginx"));
-        let (site, folder) = (site.expect("the guide has a site"), self.folder.path());
+        let (site, folder) =
+            (site.expect("the guide should contain an nginx configuration"), self.folder.path());
         let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
             .map(|kind| format!("{kind}_temp_path {kind};"));
         // In a user namespace, root is the only user.
         let main = "user root; daemon off; master_process off; pid nginx.pid; events {}";
         let settings = format!("{main} http {{ access_log off; {} {site} }}", temporary.concat());
-        fs::write(folder.join("nginx.conf"), settings).expect("a file");
+        fs::write(folder.join("nginx.conf"), settings).expect("failed to write nginx.conf");
         let mut nginx = self.start(0, &format!("nginx -e stderr -p {} -c nginx.conf", folder.display()));
         nginx.wait_ready(|| TcpStream::connect(self.address(80)).is_ok());
         nginx

@@ -32,14 +32,15 @@ pub fn run_isolated(body: impl FnOnce()) {
         return body();
     }
     let thread = std::thread::current();
-    let test = thread.name().filter(|name| name.contains("::")).expect("a thread named after its test");
+    let test =
+        thread.name().filter(|name| name.contains("::")).expect("the thread should be named after its test");
     let status = Command::new("sh")
         .args(["-c", include_str!("isolate.sh"), "isolate"])
-        .arg(std::env::current_exe().expect("the path of the running test"))
+        .arg(std::env::current_exe().expect("failed to locate the test binary"))
         .args([test, "--exact", "--nocapture"])
         .env(ISOLATED, "1")
         .status()
-        .expect("a shell");
+        .expect("failed to start the shell");
     assert!(status.success(), "the isolated test failed: {status}");
 }
 
@@ -174,7 +175,7 @@ impl Machines {
     }
 
     fn ip(&self, words: &[&str]) {
-        let output = Command::new("ip").args(words).output().expect("ip (package iproute2)");
+        let output = Command::new("ip").args(words).output().expect("failed to run ip (install iproute2)");
         let error = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.success(), "ip {}: {error}", words.join(" "));
     }
@@ -206,7 +207,7 @@ impl RemoteServer {
     ) -> RemoteServer {
         let port = FIRST_PORT + number;
         let dir = folder.join(format!("{machine}-{number}"));
-        std::fs::create_dir_all(&dir).expect("the folder of a node");
+        std::fs::create_dir_all(&dir).expect("failed to create the node directory");
         let (port_text, dir_text, timeout) =
             (port.to_string(), dir.display().to_string(), timeout_ms.to_string());
         let mut args = vec!["--port", &port_text, "--bind", "0.0.0.0", "--protected-mode", "no"];
@@ -229,7 +230,7 @@ impl RemoteServer {
     /// Returns a field from `INFO replication`. `name` must include the trailing colon.
     pub fn replication_field(&self, name: &str) -> String {
         let info = self.connect().call(&["INFO", "replication"]);
-        let mut lines = info.as_str().expect("a text").lines();
+        let mut lines = info.as_str().expect("INFO should return a string").lines();
         lines.find_map(|line| line.strip_prefix(name).map(str::to_owned)).unwrap_or_default()
     }
 }
@@ -279,7 +280,9 @@ impl MultiHostCluster {
         self.wait_until_healthy();
         for replica in 3..6 {
             let order = format!("CLUSTER REPLICATE {}", ids[replica - 3]);
-            wait::until("a replica knows its primary", || self.nodes[replica].run_command(&order) == "OK");
+            wait::until("the replica is attached to its primary", || {
+                self.nodes[replica].run_command(&order) == "OK"
+            });
         }
         self.wait_until_synced();
     }
@@ -299,8 +302,10 @@ impl MultiHostCluster {
     /// A token that grants access to all documents on all services.
     pub fn token(&self) -> String {
         let words = ["token", "--everything", "--role", "write", "--secret-file", &self.secret_file()];
-        let output =
-            Command::new(binary::workspace_binary(binary::SERVER)).args(words).output().expect("a token");
+        let output = Command::new(binary::workspace_binary(binary::SERVER))
+            .args(words)
+            .output()
+            .expect("failed to create a token");
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         String::from_utf8_lossy(&output.stdout).trim().to_owned()
     }
@@ -312,7 +317,7 @@ impl MultiHostCluster {
 
     /// Blocks until every node reports a healthy cluster.
     pub fn wait_until_healthy(&self) {
-        wait::until("the cluster is ok", || {
+        wait::until("the cluster is healthy", || {
             let mut infos = self.nodes.iter().map(|node| node.run_command("CLUSTER INFO"));
             infos.all(|info| info.contains("cluster_state:ok") && info.contains("cluster_known_nodes:6"))
         });

@@ -45,7 +45,7 @@ impl TestNode {
     pub fn spawn_in(program: ServerBinary, parent: &Path, options: &[&str]) -> TestNode {
         let port = ports::free_port();
         let dir = parent.join(port.to_string());
-        create_dir_all(&dir).expect("the folder of a node");
+        create_dir_all(&dir).expect("failed to create the node directory");
         let mut node = TestNode { program, port, tls_port: None, dir, options: Vec::new(), process: None };
         node.add_options(options);
         node.spawn();
@@ -149,7 +149,7 @@ impl TestNode {
 
     /// The port on 127.0.0.1 for encrypted connections.
     pub fn tls_port(&self) -> u16 {
-        self.tls_port.expect("an option TLS_PORT")
+        self.tls_port.expect("the TLS_PORT option should be set")
     }
 
     /// The port for CLUSTER MEET. The bus port is 10,000 higher.

@@ -12,10 +12,14 @@ pub fn install(folder: &Path) {
         return;
     }
     // Tests run as parallel processes, so one installs while the others wait.
-    let lock = File::create(folder.join(".install.lock")).expect("a lock");
-    lock.lock().expect("a lock");
+    let lock = File::create(folder.join(".install.lock")).expect("failed to acquire the lock");
+    lock.lock().expect("failed to acquire the lock");
     if !done.exists() {
         let installed = Command::new("npm").args(["ci", "--silent"]).current_dir(folder).status();
-        assert!(installed.expect("npm is installed").success(), "npm ci in {}", folder.display());
+        assert!(
+            installed.expect("npm should be installed").success(),
+            "npm ci failed in {}",
+            folder.display()
+        );
     }
 }

@@ -15,7 +15,11 @@ pub fn convert(filter: &str, files: &[&Path], folder: &Path) {
     let profile = format!("-env:UserInstallation=file://{}/profile", folder.display());
     soffice.args([SECONDS_MAX, "soffice", &profile, "--headless", "--convert-to", filter, "--outdir"]);
     soffice.arg(folder).args(files).current_dir(folder).env("HOME", folder);
-    let output = soffice.output().expect("coreutils are installed");
+    let output = soffice.output().expect("coreutils should be installed");
     let printed = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "soffice (package libreoffice-calc): {}: {printed}", output.status);
+    assert!(
+        output.status.success(),
+        "soffice (package libreoffice-calc) failed: {}: {printed}",
+        output.status
+    );
 }

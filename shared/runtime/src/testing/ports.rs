@@ -31,7 +31,7 @@ pub fn free_port() -> u16 {
 /// Reserves `count` consecutive ports and returns the first. Used for servers that need more than one port.
 pub fn consecutive_free_ports(count: u16) -> u16 {
     let folder = std::env::temp_dir().join("rustidocs-test-ports");
-    create_dir_all(&folder).expect("a folder for the locks of ports");
+    create_dir_all(&folder).expect("failed to create the port lock directory");
     let mut rng = Rng::from_system();
     for _ in 0..1_000 {
         let first = (FIRST + rng.below(LAST - FIRST)) as u16;
@@ -42,12 +42,12 @@ pub fn consecutive_free_ports(count: u16) -> u16 {
             return first;
         }
     }
-    panic!("no {count} free ports in a row between {FIRST} and {LAST}");
+    panic!("could not find {count} consecutive free ports between {FIRST} and {LAST}");
 }
 
 /// Tries to reserve a port. Returns `None` if another test has reserved it or it is already in use.
 fn try_reserve(folder: &Path, port: u16) -> Option<File> {
-    let lock = File::create(folder.join(port.to_string())).expect("the lock of a port");
+    let lock = File::create(folder.join(port.to_string())).expect("failed to create the port lock file");
     let free = |port: u16| TcpListener::bind(("127.0.0.1", port)).is_ok();
     (lock.try_lock().is_ok() && free(port) && free(port + BUS_OFFSET)).then_some(lock)
 }

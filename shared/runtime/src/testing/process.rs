@@ -40,8 +40,9 @@ impl Process {
         log: &Path,
         prepare: impl FnOnce(&mut Command) -> &mut Command,
     ) -> Process {
-        let out = OpenOptions::new().create(true).append(true).open(log).expect("the log of a process");
-        let err = out.try_clone().expect("the log of a process");
+        let out =
+            OpenOptions::new().create(true).append(true).open(log).expect("failed to clone the log handle");
+        let err = out.try_clone().expect("failed to clone the log handle");
         let mut command = Command::new(program);
         command.args(args).stdin(Stdio::null()).stdout(out).stderr(err);
         let name = program.file_name().unwrap_or_default().to_string_lossy().into_owned();
@@ -95,7 +96,8 @@ impl Process {
     pub fn pause(&self) {
         self.signal(Signal::STOP);
         wait::until(&format!("{} stands still", self.name), || {
-            let threads = read_dir(format!("/proc/{}/task", self.id())).expect("its threads");
+            let threads =
+                read_dir(format!("/proc/{}/task", self.id())).expect("failed to list the process's threads");
             threads.filter_map(Result::ok).all(|thread| {
                 // A thread that just exited has no state.
                 read_to_string(thread.path().join("stat")).map_or(true, |stat| stat.contains(") T "))
@@ -129,7 +131,7 @@ impl Process {
     }
 
     fn pid(&self) -> Pid {
-        i32::try_from(self.child.id()).ok().and_then(Pid::from_raw).expect("a process id")
+        i32::try_from(self.child.id()).ok().and_then(Pid::from_raw).expect("the process ID should be valid")
     }
 
     fn signal(&self, signal: Signal) {

@@ -32,7 +32,7 @@ fn requests(bytes: &[u8], cuts: &[usize]) -> Requests {
             let consumed = match decode(&buf, &mut args) {
                 Err(error) => return (requests, Some(error)),
                 Ok(DecodedRequest::Incomplete { needed: more }) => {
-                    assert!(more > buf.len(), "asking again at once");
+                    assert!(more > buf.len(), "an incomplete request should need more bytes");
                     needed = more;
                     break;
                 }

@@ -29,9 +29,9 @@ impl Script {
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
-            .expect("node is installed (apt-get install nodejs, or cargo xtask setup)");
-        let requests = child.stdin.take().expect("its input");
-        let answers = BufReader::new(child.stdout.take().expect("its output"));
+            .expect("failed to run node (install it with apt-get install nodejs or cargo xtask setup)");
+        let requests = child.stdin.take().expect("stdin should be piped");
+        let answers = BufReader::new(child.stdout.take().expect("stdout should be piped"));
         Script { child, requests, answers }
     }
 
@@ -39,9 +39,9 @@ impl Script {
     #[track_caller]
     pub fn call(&mut self, op: &str, mut request: Value) -> Value {
         request["op"] = op.into();
-        writeln!(self.requests, "{request}").expect("the program runs");
+        writeln!(self.requests, "{request}").expect("failed to read from the script");
         let mut line = String::new();
-        self.answers.read_line(&mut line).expect("the program runs");
+        self.answers.read_line(&mut line).expect("failed to read from the script");
         let mut answer: Value =
             serde_json::from_str(&line).unwrap_or_else(|_| panic!("{op}: answer {line:?}"));
         assert!(answer["error"].is_null(), "{op}: {answer}");

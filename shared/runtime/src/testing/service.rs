@@ -33,7 +33,8 @@ impl Service {
     /// log are stored in `folder`.
     pub fn start_standalone(folder: &Path, node_port: u16, options: &[&str]) -> Service {
         // The service derives the port from this directory's name.
-        create_dir_all(folder.join(format!("cluster/{node_port}"))).expect("the folder of a node");
+        create_dir_all(folder.join(format!("cluster/{node_port}")))
+            .expect("failed to create the node directory");
         Service::start_with(["--data", &folder.to_string_lossy()], folder, options)
     }
 
@@ -75,7 +76,7 @@ impl Service {
 
     /// Stops the service with SIGTERM and returns its exit status and log.
     pub fn stop(&mut self) -> (ExitStatus, String) {
-        let mut process = self.process.take().expect("a running service");
+        let mut process = self.process.take().expect("the service should be running");
         (process.terminate(), process.log())
     }
 

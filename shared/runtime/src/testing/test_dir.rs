@@ -16,7 +16,7 @@ impl TestDir {
     /// Creates an empty directory whose name includes `name`.
     pub fn new(name: &str) -> TestDir {
         let path = std::env::temp_dir().join(format!("rustidocs-test-{name}-{:016x}", random_u64()));
-        create_dir_all(&path).expect("a temporary folder");
+        create_dir_all(&path).expect("failed to create a temporary directory");
         TestDir { path }
     }
 

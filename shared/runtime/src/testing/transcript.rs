@@ -47,7 +47,7 @@ impl RecordedStream {
 
     /// Returns a second handle to the same socket.
     pub fn duplicate(&self) -> RecordedStream {
-        RecordedStream::new(self.stream.try_clone().expect("a second handle to the socket"), self.peer)
+        RecordedStream::new(self.stream.try_clone().expect("failed to clone the socket"), self.peer)
     }
 
     fn record(&self, direction: &'static str, bytes: &[u8]) {

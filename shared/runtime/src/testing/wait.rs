@@ -27,7 +27,7 @@ pub fn until_some<T>(what: &str, mut find: impl FnMut() -> Option<T>) -> T {
         if let Some(value) = find() {
             return value;
         }
-        assert!(Instant::now() < deadline, "not within {TIMEOUT:?}: {what}");
+        assert!(Instant::now() < deadline, "timed out after {TIMEOUT:?} waiting until {what}");
         thread::sleep(pause);
         pause = PAUSE.1.min(pause * 2);
     }
@@ -38,7 +38,7 @@ pub async fn until_async<F: Future<Output = bool>>(what: &str, mut done: impl Fn
     let deadline = Instant::now() + TIMEOUT;
     let mut pause = PAUSE.0;
     while !done().await {
-        assert!(Instant::now() < deadline, "not within {TIMEOUT:?}: {what}");
+        assert!(Instant::now() < deadline, "timed out after {TIMEOUT:?} waiting until {what}");
         sleep(pause).await;
         pause = PAUSE.1.min(pause * 2);
     }

@@ -36,12 +36,12 @@ impl BlockingConnection {
 
     /// Connects with RESP2.
     pub fn connect(port: u16) -> BlockingConnection {
-        BlockingConnection::try_connect(port).unwrap_or_else(|| panic!("nobody listens on port {port}"))
+        BlockingConnection::try_connect(port).unwrap_or_else(|| panic!("failed to connect to port {port}"))
     }
 
     /// Connects to another machine with RESP2.
     pub fn connect_to(address: SocketAddr) -> BlockingConnection {
-        BlockingConnection::open(address).unwrap_or_else(|| panic!("nobody listens at {address}"))
+        BlockingConnection::open(address).unwrap_or_else(|| panic!("failed to connect to {address}"))
     }
 
     /// Returns a second handle to the connection, so one thread can send while another reads.
@@ -77,12 +77,12 @@ impl BlockingConnection {
 
     /// Sends a request without waiting for its reply.
     pub fn send<A: AsRef<[u8]>>(&mut self, args: &[A]) {
-        self.try_send(args).expect("a request is sent");
+        self.try_send(args).expect("failed to send the request");
     }
 
     /// Sends raw bytes.
     pub fn send_raw(&mut self, bytes: &[u8]) {
-        self.try_send_raw(bytes).expect("bytes are sent");
+        self.try_send_raw(bytes).expect("failed to send the bytes");
     }
 
     /// Sends raw bytes. Returns `None` if the connection is lost.
@@ -92,7 +92,7 @@ impl BlockingConnection {
 
     /// Reads the next reply or message.
     pub fn read(&mut self) -> Value {
-        self.try_read().expect("an answer")
+        self.try_read().expect("failed to read a reply")
     }
 
     /// Reads the next reply or message. Returns `None` if the connection closes or nothing arrives.

@@ -90,7 +90,10 @@ fn works_with_password_protected_standalone_server() {
         assert!(matches!(refused, Err(ClientError::Auth { .. })), "{refused:?}");
         let refused = Client::connect_url(&node.url()).await;
         assert!(matches!(refused, Err(ClientError::Auth { .. })), "{refused:?}");
-        assert!(started.elapsed() < Duration::from_secs(5), "no waiting for what waiting does not mend");
+        assert!(
+            started.elapsed() < Duration::from_secs(5),
+            "a permanent error should be returned immediately"
+        );
     });
 }
 
@@ -138,11 +141,11 @@ fn command_with_unknown_outcome_is_not_retried() {
             matches!(&lost, Err(error @ ClientError::Unknown(_)) if error.may_have_executed()),
             "{lost:?}"
         );
-        assert_eq!(client.call(get("n")).await.unwrap().as_int(), Some(1), "executed once");
+        assert_eq!(client.call(get("n")).await.unwrap().as_int(), Some(1), "the command should run once");
         // A command is resent if it is read-only or the caller marked it idempotent.
         proxy.drop_reply_to("INCR");
         let again = client.call(Command::new("INCR").key("n").idempotent()).await;
-        assert_eq!(again.unwrap().as_int(), Some(3), "executed twice");
+        assert_eq!(again.unwrap().as_int(), Some(3), "the command should run twice");
         proxy.drop_reply_to("GET");
         assert_eq!(client.call(get("n")).await.unwrap().as_int(), Some(3));
     });
@@ -164,12 +167,12 @@ fn times_out_on_paused_server_and_reconnects() {
         assert!(matches!(lost, Err(ClientError::Unknown(_))), "{lost:?}");
         assert!(
             started.elapsed() < Duration::from_secs(2),
-            "known when the reply is late, not at the call's deadline"
+            "a late reply should be detected before the call's deadline"
         );
         let started = Instant::now();
         let read = client.call(get("n")).await;
         assert!(matches!(read, Err(ClientError::Deadline(_))), "{read:?}");
-        assert!(started.elapsed() > Duration::from_secs(2), "reads are tried again until the deadline");
+        assert!(started.elapsed() > Duration::from_secs(2), "reads should be retried until the deadline");
         node.process().unwrap().resume();
         // When the server resumes, its socket buffer contains exactly one INCR.
         assert_eq!(client.call(get("n")).await.unwrap().as_int(), Some(1));
@@ -190,7 +193,10 @@ fn abandoning_a_large_reply_does_not_stall_other_calls() {
         proxy.throttle_replies_to("GET");
         let given_up = client.call(get("long")).await;
         assert!(matches!(given_up, Err(ClientError::Deadline(_))), "{given_up:?}");
-        assert!(client.call(get("n")).await.unwrap().is_null(), "on a new connection");
+        assert!(
+            client.call(get("n")).await.unwrap().is_null(),
+            "the call should succeed on a new connection"
+        );
     });
 }
 
@@ -259,7 +265,7 @@ fn falls_back_to_resp2_when_resp3_is_unsupported() {
         let client = Client::connect_url(&format!("redis://:secret@{}", node.address())).await.unwrap();
         client.call(Command::new("HSET").key("h").arg("a").arg("1").arg("b").arg("2")).await.unwrap();
         let all = client.call(Command::new("HGETALL").key("h")).await.unwrap();
-        assert!(matches!(all, Value::Array(_)), "a flat array is RESP2: {all:?}");
+        assert!(matches!(all, Value::Array(_)), "expected a flat RESP2 array: {all:?}");
         assert_eq!(all.field("b").and_then(Value::as_int), Some(2));
         let mut subscription = client.subscribe("c").await.unwrap();
         client.call(Command::new("PUBLISH").arg("c").arg("x")).await.unwrap();
@@ -310,7 +316,7 @@ fn calls_and_subscriptions_keep_working_after_failover() {
         // WAIT may have timed out: Redis starts streaming to a new replica up to a second after its first
         // sync.
         let mut replica = cluster.node(3 + owner).connect();
-        rustidocs_runtime::testing::wait::until("the replica has it", || {
+        rustidocs_runtime::testing::wait::until("the replica has the key", || {
             replica.call(&["DBSIZE"]).as_int() == Some(1)
         });
         cluster.node_mut(owner).kill();
@@ -393,7 +399,7 @@ fn resharding_neither_loses_nor_duplicates_writes() {
         }
         stop.store(true, std::sync::atomic::Ordering::Relaxed);
         let rounds: i64 = writer.await.unwrap();
-        assert!(rounds > 10, "only {rounds} rounds: too few to meet a moving slot");
+        assert!(rounds > 10, "only {rounds} rounds: too few to hit a migrating slot");
         for n in 0..COUNTERS {
             assert_eq!(client.call(get(&format!("c{n}"))).await.unwrap().as_int(), Some(rounds), "c{n}");
         }

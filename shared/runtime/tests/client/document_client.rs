@@ -20,7 +20,7 @@ fn notes() -> DocumentId {
 }
 
 async fn wait_saved(document_client: &DocumentClient) {
-    timeout(TIMEOUT, document_client.wait_until_saved()).await.expect("saved in time");
+    timeout(TIMEOUT, document_client.wait_until_saved()).await.expect("timed out waiting for the save");
     assert_eq!(document_client.unsaved_edits(), 0);
 }
 
@@ -36,12 +36,12 @@ fn edit_is_logged_broadcast_and_saved() {
         let id = document_client.publish(&b"edit"[..]).await.unwrap();
         wait_saved(&document_client).await;
         let Some(SubscriptionEvent::Message { payload, .. }) = opened.subscription.next().await else {
-            panic!("a message")
+            panic!("expected a message")
         };
         assert_eq!(Message::decode(&payload), Ok(Message::Update(b"edit")));
         document_client.publish_awareness(b"who").await.unwrap();
         let Some(SubscriptionEvent::Message { payload, .. }) = opened.subscription.next().await else {
-            panic!("a message")
+            panic!("expected a message")
         };
         assert_eq!(Message::decode(&payload), Ok(Message::Awareness(b"who")));
 
@@ -213,7 +213,7 @@ fn barrier_on_new_connection_does_not_confirm_earlier_edits() {
             let line = list.as_str().unwrap().lines().find(|line| line.contains(what)).map(str::to_owned);
             line.map(|line| line.split(' ').next().unwrap().trim_start_matches("id=").to_owned())
         };
-        rustidocs_runtime::testing::wait::until("a barrier blocks", || {
+        rustidocs_runtime::testing::wait::until("a barrier is blocked in WAIT", || {
             listed(&mut wire, "cmd=wait").is_some()
         });
         document_client.publish(&b"second"[..]).await.unwrap();

@@ -53,7 +53,11 @@ fn is_settled(cluster: &Cluster) -> bool {
 /// migration.
 fn migrate(cluster: &Cluster, document: &DocumentId, rng: &mut Rng) {
     let slot = i64::from(Slot::for_key(format!("{{{document}}}").as_bytes()).number());
-    let node = cluster.nodes().iter().find(|node| node.process().is_some()).expect("a running node");
+    let node = cluster
+        .nodes()
+        .iter()
+        .find(|node| node.process().is_some())
+        .expect("at least one node should be running");
     let slots = node.connect().call(&["CLUSTER", "SLOTS"]).into_elements().unwrap_or_default();
     let ranges: Vec<(i64, i64, i64, String)> = slots
         .iter()
@@ -95,10 +99,13 @@ async fn publish_edits(
         let edits: Vec<String> = (0..EDITS).map(|at| format!("{writer}:{}", number + at)).collect();
         number += EDITS;
         for edit in &edits {
-            document_client.publish(edit.clone()).await.expect("tried until it succeeds");
+            document_client
+                .publish(edit.clone())
+                .await
+                .expect("publishing should be retried until it succeeds");
         }
         let asked = Instant::now();
-        timeout(TIMEOUT, document_client.wait_until_saved()).await.expect("saved in time");
+        timeout(TIMEOUT, document_client.wait_until_saved()).await.expect("timed out waiting for the save");
         editors.longest_ms.fetch_max(asked.elapsed().as_millis() as usize, Ordering::Relaxed);
         editors.saved.fetch_add(EDITS, Ordering::Relaxed);
         saved.extend(edits);
@@ -114,7 +121,7 @@ fn saved_edits_survive_node_crashes_and_pauses_during_migration() {
     println!("seed {seed}");
     let mut rng = Rng::from_seed(seed);
     let mut cluster = Cluster::start_rustidocs(3, 1);
-    wait::until("all are in sync", || is_in_sync(&cluster));
+    wait::until("all replicas are in sync", || is_in_sync(&cluster));
     run(async {
         let client = client(&cluster).await;
         let documents: Vec<DocumentId> = (0..DOCUMENTS).map(|n| format!("d{n}").parse().unwrap()).collect();
@@ -152,7 +159,7 @@ fn saved_edits_survive_node_crashes_and_pauses_during_migration() {
                 || !is_settled(&cluster)
                 || editors.saved.load(Ordering::Relaxed) < before + WRITERS
             {
-                assert!(Instant::now() < deadline, "not in sync again");
+                assert!(Instant::now() < deadline, "the replicas did not resync in time");
                 time::sleep(Duration::from_millis(20)).await;
             }
         }
@@ -172,7 +179,7 @@ fn saved_edits_survive_node_crashes_and_pauses_during_migration() {
             let there: BTreeSet<String> =
                 log.entries.iter().map(|entry| String::from_utf8_lossy(&entry.update).into_owned()).collect();
             let lost: Vec<_> = saved.difference(&there).collect();
-            assert!(lost.is_empty(), "saved and lost: {lost:?}");
+            assert!(lost.is_empty(), "saved edits were lost: {lost:?}");
         }
     });
 }

@@ -83,7 +83,7 @@ fn edits_are_saved_while_replica_is_down() {
         document_client.publish(&b"third"[..]).await.unwrap();
         timeout(TIMEOUT, document_client.wait_until_saved()).await.unwrap();
         let mut wire = cluster.node(replica).connect();
-        rustidocs_runtime::testing::wait::until("it has what was written while it was away", || {
+        rustidocs_runtime::testing::wait::until("the node has caught up on the writes it missed", || {
             wire.call(&["READONLY"]);
             wire.call(&["XLEN", &notes().log_key()]).as_int() == Some(3)
         });
@@ -95,7 +95,7 @@ fn synced_cluster() -> Cluster {
     let cluster = Cluster::start_rustidocs(3, 1);
     for primary in 0..3 {
         let mut wire = cluster.node(primary).connect();
-        rustidocs_runtime::testing::wait::until("its replica is in sync", || {
+        rustidocs_runtime::testing::wait::until("the replica is in sync", || {
             let info = wire.call(&["INFO", "replication"]);
             info.as_str().is_some_and(|info| info.contains("in_sync_copies:2"))
         });
@@ -139,10 +139,10 @@ fn editing_and_saving_continue_after_failover() {
         for number in 0..20 {
             assert!(
                 count(number.to_string().as_bytes()) >= 1,
-                "{number} was published, and saved was answered since"
+                "edit {number} was reported as saved but is missing"
             );
         }
-        assert_eq!(failed, 0, "each is tried until it succeeds");
+        assert_eq!(failed, 0, "every edit should be retried until it succeeds");
     });
 }
 

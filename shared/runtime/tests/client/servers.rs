@@ -7,7 +7,7 @@ use rustidocs_runtime::testing::{Cluster, TestDir, TestNode};
 fn redis_cluster_with_three_primaries_survives_a_node_crash() {
     let mut cluster = Cluster::start_redis(3, 0);
     let owner = cluster.owner_of("doc:{notes}");
-    assert_eq!(owner, 1, "slot 9,643 lies in the second third");
+    assert_eq!(owner, 1, "slot 9,643 should belong to the second of three shards");
     assert!(cluster.node(owner).connect().call(&["SET", "doc:{notes}", "x"]).is_ok());
     let moved = cluster.node(0).connect().call(&["GET", "doc:{notes}"]);
     assert_eq!(moved.as_error().map(|error| error.code()), Some("MOVED"));

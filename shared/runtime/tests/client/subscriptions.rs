@@ -10,7 +10,10 @@ use crate::support::{client, run, standalone_client};
 const TIMEOUT: Duration = Duration::from_secs(20);
 
 async fn next(subscription: &mut Subscription) -> SubscriptionEvent {
-    timeout(TIMEOUT, subscription.next()).await.expect("an event in time").expect("the subscription goes on")
+    timeout(TIMEOUT, subscription.next())
+        .await
+        .expect("timed out waiting for an event")
+        .expect("the subscription should stay open")
 }
 
 async fn next_payload(subscription: &mut Subscription) -> String {
@@ -43,7 +46,7 @@ fn all_subscription_types_receive_messages() {
         client.call(Command::new("PUBLISH").arg("docs:control").arg("hello")).await.unwrap();
         assert_eq!(next_payload(&mut plain).await, "hello");
         let SubscriptionEvent::Message { channel, payload } = next(&mut pattern).await else {
-            panic!("a message")
+            panic!("expected a message")
         };
         assert_eq!((&channel[..], &payload[..]), (&b"docs:control"[..], &b"hello"[..]));
         assert_eq!((sharded.try_next(), plain.try_next()), (None, None));

@@ -62,7 +62,10 @@ mod tests {
                 assert!(seen.includes(BatchId { time: client, client }));
                 assert!(!seen.includes(BatchId { time: replicas + 1, client }));
             }
-            assert!(!seen.includes(BatchId { time: replicas - 1, client: 99 }), "a replica that was offline");
+            assert!(
+                !seen.includes(BatchId { time: replicas - 1, client: 99 }),
+                "an offline replica's batch should not count as seen"
+            );
         }
     }
 }

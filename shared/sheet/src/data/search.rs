@@ -121,7 +121,11 @@ mod tests {
         assert_eq!(replaced("ananas", false, true, "Ananas"), Some("x".into()));
         assert_eq!(replaced("an", false, true, "Ananas"), None);
         assert_eq!(replaced("", false, false, "Ananas"), None);
-        assert_eq!(replaced("X", false, false, "x"), None, "it stays as it is");
-        assert_eq!(replaced(".", false, false, "1.5"), Some("1x5".into()), "no pattern");
+        assert_eq!(replaced("X", false, false, "x"), None, "the text should be unchanged");
+        assert_eq!(
+            replaced(".", false, false, "1.5"),
+            Some("1x5".into()),
+            "the query should be matched literally"
+        );
     }
 }

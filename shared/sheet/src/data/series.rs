@@ -273,6 +273,10 @@ mod tests {
             assert_eq!(next_two(typed, country).join("|"), expected, "{typed}");
         }
         let counted = detect_numeric_suffix(&["Item 1"]).unwrap();
-        assert_eq!(counted.at(-2), Some(CellInput::Text("Item 1".into())), "no minus sign appears");
+        assert_eq!(
+            counted.at(-2),
+            Some(CellInput::Text("Item 1".into())),
+            "the number should have no minus sign"
+        );
     }
 }

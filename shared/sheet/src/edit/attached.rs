@@ -297,7 +297,7 @@ mod tests {
         assert_eq!(seen(&document), before);
         document.move_dimension(FIRST_SHEET, Axis::Row, 4, 1, 9).unwrap();
         let rule = document.workbook().sheet(FIRST_SHEET).unwrap().rules()[0].range;
-        assert_eq!(rule, range("A2", "A4"), "the moved row left the area");
+        assert_eq!(rule, range("A2", "A4"), "the range should exclude the moved row");
     }
 
     #[test]
@@ -346,11 +346,7 @@ mod tests {
             (input_at(&document, "A2"), input_at(&document, "A7")),
             ("Ana".into(), "=COUNTA(A2:A5)".into())
         );
-        assert_eq!(
-            input_at(&document, "C2"),
-            "=COUNTA(A2:A5)",
-            "a cell that Ben filled goes back with its row"
-        );
+        assert_eq!(input_at(&document, "C2"), "=COUNTA(A2:A5)", "Ben's cell should move back with its row");
         document.undo().unwrap();
         assert_eq!(
             (input_at(&document, "A2"), input_at(&document, "A7")),
@@ -361,6 +357,6 @@ mod tests {
             (input_at(&document, "A2"), input_at(&document, "A7")),
             ("Ana".into(), "=COUNTA(A2:A5)".into())
         );
-        assert!(document.can_redo(), "what is kept in its place is no edit of Ana's");
+        assert!(document.can_redo(), "an automatic adjustment should not count as Ana's edit");
     }
 }

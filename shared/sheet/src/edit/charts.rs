@@ -230,7 +230,11 @@ mod tests {
             let DataLayout { header_row, header_col, series_in_rows } = chart.layout;
             assert_eq!((chart.kind, (header_row, header_col, series_in_rows)), (kind, layout), "{rows:?}");
             let shown = chart.range(document.workbook().sheet(FIRST_SHEET).unwrap()).unwrap();
-            assert_eq!((shown.rows(), shown.first_row), (rows.len(), 0), "the whole table: {rows:?}");
+            assert_eq!(
+                (shown.rows(), shown.first_row),
+                (rows.len(), 0),
+                "expected the whole table: {rows:?}"
+            );
         }
     }
 

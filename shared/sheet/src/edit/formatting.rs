@@ -304,11 +304,15 @@ mod tests {
         assert_eq!(
             draw("C1", "C1", BorderSides::Bottom, None),
             "B2:trbl C2:rb B3:rbl C3:rb",
-            "the line above C2"
+            "the border above C2 should be removed"
         );
         assert_eq!(draw("B2", "C3", BorderSides::All, None), "");
         document.undo().unwrap();
-        assert_eq!(describe_borders(&document), "B2:trbl C2:rb B3:rbl C3:rb", "it was one step");
+        assert_eq!(
+            describe_borders(&document),
+            "B2:trbl C2:rb B3:rbl C3:rb",
+            "the change should be a single undo step"
+        );
     }
 
     #[test]
@@ -335,6 +339,6 @@ mod tests {
         document.enter_input(FIRST_SHEET, at, "Delivery\nand\nmounting\nof\nthe worktop").unwrap();
         assert_eq!(height(&document), Some(106.0));
         document.undo().unwrap();
-        assert_eq!(height(&document), Some(86.0), "text and height are one step");
+        assert_eq!(height(&document), Some(86.0), "the text and height should be undone together");
     }
 }

@@ -422,7 +422,7 @@ mod tests {
         let amounts = vec!["$#,##0.00".to_owned(); 3];
         assert_eq!(known(&document, true).1, amounts);
         document.enter_input(FIRST_SHEET, Position { row: 1, col: 0 }, "8").unwrap();
-        assert_eq!(known(&document, false).0, 3, "nothing is searched again");
+        assert_eq!(known(&document, false).0, 3, "the search should not be repeated");
         document.enter_input(FIRST_SHEET, Position { row: 0, col: 0 }, "text").unwrap();
         assert_eq!(known(&document, true).1, Vec::<String>::new());
         document.undo().unwrap();

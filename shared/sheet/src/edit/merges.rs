@@ -192,7 +192,10 @@ mod tests {
         assert_eq!(["A1", "C1", "B2", "A4"].map(|name| typed(&document, name)), ["5", "", "", "=A1+1"]);
         document.undo().unwrap();
         assert_eq!(["A1", "C1", "B2", "A4"].map(|name| typed(&document, name)), ["", "5", "7", "=C1+1"]);
-        assert!(document.workbook().sheet(FIRST_SHEET).unwrap().merged_ranges().is_empty(), "one step");
+        assert!(
+            document.workbook().sheet(FIRST_SHEET).unwrap().merged_ranges().is_empty(),
+            "expected a single undo step"
+        );
     }
 
     #[test]
@@ -212,7 +215,7 @@ mod tests {
         document.paste_text(FIRST_SHEET, CellRange::cell(at("A1")), "1\n2").unwrap();
         assert_eq!(merges(&document), 0);
         document.undo().unwrap();
-        assert_eq!(merges(&document), 1, "one step");
+        assert_eq!(merges(&document), 1, "expected a single undo step");
     }
 
     #[test]
@@ -232,7 +235,11 @@ mod tests {
         let sorted = ben.sort_rows(FIRST_SHEET, range("A1", "A5"), &[0, 2, 3, 4, 1]).unwrap();
         pass(merged, &mut ben);
         pass(sorted, &mut ana);
-        assert_eq!((seen(&ana), seen(&ben)), (vec![], vec![]), "they would hide 3, 4 and 5");
+        assert_eq!(
+            (seen(&ana), seen(&ben)),
+            (vec![], vec![]),
+            "merges should not hide the values 3, 4 and 5"
+        );
 
         let merged = ana.merge(FIRST_SHEET, range("C1", "D1")).unwrap();
         let typed = ben.enter_input(FIRST_SHEET, at("D1"), "new").unwrap();

@@ -167,7 +167,11 @@ mod tests {
         document.undo().unwrap();
         assert_eq!(outline_state(&document).1, [2, 3, 4, 5, 6]);
         perform(&mut document, SheetAction::Show(rows(0, 9)));
-        assert_eq!(outline_state(&document), ("2-6 4-5".into(), vec![]), "nothing stays hidden in a group");
+        assert_eq!(
+            outline_state(&document),
+            ("2-6 4-5".into(), vec![]),
+            "nothing in a group should remain hidden"
+        );
         perform(&mut document, SheetAction::Group(rows(5, 9), false));
         assert_eq!(outline_state(&document).0, "2-5 4-4");
     }
@@ -186,6 +190,6 @@ mod tests {
         people[1].undo().unwrap();
         assert_eq!(outline_state(&people[1]).0, "2-5");
         perform(&mut people[1], SheetAction::Move(rows(5, 1), 9));
-        assert_eq!(outline_state(&people[1]).0, "2-4", "the moved row left the group");
+        assert_eq!(outline_state(&people[1]).0, "2-4", "the group should exclude the moved row");
     }
 }

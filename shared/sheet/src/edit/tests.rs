@@ -147,7 +147,7 @@ fn paste_repeats_to_fill_selection() {
     assert_eq!(
         fixture.inputs_at(&["H1", "I1", "J1", "K1"]),
         ["=I1*2", "x", "", ""],
-        "once where it does not fit"
+        "the paste should not repeat unless it fits evenly"
     );
     fixture.document.paste_text(FIRST_SHEET, range("A8", "A9"), "$5\n").unwrap();
     assert_eq!((fixture.display_text("A8"), fixture.display_text("A9")), ("$5.00".into(), "$5.00".into()));
@@ -166,14 +166,14 @@ fn copied_formula_survives_insert_or_sort() {
     let copied = fixture.document.copy(FIRST_SHEET, range("B6", "B6")).unwrap();
     fixture.document.sort_rows(FIRST_SHEET, range("A2", "A3"), &[2, 1]).unwrap();
     fixture.document.paste(FIRST_SHEET, range("D8", "D8"), &copied).unwrap();
-    assert_eq!(fixture.input_at("D8"), "=$A$2+C8", "as in the cell itself");
+    assert_eq!(fixture.input_at("D8"), "=$A$2+C8", "the formula should match the source cell");
     // The formula text on the clipboard would now reference a different cell.
     fixture.enter("B6", "new");
     assert_eq!(fixture.document.paste(FIRST_SHEET, range("D9", "D9"), &copied), Err(EditError::CopyAgain));
     let copied = fixture.document.copy(FIRST_SHEET, range("D8", "D8")).unwrap();
     fixture.enter("D8", "new");
     fixture.document.paste(FIRST_SHEET, range("D9", "D9"), &copied).unwrap();
-    assert_eq!(fixture.input_at("D9"), "=$A$2+C9", "no row has moved");
+    assert_eq!(fixture.input_at("D9"), "=$A$2+C9", "no row should have moved");
 }
 
 #[test]
@@ -203,7 +203,7 @@ fn references_are_updated_when_cells_are_cut_and_pasted() {
     let before = fixture.inputs_at(&all);
 
     let cut = fixture.document.cut(FIRST_SHEET, range("A1", "A3")).unwrap();
-    assert_eq!(fixture.inputs_at(&all), before, "what is cut stays until it is pasted");
+    assert_eq!(fixture.inputs_at(&all), before, "cut cells should remain until they are pasted");
     fixture.document.paste(FIRST_SHEET, range("B2", "B2"), &cut).unwrap();
     assert_eq!(
         fixture.inputs_at(&all),
@@ -229,7 +229,7 @@ fn cut_and_paste_works_across_sheets_and_with_overlapping_ranges() {
     assert_eq!(fixture.inputs_at(&["A1", "A2", "A3", "C1"]), ["", "=A3+C1", "3", "=A2+A3"]);
     let cut = fixture.document.cut(FIRST_SHEET, range("A2", "A3")).unwrap();
     let edit = fixture.document.paste(FIRST_SHEET, range("A2", "A2"), &cut).unwrap();
-    assert_eq!(edit, SheetEdit::default(), "they are there already");
+    assert_eq!(edit, SheetEdit::default(), "pasting cells onto themselves should do nothing");
 
     let cut = fixture.document.cut(FIRST_SHEET, range("A2", "A2")).unwrap();
     // The cell is changed and moved before it is pasted.
@@ -319,7 +319,7 @@ fn pasting_into_percent_cells_does_not_rescale_numbers() {
     assert_eq!(
         (fixture.display_text("A3"), fixture.display_text("A4")),
         ("5%".into(), "50%".into()),
-        "as if it were typed"
+        "the value should be parsed as if it were typed"
     );
 }
 
@@ -359,14 +359,14 @@ fn typing_a_new_header_expands_the_table() {
     fixture.enter("C3", "a remark");
     fixture.enter("B1", "Double");
     fixture.enter("C1", "Remarks");
-    assert_eq!(cells(&fixture), "=Sheet1!$A$1:$B$4", "a column that had content stays outside");
+    assert_eq!(cells(&fixture), "=Sheet1!$A$1:$B$4", "a column that already had content should be excluded");
     fixture.enter("B3", "=A3*2");
     assert_eq!(fixture.inputs_at(&["B2", "B3", "B4", "B5"]), ["=A2*2", "=A3*2", "=A4*2", ""]);
     fixture.document.undo().unwrap();
     assert_eq!(fixture.inputs_at(&["B2", "B3", "B4"]), ["", "", ""]);
     fixture.enter("B2", "7");
     fixture.enter("B3", "=A3*2");
-    assert_eq!(fixture.input_at("B4"), "", "the column was not empty");
+    assert_eq!(fixture.input_at("B4"), "", "a non-empty column should not be autofilled");
 
     fixture.document.define_name(FIRST_SHEET, "table1", "=A1:C9").unwrap();
     assert_eq!(

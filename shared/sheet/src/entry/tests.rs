@@ -293,7 +293,7 @@ proptest! {
         };
         prop_assert!(first.is_finite());
         let text = to_input_text(first, format.as_deref(), &context.locale);
-        let CellInput::Number(second, _) = CellInput::parse(&text, &context) else { panic!("{text:?} is no number") };
+        let CellInput::Number(second, _) = CellInput::parse(&text, &context) else { panic!("{text:?} is not a number") };
         prop_assert_eq!(first, second, "{:?} as {:?}", text, format);
     }
 
@@ -306,7 +306,7 @@ proptest! {
         let context = context(COUNTRIES[country]);
         for number in [number, number.trunc(), (number % 1e6 * 100.0).round() / 100.0] {
             let text = to_input_text(number, format, &context.locale);
-            let CellInput::Number(typed, _) = CellInput::parse(&text, &context) else { panic!("{number}: {text:?} is no number") };
+            let CellInput::Number(typed, _) = CellInput::parse(&text, &context) else { panic!("{number}: {text:?} is not a number") };
             // Typed times have millisecond precision.
             let is_date_time = format.is_some_and(|format| format.contains(['h', 'y']));
             let near = if is_date_time { 1e-8 } else { 0.0 };

@@ -498,7 +498,7 @@ mod tests {
         assert_eq!((lines.len(), lines.at(SHEET_ROWS_MAX)), (SHEET_ROWS_MAX, None));
         let last = lines.at(SHEET_ROWS_MAX - 1).unwrap();
         assert_eq!((&*lines.id(last), lines.position(last)), ("r1048574", Some(SHEET_ROWS_MAX - 1)));
-        assert_eq!(lines.position(last + 1), None, "there is no room for it");
+        assert_eq!(lines.position(last + 1), None, "a row beyond the limit should have no position");
         assert_eq!(lines.span(0, last + 1), Some((2, SHEET_ROWS_MAX - 1)));
     }
 
@@ -527,7 +527,7 @@ mod tests {
                 let (entry, new) = (place.index(ids.len() + 1), [format!("a{n}").into(), format!("b{n}").into()]);
                 ids.splice(entry..entry, new.clone());
                 if !rows.insert(entry, &new) {
-                    prop_assert!(entry + new.len() < ids.len(), "appending is always quick");
+                    prop_assert!(entry + new.len() < ids.len(), "appending should always take the fast path");
                     rows = read(&ids);
                 }
                 prop_assert_eq!(order(&rows), order(&read(&ids)));

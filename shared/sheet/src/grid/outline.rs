@@ -218,7 +218,11 @@ mod tests {
         let mut levels = Levels::default();
         levels.change(2..6, |level| level + 1);
         levels.change(4..9, |level| level + 1);
-        assert_eq!(levels.groups(), [2..9, 4..6], "as in other programs, the outer group grows");
+        assert_eq!(
+            levels.groups(),
+            [2..9, 4..6],
+            "the outer group should grow, as in other spreadsheet apps"
+        );
         levels.change(3..5, |level| level.saturating_sub(1));
         assert_eq!(levels.groups(), [2..3, 4..9, 5..6]);
         levels.change(0..99, |level| level.saturating_sub(2));

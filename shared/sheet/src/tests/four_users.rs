@@ -372,7 +372,10 @@ impl Replica {
             );
             self.writers.insert(key.clone(), if goes { Writer::Unknown } else { Writer::Person(person) });
         }
-        assert!(!edit.updates.is_empty() || before == after, "{act:?} changes something in silence");
+        assert!(
+            !edit.updates.is_empty() || before == after,
+            "{act:?} changed the document without producing an update"
+        );
         edit.updates
     }
 

@@ -179,7 +179,7 @@ fn entire_grid_is_usable_but_only_nonempty_cells_are_stored() {
     assert_eq!(
         all[0].insert_dimension(FIRST_SHEET, Axis::Row, 5, 1),
         Err(EditError::Beyond),
-        "it would push a cell out"
+        "an insertion should not push a cell off the sheet"
     );
     assert_eq!(all[0].enter_input("nowhere", at(0, 0), "x"), Err(EditError::NoSheet));
 }
@@ -214,7 +214,7 @@ fn rows_appended_by_older_clients_line_up_with_implicit_rows() {
     let grown = all[1].mutate(&mut edit, |txn, sheets| {
         use yrs::{Array, Map, Out};
         let sheet = read::child_map(txn, sheets, FIRST_SHEET).unwrap();
-        let Some(Out::YArray(rows)) = sheet.get(txn, key::ROWS) else { panic!("no rows") };
+        let Some(Out::YArray(rows)) = sheet.get(txn, key::ROWS) else { panic!("the sheet has no row array") };
         rows.insert_range(txn, 100, (100..120).map(|row| format!("r{row}")));
         rows.insert(txn, 105, "1-zz");
     });
@@ -277,7 +277,7 @@ fn deleting_and_hiding_produce_small_updates() {
     assert!(stored_rows(document) < before + 500, "{} bytes", stored_rows(document) - before);
     document.undo().unwrap();
     document.insert_dimension(FIRST_SHEET, Axis::Row, 15, 2).unwrap();
-    assert_eq!(text(document, 0, 0), "=A33", "nothing is there yet, but somebody counts on it");
+    assert_eq!(text(document, 0, 0), "=A33", "a reference to an empty cell should also be adjusted");
     document.undo().unwrap();
     assert_eq!((text(document, 0, 0), text(document, 1, 0)), ("=A31".into(), "=SUM(A5:A1048576)".into()));
     document.hide_dimension(FIRST_SHEET, Axis::Row, 300, 2, true).unwrap();

@@ -67,7 +67,7 @@ fn broken_range_is_reported_until_resolved() {
     all[1].clear(FIRST_SHEET, range(3, 0, 3, 0)).unwrap();
     (0..=MOVE_LOG_ENTRIES_MAX)
         .for_each(|_| _ = all[0].move_dimension(FIRST_SHEET, Axis::Row, 8, 1, 7).unwrap());
-    assert_eq!(conflicts(&mut all), ["A1 A1:A2 A1:A3"], "the name is still torn");
+    assert_eq!(conflicts(&mut all), ["A1 A1:A2 A1:A3"], "the named range should still be split");
     assert_eq!(all[1].workbook().sheets()[0].rows.moves.len(), MOVE_LOG_ENTRIES_MAX + 1);
 }
 

@@ -297,7 +297,7 @@ impl Receivers {
         assert_eq!(one, other, "{context}");
         assert!(
             matches!(one, Ok(ApplyOutcome::New | ApplyOutcome::Known)),
-            "{context}: an honest edit: {one:?}"
+            "{context}: a valid edit was not applied: {one:?}"
         );
     }
 

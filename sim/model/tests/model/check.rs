@@ -36,7 +36,7 @@ where
         }
     }
     let missed: Vec<_> = goals.iter().filter(|goal| !found.contains_key(**goal)).collect();
-    assert!(missed.is_empty(), "{name}: never happened: {missed:?}");
+    assert!(missed.is_empty(), "{name}: goals never reached: {missed:?}");
 }
 
 /// Finds the shortest trace in which a fault violates an invariant.
@@ -71,7 +71,7 @@ where
         began.elapsed().as_secs_f32()
     );
     println!("{}", format_trace(&shortest));
-    assert!(!shortest.is_empty(), "{fault:?} was not found");
+    assert!(!shortest.is_empty(), "{fault:?} was not detected");
 }
 
 fn format_trace(actions: &[impl Debug]) -> String {

@@ -89,14 +89,14 @@ impl Measurement {
     fn check(&self) {
         let Measurement { nodes, timeout_ms, rest, failover, .. } = self;
         let (pairs, run) = (nodes * nodes, format!("seed {SEED}, {nodes} nodes"));
-        assert!(self.forming_ms <= 2 * timeout_ms, "{run}: forming is slow");
+        assert!(self.forming_ms <= 2 * timeout_ms, "{run}: cluster formation is too slow");
         assert!(self.forming.saves <= 3 * pairs, "{run}: too many saves while forming");
         // Per node timeout, primaries ping each other four times, and all other pairs twice. Each node also
         // sends one random ping per second. Every ping receives a pong.
         assert!(rest.messages <= 5 * pairs + 2 * nodes * timeout_ms / 1_000, "{run}: too much gossip");
-        assert!(rest.messages >= 2 * pairs, "{run}: too little gossip to be true");
+        assert!(rest.messages >= 2 * pairs, "{run}: implausibly little gossip");
         assert!(rest.bytes <= rest.messages * (2_400 + 5 * nodes), "{run}: packets are too long");
-        assert_eq!(rest.saves, 0, "{run}: saves at rest");
+        assert_eq!(rest.saves, 0, "{run}: unexpected saves while idle");
         assert!(self.failover_ms <= timeout_ms + timeout_ms / 10 + 500, "{run}: the failover is slow");
         assert!(failover.busiest_second() <= 5 * pairs, "{run}: the burst is too large");
         assert!(failover.saves <= 8 * nodes, "{run}: too many saves in a failover");

@@ -71,7 +71,7 @@ fn replica_takes_over_when_primary_loses_its_data() {
     assert!(!shards.network.engines[1].is_active_primary());
     assert!(shards.run_until(10_000, |shards| shards.primary(shard) == Some(4)), "{}", shards.dump_state());
     assert!(shards.run_until(20_000, Shards::all_in_sync), "{}", shards.dump_state());
-    assert_eq!(shards.log(1).len(), 5, "it got everything back");
+    assert_eq!(shards.log(1).len(), 5, "the node recovered its whole log");
 }
 
 #[test]
@@ -87,7 +87,7 @@ fn stale_replica_keeps_its_data_when_primary_is_wiped() {
     assert_eq!(
         shards.primary(shards.shard(0)),
         None,
-        "a person has to say who serves: {}",
+        "an operator must choose the primary: {}",
         shards.dump_state()
     );
     assert!(shards.log(3).len() >= 5);
@@ -189,7 +189,7 @@ fn resigned_primary_is_reelected_if_its_successor_fails() {
         assert!(shards.run_until(20_000, elected), "seed {seed}: {}", shards.dump_state());
         assert_eq!(shards.primary(shard), Some(0));
         let moves = &shards.network.engines[0].topology().moves.migrating;
-        assert_eq!(moves.get(&slot), Some(&to), "seed {seed}: keys that have moved are asked for there");
+        assert_eq!(moves.get(&slot), Some(&to), "seed {seed}: migrated keys are redirected to the target");
     }
 }
 
@@ -206,7 +206,7 @@ fn resigned_primary_can_be_reelected_by_a_new_voter() {
     let term = shards.network.engines[3].topology().me().term;
     shards.network.silent[0] = true;
     shards.network.execute(3, |engine, now, _| engine.handle_replica_ahead(copy, term, now));
-    assert!(!shards.network.engines[3].is_active_primary(), "it has resigned");
+    assert!(!shards.network.engines[3].is_active_primary(), "the primary has resigned");
     shards.network.silent[1] = true;
     assert!(shards.run_until(10_000, |shards| shards.primary(other) == Some(4)), "{}", shards.dump_state());
     let serves = |shards: &Shards| shards.network.engines[3].is_active_primary();
@@ -231,7 +231,7 @@ fn primary_in_minority_partition_loses_lease_within_node_timeout() {
     assert_eq!(
         shards.network.engines[3].topology().me().primary,
         Some(shards.network.id(0)),
-        "no minority elects"
+        "a minority cannot elect a primary"
     );
     shards.network.blocked.clear();
     assert!(shards.run_until(20_000, Shards::all_in_sync), "{}", shards.dump_state());
@@ -332,7 +332,7 @@ fn election_requires_a_strict_majority() {
     };
     force(&mut shards);
     shards.run(10 * TIMEOUT_MS);
-    assert!(shards.network.engines[1].topology().last_vote_epoch > voted, "it has one vote");
+    assert!(shards.network.engines[1].topology().last_vote_epoch > voted, "one vote was granted");
     assert_eq!(shards.network.engines[3].topology().me().primary, Some(shards.network.id(0)));
     shards.network.blocked.clear();
     force(&mut shards);
@@ -355,7 +355,7 @@ fn slots_can_be_reclaimed_from_a_dead_shard() {
     assert_eq!(
         shards.network.engines[0].topology().outgoing_slots(),
         slots,
-        "nobody can say what became of them"
+        "the outcome of the transfer is unknown"
     );
     shards.network.execute(0, |engine, _, _| engine.delete_slots(&slots)).unwrap();
     shards.run(TIMEOUT_MS);
@@ -446,7 +446,11 @@ fn new_primary_completes_pending_slot_claim() {
     shards.network.execute(1, |engine, _, _| engine.claim_imported(claim, slot)).unwrap();
     let knows = |shards: &Shards| shards.network.engines[4].topology().transfers.contains_key(&claim);
     assert!(shards.run_until(5_000, knows), "{}", shards.dump_state());
-    assert_eq!(shards.network.engines[2].topology().owner(slot).map(|owner| owner.id), Some(from), "not yet");
+    assert_eq!(
+        shards.network.engines[2].topology().owner(slot).map(|owner| owner.id),
+        Some(from),
+        "the slot has not moved yet"
+    );
     shards.network.silent[1] = true;
     let elected = |shards: &Shards| shards.network.engines[4].is_active_primary();
     assert!(shards.run_until(20_000, elected), "{}", shards.dump_state());

@@ -52,7 +52,7 @@ fn replaced_voter_cannot_form_a_quorum_with_nodes_that_voted_it_out() {
     assert_eq!(
         shards.primary(shards.shard(0)),
         Some(0),
-        "no other has what was saved: {}",
+        "no other node has the saved writes: {}",
         shards.dump_state()
     );
     shards.network.blocked.clear();
@@ -157,7 +157,7 @@ fn new_primary_inherits_in_sync_sets_from_its_voters() {
     assert_eq!(
         shards.primary(shards.shard(0)),
         Some(0),
-        "nobody else has what was saved: {}",
+        "no other node has the saved writes: {}",
         shards.dump_state()
     );
     shards.network.silent[0] = false;

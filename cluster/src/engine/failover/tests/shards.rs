@@ -437,12 +437,12 @@ impl Shards {
             let (me, shard) = (topology.me(), topology.me().shard);
             if self.network.engines[node].is_active_primary() {
                 let holder = *self.elected.entry((shard, me.term)).or_insert(me.id);
-                assert_eq!(holder, me.id, "two primaries of one term");
+                assert_eq!(holder, me.id, "two primaries in the same term");
             }
             let on_disk = (self.network.saved[node].current_epoch, self.network.saved[node].last_vote_epoch);
             assert!(
                 on_disk.0 >= self.epochs[node].0 && on_disk.1 >= self.epochs[node].1,
-                "an epoch went back"
+                "an epoch decreased"
             );
             self.epochs[node] = on_disk;
         }

@@ -78,10 +78,7 @@ fn grants_one_vote_per_epoch_to_eligible_candidate() {
     let request = request(&shards);
     assert!(grants_vote(&mut shards, CANDIDATE, &request));
     let again = send_to_voter(&mut shards, CANDIDATE, Message::VoteRequest(Box::new(request.clone())));
-    assert!(
-        again.len() == 1 && again.iter().any(is_vote),
-        "it says so again, and votes for nobody: {again:?}"
-    );
+    assert!(again.len() == 1 && again.iter().any(is_vote), "only the earlier vote is repeated: {again:?}");
     // A replica in another shard is also denied a vote, even though its primary stepped down in its favor.
     let primary = shards.network.engines[5].topology().my_primary().unwrap();
     let other = VoteRequest {
@@ -123,11 +120,11 @@ fn replacing_a_live_primary_requires_manual_failover_and_expired_lease() {
     let request = request(&shards);
     assert!(!grants_vote(&mut shards, CANDIDATE, &request));
     let ordered = VoteRequest { manual: true, ..request };
-    assert!(!grants_vote(&mut shards, CANDIDATE, &ordered), "it was promised something");
+    assert!(!grants_vote(&mut shards, CANDIDATE, &ordered), "a promise is still in effect");
     let resigned = VoteRequest { resigned: Some(Epoch(7)), ..ordered.clone() };
-    assert!(!grants_vote(&mut shards, CANDIDATE, &resigned), "who resigned was another one");
+    assert!(!grants_vote(&mut shards, CANDIDATE, &resigned), "a different node resigned");
     shards.run(TIMEOUT_MS + 100);
-    assert!(grants_vote(&mut shards, CANDIDATE, &ordered), "nothing more was promised meanwhile");
+    assert!(grants_vote(&mut shards, CANDIDATE, &ordered), "no new promise was made in the meantime");
     let mut shards = Shards::new(1, 1);
     let resigned = VoteRequest { resigned: Some(Epoch(0)), ..ordered };
     assert!(grants_vote(&mut shards, CANDIDATE, &resigned));
@@ -165,7 +162,7 @@ fn new_voter_waits_until_leases_granted_by_its_predecessor_expire() {
         shards.network.engines[VOTER].failover.promises.clear();
         let ordered = VoteRequest { manual: true, resigned, ..request(&shards) };
         let voted = grants_vote(&mut shards, CANDIDATE, &ordered);
-        assert_eq!(voted, resigned.is_some(), "who has resigned needs no promise any more");
+        assert_eq!(voted, resigned.is_some(), "resigning releases the promise");
         shards.run(TIMEOUT_MS);
         let later = VoteRequest { epoch: ordered.epoch.next(), ..ordered };
         assert!(grants_vote(&mut shards, CANDIDATE, &later));
@@ -187,11 +184,11 @@ fn voter_rejects_stale_in_sync_sets_and_lease_requests() {
         recorded
     };
     assert!(recorded(&mut shards, alone(2)));
-    assert!(!recorded(&mut shards, alone(1)), "the newer one stays");
+    assert!(!recorded(&mut shards, alone(1)), "the newer record is kept");
     let both = shards.network.engines[PRIMARY].topology().primary_state.as_ref().unwrap().committed.clone();
     assert!(recorded(&mut shards, InSyncSet { version: 3, ..both }));
     assert!(grants_vote(&mut shards, CANDIDATE, &request));
-    assert!(!recorded(&mut shards, alone(4)), "it said who was in sync when it voted");
+    assert!(!recorded(&mut shards, alone(4)), "the vote already reported the in-sync set");
     shards.network.silent[PRIMARY] = false;
     shards.network.blocked.extend((2..6).flat_map(|node| [(PRIMARY, node), (node, PRIMARY)]));
     // Otherwise the candidate could announce that it has withdrawn.

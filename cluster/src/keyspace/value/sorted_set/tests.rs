@@ -156,7 +156,7 @@ fn rejects_corrupt_input() {
     let mut bytes = vec![];
     set.encode(&mut bytes);
     for cut in 0..bytes.len() {
-        assert!(SortedSet::decode(&bytes[..cut]).is_err(), "cut at {cut}");
+        assert!(SortedSet::decode(&bytes[..cut]).is_err(), "truncated at {cut}");
     }
     let mut turned = bytes.clone();
     turned[3] = b'z';

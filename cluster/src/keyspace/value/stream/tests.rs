@@ -63,7 +63,7 @@ proptest! {
                 Step::Append { ms, seq, fields } => {
                     let id = if ms == 0 { StreamId::new(last.ms, last.seq + seq) } else { StreamId::new(last.ms + ms, seq - 1) };
                     prop_assert!(stream.append(id, borrowed(&fields)));
-                    prop_assert!(!stream.append(id, borrowed(&fields)), "an id is given once");
+                    prop_assert!(!stream.append(id, borrowed(&fields)), "duplicate IDs are rejected");
                     model.insert(id, fields);
                     given.push(id);
                     last = id;
@@ -159,7 +159,7 @@ fn approximate_trim_drops_whole_blocks_within_limit() {
     let block = stream.blocks[0].len() as u64;
     assert_eq!(stream.trim(TrimStrategy::Last(1_000 - block + 1), true, 0), 0);
     assert_eq!(stream.trim(TrimStrategy::Last(1_000 - block), true, 0), block);
-    assert_eq!(stream.trim(TrimStrategy::Last(0), true, block * 3), block * 3, "the limit stops it");
+    assert_eq!(stream.trim(TrimStrategy::Last(0), true, block * 3), block * 3, "trimming stops at the limit");
     let third = stream.range(StreamId::MIN, StreamId::MAX).nth(block as usize * 2 + 1).unwrap().id;
     assert_eq!(stream.trim(TrimStrategy::From(third), true, 0), block * 2);
 }

@@ -203,7 +203,7 @@ impl Generator {
                 self.token("d", words);
                 return self.token("m", words);
             }
-            other => panic!("no token @{other}"),
+            other => panic!("unknown token @{other}"),
         };
         words.push(word.into_bytes());
     }

@@ -32,15 +32,13 @@ fn chart_updates_after_every_edit() {
         }
         fixture.recalculate();
         fixture.binding.insert_chart();
-        wait_for("the chart has a picture", || chart_images(&fixture).is_some_and(|all| all.len() == 1));
+        wait_for("the chart is rendered", || chart_images(&fixture).is_some_and(|all| all.len() == 1));
         assert_eq!(remote_anchors(&mut fixture), [at("D1")]);
         let before = chart_images(&fixture);
         fixture.remote_type_into("B1", "8");
         fixture.sync_from_ben();
         fixture.recalculate();
-        wait_for("the picture is a new one", || {
-            chart_images(&fixture).is_some_and(|now| Some(now) != before)
-        });
+        wait_for("the chart is redrawn", || chart_images(&fixture).is_some_and(|now| Some(now) != before));
 
         let id = fixture.binding.charts.shown.borrow().keys().next().cloned().unwrap();
         fixture.binding.handle_chart_event(&id, ChartEvent::Step(Direction::Down));

@@ -100,7 +100,7 @@ fn sheets_can_be_added_renamed_and_deleted() {
         let second = fixture.binding.shown.borrow().clone();
         fixture.binding.rename(&second, "Totals");
         fixture.binding.rename(&second, "Sheet1");
-        assert_eq!(fixture.take_messages().len(), 1, "no two sheets have one name");
+        assert_eq!(fixture.take_messages().len(), 1, "sheet names must be unique");
         fixture.emit(GridEvent::OtherSheet(-1));
         assert_eq!((fixture.binding.tab_index(), fixture.text("A1")), (0, "20".into()));
         fixture.type_into("B1", "=Totals!A1+2");

@@ -24,7 +24,7 @@ fn block_worker(fixture: &SheetFixture) -> mpsc::SyncSender<()> {
 
 fn unblock_worker(fixture: &SheetFixture, held: mpsc::SyncSender<()>) {
     drop(held);
-    wait_for("the document is back", || !fixture.binding.is_busy());
+    wait_for("the background job finishes", || !fixture.binding.is_busy());
 }
 
 #[test]
@@ -45,7 +45,7 @@ fn edits_during_background_job_are_applied_in_order() {
         assert_eq!((fixture.text("A1"), fixture.text("A5")), (String::new(), "old".to_owned()));
         unblock_worker(&fixture, held);
         let shown = ["A2", "B2", "A3", "B3", "A6"].map(|cell| fixture.text(cell));
-        assert_eq!(shown, ["1", "", "3", "", "new"], "Ben's row comes after everything that Ana did");
+        assert_eq!(shown, ["1", "", "3", "", "new"], "Ben's row is applied after Ana's edits");
         fixture.sync_to_ben();
         assert_eq!(
             (fixture.remote_input("A2"), fixture.remote_input("B3"), fixture.remote_input("A6")),
@@ -90,7 +90,11 @@ fn queued_edit_does_not_modify_moved_cells() {
         fixture.emit(GridEvent::Clear);
         fixture.type_into("A3", "typed");
         unblock_worker(&fixture, held);
-        assert_eq!([fixture.text("A1"), fixture.text("A2")], ["A1", "typed"], "a text follows its cell");
+        assert_eq!(
+            [fixture.text("A1"), fixture.text("A2")],
+            ["A1", "typed"],
+            "typed text moves with its cell"
+        );
         assert_eq!(fixture.take_messages().len(), 1, "Ana is told that nothing was cleared");
     });
 }
@@ -117,7 +121,7 @@ fn typing_after_paste_is_applied_in_order() {
         fixture.select(Selection::cell(at("A1")));
         fixture.emit(GridEvent::Paste);
         fixture.type_into("A1", "typed");
-        wait_for("both are there", || fixture.text("B1") == "also" && !fixture.binding.is_busy());
+        wait_for("both edits are applied", || fixture.text("B1") == "also" && !fixture.binding.is_busy());
         assert_eq!(fixture.text("A1"), "typed");
     });
 }
@@ -149,7 +153,7 @@ fn queued_formula_with_stale_reference_is_rejected() {
         fixture.binding.switch_to_tab(1);
         fixture.type_into("B1", "=Sheet1!A1");
         unblock_worker(&fixture, held);
-        assert_eq!(fixture.text("B1"), "", "the person saw another cell there");
+        assert_eq!(fixture.text("B1"), "", "the edit targeted a different cell");
         assert_eq!(fixture.take_messages().len(), 1);
     });
 }

@@ -31,7 +31,7 @@ fn copied_formula_is_pasted_into_every_selected_cell() {
         });
         fixture.recalculate();
         assert_eq!(displayed_texts(&fixture, &["B2", "B3", "B4", "B5"]), ["15", "21", "27", ""]);
-        assert!(fixture.rendered_cell("B2").is_some_and(|shown| shown.bold), "looks are copied too");
+        assert!(fixture.rendered_cell("B2").is_some_and(|shown| shown.bold), "formatting is also copied");
     });
 }
 
@@ -75,7 +75,7 @@ fn cut_cells_are_not_moved_until_pasted() {
         assert_eq!(
             displayed_texts(&fixture, &["A1", "B1", "C1", "A4", "A6"]),
             ["2", "6", "7", "", ""],
-            "a move is one step"
+            "a move is a single undo step"
         );
     });
 }
@@ -117,7 +117,7 @@ fn text_pasted_from_other_apps_is_parsed_like_typed_input() {
         assert_eq!(displayed_texts(&fixture, &["B2", "C2", "B3", "C3"]), ["1", "zwei", "2", "a\tb"]);
         assert_eq!(fixture.sync_to_ben().0, 1, "one paste is one edit");
         fixture.emit(GridEvent::Undo);
-        assert_eq!(fixture.text("C2"), "", "and one undo");
+        assert_eq!(fixture.text("C2"), "", "one undo reverts the paste");
         fixture.select(Selection::cell(at("E1")));
         fixture.binding.paste_content("Miete\t1.234,50 €\nStrom\t39,50 €\nSumme\t=SUM(F1:F2)", None);
         fixture.recalculate();

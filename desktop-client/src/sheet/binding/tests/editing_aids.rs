@@ -34,14 +34,14 @@ fn formula_editor_offers_highlighting_and_completion() {
         fixture.begin_edit("=A1+A1*r");
         assert_eq!(fixture.highlighted_references(), [(range("A1", "A1"), 0), (range("A1", "A1"), 0)]);
         assert!(fixture.press(Key::Tab, NONE));
-        assert_eq!(fixture.formula_bar_text(), "=A1+A1*Rates", "own names come first");
+        assert_eq!(fixture.formula_bar_text(), "=A1+A1*Rates", "user-defined names come first");
         assert!(!fixture.press(Key::Return, NONE), "the name is complete, so Return ends the formula");
         fixture.type_more("+su");
         assert!(fixture.press(Key::Down, NONE) && fixture.press(Key::Up, NONE));
         assert!(fixture.press(Key::Return, NONE));
         assert_eq!(fixture.formula_bar_text(), "=A1+A1*Rates+SUM(");
         fixture.type_more("C2");
-        assert!(!fixture.press(Key::Return, NONE), "nothing is offered for a cell");
+        assert!(!fixture.press(Key::Return, NONE), "no suggestions for a cell reference");
         assert!(fixture.press(Key::F4, NONE) && fixture.press(Key::F4, NONE));
         assert_eq!(fixture.formula_bar_text(), "=A1+A1*Rates+SUM(C$2");
         fixture.end_edit(CellEditOutcome::Cancel);
@@ -68,7 +68,7 @@ fn pressing_enter_after_tab_returns_to_the_starting_column() {
         fixture.begin_edit("4");
         fixture.end_edit(CellEditOutcome::Arrow { way: Direction::Right, extend: false });
         fixture.binding.parts.grid.step(Direction::Down);
-        assert_eq!(fixture.active(), at("C4"), "an arrow is no Tab");
+        assert_eq!(fixture.active(), at("C4"), "an arrow key does not act like Tab");
     });
 }
 

@@ -64,11 +64,11 @@ fn remote_selection_is_updated_when_cells_are_moved_or_deleted() {
         assert_eq!(drawn_selections(&fixture), [("Ben".to_owned(), Selection::cell(at("C5")))]);
         assert_eq!(fixture.description(), "A1: empty; Ben at C5");
         let named = |fixture: &SheetFixture| fixture.binding.parts.grid.read(|model| model.peers[0].named);
-        assert!(named(&fixture), "who comes is named");
+        assert!(named(&fixture), "a new peer's name is shown");
         fixture.binding.set_peers(vec![ben_at("r4", "c2")]);
-        wait_for("the name covers no cell any more", || !named(&fixture));
+        wait_for("the name label is hidden", || !named(&fixture));
         fixture.binding.set_peers(vec![ben_at("r4", "c2")]);
-        assert!(!named(&fixture), "who stands still is not named again");
+        assert!(!named(&fixture), "an idle peer's name stays hidden");
         fixture.remote_type_into("D9", "below");
         fixture.remote_edit(|document, sheet| document.insert_dimension(sheet, Axis::Row, 1, 3));
         fixture.sync_from_ben();

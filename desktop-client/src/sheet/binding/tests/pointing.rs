@@ -18,7 +18,7 @@ fn clicking_a_cell_inserts_a_reference_without_ending_the_edit() {
         fixture.select(Selection::cell(at("C1")));
         fixture.begin_edit("=SUM(");
         assert!(fixture.point_at("B7", "B7") && fixture.point_at("A1", "A1") && fixture.point_at("A1", "A2"));
-        assert_eq!(fixture.formula_bar_text(), "=SUM(A1:A2", "the last click counts");
+        assert_eq!(fixture.formula_bar_text(), "=SUM(A1:A2", "the last click wins");
         fixture.type_more(",");
         assert!(fixture.point_at("B1", "B1048576"));
         assert_eq!(fixture.formula_bar_text(), "=SUM(A1:A2,B:B");
@@ -82,7 +82,7 @@ fn scroll_range_is_limited_to_used_cells() {
         let mut fixture = SheetFixture::new();
         let scrolled = |fixture: &SheetFixture| {
             use relm4::gtk::prelude::*;
-            let bar = fixture.binding.parts.grid.vadjustment().expect("it scrolls");
+            let bar = fixture.binding.parts.grid.vadjustment().expect("the grid is scrollable");
             (bar.value() + bar.page_size(), bar.upper())
         };
         let all = CellRange::between(Position { row: 0, col: 0 }, Position { row: 49_999, col: 0 });
@@ -114,6 +114,6 @@ fn scroll_range_is_limited_to_used_cells() {
         fixture.select(range("A1", "A1048576"));
         assert_eq!(fixture.binding.summary(), "Sum 100010 · Average 2.00007999520029 · Count 50003");
         fixture.binding.insert(Axis::Row);
-        assert_eq!(fixture.take_messages().len(), 1, "a million rows more have no room, and it is said");
+        assert_eq!(fixture.take_messages().len(), 1, "exceeding the row limit is reported");
     });
 }

@@ -113,7 +113,7 @@ fn assert_view_matches(fixture: &SheetFixture) {
     let workbook = replica.workbook();
     let sheet = &workbook.sheets()[0];
     for (row, col) in rows.flat_map(|row| cols.clone().map(move |col| (row, col))) {
-        let key = sheet.key_at(row, col).expect("a cell that is seen");
+        let key = sheet.key_at(row, col).expect("a visible cell");
         let drawn = fixture.rendered_cell(&Position { row, col }.name()).unwrap_or_default();
         let bold = sheet.style(key).is_some_and(|style| style.bold);
         let text: &str = &values.display_text(sheet, key);

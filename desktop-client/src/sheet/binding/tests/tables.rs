@@ -42,7 +42,7 @@ fn filter_applies_only_to_the_local_user() {
         let size =
             |fixture: &SheetFixture, row| fixture.binding.parts.grid.read(|model| model.rows.size(row));
         assert_eq!((size(&fixture, 1), size(&fixture, 2) > 0.0), (0.0, true));
-        assert_eq!(fixture.sync_to_ben().0, 0, "the others see all rows");
+        assert_eq!(fixture.sync_to_ben().0, 0, "other users see all rows");
         fixture.binding.run_table_operation(TableOperation::ShowAll);
         assert!(size(&fixture, 1) > 0.0);
     });

@@ -15,7 +15,7 @@ fn typing_in_a_cell_produces_a_single_edit() {
     run_on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.begin_edit("12.50");
-        assert_eq!(fixture.sync_to_ben().0, 0, "nothing is told before the edit ends");
+        assert_eq!(fixture.sync_to_ben().0, 0, "nothing is sent until the edit ends");
         fixture.end_edit(CellEditOutcome::Commit(Some(Direction::Down)));
         assert_eq!(fixture.sync_to_ben().0, 1);
         assert_eq!(
@@ -91,8 +91,8 @@ fn edit_targets_the_correct_cell_after_a_remote_move() {
         fixture.remote_edit(|document, sheet| document.insert_dimension(sheet, Axis::Row, 0, 2));
         fixture.remote_edit(|document, sheet| document.insert_dimension(sheet, Axis::Col, 0, 1));
         fixture.sync_from_ben();
-        assert_eq!(fixture.formula_bar_text(), "new", "what is being typed is not replaced");
-        assert_eq!(fixture.active(), at("B5"), "the next entry goes on from there");
+        assert_eq!(fixture.formula_bar_text(), "new", "the edit in progress is preserved");
+        assert_eq!(fixture.active(), at("B5"), "entry continues from the new position");
         fixture.end_edit(CellEditOutcome::Commit(None));
         fixture.sync_to_ben();
         assert_eq!((fixture.remote_input("B5"), fixture.remote_input("A3")), ("new".into(), String::new()));
@@ -114,7 +114,7 @@ fn typing_into_concurrently_deleted_row_creates_conflict() {
         fixture.resolve_conflict("Restore “new”");
         assert_eq!(fixture.text("A3"), "new");
         fixture.type_into("A3", "next");
-        assert_eq!(fixture.text("A3"), "next", "typing goes on");
+        assert_eq!(fixture.text("A3"), "next", "typing still works");
     });
 }
 
@@ -163,7 +163,7 @@ fn no_op_edit_preserves_concurrent_remote_edit() {
         fixture.emit(GridEvent::Edit(None));
         fixture.remote_type_into("A1", "7");
         fixture.sync_from_ben();
-        assert_eq!(fixture.formula_bar_text(), "5", "what is looked at is not replaced");
+        assert_eq!(fixture.formula_bar_text(), "5", "the displayed value is not replaced");
         fixture.select(Selection::cell(at("A3")));
         assert_eq!((fixture.text("A1"), fixture.sync_to_ben().0), ("7".into(), 0));
 
@@ -208,7 +208,7 @@ fn references_stay_correct_while_editing_formula() {
         fixture.sync_from_ben();
         assert_eq!(fixture.formula_bar_text(), "=A10");
         fixture.end_edit(CellEditOutcome::Arrow { way: Direction::Down, extend: false });
-        assert_eq!(fixture.formula_bar_text(), "=A11", "pointing goes on from there");
+        assert_eq!(fixture.formula_bar_text(), "=A11", "pointing continues from the new position");
     });
 }
 
@@ -226,7 +226,7 @@ fn formula_bar_reflects_remote_edits_to_active_cell() {
         assert_eq!(
             (fixture.active(), fixture.formula_bar_text()),
             (at("B3"), "=1+1".into()),
-            "it stays selected"
+            "the cell stays selected"
         );
     });
 }

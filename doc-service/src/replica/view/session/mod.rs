@@ -536,7 +536,7 @@ mod tests {
         };
         assert_eq!(session.ready_clients(now), [id]);
         session.send_update(id);
-        assert_eq!(session.ready_clients(now), [], "it has not read the first message");
+        assert_eq!(session.ready_clients(now), [], "the client has not read the first message yet");
         session.record_update_time(id, took, now);
         next();
         for row in 1..=9 {
@@ -545,12 +545,16 @@ mod tests {
                 id,
                 SequencedRequest { n: 0, layout_id: None, seen: None, request: BrowserRequest::View(look) },
             );
-            assert_eq!(session.ready_clients(now + took * 3), [], "a pause of four times the message");
+            assert_eq!(
+                session.ready_clients(now + took * 3),
+                [],
+                "the pause should be four times as long as the message took"
+            );
         }
         assert_eq!(session.ready_clients(now + took * 4), [id]);
         session.send_update(id);
         assert_eq!(next()["view"]["row"], 9);
         session.record_update_time(id, Duration::from_micros(100), now);
-        assert_eq!(session.ready_clients(now), [id], "no pause after a cheap message");
+        assert_eq!(session.ready_clients(now), [id], "a cheap message should not cause a pause");
     }
 }

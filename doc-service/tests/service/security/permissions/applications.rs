@@ -125,8 +125,8 @@ fn jwks_tokens_must_be_issued_for_this_service() {
     }
     let confused = forge_token(json!({ "alg": "HS256", "kid": "r" }), claims(ours()), hmac_signer(&pem));
     assert!(role(&plain, &confused, "notes").contains("not signed with a trusted key"));
-    assert!(role(&plain, "", "notes").contains("token"), "with a JWKS, everybody needs a token");
-    assert_eq!(issuer.call("fetches", json!({})), 2, "one for each service");
+    assert!(role(&plain, "", "notes").contains("token"), "a token should be required when a JWKS is set");
+    assert_eq!(issuer.call("fetches", json!({})), 2, "expected one fetch per service");
 
     let mislabelled = json!({ "kid": "e", "head": { "kid": "r" }, "claims": claims(ours()) });
     assert!(

@@ -129,7 +129,10 @@ async fn link_works_on_all_instances_until_revoked() {
     let closed = cleo.wait_closed().await;
     println!("closed {:?} after the link was revoked", revoked_at.elapsed());
     assert!(closed.code == 4401 && closed.reason.contains("revoked"), "{closed:?}");
-    assert!(revoked_at.elapsed() < Duration::from_secs(5), "by the news, not by the regular check");
+    assert!(
+        revoked_at.elapsed() < Duration::from_secs(5),
+        "revocation should not wait for the periodic check"
+    );
     assert_eq!(Ws::connect(&stage.address(), &link_socket_path(&reads)).await.wait_closed().await.code, 4401);
     assert_eq!(ask("GET", "/documents/notes?format=text", None).body, "ello there");
 }
@@ -146,7 +149,7 @@ async fn client_can_subscribe_to_role_changes() {
         Ok(Message::Access(json)) => Access::from_json(json),
         _ => None,
     };
-    let access = told(&ben.receive().await.unwrap()).expect("it comes first");
+    let access = told(&ben.receive().await.unwrap()).expect("the access message should come first");
     assert_eq!((access.role, access.name.as_deref(), access.links), (AccessRole::Write, Some("Ben"), false));
     let path = format!("/links/notes?link={}", link["id"].as_str().unwrap());
     assert_eq!(ask("PATCH", &path, Some(json!({ "role": "read" }))).status, 200);
@@ -170,7 +173,7 @@ async fn token_is_rejected_after_it_expires() {
     ben.wait_for_echo().await;
     let closed = ben.wait_closed().await;
     assert!(closed.code == 4401 && closed.reason.contains("has expired"), "{closed:?}");
-    assert!(seconds_from_now(0) >= expires, "closed before the token expired");
+    assert!(seconds_from_now(0) >= expires, "the connection closed before the token expired");
     assert_eq!(send_request(&stage.service, &token, "GET", "/documents/notes", None).status, 401);
 }
 
@@ -210,7 +213,7 @@ fn users_see_only_their_own_documents_and_roles() {
     );
     assert_eq!(access(&team, ""), json!({ "role": "write", "name": null, "expires": null, "links": false }));
     assert_eq!(access(&admin, "?document=plan")["links"], json!(true));
-    assert_eq!(ask("", "GET", "/healthz", None).status, 200, "a monitor needs no token");
+    assert_eq!(ask("", "GET", "/healthz", None).status, 200, "health checks should not require a token");
     assert!(ask(&admin, "GET", "/metrics", None).body.contains("rustidocs_rooms"));
 
     let monitor = token(json!({ "metrics": true, "role": "admin" }));
@@ -229,7 +232,7 @@ fn save_error_details_are_visible_only_to_admins() {
     let (mut stage, _) = setup();
     stage.cluster.node_mut(0).kill();
     let health = |token: &str| send_request(&stage.service, token, "GET", "/healthz", None);
-    wait::until("a node is away", || health("").status == 503);
+    wait::until("a node is reported as unavailable", || health("").status == 503);
     let is_secret = |token: &str| {
         let health = health(token);
         assert_eq!(health.status, 503, "{health:?}");
@@ -284,7 +287,7 @@ async fn open_spreadsheets_are_limited_per_user() {
     // The spreadsheets stay open for a while, so they still count toward the limit.
     open.clear();
     let clients = || send_request(&stage.service, &admin, "GET", "/metrics", None).body;
-    wait::until("nobody is here", || clients().contains("\nrustidocs_clients 0\n"));
+    wait::until("all clients have disconnected", || clients().contains("\nrustidocs_clients 0\n"));
     let last = format!("s{PERSON_SHEETS_MAX}?token=");
     assert_eq!(Browser::connect(&address, &format!("{last}{admin}")).await.wait_closed().await.code, 1013);
     Browser::open(&address, &format!("{last}{ben}"), "Ben").await;

@@ -71,7 +71,11 @@ fn only_visible_numeric_cells_are_plotted() {
     assert_eq!(turned.series[0], series("Tea", 0, [Some(3.0), None, Some(1.0)]));
     change(&mut document, ChartChange { title: Some("Shop".into()), ..of_kind(ChartKind::Pie) });
     let pie = plot(&document).unwrap();
-    assert_eq!((&pie.title[..], pie.series.len()), ("Shop: Tea", 1), "it shows one series, and says which");
+    assert_eq!(
+        (&pie.title[..], pie.series.len()),
+        ("Shop: Tea", 1),
+        "a pie chart should show one series and name it in the title"
+    );
 }
 
 #[test]

@@ -38,7 +38,7 @@ fn paragraphs_and_headings_are_extracted_as_plain_text_and_markup() {
         page.push_back(txn, XmlElementPrelim::empty("paragraph"));
         txn.get_or_insert_map("config").insert(txn, "loaded", true);
     });
-    assert_eq!(text, "Plan\nBuy milk\nand bread\n", "data beside words are left out");
+    assert_eq!(text, "Plan\nBuy milk\nand bread\n", "non-text data should be omitted");
     let markup = "<heading level=\"2\">Plan</heading><paragraph>Buy <bold>milk</bold><hardbreak></hardbreak>and \
                   bread</paragraph><paragraph></paragraph>";
     assert_eq!(types, json!({ "config": { "loaded": true }, "default": markup }));
@@ -82,7 +82,7 @@ fn maps_and_arrays_without_text_convert_to_json() {
         pages.insert(txn, "b", TextPrelim::new("second"));
         pages.insert(txn, "a", TextPrelim::new("first"));
     });
-    assert_eq!(text, "first\nsecond", "texts in a map are read, whatever else there is");
+    assert_eq!(text, "first\nsecond", "text in a map should always be extracted");
 }
 
 #[test]
@@ -103,7 +103,7 @@ fn plain_text_document_allows_only_one_text_root() {
         content.remove_range(txn, 0, 7);
         txn.get_or_insert_map("settings").insert(txn, "font", "serif");
     });
-    assert!(is_plain, "it was written as a text: {text}");
+    assert!(is_plain, "expected plain text: {text}");
     assert!(read(|_| {}).0.is_empty());
 }
 
@@ -116,7 +116,7 @@ fn array_in_content_root_is_read_as_json() {
     });
     assert_eq!(types, json!({ "content": ["one", "two", [1, 2]] }));
     assert_eq!(serde_json::from_str::<Value>(&text).unwrap(), types);
-    assert!(!is_plain, "what is typed would stand among its values");
+    assert!(!is_plain, "structured data should not be editable as plain text");
 }
 
 #[test]

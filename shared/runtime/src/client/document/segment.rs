@@ -142,13 +142,13 @@ mod tests {
         assert_ne!(
             Segments::connection_index(a),
             Segments::connection_index(c),
-            "edits behind a barrier take the other connection"
+            "edits after a barrier should use the other connection"
         );
-        assert!(segments.take_closed().is_none(), "one of its edits is in flight");
+        assert!(segments.take_closed().is_none(), "the segment still has an edit in flight");
         segments.record_published(b, 7, edit(&unsaved));
         assert!(segments.end_publish(b));
         assert_eq!(segments.take_closed().map(|edits| edits.len()), Some(2));
         assert!(segments.has_work() && segments.closed_segment_number().is_none());
-        assert_eq!(unsaved.count(), 0, "an edit that is dropped is closed");
+        assert_eq!(unsaved.count(), 0, "a dropped edit should no longer count as unsaved");
     }
 }
