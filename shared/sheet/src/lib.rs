@@ -34,7 +34,7 @@
 //! use rustidocs_sheet::{Position, SheetDocument};
 //!
 //! let (mut ana, mut ben) = (SheetDocument::new(1)?, SheetDocument::new(2)?);
-//! for update in ana.type_into(FIRST_SHEET, Position { row: 0, col: 0 }, "=SUM(b1:b3")?.updates {
+//! for update in ana.enter_input(FIRST_SHEET, Position { row: 0, col: 0 }, "=SUM(b1:b3")?.updates {
 //!     ben.apply(&[&update]);
 //! }
 //! let sheet = &ben.workbook().sheets()[0];

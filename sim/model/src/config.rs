@@ -157,8 +157,8 @@ pub enum RelaxedRule {
     /// A candidate keeps acknowledging the old primary until it is promoted.
     AcksAsCandidate,
     /// Voters do not check that the candidate's config epoch is at least as high as their own.
-    CandidateKnowsLess,
+    StaleConfigEpoch,
     /// A replica that has more data than its restarted primary accepts the new history and discards the extra
     /// data.
-    HistoryMayCut,
+    UnrestrictedTruncation,
 }

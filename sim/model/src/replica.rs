@@ -68,8 +68,11 @@ pub(crate) fn receive(config: &Config, state: &mut ModelState, copy: CopyId, epo
     let rest = &own.entries()[shared..];
     let wiped = config.has_fault(ProtocolFault::EmptyPrimaryWipesReplica)
         && sent.primary.is_some_and(|primary| state.node(primary).generation > 0);
-    let may_cut =
-        if config.is_relaxed(RelaxedRule::HistoryMayCut) { epoch } else { config.voted_epoch(epoch) };
+    let may_cut = if config.is_relaxed(RelaxedRule::UnrestrictedTruncation) {
+        epoch
+    } else {
+        config.voted_epoch(epoch)
+    };
     let log = if rest.iter().all(|entry| entry.epoch < may_cut) || wiped {
         streamed
     } else if shared == streamed.len() && rest.iter().all(|entry| entry.epoch == epoch) {

@@ -57,7 +57,7 @@ pub(crate) fn can_vote(
     let Some(request) = state.epoch_messages(epoch).requests[copy.index()] else { return false };
     let promised_to_other = v.promised != 0 && state.epoch_messages(v.promised).primary != Some(copy);
     epoch > v.last_vote.max(v.config_epoch)
-        && (request.config_epoch >= v.config_epoch || config.is_relaxed(RelaxedRule::CandidateKnowsLess))
+        && (request.config_epoch >= v.config_epoch || config.is_relaxed(RelaxedRule::StaleConfigEpoch))
         && !promised_to_other
         && in_sync(config, last_isr_before(state, v, epoch), copy, request.generation)
 }

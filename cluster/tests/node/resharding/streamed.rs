@@ -179,9 +179,7 @@ fn all_data_types_migrate_intact_with_their_expiry() {
     }
     migrate(from, "100 2000", to);
     wait::until("the slot migration completes", || state(from) == "success");
-    wait::until("expired keys are removed on the target", || {
-        dial(to).cmd("DBSIZE") == format!(":{}", before.len())
-    });
+    wait::until("the keys expire", || dial(to).cmd("DBSIZE") == format!(":{}", before.len()));
     assert_eq!(contents(&mut dial(to)), before);
     // The data also survives a restart.
     let mut cluster = cluster;
@@ -217,9 +215,7 @@ fn canceled_migration_has_no_effect() {
     to.process().unwrap().pause();
     migrate_to(from, "0 1000", &target);
     migrate_to(from, "2000 2001", &target);
-    wait::until("the migration has started", || {
-        dial(from).cmd("CLUSTER GETSLOTMIGRATIONS").contains("connecting")
-    });
+    wait::until("it has started", || dial(from).cmd("CLUSTER GETSLOTMIGRATIONS").contains("connecting"));
     let again = format!("CLUSTER MIGRATESLOTS SLOTSRANGE 500 500 NODE {}", "0".repeat(40));
     assert_eq!(dial(from).cmd(&again), format!("-ERR Unknown node {}", "0".repeat(40)));
     assert_eq!(dial(from).cmd("CLUSTER CANCELSLOTMIGRATIONS"), "+OK");
@@ -274,9 +270,7 @@ fn migration_reports_progress_and_can_be_canceled_midway() {
     is_at(port);
     migrate(from, "0 1000", to);
     let sent = |told: &BTreeMap<String, String>| told["slots_sent"].parse::<u64>().unwrap();
-    wait::until("some keys reach the target", || {
-        dial(to).cmd("DBSIZE") != ":0" && sent(&last_migration(from)) > 0
-    });
+    wait::until("some keys arrive", || dial(to).cmd("DBSIZE") != ":0" && sent(&last_migration(from)) > 0);
     let told = last_migration(from);
     let names =
         ["operation", "slot_ranges", "source_node", "target_node", "state"].map(|name| told[name].as_str());
@@ -456,7 +450,7 @@ fn interrupted_rebalance_resumes_when_run_again() {
         &cluster.dir().path().join("rebalance"),
     );
     let states = || [state(cluster.node(0)), state(cluster.node(1))];
-    wait::until("the migration has started", || states().contains(&"connecting".to_owned()));
+    wait::until("it has started", || states().contains(&"connecting".to_owned()));
     run.interrupt();
     assert!(!run.wait().success());
     assert!(run.log().contains("slots have moved; run the command again to continue"), "{}", run.log());

@@ -89,11 +89,7 @@ async fn edit_is_relayed_to_clients_after_its_pubsub_echo_arrives() {
     assert_eq!(messages(&ben).await.unwrap(), [heard]);
     assert!(!room.take_changed(), "an echo should not count as a change");
     room.request(author, RoomRequest::Edit(ValidatedEdit::default()), now, &mut out);
-    assert_eq!(
-        (out.publish.len(), room.take_changed()),
-        (2, false),
-        "an empty edit should not count as a change"
-    );
+    assert_eq!((out.publish.len(), room.take_changed()), (2, false), "an empty edit changes nothing");
 }
 
 #[tokio::test]
@@ -137,11 +133,7 @@ async fn save_ack_is_sent_only_to_the_author() {
     assert_eq!(messages(&ana).await.unwrap(), [encode_message(&Message::Saved { vector, edits: 1 })]);
     room.confirm_saved(publication, now);
     ben.push(&[Bytes::from_static(b"end")]);
-    assert_eq!(
-        messages(&ben).await.unwrap(),
-        ["end"],
-        "Ben should not be notified about another client's edit"
-    );
+    assert_eq!(messages(&ben).await.unwrap(), ["end"], "Ben should not be notified");
 }
 
 #[tokio::test]

@@ -7,11 +7,11 @@
 //! ```no_run
 //! use rustidocs_runtime::testing::{Cluster, wait};
 //!
-//! let cluster = Cluster::start_redis(3, 0);                  // three primaries of the installed redis-server
-//! let mut ours = Cluster::start_rustidocs(3, 0);                  // three of our nodes (binary rustidocs-node)
-//! let mut wire = cluster.node(0).wire();               // a blocking RESP connection
+//! let cluster = Cluster::start_redis(3, 0); // three primaries of the installed redis-server
+//! let mut ours = Cluster::start_rustidocs(3, 0); // three of our nodes (binary rustidocs-node)
+//! let mut wire = cluster.node(0).connect(); // a blocking RESP connection
 //! assert_eq!(wire.call(&["PING"]).as_str(), Some("PONG"));
-//! ours.node_mut(1).kill();                             // SIGKILL
+//! ours.node_mut(1).kill(); // SIGKILL
 //! ours.node_mut(1).start();
 //! ours.wait_until_healthy();
 //! wait::until("the key is there", || wire.call(&["EXISTS", "k"]).as_int() == Some(1));

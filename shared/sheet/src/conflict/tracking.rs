@@ -281,7 +281,7 @@ impl SheetDocument {
         written: Vec<SheetWrites>,
         changes: &mut Vec<WorkbookChange>,
     ) -> Result<(), EnginePanic> {
-        // A recorded rewrite accounts for every visible value that it replaces, so it cannot create a conflict.
+        // A recorded rewrite accounts for every visible value it replaces, so it cannot create a conflict.
         let is_rewrite = self.tracker.kind == WriteKind::Rewrite
             && written.iter().all(|written| written.targets.len() <= RECORDED_CELLS_MAX);
         let mut stale = BTreeMap::<SheetId, Vec<WriteTarget>>::new();

@@ -31,7 +31,8 @@ struct JsonCell {
 }
 
 /// Returns the workbook as JSON:
-/// `{"sheets":[{"id","name","rows","cols","cells":{"A1":{"value","formula"}}}]}`. Only formula cells have a `formula` field. `rows` and `cols`
+/// `{"sheets":[{"id","name","rows","cols","cells":{"A1":{"value","formula"}}}]}`.
+/// Only formula cells have a `formula` field. `rows` and `cols`
 /// are the row and column counts up to the last used cell. Dates and times are written as strings; see
 /// [`plain`].
 ///

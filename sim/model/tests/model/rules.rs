@@ -123,8 +123,9 @@ fn invariants_hold_for_three_node_shard_with_new_histories() {
 
 #[test]
 fn replica_logs_can_be_safely_truncated_when_a_new_history_starts() {
-    let config = Config { crashes: 1, isr_changes: 1, ..HISTORIES }.without_rule(RelaxedRule::HistoryMayCut);
-    assert_holds("two copies, a crash, a new history cuts", config, &[goals::FAILOVER]);
+    let config =
+        Config { crashes: 1, isr_changes: 1, ..HISTORIES }.without_rule(RelaxedRule::UnrestrictedTruncation);
+    assert_holds("two copies, a crash, unrestricted truncation", config, &[goals::FAILOVER]);
 }
 
 #[test]
@@ -135,8 +136,8 @@ fn candidate_can_keep_acknowledging_writes_until_elected() {
 
 #[test]
 fn invariants_hold_without_candidate_config_epoch_check() {
-    let config = Config { writes: 1, isr_changes: 2, ..THREE }.without_rule(RelaxedRule::CandidateKnowsLess);
-    assert_holds("three copies, candidates know less", config, &[goals::FAILOVER]);
+    let config = Config { writes: 1, isr_changes: 2, ..THREE }.without_rule(RelaxedRule::StaleConfigEpoch);
+    assert_holds("three copies, stale config epochs", config, &[goals::FAILOVER]);
 }
 
 /// The same checks with wider bounds. Each takes a few minutes.
@@ -191,7 +192,7 @@ mod deep {
 
     #[test]
     fn invariants_hold_without_candidate_config_epoch_check() {
-        let config = THREE.without_rule(RelaxedRule::CandidateKnowsLess);
-        assert_holds("deep: three copies, candidates know less", config, &[goals::FAILOVER]);
+        let config = THREE.without_rule(RelaxedRule::StaleConfigEpoch);
+        assert_holds("deep: three copies, stale config epochs", config, &[goals::FAILOVER]);
     }
 }
