@@ -136,11 +136,11 @@ fn check_text(text: &str) -> Result<(), String> {
 fn detects_lost_duplicated_and_unexpected_words() {
     assert_eq!(check_text("<0.2><0.1>"), Ok(()));
     for (text, says) in [
-        ("<0.2>", "1 saved words are lost"),
-        ("<0.1><0.2><9.9>", "nobody typed"),
-        ("<0.1><0.2><0.2>", "words are there twice"),
-        ("<0.1>", "typed and missing"),
-        ("<0.<0.2>1>", "saved words are lost"),
+        ("<0.2>", "1 saved words were lost"),
+        ("<0.1><0.2><9.9>", "unexpected words"),
+        ("<0.1><0.2><0.2>", "words are duplicated"),
+        ("<0.1>", "typed words are missing"),
+        ("<0.<0.2>1>", "saved words were lost"),
     ] {
         let said = check_text(text).unwrap_err();
         assert!(said.contains(says), "{text}: {said}");
