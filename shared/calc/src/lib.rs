@@ -9,7 +9,7 @@
 //! use rustidocs_sheet::{Position, SheetDocument};
 //!
 //! let mut document = SheetDocument::new(1)?;
-//! document.type_into(FIRST_SHEET, Position { row: 0, col: 0 }, "=6*7")?;
+//! document.enter_input(FIRST_SHEET, Position { row: 0, col: 0 }, "=6*7")?;
 //! let mut evaluator = rustidocs_calc::EvaluatorClient::spawn(|| {})?;
 //! evaluator.load(document.workbook());
 //! let values = evaluator.wait(std::time::Duration::from_secs(60)).ok_or("no values in time")?;
