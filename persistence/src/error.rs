@@ -95,14 +95,6 @@ pub enum Error {
 }
 
 impl Error {
-    /// True if an operation other than fsync ran out of space. After a failed fsync, the page cache may hold
-    /// data that will never reach the disk, regardless of the cause.
-    pub(crate) fn is_out_of_space(&self) -> bool {
-        use io::ErrorKind::{FileTooLarge, QuotaExceeded, StorageFull};
-        let Error::Io { doing, source, .. } = self else { return false };
-        !doing.contains("fsync") && matches!(source.kind(), StorageFull | QuotaExceeded | FileTooLarge)
-    }
-
     pub(crate) fn damaged(file: &Path, offset: u64, what: impl Into<String>) -> Error {
         Error::Damaged { file: file.to_path_buf(), offset, what: what.into() }
     }

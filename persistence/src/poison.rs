@@ -13,32 +13,11 @@ use crate::error::Error;
 pub(crate) struct Poison {
     set: AtomicBool,
     reason: OnceLock<Arc<str>>,
-    /// True if operations are rejected for any reason other than a lack of space.
-    broken: AtomicBool,
 }
 
 impl Poison {
     /// Rejects all further operations. Only the first reason is kept.
     pub(crate) fn set(&self, reason: &str) {
-        self.broken.store(true, Ordering::Release);
-        self.reject(reason);
-    }
-
-    /// Rejects all further operations because of `error`.
-    pub(crate) fn set_error(&self, error: &Error) {
-        if error.is_out_of_space() || matches!(error, Error::Poisoned { .. }) {
-            self.reject(&error.to_string());
-        } else {
-            self.set(&error.to_string());
-        }
-    }
-
-    /// True if a lack of space is the only reason that operations are rejected.
-    pub(crate) fn is_out_of_space(&self) -> bool {
-        self.is_set() && !self.broken.load(Ordering::Acquire)
-    }
-
-    fn reject(&self, reason: &str) {
         self.reason.get_or_init(|| Arc::from(reason));
         if !self.set.swap(true, Ordering::AcqRel) {
             tracing::error!(reason, "the store no longer accepts writes");
@@ -48,7 +27,6 @@ impl Poison {
     /// Rejects all further operations because the store was closed. This is not a failure.
     pub(crate) fn close(&self) {
         self.reason.get_or_init(|| Arc::from("the store was closed"));
-        self.broken.store(true, Ordering::Release);
         self.set.store(true, Ordering::Release);
     }
 
@@ -75,16 +53,6 @@ impl Poison {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn failed_fsync_is_never_treated_as_a_lack_of_space() {
-        let source = Arc::new(std::io::Error::from(std::io::ErrorKind::StorageFull));
-        let poison = Poison::default();
-        for (doing, expected) in [("cannot write", true), ("cannot fsync", false), ("cannot write", false)] {
-            poison.set_error(&Error::Io { doing, file: "log.1".into(), source: Arc::clone(&source) });
-            assert_eq!(poison.is_out_of_space(), expected, "{doing}");
-        }
-    }
 
     #[test]
     fn first_poison_reason_wins() {

@@ -63,9 +63,7 @@ impl Core {
     }
 
     pub(crate) fn poison(&self, error: &Error) {
-        self.poison.set_error(error);
-        self.written.wake();
-        self.durable.wake();
+        self.poison_with_reason(&error.to_string());
     }
 
     pub(crate) fn poison_with_reason(&self, reason: &str) {

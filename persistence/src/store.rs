@@ -271,12 +271,6 @@ impl Store {
         self.owner.core.poison.check()
     }
 
-    /// True if the store rejects writes only because its disk was full. It can safely be reopened once there
-    /// is space.
-    pub fn is_out_of_space(&self) -> bool {
-        self.owner.core.poison.is_out_of_space()
-    }
-
     /// Changes the fsync policy (`CONFIG SET appendfsync`).
     pub fn set_fsync(&self, fsync: Fsync) {
         self.owner.core.fsync.store(fsync.code(), Ordering::Relaxed);

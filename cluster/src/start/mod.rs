@@ -4,14 +4,14 @@
 //!
 //! - [`effects`]: applies the cluster engine's state changes to the node.
 //! - [`redis_files`]: imports Redis and Valkey data files.
-//! - [`full_disk`]: restarts a node once its disk has space again.
+//! - [`disk_recovery`]: restarts a node once its disk is writable again.
 //! - [`local`]: runs an automatically configured cluster in a single process.
 //! - [`daemon`]: reports to the parent process. [`signals`]: handles termination signals. [`handover`]: hands
 //!   the primary role over to a replica on shutdown.
 
 pub mod daemon;
+pub mod disk_recovery;
 mod effects;
-pub mod full_disk;
 pub mod handover;
 pub mod local;
 pub mod redis_files;

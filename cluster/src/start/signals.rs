@@ -7,7 +7,7 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::task::JoinSet;
 
-use super::{NodeError, RunningNode, full_disk};
+use super::{NodeError, RunningNode, disk_recovery};
 
 /// SIGTERM and SIGINT handlers. Create this before starting the node, so a signal during startup triggers a
 /// graceful shutdown afterward instead of killing the process.
@@ -31,7 +31,7 @@ impl Signals {
     }
 
     /// Waits for a signal or for a node to stop itself (SHUTDOWN). Runs one task while waiting, and another
-    /// after a signal. Whenever a node is restarted after a full disk, the first task starts over.
+    /// after a signal. Whenever a node is restarted after a disk failure, the first task starts over.
     ///
     /// # Errors
     /// A node failed to restart. It has been removed from `nodes`.
@@ -44,10 +44,10 @@ impl Signals {
         let mut next_restart = Instant::now();
         while let Some(ready) = self.wait_once(nodes, next_restart, meanwhile(nodes), after_signal(nodes)) {
             for index in ready {
-                let restarted = full_disk::restart(nodes.remove(index))?;
-                nodes.insert(index, restarted);
+                let settings = disk_recovery::stop_for_restart(nodes.remove(index))?;
+                nodes.insert(index, RunningNode::start(settings)?);
             }
-            next_restart = Instant::now() + full_disk::RESTART_INTERVAL;
+            next_restart = Instant::now() + disk_recovery::RESTART_INTERVAL;
         }
         Ok(())
     }
@@ -78,7 +78,7 @@ impl Signals {
                     tracing::info!("User requested shutdown...");
                     return None;
                 }
-                ready = full_disk::wait_for_space(nodes, next_restart) => return Some(ready),
+                ready = disk_recovery::wait_until_writable(nodes, next_restart) => return Some(ready),
                 () = meanwhile => {}
             }
             after_signal.await;

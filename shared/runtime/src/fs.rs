@@ -83,3 +83,25 @@ pub fn begin_writeback(file: &File, bytes: Range<u64>) -> io::Result<()> {
         None => Ok(()),
     }
 }
+
+/// Evicts a file from the page cache, so that the next read returns what is actually on disk.
+///
+/// # Errors
+///
+/// Fails if the file cannot be opened, or if the OS rejects the hint.
+pub fn evict_cached(path: &Path) -> io::Result<()> {
+    let file = File::open(path)?;
+    // Only clean pages are evicted. A page whose writeback failed also counts as clean.
+    let _failed = file.sync_all();
+    Ok(fadvise(&file, 0, None, Advice::DontNeed)?)
+}
+
+/// Returns the space available on the file system that contains `path`, in bytes.
+///
+/// # Errors
+///
+/// Fails if the path does not exist.
+pub fn free_bytes(path: &Path) -> io::Result<u64> {
+    let disk = rustix::fs::statvfs(path)?;
+    Ok(disk.f_bavail.saturating_mul(disk.f_frsize))
+}

@@ -514,3 +514,22 @@ pub fn reserve(_file: &File, _bytes: Range<u64>) -> io::Result<()> {
 pub fn begin_writeback(_file: &File, _bytes: Range<u64>) -> io::Result<()> {
     Ok(())
 }
+
+/// Syncs a file. The simulated disk never loses a page that is still readable.
+///
+/// # Errors
+///
+/// Fails if the file cannot be opened.
+pub fn evict_cached(path: &Path) -> io::Result<()> {
+    let _failed = File::open(path)?.sync_all();
+    Ok(())
+}
+
+/// Returns the available space in bytes, which is unlimited unless the disk is full or broken.
+///
+/// # Errors
+///
+/// Never fails in the simulation.
+pub fn free_bytes(_: &Path) -> io::Result<u64> {
+    Ok(writable_host().map_or(0, |_| u64::MAX))
+}
