@@ -1,5 +1,6 @@
 //! The events that a blocked client can wait for before its next request is processed.
 
+use std::net::SocketAddr;
 use std::pin::Pin;
 
 use rustidocs_runtime::time::Instant;
@@ -35,6 +36,8 @@ pub enum BlockReason {
     SlotTransfer(Slot, Instant),
     /// Another node is sending slots over the connection, which stays blocked until it closes.
     SlotImport(Box<Offer>),
+    /// The connection has become a tunnel to the node at this address, and stays blocked until it closes.
+    Relay(SocketAddr),
 }
 
 impl BlockReason {

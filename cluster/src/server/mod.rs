@@ -10,7 +10,7 @@
 //! - `http`: the HTTP port. `invalidation`: deletes keys by pattern. `local_client`: the in-process client
 //!   that these two modules use to run commands.
 //! - [`session`]: connection state. [`tracking`]: client-side cache invalidation. [`monitor`]: MONITOR.
-//! - [`scripting`]: Lua scripts and functions.
+//! - [`scripting`]: Lua scripts and functions. `relay`: tunnels to other nodes.
 //! - [`command`]: connection and server commands, and the command table.
 
 pub mod access;
@@ -28,6 +28,7 @@ mod local_client;
 pub mod monitor;
 mod pause;
 mod prefetch;
+mod relay;
 mod scratch;
 pub mod scripting;
 pub mod session;

@@ -1,6 +1,7 @@
 //! Handles the cases in which a connection blocks between requests.
 
 use std::future::poll_fn;
+use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -25,6 +26,7 @@ use crate::server::barrier::{self, Barrier, ReplyDependencies};
 use crate::server::blocked::BlockReason;
 use crate::server::command::table;
 use crate::server::dispatch::BatchOutcome;
+use crate::server::relay;
 use crate::server::session::ReplyMode;
 use crate::slot_migration;
 use crate::slot_migration::import::{self, Offer};
@@ -73,7 +75,10 @@ impl Connection {
         let Some(blocked_on) = blocked_on else { return Ok(()) };
         let waits = matches!(
             blocked_on,
-            BlockReason::Reply(_) | BlockReason::ClientPause(_) | BlockReason::Dedicated(_)
+            BlockReason::Reply(_)
+                | BlockReason::ClientPause(_)
+                | BlockReason::Dedicated(_)
+                | BlockReason::Relay(_)
         );
         self.session.client.waits.store(waits, Ordering::Relaxed);
         let ended = self.wait_for_event(blocked_on).await;
@@ -93,6 +98,7 @@ impl Connection {
             BlockReason::Dedicated(request) => self.run_dedicated(*request).await,
             BlockReason::ReplicaLink(replica) => self.serve_replica(*replica).await,
             BlockReason::SlotImport(offer) => self.serve_slot_import(*offer).await,
+            BlockReason::Relay(target) => self.serve_relay(target).await,
             BlockReason::SlotTransfer(slot, until) => {
                 let node = Arc::clone(&self.node);
                 let mut changes = node.view.watch_changes();
@@ -164,6 +170,16 @@ impl Connection {
         if let Some(Err(error)) = run_unless_killed(&self.session.client, feeding).await {
             tracing::info!(replica = %peer, %error, "the link to a replica was closed");
         }
+        Err(CloseReason::Gone)
+    }
+
+    /// Uses the connection as a tunnel to another node until the connection closes.
+    async fn serve_relay(&mut self, target: SocketAddr) -> Result<(), CloseReason> {
+        poll_fn(|cx| self.poll_flush(cx)).await?;
+        // Requests that were sent without waiting for the reply would be dropped silently.
+        let stream = self.stream.tcp().filter(|_| self.input.is_empty()).ok_or(CloseReason::Gone)?;
+        let relaying = Box::pin(relay::serve(&self.node, stream, target));
+        let _ended = run_unless_killed(&self.session.client, relaying).await;
         Err(CloseReason::Gone)
     }
 

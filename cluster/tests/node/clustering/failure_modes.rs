@@ -164,6 +164,25 @@ fn replica_abandons_silent_link_and_reports_why_it_cannot_be_elected() {
 }
 
 #[test]
+fn relay_connects_only_to_members_and_passes_on_no_credentials() {
+    let cluster = cluster();
+    let (relay, target) = (cluster.node(0), cluster.node(1));
+    let (port, id) = (target.port(), raw_client(target).cmd("CLUSTER MYID"));
+    let mut client = raw_client(relay);
+    for address in [format!("127.0.0.2 {port}"), "127.0.0.1 1".to_owned()] {
+        assert_eq!(
+            client.cmd(&format!("CLUSTER RELAY {address}")),
+            "-ERR no reachable node has this address"
+        );
+    }
+    assert_eq!(raw_client(target).cmd("CONFIG SET requirepass secret"), "+OK");
+    assert_eq!(client.cmd(&format!("CLUSTER RELAY 127.0.0.1 {port}")), "+OK");
+    assert!(client.cmd("CLUSTER MYID").starts_with("-NOAUTH"));
+    assert_eq!(client.cmd("AUTH secret"), "+OK");
+    assert_eq!(client.cmd("CLUSTER MYID"), id);
+}
+
+#[test]
 fn spare_replica_migrates_to_orphaned_primary() {
     let mut cluster = cluster();
     let replica = cluster.add_unjoined_node(ServerBinary::Ours);

@@ -72,7 +72,7 @@ impl ClientConfig {
             backoff_min: Duration::from_millis(5),
             backoff_max: Duration::from_millis(500),
             refresh_interval: Duration::from_secs(10),
-            ping_interval: Duration::from_secs(5),
+            ping_interval: Duration::from_secs(2),
         }
     }
 }

@@ -9,7 +9,7 @@ use tokio::sync::Notify;
 use super::address::Address;
 use super::backoff::Backoff;
 use super::config::ClientConfig;
-use super::connection::{NodeConnector, NodeLink};
+use super::connection::{Dialer, NodeConnector, NodeLink};
 use super::slot_map::SlotMap;
 
 /// A connection to a node, identified by purpose.
@@ -32,7 +32,7 @@ pub(crate) enum Lane {
 /// Links to nodes, created on demand.
 #[derive(Debug)]
 pub(crate) struct Nodes {
-    config: Arc<ClientConfig>,
+    pub(crate) dialer: Arc<Dialer>,
     links: Mutex<BTreeMap<(Address, Lane), Arc<NodeLink>>>,
     /// Notified when a connection is lost.
     lost: Arc<Notify>,
@@ -40,22 +40,24 @@ pub(crate) struct Nodes {
 
 impl Nodes {
     pub(crate) fn new(config: Arc<ClientConfig>, lost: Arc<Notify>) -> Nodes {
-        Nodes { config, links: Mutex::new(BTreeMap::new()), lost }
+        Nodes { dialer: Arc::new(Dialer::new(config)), links: Mutex::new(BTreeMap::new()), lost }
     }
 
     /// The link to a node.
     pub(crate) fn link(&self, address: &Address, lane: Lane) -> Arc<NodeLink> {
         let mut links = self.links.lock();
         let link = links.entry((address.clone(), lane)).or_insert_with(|| {
-            let (config, lost) = (Arc::clone(&self.config), Arc::clone(&self.lost));
-            let backoff = Backoff::new(config.backoff_min, config.backoff_max);
-            Arc::new(NodeLink::new(NodeConnector { address: address.clone(), config, lost }, backoff))
+            let (dialer, lost) = (Arc::clone(&self.dialer), Arc::clone(&self.lost));
+            let backoff = Backoff::new(dialer.config.backoff_min, dialer.config.backoff_max);
+            Arc::new(NodeLink::new(NodeConnector { address: address.clone(), dialer, lost }, backoff))
         });
         Arc::clone(link)
     }
 
     /// Drops the links to nodes that have left the cluster. Requests in flight on them still complete.
     pub(crate) fn retain(&self, map: &SlotMap) {
+        let members = map.shards().iter().flat_map(|shard| shard.replicas.iter().chain([&shard.primary]));
+        self.dialer.set_members(members);
         self.links.lock().retain(|(address, _), _| {
             map.shards().iter().any(|shard| shard.primary == *address || shard.replicas.contains(address))
         });

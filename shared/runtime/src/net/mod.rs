@@ -70,8 +70,17 @@ impl TcpStream {
         }
         let stream = TcpStream::connect((host, port)).await?;
         stream.set_nodelay(true)?;
-        let Some(tls) = tls else { return Ok(stream) };
-        let mut stream = stream.with_client_tls(tls, host)?;
+        stream.start_tls(tls, host).await
+    }
+
+    /// Performs the client's TLS handshake if `tls` is given. `host` is the server's name or IP address.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the TLS session cannot be set up or the handshake fails.
+    pub async fn start_tls(self, tls: Option<&ClientTls>, host: &str) -> io::Result<TcpStream> {
+        let Some(tls) = tls else { return Ok(self) };
+        let mut stream = self.with_client_tls(tls, host)?;
         stream.handshake().await?;
         Ok(stream)
     }

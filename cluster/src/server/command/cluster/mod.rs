@@ -182,6 +182,12 @@ const MEMBERS: &[Subcommand] = &[
             "    <id> <ip:port> <flags> <master> <pings> <pongs> <epoch> <link> <slot> ...",
         ],
     ),
+    subcommand_row(
+        "relay",
+        4,
+        peers::relay,
+        &["RELAY <host> <port>", "    Turn this connection into a tunnel to another node of the cluster."],
+    ),
     subcommand_row("replicas", 3, peers::replicas, &["REPLICAS <node-id>", "    Return <node-id> replicas."]),
     subcommand_row(
         "replicate",

@@ -224,3 +224,22 @@ fn parse_node_id(word: &[u8]) -> Result<NodeId, CommandError> {
     let text = String::from_utf8_lossy(word);
     text.parse().map_err(|_| rejection_error(ClusterAdminError::UnknownNode(text.into_owned())))
 }
+
+/// `CLUSTER RELAY host port`: the address must be the client address of a member that this node can reach.
+pub(super) fn relay(context: &mut SessionContext<'_>, args: Args<'_>, _: &mut Reply<'_>) -> CommandResult {
+    if context.in_transaction() {
+        return Err(CommandError::from_static("ERR Command not allowed inside a transaction"));
+    }
+    let (host, port, encrypted) = (args.at(2), args.int(3)?, context.session.client.encrypted);
+    let target = bus(context)?.read(|engine| {
+        engine.topology().peers().filter(|peer| peer.has_joined() && peer.is_reachable()).find_map(|peer| {
+            let address = peer.address?.for_transport(encrypted).client()?;
+            let has_host = address.ip().to_string().as_bytes() == host
+                || peer.hostname.get().is_some_and(|name| name.as_bytes() == host);
+            (has_host && i64::from(address.port()) == port).then_some(address)
+        })
+    });
+    let target = target.ok_or_else(|| CommandError::from_static("ERR no reachable node has this address"))?;
+    context.block_on(BlockReason::Relay(target));
+    Ok(())
+}

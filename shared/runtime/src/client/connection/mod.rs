@@ -5,9 +5,11 @@
 //! - [`RespConnection`]: a socket with a reply decoder.
 //! - [`link`]: a persistent link to a node. Connects lazily and reconnects after a failure.
 //! - [`pipeline`]: a single connection used by a link. Sends requests and receives replies in order.
+//! - [`dialer`]: opens the cluster client's connections, through another node if necessary.
 //! - [`handshake`]: connection setup for the cluster client (RESP3 negotiation and AUTH).
 //! - [`request`]: request and result types for links.
 
+mod dialer;
 mod handshake;
 mod link;
 mod pipeline;
@@ -18,7 +20,7 @@ use std::io;
 use bytes::{Buf, BytesMut};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-pub(crate) use self::handshake::{NodeConnector, connect};
+pub(crate) use self::dialer::{Dialer, NodeConnector};
 pub use self::link::{Connector, NodeLink};
 pub use self::request::{Failure, LinkRequest, Replies, Reply, RequestResult};
 use crate::net::TcpStream;
@@ -49,7 +51,11 @@ impl RespConnection {
         deadline: Instant,
     ) -> io::Result<RespConnection> {
         let stream = timeout_at(deadline, TcpStream::connect_with(host, port, tls)).await??;
-        Ok(RespConnection { stream, decoder: ReplyDecoder::new(Protocol::Resp2), input: BytesMut::new() })
+        Ok(RespConnection::new(stream))
+    }
+
+    fn new(stream: TcpStream) -> RespConnection {
+        RespConnection { stream, decoder: ReplyDecoder::new(Protocol::Resp2), input: BytesMut::new() }
     }
 
     /// True if the peer has neither closed the connection nor sent anything.

@@ -102,8 +102,8 @@ impl NearCache {
             return Some(Arc::clone(tracker));
         }
         trackers.retain(|node, _| map.shard_by_primary(node).is_some());
-        let config = Arc::clone(&self.client.core().config);
-        let tracker = Arc::new(Tracker::start(owner.clone(), config, self.bytes_per_node_max));
+        let dialer = Arc::clone(&self.client.core().nodes.dialer);
+        let tracker = Arc::new(Tracker::start(owner.clone(), dialer, self.bytes_per_node_max));
         trackers.insert(owner.clone(), Arc::clone(&tracker));
         Some(tracker)
     }

@@ -11,8 +11,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::store::{CachedValue, Store};
 use crate::client::address::Address;
-use crate::client::config::ClientConfig;
-use crate::client::connection::{RespConnection, connect};
+use crate::client::connection::{Dialer, RespConnection};
 use crate::task;
 use crate::time::{Duration, Instant, sleep_until, timeout};
 use shared::limits::{NEAR_CACHE_LEASE_MS, NEAR_CACHE_READS_MAX};
@@ -41,13 +40,13 @@ pub(super) struct Tracker {
 }
 
 impl Tracker {
-    pub(super) fn start(node: Address, config: Arc<ClientConfig>, bytes_max: usize) -> Tracker {
+    pub(super) fn start(node: Address, dialer: Arc<Dialer>, bytes_max: usize) -> Tracker {
         let (reads, mut queue) = mpsc::channel(NEAR_CACHE_READS_MAX);
         let store = Arc::new(Mutex::new(Store::new(bytes_max)));
-        let timeout = config.connect_deadline + config.reply_deadline;
+        let timeout = dialer.config.connect_deadline + dialer.config.reply_deadline;
         let tracker = Tracker { store: Arc::clone(&store), reads, started: Instant::now(), timeout };
         task::spawn(async move {
-            if let Err(error) = run_tracker(&node, &config, &store, &mut queue).await {
+            if let Err(error) = run_tracker(&node, &dialer, &store, &mut queue).await {
                 tracing::debug!(%node, %error, "the near cache lost its connection to a node");
             }
             store.lock().clear();
@@ -92,11 +91,12 @@ impl Tracker {
 /// Connects and serves reads until the queue closes.
 async fn run_tracker(
     node: &Address,
-    config: &ClientConfig,
+    dialer: &Dialer,
     store: &Mutex<Store>,
     queue: &mut mpsc::Receiver<ReadRequest>,
 ) -> io::Result<()> {
-    let mut connection = connect(node, config).await.map_err(|why| io::Error::other(why.into_error(node)))?;
+    let (config, connected) = (&dialer.config, Box::pin(dialer.connect(node)).await);
+    let mut connection = connected.map_err(|why| io::Error::other(why.into_error(node)))?;
     let deadline = Instant::now() + config.reply_deadline;
     send(&mut connection, &[b"CLIENT", b"TRACKING", b"ON"], deadline).await?;
     let reply = connection.read(deadline).await?;

@@ -11,7 +11,7 @@ use super::hub::Subscriber;
 use super::notice::PubSubNotice;
 use super::topic::SubscriptionTopic;
 use crate::client::address::Address;
-use crate::client::connection::{Failure, RespConnection, connect};
+use crate::client::connection::{Failure, RespConnection};
 use crate::client::core::Core;
 use crate::client::redirect::RetryDecision;
 use crate::net::Interest;
@@ -69,7 +69,7 @@ async fn run(
 ) {
     let mut back = Vec::new();
     let mut refusal = None;
-    match connect(&address, &core.config).await {
+    match Box::pin(core.nodes.dialer.connect(&address)).await {
         Ok(connection) => {
             let changes = core.topology.watch_changes();
             let mut connection = SubscriberConnection::new(address, core, connection, returned.clone());
