@@ -173,7 +173,12 @@ async fn open<'l>(
     may_replace: bool,
 ) -> Result<(PrimaryLink<'l>, Ingester<'l>), ConnectionError> {
     // The primary would wait for acknowledgments that a failed log can never provide.
-    store.check()?;
+    let writable = store.check();
+    #[cfg(feature = "sim")]
+    let writable = writable.or_else(|error| {
+        if rustidocs_runtime::sim::trigger_bug("failed-replica-blocks-saving") { Ok(()) } else { Err(error) }
+    });
+    writable?;
     node.replication.link.lock().state = LinkState::Connecting;
     let repl_timeout = Duration::from_secs(node.config().repl_timeout_s.max(1));
     let greeted = wait_for_primary(node, repl_timeout, request_sync(node, store, source)).await?;

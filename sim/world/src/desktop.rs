@@ -64,7 +64,11 @@ async fn edit_document(world: &World, desk: &Desktop, number: usize) -> Result<(
             }
             if let Some(status) = news.status {
                 let mut authors = world.authors.borrow_mut();
+                let before = authors.authors[author].saved;
                 let saved = authors.record_unsaved(author, status.unsaved, looked);
+                if saved > before {
+                    desk.saved_at.set(trace::now());
+                }
                 trace::record(
                     name,
                     format_args!("{:?}, {} unsaved, {saved} saved", status.connection, status.unsaved),

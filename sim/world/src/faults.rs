@@ -8,8 +8,8 @@ use turmoil::Sim;
 
 use crate::network::{self, Network};
 use crate::plan::{ScheduledFault, SimFault};
-use crate::trace;
-use crate::world::{DesktopHost, NODES, World};
+use crate::world::{DesktopHost, NODES, PRIMARIES, World, nodes_on_server};
+use crate::{machine, trace};
 
 /// Maximum message latency when no fault is active, in milliseconds.
 pub(crate) const LATENCY_MS_MAX: u64 = 4;
@@ -25,33 +25,73 @@ pub(crate) struct Faults {
     /// Index of the next fault in the plan.
     next: usize,
     /// Pending repairs and their times.
-    mends: Vec<(Duration, u64, SimFault)>,
+    repairs: Vec<(Duration, u64, SimFault)>,
     number: u64,
 }
 
 impl Faults {
     pub(crate) fn new(world: Rc<World>, names: Vec<String>, began: Duration) -> Faults {
-        Faults { world, names, network: Network::default(), began, next: 0, mends: Vec::new(), number: 0 }
+        Faults { world, names, network: Network::default(), began, next: 0, repairs: Vec::new(), number: 0 }
     }
 
     /// Repairs and injects the faults that are due.
     pub(crate) fn step(&mut self, sim: &mut Sim<'_>, now: Duration) {
-        while let Some(at) = self.mends.iter().position(|(when, ..)| *when <= now) {
-            let (_, number, fault) = self.mends.remove(at);
+        while let Some(at) = self.repairs.iter().position(|(when, ..)| *when <= now) {
+            let (_, number, fault) = self.repairs.remove(at);
             self.repair(sim, number, &fault);
         }
+        self.throttle(now);
         let world = Rc::clone(&self.world);
         while let Some(planned) =
             world.plan.faults.get(self.next).filter(|fault| self.began + fault.at <= now)
         {
+            if planned.fault == SimFault::AwaitHealth && !self.is_healthy() {
+                return;
+            }
             self.next += 1;
             self.inject(sim, planned, now);
         }
     }
 
+    /// Restarts the nodes that have stopped after a disk failure.
+    pub(crate) fn restart_stopped_nodes(&self, sim: &mut Sim<'_>) {
+        for node in (0..NODES).filter(|node| self.world.machines[*node].must_restart.take()) {
+            self.kill(sim, node, Duration::ZERO);
+        }
+    }
+
+    /// Pauses or resumes each throttled node, depending on its position in the current period.
+    fn throttle(&self, now: Duration) {
+        let is_paused = |node| self.repairs.iter().any(|(.., fault)| *fault == SimFault::Freeze(node));
+        for (.., fault) in &self.repairs {
+            if let SimFault::Throttle(node, period_ms) = *fault {
+                let host = &self.world.machines[node].host;
+                let runs = now.as_millis() as u64 % period_ms < period_ms / 20 && !is_paused(node);
+                if runs { host.thaw() } else { host.freeze() }
+            }
+        }
+    }
+
+    /// True if each server runs one primary, and that primary's replica is in sync.
+    fn is_healthy(&self) -> bool {
+        (0..PRIMARIES).all(|server| {
+            matches!(
+                nodes_on_server(server).map(|node| self.world.machines[node].in_sync.get()),
+                [2, 0] | [0, 2]
+            )
+        })
+    }
+
+    /// The indexes of a server's nodes and document service in `names`.
+    fn hosts_on_server(&self, server: usize) -> Vec<usize> {
+        let service = self.world.services.get(server);
+        let service = service.and_then(|service| self.names.iter().position(|name| *name == service.name));
+        nodes_on_server(server).into_iter().chain(service).collect()
+    }
+
     /// Repairs all faults.
     pub(crate) fn repair_all(&mut self, sim: &mut Sim<'_>) {
-        for (_, number, fault) in std::mem::take(&mut self.mends) {
+        for (_, number, fault) in std::mem::take(&mut self.repairs) {
             self.repair(sim, number, &fault);
         }
     }
@@ -95,7 +135,20 @@ impl Faults {
             }
             SimFault::BrokenDisk(node) => machine(*node).host.set_disk_state(Disk::Broken),
             SimFault::FullDisk(node) => machine(*node).host.set_disk_state(Disk::Full),
-            SimFault::Freeze(node) => machine(*node).host.freeze(),
+            SimFault::SlowDisk(node, ms) => machine(*node).host.set_disk_delay(Duration::from_millis(*ms)),
+            SimFault::Freeze(node) | SimFault::Throttle(node, _) => machine(*node).host.freeze(),
+            SimFault::AwaitHealth => return,
+            SimFault::Backup(node) => return machine(*node).backup.borrow_mut().is_due = true,
+            SimFault::Restore(node) => {
+                self.world.count("restored");
+                machine(*node).backup.borrow_mut().must_restore = true;
+                return self.kill(sim, *node, now + planned.lasts);
+            }
+            SimFault::CutLink(from, to) => {
+                let (from, to) = (self.hosts_on_server(*from), self.hosts_on_server(*to));
+                let links = from.iter().flat_map(|from| to.iter().map(|to| (*from, *to))).collect();
+                self.network.block(self.number, links, sim, &self.names);
+            }
             SimFault::Partition(group) => {
                 let everybody = if group.len() * 2 > NODES { NODES } else { self.names.len() };
                 self.network.block(self.number, network::crossing_links(group, everybody), sim, &self.names);
@@ -110,11 +163,11 @@ impl Faults {
                 return;
             }
         }
-        self.mends.push((now + planned.lasts, self.number, planned.fault.clone()));
+        self.repairs.push((now + planned.lasts, self.number, planned.fault.clone()));
     }
 
     fn repair(&mut self, sim: &mut Sim<'_>, number: u64, fault: &SimFault) {
-        trace::record("plan", format_args!("mended: {fault:?}"));
+        trace::record("plan", format_args!("repaired: {fault:?}"));
         match fault {
             SimFault::Power(node) | SimFault::Wipe(node) | SimFault::Flip(node, _) => {
                 self.restore_power(sim, number, &[*node])
@@ -124,14 +177,19 @@ impl Faults {
             }
             SimFault::BrokenDisk(node) | SimFault::FullDisk(node) => {
                 self.world.machines[*node].host.set_disk_state(Disk::Healthy);
-                self.kill(sim, *node, Duration::ZERO);
             }
-            SimFault::Freeze(node) => self.world.machines[*node].host.thaw(),
+            SimFault::SlowDisk(node, _) => self.world.machines[*node].host.set_disk_delay(machine::DISK),
+            SimFault::Freeze(node) | SimFault::Throttle(node, _) => self.world.machines[*node].host.thaw(),
             SimFault::FreezeService(number) => self.world.services[*number].host.thaw(),
-            SimFault::Partition(_) | SimFault::OneWay { .. } => self.network.heal(number, sim, &self.names),
+            SimFault::Partition(_) | SimFault::OneWay { .. } | SimFault::CutLink(..) => {
+                self.network.heal(number, sim, &self.names)
+            }
             SimFault::Latency(_) => sim.set_max_message_latency(Duration::from_millis(LATENCY_MS_MAX)),
             SimFault::Clock(node, _) => self.world.machines[*node].host.set_clock_offset_ms(0),
             SimFault::Kill(_)
+            | SimFault::AwaitHealth
+            | SimFault::Backup(_)
+            | SimFault::Restore(_)
             | SimFault::KillService(_)
             | SimFault::KillDesk(_)
             | SimFault::Failover(..)

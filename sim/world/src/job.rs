@@ -23,7 +23,7 @@ const SOURCE: &str = "
         redis.call('XACK', stream, 'group', id)
         redis.call('XAUTOCLAIM', stream, 'group', 'claimer', 100, '0', 'COUNT', 2)
     end
-    redis.call('HSETEX', hash, 'EX', 1000000, 'FIELDS', 1, n, n)
+    redis.call('HSETEX', hash, 'EX', 100000000, 'FIELDS', 1, n, n)
     redis.call('HSETEX', hash, 'PX', 300, 'FIELDS', 1, 'brief' .. n, n)
     redis.call('PFADD', counter, n)
     redis.call('GEOADD', places, n % 180, n % 80, n)

@@ -9,17 +9,21 @@ use std::time::Duration;
 use cluster::bus::Bus;
 use cluster::config::RawSettings;
 use cluster::node::Node;
-use cluster::start::RunningNode;
+use cluster::start::{RunningNode, disk_recovery};
 use rustidocs_runtime::fs::{self, FileExt};
 use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::sim::Disk;
+use rustidocs_runtime::time::Instant;
 use shared::limits::RANGES;
 use tokio::time::sleep;
 
+use crate::backup::wipe;
 use crate::invariants::digests;
 use crate::trace;
 use crate::world::{LogDump, NodeMachine, PORT, SimStage, World};
 
+/// A node's data directory.
+const DATA: &str = "/data";
 /// A node's log directory.
 const LOG: &str = "/data/appendonlydir";
 /// Interval between node checks.
@@ -27,7 +31,7 @@ const LOOK: Duration = Duration::from_millis(20);
 /// Delay before an exited node restarts.
 const AGAIN: Duration = Duration::from_millis(500);
 /// Maximum disk write latency.
-const DISK: Duration = Duration::from_millis(3);
+pub(crate) const DISK: Duration = Duration::from_millis(3);
 /// The node timeout, in milliseconds.
 const NODE_TIMEOUT_MS: &str = "1000";
 /// Replication link timeout, in seconds. Data dropped by a partition never arrives.
@@ -64,11 +68,35 @@ async fn run_node(world: &World, machine: &NodeMachine) {
     if let Some(choice) = machine.flip.take() {
         trace::record(&machine.name, format_args!("flipping a bit in {:?}", flip_bit(choice)));
     }
+    if std::mem::take(&mut machine.backup.borrow_mut().must_restore) {
+        world.epochs.borrow_mut().forget(&machine.name);
+        if let Err(error) = machine.backup.borrow().restore(Path::new(DATA)) {
+            world.report_failure(format!("failed to restore {}: {error}", machine.name));
+        }
+    }
+    let next_restart = Instant::now() + machine.next_disk_recovery.get().saturating_sub(trace::now());
     loop {
         machine.boots.set(machine.boots.get() + 1);
         trace::record(&machine.name, format_args!("starts"));
         match settings().map(RunningNode::start) {
-            Ok(Ok(running)) => watch(world, machine, running.node()).await,
+            Ok(Ok(running)) => {
+                let writable =
+                    disk_recovery::wait_until_writable(std::slice::from_ref(&running), next_restart);
+                let has_recovered = tokio::select! {
+                    biased;
+                    () = watch(world, machine, running.node()) => false,
+                    _ = writable => true,
+                };
+                if has_recovered {
+                    world.count("disk recoveries");
+                    machine.next_disk_recovery.set(trace::now() + disk_recovery::RESTART_INTERVAL);
+                    let stopped = disk_recovery::stop_for_restart(running).map(drop);
+                    trace::record(&machine.name, format_args!("stopped after a disk failure: {stopped:?}"));
+                    // Stopping a simulated thread does not stop the tasks that its own tasks have spawned.
+                    machine.must_restart.set(true);
+                    std::future::pending::<()>().await;
+                }
+            }
             Ok(Err(error)) => trace::record(&machine.name, format_args!("failed to start: {error}")),
             Err(why) => world.report_failure(why),
         }
@@ -82,7 +110,7 @@ fn settings() -> Result<RawSettings, String> {
     let pairs = [
         ("port", &*port),
         ("bind", "0.0.0.0"),
-        ("dir", "/data"),
+        ("dir", DATA),
         ("io-threads", "2"),
         ("appendonly", "yes"),
         ("protected-mode", "no"),
@@ -96,16 +124,6 @@ fn settings() -> Result<RawSettings, String> {
         settings.force_set(name, &[value]).map_err(|why| format!("{name} {value}: {why}"))?;
     }
     Ok(settings)
-}
-
-/// Removes all files under a directory, but keeps the directories. turmoil mishandles paths that are removed
-/// and recreated.
-fn wipe(folder: &Path) -> io::Result<()> {
-    for entry in fs::read_dir(folder)? {
-        let path = entry?.path();
-        if fs::metadata(&path)?.is_dir() { wipe(&path)? } else { fs::remove_file(&path)? }
-    }
-    fs::sync_dir(folder)
 }
 
 /// Flips a bit in one of the log files. Each type of file has the same chance of being chosen.
@@ -139,6 +157,11 @@ async fn watch(world: &World, machine: &NodeMachine, node: &Node) {
     while !*stopping.borrow() {
         sleep(LOOK).await;
         compared.observe(world, &machine.name, node);
+        if std::mem::take(&mut machine.backup.borrow_mut().is_due)
+            && let Err(error) = machine.backup.borrow_mut().take(Path::new(DATA))
+        {
+            world.report_failure(format!("failed to back up {}: {error}", machine.name));
+        }
         if machine.host.disk_state() != Disk::Healthy {
             // The node failed to persist its state, so that state was never sent to another node.
             continue;

@@ -15,6 +15,7 @@
 //! - [`run`]: one run. Forms the cluster, runs clients while injecting faults, repairs everything, and checks
 //!   the result.
 //! - [`plan`]: the fault schedule. [`faults`]: fault injection. [`network`]: blocked connections.
+//! - [`unhealthy_server`]: plans with one lasting fault. [`backup`]: restores an old copy of a directory.
 //! - [`machine`]: a node on a simulated machine, and its checks. [`world`]: a run's shared state.
 //! - [`bootstrap`]: forms a six-node cluster and waits for it to recover.
 //! - [`link`]: a client connection. [`router`]: request routing. [`reshard`]: migrates a slot key by key.
@@ -27,6 +28,7 @@
 //! - [`trace`]: a run's event trace. [`determinism`]: compares two runs of one seed.
 
 mod authors;
+mod backup;
 mod bootstrap;
 mod desktop;
 mod determinism;
@@ -48,6 +50,7 @@ mod script;
 mod service;
 mod spreadsheet;
 mod trace;
+mod unhealthy_server;
 mod world;
 
 use std::path::PathBuf;
@@ -87,7 +90,7 @@ struct Arguments {
 }
 
 /// Bugs that can be injected into the product.
-const PLANTS: [&str; 16] = [
+const PLANTS: [&str; 18] = [
     "answer-before-append",
     "skipped-fsync",
     "vote-not-persisted",
@@ -104,6 +107,8 @@ const PLANTS: [&str; 16] = [
     "blind-snapshot-overwrite",
     "typed-elsewhere",
     "client-not-forgotten",
+    "failed-replica-blocks-saving",
+    "older-role-wins",
 ];
 
 impl Arguments {

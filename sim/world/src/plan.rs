@@ -7,6 +7,7 @@ use std::time::Duration;
 use rustidocs_runtime::rng::Rng;
 use shared::limits::SLOTS;
 
+use crate::unhealthy_server;
 use crate::world::{DESKS, NODES, PRIMARIES, SERVICES};
 
 /// Workload duration, in milliseconds. Clients write and faults occur during this time.
@@ -28,10 +29,22 @@ pub(crate) enum SimFault {
     Wipe(usize),
     /// Like `Wipe`, but only flips one bit in one file. The number selects the file and the bit.
     Flip(usize, u64),
-    /// Writes and syncs fail (EIO) until the node restarts.
+    /// Writes and syncs fail (EIO) until the fault is repaired.
     BrokenDisk(usize),
-    /// Writes fail (ENOSPC) until the node restarts.
+    /// Writes fail (ENOSPC) until the fault is repaired.
     FullDisk(usize),
+    /// Each sync takes up to this many milliseconds.
+    SlowDisk(usize, u64),
+    /// A node runs for only 5% of each period of this many milliseconds.
+    Throttle(usize, u64),
+    /// Copies a node's directory.
+    Backup(usize),
+    /// Kills a node and restarts it from the copy that `Backup` made.
+    Restore(usize),
+    /// Postpones all later faults until each server runs one primary whose replica is in sync.
+    AwaitHealth,
+    /// Drops the messages from the first server to the second, including those of its document service.
+    CutLink(usize, usize),
     /// Pauses a node with SIGSTOP.
     Freeze(usize),
     /// A partition between a group and all other machines. Clients are on the larger side.
@@ -75,18 +88,30 @@ impl fmt::Display for ScheduledFault {
     }
 }
 
+impl ScheduledFault {
+    /// Creates a fault that starts at `at_ms` and lasts for `lasts_ms`.
+    pub(crate) fn new(at_ms: u64, lasts_ms: u64, fault: SimFault) -> ScheduledFault {
+        ScheduledFault { at: Duration::from_millis(at_ms), lasts: Duration::from_millis(lasts_ms), fault }
+    }
+}
+
 /// All faults of a run, in order.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Plan {
     pub(crate) faults: Vec<ScheduledFault>,
     /// Percentage of unsynced writes that partly survive a power failure.
     pub(crate) written_back: u64,
+    /// Offset from the start of the workload after which a majority is healthy and connected.
+    pub(crate) majority_from: Duration,
 }
 
 impl Plan {
     /// Generates the plan for a seed. A plan has one to six faults, which may overlap, and sometimes includes
-    /// special scenarios.
+    /// special scenarios. Every fourth plan has a single unhealthy server or link instead.
     pub(crate) fn from_seed(seed: u64) -> Plan {
+        if seed.is_multiple_of(4) {
+            return unhealthy_server::plan(seed / 4);
+        }
         let mut rng = Rng::from_seed(seed ^ 0x5EED_0F1A);
         let count = 1 + rng.below(6);
         // Repeated faults in one shard find different bugs than scattered faults.
@@ -107,7 +132,8 @@ impl Plan {
             faults.extend(manual_migration(&mut rng));
         }
         faults.sort_by_key(|fault| fault.at);
-        Plan { faults, written_back }
+        let majority_from = faults.iter().map(|fault| fault.at + fault.lasts).max().unwrap_or_default();
+        Plan { faults, written_back, majority_from }
     }
 }
 
@@ -120,7 +146,7 @@ fn random_fault(rng: &mut Rng, shard: Option<usize>) -> ScheduledFault {
         None => rng.below(NODES as u64) as usize,
         Some(shard) => shard + PRIMARIES * rng.below((NODES / PRIMARIES) as u64) as usize,
     };
-    let fault = match rng.below(26) {
+    let fault = match rng.below(30) {
         0..=2 => SimFault::Kill(node),
         3..=5 => SimFault::Power(node),
         6 => SimFault::Blackout,
@@ -134,6 +160,9 @@ fn random_fault(rng: &mut Rng, shard: Option<usize>) -> ScheduledFault {
         18 => SimFault::Latency(20 + rng.below(400)),
         19 => SimFault::Clock(node, rng.below(20_000) as i64 - 10_000),
         20..=22 => migrate(rng),
+        23 => SimFault::SlowDisk(node, 100 + rng.below(1_900)),
+        24 => SimFault::Throttle(node, 20 + rng.below(1_500)),
+        25..=26 => SimFault::CutLink(node % PRIMARIES, (node + 1 + rng.below(2) as usize) % PRIMARIES),
         _ => SimFault::Failover(node, ["", "FORCE"][rng.below(2) as usize]),
     };
     ScheduledFault { at: Duration::from_millis(at), lasts: Duration::from_millis(lasts), fault }
@@ -164,11 +193,7 @@ fn migrate(rng: &mut Rng) -> SimFault {
 /// node.
 fn manual_migration(rng: &mut Rng) -> Vec<ScheduledFault> {
     let at = QUIET_MS + rng.below(LOAD_MS - 2 * QUIET_MS);
-    let planned = |after: u64, lasts: u64, fault| ScheduledFault {
-        at: Duration::from_millis(at + after),
-        lasts: Duration::from_millis(lasts),
-        fault,
-    };
+    let planned = |after: u64, lasts: u64, fault| ScheduledFault::new(at + after, lasts, fault);
     let (key, to) = (rng.below(1_000) as usize, rng.below(PRIMARIES as u64) as usize);
     let mut faults = vec![planned(0, 0, SimFault::MoveByHand { key, to })];
     if rng.below(2) == 0 {
@@ -183,11 +208,7 @@ fn manual_migration(rng: &mut Rng) -> Vec<ScheduledFault> {
 fn failover_and_failback(rng: &mut Rng) -> [ScheduledFault; 3] {
     let node = rng.below(PRIMARIES as u64) as usize;
     let at = QUIET_MS + rng.below(LOAD_MS / 2);
-    let planned = |after: u64, lasts: u64, fault| ScheduledFault {
-        at: Duration::from_millis(at + after),
-        lasts: Duration::from_millis(lasts),
-        fault,
-    };
+    let planned = |after: u64, lasts: u64, fault| ScheduledFault::new(at + after, lasts, fault);
     [
         planned(0, 3_000, SimFault::Latency(500 + rng.below(400))),
         planned(200, 0, SimFault::Failover(node + PRIMARIES, "FORCE")),
@@ -202,11 +223,7 @@ fn isolate_and_failback(rng: &mut Rng) -> [ScheduledFault; 7] {
     let node = rng.below(PRIMARIES as u64) as usize;
     let at = QUIET_MS + rng.below(LOAD_MS / 2);
     let cut = 600 + rng.below(700);
-    let planned = |after: u64, lasts: u64, fault| ScheduledFault {
-        at: Duration::from_millis(at + after),
-        lasts: Duration::from_millis(lasts),
-        fault,
-    };
+    let planned = |after: u64, lasts: u64, fault| ScheduledFault::new(at + after, lasts, fault);
     let alone = |out: bool| SimFault::OneWay { group: BTreeSet::from([node]), out };
     let back = || SimFault::Failover(node, "FORCE");
     [

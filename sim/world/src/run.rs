@@ -192,6 +192,7 @@ fn drive(world: &Rc<World>, sim: &mut Sim<'_>) -> Result<(), String> {
             (_, Some(faults)) => faults.repair_all(sim),
             _ => {}
         }
+        faults.iter().for_each(|faults| faults.restart_stopped_nodes(sim));
         let finished = sim.step().map_err(|error| error.to_string())?;
         if PANICS.get() > 0 {
             return Err("a task panicked".into());
@@ -207,6 +208,7 @@ async fn orchestrate(world: Rc<World>) -> Result<(), String> {
     let formed = tokio::time::timeout(FORMING, bootstrap::form_cluster(&world)).await;
     formed.map_err(|_| "timed out forming the cluster")??;
     world.enter_stage(SimStage::Load);
+    let liveness = spawn_local(invariants::liveness::watch(Rc::clone(&world)));
     let end = trace::now() + Duration::from_millis(LOAD_MS);
     while trace::now() < end {
         let orders = std::mem::take(&mut *world.orders.borrow_mut());
@@ -219,6 +221,7 @@ async fn orchestrate(world: Rc<World>) -> Result<(), String> {
     // Allow time for the last replies to reach clients.
     sleep(Duration::from_secs(4)).await;
     bootstrap::wait_for_recovery(&world, HEALING).await?;
+    liveness.await.map_err(|error| error.to_string())?;
     reshard::finish(&world).await;
     invariants::convergence::check(&world).await;
     if invariants::lag::check(&world).await && invariants::convergence::check(&world).await.is_some() {

@@ -11,6 +11,7 @@ use shared::names::DocumentId;
 use tokio::time::sleep;
 
 use crate::authors::Authors;
+use crate::backup::Backup;
 use crate::invariants::epochs::Epochs;
 use crate::invariants::one_writer::Writers;
 use crate::oracle::Oracle;
@@ -35,6 +36,12 @@ pub(crate) const DESKS: usize = 3;
 
 /// Maximum number of reported failures.
 const FAULTS_MAX: usize = 12;
+
+/// The nodes on one of the three servers: the initial primary of a shard, and the initial replica of the next
+/// shard. Each document service runs on the server with the same number.
+pub(crate) fn nodes_on_server(server: usize) -> [usize; 2] {
+    [server, PRIMARIES + (server + 1) % PRIMARIES]
+}
 
 /// The stage of the run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -66,6 +73,12 @@ pub(crate) struct NodeMachine {
     pub(crate) wipe: Cell<bool>,
     /// Selects a file and bit to flip before the next start.
     pub(crate) flip: Cell<Option<u64>>,
+    /// True if the node has stopped after a disk failure, and its process must be restarted.
+    pub(crate) must_restart: Cell<bool>,
+    /// The earliest time of the next such restart.
+    pub(crate) next_disk_recovery: Cell<Duration>,
+    /// The copy of the node's directory.
+    pub(crate) backup: RefCell<Backup>,
     /// Size of the in-sync set when the node was last observed as primary, or 0 if it is not a primary.
     pub(crate) in_sync: Cell<usize>,
     /// Number of times the node's process has started.
@@ -102,6 +115,8 @@ pub(crate) struct Desktop {
     pub(crate) round: Cell<u32>,
     /// True if the app reports that it is connected and all edits are saved.
     pub(crate) settled: Cell<bool>,
+    /// When the app last reported that more words were saved.
+    pub(crate) saved_at: Cell<Duration>,
 }
 
 /// The shared state of a simulation run.

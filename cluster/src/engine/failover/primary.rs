@@ -126,7 +126,11 @@ impl Engine {
     fn should_stay_in_set(&mut self, copy: CopyId, now: MonotonicTime) -> bool {
         if let Some(replica) = self.healthy_replica(copy) {
             // Reconnecting is not enough, or a replica that fails on every link would never time out.
-            if replica.level {
+            let has_caught_up = replica.level;
+            #[cfg(feature = "sim")]
+            let has_caught_up =
+                has_caught_up || rustidocs_runtime::sim::is_bug_injected("failed-replica-blocks-saving");
+            if has_caught_up {
                 self.failover.absent.remove(&copy);
             }
             return true;
@@ -223,7 +227,7 @@ impl Engine {
             return;
         };
         if recorded.version > state.pending.as_ref().unwrap_or(&state.committed).version {
-            return;
+            return self.distrust_restored_log();
         }
         self.failover.recorded_by.insert(sender, recorded);
         self.commit_pending();

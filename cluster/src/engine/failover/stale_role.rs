@@ -1,4 +1,4 @@
-//! Contradictory roles: a primary that restarts from a copy of its directory made before it was elected, and
+//! Contradictory roles: a primary that restarts from an old copy of its directory, and
 //! two nodes that replicate from each other (rule 13).
 
 use std::collections::BTreeSet;
@@ -30,6 +30,8 @@ impl Engine {
                     || heartbeat.shard != member.shard
                     || heartbeat.term < self.newest_term(member.shard))
         });
+        #[cfg(feature = "sim")]
+        let is_stale = is_stale && !rustidocs_runtime::sim::trigger_bug("older-role-wins");
         let Some(member) = self.topology.member_mut(sender) else { return false };
         if is_stale {
             if !member.contact.has_stale_role {
@@ -40,6 +42,23 @@ impl Engine {
         }
         member.contact.has_stale_role = is_stale;
         is_stale
+    }
+
+    /// Stops serving because a peer has recorded an in-sync set that this primary proposed but no longer
+    /// knows about. Sets are persisted before they are sent, so the directory has been restored from an old
+    /// copy. The node then behaves like a primary that has lost its log.
+    pub(super) fn distrust_restored_log(&mut self) {
+        let Some(state) = self.topology.primary_state.as_mut().filter(|state| state.store.is_some()) else {
+            return;
+        };
+        tracing::warn!(
+            "this primary was restored from an old copy of its directory; requests are not served until a \
+             replica is elected or you run CLUSTER FAILOVER TAKEOVER"
+        );
+        state.store = None;
+        self.drop_lease();
+        self.set_required_replicas(None);
+        self.mark_changed();
     }
 
     /// Promotes one of two empty nodes that were told to replicate from each other at the same time. Each has

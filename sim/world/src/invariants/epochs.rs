@@ -39,6 +39,11 @@ impl Epochs {
         }
     }
 
+    /// Discards the epochs of a node that is restored from a backup.
+    pub(crate) fn forget(&mut self, node: &str) {
+        self.seen.retain(|(name, _), _| name != node);
+    }
+
     fn check_monotonic(&mut self, world: &World, node: &str, what: String, now: (u64, u64)) {
         let seen = self.seen.entry((node.to_owned(), what.clone())).or_default();
         if now < *seen {

@@ -8,6 +8,7 @@
 //! - [`lag`]: every typed word reaches all apps promptly, even if no further edits follow.
 //! - [`authors`]: the document contains every saved word and no spurious words, and each author's words are
 //!   in order.
+//! - [`liveness`]: saving continues while a majority is healthy.
 //! - [`memory`]: no process leaks memory.
 //! - [`prefix`]: a shard's logs are byte-identical.
 //! - [`digests`]: replicas have the same data as their primaries.
@@ -19,6 +20,7 @@ pub(crate) mod convergence;
 pub(crate) mod digests;
 pub(crate) mod epochs;
 pub(crate) mod lag;
+pub(crate) mod liveness;
 pub(crate) mod memory;
 pub(crate) mod one_writer;
 pub(crate) mod prefix;

@@ -63,6 +63,25 @@ fn primary_restored_to_an_earlier_term_is_not_reelected() {
 }
 
 #[test]
+fn primary_restored_to_an_earlier_in_sync_set_does_not_serve() {
+    let mut shards = Shards::new(1, 1);
+    shards.stall(3, true);
+    shards.write_until_saved(0, 1);
+    assert_eq!(shards.in_sync_count(0), 1);
+    let backup = shards.network.saved[0].clone();
+    shards.stall(3, false);
+    wait_for_primary(&mut shards, 0);
+    shards.write_until_saved(0, 5);
+    shards.network.silent[3] = true;
+    shards.restore(0, backup, 5);
+    shards.run(10 * TIMEOUT_MS);
+    assert_eq!(shards.primary(shards.shard(0)), None);
+    shards.network.silent[3] = false;
+    wait_for_primary(&mut shards, 3);
+    assert_eq!(shards.log(0).len(), 6);
+}
+
+#[test]
 fn empty_nodes_do_not_remain_replicas_of_each_other() {
     let mut shards = Shards::unconnected(1, 1, 1);
     shards.network.meet_all();
