@@ -1,6 +1,8 @@
 //! Tests multi-machine clusters, using a network namespace for each machine. The tests run the documented
 //! setup and administration commands while simulated users edit documents.
 
+mod partial_failures;
+
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 

@@ -61,7 +61,7 @@ impl Servers {
                 |at: usize| if at == own { [127, 0, 1, 1].into() } else { machines::address(numbers[at]) };
             let lines: String = (0..numbers.len()).map(|at| format!("{} {}\n", ip(at), NAMES[at])).collect();
             let file = self.folder.path().join(format!("hosts-{own}"));
-            fs::write(file, format!("127.0.0.1 localhost\n{lines}")).expect("failed to write nginx.conf");
+            fs::write(file, format!("127.0.0.1 localhost\n{lines}")).expect("failed to write the hosts file");
         }
     }
 

@@ -73,12 +73,19 @@ impl Machines {
     /// Disconnects a machine, then kills all its processes. [`Machines::reconnect`] restores its network.
     pub fn power_off(&self, machine: u8) {
         self.disconnect(machine);
-        let pids = Command::new("ip").args(["netns", "pids", &self.name(machine)]).output().expect("ip");
-        let pids = String::from_utf8_lossy(&pids.stdout).into_owned();
         // Kill the newest process first, so that a node cannot react to its service exiting.
-        for pid in pids.lines().rev().filter_map(|pid| Pid::from_raw(pid.parse().ok()?)) {
+        for pid in self.processes(machine).into_iter().rev() {
             let _ended = kill_process(pid, Signal::KILL);
         }
+    }
+
+    /// The processes running on a machine, oldest first.
+    pub fn processes(&self, machine: u8) -> Vec<Pid> {
+        let pids = Command::new("ip").args(["netns", "pids", &self.name(machine)]).output().expect("ip");
+        String::from_utf8_lossy(&pids.stdout)
+            .lines()
+            .filter_map(|pid| Pid::from_raw(pid.parse().ok()?))
+            .collect()
     }
 
     /// Assigns a new IP address to a machine. The address is derived from the given number.
