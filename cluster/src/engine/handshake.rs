@@ -104,7 +104,7 @@ impl Engine {
             {
                 handshake.since = now;
             }
-            tracing::info!(%id, "the peer has not completed the handshake; repeating it");
+            tracing::info!(%id, "the peer has not completed the handshake; retrying");
             self.send_to(id, Message::Meet(self.heartbeat(Some(id), now, rng)));
         }
     }

@@ -193,7 +193,7 @@ impl<'i> Import<'i> {
     async fn read_frame(&mut self) -> Result<(u8, usize), ImportError> {
         loop {
             let first = frame::peek(&self.input, FRAME_BYTES_MAX);
-            if let Some(found) = first.map_err(|_| ImportError::Protocol("a frame that is too long"))? {
+            if let Some(found) = first.map_err(|_| ImportError::Protocol("an oversized frame"))? {
                 return Ok(found);
             }
             let read = timeout(self.repl_timeout, self.stream.read_buf(&mut self.input)).await;

@@ -23,7 +23,7 @@ pub async fn hand_over(nodes: &[RunningNode]) {
     // Hand over one primary at a time, since each one has to vote in the election that replaces the other.
     for bus in &buses {
         let deadline = Instant::now() + Duration::from_millis(HANDOVER_MS);
-        while bus.execute(|engine, _, _| Engine::announce_stop(engine)) == Ok(true) {
+        while bus.execute(|engine, _, _| Engine::announce_shutdown(engine)) == Ok(true) {
             if Instant::now() >= deadline {
                 tracing::warn!("timed out waiting for a replica to take over");
                 break;

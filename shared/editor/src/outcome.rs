@@ -68,7 +68,7 @@ pub enum CommandRejection {
     /// The user has read-only access.
     #[error("you do not have permission to edit this document")]
     ReadOnly,
-    /// There is no table around the selected cells.
+    /// The selection is not inside a table.
     #[error("the range contains no data")]
     NoTable,
     /// A condition's threshold is neither a number nor a date.

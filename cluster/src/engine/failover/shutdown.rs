@@ -20,7 +20,7 @@ impl Engine {
 
     /// Announces that this node is shutting down. Returns true if shutdown should be delayed because this
     /// node still owns slots and a replica could be elected. Call repeatedly until it returns false.
-    pub fn announce_stop(&mut self) -> bool {
+    pub fn announce_shutdown(&mut self) -> bool {
         let me = self.topology.me();
         if me.primary.is_some() {
             self.peers_where(Member::has_joined)

@@ -180,7 +180,7 @@ fn node_restarted_with_tls_is_not_treated_as_a_duplicate() {
 }
 
 #[test]
-fn handshake_abandoned_by_one_side_is_repeated() {
+fn handshake_is_retried_if_one_side_abandons_it() {
     let mut network = Network::new(2, 1);
     let members = |network: &Network| [0, 1].map(|node| network.ownership_view(node).len());
     network.meet(0, 1);

@@ -105,12 +105,12 @@ async fn saving_succeeds_when_document_list_key_has_the_wrong_type() {
 }
 
 #[tokio::test]
-async fn save_ack_matches_sent_edits_on_redis() {
+async fn save_ack_matches_sent_edits_with_redis_backend() {
     saved_ack_covers_exactly_the_sent_edits(ServiceFixture::redis()).await;
 }
 
 #[tokio::test]
-async fn save_ack_matches_sent_edits_on_rustidocs_nodes() {
+async fn save_ack_matches_sent_edits_with_rustidocs_backend() {
     saved_ack_covers_exactly_the_sent_edits(ServiceFixture::rustidocs()).await;
 }
 

@@ -8,7 +8,7 @@ use shared::limits::CSV_SEPARATOR_BYTES_MAX;
 
 use crate::value::{CalcValue, Values};
 
-/// Returns a sheet's values as CSV with this separator.
+/// Returns a sheet's values as CSV, using the given separator.
 ///
 /// # Errors
 ///

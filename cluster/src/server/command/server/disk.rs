@@ -35,7 +35,7 @@ fn start_snapshot(node: &Arc<Node>) -> Result<task::JoinHandle<Result>> {
         (status.is_running, status.has_failed) = (false, result.is_err());
         match &result {
             Ok(()) => status.saved_s = time::now_ms() / 1_000,
-            Err(error) => tracing::error!(%error, "saving a snapshot failed"),
+            Err(error) => tracing::error!(%error, "failed to save the snapshot"),
         }
         result
     }))
