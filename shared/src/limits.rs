@@ -434,6 +434,13 @@ pub const ROOT_USUAL_BYTES_MAX: usize = 4 * 1024;
 /// this and [`RECORD_BYTES_TARGET`] fits in a 32-bit length field.
 pub const ITEM_BYTES_MAX: usize = 2 * QUERY_BUFFER_BYTES_MAX;
 
+/// Maximum size of the log records and messages that a script has produced, in bytes. They are held in memory
+/// until the script finishes, and are then logged as one write.
+pub const SCRIPT_WRITES_BYTES_MAX: usize = ITEM_BYTES_MAX / 2;
+
+/// Time after which a thread that is blocked by a script counts as stalled, in milliseconds.
+pub const LOCK_STALL_MS: u64 = 1_000;
+
 /// Size at which a record is sealed, in bytes. This determines how much data recovery reads at a time, and
 /// limits how much is lost if a record is corrupted.
 pub const RECORD_BYTES_TARGET: usize = 1024 * 1024;

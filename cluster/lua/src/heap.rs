@@ -3,8 +3,8 @@
 //! rilua's automatic collection is disabled: its incremental collector frees live values and loses track of
 //! string and table sizes. Instead, each collection runs to completion and the heap is then measured.
 
-use rilua::LuaError;
 use rilua::vm::callinfo::CallInfo;
+use rilua::{LuaError, RustFn};
 
 use crate::scope;
 use crate::values::{Result, State, Val, fail};
@@ -45,7 +45,21 @@ pub(crate) fn reserve(state: &mut State, bytes: usize) -> Result<()> {
 /// Fails if the heap has no room for an allocation of size `bytes`. Does not collect garbage.
 #[inline]
 pub(crate) fn check_capacity(state: &State, bytes: usize) -> Result<()> {
-    if state.gc.total_alloc().saturating_add(bytes) > HEAP_BYTES_MAX { Err(LuaError::Memory) } else { Ok(()) }
+    if state.gc.total_alloc().saturating_add(bytes) > HEAP_BYTES_MAX { out_of_memory() } else { Ok(()) }
+}
+
+/// Aborts the script because it has exceeded a memory limit.
+#[cold]
+pub(crate) fn out_of_memory<T>() -> Result<T> {
+    scope::IS_OUT_OF_MEMORY.set(true);
+    Err(LuaError::Memory)
+}
+
+/// Calls a function that catches errors, and prevents it from hiding a failure of rilua's own memory check.
+pub(crate) fn call_catching(state: &mut State, function: RustFn) -> Result<u32> {
+    let results = function(state)?;
+    let has_failed = results > 0 && !state.stack_get(state.top - results as usize).is_truthy();
+    if has_failed { check_capacity(state, 0).map(|()| results) } else { Ok(results) }
 }
 
 /// Runs a full collection and measures the live heap.

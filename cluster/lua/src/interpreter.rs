@@ -37,6 +37,8 @@ pub struct ScriptError {
     pub text: String,
     /// True if the error was returned by a command that the host executed.
     pub is_of_command: bool,
+    /// True if the script exceeded the memory limit or the interpreter failed.
+    pub is_abort: bool,
 }
 
 /// A Lua interpreter, owned by a single thread.
@@ -184,15 +186,18 @@ impl Interpreter {
         if run.reply.capacity().max(run.command.request.capacity()) > KEPT_BYTES_MAX {
             (run.reply, run.command) = Default::default();
         }
+        if scope::IS_OUT_OF_MEMORY.take() || matches!(result, Ok(Err(LuaError::Memory))) {
+            *is_broken = true;
+            return Err((abort_error(scope::OUT_OF_MEMORY), source_location(state)));
+        }
         let error = match result {
             Ok(Ok(value)) => return Ok(value),
             Ok(Err(error)) => error,
             Err(_) => {
                 *is_broken = true;
-                return Err((script_error("the Lua interpreter has failed"), None));
+                return Err((abort_error("ERR the Lua interpreter has failed"), None));
             }
         };
-        *is_broken |= matches!(error, LuaError::Memory);
         let failure = match state.error_object.take() {
             Some(value) => error_reply(state, value).unwrap_or_else(|| {
                 script_error(&state.text(value).unwrap_or_else(|| "unknown error".into()))
@@ -224,11 +229,16 @@ fn string_array<'w>(
 fn error_reply(state: &mut State, value: Val) -> Option<ScriptError> {
     let Val::Table(table) = value else { return None };
     let text @ Val::Str(_) = state.field(table, "err") else { return None };
-    Some(ScriptError { text: state.text(text)?, is_of_command: state.field(table, COUNTED).is_truthy() })
+    let is_of_command = state.field(table, COUNTED).is_truthy();
+    Some(ScriptError { text: state.text(text)?, is_of_command, is_abort: false })
 }
 
 fn script_error(message: &str) -> ScriptError {
-    ScriptError { text: format!("ERR {message}"), is_of_command: false }
+    ScriptError { text: format!("ERR {message}"), is_of_command: false, is_abort: false }
+}
+
+fn abort_error(text: &str) -> ScriptError {
+    ScriptError { text: text.into(), is_of_command: false, is_abort: true }
 }
 
 fn bare_message(failure: &ScriptError) -> &str {

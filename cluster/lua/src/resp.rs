@@ -91,7 +91,7 @@ impl ReplyWriter<'_> {
     pub(crate) fn write_value(&mut self, value: Val, depth: usize) -> Result<()> {
         scope::check_traversal_limits(self.state)?;
         if self.out.len() - self.start > heap::HEAP_BYTES_MAX {
-            return fail("the script's reply is too long");
+            return heap::out_of_memory();
         }
         match value {
             Val::Str(_) => write::bulk(self.out, self.state.bytes(value)),

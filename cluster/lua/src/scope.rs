@@ -1,6 +1,7 @@
 //! The running script's host and state. They are stored here because rilua functions cannot capture
 //! variables.
 
+use std::cell::Cell;
 use std::ops::Range;
 
 use scoped_tls_hkt::{ReborrowMut, scoped_thread_local};
@@ -15,6 +16,9 @@ const NATIVE_STACK_BYTES_MAX: usize = 1 << 20;
 
 /// Number of values that Rust code can traverse before polling the host again.
 const VISITS_PER_CHECK: u32 = 256;
+
+/// The error for a script that exceeds the memory limit.
+pub(crate) const OUT_OF_MEMORY: &str = "ERR not enough memory: the script exceeded its memory limit";
 
 /// A command issued by a script.
 #[derive(Default)]
@@ -119,6 +123,12 @@ impl<'s> ReborrowMut<'s> for ScriptScope<'_> {
 
 scoped_thread_local!(static mut SCOPE: for<'s> ScriptScope<'s>);
 
+thread_local! {
+    /// True if the running script has exceeded the memory limit. It is aborted even if it catches the error.
+    /// This is not part of the scope because it can be set while the scope is borrowed.
+    pub(crate) static IS_OUT_OF_MEMORY: Cell<bool> = const { Cell::new(false) };
+}
+
 /// Sets the current scope for the duration of `work`.
 pub(crate) fn enter<T>(scope: ScriptScope<'_>, work: impl FnOnce() -> T) -> T {
     SCOPE.set(scope, work)
@@ -162,7 +172,10 @@ fn check_stack(start: usize) -> Result<()> {
 
 /// Checks that the script has stack space left and has not been aborted by the host.
 pub(crate) fn check_can_continue(state: &mut State) -> Result<()> {
-    let (agrees, start) = with_current(|scope| (scope.host.check(), scope.run.stack_start));
+    let (agrees, start) = with_current(|scope| {
+        let agrees = if IS_OUT_OF_MEMORY.get() { Err(OUT_OF_MEMORY.into()) } else { scope.host.check() };
+        (agrees, scope.run.stack_start)
+    });
     let Err(reason) = agrees else { return check_stack(start) };
     // If the script catches the error, its next instruction fails too.
     (state.hook.base_hook_count, state.hook.hook_count) = (1, 1);

@@ -30,6 +30,7 @@ pub mod queue;
 pub mod unsynced;
 mod wire;
 
+pub use self::messages::link_packet::PUBLISHED_BYTES_MAX;
 pub use bus::{Bus, StartError};
 pub use host::BusHost;
 pub use packet::{Packet, PacketError};

@@ -1,6 +1,9 @@
 //! A command's view of the part of the keyspace that it has locked.
 
 mod databases;
+mod removal;
+
+use std::ops::Range;
 
 use shared::slot::Slot;
 
@@ -12,6 +15,7 @@ use crate::keyspace::Partitions;
 use crate::keyspace::clock::Lfu;
 use crate::keyspace::entry::{KeyEntry, KeyExpiry, NEVER};
 use crate::keyspace::slot_table::EntryPosition;
+use crate::keyspace::undo::Edit;
 use crate::keyspace::value::{Collection, LiveHash};
 use crate::pubsub::{PubSub, SubscriptionKind};
 
@@ -67,7 +71,10 @@ impl<'c> KeyContext<'c> {
         let result = handler(&mut self, args, reply);
         let KeyContext { partitions, effects, clock, .. } = self;
         for ((slot, key), position) in effects.borrowed.iter().zip(&effects.positions) {
-            partitions.partition(slot.partition()).finish_edit(slot, key, *position);
+            let emptied = partitions.partition(slot.partition()).finish_edit(slot, key, *position);
+            if let (Some(entry), Some(undo)) = (emptied, &mut effects.undo) {
+                undo.keep(entry);
+            }
         }
         if clock.notify.any() {
             notify::record_events(partitions, effects, clock.notify, &args);
@@ -238,8 +245,18 @@ impl<'c> KeyContext<'c> {
         let clock = self.clock.initial_access_clock();
         let partition = self.partitions.partition(slot.partition());
         match found {
-            Some(position) => partition.put_string(slot, position, key, value, deadline, clock),
+            Some(position) => {
+                if let Some(undo) = &mut self.effects.undo
+                    && let Some(old @ KeyEntry::Str(_)) = partition.at(slot, position)
+                {
+                    undo.copy(old);
+                }
+                if let Some(old) = partition.put_string(slot, position, key, value, deadline, clock) {
+                    self.effects.discard(old);
+                }
+            }
             None => {
+                self.effects.record_creation(key);
                 let deadline = if let KeyExpiry::At(at) = deadline { at } else { NEVER };
                 partition.insert(slot, KeyEntry::string(key, value, deadline, clock));
             }
@@ -257,8 +274,9 @@ impl<'c> KeyContext<'c> {
         self.record_key_effect(key, KeyEffect::Changed);
     }
 
-    /// Modifies a string in place, first creating a zero-filled string if the key is missing. `change`
-    /// receives at least `len` bytes, and its second return value indicates whether it modified them.
+    /// Modifies a string in place, first creating a zero-filled string if the key is missing. The string is
+    /// extended to cover `ranges`, which are the only bytes that `change` can modify. The second return value
+    /// of `change` indicates whether it did.
     ///
     /// # Errors
     ///
@@ -266,11 +284,11 @@ impl<'c> KeyContext<'c> {
     pub fn edit_string<R>(
         &mut self,
         key: &[u8],
-        len: usize,
+        ranges: impl Iterator<Item = Range<usize>> + Clone,
         change: impl FnOnce(&mut [u8]) -> (R, bool),
     ) -> Result<R, CommandError> {
         let found = self.locate(key, true);
-        let mut grows = found.is_none();
+        let (len, mut grows) = (ranges.clone().map(|range| range.end).max().unwrap_or(0), found.is_none());
         let (slot, position) = match found {
             Some(found) => found,
             None => {
@@ -278,6 +296,7 @@ impl<'c> KeyContext<'c> {
                 let partition = self.partitions.partition(slot.partition());
                 partition.insert(slot, KeyEntry::string(key, b"", NEVER, self.clock.initial_access_clock()));
                 let position = partition.find(slot, key).ok_or(CommandError::NoSuchKey)?;
+                self.effects.record_creation(key);
                 self.record_key_effect(key, KeyEffect::Created);
                 (slot, position)
             }
@@ -294,6 +313,9 @@ impl<'c> KeyContext<'c> {
             KeyEntry::Object(_) => Err(CommandError::WrongType),
         };
         let partition = self.partitions.partition(slot.partition());
+        if let Some((undo, entry)) = self.effects.undo.as_mut().zip(partition.at(slot, position)) {
+            undo.save_bytes(entry, ranges);
+        }
         let (result, changed) = partition.modify(slot, position, edit).ok_or(CommandError::NoSuchKey)??;
         if changed || grows {
             self.mark_changed(key);
@@ -331,7 +353,7 @@ impl<'c> KeyContext<'c> {
     /// # Errors
     ///
     /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
-    pub fn find_mut<C: Collection>(&mut self, key: &[u8]) -> Result<Option<&mut C>, CommandError> {
+    pub fn find_mut<C: Collection>(&mut self, key: &[u8]) -> Result<Option<Edit<'_, C>>, CommandError> {
         match self.locate(key, true) {
             Some((slot, position)) => self.collection_at_mut(slot, position, key).map(Some),
             None => Ok(None),
@@ -343,7 +365,7 @@ impl<'c> KeyContext<'c> {
     /// # Errors
     ///
     /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
-    pub fn find_or_create<C: Collection>(&mut self, key: &[u8]) -> Result<&mut C, CommandError> {
+    pub fn find_or_create<C: Collection>(&mut self, key: &[u8]) -> Result<Edit<'_, C>, CommandError> {
         let slot = self.slot_of(key);
         let position = match self.locate_in(slot, key, true) {
             Some(position) => position,
@@ -353,6 +375,7 @@ impl<'c> KeyContext<'c> {
                 let partition = self.partitions.partition(slot.partition());
                 partition.insert(slot, entry);
                 let position = partition.find(slot, key).ok_or(CommandError::NoSuchKey)?;
+                self.effects.record_creation(key);
                 self.record_key_effect(key, KeyEffect::Created);
                 position
             }
@@ -366,13 +389,10 @@ impl<'c> KeyContext<'c> {
         slot: Slot,
         position: EntryPosition,
         key: &[u8],
-    ) -> Result<&mut C, CommandError> {
+    ) -> Result<Edit<'_, C>, CommandError> {
         self.effects.record_borrow(slot, position, key);
-        let object = match self.partitions.partition(slot.partition()).at_mut(slot, position) {
-            Some(KeyEntry::Object(object)) => Some(object),
-            _ => None,
-        };
-        object.and_then(|object| C::of_mut(&mut object.value)).ok_or(CommandError::WrongType)
+        let entry = self.partitions.partition(slot.partition()).at_mut(slot, position);
+        entry.and_then(|entry| Edit::of(entry, self.effects.undo.as_mut())).ok_or(CommandError::WrongType)
     }
 
     /// Inserts or replaces a key's entry.
@@ -381,10 +401,12 @@ impl<'c> KeyContext<'c> {
         let key: Box<[u8]> = entry.key().into();
         let slot = self.slot_of(&key);
         let partition = self.partitions.partition(slot.partition());
-        let there =
-            partition.find(slot, &key).and_then(|position| partition.remove(slot, position)).is_some();
+        let old = partition.find(slot, &key).and_then(|position| partition.remove(slot, position));
         partition.insert(slot, entry);
-        if !there {
+        if let Some(old) = old {
+            self.effects.discard(old);
+        } else {
+            self.effects.record_creation(&key);
             self.record_key_effect(&key, KeyEffect::Created);
         }
         self.mark_changed(&key);
@@ -395,19 +417,6 @@ impl<'c> KeyContext<'c> {
         self.put(KeyEntry::object(key, value.into(), NEVER, self.clock.initial_access_clock()));
     }
 
-    /// Removes a key and returns its entry.
-    pub fn take(&mut self, key: &[u8]) -> Option<KeyEntry> {
-        let (slot, position) = self.locate(key, false)?;
-        let entry = self.partitions.partition(slot.partition()).remove(slot, position)?;
-        self.mark_changed(key);
-        Some(entry)
-    }
-
-    /// Removes a key. Returns true if it existed.
-    pub fn remove(&mut self, key: &[u8]) -> bool {
-        self.take(key).is_some()
-    }
-
     /// Returns a key's expiry in Unix milliseconds, or [`NEVER`]. Returns `None` if the key does not exist.
     pub fn expiry(&mut self, key: &[u8]) -> Option<u64> {
         self.peek(key).map(KeyEntry::expiry)
@@ -416,16 +425,13 @@ impl<'c> KeyContext<'c> {
     /// Sets a key's expiry; [`NEVER`] clears it. Returns false if the key does not exist.
     pub fn set_expiry(&mut self, key: &[u8], deadline: u64) -> bool {
         let Some((slot, position)) = self.locate(key, false) else { return false };
-        self.partitions.partition(slot.partition()).set_expiry(slot, position, key, deadline);
+        let partition = self.partitions.partition(slot.partition());
+        if let Some((undo, entry)) = self.effects.undo.as_mut().zip(partition.at(slot, position)) {
+            undo.history(entry);
+        }
+        partition.set_expiry(slot, position, key, deadline);
         self.mark_changed(key);
         true
-    }
-
-    /// Removes all keys in a partition.
-    pub(crate) fn flush_partition(&mut self, index: usize) {
-        let partition = self.partitions.partition(index);
-        let slots = partition.slots_in_use(index);
-        self.effects.record_flush(slots, partition.take_all());
     }
 
     /// Marks a key as changed, so that its watchers are notified and the command is logged.
@@ -547,7 +553,7 @@ impl<'c> KeyContext<'c> {
             if self.clock.keeps_expired {
                 return None;
             }
-            partition.expire(slot, position);
+            self.effects.discard(partition.expire(slot, position)?);
             partition.notify_changed(slot, key);
             self.effects.log_expiration(slot, key);
             self.effects.keyspace_events.add(self.clock.notify, KeyspaceEvent::EXPIRED, key);

@@ -13,7 +13,9 @@ use shared::slot::Slot;
 use super::OwnedRequest;
 use super::notify::{KeyspaceEvents, TouchedKeys};
 use crate::keyspace::blocked::BlockedClient;
+use crate::keyspace::entry::KeyEntry;
 use crate::keyspace::slot_table::{EntryPosition, SlotTable};
+use crate::keyspace::undo::UndoLog;
 
 /// A list of keys and their slots, stored in a single buffer.
 #[derive(Default)]
@@ -23,7 +25,7 @@ pub(crate) struct Keys {
 }
 
 impl Keys {
-    fn push(&mut self, slot: Slot, key: &[u8]) {
+    pub(crate) fn push(&mut self, slot: Slot, key: &[u8]) {
         self.bytes.extend_from_slice(key);
         self.ends.push((slot, self.bytes.len()));
     }
@@ -31,6 +33,10 @@ impl Keys {
     fn clear(&mut self) {
         self.bytes.clear();
         self.ends.clear();
+    }
+
+    fn memory_bytes(&self) -> usize {
+        self.bytes.len() + size_of_val(&self.ends[..])
     }
 
     /// Returns true if there are no keys.
@@ -84,6 +90,10 @@ pub struct PendingEffects {
     /// Pending sharded Pub/Sub messages, stored as alternating channel names and payloads. They are published
     /// after all writes have been logged.
     pub(crate) published: Keys,
+    /// Pending PUBLISH messages of a transaction that can be rolled back, in the same format.
+    pub(crate) broadcast: Keys,
+    /// The undo log, if the transaction runs a script.
+    pub(crate) undo: Option<UndoLog>,
     /// The current command's effects on keys, if keyspace events are enabled.
     pub(crate) touched: TouchedKeys,
     /// Keyspace events to publish once everything is logged.
@@ -122,6 +132,8 @@ impl Default for PendingEffects {
             voids_caches: false,
             removed: Vec::new(),
             published: Keys::default(),
+            broadcast: Keys::default(),
+            undo: None,
             touched: TouchedKeys::default(),
             keyspace_events: KeyspaceEvents::default(),
             decompressed: Vec::new(),
@@ -143,6 +155,8 @@ impl PendingEffects {
         self.ready.clear();
         self.parts.clear();
         self.published.clear();
+        self.broadcast.clear();
+        self.undo = None;
         self.keyspace_events.clear();
         self.several_slots = several_slots;
         self.flushed.clear();
@@ -180,6 +194,27 @@ impl PendingEffects {
         if self.several_slots {
             self.changed.push(slot, key);
         }
+    }
+
+    /// Drops an entry that was removed or replaced, unless a rollback would need it.
+    #[inline]
+    pub(crate) fn discard(&mut self, entry: KeyEntry) {
+        if let Some(undo) = &mut self.undo {
+            undo.keep(entry);
+        }
+    }
+
+    /// Records that a key that did not exist was added.
+    #[inline]
+    pub(crate) fn record_creation(&mut self, key: &[u8]) {
+        if let Some(undo) = &mut self.undo {
+            undo.attach(key, None);
+        }
+    }
+
+    /// Returns the size of the pending log records and messages, in bytes.
+    pub(crate) fn pending_bytes(&self) -> usize {
+        self.payload.len() + self.published.memory_bytes() + self.broadcast.memory_bytes()
     }
 
     /// Records that these slots were flushed.

@@ -10,7 +10,7 @@
 //! - [`route`]: finds the locks for a request, and checks that this node serves its slot.
 //! - [`effects`]: appends writes to the log; [`blocked`]: clients blocked on keys.
 //! - [`migration`]: slot and key migration.
-//! - [`undeclared`]: keys that a script specifies at run time.
+//! - [`undeclared`]: keys that a script specifies at run time; `rollback`: aborted scripts.
 //! - [`globals`]: values not associated with any slot.
 //! - [`import`]: snapshots and commands from Redis or Valkey.
 //! - [`removal`]: automatic key removal; [`eviction`]: removes keys when over the memory limit.
@@ -22,6 +22,7 @@ mod globals;
 pub mod import;
 mod migration;
 mod removal;
+mod rollback;
 pub mod route;
 mod undeclared;
 
@@ -42,6 +43,7 @@ use crate::command::spec::KeysHandler;
 use crate::command::{Args, Clock, CommandError, CommandGroup, CommandSpec, OwnedRequest, Reply, flag};
 use crate::keyspace::blocked::WakeReason;
 use crate::keyspace::database::Database;
+use crate::keyspace::undo::UndoLog;
 use crate::keyspace::{Keyspace, Partition, PartitionLocks, Partitions};
 use crate::node::Node;
 use crate::pubsub::PubSub;
@@ -118,7 +120,7 @@ pub fn run(
 }
 
 /// Runs a transaction atomically. No other commands are interleaved with it, and it is logged either in full
-/// or not at all.
+/// or not at all. If it includes a script, it can be [rolled back](Transaction::roll_back).
 ///
 /// # Errors
 ///
@@ -139,6 +141,7 @@ pub fn run_all<'q>(
     }
     let clock = Clock { keeps_expired: replica || clock.keeps_expired, ..clock };
     effects.start(!matches!(route, Route::Slot(_)));
+    effects.undo = queue.clone().any(|(spec, _)| spec.has(flag::SCRIPT)).then(UndoLog::default);
     let slot = slot_of(route);
     let served = slot.filter(|slot| node.view.serves_slot(*slot));
     if let (Some(slot), None) = (slot, served) {
@@ -148,11 +151,13 @@ pub fn run_all<'q>(
     each(&mut transaction);
     let Transaction { mut locks, effects, moving, .. } = transaction;
     effects.next_command();
+    let undo = effects.undo.take();
     let finished = finish(node, &mut locks, effects, slot, None, clock);
     if let (Some(slot), Some(_)) = (moving, effects.appended) {
         migration::record_change(node, slot);
     }
     drop(locks);
+    drop(undo);
     effects.removed.clear();
     finished
 }
@@ -287,6 +292,9 @@ fn finish(
     log(node, locks, effects, slot, last, clock)?;
     if let (Some(slot), Some(_)) = (slot, effects.appended) {
         migration::record_change(node, slot);
+    }
+    if !effects.broadcast.is_empty() {
+        rollback::publish_deferred(node, effects);
     }
     if !effects.published.is_empty() {
         deliver_messages(&node.pubsub, effects);

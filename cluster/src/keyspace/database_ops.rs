@@ -9,7 +9,12 @@ use super::entry::KeyEntry;
 impl Partition {
     /// Removes a database's keys from a slot and returns their entries.
     pub fn take_database(&mut self, slot: Slot, database: Database) -> Vec<KeyEntry> {
-        let keys = self.table(slot).iter().map(KeyEntry::key).filter(|key| database.name_of(key).is_some());
+        self.take_matching(slot, |key| database.name_of(key).is_some())
+    }
+
+    /// Removes the keys that match a predicate from a slot and returns their entries.
+    pub fn take_matching(&mut self, slot: Slot, matches: impl Fn(&[u8]) -> bool) -> Vec<KeyEntry> {
+        let keys = self.table(slot).iter().map(KeyEntry::key).filter(|key| matches(key));
         let keys: Vec<Box<[u8]>> = keys.map(Box::from).collect();
         let take = |key: &[u8]| {
             self.notify_changed(slot, key);

@@ -28,6 +28,7 @@ pub enum KeyExpiry {
 }
 
 /// A key with its value.
+#[derive(Clone)]
 pub enum KeyEntry {
     /// A string.
     Str(StrEntry),
@@ -36,6 +37,7 @@ pub enum KeyEntry {
 }
 
 /// A key whose value is not a string.
+#[derive(Clone)]
 pub struct Object {
     key: Box<[u8]>,
     deadline: u64,
@@ -240,6 +242,7 @@ impl Object {
 /// - the value, compressed if [`COMPRESSED`] is set
 ///
 /// Integers are little-endian.
+#[derive(Clone)]
 pub struct StrEntry(Box<[u8]>);
 
 const HAS_DEADLINE: u8 = 1;

@@ -15,6 +15,7 @@
 //! - `expiring_hashes`: hashes with expiring fields.
 //! - [`watch`]: keys watched by transactions; [`blocked`]: clients blocked on keys.
 //! - [`tracking`]: keys cached by clients.
+//! - [`undo`]: rollback of aborted scripts.
 
 pub mod blocked;
 pub mod cache_line_table;
@@ -34,17 +35,19 @@ mod prefetch;
 pub mod sieve;
 pub mod slot_table;
 pub mod tracking;
+pub mod undo;
 pub mod value;
 pub mod watch;
 pub mod wheel;
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, Hasher};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::time::Duration;
 
 use foldhash::quality::FixedState;
 use parking_lot::{Mutex, MutexGuard, RwLock};
-use shared::limits::PARTITIONS;
+use shared::limits::{LOCK_STALL_MS, PARTITIONS};
 use shared::slot::Slot;
 
 use self::database::Database;
@@ -92,6 +95,8 @@ pub struct Keyspace {
     order: RwLock<()>,
     hasher: KeyHasher,
     large: AtomicBool,
+    /// Number of threads that have been waiting for a partition lock for longer than [`LOCK_STALL_MS`].
+    stalled: AtomicUsize,
     /// Clients that use client-side caching.
     pub trackers: Trackers,
     /// True after `DEBUG SET-ACTIVE-EXPIRE 0`: expired keys remain until accessed.
@@ -111,6 +116,7 @@ impl Keyspace {
             order: RwLock::new(()),
             hasher,
             large: AtomicBool::new(true),
+            stalled: AtomicUsize::new(0),
             trackers: Trackers::default(),
             expires_lazily: AtomicBool::new(false),
         }
@@ -133,7 +139,29 @@ impl Keyspace {
     #[inline]
     pub fn lock(&self, partition: usize) -> PartitionGuard<'_> {
         let cell = &self.cells[partition];
+        match cell.lock.try_lock_for(Duration::from_millis(LOCK_STALL_MS)) {
+            Some(guard) => PartitionGuard { guard, stats: &cell.stats },
+            None => self.lock_stalled(partition),
+        }
+    }
+
+    #[cold]
+    fn lock_stalled(&self, partition: usize) -> PartitionGuard<'_> {
+        self.stalled.fetch_add(1, Ordering::Relaxed);
+        let guard = self.lock_in_background(partition);
+        self.stalled.fetch_sub(1, Ordering::Relaxed);
+        guard
+    }
+
+    /// Like [`Keyspace::lock`], for threads that can wait for a slow script without affecting the node.
+    pub fn lock_in_background(&self, partition: usize) -> PartitionGuard<'_> {
+        let cell = &self.cells[partition];
         PartitionGuard { guard: cell.lock.lock(), stats: &cell.stats }
+    }
+
+    /// Returns true if a thread has been waiting in [`Keyspace::lock`] for longer than [`LOCK_STALL_MS`].
+    pub fn has_stalled_thread(&self) -> bool {
+        self.stalled.load(Ordering::Relaxed) > 0
     }
 
     /// Builds or drops a partition's SIEVE queue. Returns true if a new queue was built.

@@ -178,23 +178,18 @@ impl Partition {
         self.table_mut(slot).at_mut(position)
     }
 
-    /// Recomputes a key's size after an in-place change. If the value is now empty, removes the key and
-    /// returns true. `position` is the key's position before the change, which is usually still valid.
-    pub fn finish_edit(&mut self, slot: Slot, key: &[u8], position: EntryPosition) -> bool {
+    /// Recomputes a key's size after an in-place change. If the value is now empty, removes and returns the
+    /// entry. `position` is the key's position before the change, which is usually still valid.
+    pub fn finish_edit(&mut self, slot: Slot, key: &[u8], position: EntryPosition) -> Option<KeyEntry> {
         let there = self.at(slot, position).is_some_and(|entry| entry.key() == key);
-        let Some(position) = (if there { Some(position) } else { self.find(slot, key) }) else {
-            return false;
-        };
+        let position = if there { position } else { self.find(slot, key)? };
         let table = &mut self.tables[slot.index() % SLOTS_PER_PARTITION];
-        let Some(entry) = table.at_mut(position) else { return false };
+        let entry = table.at_mut(position)?;
         self.expiring_hashes.schedule(slot, entry, self.hasher, 0);
         let (before, after) = entry.remeasure();
         let empty = entry.as_object().is_some_and(super::value::Value::is_empty);
         self.memory = self.memory - before + after;
-        if empty {
-            self.remove(slot, position);
-        }
-        empty
+        if empty { self.remove(slot, position) } else { None }
     }
 
     /// Removes the entry at a position.
@@ -221,7 +216,7 @@ impl Partition {
     }
 
     /// Replaces the value at the given position with a string. The entry is updated in place if its size does
-    /// not change.
+    /// not change. Returns the old entry if it was not a string.
     #[inline]
     pub fn put_string(
         &mut self,
@@ -231,21 +226,23 @@ impl Partition {
         value: &[u8],
         deadline: KeyExpiry,
         clock: u32,
-    ) {
-        let Some(entry) = self.tables[slot.index() % SLOTS_PER_PARTITION].at_mut(position) else { return };
+    ) -> Option<KeyEntry> {
+        let entry = self.tables[slot.index() % SLOTS_PER_PARTITION].at_mut(position)?;
+        let mut replaced = None;
         let (memory, old) = (entry.memory(), entry.expiry());
         let new = if let KeyExpiry::At(at) = deadline { at } else { old };
         match entry {
             KeyEntry::Str(string) => string.replace(value, new),
             KeyEntry::Object(_) => {
                 self.expiring_hashes.unschedule(slot, entry, self.hasher);
-                *entry = KeyEntry::string(key, value, new, clock);
+                replaced = Some(std::mem::replace(entry, KeyEntry::string(key, value, new, clock)));
                 self.blocked.on_value_removed(key);
             }
         }
         let now = entry.memory();
         self.memory = self.memory - memory + now;
         self.on_expiry_changed(slot, key, old, new);
+        replaced
     }
 
     /// Sets the expiry of the key at a position; [`NEVER`] clears it.

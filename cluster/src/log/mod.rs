@@ -261,7 +261,7 @@ impl Log {
     fn rewrite(&self, store: &Store, keyspace: &Keyspace, range: usize) {
         let result = store.rewrite(range, |slot, dump| {
             let _intake = self.lock_ingest(range);
-            let partition = keyspace.lock(slot.partition());
+            let partition = keyspace.lock_in_background(slot.partition());
             let _globals = keyspace.globals.lock_for_slot(slot);
             let mut entries = dump.begin();
             if let Some(globals) = keyspace.globals.entry(slot) {

@@ -63,8 +63,6 @@ pub struct SlowScript {
     pub call: Option<Vec<Vec<u8>>>,
     /// Start time.
     pub began: Instant,
-    /// True once the script has performed a write, after which it can no longer be killed.
-    pub has_written: AtomicBool,
     /// True if a client has requested that the script be killed.
     pub is_killed: AtomicBool,
 }
@@ -162,9 +160,12 @@ impl Scripts {
         });
     }
 
-    /// Waits until no slow script is running.
+    /// Waits until no slow script is running. A task on a worker can then take partition locks without
+    /// waiting for a script's dedicated thread, until the task next yields.
     pub async fn wait_idle(&self) {
-        self.slow.subscribe().wait_for(Vec::is_empty).await.map(drop).unwrap_or_default();
+        if self.has_slow_script() {
+            self.slow.subscribe().wait_for(Vec::is_empty).await.map(drop).unwrap_or_default();
+        }
     }
 }
 

@@ -64,6 +64,14 @@ impl PubSub {
         direct + self.deliver_to_patterns(channel, payload, &limit)
     }
 
+    /// Returns the number of recipients that [`PubSub::deliver`] would report.
+    pub fn recipient_count(&self, channel: &[u8]) -> usize {
+        let direct = self.subscriber_count(SubscriptionKind::Channel, channel);
+        let patterns = self.patterns.read();
+        let matching = patterns.iter().filter(|(pattern, _)| glob::matches(pattern, channel));
+        direct + matching.map(|(_, found)| found.len()).sum::<usize>()
+    }
+
     fn deliver_to_patterns(&self, channel: &[u8], payload: &[u8], limit: &OutputLimit) -> usize {
         if self.pattern_count.load(Ordering::Relaxed) == 0 {
             return 0;

@@ -167,7 +167,7 @@ struct Connection {
 impl Drop for Connection {
     /// Unregisters the client and unwatches its keys whenever the connection ends, even if a command panics.
     fn drop(&mut self) {
-        self.session.watch.clear(&self.node.keyspace);
+        self.session.watch.clear(&self.node);
         if self.unsent.is_some() {
             self.node.replication.feeds.sent.remove_waiter(self.session.client.id);
         }

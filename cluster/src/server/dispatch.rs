@@ -362,7 +362,7 @@ impl<'b> RequestBatch<'b> {
     fn reject(&self, args: &Args<'_>, session: &mut Session, error: CommandError) -> CommandError {
         if args.is_keyword(0, "exec") {
             session.transaction = None;
-            session.watch.clear(&self.node.keyspace);
+            session.watch.clear(self.node);
             return transaction::abort_error(error);
         }
         if let Some(transaction) = &mut session.transaction {

@@ -353,7 +353,7 @@ impl RequestBatch<'_> {
             ([slot], Some(watch)) if *slot == watch.slot => None,
             _ => {
                 session.transaction = None;
-                session.watch.clear(&self.node.keyspace);
+                session.watch.clear(self.node);
                 return Err(CommandError::CrossSlot);
             }
         };
@@ -364,7 +364,7 @@ impl RequestBatch<'_> {
         let Some(transaction) = session.transaction.take() else { return Ok(None) };
         let stranger = |(found, _): &&(ResolvedCommand, OwnedRequest)| !is_forwardable(*found);
         if let Some((found, _)) = transaction.queue.iter().find(stranger) {
-            session.watch.clear(&self.node.keyspace);
+            session.watch.clear(self.node);
             return Err(CommandError::owned(format!(
                 "EXECABORT Transaction discarded because of: cluster-proxy: the transaction would be \
                  forwarded to another node, but '{}' must run on this node",
@@ -378,7 +378,7 @@ impl RequestBatch<'_> {
             access::check(self.node, session, *found, &request.args(), access::Context::Multi)
         });
         if let Err(error) = allowed {
-            session.watch.clear(&self.node.keyspace);
+            session.watch.clear(self.node);
             return Err(super::command::transaction::abort_error(error));
         }
         let requests = transaction.queue.len() + 2;

@@ -85,13 +85,13 @@ async fn expire_keys(node: Arc<Node>, worker: usize, mut has_sieve: bool) {
     let mut effects = PendingEffects::default();
     loop {
         time::sleep(Duration::from_millis(EXPIRE_EVERY_MS)).await;
-        // Keys must not disappear while a slow script is running, and the script may be holding locks.
-        node.scripts.wait_idle().await;
         node.keyspace.update_size();
         let (config, mut busy) = (node.config(), Duration::ZERO);
         let sieve = config.maxmemory_policy.by == EvictionCriterion::Sieve;
         let had_sieve = std::mem::replace(&mut has_sieve, sieve);
         for index in (worker..PARTITIONS).step_by(node.workers.len()) {
+            // Keys must not disappear while a slow script is running, and the script may be holding locks.
+            node.scripts.wait_idle().await;
             if sieve != had_sieve && node.keyspace.set_sieve_enabled(index, sieve) {
                 task::yield_now().await;
             }

@@ -19,6 +19,7 @@ use crate::config::Consistency;
 use crate::keyspace::Keyspace;
 use crate::keyspace::database::Database;
 use crate::keyspace::watch::WatchFlag;
+use crate::node::Node;
 use crate::node::clients::ClientInfo;
 use crate::proxy::dedicated_request::RemoteWatch;
 use crate::proxy::forwarded_session::ForwardedSession;
@@ -135,12 +136,22 @@ pub struct Watch {
 
 impl Watch {
     /// Unwatches all keys.
-    pub fn clear(&mut self, keyspace: &Keyspace) {
-        for key in self.keys.drain(..) {
-            keyspace.lock(Slot::for_key(&key).partition()).watched.unwatch(&key, &self.flag);
+    pub fn clear(&mut self, node: &Arc<Node>) {
+        let Watch { flag, keys, .. } = std::mem::take(self);
+        let must_wait = !keys.is_empty() && node.scripts.has_slow_script();
+        let unwatch = move |keyspace: &Keyspace| {
+            keys.iter()
+                .for_each(|key| keyspace.lock(Slot::for_key(key).partition()).watched.unwatch(key, &flag));
+        };
+        if !must_wait {
+            return unwatch(&node.keyspace);
         }
-        self.flag = WatchFlag::default();
-        self.remote = None;
+        // The script may be holding the locks.
+        let later = Arc::clone(node);
+        node.workers.spawn(async move {
+            later.scripts.wait_idle().await;
+            unwatch(&later.keyspace);
+        });
     }
 }
 

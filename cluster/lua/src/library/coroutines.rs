@@ -30,7 +30,7 @@ fn resume(state: &mut State) -> Result<u32> {
     if let Some(thread) = state.gc.threads.get_mut(thread) {
         (thread.hook, thread.call_depth) = (state.hook.clone(), state.call_depth);
     }
-    let results = coroutine::co_resume(state);
+    let results = heap::call_catching(state, coroutine::co_resume);
     state.gc.gc_state.total_bytes += size(state).saturating_sub(before);
     results
 }

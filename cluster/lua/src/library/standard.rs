@@ -25,7 +25,7 @@ pub(super) const BASE: Functions = &[
     ("select", select),
     ("setmetatable", |state| sandbox::writable_table(state).and_then(|_| base::lua_setmetatable(state))),
     ("unpack", unpack),
-    ("xpcall", |state| call_with_heap_check(state, base::lua_xpcall)),
+    ("xpcall", |state| call_with_heap_check(state, |state| heap::call_catching(state, base::lua_xpcall))),
 ];
 
 pub(super) const STRING: Functions = &[
@@ -117,7 +117,7 @@ fn raw_set(state: &mut State) -> Result<u32> {
 
 /// Implements `pcall`. As in Redis, a command error is caught as a string.
 fn protected_call(state: &mut State) -> Result<u32> {
-    let results = call_with_heap_check(state, base::lua_pcall)?;
+    let results = call_with_heap_check(state, |state| heap::call_catching(state, base::lua_pcall))?;
     if let (2, Val::Bool(false), Val::Table(error)) = (results, state.argument(1), state.argument(2))
         && let text @ Val::Str(_) = state.field(error, "err")
     {
@@ -162,7 +162,7 @@ fn load_source(state: &mut State, source: &[u8]) -> Result<u32> {
         scope.run.compiled
     });
     if compiled > COMPILED_BYTES_MAX {
-        return Err(rilua::LuaError::Memory);
+        return heap::out_of_memory();
     }
     let name = state.opt_string(2)?;
     let name = name.as_deref().unwrap_or(source);

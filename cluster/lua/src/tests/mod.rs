@@ -75,6 +75,9 @@ fn garbage_does_not_count_toward_memory_limit() {
         megabytes(20) + "local t = {} for i = 1, 20 do t[i] = s end return #table.concat(t)",
         megabytes(20) + "return #(s .. s .. s .. s .. s .. s .. s .. s .. s .. s .. s .. s .. s .. s)",
         megabytes(20) + "return #string.gsub(string.rep('a', 20), 'a', {a = s})",
+        // The error cannot be caught.
+        "return pcall(string.rep, 'x', 300 * 2^20) or 1".to_owned(),
+        megabytes(20) + "pcall(function() local t = {} for i = 1, 20 do t[i] = s .. i end end) return 1",
     ] {
         assert!(run(&source).contains("not enough memory"), "{source}");
     }

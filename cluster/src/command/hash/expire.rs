@@ -12,6 +12,7 @@ use crate::command::keys::expire::Conditions;
 use crate::command::notify::KeyspaceEvent;
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::entry::NEVER;
+use crate::keyspace::undo::Edit;
 use crate::keyspace::value::Hash;
 
 /// The reply for a field that does not exist.
@@ -37,7 +38,7 @@ impl ExpiryChange {
     }
 
     /// Applies the change to a field. Returns false if the field does not exist or has no expiry to clear.
-    fn apply(self, hash: &mut Hash, name: &[u8]) -> bool {
+    fn apply(self, hash: &mut Edit<'_, Hash>, name: &[u8]) -> bool {
         match self {
             ExpiryChange::Until(deadline) => hash.set_expiry(name, deadline),
             ExpiryChange::Persist => hash.expiry(name) != NEVER && hash.set_expiry(name, NEVER),
@@ -123,7 +124,7 @@ fn expire(
     let (mut hash, mut changed) = (context.find_mut::<Hash>(key)?, Vec::new());
     reply.array(fields.len());
     for name in fields.map(|at| args.at(at)) {
-        match hash.as_deref_mut().filter(|hash| hash.get(name).is_some()) {
+        match hash.as_mut().filter(|hash| hash.get(name).is_some()) {
             None => reply.int(NO_FIELD),
             Some(hash) if !conditions.are_met(hash.expiry(name), deadline) => reply.int(0),
             Some(hash) => {
@@ -143,7 +144,7 @@ pub(super) fn hpersist(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut
     let (mut hash, mut changed) = (context.find_mut::<Hash>(args.at(1))?, Vec::new());
     reply.array(fields.len());
     for name in fields.map(|at| args.at(at)) {
-        let found = hash.as_deref_mut().filter(|hash| hash.get(name).is_some());
+        let found = hash.as_mut().filter(|hash| hash.get(name).is_some());
         let persisted = found.map(|hash| ExpiryChange::Persist.apply(hash, name));
         reply.int(persisted.map_or(NO_FIELD, |persisted| if persisted { 1 } else { NO_DEADLINE }));
         changed.extend((persisted == Some(true)).then_some(name));
@@ -217,7 +218,7 @@ pub(super) fn hgetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
     reply.array(fields.len());
     for name in fields.map(|at| args.at(at)) {
         reply.bulk_or_null(hash.as_deref().and_then(|hash| hash.get(name)));
-        if change.zip(hash.as_deref_mut()).is_some_and(|(change, hash)| change.apply(hash, name)) {
+        if change.zip(hash.as_mut()).is_some_and(|(change, hash)| change.apply(hash, name)) {
             changed.push(name);
         }
     }
@@ -258,7 +259,7 @@ pub(super) fn hsetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
         return Ok(());
     }
     let keeps = options.expiry == Some(Expiry::Keep);
-    let hash: &mut Hash = context.find_or_create(key)?;
+    let mut hash = context.find_or_create::<Hash>(key)?;
     check_capacity(hash.len(), pairs.len())?;
     for [name, value] in pairs {
         let deadline = if keeps { hash.expiry(name) } else { deadline };
@@ -285,7 +286,7 @@ pub(super) fn hsetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
 /// Handles setting fields whose expiry is already in the past. The fields are removed, but subscribers still
 /// receive keyspace events for every step.
 fn set_already_expired(context: &mut KeyContext<'_>, key: &[u8], names: &[&[u8]]) -> CommandResult {
-    let Some(hash) = context.find_mut::<Hash>(key)? else {
+    let Some(mut hash) = context.find_mut::<Hash>(key)? else {
         for event in [
             KeyspaceEvent::NEW,
             KeyspaceEvent::FIELDS_SET,

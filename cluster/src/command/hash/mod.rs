@@ -59,7 +59,7 @@ fn set_fields(context: &mut KeyContext<'_>, args: Args<'_>, name: &str) -> Resul
     if !args.len().is_multiple_of(2) {
         return Err(CommandError::Arity(name.to_owned()));
     }
-    let hash: &mut Hash = context.find_or_create(args.at(1))?;
+    let mut hash = context.find_or_create::<Hash>(args.at(1))?;
     check_capacity(hash.len(), args.len() / 2)?;
     let new = (2..args.len()).step_by(2).filter(|&at| hash.set(args.at(at), args.at(at + 1))).count();
     context.mark_changed(args.at(1));
@@ -78,7 +78,7 @@ fn hmset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
 }
 
 fn hsetnx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    let hash: &mut Hash = context.find_or_create(args.at(1))?;
+    let mut hash = context.find_or_create::<Hash>(args.at(1))?;
     let new = hash.get(args.at(2)).is_none();
     if new {
         check_capacity(hash.len(), 1)?;
@@ -128,7 +128,7 @@ fn hvals(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
 
 fn hdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let removed = match context.find_mut::<Hash>(args.at(1))? {
-        Some(hash) => args.from(2).filter(|name| hash.remove(name)).count(),
+        Some(mut hash) => args.from(2).filter(|name| hash.remove(name)).count(),
         None => 0,
     };
     if removed > 0 {
@@ -146,7 +146,7 @@ fn hgetdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     reply.array(fields.len());
     for name in fields.map(|at| args.at(at)) {
         reply.bulk_or_null(hash.as_deref().and_then(|hash| hash.get(name)));
-        removed |= hash.as_deref_mut().is_some_and(|hash| hash.remove(name));
+        removed |= hash.as_mut().is_some_and(|hash| hash.remove(name));
     }
     if removed {
         context.mark_changed(args.at(1));
@@ -207,7 +207,7 @@ fn hincrbyfloat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
 
 /// Sets the field specified by argument 2, leaving its expiry unchanged. Returns the expiry.
 fn set_field(context: &mut KeyContext<'_>, args: Args<'_>, value: &[u8]) -> Result<u64, CommandError> {
-    let hash: &mut Hash = context.find_or_create(args.at(1))?;
+    let mut hash = context.find_or_create::<Hash>(args.at(1))?;
     check_capacity(hash.len(), 1)?;
     let deadline = hash.expiry(args.at(2));
     hash.set(args.at(2), value);

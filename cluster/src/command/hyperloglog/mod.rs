@@ -53,12 +53,15 @@ fn find<'c>(context: &'c mut KeyContext<'_>, key: &[u8]) -> Result<Option<&'c [u
 fn pfadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let (key, observed) = (args.at(1), args.from(2).map(register_and_rank));
     let changed = match find(context, key)? {
-        Some(value) if format::is_dense(value) => context.edit_string(key, 0, |value| {
-            let raised =
-                observed.filter(|(register, rank)| format::update_dense_register(value, *register, *rank));
-            let changed = raised.count() > 0;
-            (changed, changed)
-        })?,
+        Some(value) if format::is_dense(value) => {
+            let whole = std::iter::once(0..value.len());
+            context.edit_string(key, whole, |value| {
+                let raised = observed
+                    .filter(|(register, rank)| format::update_dense_register(value, *register, *rank));
+                let changed = raised.count() > 0;
+                (changed, changed)
+            })?
+        }
         // Work on a copy, because corruption may only show up partway through.
         value => {
             let mut changed = value.is_none();
@@ -103,9 +106,9 @@ fn count(context: &mut KeyContext<'_>, key: &[u8]) -> Result<i64, CommandError> 
     if let Some(count) = format::cached_estimate(value) {
         return Ok(count);
     }
-    let count = estimate(&format::ranks(value)?)?;
+    let (count, whole) = (estimate(&format::ranks(value)?)?, std::iter::once(0..value.len()));
     if context.can_modify() {
-        context.edit_string(key, 0, |value| (format::set_cached_estimate(value, count), true))?;
+        context.edit_string(key, whole, |value| (format::set_cached_estimate(value, count), true))?;
     }
     Ok(count)
 }

@@ -58,7 +58,10 @@ impl KeyContext<'_> {
             if !entries.is_empty() {
                 self.effects.add_slot_effect(slot, &[b"FLUSHDB", number.as_bytes()]);
                 self.effects.flushed.push(slot);
-                self.effects.removed.push(Box::new(entries));
+                match &mut self.effects.undo {
+                    Some(undo) => entries.into_iter().for_each(|entry| undo.keep(entry)),
+                    None => self.effects.removed.push(Box::new(entries)),
+                }
             }
         }
     }
@@ -81,7 +84,8 @@ impl KeyContext<'_> {
         awaited.into_iter().for_each(|(slot, key)| self.effects.mark_ready(slot, key));
         let [first, second] = [one, other].map(|database| database.number().to_string());
         for slot in partition.slots_in_use(index) {
-            if partition.swap_databases(slot, one, other) {
+            self.record_swap(slot, one, other);
+            if self.partitions.partition(index).swap_databases(slot, one, other) {
                 self.effects.add_slot_effect(slot, &[b"SWAPDB", first.as_bytes(), second.as_bytes()]);
             }
         }

@@ -19,8 +19,7 @@ pub fn move_key(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
         return Err(CommandError::from_static("ERR source and destination objects are the same"));
     }
     let moves = context.exists(from) && !context.exists(&to);
-    if moves && let Some(entry) = context.take(from) {
-        context.put(entry.renamed(&to));
+    if moves && context.rename(from, &to) {
         context.signal_ready(&to);
     }
     reply.flag(moves);

@@ -50,8 +50,7 @@ fn rename_key(context: &mut KeyContext<'_>, args: &Args<'_>, replace: bool) -> R
     if !replace && context.exists(to) {
         return Ok(false);
     }
-    let entry = context.take(from).ok_or(CommandError::NoSuchKey)?;
-    context.put(entry.renamed(to));
+    context.rename(from, to);
     context.signal_ready(to);
     Ok(true)
 }

@@ -8,6 +8,7 @@ use super::collection::{MUST_BE_POSITIVE, absolute_index, index_range, parse_non
 use super::flag::{BLOCKING, DENY_OOM, FAST, MOVABLE_KEYS, READ, WRITE};
 use super::spec::ONE_KEY;
 use super::{Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply};
+use crate::keyspace::undo::Edit;
 use crate::keyspace::value::List;
 use crate::keyspace::value::list::ListEnd;
 use transfer::{blmove, blmpop, blpop, brpop, brpoplpush, lmove, lmpop, rpoplpush};
@@ -51,7 +52,7 @@ pub const COMMANDS: &[KeysCommand] = &[
 ];
 
 fn push(context: &mut KeyContext<'_>, args: Args<'_>, end: ListEnd, reply: &mut Reply<'_>) -> CommandResult {
-    let list: &mut List = context.find_or_create(args.at(1))?;
+    let mut list = context.find_or_create::<List>(args.at(1))?;
     args.from(2).for_each(|element| list.push(end, element));
     reply.count(list.len());
     context.mark_changed(args.at(1));
@@ -101,7 +102,7 @@ fn pop(
         None => None,
         Some(_) => Some(parse_non_negative(args, 2, MUST_BE_POSITIVE)?),
     };
-    let Some(list) = context.find_mut::<List>(args.at(1))? else {
+    let Some(mut list) = context.find_mut::<List>(args.at(1))? else {
         if count.is_some() {
             reply.null_array()
         } else {
@@ -118,14 +119,14 @@ fn pop(
             reply.array(0);
             return Ok(());
         }
-        Some(count) => pop_many(list, end, count, reply),
+        Some(count) => pop_many(&mut list, end, count, reply),
     }
     context.mark_changed(args.at(1));
     Ok(())
 }
 
 /// Removes up to `count` elements and replies with them as an array.
-fn pop_many(list: &mut List, end: ListEnd, count: usize, reply: &mut Reply<'_>) {
+fn pop_many(list: &mut Edit<'_, List>, end: ListEnd, count: usize, reply: &mut Reply<'_>) {
     let count = count.min(list.len());
     reply.array(count);
     match end {
@@ -171,7 +172,7 @@ fn lrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
 }
 
 fn lset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    let list: &mut List = context.find_mut(args.at(1))?.ok_or(CommandError::NoSuchKey)?;
+    let mut list = context.find_mut::<List>(args.at(1))?.ok_or(CommandError::NoSuchKey)?;
     let index = absolute_index(args.int(2)?, list.len());
     if !index.is_some_and(|index| list.set(index, args.at(3))) {
         return Err(CommandError::IndexOutOfRange);
@@ -187,7 +188,7 @@ fn linsert(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
         () if args.is_keyword(2, "before") => 0,
         () => return Err(CommandError::Syntax),
     };
-    let Some(list) = context.find_mut::<List>(args.at(1))? else {
+    let Some(mut list) = context.find_mut::<List>(args.at(1))? else {
         reply.int(0);
         return Ok(());
     };
@@ -208,8 +209,8 @@ fn lrem(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
         0 => usize::MAX,
         _ => usize::try_from(count.unsigned_abs()).unwrap_or(usize::MAX),
     };
-    let list: Option<&mut List> = context.find_mut(args.at(1))?;
-    let removed = list.map_or(0, |list| list.remove_matching(args.at(3), limit, from));
+    let list = context.find_mut::<List>(args.at(1))?;
+    let removed = list.map_or(0, |mut list| list.remove_matching(args.at(3), limit, from));
     if removed > 0 {
         context.mark_changed(args.at(1));
     }
@@ -219,7 +220,7 @@ fn lrem(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
 
 fn ltrim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let (start, end) = (args.int(2)?, args.int(3)?);
-    if let Some(list) = context.find_mut::<List>(args.at(1))? {
+    if let Some(mut list) = context.find_mut::<List>(args.at(1))? {
         let range = index_range(start, end, list.len());
         list.drop_from_end(ListEnd::Right, list.len() - range.end);
         list.drop_from_end(ListEnd::Left, range.start);

@@ -50,7 +50,7 @@ fn move_one(
         return Ok(false);
     }
     context.find::<List>(destination)?;
-    let Some(element) = context.find_mut::<List>(source)?.and_then(|list| list.pop(from)) else {
+    let Some(element) = context.find_mut::<List>(source)?.and_then(|mut list| list.pop(from)) else {
         return Ok(false);
     };
     context.find_or_create::<List>(destination)?.push(to, &element);
@@ -130,12 +130,12 @@ fn pop_first_non_empty(
         if context.skip_wrong_type_if_unblocked(there)?.is_none() {
             continue;
         }
-        let Some(list) = context.find_mut::<List>(key)? else { continue };
+        let Some(mut list) = context.find_mut::<List>(key)? else { continue };
         reply.array(2);
         reply.key(key);
         let taken = count.unwrap_or(1).min(list.len());
         match count {
-            Some(count) => pop_many(list, from, count, reply),
+            Some(count) => pop_many(&mut list, from, count, reply),
             None => {
                 reply.bulk_or_null(list.peek(from));
                 list.drop_from_end(from, 1);

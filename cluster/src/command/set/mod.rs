@@ -46,7 +46,7 @@ pub const COMMANDS: &[KeysCommand] = &[
 ];
 
 fn sadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    let set: &mut Set = context.find_or_create(args.at(1))?;
+    let mut set = context.find_or_create::<Set>(args.at(1))?;
     check_capacity(set.len(), args.len())?;
     let new = args.from(2).filter(|member| set.add(member)).count();
     if new > 0 {
@@ -58,7 +58,7 @@ fn sadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
 
 fn srem(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let removed = match context.find_mut::<Set>(args.at(1))? {
-        Some(set) => args.from(2).filter(|member| set.remove(member)).count(),
+        Some(mut set) => args.from(2).filter(|member| set.remove(member)).count(),
         None => 0,
     };
     if removed > 0 {
@@ -94,8 +94,8 @@ fn spop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
         None => None,
         Some(_) => Some(parse_non_negative(args, 2, MUST_BE_POSITIVE)?),
     };
-    let set: Option<&mut Set> = context.find_mut(args.at(1))?;
-    let Some(set) = set.filter(|_| count != Some(0)) else {
+    let set = context.find_mut::<Set>(args.at(1))?;
+    let Some(mut set) = set.filter(|_| count != Some(0)) else {
         if count.is_some() {
             reply.set(0)
         } else {
@@ -157,7 +157,7 @@ fn smove(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
     }
     let moves = there == Some(true);
     if moves && source != destination {
-        context.find_mut::<Set>(source)?.map(|set| set.remove(member));
+        context.find_mut::<Set>(source)?.map(|mut set| set.remove(member));
         let new = context.find_or_create::<Set>(destination)?.add(member);
         context.mark_changed(source);
         context.log_effect(&[b"SREM", source, member]);

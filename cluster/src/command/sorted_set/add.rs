@@ -93,7 +93,7 @@ pub(in crate::command) fn zadd(
         reply.int(0);
         return Ok(());
     }
-    let set: &mut SortedSet = context.find_or_create(args.at(1))?;
+    let mut set = context.find_or_create::<SortedSet>(args.at(1))?;
     check_capacity(set.len(), args.len() / 2)?;
     let (mut added, mut moved) = (0, 0);
     for at in (first..args.len()).step_by(2) {
@@ -134,7 +134,7 @@ fn increment_score(
 ) -> Result<Option<f64>, CommandError> {
     let old = context.find::<SortedSet>(key)?.and_then(|set| set.score(member));
     let Some(score) = options.resolve_score(old, increment)? else { return Ok(None) };
-    let set: &mut SortedSet = context.find_or_create(key)?;
+    let mut set = context.find_or_create::<SortedSet>(key)?;
     check_capacity(set.len(), 1)?;
     if set.insert(member, score) != InsertOutcome::None {
         context.mark_changed(key);

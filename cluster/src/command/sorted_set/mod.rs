@@ -98,7 +98,7 @@ fn reply_members<'s>(
 
 fn zrem(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let removed = match context.find_mut::<SortedSet>(args.at(1))? {
-        Some(set) => args.from(2).filter(|member| set.remove(member).is_some()).count(),
+        Some(mut set) => args.from(2).filter(|member| set.remove(member).is_some()).count(),
         None => 0,
     };
     if removed > 0 {

@@ -37,7 +37,7 @@ fn pop_members(
     form: ReplyFormat,
     reply: &mut Reply<'_>,
 ) -> CommandResult {
-    let Some(set) = context.find_mut::<SortedSet>(key)? else { return Ok(()) };
+    let Some(mut set) = context.find_mut::<SortedSet>(key)? else { return Ok(()) };
     let len = set.len();
     let count = count.min(len);
     let ranks = if extreme == PopEnd::Lowest { 0..count } else { len - count..len };

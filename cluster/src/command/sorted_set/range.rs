@@ -287,7 +287,7 @@ fn remove(
     reply: &mut Reply<'_>,
 ) -> CommandResult {
     let removed = match context.find_mut::<SortedSet>(key)? {
-        Some(set) => set.remove_ranks(bounds.ranks(set, false)),
+        Some(mut set) => set.remove_ranks(bounds.ranks(&set, false)),
         None => 0,
     };
     if removed > 0 {

@@ -6,6 +6,7 @@
 use super::{CommandResult, INVALID_ID, parse_id, reply_id};
 use crate::command::notify::KeyspaceEvent;
 use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::keyspace::undo::Edit;
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::id::parse_decimal;
 use crate::keyspace::value::stream::{StreamId, TrimStrategy};
@@ -25,7 +26,7 @@ struct Trim {
 }
 
 impl Trim {
-    fn run(&self, stream: &mut Stream) -> u64 {
+    fn run(&self, stream: &mut Edit<'_, Stream>) -> u64 {
         stream.trim(self.keep, self.approximate, self.limit)
     }
 }
@@ -138,7 +139,12 @@ struct AddResult {
 }
 
 impl Options {
-    fn append(&self, stream: &mut Stream, args: Args<'_>, now_ms: u64) -> Result<AddResult, CommandError> {
+    fn append(
+        &self,
+        stream: &mut Edit<'_, Stream>,
+        args: Args<'_>,
+        now_ms: u64,
+    ) -> Result<AddResult, CommandError> {
         let not_above = CommandError::from_static(
             "ERR The ID specified in XADD is equal or smaller than the target stream top item",
         );
@@ -178,8 +184,8 @@ pub(super) fn xadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Rep
     }
     let (key, now_ms) = (args.at(1), context.now_ms());
     let added = match context.find_mut::<Stream>(key)? {
-        Some(stream) => {
-            let added = options.append(stream, args, now_ms)?;
+        Some(mut stream) => {
+            let added = options.append(&mut stream, args, now_ms)?;
             context.mark_changed(key);
             added
         }
@@ -189,7 +195,7 @@ pub(super) fn xadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Rep
         }
         None => {
             let mut stream = Stream::new();
-            let added = options.append(&mut stream, args, now_ms)?;
+            let added = options.append(&mut Edit::detached(&mut stream), args, now_ms)?;
             context.set_collection(key, stream);
             added
         }
@@ -224,8 +230,8 @@ fn log_xadd(context: &mut KeyContext<'_>, args: Args<'_>, options: &Options, add
 pub(super) fn xtrim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let options = Options::parse(args, false)?;
     let mut removed = 0;
-    if let (Some(stream), Some(trim)) = (context.find_mut::<Stream>(args.at(1))?, options.trim) {
-        removed = trim.run(stream);
+    if let (Some(mut stream), Some(trim)) = (context.find_mut::<Stream>(args.at(1))?, options.trim) {
+        removed = trim.run(&mut stream);
         let len = stream.len().to_string();
         if removed > 0 {
             context.mark_changed(args.at(1));

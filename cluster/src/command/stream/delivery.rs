@@ -111,7 +111,8 @@ impl<'a> Delivery<'a> {
             (moved, created)
         };
         let stream = context.find_mut::<Stream>(self.key)?;
-        let changed = stream.and_then(|stream| stream.modify_group(self.group, change));
+        let affected = (Some(self.consumer), self.pending.keys().chain(&self.lost).copied());
+        let changed = stream.and_then(|mut stream| stream.modify_group(self.group, affected, change));
         let (moved, created) =
             changed.ok_or_else(|| super::missing_key_or_group_error(self.key, self.group, ""))?;
         if created {

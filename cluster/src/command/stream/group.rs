@@ -5,6 +5,7 @@ use super::read::parse_bound;
 use super::{CommandResult, invalid_options_error, missing_group_error, parse_id, reply_help};
 use crate::command::notify::KeyspaceEvent;
 use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::keyspace::undo::Edit;
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::{ConsumerGroup, StreamId};
 
@@ -74,7 +75,7 @@ fn parse_options(args: Args<'_>, creates: bool) -> Result<(bool, Option<u64>), C
 fn stream_with_group<'c>(
     context: &'c mut KeyContext<'_>,
     args: Args<'_>,
-) -> Result<&'c mut Stream, CommandError> {
+) -> Result<Edit<'c, Stream>, CommandError> {
     let stream = context.find_mut::<Stream>(args.at(2))?.ok_or(NO_KEY)?;
     if stream.groups().contains_key(args.at(3)) {
         Ok(stream)
@@ -114,7 +115,7 @@ fn create(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
 
 fn set_id(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let (_, entries_read) = parse_options(args, false)?;
-    let stream = stream_with_group(context, args)?;
+    let mut stream = stream_with_group(context, args)?;
     if args.len() > 7 {
         return Err(invalid_options_error("XGROUP", args));
     }
@@ -123,7 +124,9 @@ fn set_id(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
         end @ (b"-" | b"+") => parse_bound(end, 0)?.0,
         _ => parse_id(args, 4, 0)?,
     };
-    stream.modify_group(args.at(3), |group| (group.last_id, group.entries_read) = (after, entries_read));
+    stream.modify_group(args.at(3), (None, []), |group| {
+        (group.last_id, group.entries_read) = (after, entries_read)
+    });
     report_change(context, args, "xgroup-setid");
     reply.ok();
     Ok(())
@@ -142,7 +145,8 @@ fn destroy(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
 
 fn create_consumer(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let (names, now_ms) = ([args.at(2), args.at(3), args.at(4)], context.now_ms());
-    let group = stream_with_group(context, args)?.groups().get(args.at(3));
+    let stream = stream_with_group(context, args)?;
+    let group = stream.groups().get(args.at(3));
     let without = group.filter(|group| !group.consumers().contains_key(args.at(4)));
     let delivery = without.map(|group| Delivery::new(names, group, now_ms));
     if let Some(delivery) = &delivery {
@@ -153,8 +157,12 @@ fn create_consumer(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Rep
 }
 
 fn delete_consumer(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    let stream = stream_with_group(context, args)?;
-    let pending = stream.modify_group(args.at(3), |group| group.remove_consumer(args.at(4))).flatten();
+    let mut stream = stream_with_group(context, args)?;
+    let (group, name) = (args.at(3), args.at(4));
+    let consumer = stream.groups().get(group).and_then(|group| group.consumers().get(name));
+    let ids = consumer.map(|consumer| consumer.pending().clone()).unwrap_or_default();
+    let pending =
+        stream.modify_group(group, (Some(name), ids), |group| group.remove_consumer(name)).flatten();
     if pending.is_some() {
         report_change(context, args, "xgroup-delconsumer");
     }

@@ -142,7 +142,7 @@ fn xlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
 
 fn xdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let mut removed = 0;
-    if let Some(stream) = context.find_mut::<Stream>(args.at(1))? {
+    if let Some(mut stream) = context.find_mut::<Stream>(args.at(1))? {
         // Validate all IDs before removing any entries.
         for at in 2..args.len() {
             parse_id(args, at, 0)?;
@@ -181,8 +181,8 @@ fn xsetid(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
         }
         at += 2;
     }
-    let stream: &mut Stream = context.find_mut(args.at(1))?.ok_or(CommandError::NoSuchKey)?;
-    validate_metadata(stream, last_id, entries_added)?;
+    let mut stream = context.find_mut::<Stream>(args.at(1))?.ok_or(CommandError::NoSuchKey)?;
+    validate_metadata(&stream, last_id, entries_added)?;
     stream.set_metadata(last_id, entries_added, max_deleted);
     context.mark_changed(args.at(1));
     reply.ok();

@@ -13,7 +13,9 @@ pub(super) fn xack(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Rep
         Ok(ids.into_iter().filter(|id| group.acknowledge(*id)).count())
     };
     let stream = context.find_mut::<Stream>(args.at(1))?;
-    let count = stream.and_then(|stream| stream.modify_group(args.at(2), acknowledge)).unwrap_or(Ok(0))?;
+    let ids = (3..args.len()).filter_map(|at| parse_id(args, at, 0).ok());
+    let count = stream.and_then(|mut stream| stream.modify_group(args.at(2), (None, ids), acknowledge));
+    let count = count.unwrap_or(Ok(0))?;
     if count > 0 {
         context.mark_group_changed(args.at(1));
     }

@@ -48,10 +48,12 @@ struct Operation {
 pub fn bitfield(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let operations = parse(&args)?;
     let changes = operations.iter().filter(|operation| operation.change.is_some());
-    let end = changes.map(|operation| operation.offset + operation.width.bits).max();
-    let Some(end) = end else { return read(context, &args, &operations, reply) };
+    let ranges = changes.map(|change| change.offset / 8..(change.offset + change.width.bits).div_ceil(8));
+    if ranges.clone().next().is_none() {
+        return read(context, &args, &operations, reply);
+    }
     reply.array(operations.len());
-    context.edit_string(args.at(1), end.div_ceil(8), |bytes| {
+    context.edit_string(args.at(1), ranges, |bytes| {
         let mut changed = false;
         for operation in &operations {
             let before = operation.width.load(bytes, operation.offset);

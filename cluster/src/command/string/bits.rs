@@ -33,7 +33,7 @@ pub fn setbit(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
         _ => return Err(CommandError::from_static("ERR bit is not an integer or out of range")),
     };
     let (byte, shift) = (offset >> 3, 7 - (offset & 7));
-    let old = context.edit_string(args.at(1), byte + 1, |bytes| {
+    let old = context.edit_string(args.at(1), std::iter::once(byte..byte + 1), |bytes| {
         let old = bytes[byte] >> shift & 1;
         bytes[byte] = bytes[byte] & !(1 << shift) | bit << shift;
         (old, old != bit)
@@ -88,7 +88,7 @@ pub fn bitop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
     } else {
         context.set_string(args.at(2), &combined, KeyExpiry::At(NEVER));
         // As in Redis, the encoding is `raw` even for short results.
-        context.edit_string(args.at(2), 0, |_| ((), false))?;
+        context.edit_string(args.at(2), std::iter::empty(), |_| ((), false))?;
     }
     reply.count(len);
     Ok(())

@@ -21,7 +21,8 @@ pub fn append(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
         return Ok(());
     };
     let new = checked_len(old, tail.len())?;
-    context.edit_string(key, new, |bytes| (bytes[old..new].copy_from_slice(tail), true))?;
+    context
+        .edit_string(key, std::iter::once(old..new), |bytes| (bytes[old..new].copy_from_slice(tail), true))?;
     reply.count(new);
     Ok(())
 }
@@ -65,7 +66,9 @@ pub fn setrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
         return Ok(());
     }
     let end = checked_len(offset, value.len())?;
-    context.edit_string(key, end, |bytes| (bytes[offset..end].copy_from_slice(value), true))?;
+    context.edit_string(key, std::iter::once(offset..end), |bytes| {
+        (bytes[offset..end].copy_from_slice(value), true)
+    })?;
     reply.count(old.max(end));
     Ok(())
 }

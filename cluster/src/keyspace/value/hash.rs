@@ -232,12 +232,13 @@ impl Hash {
         deadlines.into_iter().flat_map(move |deadlines| deadlines.expired(now_ms))
     }
 
-    /// Removes up to `limit` fields that expired before `now_ms` and returns their names.
-    pub fn remove_expired(&mut self, now_ms: u64, limit: usize) -> Vec<Vec<u8>> {
-        let fields = self.expired(now_ms).take(limit).filter_map(|index| self.at(index));
-        let mut names: Vec<_> = fields.map(|(name, _)| name.to_vec()).collect();
-        names.retain(|name| self.remove(name));
-        names
+    /// Returns a field's index in [`Hash::iter`] order, unless the hash is packed.
+    pub(in crate::keyspace) fn table_position(&self, name: &[u8]) -> Option<usize> {
+        match &self.repr {
+            Repr::Packed(_) => None,
+            Repr::Indexed(dense) => dense.find(name),
+            Repr::Expiring(expiring) => expiring.fields.find(name),
+        }
     }
 
     /// Returns the time of the partition's next expiry check for this hash, or [`NEVER`].
@@ -465,7 +466,7 @@ mod tests {
                         let mut bytes = vec![];
                         hash.encode(&mut bytes);
                         hash = Hash::decode(&bytes).unwrap();
-                        hash.remove_expired(time / 4, usize::MAX);
+                        crate::keyspace::undo::Edit::detached(&mut hash).remove_expired(time / 4, usize::MAX);
                         model.retain(|_, deadline| *deadline >= time / 4);
                     }
                 }

@@ -47,6 +47,16 @@ impl Set {
         self.len() == 0
     }
 
+    /// Returns true if the set is small and stored in a single allocation.
+    pub const fn is_packed(&self) -> bool {
+        !matches!(self.repr, Repr::Indexed(_))
+    }
+
+    /// Returns a member's index in [`Set::iter`] order, unless the set is packed.
+    pub(in crate::keyspace) fn table_position(&self, member: &[u8]) -> Option<usize> {
+        if let Repr::Indexed(dense) = &self.repr { dense.find(member) } else { None }
+    }
+
     /// Returns the OBJECT ENCODING name. Packed string sets are reported as hash tables, because Redis 7.0
     /// has no equivalent encoding.
     pub const fn encoding(&self) -> &'static str {

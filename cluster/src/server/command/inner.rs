@@ -3,6 +3,7 @@
 use rustidocs_runtime::time::Instant;
 
 use super::{Handler, ResolvedCommand, SessionContext};
+use crate::bus::PUBLISHED_BYTES_MAX;
 use crate::command::{Args, CommandError, OwnedRequest, Reply};
 use crate::commit::Transaction;
 use crate::server::monitor::{self, Caller};
@@ -30,12 +31,22 @@ pub fn run(
             }
             result
         }
+        Handler::Session(_) if running.can_roll_back() && is_valid_publish(context, found, &args) => {
+            reply.count(running.publish_on_commit(args.at(1), args.at(2)));
+            Ok(())
+        }
         Handler::Session(handler) => {
             let mut inner =
                 SessionContext::new(context.node, context.config, context.session, context.clock, None);
             handler(&mut inner, args, reply)
         }
     }
+}
+
+/// Returns true if the request is a PUBLISH that its handler would accept.
+fn is_valid_publish(context: &SessionContext<'_>, found: ResolvedCommand, args: &Args<'_>) -> bool {
+    found.spec.name == "publish"
+        && (context.node.bus.is_none() || args.at(1).len() + args.at(2).len() <= PUBLISHED_BYTES_MAX)
 }
 
 /// Sends a command to MONITOR clients, executes it with `run`, and records statistics. If the command fails,

@@ -15,7 +15,8 @@ use crate::keyspace::database::Database;
 use crate::server::access::{self, Context};
 use crate::server::blocked::BlockReason;
 use crate::server::monitor::Caller;
-use crate::server::scripting::eval::{self, ScriptEnv};
+use crate::server::scripting::eval::{self, Rollback, ScriptEnv};
+use crate::server::scripting::slow::SlowScriptGuard;
 use crate::server::session::{Transaction, Watch};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
@@ -59,7 +60,7 @@ fn discard(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>)
     if context.session.transaction.take().is_none() {
         return Err(CommandError::from_static("ERR DISCARD without MULTI"));
     }
-    context.session.watch.clear(&context.node.keyspace);
+    context.session.watch.clear(context.node);
     reply.ok();
     Ok(())
 }
@@ -83,7 +84,7 @@ fn watch(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
 }
 
 fn unwatch(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    context.session.watch.clear(&context.node.keyspace);
+    context.session.watch.clear(context.node);
     reply.ok();
     Ok(())
 }
@@ -93,27 +94,28 @@ fn exec(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) ->
         context.session.transaction.take().ok_or(CommandError::from_static("ERR EXEC without MULTI"))?;
     let mut watch = std::mem::take(&mut context.session.watch);
     let result = run(context, &transaction, &watch, reply);
-    if let Err(CommandError::InTransfer(_)) = result {
-        // Nothing was executed. EXEC is retried once the slot has its new owner.
+    if let Ok(Some(_)) | Err(CommandError::InTransfer(_)) = result {
+        // Nothing has changed. EXEC is retried on a dedicated thread, or once the slot has its new owner.
         (context.session.transaction, context.session.watch) = (Some(transaction), watch);
-        return result;
+        return result.map(|slow| slow.map_or((), |slow| context.block_on(BlockReason::OwnThread(slow))));
     }
-    watch.clear(&context.node.keyspace);
+    watch.clear(context.node);
     if let Some(duration) = context.session.sleep_after_exec.take() {
         context.block_on(BlockReason::Reply(Box::pin(async move {
             rustidocs_runtime::time::sleep(duration).await;
             Vec::new()
         })));
     }
-    result
+    result.map(drop)
 }
 
+/// Runs the queued commands. If a script turns out to be slow, rolls back and returns its registration.
 fn run(
     context: &mut SessionContext<'_>,
     transaction: &Transaction,
     watch: &Watch,
     reply: &mut Reply<'_>,
-) -> Result {
+) -> Result<Option<SlowScriptGuard>> {
     if transaction.failed {
         return Err(CommandError::from_static("EXECABORT Transaction discarded because of previous errors."));
     }
@@ -131,7 +133,9 @@ fn run(
     let Some(effects) = context.effects.take() else {
         return Err(CommandError::from_static("ERR EXEC inside EXEC"));
     };
-    let mut changed = false;
+    let (mut changed, mut rollback) = (false, None);
+    let may_restart = transaction.queue.iter().all(|(found, _)| can_run_twice(*found));
+    let place = ScriptEnv { has_room, is_whole_request: false, may_restart };
     let stored = stored_requests(context, transaction);
     let queue = transaction.queue.iter().enumerate().map(|(index, (found, request))| {
         (found.spec, stored.get(index).and_then(Option::as_ref).unwrap_or(request).args())
@@ -153,24 +157,34 @@ fn run(
             }
             inner::run_instrumented(context, (found, args), Caller::Client, &mut one, |context, one| {
                 if found.spec.has(flag::SCRIPT) {
-                    eval::run(
-                        context,
-                        running,
-                        (found, args),
-                        ScriptEnv { has_room, is_whole_request: false },
-                        one,
-                    )
+                    eval::run(context, running, (found, args), place, one).map(|ended| rollback = ended)
                 } else {
                     inner::run(context, running, (found, args), one)
                 }
             });
+            if rollback.is_some() {
+                // The watched keys are still locked, so only the reverted writes can have set the flag.
+                watch.flag.store(false, Ordering::Release);
+                return reply.discard();
+            }
         }
     })
     .map_err(|error| if error == CommandError::ReadOnly { abort_error(error) } else { error })?;
     if changed {
         reply.null_array();
     }
-    Ok(())
+    match rollback {
+        Some(Rollback::Restart(slow)) => Ok(Some(slow)),
+        Some(Rollback::Abort(error)) => Err(abort_error(error)),
+        None => Ok(None),
+    }
+}
+
+/// Returns true if a rollback reverts all of a command's effects.
+fn can_run_twice(found: ResolvedCommand) -> bool {
+    matches!(found.handler, Handler::Keys(_))
+        || found.spec.has(flag::SCRIPT)
+        || matches!(found.spec.name, "publish" | "ping")
 }
 
 /// Returns the selected database if the request is a valid SELECT.

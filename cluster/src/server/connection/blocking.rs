@@ -226,6 +226,8 @@ impl Connection {
         };
         let woken = self.drive_until(woken).await;
         *self.session.client.unblock.lock() = None;
+        // A slow script may be holding the locks.
+        node.scripts.wait_idle().await;
         commit::dequeue(&node.keyspace, &wait);
         // The request may have been served between the deadline and this call. If so, use that result.
         let (wake, with_error) = match woken? {
@@ -252,6 +254,8 @@ impl Connection {
                 self.wait_for_barriers(dependencies.barriers(&node, consistency, None)).await?;
             }
             Some(WakeReason::Retry) => {
+                // A script that was rolled back must not cause a BUSY error here.
+                node.scripts.wait_idle().await;
                 // Push the request back onto the input so it reruns with all the locks it needs.
                 let mut input = wait.request();
                 input.append(&mut self.input);

@@ -8,7 +8,7 @@ use shared::slot::Slot;
 
 use super::host::ScriptHost;
 use super::interpreters::{error, with_libraries, with_script};
-use super::slow::Timer;
+use super::slow::{SlowScriptGuard, Timer};
 use crate::command::{Args, Clock, CommandError, CommandSpec, OwnedRequest, Reply, flag};
 use crate::commit::route::Route;
 use crate::commit::{self, Transaction};
@@ -43,11 +43,24 @@ pub(super) fn eval(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut
     let declared = std::iter::once((spec, stored.as_ref().map_or(args, OwnedRequest::args)));
     // Removing an expired key counts as a write, which would force the script to keep holding its locks.
     let keeps_expired = is_alone || node.clients.current_pause().is_some();
-    let mut result = Ok(());
+    let (mut result, place) = (Ok(None), ScriptEnv { has_room, is_whole_request: true, may_restart: true });
     commit::run_all(node, effects, declared, &route, Clock { keeps_expired, ..context.clock }, |running| {
-        result = run(context, running, (found, args), ScriptEnv { has_room, is_whole_request: true }, reply);
+        result = run(context, running, (found, args), place, reply);
     })?;
-    result
+    match result? {
+        Some(Rollback::Restart(slow)) => context.block_on(BlockReason::OwnThread(slow)),
+        Some(Rollback::Abort(error)) => return Err(error),
+        None => {}
+    }
+    Ok(())
+}
+
+/// The reason why a script's transaction was rolled back.
+pub enum Rollback {
+    /// The script is slow, so the request must be rerun on a dedicated thread.
+    Restart(SlowScriptGuard),
+    /// The node aborted the script.
+    Abort(CommandError),
 }
 
 /// A script's execution environment.
@@ -57,10 +70,12 @@ pub struct ScriptEnv {
     pub has_room: bool,
     /// False if the script is running inside EXEC.
     pub is_whole_request: bool,
+    /// False if the request has side effects that a rollback cannot revert, so it must not run twice.
+    pub may_restart: bool,
 }
 
 /// Runs a script or function in a transaction. Script errors are written as replies, so they are not mistaken
-/// for retryable rejections.
+/// for retryable rejections. If the transaction was rolled back, writes no reply and returns the reason.
 ///
 /// # Errors
 ///
@@ -72,7 +87,7 @@ pub fn run(
     (found, args): (ResolvedCommand, Args<'_>),
     place: ScriptEnv,
     reply: &mut Reply<'_>,
-) -> Result {
+) -> Result<Option<Rollback>> {
     let (node, now_ms) = (context.node, context.clock.now_ms);
     let mut start = |interpreter: &mut Interpreter, code: Code<'_>| {
         call(context, running, (found, args), (interpreter, code), place, reply)
@@ -214,17 +229,18 @@ fn call(
     (interpreter, code): (&mut Interpreter, Code<'_>),
     place: ScriptEnv,
     reply: &mut Reply<'_>,
-) -> Result {
+) -> Result<Option<Rollback>> {
     let (Code { function, name, flags, keys }, spec) = (code, found.spec);
     flags.map_or(Ok(()), |flags| check_flags(context, spec, flags, place.has_room))?;
     let has = |flag| flags.is_some_and(|flags| flags.has(flag));
-    let (slow, database) = (context.session.slow_script.take(), context.session.database);
+    let (slow, database) = (context.session.slow_script.as_ref(), context.session.database);
     context.clock.database = database;
     let mut host = ScriptHost {
         slot: declared_slot(context, spec, &args)
             .or(running.single_slot().filter(|_| context.config.cluster_enabled)),
-        is_alone: slow.is_some(),
-        timer: Timer::new(name, spec.name.starts_with("fcall").then_some(args), slow, place.is_whole_request),
+        is_alone: slow.is_some() && place.is_whole_request,
+        has_written: false,
+        timer: Timer::new(name, spec.name.starts_with("fcall").then_some(args), slow, place.may_restart),
         request: (spec, args),
         is_read_only: spec.has(flag::READ) || has(ScriptFlags::NO_WRITES),
         has_room: place.has_room || has(ScriptFlags::ALLOW_OOM),
@@ -234,15 +250,23 @@ fn call(
     let (keys, arguments) = (args.from(3).take(keys), args.from(3 + keys).take(args.len()));
     let call = ScriptCall { function, name, keys, arguments, protocol: reply.protocol() };
     let result = interpreter.run(call, &mut host, reply.output());
-    let restart = host.timer.into_restart();
+    let aborted = match &result {
+        Err(failure) if failure.is_abort => Some(failure.text.clone()),
+        _ => host.timer.abort_error().map(str::to_owned),
+    };
+    let (has_written, restart) = (host.has_written, host.timer.into_restart());
     // SELECT only applies within the script.
     if context.session.database != database {
         context.session.select(database);
     }
-    if let Some(slow) = restart {
+    if let Some(reason) = aborted {
+        let note = if has_written { " (its writes were rolled back)" } else { "" };
+        let error = CommandError::owned(format!("{reason}{note}"));
+        running.roll_back();
         reply.discard();
-        context.block_on(BlockReason::OwnThread(slow));
-    } else if let Err(failure) = result {
+        return Ok(Some(restart.map_or(Rollback::Abort(error), Rollback::Restart)));
+    }
+    if let Err(failure) = result {
         let (error, stats) = (CommandError::owned(failure.text), &context.node.stats);
         reply.error(&error);
         stats.record_failed_call(found.stats_row(&args));
@@ -250,5 +274,5 @@ fn call(
             stats.record_error(&error);
         }
     }
-    Ok(())
+    Ok(None)
 }

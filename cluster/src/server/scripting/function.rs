@@ -21,7 +21,7 @@ const MEMBERS: &[Subcommand] = &[
     Subcommand { name: "delete", arity: 3, handler: delete, help: &["DELETE <library>", "    Remove a library."] },
     Subcommand { name: "dump", arity: 2, handler: dump, help: &["DUMP", "    Return a serialized payload of all libraries for RESTORE."] },
     Subcommand { name: "flush", arity: -2, handler: flush, help: &["FLUSH [ASYNC|SYNC]", "    Remove all libraries."] },
-    Subcommand { name: "kill", arity: 2, handler: kill, help: &["KILL", "    Kill a slow function that has not written any data."] },
+    Subcommand { name: "kill", arity: 2, handler: kill, help: &["KILL", "    Kill a slow function and roll back its writes."] },
     Subcommand { name: "list", arity: -2, handler: list, help: &["LIST [LIBRARYNAME <pattern>] [WITHCODE]", "    Describe libraries and their functions."] },
     Subcommand { name: "load", arity: -3, handler: load, help: &["LOAD [REPLACE] <code>", "    Add a library and return its name."] },
     Subcommand { name: "restore", arity: -3, handler: restore, help: &["RESTORE <payload> [FLUSH|APPEND|REPLACE]", "    Restore libraries from a DUMP payload."] },

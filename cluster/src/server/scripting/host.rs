@@ -35,6 +35,8 @@ pub(super) struct ScriptHost<'h, 'c, 't> {
     pub(super) has_room: bool,
     /// True if the script runs on a dedicated thread while no other command modifies keys.
     pub(super) is_alone: bool,
+    /// True once the script has called a write command.
+    pub(super) has_written: bool,
 }
 
 impl rustidocs_lua::ScriptHost for ScriptHost<'_, '_, '_> {
@@ -61,9 +63,10 @@ impl rustidocs_lua::ScriptHost for ScriptHost<'_, '_, '_> {
                 reply.error(&error);
             }
         }
+        self.timer.check_size(self.running);
         // Release the locks so that worker tasks do not block on them. A replica must keep them, because
         // nothing else holds back writes from the primary.
-        if self.is_alone && !self.timer.has_written() && !node.replication.is_replica() {
+        if self.is_alone && !self.has_written && !node.replication.is_replica() {
             self.running.release();
         }
     }
@@ -78,7 +81,7 @@ impl rustidocs_lua::ScriptHost for ScriptHost<'_, '_, '_> {
     }
 
     fn check(&mut self) -> Result<(), String> {
-        self.timer.check(self.context.node, self.context.config)
+        self.timer.check(self.context.node, self.context.config, self.running.holds_locks())
     }
 }
 
@@ -92,7 +95,7 @@ impl ScriptHost<'_, '_, '_> {
             ));
         }
         let is_session = matches!(found.handler, Handler::Session(_));
-        if self.timer.is_aborted() || is_session && !self.may_call(spec, args) {
+        if self.timer.abort_error().is_some() || is_session && !self.may_call(spec, args) {
             return Err(CommandError::from_static("ERR This Redis command is not allowed from script"));
         }
         access::check(node, self.context.session, found, args, Context::Lua)?;
@@ -106,7 +109,7 @@ impl ScriptHost<'_, '_, '_> {
         let route = self.route(spec, args)?;
         self.running.lock_route(&route);
         // Once a script has performed a write, it is not interrupted.
-        if !self.timer.has_written() {
+        if !self.has_written {
             node.check_state(spec, config)?;
             if !self.has_room && spec.has(flag::DENY_OOM) && !stream::is_oom_exempt(args) {
                 return Err(CommandError::OutOfMemory);
@@ -119,14 +122,8 @@ impl ScriptHost<'_, '_, '_> {
             self.check_keys_local(slot, spec, args)?;
         }
         if writes {
-            if self.is_alone {
-                // The script may have just been killed.
-                self.timer.check(node, config).map_err(CommandError::owned)?;
-            }
-            self.timer.mark_write();
+            self.has_written = true;
             self.running.enable_expiration();
-        } else if acts {
-            self.timer.mark_side_effect();
         }
         Ok(())
     }

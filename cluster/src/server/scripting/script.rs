@@ -12,7 +12,7 @@ type Result = std::result::Result<(), CommandError>;
 const MEMBERS: &[Subcommand] = &[
     Subcommand { name: "exists", arity: -3, handler: exists, help: &["EXISTS <sha1> [<sha1> ...]", "    Check which scripts are cached."] },
     Subcommand { name: "flush", arity: -2, handler: flush, help: &["FLUSH [ASYNC|SYNC]", "    Clear the script cache."] },
-    Subcommand { name: "kill", arity: 2, handler: kill, help: &["KILL", "    Kill a slow script that has not written any data."] },
+    Subcommand { name: "kill", arity: 2, handler: kill, help: &["KILL", "    Kill a slow script and roll back its writes."] },
     Subcommand { name: "load", arity: 3, handler: load, help: &["LOAD <script>", "    Cache a script and return its SHA-1."] },
     Subcommand { name: "show", arity: 3, handler: show, help: &["SHOW <sha1>", "    Return the source of a script."] },
 ];

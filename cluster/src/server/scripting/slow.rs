@@ -1,15 +1,17 @@
 //! Long-running scripts.
 //!
-//! A worker is unresponsive while running a script, so a slow script that has made no changes is aborted and
-//! rerun on a dedicated thread. As in Redis, other clients' requests block and get BUSY after
-//! `busy-reply-threshold`, but the workers stay free to handle SCRIPT KILL.
+//! A worker is unresponsive while running a script, so a slow script is rolled back and rerun on a dedicated
+//! thread. As in Redis, other clients' requests block and get BUSY after `busy-reply-threshold`, but the
+//! workers stay free to handle SCRIPT KILL and SHUTDOWN.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use rustidocs_runtime::time::{Duration, Instant};
+use shared::limits::{LOCK_STALL_MS, SCRIPT_WRITES_BYTES_MAX};
 
 use crate::command::{Args, CommandError, CommandSpec};
+use crate::commit::Transaction;
 use crate::config::Config;
 use crate::node::Node;
 use crate::node::scripts::SlowScript;
@@ -18,8 +20,7 @@ use crate::server::command::metadata;
 /// Threshold at which a script counts as slow.
 const SLOW: Duration = Duration::from_millis(100);
 
-/// Maximum time that a script can run. If the script is aborted, its earlier writes are not rolled back, as
-/// with any other script error.
+/// Maximum time that a script can run.
 const TIME_MAX: Duration = Duration::from_secs(60);
 
 /// A guard that keeps a slow script registered with the node until the guard is dropped.
@@ -41,45 +42,32 @@ pub(super) struct Timer<'t> {
     call: Option<Args<'t>>,
     /// Time of the first timer check. Most scripts finish before they are ever checked.
     began: Option<Instant>,
+    /// The script's registration, if it is being rerun on a dedicated thread.
+    rerun: Option<Arc<SlowScript>>,
+    /// The script's registration, if it became slow on a worker.
     slow: Option<SlowScriptGuard>,
-    /// True while the script can be aborted and rerun on a dedicated thread.
+    /// True if the script can be rolled back and rerun on a dedicated thread.
     may_restart: bool,
-    has_written: bool,
     /// The error to abort the script with.
     ended: Option<String>,
 }
 
 impl<'t> Timer<'t> {
-    /// Creates a timer for a script. `slow` is set when the script is being rerun.
+    /// Creates a timer for a script. `rerun` is set when the script is on a dedicated thread.
     pub(super) fn new(
         name: &'t str,
         call: Option<Args<'t>>,
-        slow: Option<SlowScriptGuard>,
+        rerun: Option<&SlowScriptGuard>,
         may_restart: bool,
     ) -> Timer<'t> {
-        let may_restart = may_restart && slow.is_none();
-        Timer { name, call, began: None, slow, may_restart, has_written: false, ended: None }
+        let rerun = rerun.map(|guard| Arc::clone(&guard.script));
+        let may_restart = may_restart && rerun.is_none();
+        Timer { name, call, began: None, rerun, slow: None, may_restart, ended: None }
     }
 
-    /// Records that the script has visible side effects and must not run twice.
-    pub(super) fn mark_side_effect(&mut self) {
-        self.may_restart = false;
-    }
-
-    /// Records a write by the script.
-    pub(super) fn mark_write(&mut self) {
-        (self.may_restart, self.has_written) = (false, true);
-        self.slow.iter().for_each(|slow| slow.script.has_written.store(true, Ordering::SeqCst));
-    }
-
-    /// Returns true if the script has performed a write.
-    pub(super) fn has_written(&self) -> bool {
-        self.has_written
-    }
-
-    /// Returns true if the script was aborted.
-    pub(super) fn is_aborted(&self) -> bool {
-        self.ended.is_some()
+    /// Returns the error that the script was aborted with, if any.
+    pub(super) fn abort_error(&self) -> Option<&str> {
+        self.ended.as_deref()
     }
 
     /// Returns the script's registration if the script was aborted in order to be rerun.
@@ -87,50 +75,73 @@ impl<'t> Timer<'t> {
         self.slow.filter(|_| self.may_restart)
     }
 
+    /// Aborts the script if its writes are too large.
+    pub(super) fn check_size(&mut self, running: &Transaction<'_>) {
+        if self.ended.is_none() && running.pending_bytes() > SCRIPT_WRITES_BYTES_MAX {
+            self.ended = Some(format!("ERR The script wrote more than {SCRIPT_WRITES_BYTES_MAX} bytes"));
+        }
+    }
+
     /// Checks that the script can continue.
     ///
     /// # Errors
     ///
     /// Fails if the script must be aborted.
-    pub(super) fn check(&mut self, node: &Arc<Node>, config: &Config) -> Result<(), String> {
+    pub(super) fn check(
+        &mut self,
+        node: &Arc<Node>,
+        config: &Config,
+        holds_locks: bool,
+    ) -> Result<(), String> {
         let now = Instant::now();
         let began = *self.began.get_or_insert(now);
-        if self.ended.is_none() && (self.slow.is_some() || now - began >= SLOW.min(busy_threshold(config))) {
-            self.ended = self.abort_reason(node, began);
+        let threshold = busy_threshold(config);
+        if self.ended.is_none() && (self.rerun.is_some() || now - began >= SLOW.min(threshold)) {
+            self.ended = self.abort_reason(node, began, threshold, holds_locks);
+            if let (Some(reason), false) = (&self.ended, self.may_restart) {
+                tracing::warn!(name = self.name, reason, "aborted a script");
+            }
         }
         self.ended.clone().map_or(Ok(()), Err)
     }
 
     #[cold]
-    fn abort_reason(&mut self, node: &Arc<Node>, began: Instant) -> Option<String> {
-        let SlowScriptGuard { script, .. } = self.slow.get_or_insert_with(|| {
+    fn abort_reason(
+        &mut self,
+        node: &Arc<Node>,
+        began: Instant,
+        threshold: Duration,
+        holds_locks: bool,
+    ) -> Option<String> {
+        let register = || {
             let script = Arc::new(SlowScript {
                 name: self.name.to_owned(),
                 call: self.call.map(|args| args.from(0).map(<[u8]>::to_vec).collect()),
                 began,
-                has_written: AtomicBool::new(self.has_written),
                 is_killed: AtomicBool::new(false),
             });
             node.scripts.add_slow(Arc::clone(&script));
             SlowScriptGuard { node: Arc::clone(node), script }
-        });
-        if self.may_restart {
-            Some("ERR The script is being restarted on a dedicated thread".into())
-        } else if began.elapsed() >= TIME_MAX {
-            tracing::warn!(
-                name = self.name,
-                has_written = self.has_written,
-                "a script exceeded its time limit and was terminated"
-            );
-            Some(format!("ERR The script was terminated after {} seconds", TIME_MAX.as_secs()))
-        } else if self.has_written {
-            None
+        };
+        let script = self.rerun.as_ref().unwrap_or_else(|| &self.slow.get_or_insert_with(register).script);
+        let elapsed = began.elapsed();
+        // Past this point, the node owes its clients BUSY replies, which a blocked worker cannot send.
+        let is_overdue = elapsed >= threshold.max(Duration::from_millis(LOCK_STALL_MS));
+        Some(if self.may_restart {
+            "ERR The script is being restarted on a dedicated thread".into()
+        } else if elapsed >= TIME_MAX {
+            format!("ERR The script was terminated after {} seconds", TIME_MAX.as_secs())
         } else if script.is_killed.load(Ordering::SeqCst) {
-            tracing::warn!(name = self.name, "a script was killed");
-            Some("ERR Script killed by user with SCRIPT KILL...".into())
+            "ERR Script killed by user with SCRIPT KILL...".into()
+        } else if *node.workers.shutdown_signal().borrow() {
+            "ERR The node is stopping".into()
+        } else if is_overdue && (self.rerun.is_none() || holds_locks && node.keyspace.has_stalled_thread()) {
+            "ERR The script exceeded busy-reply-threshold and was terminated to keep the node responsive. \
+             Split it into shorter scripts, or raise the threshold."
+                .into()
         } else {
-            node.workers.shutdown_signal().borrow().then(|| "ERR The node is stopping".into())
-        }
+            return None;
+        })
     }
 }
 
@@ -159,7 +170,8 @@ pub fn blocked_until(
     (spec, args): (&CommandSpec, &Args<'_>),
 ) -> Result<Option<Instant>, CommandError> {
     // Replicas must be able to connect, or the script's writes would go unreplicated.
-    if spec.name == "replconf" || metadata::has_flag(spec.name, args, "allow_busy") {
+    // WATCH has to wait, because it needs a lock that the script may be holding.
+    if spec.name == "replconf" || spec.name != "watch" && metadata::has_flag(spec.name, args, "allow_busy") {
         return Ok(None);
     }
     // The script may have finished since the batch started. If so, the request runs in a new batch.
@@ -172,19 +184,12 @@ pub fn blocked_until(
 ///
 /// # Errors
 ///
-/// Fails if no slow script of the given kind is running, or if the script has already performed a write.
+/// Fails if no slow script of the given kind is running.
 pub(super) fn kill(node: &Node, is_function: bool) -> Result<(), CommandError> {
     let script = node
         .scripts
         .oldest_slow_script()
         .ok_or(CommandError::from_static("NOTBUSY No scripts in execution right now."))?;
-    if script.has_written.load(Ordering::SeqCst) {
-        return Err(CommandError::owned(format!(
-            "UNKILLABLE Sorry the script already executed write commands against the dataset. It will be \
-             terminated after {} seconds at the latest.",
-            TIME_MAX.as_secs()
-        )));
-    }
     if script.call.is_some() != is_function {
         return Err(busy_error(&script));
     }

@@ -16,6 +16,13 @@ use crate::support::server::TestServer;
 /// A script that runs its arguments as a command.
 const CALL: &str = "return redis.call(unpack(ARGV))";
 
+/// A script that runs several commands and ignores their errors. See [`eval_commands`].
+pub(super) const CALL_EACH: &str = "local at = 1
+    while ARGV[at] do
+      redis.pcall(unpack(ARGV, at + 1, at + ARGV[at]))
+      at = at + ARGV[at] + 1
+    end";
+
 const LIBRARY: &str = "#!lua name=counters
 redis.register_function('add', function(keys, args) return redis.call('incrby', keys[1], args[1]) end)
 redis.register_function{function_name='read', flags={'no-writes'},
@@ -23,12 +30,22 @@ redis.register_function{function_name='read', flags={'no-writes'},
 
 /// Runs a script and returns its reply. `words` contains the key count, followed by the keys and the
 /// arguments.
-fn eval(client: &mut RawClient, script: &str, words: &str) -> String {
+pub(super) fn eval(client: &mut RawClient, script: &str, words: &str) -> String {
     format!("{:?}", client.call(&["EVAL", script].into_iter().chain(words.split(' ')).collect::<Vec<_>>()))
 }
 
+/// Runs a script and returns its reply. The arguments are the commands, each preceded by its length.
+pub(super) fn eval_commands(client: &mut RawClient, script: &str, commands: &[Vec<Vec<u8>>]) -> String {
+    let mut request = vec![b"EVAL".to_vec(), script.into(), b"0".to_vec()];
+    for words in commands {
+        request.push(words.len().to_string().into());
+        request.extend_from_slice(words);
+    }
+    format!("{:?}", client.call(&request))
+}
+
 #[track_caller]
-fn assert_starts_with(reply: &str, start: &str) {
+pub(super) fn assert_starts_with(reply: &str, start: &str) {
     assert!(reply.starts_with(start), "{reply}");
 }
 
@@ -185,19 +202,10 @@ fn script_writes_and_functions_are_replicated_and_persisted() {
     let replica = replica_of(&server);
     let mut client = server.connect();
     client.call(&["FUNCTION", "LOAD", LIBRARY]);
-    let several = "local at = 1
-        while ARGV[at] do
-          redis.pcall(unpack(ARGV, at + 1, at + ARGV[at]))
-          at = at + ARGV[at] + 1
-        end";
     let mut generators = [strings::TEMPLATES, collections::TEMPLATES].map(|all| Generator::new(seed, all));
     for round in 0..100 {
-        let mut request = vec![b"EVAL".to_vec(), several.into(), b"0".to_vec()];
-        for words in std::iter::repeat_with(|| generators[round % 2].command()).take(10) {
-            request.push(words.len().to_string().into());
-            request.extend(words);
-        }
-        assert_eq!(format!("{:?}", client.call(&request)), "$null");
+        let commands: Vec<_> = std::iter::repeat_with(|| generators[round % 2].command()).take(10).collect();
+        assert_eq!(eval_commands(&mut client, CALL_EACH, &commands), "$null");
         if round == 50 {
             rewrite(&server);
         }
@@ -276,25 +284,6 @@ fn slow_script_runs_atomically() {
     });
     assert_eq!([runner.read(), runner.read()].map(|reply| format!("{reply:?}")), [":1", "$1"]);
     assert_same_data(&server, &replica_of(&server));
-}
-
-#[test]
-fn slow_script_is_not_retried_once_it_has_written_or_published() {
-    let server = TestServer::start(&["--busy-reply-threshold", "1"]);
-    let (mut runner, mut listener) = (server.connect(), server.connect());
-    listener.cmd("SUBSCRIBE channel");
-    let slow = "redis.call(unpack(ARGV))
-        local function now() local time = redis.call('time') return time[1] + time[2] / 1e6 end
-        local began = now()
-        while now() < began + 0.05 do end";
-    eval(&mut runner, slow, "0 incr runs");
-    eval(&mut runner, slow, "0 publish channel first");
-    runner.cmd("PUBLISH channel last");
-    assert_eq!(runner.cmd("GET runs"), "$1");
-    assert_eq!(
-        [listener.read(), listener.read()].map(|mut push| push.items.remove(2).text),
-        [&b"first"[..], b"last"]
-    );
 }
 
 #[test]

@@ -10,5 +10,6 @@ mod hyperloglogs;
 mod lua;
 mod notifications;
 mod scan;
+mod script_rollback;
 mod sort;
 mod transactions;

@@ -107,6 +107,25 @@ impl SortedSet {
         self.len() == 0
     }
 
+    /// Returns true if the set is small and stored in a single allocation.
+    pub const fn is_packed(&self) -> bool {
+        matches!(self.repr, Repr::Compact(_))
+    }
+
+    /// Returns a member's position in the [`DenseTable`], unless the set is packed.
+    pub(in crate::keyspace) fn table_position(&self, member: &[u8]) -> Option<usize> {
+        if let Repr::Indexed(indexed) = &self.repr { indexed.members.find(member) } else { None }
+    }
+
+    /// Returns the member at a position in the [`DenseTable`], unless the set is packed.
+    pub(in crate::keyspace) fn table_entry(&self, position: usize) -> Option<SortedSetEntry<'_>> {
+        let Repr::Indexed(indexed) = &self.repr else { return None };
+        indexed
+            .members
+            .at(position)
+            .map(|record| SortedSetEntry { member: &record.member, score: record.score })
+    }
+
     /// Returns the OBJECT ENCODING name. Large sets report the same name as in Redis.
     pub const fn encoding(&self) -> &'static str {
         match &self.repr {

@@ -123,7 +123,7 @@ impl ConsumerGroup {
     }
 
     /// Estimates the group's size in bytes, including `name`.
-    fn memory_bytes(&self, name: &[u8]) -> usize {
+    pub(super) fn memory_bytes(&self, name: &[u8]) -> usize {
         let consumers = self.consumers.len() * CONSUMER_BYTES + self.name_bytes;
         GROUP_BYTES + allocation_size(name.len()) + consumers + self.pending.len() * PENDING_BYTES
     }

@@ -9,8 +9,10 @@
 //! - [`id`]: entry IDs.
 //! - [`block`]: packs a few dozen entries into one allocation.
 //! - [`group`]: consumer groups.
+//! - `edit`: reversible operations.
 
 mod block;
+mod edit;
 pub mod group;
 pub mod id;
 

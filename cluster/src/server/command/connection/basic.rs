@@ -67,7 +67,7 @@ pub fn reset(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_
         session.client.outbox.take().iter().for_each(|line| reply.encoded(line));
     }
     session.transaction = None;
-    session.watch.clear(&context.node.keyspace);
+    session.watch.clear(context.node);
     session.subscription = None;
     session.protocol = Protocol::Resp2;
     access::log_out(context.node, session);
