@@ -1,20 +1,27 @@
 //! `rustidocs-node check` and `repair`: report and fix corruption in a stopped node's files.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use persistence::{RepairMode, RepairReport};
 use rustidocs_runtime::fs;
+use shared::resp::request::{DecodedRequest, RequestLimits, decode_with_limits};
+use shared::slot::Slot;
+
+use crate::command::{Args, table};
+use crate::keyspace::database::Database;
 
 /// The output of `--help`.
 pub const USAGE: &str = "\
 usage: rustidocs-node check DIR     lists damaged files; exits with 1 if there are any
-       rustidocs-node repair DIR    recovers each log up to its last good record
+       rustidocs-node repair DIR    keeps every write that can safely be replayed
 
 DIR is the data directory of a stopped node, or a service's --data directory.
 
 Replicas and nodes with an in-sync replica need no repair: on startup, they restore the damaged
 slots from the other copy. Any other node serves all slots but the damaged ones until it is repaired.
-`repair` reports what was lost. The original files are kept next to the new ones, as NAME.damaged-TIME.";
+`repair` reports what was lost and lists the keys that may be stale. The original files are kept
+next to the new ones, as NAME.damaged-TIME.";
 
 /// Maximum directory depth at which to look for a store under DIR, as in `cluster/PORT/appendonlydir`.
 const DEPTH_MAX: usize = 3;
@@ -33,11 +40,14 @@ pub fn run(repairs: bool, args: &[String]) -> Result<bool, String> {
     }
     for store in stores {
         let done = match repairs {
-            true => persistence::repair(&store, RepairMode::Cut),
-            false => persistence::check(&store).map(|left| RepairReport { notes: Vec::new(), left }),
+            true => persistence::repair(&store, RepairMode::Cut(slot_of)),
+            false => persistence::check(&store).map(|left| RepairReport { left, ..RepairReport::default() }),
         };
-        let RepairReport { notes, left } = done.map_err(|error| error.to_string())?;
+        let RepairReport { notes, left, discarded } = done.map_err(|error| error.to_string())?;
         notes.iter().for_each(|note| println!("{note}"));
+        let stale: BTreeSet<_> =
+            discarded.iter().flat_map(|(slot, effect)| describe_keys(*slot, effect)).collect();
+        stale.iter().for_each(|key| println!("may be stale: {key}"));
         if notes.iter().any(|note| note.contains("Lost: ")) {
             println!("The lost writes may have included permission revocations. Review who has access.");
         }
@@ -46,6 +56,41 @@ pub fn run(repairs: bool, args: &[String]) -> Result<bool, String> {
         is_sound &= left.is_empty();
     }
     Ok(is_sound)
+}
+
+/// Returns the keys that a logged write changes, and true if that list is complete.
+fn keys_of(mut effect: &[u8]) -> (Vec<Vec<u8>>, bool) {
+    let (mut keys, mut words) = (Vec::new(), Vec::new());
+    while let Ok(DecodedRequest::Request { consumed }) =
+        decode_with_limits(&RequestLimits::AUTHENTICATED, effect, &mut words)
+    {
+        let (args, before) = (Args::new(effect, &words, &[]), keys.len());
+        let command = args.get(0).and_then(table::find_logged).filter(|it| it.spec.accepts_arity(args.len()));
+        if let Some(command) = command {
+            command.spec.keys.for_each_key(&args, &mut |index| keys.push(args.at(index).to_vec()));
+        }
+        if keys.len() == before {
+            break;
+        }
+        effect = &effect[consumed..];
+    }
+    (keys, effect.is_empty())
+}
+
+fn slot_of(effect: &[u8]) -> Option<Slot> {
+    keys_of(effect).0.first().map(|key| Slot::for_key(key))
+}
+
+/// Describes the keys that a logged write changes. If they cannot all be determined, also names its slot.
+fn describe_keys(slot: Slot, effect: &[u8]) -> Vec<String> {
+    let (keys, is_complete) = keys_of(effect);
+    let describe = |key: &Vec<u8>| {
+        let (database, name) = Database::split(key);
+        format!("\"{}\" in database {}", name.escape_ascii(), database.number())
+    };
+    // A key in another slot may have a corrupt name.
+    let is_certain = is_complete && keys.iter().all(|key| Slot::for_key(key) == slot);
+    keys.iter().map(describe).chain((!is_certain).then(|| format!("any key in slot {slot}"))).collect()
 }
 
 fn find_stores(dir: &Path, depth: usize) -> Vec<PathBuf> {

@@ -86,6 +86,31 @@ pub(crate) fn crc_with_length(length: u32, header: &[u8; RECORD_HEADER_BYTES], p
     hasher.finalize()
 }
 
+/// Corrects a complete record whose CRC mismatch can be explained by a single flipped bit. Returns false if
+/// it cannot.
+pub(crate) fn correct_flipped_bit(record: &mut [u8]) -> bool {
+    /// The CRC-32 polynomial, in reflected form.
+    const POLYNOMIAL: u32 = 0xEDB8_8320;
+    let Some((crc, covered)) = record.split_first_chunk_mut::<4>() else { return false };
+    let difference = crc32fast::hash(covered) ^ u32::from_le_bytes(*crc);
+    if difference.is_power_of_two() {
+        *crc = crc32fast::hash(covered).to_le_bytes();
+        return true;
+    }
+    // A CRC is linear, so the difference caused by a bit depends only on its distance from the end.
+    let mut caused = 1_u32;
+    for byte in covered.iter_mut().rev() {
+        for bit in (0..8).rev() {
+            caused = (caused >> 1) ^ ((caused & 1) * POLYNOMIAL);
+            if caused == difference {
+                *byte ^= 1 << bit;
+                return true;
+            }
+        }
+    }
+    false
+}
+
 /// Fills in the CRC of each record in a sequence. The record lengths must already be set.
 pub(crate) fn seal(mut records: &mut [u8]) {
     while let Some((header, rest)) = records.split_first_chunk_mut::<RECORD_HEADER_BYTES>() {
@@ -198,6 +223,21 @@ mod tests {
         payload.pop();
         let read: Vec<_> = Items::new(&payload).map(|item| item.map(|item| item.slot)).collect();
         assert_eq!(read, [Ok(7), Err(9)]);
+    }
+
+    #[test]
+    fn corrects_any_single_flipped_bit_but_not_two() {
+        let payload = item(7, b"a mutation");
+        let mut whole = [&[0; 4][..], &(payload.len() as u32).to_le_bytes(), &[9; 8], &payload].concat();
+        seal(&mut whole);
+        for bit in 0..whole.len() * 8 {
+            let mut record = whole.clone();
+            record[bit / 8] ^= 1 << (bit % 8);
+            let mut twice = record.clone();
+            twice[(bit / 8 + 5) % whole.len()] ^= 1;
+            assert!(correct_flipped_bit(&mut record) && record == whole, "{bit}");
+            assert!(!correct_flipped_bit(&mut twice), "{bit}");
+        }
     }
 
     proptest! {

@@ -441,6 +441,10 @@ pub const SCRIPT_WRITES_BYTES_MAX: usize = ITEM_BYTES_MAX / 2;
 /// Time after which a thread that is blocked by a script counts as stalled, in milliseconds.
 pub const LOCK_STALL_MS: u64 = 1_000;
 
+/// Maximum size of a record in which `repair` corrects a flipped bit, in bytes. At this size, the CRC never
+/// mistakes two flipped bits for one, and mistakes other damage for one flipped bit once in 65,536 cases.
+pub const CORRECTED_RECORD_BYTES_MAX: usize = 8 * 1024;
+
 /// Size at which a record is sealed, in bytes. This determines how much data recovery reads at a time, and
 /// limits how much is lost if a record is corrupted.
 pub const RECORD_BYTES_TARGET: usize = 1024 * 1024;

@@ -31,7 +31,7 @@ pub fn log_dir(config: &Config) -> PathBuf {
 /// Fails if the journal is damaged and no other node has the data, or if an I/O error occurs.
 pub fn auto_repair(config: &Config, has_copy: bool) -> Result<Vec<usize>, persistence::Error> {
     let remedy = if has_copy { RepairMode::Receive } else { RepairMode::Lossless };
-    let RepairReport { notes, left } = persistence::repair(&log_dir(config), remedy)?;
+    let RepairReport { notes, left, .. } = persistence::repair(&log_dir(config), remedy)?;
     notes.iter().for_each(|note| tracing::warn!("{note}"));
     for damage in &left {
         tracing::error!("{damage}. These slots are not served: see `rustidocs-node repair --help`");

@@ -5,10 +5,12 @@
 //! - [`range`]: recovers one range.
 //! - [`create`]: creates a store.
 //! - [`report`]: recovery results.
-//! - [`repair`]: detects and repairs corruption. [`salvage`]: repairs one range.
+//! - [`repair`]: detects and repairs corruption. [`salvage`]: repairs one range. [`rebuild`]: repairs its
+//!   log.
 
 mod create;
 mod range;
+mod rebuild;
 pub(crate) mod repair;
 mod report;
 pub(crate) mod salvage;

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use rustidocs_runtime::fs;
 use shared::limits::{RANGES, SLOTS_PER_RANGE};
+use shared::slot::Slot;
 
 use super::{create, in_parallel, range, read_history, read_or_create_id, recover, salvage, write_id};
 use crate::disk;
@@ -23,15 +24,16 @@ pub struct Damage {
 }
 
 /// How to handle corrupt ranges.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy)]
 pub enum RepairMode {
     /// Leaves corrupt ranges unchanged, and makes only lossless repairs that do not require an operator's
     /// decision.
     Lossless,
     /// Marks corrupt ranges for resync from another node.
     Receive,
-    /// Keeps the readable data by truncating each log after its last valid record.
-    Cut,
+    /// Keeps the readable data as far as it can safely be replayed. The function derives a mutation's slot
+    /// from its bytes, if possible, because the slot number in a corrupt record may itself be wrong.
+    Cut(fn(&[u8]) -> Option<Slot>),
 }
 
 /// The result of a repair.
@@ -41,6 +43,8 @@ pub struct RepairReport {
     pub notes: Vec<String>,
     /// The ranges that are still corrupt.
     pub left: Vec<Damage>,
+    /// The slot and bytes of each readable mutation that was discarded. Their keys may be stale.
+    pub discarded: Vec<(Slot, Vec<u8>)>,
 }
 
 /// Returns the slots of a range, such as `1024-2047`.
@@ -78,7 +82,7 @@ pub fn check(dir: &Path) -> Result<Vec<Damage>, Error> {
 /// corrupt, because this can affect every range.
 pub fn repair(dir: &Path, remedy: RepairMode) -> Result<RepairReport, Error> {
     let (layout, _lock) = lock(dir)?;
-    let mut notes = Vec::new();
+    let (mut notes, mut discarded) = (Vec::new(), Vec::new());
     if let Some(error) = extract_corruption(read_format(&layout))? {
         create::write_format(&layout)?;
         notes.push(format!("{error}. It will be rewritten."));
@@ -93,7 +97,7 @@ pub fn repair(dir: &Path, remedy: RepairMode) -> Result<RepairReport, Error> {
     }
     if let Some(error) = extract_corruption(redo(&layout))? {
         let is_journal = matches!(&error, Error::Damaged { file, .. } if *file == layout.journal());
-        if is_journal && remedy == RepairMode::Lossless {
+        if is_journal && matches!(remedy, RepairMode::Lossless) {
             return Err(error);
         } else if is_journal {
             write_id(&layout)?;
@@ -105,12 +109,12 @@ pub fn repair(dir: &Path, remedy: RepairMode) -> Result<RepairReport, Error> {
         redo_all(&layout)?;
     }
     let left = damaged_ranges(&layout)?;
-    if left.is_empty() || remedy == RepairMode::Lossless {
-        return Ok(RepairReport { notes, left });
+    if left.is_empty() || matches!(remedy, RepairMode::Lossless) {
+        return Ok(RepairReport { notes, left, discarded });
     }
     write_id(&layout)?;
     let ranges: Vec<usize> = left.iter().filter_map(|damage| damage.range).collect();
-    if remedy == RepairMode::Cut {
+    if let RepairMode::Cut(_) = remedy {
         // After these steps, no other log depends on the end offsets of the corrupt logs, and no replica is
         // assumed to have the same log data.
         recover(&layout.clone().with_skipped(&ranges), true, &())?;
@@ -118,13 +122,15 @@ pub fn repair(dir: &Path, remedy: RepairMode) -> Result<RepairReport, Error> {
     }
     for (damage, range) in left.iter().zip(ranges) {
         let done = match remedy {
-            RepairMode::Cut => salvage::salvage_valid_records(&layout.range(range))?,
+            RepairMode::Cut(slot_of) => {
+                salvage::salvage_valid_records(&layout.range(range), slot_of, &mut discarded)?
+            }
             _ => salvage::mark_for_resync(&layout.range(range))
                 .map(|()| "They will be restored from another node.".into())?,
         };
         notes.push(format!("{damage}. {done}"));
     }
-    Ok(RepairReport { notes, left: damaged_ranges(&layout)? })
+    Ok(RepairReport { notes, left: damaged_ranges(&layout)?, discarded })
 }
 
 fn lock(dir: &Path) -> Result<(StoreLayout, DirectoryLock), Error> {

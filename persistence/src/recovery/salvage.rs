@@ -9,7 +9,8 @@ use shared::limits::SLOTS_PER_RANGE;
 use shared::slot::Slot;
 
 use super::range::{files, parse_file_name, reject_unlisted_log_files};
-use crate::base::reader::{decode_cutoffs, restore};
+use super::rebuild::{LostMutation, SlotOf, rebuild_log};
+use crate::base::reader::{CutOffsets, decode_cutoffs, restore};
 use crate::base::writer::BaseWriter;
 use crate::disk;
 use crate::error::{Error, IoContext};
@@ -19,6 +20,8 @@ use crate::log::LogFile;
 use crate::log::reader::walk;
 use crate::manifest::{InstallError, Manifest};
 use crate::record::{CUTS_SLOT, Items, RECORD_HEADER_BYTES, RecordHeader, offset_at, record_crc};
+
+const BASE_LOST: &str = "everything written before their last rewrite";
 
 /// Backs up a file, if it exists, under a name that the store ignores.
 pub(crate) fn back_up_file(path: &Path) -> Result<(), Error> {
@@ -38,23 +41,40 @@ pub(super) fn mark_for_resync(folder: &RangeDir) -> Result<(), Error> {
     install(folder, &Manifest { logs: vec![number], receiving: true, ..Manifest::initial(folder.range) })
 }
 
-/// Keeps the valid records of the base file, and the log up to the first corrupt record. Returns a
-/// description of what was lost.
-pub(super) fn salvage_valid_records(folder: &RangeDir) -> Result<String, Error> {
+/// Keeps the valid records of the base file and the mutations that can safely be replayed. Adds the other
+/// readable mutations to `discarded`, and returns a description of what was lost.
+pub(super) fn salvage_valid_records(
+    folder: &RangeDir,
+    slot_of: SlotOf,
+    discarded: &mut Vec<LostMutation>,
+) -> Result<String, Error> {
     let number = back_up_range(folder)?;
     let known =
         Manifest::read(folder).ok().flatten().filter(|it| reject_unlisted_log_files(folder, it).is_ok());
     let mut manifest = known.map_or_else(|| guess_manifest(folder), Ok)?;
-    let (reached, mut lost) = (std::mem::take(&mut manifest.reaches), Vec::new());
+    let cuts = match manifest.base {
+        Some((old, length)) => restore(folder, old, length, |_, _| Ok(())).ok(),
+        None => Some(CutOffsets::none(folder.range)),
+    };
+    let mut lost = Vec::new();
+    // Without the cutoffs, there is no way to tell which slots need the mutations in a corrupt record.
+    if let (Some(cuts), Err(Error::Damaged { .. })) = (&cuts, walk(folder, &manifest, |_| Ok(()))) {
+        manifest.logs.iter().try_for_each(|number| repair_header(folder, *number).map(drop))?;
+        let is_complete = manifest.base.is_some() || manifest.start == 0;
+        lost.extend((!is_complete).then(|| BASE_LOST.to_owned()));
+        lost.extend(rebuild_log(folder, &mut manifest, (number, cuts), slot_of, discarded)?);
+        return install(folder, &manifest).map(|()| describe(&lost));
+    }
+    let reached = std::mem::take(&mut manifest.reaches);
     let (mut end, bytes) = truncate_log(folder, &manifest)?;
     if bytes > 0 || end < reached {
         lost.push(format!("the last {} bytes of their log", bytes.max(reached.saturating_sub(end))));
     }
     let mut highest_cut = 0;
-    if let Some((old, length)) = manifest.base {
-        highest_cut = match restore(folder, old, length, |_, _| Ok(())) {
-            Ok(cuts) => cuts.highest(),
-            Err(_) => {
+    if let Some((old, _)) = manifest.base {
+        highest_cut = match cuts {
+            Some(cuts) => cuts.highest(),
+            None => {
                 let mut base = salvage_base(folder, (old, number), end, &mut lost)?;
                 manifest.base = Some((number, base.finish()?.length));
                 base.keep();
@@ -62,7 +82,7 @@ pub(super) fn salvage_valid_records(folder: &RangeDir) -> Result<String, Error> 
             }
         };
     } else if manifest.start > 0 {
-        lost.push("everything written before their last rewrite".to_owned());
+        lost.push(BASE_LOST.to_owned());
     }
     // New writes must not be assigned log positions that the base file already covers.
     if end < highest_cut || manifest.logs.is_empty() {
@@ -71,7 +91,11 @@ pub(super) fn salvage_valid_records(folder: &RangeDir) -> Result<String, Error> 
         (manifest.start, manifest.logs) = (end, vec![number + 1]);
     }
     install(folder, &Manifest { reaches: end, ..manifest })?;
-    Ok(if lost.is_empty() { "No data was lost.".to_owned() } else { format!("Lost: {}.", lost.join("; ")) })
+    Ok(describe(&lost))
+}
+
+fn describe(lost: &[String]) -> String {
+    if lost.is_empty() { "No data was lost.".to_owned() } else { format!("Lost: {}.", lost.join("; ")) }
 }
 
 /// Backs up all of a range's files. Returns an unused file number.
@@ -171,7 +195,7 @@ fn salvage_base(
     let (mut entries, mut cuts) = (vec![Vec::new(); SLOTS_PER_RANGE], None);
     let (mut at, mut last_slot, mut is_gap) = (HEADER_BYTES, first, false);
     while at < bytes.len() {
-        let Some(payload) = record(&bytes, at) else {
+        let Some(payload) = record(&bytes, at, 0) else {
             (at, is_gap) = (at + 1, true);
             continue;
         };
@@ -209,11 +233,12 @@ fn salvage_base(
     Ok(base)
 }
 
-/// Returns the payload of the record at this position in a base file, if the record is valid.
-fn record(base: &[u8], at: usize) -> Option<&[u8]> {
-    let (raw, rest) = base.get(at..)?.split_first_chunk::<RECORD_HEADER_BYTES>()?;
+/// Returns the payload of the record at this position in a file, if the record is valid. `start` is the
+/// offset of the file's first record.
+pub(super) fn record(file: &[u8], at: usize, start: u64) -> Option<&[u8]> {
+    let (raw, rest) = file.get(at..)?.split_first_chunk::<RECORD_HEADER_BYTES>()?;
     let header = RecordHeader::decode(raw);
-    let fits = header.invalid_reason(offset_at(at as u64, 0), rest.len() as u64).is_none();
+    let fits = header.invalid_reason(offset_at(at as u64, start), rest.len() as u64).is_none();
     rest.get(..header.length as usize).filter(|payload| fits && record_crc(raw, payload) == header.crc)
 }
 

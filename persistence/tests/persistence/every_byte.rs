@@ -9,6 +9,9 @@ use persistence::{Config, Error, RepairMode, Store, check, repair};
 use crate::model::{Keyspace, KeyspaceState, on_demand_config, open, slot};
 use crate::test_dir::TestDir;
 
+/// The repair mode for [`create_store`], where each number determines its slot.
+const CUT: RepairMode = RepairMode::Cut(|bytes| bytes.first().map(|number| slot(u16::from(number % 4))));
+
 /// Counts of corrupted stores by outcome.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct OutcomeCounts {
@@ -160,7 +163,7 @@ fn bit_flipped_copies(folder: &TestDir) -> impl Iterator<Item = (TestDir, String
 
 #[test]
 fn bit_flip_in_any_file_can_be_repaired() {
-    let (folder, states) = create_store();
+    let (folder, _) = create_store();
     let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     let whole = keyspace.state();
     store.set_history(store.history().with_new_segment(store.end_offsets())).unwrap();
@@ -180,13 +183,13 @@ fn bit_flip_in_any_file_can_be_repaired() {
         store.close().unwrap();
         drop(store);
 
-        let repaired = repair(copy.path(), RepairMode::Cut).unwrap();
+        let repaired = repair(copy.path(), CUT).unwrap();
         let (store, keyspace, _) = open(&on_demand_config(&copy)).unwrap();
         let mut state = keyspace.state();
         assert_eq!(state.remove(&slot(5_000)), Some(vec![7, 8]), "{what}");
         let tells_loss = repaired.notes.iter().any(|note| note.contains("Lost: "));
         assert_eq!(tells_loss, state != whole, "{what}: {repaired:?}");
-        assert!(state == whole || states.contains(&state) || what.contains("base"), "{what}: {state:?}");
+        assert!(state == whole || what.contains("base"), "{what}: {state:?}");
         assert!(!tells_loss || !(what.contains("manifest") || what.ends_with("@3")), "{what}");
         assert_eq!(files(&copy).iter().any(|path| path.to_string_lossy().contains(".damaged-")), in_range);
         // New writes must be recoverable.
@@ -195,6 +198,29 @@ fn bit_flip_in_any_file_can_be_repaired() {
         drop(store);
         assert_eq!(open(&on_demand_config(&copy)).unwrap().1.state(), keyspace.state(), "{what}");
     }
+}
+
+#[test]
+fn repair_keeps_a_prefix_of_each_slot_and_all_writes_to_unaffected_slots() {
+    let (folder, states) = create_store();
+    let (original, mut kept_later_writes) = (folder.copy(), 0);
+    let whole = open(&on_demand_config(&original)).unwrap().1.state();
+    for path in files(&folder).into_iter().filter(|path| path.to_string_lossy().contains("range-00/log")) {
+        let (name, intact) = (path.strip_prefix(folder.path()).unwrap(), fs::read(&path).unwrap());
+        for at in (32..intact.len().saturating_sub(4)).step_by(11) {
+            let (copy, mut bytes) = (folder.copy(), intact.clone());
+            bytes[at..at + 4].iter_mut().for_each(|byte| *byte ^= 0x55);
+            fs::write(copy.path().join(name), bytes).unwrap();
+            let report = repair(copy.path(), CUT).unwrap();
+            let (state, what) = (open(&on_demand_config(&copy)).unwrap().1.state(), format!("{name:?}@{at}"));
+            assert!(whole.iter().all(|(slot, all)| all.starts_with(&state[slot])), "{what}: {state:?}");
+            let lost = whole.values().flatten().count() - state.values().flatten().count();
+            let is_unreadable = report.notes[0].contains("unreadable");
+            assert!(is_unreadable || lost == report.discarded.len(), "{what}: {report:?}");
+            kept_later_writes += usize::from(!states.contains(&state));
+        }
+    }
+    assert!(kept_later_writes > 10, "{kept_later_writes}");
 }
 
 #[test]
@@ -212,7 +238,7 @@ fn corrupt_journal_is_salvaged_only_on_request() {
     journal[3 * 4_096 + 20] ^= 1;
     fs::write(crashed.path().join("journal"), journal).unwrap();
     assert!(matches!(repair(crashed.path(), RepairMode::Lossless), Err(Error::Damaged { .. })));
-    assert!(repair(crashed.path(), RepairMode::Cut).unwrap().notes[0].contains("may be lost"));
+    assert!(repair(crashed.path(), CUT).unwrap().notes[0].contains("may be lost"));
     let (store, keyspace, _) = open(&on_demand_config(&crashed)).unwrap();
     assert_eq!(Vec::from_iter(keyspace.state().into_keys()), [slot(0), slot(2_048)]);
     assert_ne!(store.id(), old_id);

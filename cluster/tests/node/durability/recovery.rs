@@ -294,8 +294,13 @@ fn corrupt_range_does_not_block_healthy_ranges() {
     let place: usize = said.strip_prefix(&start).unwrap().split(':').next().unwrap().parse().unwrap();
     assert!(!is_sound && place > before && place <= at, "{said}");
     assert_eq!(fs::read(&log).unwrap(), bytes);
+    // A single flipped bit would be corrected.
+    bytes[at + 1] ^= 1;
+    fs::write(&log, &bytes).unwrap();
     let (is_sound, said) = run_offline("repair", &server);
-    assert!(is_sound && said.contains(&format!("Lost: the last {} bytes", bytes.len() - place)), "{said}");
+    assert!(is_sound && said.contains("Lost: 11 writes to slots 15891."), "{said}");
+    let is_listed = |number| said.contains(&format!("may be stale: \"{{t}}{number}\" in database 0"));
+    assert!((0..20).all(|number| is_listed(number) == (number >= 9)), "{said}");
     server.node.start();
     assert_eq!(server.connect().cmd("GET {t}8"), "$value-8-of-twenty");
     assert_eq!(server.connect().cmd("DBSIZE"), ":10");
