@@ -12,7 +12,7 @@ pub fn text(number: f64) -> String {
     if number.is_infinite() {
         return if number > 0.0 { "inf" } else { "-inf" }.to_owned();
     }
-    if number == number.trunc() && number.abs() < 1e15 {
+    if number == number.trunc() && number.abs() <= (i64::MAX / 2) as f64 {
         // This also keeps the sign of -0.
         return if number == 0.0 && number.is_sign_negative() {
             "-0".to_owned()
@@ -52,6 +52,7 @@ mod tests {
             (0.1, "0.1"),
             (1e-5, "0.00001"),
             (1.5e-10, "1.5e-10"),
+            (1e17, "100000000000000000"),
             (1e20, "1e+20"),
             (1.7976931348623157e308, "1.7976931348623157e+308"),
             (5e-324, "5e-324"),

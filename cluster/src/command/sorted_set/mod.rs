@@ -136,8 +136,11 @@ fn zcard(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
 /// `ZRANK key member [WITHSCORE]`
 fn rank(context: &mut KeyContext<'_>, args: Args<'_>, reverse: bool, reply: &mut Reply<'_>) -> CommandResult {
     let with_score = args.is_keyword(3, "withscore");
-    if args.len() != 3 + usize::from(with_score) {
+    if args.len() > 4 {
         return Err(CommandError::Arity(if reverse { "zrevrank" } else { "zrank" }.into()));
+    }
+    if args.len() == 4 && !with_score {
+        return Err(CommandError::Syntax);
     }
     let set: Option<&SortedSet> = context.find(args.at(1))?;
     let found = set

@@ -181,7 +181,14 @@ fn xsetid(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
         }
         at += 2;
     }
+    let is_replay = context.now_ms() == 0;
     let mut stream = context.find_mut::<Stream>(args.at(1))?.ok_or(CommandError::NoSuchKey)?;
+    // Older logs can contain such a command, because Redis 7.0 accepts it.
+    if last_id < stream.max_deleted_id() && !is_replay {
+        return Err(CommandError::from_static(
+            "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id",
+        ));
+    }
     validate_metadata(&stream, last_id, entries_added)?;
     stream.set_metadata(last_id, entries_added, max_deleted);
     context.mark_changed(args.at(1));

@@ -106,9 +106,11 @@ impl StreamReadQuery {
             } else if more > 0 && args.is_keyword(at, "streams") {
                 query.first = at + 1;
                 if !more.is_multiple_of(2) {
-                    return Err(CommandError::from_static(
-                        "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.",
-                    ));
+                    let (name, symbol) = if in_group { ("xreadgroup", '>') } else { ("xread", '$') };
+                    return Err(CommandError::owned(format!(
+                        "ERR Unbalanced '{name}' list of streams: for each stream key an ID or '{symbol}' \
+                         must be specified."
+                    )));
                 }
                 query.streams = more / 2;
                 return Ok(query);

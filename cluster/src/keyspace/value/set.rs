@@ -57,12 +57,12 @@ impl Set {
         if let Repr::Indexed(dense) = &self.repr { dense.find(member) } else { None }
     }
 
-    /// Returns the OBJECT ENCODING name. Packed string sets are reported as hash tables, because Redis 7.0
-    /// has no equivalent encoding.
+    /// Returns the OBJECT ENCODING name.
     pub const fn encoding(&self) -> &'static str {
         match &self.repr {
             Repr::Integers(_) => "intset",
-            Repr::Packed(_) | Repr::Indexed(_) => "hashtable",
+            Repr::Packed(_) => "listpack",
+            Repr::Indexed(_) => "hashtable",
         }
     }
 
@@ -371,6 +371,6 @@ mod tests {
         let mut set = Set::new();
         set.add(b"1");
         set.add(b"a");
-        assert_eq!((set.encoding(), set.len()), ("hashtable", 2));
+        assert_eq!((set.encoding(), set.len()), ("listpack", 2));
     }
 }

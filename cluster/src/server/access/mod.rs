@@ -71,7 +71,7 @@ pub(super) fn check_forwarded(session: &Session, spec: &CommandSpec) -> Result<(
 
 #[cold]
 fn deny(node: &Node, session: &Session, user: &AclUser, denial: Denial, context: Context) -> CommandError {
-    let error = denial_error(&denial, context);
+    let error = denial_error(user, &denial, context);
     let context = match context {
         Context::TopLevel if session.transaction.is_none() => "toplevel",
         Context::TopLevel | Context::Multi => "multi",
@@ -83,37 +83,35 @@ fn deny(node: &Node, session: &Session, user: &AclUser, denial: Denial, context:
     error
 }
 
-/// Returns the error for a denial, worded as in Redis 7.0.
-fn denial_error(denial: &Denial, context: Context) -> CommandError {
+/// Returns the error for a denial, worded as in Redis 7.2.
+fn denial_error(user: &AclUser, denial: &Denial, context: Context) -> CommandError {
     if let Some(option) = denial.sort_option {
         return CommandError::owned(format!(
             "ERR {option} option of SORT denied due to insufficient ACL permissions."
         ));
     }
-    let command = format!("run the '{}' command", denial.object.escape_ascii());
-    let (top_level, multi, lua) = match denial.denied {
+    let reason = match denial.denied {
         DenialReason::Auth | DenialReason::Command => {
-            (&*command, "execute the command or subcommand", "run this command or subcommand")
+            let (user, command) = (user.name().escape_ascii(), denial.object.escape_ascii());
+            format!("User {user} has no permissions to run the '{command}' command")
         }
-        DenialReason::Database => ("access the database", "access the database", "access the database"),
-        DenialReason::Key => (
-            "access one of the keys used as arguments",
-            "touch the specified keys",
-            "access at least one of the keys mentioned in the command arguments",
-        ),
-        DenialReason::Channel => (
-            "access one of the channels used as arguments",
-            "access one of the channels used as arguments",
-            "publish to the channel mentioned in the command",
-        ),
+        DenialReason::Database => "No permissions to access database".to_owned(),
+        DenialReason::Key => "No permissions to access a key".to_owned(),
+        DenialReason::Channel => "No permissions to access a channel".to_owned(),
     };
     CommandError::owned(match context {
-        Context::TopLevel => format!("NOPERM this user has no permissions to {top_level}"),
+        Context::TopLevel => format!("NOPERM {reason}"),
         Context::Multi => format!(
             "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. This \
-             command is no longer allowed for the following reason: no permission to {multi}"
+             command is no longer allowed for the following reason: no permission to {}",
+            match denial.denied {
+                DenialReason::Auth | DenialReason::Command => "execute the command or subcommand",
+                DenialReason::Database => "access the database",
+                DenialReason::Key => "touch the specified keys",
+                DenialReason::Channel => "access one of the channels used as arguments",
+            }
         ),
-        Context::Lua => format!("ERR The user executing the script can't {lua}"),
+        Context::Lua => format!("ERR ACL failure in script: {reason}"),
     })
 }
 

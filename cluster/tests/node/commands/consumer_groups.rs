@@ -87,8 +87,8 @@ fn compare_random_commands(valkey: bool) {
                 }
                 let mut reply = without_fields(client.call(&words), &left_out);
                 clear_times(&mut reply);
-                if valkey && reply.kind == '-' {
-                    // Our errors use Redis 7.0's wording.
+                if reply.kind == '-' && (valkey || reply.text.starts_with(b"ERR Unbalanced")) {
+                    // The wording differs between versions.
                     reply.text.truncate(4);
                 }
                 reply

@@ -294,7 +294,7 @@ fn script_runs_with_the_permissions_of_its_caller() {
     guest.cmd("AUTH guest secret");
     guest.cmd("CLIENT TRACKING ON");
     for refused in ["0 get other", "0 del mine:a", "0 publish channel m"] {
-        assert_starts_with(&eval(&mut guest, CALL, refused), "-ERR The user executing the script");
+        assert_starts_with(&eval(&mut guest, CALL, refused), "-ERR ACL failure in script");
     }
     let asks = "return {redis.acl_check_cmd('get', 'mine:a'), redis.acl_check_cmd('get', 'other') or 0}";
     assert_eq!(eval(&mut guest, asks, "0"), "*[:1, :0]");

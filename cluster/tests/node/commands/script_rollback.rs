@@ -47,7 +47,12 @@ fn state(client: &mut RawClient) -> Vec<(String, Vec<RawFrame>)> {
             let reads = ["DUMP K", "PEXPIRETIME K", "OBJECT ENCODING K", "ZSCAN K 0 COUNT 9999"];
             let word = |word: &'static str| if word == "K" { &key[..] } else { word.as_bytes() };
             let reads = reads.map(|read| read.split(' ').map(word).collect::<Vec<_>>());
-            state.push((format!("{database}:{}", key.escape_ascii()), client.call_all(&reads)));
+            let mut replies = client.call_all(&reads);
+            // A list's encoding depends on how its elements are split into nodes, which is not restored.
+            if client.call(&[b"TYPE", &key[..]]).text == b"list" {
+                replies.remove(2);
+            }
+            state.push((format!("{database}:{}", key.escape_ascii()), replies));
         }
     }
     state

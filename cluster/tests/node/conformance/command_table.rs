@@ -10,8 +10,19 @@ use crate::support::server::TestServer;
 /// Free-text fields, whose wording differs from Redis.
 const TEXTS: &[&str] = &["summary", "complexity", "history", "replaced_by", "notes"];
 
-/// Commands with options that Redis 7.0 does not support.
-const NEWER: &[&str] = &["bitcount", "geosearch", "geosearchstore", "hscan", "zrank", "zrevrank", "zscan"];
+/// Commands whose options or flags have changed since Redis 7.0.
+const NEWER: &[&str] = &[
+    "bitcount",
+    "command|getkeys",
+    "command|getkeysandflags",
+    "geosearch",
+    "geosearchstore",
+    "hscan",
+    "wait",
+    "zrank",
+    "zrevrank",
+    "zscan",
+];
 
 /// Returns the arity of each command that has no subcommands, keyed by name.
 fn arities(client: &mut RawClient) -> BTreeMap<String, i64> {
@@ -107,7 +118,7 @@ fn extracted_keys_match_redis() {
          a COMMAND GETKEYS LMPOP 2 a LEFT
          a COMMAND GETKEYS LMPOP x a LEFT
          a COMMAND GETKEYS XREAD STREAMS a b 0 0
-         a COMMAND GETKEYS PING
+         a COMMAND GETKEYS PING a
          a COMMAND INFO nosuch",
     );
 }
@@ -130,7 +141,7 @@ fn key_access_flags_match_redis() {
          a COMMAND GETKEYSANDFLAGS MIGRATE h 1 '' 0 1 KEYS a b
          a COMMAND GETKEYSANDFLAGS OBJECT ENCODING a
          a COMMAND GETKEYSANDFLAGS PING x
-         a COMMAND GETKEYSANDFLAGS GET",
+         a COMMAND GETKEYSANDFLAGS GET a b",
     );
 }
 

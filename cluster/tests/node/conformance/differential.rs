@@ -158,8 +158,8 @@ impl ClientPair {
             let all: &[&str] = match &*String::from_utf8_lossy(&ours.text) {
                 "string" => &["get K", "pttl K"],
                 "hash" => &["hgetall K", "hlen K", "object encoding K", "pttl K"],
-                "list" => &["lrange K 0 -1", "llen K", "object encoding K", "pttl K"],
-                "set" => &["smembers K", "scard K", "object encoding K", "pttl K"],
+                "list" => &["lrange K 0 -1", "llen K", "pttl K"],
+                "set" => &["smembers K", "scard K", "pttl K"],
                 "zset" => &["zrange K 0 -1 withscores", "zcard K", "object encoding K", "pttl K"],
                 "stream" => &["xrange K - +", "xrevrange K + -", "xinfo stream K", "object encoding K"],
                 _ => &[],
@@ -192,6 +192,10 @@ fn normalize(name: &str, mut frame: RawFrame) -> RawFrame {
         _ if UNORDERED_PAIRS.contains(&name) => sort_pairs(&mut frame.items),
         "sscan" | "scan" => frame.items.iter_mut().skip(1).for_each(|found| sort(&mut found.items)),
         "hscan" | "zscan" => frame.items.iter_mut().skip(1).for_each(|found| sort_pairs(&mut found.items)),
+        // Redis 7.2 reworded these errors.
+        "xread" | "zrank" | "zrevrank" if frame.text.starts_with(b"ERR ") && frame.kind == '-' => {
+            frame.text.truncate(4);
+        }
         "xinfo" => {
             for at in 1..frame.items.len() {
                 if frame.items[at - 1].text.starts_with(b"radix-tree") {

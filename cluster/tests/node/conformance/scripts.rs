@@ -15,6 +15,7 @@ use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::{TestDir, TestNode, wait};
 use std::collections::BTreeMap;
 
+use super::redis_7_2::reword;
 use crate::support::raw::RawClient;
 
 /// Runs a script on both servers with these options, and compares every reply.
@@ -31,6 +32,7 @@ pub(crate) fn assert_each_matches_redis(options: &[&str], scripts: &[String]) {
         let node = TestNode::start_in(program, folder.path(), options);
         scripts.iter().flat_map(|script| replies(&node, script)).collect::<Vec<_>>()
     });
+    let redis: Vec<_> = redis.into_iter().map(reword).collect();
     assert!(ours.len() == redis.len() && !ours.is_empty());
     let differences = ours.iter().zip(&redis).filter(|(ours, redis)| ours != redis);
     let told: Vec<_> = differences.map(|(ours, redis)| format!("ours:  {ours}\nredis: {redis}")).collect();

@@ -8,4 +8,4 @@ mod passwords;
 mod tls;
 mod unix_socket;
 mod user_persistence;
-mod users;
+pub(crate) mod users;

@@ -170,7 +170,7 @@ fn acl_rules_cannot_be_bypassed_with_patterns_or_other_databases() {
          INVALIDATE START min* → -NOPERM
          DELMATCH mine:1 0 * → -NOPERM
          INVALIDATE START mine:?* → $
-         SELECT 1 → -NOPERM this user has no permissions to access the database
+         SELECT 1 → -NOPERM No permissions to access database
          MOVE mine:2 1 → -NOPERM
          COPY mine:2 mine:3 DB 1 → -NOPERM
          SWAPDB 0 1 → -NOPERM

@@ -64,9 +64,12 @@ impl List {
         self.len == 0
     }
 
-    /// Returns the OBJECT ENCODING name, which in Redis 7.0 is the same for every list.
+    /// Returns the OBJECT ENCODING name.
     pub const fn encoding(&self) -> &'static str {
-        "quicklist"
+        match self.repr {
+            Repr::One(_) => "listpack",
+            Repr::Many(_) => "quicklist",
+        }
     }
 
     /// Returns the heap usage in bytes.

@@ -169,7 +169,8 @@ fn dryrun(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_
         Err(denial) => {
             let verb = if denial.denied == DenialReason::Command { "run" } else { "access" };
             let (object, kind) = (quoted(&denial.object), denial.denied.name());
-            reply.bulk(format!("This user has no permissions to {verb} the '{object}' {kind}").as_bytes());
+            let name = quoted(user.name());
+            reply.bulk(format!("User {name} has no permissions to {verb} the '{object}' {kind}").as_bytes());
         }
     }
     Ok(())
