@@ -142,7 +142,7 @@ fn xlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
 
 fn xdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let mut removed = 0;
-    if let Some(stream) = context.find_mut::<Stream>(args.at(1))? {
+    if let Some(mut stream) = context.find_mut::<Stream>(args.at(1))? {
         // Validate all IDs before removing any entries.
         for at in 2..args.len() {
             parse_id(args, at, 0)?;
@@ -181,8 +181,15 @@ fn xsetid(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
         }
         at += 2;
     }
-    let stream: &mut Stream = context.find_mut(args.at(1))?.ok_or(CommandError::NoSuchKey)?;
-    validate_metadata(stream, last_id, entries_added)?;
+    let is_replay = context.now_ms() == 0;
+    let mut stream = context.find_mut::<Stream>(args.at(1))?.ok_or(CommandError::NoSuchKey)?;
+    // Older logs can contain such a command, because Redis 7.0 accepts it.
+    if last_id < stream.max_deleted_id() && !is_replay {
+        return Err(CommandError::from_static(
+            "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id",
+        ));
+    }
+    validate_metadata(&stream, last_id, entries_added)?;
     stream.set_metadata(last_id, entries_added, max_deleted);
     context.mark_changed(args.at(1));
     reply.ok();

@@ -47,12 +47,22 @@ impl Set {
         self.len() == 0
     }
 
-    /// Returns the OBJECT ENCODING name. Packed string sets are reported as hash tables, because Redis 7.0
-    /// has no equivalent encoding.
+    /// Returns true if the set is small and stored in a single allocation.
+    pub const fn is_packed(&self) -> bool {
+        !matches!(self.repr, Repr::Indexed(_))
+    }
+
+    /// Returns a member's index in [`Set::iter`] order, unless the set is packed.
+    pub(in crate::keyspace) fn table_position(&self, member: &[u8]) -> Option<usize> {
+        if let Repr::Indexed(dense) = &self.repr { dense.find(member) } else { None }
+    }
+
+    /// Returns the OBJECT ENCODING name.
     pub const fn encoding(&self) -> &'static str {
         match &self.repr {
             Repr::Integers(_) => "intset",
-            Repr::Packed(_) | Repr::Indexed(_) => "hashtable",
+            Repr::Packed(_) => "listpack",
+            Repr::Indexed(_) => "hashtable",
         }
     }
 
@@ -361,6 +371,6 @@ mod tests {
         let mut set = Set::new();
         set.add(b"1");
         set.add(b"a");
-        assert_eq!((set.encoding(), set.len()), ("hashtable", 2));
+        assert_eq!((set.encoding(), set.len()), ("listpack", 2));
     }
 }
