@@ -30,7 +30,8 @@ pub(super) async fn join(own: &[LocalNode], arguments: &MachineArgs) -> Result<b
     };
     let mut is_joined = true;
     for node in own {
-        if node.bus.read(|engine| remote_node_address(engine.topology()).is_none()) {
+        // A node that is merely disconnected may have been removed, and a MEET would undo that.
+        if !node.bus.read(|engine| engine.topology().peers().any(|it| is_remote(engine.topology(), it))) {
             meet(node, peer).await?;
             is_joined = false;
         }
@@ -38,12 +39,14 @@ pub(super) async fn join(own: &[LocalNode], arguments: &MachineArgs) -> Result<b
     Ok(is_joined)
 }
 
+/// Returns true if the peer is known to run on another machine.
+fn is_remote(topology: &Topology, peer: &Member) -> bool {
+    peer.hostname.get().is_some() && peer.hostname != topology.me().hostname
+}
+
 /// The address of a node on another machine.
 fn remote_node_address(topology: &Topology) -> Option<(IpAddr, u16)> {
-    let is_elsewhere = |peer: &&Member| {
-        peer.is_connected() && peer.hostname.get().is_some() && peer.hostname != topology.me().hostname
-    };
-    let address = topology.peers().find(is_elsewhere)?.address?;
+    let address = topology.peers().find(|peer| peer.is_connected() && is_remote(topology, peer))?.address?;
     Some((address.ip?, address.tls_port))
 }
 
