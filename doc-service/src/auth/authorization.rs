@@ -8,15 +8,16 @@
 //!
 //! # When the cluster does not answer
 //!
-//! While the cluster is unavailable, the connection keeps its access and retries at the [`AGAIN`] interval.
-//! This is safe because a document's links are in the same slot as its update log, so no edit can be logged
-//! while the links are unreadable. If the outage lasts too long, the room disconnects all its clients. New
+//! While its permissions cannot be read, the connection keeps its access and retries at the [`AGAIN`]
+//! interval, so that it survives a failover. After [`UNVERIFIED_MAX`], it is closed. Members are not stored
+//! in the same shard as the document, so a user could otherwise keep editing after losing access. New
 //! connections are only admitted once the cluster responds. Token expiry does not depend on the cluster.
 
 use std::sync::Arc;
 
 use rustidocs_document::users::Access;
-use rustidocs_runtime::time::{Duration, now_ms, timeout};
+use rustidocs_runtime::client::ClientError;
+use rustidocs_runtime::time::{Duration, Instant, now_ms, timeout};
 use shared::names::DocumentId;
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::watch;
@@ -33,6 +34,9 @@ const AGAIN: Duration = Duration::from_secs(1);
 
 /// Timeout for the cluster's reply.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
+
+/// How long a connection stays open while its permissions cannot be read. Longer than a failover.
+const UNVERIFIED_MAX: Duration = Duration::from_secs(15);
 
 /// One connection's access to one document.
 #[derive(Debug)]
@@ -93,14 +97,18 @@ impl Authorization {
         // Subscribe first so that no later change is missed. The first check picks up any changes made since
         // `begin`.
         let mut changes = self.auth.subscribe();
+        let mut failing_since = None;
         loop {
+            let since = *failing_since.get_or_insert_with(Instant::now);
             let role = self.auth.role(&self.claims, &self.document);
             let wait = match timeout(ANSWER_MAX.min(self.time_left()), role).await {
                 Ok(Ok(role)) => {
                     self.role.send_if_modified(|known| std::mem::replace(known, role) != role);
+                    failing_since = None;
                     CHECK_EVERY
                 }
-                Ok(Err(AccessDenied::Away(_))) | Err(_) => AGAIN,
+                Ok(Err(AccessDenied::Away(_))) | Err(_) if since.elapsed() < UNVERIFIED_MAX => AGAIN,
+                Err(_) => return ClientError::Deadline("permissions could not be verified".into()).into(),
                 Ok(Err(denied)) => return denied,
             };
             let _ =

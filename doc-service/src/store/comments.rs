@@ -139,7 +139,7 @@ impl<'a> Comments<'a> {
             let (threads, _) = decided.ok_or_else(|| unsaved_error("no response received"))??;
             self.index_for_users(awaited_users(&threads, owner)).await.map_err(CatalogError::from)?;
             Catalog::new(self.client.clone()).notify(self.id, &meta.workspace);
-            self.client.verify_durable_writes(SAVED_DEADLINE).await.map_err(CatalogError::from)?;
+            self.client.verify_document_writes(self.id, SAVED_DEADLINE).await.map_err(CatalogError::from)?;
             // The confirmation may come from a new primary that never received the change.
             if self.was_executed(digest).await.map_err(CatalogError::from)? {
                 return Ok(threads);

@@ -7,6 +7,7 @@ use futures_util::future::join_all;
 use super::capabilities::DiskGuarantee;
 use super::error::ClientError;
 use super::handle::Client;
+use super::slot_map::Shard;
 
 /// The durability guarantee for *saved* edits, determined by the primary with the weakest guarantee.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -21,6 +22,15 @@ impl DurabilityGuarantee {
     /// Returns true if saved edits are guaranteed to be on the primary's disk.
     pub fn is_on_disk(&self) -> bool {
         self.disk == DiskGuarantee::Before
+    }
+
+    /// Returns the guarantee that holds for both of two shards.
+    pub fn weakest(self, other: DurabilityGuarantee) -> DurabilityGuarantee {
+        DurabilityGuarantee {
+            disk: self.disk.min(other.disk),
+            replica: self.replica && other.replica,
+            ..self
+        }
     }
 }
 
@@ -54,21 +64,28 @@ impl Client {
     /// Fails if a primary does not respond, cannot write to disk ([`ClientError::Disk`]), or has an unsafe
     /// setting. The client then rejects edits until the setting is changed.
     pub async fn durability_guarantee(&self) -> Result<DurabilityGuarantee, ClientError> {
-        let (core, map) = (self.core(), self.slot_map());
-        let asked = map.shards().iter().map(|shard| core.capabilities.refresh(core, &shard.primary));
-        let mut disk = DiskGuarantee::Before;
-        for (shard, asked) in map.shards().iter().zip(join_all(asked).await) {
-            let (address, asked) = (shard.primary.clone(), asked?);
-            if let Some(setting) = asked.unsafe_setting.clone() {
-                return Err(ClientError::Unsafe { address, setting });
-            }
-            if asked.has_disk_error {
-                return Err(ClientError::Disk(address));
-            }
-            disk = disk.min(asked.disk_guarantee());
+        let map = self.slot_map();
+        let shards = join_all(map.shards().iter().map(|shard| self.shard_guarantee(shard))).await;
+        let best =
+            DurabilityGuarantee { disk: DiskGuarantee::Before, replica: true, is_cluster: map.is_cluster() };
+        shards.into_iter().try_fold(best, |all, shard| Ok(all.weakest(shard?)))
+    }
+
+    /// Like [`Client::durability_guarantee`], but for a single shard.
+    ///
+    /// # Errors
+    /// Fails if the shard's primary does not respond, cannot write to disk, or has an unsafe setting.
+    pub async fn shard_guarantee(&self, shard: &Shard) -> Result<DurabilityGuarantee, ClientError> {
+        let (core, address) = (self.core(), shard.primary.clone());
+        let primary = core.capabilities.refresh(core, &address).await?;
+        if let Some(setting) = primary.unsafe_setting.clone() {
+            return Err(ClientError::Unsafe { address, setting });
         }
-        let replica = map.shards().iter().all(|shard| !shard.replicas.is_empty());
-        Ok(DurabilityGuarantee { disk, replica, is_cluster: map.is_cluster() })
+        if primary.has_disk_error {
+            return Err(ClientError::Disk(address));
+        }
+        let (replica, is_cluster) = (!shard.replicas.is_empty(), self.slot_map().is_cluster());
+        Ok(DurabilityGuarantee { disk: primary.disk_guarantee(), replica, is_cluster })
     }
 
     /// Checks the server settings before a write to this key that does not use a durability barrier.

@@ -3,7 +3,7 @@
 //!
 //! The write deletes its own key in the same transaction, so it is never visible.
 
-use futures_util::future::try_join_all;
+use futures_util::future::join_all;
 
 use super::barrier;
 use super::log::UPDATE_FIELD;
@@ -15,6 +15,7 @@ use crate::client::handle::Client;
 use crate::client::nodes::Lane;
 use crate::client::slot_map::SlotMap;
 use crate::time::{Duration, Instant, timeout_at};
+use shared::names::DocumentId;
 use shared::resp::Value;
 use shared::slot::Slot;
 
@@ -27,20 +28,39 @@ impl Client {
     /// # Errors
     /// Fails if a primary rejects the write or does not confirm it in time.
     pub async fn verify_durable_writes(&self, within: Duration) -> Result<(), ClientError> {
-        let (map, deadline) = (self.slot_map(), Instant::now() + within);
-        let prove = async |primary| {
-            let mut saved = Ok(());
-            for key in probe_keys(&map, primary) {
-                saved = save(self.core(), key, deadline).await;
-                // A node with a corrupt range can still save to its other ranges.
-                if !saved.as_ref().is_err_and(ClientError::is_corruption) {
-                    break;
-                }
-            }
-            saved
-        };
-        try_join_all(map.shards().iter().map(|shard| prove(&shard.primary))).await.map(drop)
+        let map = self.slot_map();
+        // Wait for every shard, so that a failure in one does not leave the others unconfirmed.
+        let shards = map.shards().iter().map(|shard| self.verify_shard_writes(&shard.primary, within));
+        join_all(shards).await.into_iter().collect()
     }
+
+    /// Like [`Client::verify_durable_writes`], but only for the shard with this primary.
+    ///
+    /// # Errors
+    /// Fails if the primary rejects the write or does not confirm it in time.
+    pub async fn verify_shard_writes(&self, primary: &Address, within: Duration) -> Result<(), ClientError> {
+        let (deadline, mut saved) = (Instant::now() + within, Ok(()));
+        for key in probe_keys(&self.slot_map(), primary) {
+            saved = save(self.core(), key, deadline).await;
+            // A node with a corrupt range can still save to its other ranges.
+            if !saved.as_ref().is_err_and(ClientError::is_corruption) {
+                break;
+            }
+        }
+        saved
+    }
+
+    /// Like [`Client::verify_durable_writes`], but only for the shard that stores this document.
+    ///
+    /// # Errors
+    /// Fails if the primary rejects the write or does not confirm it in time.
+    pub async fn verify_document_writes(&self, id: &DocumentId, within: Duration) -> Result<(), ClientError> {
+        save(self.core(), probe_key(id), Instant::now() + within).await
+    }
+}
+
+fn probe_key(tag: impl std::fmt::Display) -> String {
+    format!("doc:{{{tag}}}:health")
 }
 
 /// Returns a few keys owned by this primary, provided it owns any slots. The keys match the ACL patterns for
@@ -49,7 +69,7 @@ fn probe_keys(map: &SlotMap, primary: &Address) -> Vec<String> {
     let is_its = |slot| map.owner(slot) == Some(primary);
     let count = Slot::all().filter(|slot| is_its(*slot)).take(KEYS_MAX).count();
     // Hash tags below 110,000 are enough to reach every slot.
-    let keys = (0..u32::MAX).map(|tag| format!("doc:{{{tag}}}:health"));
+    let keys = (0..u32::MAX).map(probe_key);
     keys.filter(|key| is_its(Slot::for_key(key.as_bytes()))).take(count).collect()
 }
 
