@@ -55,6 +55,15 @@ groups:
           summary: "A node on {{ $labels.machine }} is not responding."
           action: Start it, or replace it (see docs/hosting/cluster.md). Keep all other machines running.
 
+      # RustidocsMachineDown covers machines that are not responding.
+      - alert: RustidocsProblem
+        expr: max by (machine, kind) (rustidocs_problem{kind!="not_responding"}) == 1
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.machine }} has a problem: {{ $labels.kind }}."
+          action: Run rustidocs-server doctor for details and a suggested fix.
+
       # A cluster with fewer than three machines is always at risk, so an alert would not be useful.
       - alert: RustidocsClusterAtRisk
         expr: max(rustidocs_cluster_at_risk) == 1 and count(count by (machine) (rustidocs_machine_up)) >= 3

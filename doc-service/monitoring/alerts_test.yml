@@ -97,6 +97,17 @@ tests:
           - { labels: '{alertname="RustidocsMachineDown", machine="three"}', value: 1 }
           - { labels: '{alertname="RustidocsClusterAtRisk"}', value: 1 }
 
+  - name: two services report the same problem
+    interval: 1m
+    input_series:
+      - { series: 'rustidocs_problem{instance="a", machine="two", kind="log_failed"}', values: 1x20 }
+      - { series: 'rustidocs_problem{instance="b", machine="two", kind="log_failed"}', values: 1x20 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{alertname="RustidocsProblem", machine="two"}', value: 1 }
+
   - name: a single machine is no alert
     interval: 1m
     input_series:

@@ -105,7 +105,7 @@ spec:
               value: 1G
           ports:
             - { name: http, containerPort: 8080 }
-          # /healthz reports whether the whole cluster can save edits. Restarting a pod would not fix a
+          # /healthz reports whether this pod can save any edits. Restarting a pod would not fix a
           # failure, so it is only used for the readiness probe.
           readinessProbe:
             httpGet: { path: /healthz, port: http }

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use rustidocs_document::cluster::{Problem, ProblemKind};
 use rustidocs_document::users::member::AuditAction;
 use rustidocs_document::{DocumentKind, DocumentOptions};
 use rustidocs_runtime::client::{Client, ClientError, Command};
@@ -265,24 +266,17 @@ impl Service {
         Ok(self.auth.members.update(end).await?)
     }
 
-    /// Describes the unreadable slots, and lists the affected documents in the default workspace.
-    ///
-    /// # Errors
-    ///
-    /// Fails if a cluster request fails.
-    pub async fn corruption_report(&self) -> Result<Option<String>, CatalogError> {
-        let slots = self.health.damaged_slots().await?;
-        if slots.is_empty() {
-            return Ok(None);
-        }
+    /// Describes the corrupt slots among these problems, if any, and lists the affected documents in the
+    /// default workspace.
+    pub async fn corruption_report(&self, problems: &[Problem]) -> Option<String> {
+        let damaged: Vec<_> = problems.iter().filter(|it| it.kind == ProblemKind::DamagedSlots).collect();
+        let advice = &damaged.first()?.advice;
         let documents = match self.finder.unreadable_documents(DEFAULT_WORKSPACE).await {
             Ok(ids) => format!("documents {:?}", Vec::from_iter(ids.iter().map(DocumentId::as_str))),
             Err(_) => "the document list".to_owned(),
         };
-        Ok(Some(format!(
-            "slots {} are corrupt, affecting {documents}: see `rustidocs-node repair --help`",
-            slots.join(", ")
-        )))
+        let slots = Vec::from_iter(damaged.iter().map(|it| &*it.message)).join(" ");
+        Some(format!("{slots} This affects {documents}. {advice}"))
     }
 
     async fn has_content(&self, id: &DocumentId) -> Result<bool, ClientError> {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use rustidocs_runtime::SIMULATED;
 use rustidocs_runtime::client::{Client, ClientError};
 use rustidocs_runtime::net::TcpListener;
-use rustidocs_runtime::time::{Duration, timeout};
+use rustidocs_runtime::time::{Duration, sleep, timeout};
 use rustidocs_runtime::tls::pem::PemError;
 use rustix::process::{Resource, getrlimit, setrlimit};
 
@@ -19,7 +19,7 @@ use crate::api::{control, http};
 use crate::auth::{KeyLoadError, Keys, first_link};
 use crate::cli::{admin, backup};
 use crate::config::ServerSettings;
-use crate::local_node::machine::LocalMachine;
+use crate::local_node::machine::{LocalMachine, check_not_wiped};
 use crate::local_node::{LocalNode, LocalNodeError};
 use crate::replica::Replicas;
 use crate::runtime::fetch::Failure;
@@ -29,6 +29,9 @@ use crate::store::history::store::Store;
 
 /// Time allowed for saving the last edits after the rooms close.
 const SETTLE_DEADLINE: Duration = Duration::from_secs(4);
+
+/// Interval between checks of the object store.
+const STORE_CHECK_EVERY: Duration = Duration::from_secs(5);
 
 /// Errors that can occur during service startup or shutdown.
 #[derive(Debug, thiserror::Error)]
@@ -98,6 +101,9 @@ pub async fn run_until(
         .map_err(|error| StartError::System { what: format!("listening on {listen}"), error })?;
     let address = listener.local_addr().unwrap_or(listen);
     let store = settings.objects.as_ref().map(Store::open).transpose().map_err(StartError::Store)?;
+    if let Some((data, store)) = settings.data.as_ref().zip(store.as_ref()) {
+        check_not_wiped(data, &settings.machine, store).await?;
+    }
     let mut stop = pin!(stop);
     // The node is dropped last, so that open documents can be saved before it stops.
     let node = match &settings.data {
@@ -132,7 +138,8 @@ pub async fn run_until(
     if !matches!(timeout(SETTLE_DEADLINE, service.reapply_revocations()).await, Ok(Ok(()))) {
         tracing::warn!("failed to check the object store for removed members");
     }
-    if let Ok(Ok(Some(damage))) = timeout(SETTLE_DEADLINE, service.corruption_report()).await {
+    let damage = async { service.corruption_report(&service.health.reported_problems().await).await };
+    if let Ok(Some(damage)) = timeout(SETTLE_DEADLINE, damage).await {
         tracing::error!("{damage}");
     }
     tracing::info!("Ready to accept connections on {address}");
@@ -143,6 +150,9 @@ pub async fn run_until(
         signal = &mut stop => tracing::info!(signal, "stopping"),
         () = wait_until_removed(machine, &service.client) => tracing::info!(
             "this machine has left its cluster; shutting down"
+        ),
+        () = watch_store(&service, machine) => tracing::error!(
+            "this machine was declared dead and removed from the cluster; shutting down"
         ),
         never = service.health.run() => match never {},
         never = restart_failed_node(node.as_ref(), &service.health) => match never {},
@@ -206,10 +216,34 @@ async fn check_all_saved(service: &Service) -> Result<(), StartError> {
     if settled == Ok(0) {
         return Ok(());
     }
-    match (service.health.check().await, settled) {
-        (Err(problem), _) => Err(StartError::Unsaved(problem.to_string())),
-        (Ok(_), Err(_)) => Err(StartError::Unsaved("the cluster did not confirm them in time".to_owned())),
-        (Ok(_), Ok(_)) => Ok(()),
+    match (service.health.check().await.shard_errors.first(), settled) {
+        (Some(problem), _) => Err(StartError::Unsaved(problem.to_string())),
+        (None, Err(_)) => Err(StartError::Unsaved("the cluster did not confirm them in time".to_owned())),
+        (None, Ok(_)) => Ok(()),
+    }
+}
+
+/// Monitors the object store. Returns if it shows that this machine was removed from its cluster.
+async fn watch_store(service: &Service, machine: Option<&LocalMachine>) {
+    let Some(store) = service.history.as_ref().map(|history| &history.store) else {
+        return std::future::pending().await;
+    };
+    let host = || rustix::system::uname().nodename().to_string_lossy().into_owned();
+    let (name, mut has_read_failed) = (machine.map_or_else(host, |machine| machine.name.clone()), false);
+    loop {
+        sleep(STORE_CHECK_EVERY).await;
+        // A successful read must not hide the fact that writes are failing.
+        if has_read_failed || !store.is_unavailable() {
+            let is_removed = match machine {
+                Some(machine) => machine.is_removed(store).await,
+                None => store.get("health").await.map(|_| false),
+            };
+            has_read_failed = is_removed.is_err();
+            if is_removed.unwrap_or(false) {
+                return;
+            }
+        }
+        service.health.record_store_status(&name, !store.is_unavailable()).await;
     }
 }
 

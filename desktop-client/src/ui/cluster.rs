@@ -26,14 +26,20 @@ pub fn open(around: (&adw::ApplicationWindow, Api)) {
 
 impl Panel<ClusterDialog> {
     async fn read(self: &Rc<Self>) -> PanelResult {
-        let ClusterReport { machines, risk, last_backup } = self.api.get("/cluster").await?;
+        let ClusterReport { machines, risk, last_backup, problems } = self.api.get("/cluster").await?;
         let backup = last_backup.map(|time| tr!("Last backup: {time}.", time = format_date_time(time)));
         let refresh = self.button(tr("Refresh"), tr("Refresh"), async |panel| Box::pin(panel.read()).await);
-        self.parts.state.set([row(
+        let summary = row(
             risk.as_deref().unwrap_or(tr("The cluster can survive the loss of any one server.")),
             backup.as_deref().unwrap_or(tr("No backups on record.")),
             [refresh.upcast()],
-        )]);
+        );
+        let problems = problems.iter().map(|problem| {
+            let row = row(&problem.message, &problem.advice, []);
+            row.add_css_class("error");
+            row
+        });
+        self.parts.state.set(std::iter::once(summary).chain(problems));
         self.parts.machines.set(machines.iter().map(machine_row));
         Ok(())
     }

@@ -1,6 +1,6 @@
 //! Subcommands for operators.
 //!
-//! - [`admin`]: `invite`, `leave`, `doctor` and `health`.
+//! - [`admin`]: `invite`, `leave`, `recover`, `doctor` and `health`.
 //! - [`backup`]: creates and restores archives.
 
 pub mod admin;

@@ -149,6 +149,16 @@ pub enum AdminTask {
         #[arg(long, requires = "dead")]
         force: bool,
     },
+    /// Resume service on the remaining machines after most machines are permanently lost. Without --dead,
+    /// only report what would be lost
+    Recover {
+        /// This machine's data directory
+        #[arg(long, env = "RUSTIDOCS_DATA", value_name = "DIR")]
+        data: PathBuf,
+        /// All lost machines, separated by commas. Their data is given up, and they cannot rejoin with it
+        #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = machine_name)]
+        dead: Vec<String>,
+    },
     /// Check limits, disk, clock, certificates, cluster and proxy, and suggest fixes
     Doctor {
         /// The service's public URL, such as `https://docs.example`

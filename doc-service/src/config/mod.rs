@@ -7,4 +7,6 @@ mod settings;
 
 pub use crate::auth::settings::{AuthFlags, AuthSettings, SECRET_FILE};
 pub use flags::{AdminTask, CliTask, EndpointFlags, ServerFlags, StorageFlags};
-pub use settings::{CertificateFiles, MACHINE_FOLDER, MachineSettings, OBJECTS_FOLDER, ServerSettings};
+pub use settings::{
+    CertificateFiles, MACHINE_FOLDER, MachineSettings, OBJECTS_FOLDER, ServerSettings, object_store_for,
+};

@@ -105,7 +105,7 @@ impl ServerSettings {
 }
 
 /// Returns the object store for a data directory, which is either local or shared with other machines.
-fn object_store_for(data: &Path) -> StoreAddress {
+pub fn object_store_for(data: &Path) -> StoreAddress {
     let shared = fs::read_to_string(data.join(MACHINE_FOLDER).join(OBJECTS_FOLDER)).ok();
     shared
         .and_then(|it| it.trim().parse().ok())

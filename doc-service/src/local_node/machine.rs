@@ -16,13 +16,22 @@ use crate::auth::keys::new_secret;
 use crate::config::invitation::{FIRST_PORT, Invitation, is_key, machine_name};
 use crate::config::{MACHINE_FOLDER, MachineSettings, OBJECTS_FOLDER, SECRET_FILE};
 use crate::runtime::cluster_status;
+use crate::store::catalog::CatalogError;
 use crate::store::history::store::Store;
 
 /// The object store directory that contains an empty marker file for each cluster using the store.
 const MARKS: &str = "clusters";
 
+/// The object store directory that contains an empty marker file for each node that was declared dead. Unlike
+/// the cluster, the store can be read before the nodes start, and by a majority that has been replaced.
+pub const REMOVED_NODES: &str = "removed-nodes";
+
 /// Node timeout, in milliseconds. Writes to a failed machine's slots block for about this long.
 const NODE_TIMEOUT_MS: u64 = 3_000;
+
+/// Instructions for a machine that has lost its data.
+const HOW_TO_REJOIN: &str = "To rejoin the cluster, run `rustidocs-server invite` on another machine, and \
+     start this machine with --join INVITATION";
 
 /// Polling interval while waiting for the first machine to write the cluster's marker file.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -86,6 +95,18 @@ impl LocalMachine {
                     "belongs to a different cluster than this invitation: join with an empty data directory",
                 );
             }
+            (Some(known), _) if known.is_removed(store).await.unwrap_or(false) => {
+                return refuse(
+                    "was removed from the cluster while this machine was unavailable: rejoin with an empty \
+                     data directory",
+                );
+            }
+            (Some(known), new)
+                if new.as_ref().unwrap_or(&known.invitation).seeds.iter().all(|seed| seed.host() == name)
+                    && port::previous_port(&data.join(FOLDER), MACHINE_NODES)?.is_none() =>
+            {
+                return refuse(&format!("has lost its {FOLDER} directory. {HOW_TO_REJOIN}"));
+            }
             (Some(known), new) => new.unwrap_or_else(|| known.invitation.clone()),
             (None, Some(_)) if port::has_data(&data.join(FOLDER))? => {
                 return refuse(
@@ -129,6 +150,9 @@ impl LocalMachine {
         }
         replace(&machine.file("name"), &format!("{}\n", machine.name))?;
         replace(&machine.file(OBJECTS_FOLDER), &format!("{}\n", store.address))?;
+        // From now on, a missing node directory means that data was lost.
+        let first_node = data.join(FOLDER).join(port.to_string());
+        fs::create_private_dir(&first_node).map_err(file_error(&first_node))?;
         // Write the invitation last, because its presence marks the directory as part of a multi-machine
         // cluster.
         replace(&machine.file("invitation"), &format!("{}\n", machine.invitation))?;
@@ -211,6 +235,7 @@ impl LocalMachine {
             "# This file is regenerated on every start. Put custom settings in the included file.\n\
              bind * -::*\n\
              cluster-node-timeout {NODE_TIMEOUT_MS}\n\
+             cluster-require-full-coverage no\n\
              tls-auth-clients no\n\
              include {}\n\
              tls-ca-cert-file {}\n\
@@ -257,6 +282,25 @@ impl LocalMachine {
         fs::metadata(self.data.join(FOLDER).join(LEFT_FILE)).is_ok()
     }
 
+    /// Returns true if the object store records that this machine's nodes were declared dead.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the object store is unavailable.
+    pub async fn is_removed(&self, store: &Store) -> Result<bool, CatalogError> {
+        for port in self.port..self.port + MACHINE_NODES {
+            let nodes = fs::read_to_string(self.data.join(FOLDER).join(format!("{port}/nodes.conf")));
+            let nodes = nodes.unwrap_or_default();
+            if let Some((id, _)) =
+                nodes.lines().find(|it| it.contains(" myself,")).and_then(|it| it.split_once(' '))
+                && store.get(&format!("{REMOVED_NODES}/{id}")).await?.is_some()
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// Records that the machine is no longer part of the cluster.
     ///
     /// # Errors
@@ -270,6 +314,29 @@ impl LocalMachine {
     pub fn shares_secret(&self) -> bool {
         read(&self.data.join(SECRET_FILE)).is_ok_and(|it| it.is_none_or(|it| it == self.invitation.key))
     }
+}
+
+/// Rejects an empty data directory that would start a second cluster on an existing cluster's object store.
+/// This happens when the first machine, which has no invitation, restarts after losing its disk.
+///
+/// # Errors
+///
+/// Fails if the directory is empty and the store has a cluster's marker file.
+pub async fn check_not_wiped(
+    data: &Path,
+    flags: &MachineSettings,
+    store: &Store,
+) -> Result<(), LocalNodeError> {
+    let is_new = LocalMachine::load(data)?.is_none() && !port::has_data(&data.join(FOLDER)).unwrap_or(false);
+    if is_new && flags.invitation.is_none() && store.list(MARKS).await.is_ok_and(|marks| !marks.is_empty()) {
+        return Err(LocalNodeError::Machine(format!(
+            "{} is empty, but {} already belongs to a cluster. {HOW_TO_REJOIN}. If no other machine is left, \
+             restore a backup, or use an empty object store to start over",
+            data.display(),
+            store.address
+        )));
+    }
+    Ok(())
 }
 
 /// Returns `None` if there is no such file.

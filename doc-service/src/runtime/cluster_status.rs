@@ -3,14 +3,26 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::{join_all, select_ok};
-use rustidocs_document::cluster::{ClusterReport, MachineReport, ReplicaReport};
+use rustidocs_document::cluster::{ClusterReport, MachineReport, Problem, ReplicaReport};
 use rustidocs_runtime::client::{Address, ClientConfig};
 use rustidocs_runtime::time::{Duration, sleep, timeout};
 use shared::limits::{MACHINES_FOR_FAILOVER, SLOTS};
 use shared::names::LAST_BACKUP_KEY;
+use shared::resp::Value;
+use shared::slot::Slot;
+use shared::slot_set::SlotSet;
+
+use super::problems;
+
+/// Key of the set that lists the machines whose service cannot reach the object store.
+pub(super) const STORE_OUTAGES_KEY: &str = "docs:store-outages";
 
 /// Timeout for a node's reply. A node that does not reply in time is considered down.
 const ANSWER_MAX: Duration = Duration::from_secs(2);
+
+/// Timeout used in reports for a node that the cluster already considers failed. It is short, so that a dead
+/// machine does not slow down the health checks of the others.
+const FAILED_ANSWER_MAX: Duration = Duration::from_millis(250);
 
 /// Delay before trying the next seed node in parallel. The delay reduces log noise, because nodes log every
 /// connection that is abandoned mid-handshake.
@@ -27,39 +39,59 @@ pub struct NodeStatus {
     pub machine: String,
     /// The id of the node's primary, or `None` if the node is itself a primary.
     pub primary: Option<String>,
-    /// Number of slots that the node owns.
-    pub slots: usize,
-    /// The node's `INFO replication` output, or `None` if the node does not respond.
+    /// The slots that the node owns.
+    pub slots: SlotSet,
+    /// True if the node has been unreachable for longer than the node timeout (PFAIL or FAIL).
+    pub is_failed: bool,
+    /// The node's `INFO replication persistence` output, or `None` if the node does not respond.
     pub info: Option<String>,
 }
 
 impl NodeStatus {
     /// Parses a line of `CLUSTER NODES`. Returns `None` for a node that has not joined yet.
-    fn parse_line(line: &str, asked: &Address) -> Option<NodeStatus> {
+    pub(super) fn parse_line(line: &str, asked: &Address) -> Option<NodeStatus> {
         let words: Vec<&str> = line.split_ascii_whitespace().collect();
         let [id, place, flags, primary, _, _, _, _, slots @ ..] = &words[..] else { return None };
         let (ip, port) = place.split('@').next()?.rsplit_once(':')?;
         let host = if ip.is_empty() && flags.contains("myself") { asked.host() } else { ip };
         let hostname = place.split(',').nth(1).filter(|name| !name.is_empty() && !name.contains('='));
-        let count = |range: &&str| {
+        let parse_range = |range: &&str| {
             let (first, last) = range.split_once('-').unwrap_or((range, range));
-            (last.parse::<usize>().ok()? + 1).checked_sub(first.parse().ok()?)
+            Some(first.parse::<u16>().ok()?..=last.parse().ok()?)
         };
         (!flags.contains("handshake")).then_some(NodeStatus {
             id: (*id).to_owned(),
             address: Address::new(host, port.parse().ok()?),
             machine: hostname.unwrap_or(if host.is_empty() { id } else { host }).to_owned(),
             primary: (*primary != "-").then(|| (*primary).to_owned()),
-            slots: slots.iter().filter_map(count).sum(),
+            slots: slots.iter().filter_map(parse_range).flatten().filter_map(Slot::new).collect(),
+            is_failed: flags.split(',').any(|flag| flag.starts_with("fail")),
             info: None,
         })
     }
 
-    fn field(&self, name: &str) -> Option<&str> {
+    /// Returns true if the node is a primary that owns slots.
+    pub fn has_slots(&self) -> bool {
+        !self.slots.is_empty()
+    }
+
+    /// Returns true if the node is a replica of the given primary.
+    pub fn is_replica_of(&self, primary: &NodeStatus) -> bool {
+        self.primary.as_ref() == Some(&primary.id)
+    }
+
+    /// Returns the reason why this replica could not be elected, even if a majority were available.
+    pub fn election_obstacle(&self) -> Option<&str> {
+        self.field("election_blocked_by").filter(|why| !why.is_empty() && !why.contains("majority"))
+    }
+
+    /// Returns a field of [`NodeStatus::info`].
+    pub fn field(&self, name: &str) -> Option<&str> {
         self.info.as_ref()?.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
     }
 
-    fn number(&self, name: &str) -> Option<u64> {
+    /// Returns a numeric field of [`NodeStatus::info`].
+    pub fn number(&self, name: &str) -> Option<u64> {
         self.field(name)?.parse().ok()
     }
 }
@@ -70,6 +102,15 @@ impl NodeStatus {
 ///
 /// Fails if none of the seed nodes respond.
 pub async fn nodes(config: &ClientConfig) -> Result<Vec<NodeStatus>, String> {
+    query_nodes(config, ANSWER_MAX).await
+}
+
+/// Like [`nodes`], but waits only briefly for nodes that are known to have failed.
+pub(super) async fn nodes_for_report(config: &ClientConfig) -> Result<Vec<NodeStatus>, String> {
+    query_nodes(config, FAILED_ANSWER_MAX).await
+}
+
+async fn query_nodes(config: &ClientConfig, failed_max: Duration) -> Result<Vec<NodeStatus>, String> {
     let ask = |(place, seed)| {
         Box::pin(async move {
             sleep(HEAD_START * place).await;
@@ -80,9 +121,12 @@ pub async fn nodes(config: &ClientConfig) -> Result<Vec<NodeStatus>, String> {
         return Err("no cluster nodes are known".into());
     }
     let (mut nodes, _) = select_ok((0..).zip(&config.seeds).map(ask)).await?;
-    let infos =
-        join_all(nodes.iter().map(|node| query_text(config, &node.address, &["INFO", "replication"]))).await;
-    nodes.iter_mut().zip(infos).for_each(|(node, info)| node.info = info.ok());
+    let infos = nodes.iter().map(|node| {
+        let info = query_text(config, &node.address, &["INFO", "replication", "persistence"]);
+        timeout(if node.is_failed { failed_max } else { ANSWER_MAX }, info)
+    });
+    let infos = join_all(infos).await;
+    nodes.iter_mut().zip(infos).for_each(|(node, info)| node.info = info.ok().and_then(Result::ok));
     Ok(nodes)
 }
 
@@ -98,7 +142,7 @@ async fn nodes_from_seed(config: &ClientConfig, seed: &Address) -> Result<Vec<No
     // A node that has not connected to any peers yet has no information about the cluster.
     nodes
         .iter()
-        .any(|node| node.slots > 0)
+        .any(NodeStatus::has_slots)
         .then_some(nodes)
         .ok_or_else(|| format!("{seed} is not part of a cluster"))
 }
@@ -109,19 +153,21 @@ async fn query_text(config: &ClientConfig, node: &Address, words: &[&str]) -> Re
     Ok(answer.as_str().unwrap_or_default().to_owned())
 }
 
-/// Returns the state of the cluster.
-///
-/// # Errors
-///
-/// Fails if none of the seed nodes respond.
-pub async fn report(config: &ClientConfig) -> Result<ClusterReport, String> {
-    let nodes = nodes(config).await?;
-    // Other nodes would reply with a redirect.
-    let owners = nodes.iter().filter(|node| node.slots > 0 && node.info.is_some());
-    let times =
-        join_all(owners.map(|node| query_text(config, &node.address, &["GET", LAST_BACKUP_KEY]))).await;
-    let last_backup = times.into_iter().find_map(|time| time.ok()?.parse().ok());
-    Ok(ClusterReport { machines: machines(&nodes), risk: availability_risk(&nodes), last_backup })
+/// Returns the state of the cluster, with the problems that its nodes and services have reported.
+pub(super) async fn report(config: &ClientConfig, nodes: &[NodeStatus]) -> ClusterReport {
+    let read = async |command: &'static str, key: &'static str| {
+        let slot = Slot::for_key(key.as_bytes());
+        let owner = nodes.iter().find(|node| node.slots.contains(slot) && node.info.is_some())?;
+        timeout(ANSWER_MAX, config.query_node(&owner.address, &[command, key])).await.ok()?.ok()
+    };
+    let (last_backup, outages) =
+        tokio::join!(biased; read("GET", LAST_BACKUP_KEY), read("SMEMBERS", STORE_OUTAGES_KEY));
+    let last_backup = last_backup.and_then(|time| time.as_str()?.parse().ok());
+    let mut problems = problems::of_nodes(nodes);
+    let risk = availability_risk(nodes, &problems);
+    let outages = outages.and_then(Value::into_elements).unwrap_or_default();
+    problems.extend(outages.iter().filter_map(Value::as_str).map(problems::store_unavailable));
+    ClusterReport { machines: machines(nodes), risk, last_backup, problems }
 }
 
 fn machines(nodes: &[NodeStatus]) -> Vec<MachineReport> {
@@ -131,8 +177,8 @@ fn machines(nodes: &[NodeStatus]) -> Vec<MachineReport> {
             || MachineReport { name: node.machine.clone(), is_up: true, slots: 0, replicas: Vec::new() };
         let machine = machines.entry(&node.machine).or_insert_with(new);
         machine.is_up &= node.info.is_some();
-        machine.slots += node.slots;
-        let primary = nodes.iter().find(|it| Some(&it.id) == node.primary.as_ref() && it.slots > 0);
+        machine.slots += node.slots.len();
+        let primary = nodes.iter().find(|it| node.is_replica_of(it) && it.has_slots());
         let replica = |primary: &NodeStatus| ReplicaReport {
             of: primary.machine.clone(),
             lag_bytes: lag(node, primary),
@@ -148,27 +194,28 @@ fn lag(replica: &NodeStatus, primary: &NodeStatus) -> Option<u64> {
 }
 
 /// Returns the reason why losing a single machine could cause an outage, or `None` if there is no such risk.
-fn availability_risk(nodes: &[NodeStatus]) -> Option<String> {
-    let silent: BTreeSet<&str> = nodes.iter().filter(|it| it.info.is_none()).map(|it| &*it.machine).collect();
-    if !silent.is_empty() {
-        let verb = if silent.len() == 1 { "is" } else { "are" };
-        return Some(format!("{} {verb} not responding.", Vec::from_iter(silent).join(" and ")));
+fn availability_risk(nodes: &[NodeStatus], problems: &[Problem]) -> Option<String> {
+    if !problems.is_empty() {
+        let at_fault: BTreeSet<&str> = problems.iter().map(|it| &*it.machine).collect();
+        let at_fault = Vec::from_iter(at_fault).join(" and ");
+        return Some(format!("The cluster is at risk because of problems on {at_fault}."));
     }
     let machines: BTreeSet<&str> = nodes.iter().map(|node| node.machine.as_str()).collect();
-    let primaries: Vec<&NodeStatus> = nodes.iter().filter(|node| node.slots > 0).collect();
+    let primaries: Vec<&NodeStatus> = nodes.iter().filter(|node| node.has_slots()).collect();
     if machines.len() == 1 {
         return Some("Documents are stored on only one machine.".into());
     }
     for primary in &primaries {
-        let replicas = || nodes.iter().filter(|it| it.primary.as_ref() == Some(&primary.id));
+        let replicas = || nodes.iter().filter(|it| it.is_replica_of(primary));
         let is_copy = |it: &NodeStatus| it.machine != primary.machine && lag(it, primary).is_some();
         // Redis and Valkey do not have in-sync sets. The count includes the primary itself.
         let at_home = 1 + replicas().filter(|it| it.machine == primary.machine).count() as u64;
         if !replicas().any(is_copy) || primary.number("in_sync_copies").is_some_and(|it| it <= at_home) {
-            return Some(format!(
-                "Some slots on {} have no in-sync replica on another machine.",
-                primary.machine
-            ));
+            let home = &primary.machine;
+            return Some(match replicas().find(|it| it.machine != *home) {
+                Some(replica) => format!("The replica on {} is not in sync with {home}.", replica.machine),
+                None => format!("Some slots on {home} have no in-sync replica on another machine."),
+            });
         }
     }
     if machines.len() < MACHINES_FOR_FAILOVER {
@@ -197,14 +244,14 @@ mod tests {
         });
         let nodes: Vec<NodeStatus> = nodes.collect();
         assert_eq!(machines(&nodes).iter().map(|machine| machine.slots).sum::<usize>(), 33);
-        availability_risk(&nodes)
+        availability_risk(&nodes, &[])
     }
 
     #[test]
     fn fault_tolerance_requires_replicas_and_a_majority() {
         assert_eq!(three_primary_risk([("a", "b", 2), ("b", "c", 2), ("c", "a", 2)]), None);
         for (shards, part) in [
-            ([("a", "b", 2), ("b", "c", 1), ("c", "a", 2)], "slots on b have no in-sync replica"),
+            ([("a", "b", 2), ("b", "c", 1), ("c", "a", 2)], "replica on c is not in sync with b"),
             ([("a", "b", 2), ("b", "a", 2), ("c", "c", 2)], "slots on c have no in-sync replica"),
             ([("b", "a", 2), ("b", "c", 2), ("c", "a", 2)], "If b fails, too few primaries"),
             ([("a", "b", 2), ("b", "a", 2), ("a", "b", 2)], "Two machines"),

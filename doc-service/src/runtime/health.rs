@@ -1,15 +1,20 @@
-//! Reports whether documents can currently be edited and saved.
+//! The health model behind `/healthz`, `/metrics`, `/cluster` and `doctor` (`docs/decisions/health.md`).
 //!
-//! A single task runs all checks. It reads the primaries' settings every few seconds and, on request, also
-//! verifies that each primary can save a write. Concurrent callers share one check, and checks are rate
-//! limited. As a result, the status is never stale, and the load is capped at two checks per second.
+//! A single task runs all checks. It reads the primaries' settings every few seconds. On request, it also
+//! queries every node and verifies that each shard can save a write. Concurrent callers share one check, and
+//! the load is capped at two checks per second.
 
 use std::convert::Infallible;
-use std::sync::atomic::{AtomicBool, Ordering};
 
-use rustidocs_runtime::client::{Address, Client, ClientError, Command, DurabilityGuarantee};
+use futures_util::future::join_all;
+use parking_lot::Mutex;
+use rustidocs_document::cluster::{ClusterReport, Problem};
+use rustidocs_runtime::client::{Address, Client, ClientError, Command, DurabilityGuarantee, Shard};
 use rustidocs_runtime::time::{Duration, Instant, sleep_until, timeout};
 use tokio::sync::{Notify, watch};
+
+use super::cluster_status::{self, STORE_OUTAGES_KEY};
+use super::problems;
 
 /// Timeout for querying the primaries' settings and cluster state.
 const ANSWER_MAX: Duration = Duration::from_secs(2);
@@ -22,6 +27,9 @@ const CHECK_DISTANCE: Duration = Duration::from_millis(500);
 
 /// How often the settings are polled when no check has been requested.
 const LOOK_EVERY: Duration = Duration::from_secs(5);
+
+/// How long an object store outage stays on record if the service that reported it stops, in seconds.
+const STORE_OUTAGE_S: i64 = 60;
 
 /// Reasons why edits cannot currently be saved.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -40,43 +48,55 @@ pub enum HealthProblem {
 /// The durability guarantee for *saved* edits, or the reason why edits cannot be saved.
 pub type HealthResult = Result<DurabilityGuarantee, HealthProblem>;
 
+/// The result of a health check.
+#[derive(Debug, Clone)]
+pub struct HealthReport {
+    /// The guarantee of the shards that saved a test write, or an error if none did.
+    pub saved: HealthResult,
+    /// The error from each shard that failed to save a test write.
+    pub shard_errors: Vec<HealthProblem>,
+    /// The machines and their problems. Lists no machines if no node returned the cluster's layout.
+    pub cluster: ClusterReport,
+}
+
 /// The cluster's health, as observed by this service.
 #[derive(Debug)]
 pub struct Health {
     client: Client,
     asked: Notify,
     /// The result of the last check.
-    checked: watch::Sender<HealthResult>,
+    checked: watch::Sender<HealthReport>,
     /// The result of the last settings check.
     looked: watch::Sender<HealthResult>,
-    /// True if the last check found slots with corrupt files.
-    is_damaged: AtomicBool,
+    /// Set while this service cannot reach the object store.
+    store_problem: Mutex<Option<Problem>>,
 }
 
 impl Health {
     /// Creates a health monitor for the client's cluster. The status is initially unknown.
     pub fn new(client: Client) -> Health {
-        let unknown = || watch::Sender::new(Err(HealthProblem::Silent));
+        let (saved, cluster) = (Err(HealthProblem::Silent), ClusterReport::default());
         Health {
             client,
             asked: Notify::new(),
-            checked: unknown(),
-            looked: unknown(),
-            is_damaged: AtomicBool::new(false),
+            looked: watch::Sender::new(saved.clone()),
+            checked: watch::Sender::new(HealthReport { saved, shard_errors: Vec::new(), cluster }),
+            store_problem: Mutex::default(),
         }
     }
 
     /// Waits for the next check by [`Health::run`], and returns its result.
-    ///
-    /// # Errors
-    ///
-    /// Fails if [`Health::check`] finds a problem.
-    pub async fn request_check(&self) -> HealthResult {
+    pub async fn request_check(&self) -> HealthReport {
         let mut checked = self.checked.subscribe();
         self.asked.notify_one();
         // The sender lives as long as `self`.
         let _ = checked.changed().await;
-        checked.borrow().clone()
+        self.last_check()
+    }
+
+    /// Returns the result of the last requested check.
+    pub fn last_check(&self) -> HealthReport {
+        self.checked.borrow().clone()
     }
 
     /// Subscribes to the results of settings checks.
@@ -100,45 +120,46 @@ impl Health {
         }
     }
 
-    /// Reads the settings, and verifies that every primary can save a test write.
-    ///
-    /// # Errors
-    ///
-    /// Returns [`HealthProblem::Down`] if a node reports that the cluster is down, or
-    /// [`HealthProblem::Cluster`] if the write is not saved in time. Errors from [`Health::check_settings`]
-    /// are passed through.
-    pub async fn check(&self) -> HealthResult {
-        let meaning = self.check_settings().await?;
-        timeout(ANSWER_MAX, self.check_cluster()).await.unwrap_or(Err(HealthProblem::Silent))?;
-        self.client.verify_durable_writes(SAVED_MAX).await?;
-        let damaged =
-            timeout(ANSWER_MAX, self.damaged_slots()).await.map_err(|_| HealthProblem::Silent)??;
-        self.is_damaged.store(!damaged.is_empty(), Ordering::Relaxed);
-        Ok(meaning)
-    }
-
-    /// Returns true if the last check found corrupt slots. The remaining slots are still served.
-    pub fn is_damaged(&self) -> bool {
-        self.is_damaged.load(Ordering::Relaxed)
-    }
-
-    /// Returns the slots that primaries cannot read, such as `0-1023 of 10.0.0.1:7000`.
-    ///
-    /// # Errors
-    ///
-    /// Fails if a primary does not respond.
-    pub async fn damaged_slots(&self) -> Result<Vec<String>, ClientError> {
-        let mut slots = Vec::new();
-        for (node, info) in self.client.call_all_primaries(&Command::new("INFO").arg("persistence")).await {
-            let info = info?;
-            let damaged = info
-                .as_str()
-                .unwrap_or_default()
-                .lines()
-                .find_map(|it| it.strip_prefix("aof_damaged_slots:"));
-            slots.extend(damaged.map(|damaged| format!("{damaged} on {node}")));
+    /// Queries every node, and verifies that every shard can save a test write.
+    pub async fn check(&self) -> HealthReport {
+        let (shards, (nodes, mut cluster)) = tokio::join!(biased; self.check_shards(), self.query_nodes());
+        cluster.problems.extend(self.store_problem.lock().clone());
+        let (mut guarantees, mut shard_errors) = (Vec::new(), Vec::new());
+        for (primary, result) in shards {
+            match result {
+                Ok(guarantee) => guarantees.push(guarantee),
+                Err(error) => {
+                    cluster.problems.push(problems::not_saving(&primary, &error.to_string(), &nodes));
+                    shard_errors.push(error);
+                }
+            }
         }
-        Ok(slots)
+        cluster.problems.sort();
+        cluster.problems.dedup();
+        let saved = guarantees.into_iter().reduce(DurabilityGuarantee::weakest);
+        let saved = saved.ok_or_else(|| shard_errors.first().cloned().unwrap_or(HealthProblem::Silent));
+        HealthReport { saved, shard_errors, cluster }
+    }
+
+    /// Returns the problems that nodes and services have reported, without performing test writes.
+    pub async fn reported_problems(&self) -> Vec<Problem> {
+        self.query_nodes().await.1.problems
+    }
+
+    /// Records whether the service on this machine can reach the object store. An outage is also stored in
+    /// the cluster, so that every machine reports it.
+    pub async fn record_store_status(&self, machine: &str, is_available: bool) {
+        let problem = (!is_available).then(|| problems::store_unavailable(machine));
+        let was_available = std::mem::replace(&mut *self.store_problem.lock(), problem).is_none();
+        let command = |name| Command::new(name).key(STORE_OUTAGES_KEY);
+        let commands = match (was_available, is_available) {
+            (true, true) => return,
+            (false, true) => vec![command("SREM").arg(machine)],
+            (_, false) => vec![command("SADD").arg(machine), command("EXPIRE").int(STORE_OUTAGE_S)],
+        };
+        if let Err(error) = self.client.transaction(STORE_OUTAGES_KEY, commands).await {
+            tracing::debug!(%error, "failed to share the status of the object store");
+        }
     }
 
     /// Reads the settings of every primary. Logs the result if it has changed.
@@ -148,10 +169,7 @@ impl Health {
     /// Returns [`HealthProblem::Silent`] if the cluster times out, or [`HealthProblem::Cluster`] if a primary
     /// cannot be queried or has unsafe settings.
     pub async fn check_settings(&self) -> HealthResult {
-        let verdict = match timeout(ANSWER_MAX, self.client.durability_guarantee()).await {
-            Ok(meaning) => meaning.map_err(HealthProblem::from),
-            Err(_) => Err(HealthProblem::Silent),
-        };
+        let verdict = with_timeout(self.client.durability_guarantee()).await;
         let before = self.looked.send_replace(verdict.clone());
         match (&verdict, before) {
             (Ok(now), Ok(before)) if *now == before => {}
@@ -160,21 +178,45 @@ impl Health {
                 tracing::info!("durability of saved edits: {meaning}")
             }
             (Ok(meaning), _) => tracing::warn!("durability of saved edits: {meaning}"),
-            (Err(problem), _) => tracing::warn!("edits cannot be saved right now: {problem}"),
+            (Err(problem), _) => tracing::warn!("some or all edits cannot be saved right now: {problem}"),
         }
         verdict
     }
 
-    async fn check_cluster(&self) -> Result<(), HealthProblem> {
-        if !self.client.slot_map().is_cluster() {
-            return Ok(());
+    async fn query_nodes(&self) -> (Vec<cluster_status::NodeStatus>, ClusterReport) {
+        let config = self.client.config();
+        match cluster_status::nodes_for_report(&config).await {
+            Ok(nodes) => {
+                let report = cluster_status::report(&config, &nodes).await;
+                (nodes, report)
+            }
+            Err(why) => (Vec::new(), ClusterReport { risk: Some(why), ..ClusterReport::default() }),
         }
-        let info = Command::new("CLUSTER").arg("INFO").idempotent();
-        for (node, answer) in self.client.call_all_primaries(&info).await {
-            if answer?.as_str().is_some_and(|text| text.contains("cluster_state:fail")) {
-                return Err(HealthProblem::Down(node));
+    }
+
+    /// Checks each shard independently, because a failed shard does not affect documents on the others.
+    async fn check_shards(&self) -> Vec<(Address, HealthResult)> {
+        let map = self.client.slot_map();
+        let checks =
+            map.shards().iter().map(|shard| async { (shard.primary.clone(), self.check_shard(shard).await) });
+        // The settings check keeps subscribers up to date while checks are being requested.
+        tokio::join!(biased; self.check_settings(), join_all(checks)).1
+    }
+
+    async fn check_shard(&self, shard: &Shard) -> HealthResult {
+        let guarantee = with_timeout(self.client.shard_guarantee(shard)).await?;
+        if self.client.slot_map().is_cluster() {
+            let info = Command::new("CLUSTER").arg("INFO").on_node(&shard.primary).idempotent();
+            let info = with_timeout(self.client.call(info)).await?;
+            if info.as_str().is_some_and(|text| text.contains("cluster_state:fail")) {
+                return Err(HealthProblem::Down(shard.primary.clone()));
             }
         }
-        Ok(())
+        self.client.verify_shard_writes(&shard.primary, SAVED_MAX).await?;
+        Ok(guarantee)
     }
+}
+
+async fn with_timeout<T>(request: impl Future<Output = Result<T, ClientError>>) -> Result<T, HealthProblem> {
+    Ok(timeout(ANSWER_MAX, request).await.map_err(|_| HealthProblem::Silent)??)
 }

@@ -143,6 +143,12 @@ impl SampledMetrics {
             }
             registry.register(name, help, gauges);
         }
+        let problems = Family::<[(&str, String); 2], Gauge>::default();
+        for problem in cluster.iter().flat_map(|cluster| &cluster.problems) {
+            let kind = serde_json::json!(problem.kind).as_str().unwrap_or_default().to_owned();
+            problems.get_or_create(&[("machine", problem.machine.clone()), ("kind", kind)]).set(1);
+        }
+        registry.register("problem", "1 for each current problem, by machine at fault", problems);
         let meaning = vec![("meaning", self.saved_meaning)];
         registry.register(
             "saved",
@@ -246,7 +252,8 @@ mod tests {
     fn dashboard_and_alerts_reference_only_existing_metrics() {
         let replicas = vec![ReplicaReport { of: "two".into(), lag_bytes: Some(0) }];
         let machines = vec![MachineReport { name: "one".into(), is_up: true, slots: 1, replicas }];
-        let cluster = Some(ClusterReport { machines, risk: None, last_backup: Some(1) });
+        let problems = vec![crate::runtime::problems::store_unavailable("one")];
+        let cluster = Some(ClusterReport { machines, risk: None, last_backup: Some(1), problems });
         let readings =
             SampledMetrics { documents: Some(1), disk: Some((1, 2)), cluster, ..SampledMetrics::default() };
         let text = Metrics::default().text(readings);

@@ -2,6 +2,7 @@
 //!
 //! - [`outbox`]: queued messages for one client, and close reasons. [`announce`]: broadcasts to all services.
 //! - [`metrics`], [`log`], [`health`]: monitoring. [`cluster_status`]: the state of the cluster's machines.
+//! - `problems`: decides what is wrong, and which machine is at fault.
 //! - [`fetch`]: outgoing HTTP requests. [`ticker`]: aligns timers so that they fire together.
 //! - [`bad_settings`]: the error for an invalid flag. [`notifications`]: change notifications for the apps.
 
@@ -14,4 +15,5 @@ pub mod log;
 pub mod metrics;
 pub mod notifications;
 pub mod outbox;
+mod problems;
 pub mod ticker;

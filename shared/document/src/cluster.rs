@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 /// The state of a cluster.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ClusterReport {
     /// The machines, sorted by name.
     pub machines: Vec<MachineReport>,
@@ -13,6 +13,40 @@ pub struct ClusterReport {
     pub risk: Option<String>,
     /// Time of the last complete backup in Unix milliseconds.
     pub last_backup: Option<u64>,
+    /// Current problems. Causes are listed before their effects.
+    #[serde(default)]
+    pub problems: Vec<Problem>,
+}
+
+/// A fault that needs an administrator's attention if it persists.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
+pub struct Problem {
+    /// The type of problem.
+    pub kind: ProblemKind,
+    /// The machine at fault.
+    pub machine: String,
+    /// A sentence that describes the problem and names the machine.
+    pub message: String,
+    /// A suggested fix.
+    pub advice: String,
+}
+
+/// The type of a problem.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum ProblemKind {
+    /// A node does not respond.
+    NotResponding,
+    /// A node cannot write its log, because its disk is full or has failed.
+    LogFailed,
+    /// The files of some slots are corrupt.
+    DamagedSlots,
+    /// A replica could not replace its primary, and neither could any other replica in the shard.
+    NotElectable,
+    /// A service cannot reach the object store.
+    StoreUnavailable,
+    /// A shard failed to save a test write.
+    NotSaving,
 }
 
 /// A group of nodes that share a hostname, or that share an IP address if they do not announce a hostname.

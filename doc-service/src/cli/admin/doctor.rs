@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use hyper::{Request, StatusCode};
-use rustidocs_document::cluster::MachineReport;
-use rustidocs_runtime::client::{ClientConfig, Encryption};
+use rustidocs_document::cluster::{MachineReport, Problem};
+use rustidocs_runtime::client::{Client, ClientConfig, Encryption};
 use rustidocs_runtime::fs;
 use rustidocs_runtime::time::now_ms;
 use rustix::process::{Resource, getrlimit};
@@ -19,6 +19,7 @@ use crate::config::{CertificateFiles, EndpointFlags, StorageFlags};
 use crate::local_node::LocalNode;
 use crate::runtime::cluster_status::{self, NodeStatus};
 use crate::runtime::fetch::Failure;
+use crate::runtime::health::Health;
 use crate::runtime::metrics::disk_bytes;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
@@ -43,9 +44,11 @@ enum Finding {
     Advice(String, &'static str),
     /// An error and a suggested fix.
     Fault(String, &'static str),
+    /// An error that the health model found.
+    Unhealthy(Problem),
 }
 
-use Finding::{Advice, Fault, Good};
+use Finding::{Advice, Fault, Good, Unhealthy};
 
 /// Prints all findings. Fails if any is an error.
 pub(super) async fn run(
@@ -79,9 +82,10 @@ pub(super) async fn run(
             Good(fact) => println!("ok     {name:<12} {fact}"),
             Advice(fact, to_do) => println!("note   {name:<12} {fact}\n{:20}{to_do}", ""),
             Fault(fact, to_do) => println!("ERROR  {name:<12} {fact}\n{:20}{to_do}", ""),
+            Unhealthy(it) => println!("ERROR  {name:<12} {}\n{:20}{}", it.message, "", it.advice),
         }
     }
-    match findings.iter().filter(|(_, finding)| matches!(finding, Fault(..))).count() {
+    match findings.iter().filter(|(_, finding)| matches!(finding, Fault(..) | Unhealthy(_))).count() {
         0 => Ok(()),
         1 => Err("found 1 problem".into()),
         faults => Err(format!("found {faults} problems").into()),
@@ -153,8 +157,13 @@ fn parse_not_after(certificate: BERReader<'_, '_>) -> ASN1Result<i64> {
 }
 
 async fn check_cluster(client: &ClientConfig) -> Vec<(&'static str, Finding)> {
-    let (nodes, report) = match tokio::try_join!(biased; cluster_status::nodes(client), cluster_status::report(client))
-    {
+    let check = async {
+        // Unlike `Client::connect`, this does not retry if no node responds.
+        let nodes = cluster_status::nodes(client).await?;
+        let health = Health::new(Client::connect(client.clone()).await.map_err(|why| why.to_string())?);
+        Ok::<_, String>((nodes, health.check().await.cluster))
+    };
+    let (nodes, report) = match check.await {
         Ok(both) => both,
         Err(why) => return vec![("cluster", Fault(why, "Check the address, the password and the log."))],
     };
@@ -168,10 +177,6 @@ async fn check_cluster(client: &ClientConfig) -> Vec<(&'static str, Finding)> {
             "New machines are assigned slots automatically. If this persists, check the machine's log.",
         ),
         None => Good(format!("can survive the loss of any one machine: {places}")),
-        Some(risk) if machines.iter().any(|machine| !machine.is_up) => Fault(
-            risk,
-            "Start that machine and check its network. If it is permanently lost, run `leave --dead NAME`.",
-        ),
         Some(risk) if machines.len() < MACHINES_FOR_FAILOVER => {
             Advice(risk, "To add machines, see docs/hosting/cluster.md.")
         }
@@ -189,7 +194,9 @@ async fn check_cluster(client: &ClientConfig) -> Vec<(&'static str, Finding)> {
         }
         Some(days) => Advice(format!("the last backup is {days} days old"), to_do),
     };
-    vec![("cluster", state), ("clock", check_clock(client, &nodes).await), ("backup", backup)]
+    let state = report.problems.is_empty().then_some(state);
+    let cluster = report.problems.into_iter().map(Unhealthy).chain(state).map(|finding| ("cluster", finding));
+    cluster.chain([("clock", check_clock(client, &nodes).await), ("backup", backup)]).collect()
 }
 
 async fn check_clock(client: &ClientConfig, nodes: &[NodeStatus]) -> Finding {

@@ -4,14 +4,17 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use bytes::Bytes;
 use rustidocs_runtime::client::{Address, Client, ClientConfig, Command};
 use rustidocs_runtime::time::{Duration, Instant, sleep};
 use shared::limits::LEAVING_PRIORITY;
 
 use crate::config::invitation::Invitation;
-use crate::local_node::machine::LocalMachine;
+use crate::config::object_store_for;
+use crate::local_node::machine::{LocalMachine, REMOVED_NODES};
 use crate::runtime::cluster_status::{self, NodeStatus};
 use crate::runtime::fetch::Failure;
+use crate::store::history::store::Store;
 
 /// Cluster polling interval.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
@@ -32,7 +35,7 @@ const REMOVED_KEY: &str = "docs:removed-nodes";
 /// The `replica-priority` of a node that is not leaving the cluster. This is the redis.conf default.
 const STAYING_PRIORITY: &str = "100";
 
-fn load_machine(data: &Path) -> Result<LocalMachine, Failure> {
+pub(super) fn load_machine(data: &Path) -> Result<LocalMachine, Failure> {
     let alone = || format!("{} is not part of a cluster: start its service with --machine", data.display());
     Ok(LocalMachine::load(data)?.ok_or_else(alone)?)
 }
@@ -87,7 +90,7 @@ pub(super) async fn leave(data: &Path) -> Result<(), Failure> {
         }
         tell(&priority).await;
         let left =
-            |now: Vec<NodeStatus>| now.iter().filter(|it| it.machine == *name).map(|it| it.slots).sum();
+            |now: Vec<NodeStatus>| now.iter().filter(|it| it.machine == *name).map(|it| it.slots.len()).sum();
         let left = cluster_status::nodes(&own).await.map_or(slots, left);
         if left != slots {
             println!("{name} has {left} slots");
@@ -147,7 +150,8 @@ pub(crate) async fn wait_until_removed(machine: &LocalMachine, client: &Client) 
 
 /// Removes a dead remote machine from the cluster.
 pub(super) async fn remove(data: &Path, name: &str, force: bool) -> Result<(), Failure> {
-    let client = load_machine(data)?.client();
+    let machine = load_machine(data)?;
+    let client = machine.client();
     let nodes = cluster_status::nodes(&client)
         .await
         .map_err(|why| format!("this command requires a running service: {why}"))?;
@@ -161,8 +165,8 @@ pub(super) async fn remove(data: &Path, name: &str, force: bool) -> Result<(), F
     }
     // Before making any changes, verify that every slot will still be stored on a live node.
     let mut heirs = Vec::new();
-    for primary in nodes.iter().filter(|node| node.slots > 0 && node.info.is_none()) {
-        let replicas = || nodes.iter().filter(|it| it.primary.as_ref() == Some(&primary.id));
+    for primary in nodes.iter().filter(|node| node.has_slots() && node.info.is_none()) {
+        let replicas = || nodes.iter().filter(|it| it.is_replica_of(primary));
         match replicas().find(|replica| replica.info.is_some()) {
             Some(heir) if primary.machine == name => heirs.push(heir),
             None if primary.machine == name || replicas().any(|replica| replica.machine == name) => {
@@ -170,8 +174,8 @@ pub(super) async fn remove(data: &Path, name: &str, force: bool) -> Result<(), F
                 let copies = copies.into_iter().collect::<Vec<_>>().join(" and ");
                 return Err(format!(
                     "{} slots are stored only on {copies}. Keep the disks and restart one of \
-                     those machines. If that is not possible, restore a backup into a new cluster",
-                    primary.slots
+                     those machines. If that is not possible, see `rustidocs-server recover --help`",
+                    primary.slots.len()
                 )
                 .into());
             }
@@ -185,17 +189,38 @@ pub(super) async fn remove(data: &Path, name: &str, force: bool) -> Result<(), F
         println!("Waiting for {} to take over from {name}.", heir.machine);
     }
     forget(&client, name).await?;
-    let note =
-        dead.iter().fold(Command::new("SADD").key(REMOVED_KEY), |note, node| note.arg(node.id.clone()));
-    if let Err(why) = async { Client::connect(client).await?.call(note.idempotent()).await }.await {
+    let in_store = async { mark_removed_in_store(&open_store(data, &machine).await?, &dead).await }.await;
+    let in_cluster = async { mark_removed_in_cluster(&Client::connect(client).await?, &dead).await }.await;
+    if let Err(why) = in_store.or(in_cluster) {
         eprintln!("If {name} comes back online, it will not detect that it was removed: {why}");
     }
     println!("Removed {name} from the cluster. It can rejoin with an empty data directory.");
     Ok(())
 }
 
+/// Opens the cluster's object store.
+pub(super) async fn open_store(data: &Path, machine: &LocalMachine) -> Result<Store, Failure> {
+    let store = Store::open(&object_store_for(data))?;
+    machine.check_store(&store).await?;
+    Ok(store)
+}
+
+/// Prevents the machines of these nodes from starting, and stops them if they are running.
+pub(super) async fn mark_removed_in_store(store: &Store, nodes: &[&NodeStatus]) -> Result<(), Failure> {
+    for node in nodes {
+        store.put(&format!("{REMOVED_NODES}/{}", node.id), Bytes::new()).await?;
+    }
+    Ok(())
+}
+
+/// Stops the machines of these nodes if they reach the cluster but not the object store.
+pub(super) async fn mark_removed_in_cluster(client: &Client, nodes: &[&NodeStatus]) -> Result<(), Failure> {
+    let add = nodes.iter().fold(Command::new("SADD").key(REMOVED_KEY), |add, node| add.arg(node.id.clone()));
+    Ok(client.call(add.idempotent()).await.map(drop)?)
+}
+
 /// Makes all reachable nodes forget the nodes of a machine that has no slots.
-async fn forget(client: &ClientConfig, name: &str) -> Result<(), Failure> {
+pub(super) async fn forget(client: &ClientConfig, name: &str) -> Result<(), Failure> {
     let deadline = Instant::now() + FORGET_MAX;
     let mut forgotten = BTreeSet::new();
     loop {
@@ -210,7 +235,7 @@ async fn forget(client: &ClientConfig, name: &str) -> Result<(), Failure> {
 async fn try_forget(client: &ClientConfig, name: &str, ids: &mut BTreeSet<String>) -> Result<(), Failure> {
     let (gone, others): (Vec<NodeStatus>, Vec<NodeStatus>) =
         cluster_status::nodes(client).await?.into_iter().partition(|node| node.machine == name);
-    if gone.iter().any(|node| node.slots > 0) {
+    if gone.iter().any(|node| node.has_slots()) {
         return Err(format!(
             "{name} still owns slots because too few machines remain to elect its replica. Restart it, or \
              add --force if it is permanently lost"

@@ -3,10 +3,12 @@
 //! # Layout
 //!
 //! - [`machines`]: `invite` and `leave`. [`doctor`]: `doctor`. [`probe`]: `health` and similar requests.
+//! - [`recover`]: resumes service after most machines are lost.
 
 mod doctor;
 mod machines;
 mod probe;
+mod recover;
 
 pub(crate) use machines::wait_until_removed;
 
@@ -24,6 +26,7 @@ pub fn run(task: AdminTask) -> Result<(), Failure> {
             AdminTask::Invite { data } => machines::invite(&data).await,
             AdminTask::Leave { data, dead: None, .. } => machines::leave(&data).await,
             AdminTask::Leave { data, dead: Some(name), force } => machines::remove(&data, &name, force).await,
+            AdminTask::Recover { data, dead } => recover::run(&data, &dead).await,
             AdminTask::Doctor { url, endpoint, storage } => doctor::run(url, endpoint, &storage).await,
             AdminTask::Health(endpoint) => {
                 let (listen, tls) = endpoint.parse()?;

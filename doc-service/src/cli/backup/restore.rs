@@ -160,7 +160,11 @@ impl Restorer {
             (is_same, marker.undone) =
                 (now.created == meta.created, Some(RevertedEdits { after: (self.time.0, 0), by: None }));
             // The document was lost during a repair and then recreated by an open browser tab.
-            let now = match meta.sharing.clone().filter(|_| now.sharing.is_none()) {
+            let now = match meta
+                .sharing
+                .clone()
+                .filter(|_| now.sharing.as_ref().is_none_or(|it| it.owner.is_empty()))
+            {
                 Some(sharing) => {
                     let shared = service.catalog.share(now, sharing).await?;
                     service.auth.broadcast_permission_change(Some(id)).await;

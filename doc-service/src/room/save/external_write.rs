@@ -74,7 +74,7 @@ pub async fn ingest(
         let is_new = found == MetaLookup::Nothing;
         let meta = match found {
             MetaLookup::Document(meta) => meta,
-            MetaLookup::Nothing | MetaLookup::Deleted => Meta::default_for(id, now_ms()),
+            MetaLookup::Nothing | MetaLookup::Deleted => catalog.implicit_meta(id).await?,
         };
         if stored.readable().as_error().is_some() {
             client

@@ -265,7 +265,7 @@ impl SaveJob {
         let (meta, is_new) = match found {
             MetaLookup::Document(meta) if meta.created > 0 => (meta, false),
             // Create the metadata for an implicitly created document.
-            _ => (Meta { kind: self.options.kind, ..Meta::default_for(&self.id, now_ms()) }, true),
+            _ => (Meta { kind: self.options.kind, ..self.catalog.implicit_meta(&self.id).await? }, true),
         };
         if is_new {
             commands.extend(set_missing_fields(&meta));

@@ -12,7 +12,7 @@ use std::sync::Arc;
 pub use error::CatalogError;
 use rustidocs_document::DocumentKind;
 pub use rustidocs_document::catalog::{Meta, MetaLookup, SCHEMA, Search, Sharing};
-use rustidocs_runtime::client::{Client, Command};
+use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::rng;
 use rustidocs_runtime::time::now_ms;
 use shared::limits::{DOCUMENT_TITLE_BYTES_MAX, DOCUMENTS_LISTED_MAX, FOLDER_BYTES_MAX, WORKSPACE_BYTES_MAX};
@@ -26,6 +26,9 @@ const ID_LETTERS: &[u8] = b"23456789bcdfghjkmnpqrstvwxyz";
 /// Length of a generated id. There are 28^16 possible ids (more than 2^76), so they cannot be guessed and do
 /// not collide.
 const ID_LENGTH: usize = 16;
+
+/// Key that exists for a while after `recover` has given up some documents.
+pub const DATA_LOSS_KEY: &str = "docs:{default}:data-loss";
 
 /// The catalog of documents in a cluster. Validates each request against the limits.
 #[derive(Debug, Clone)]
@@ -102,13 +105,29 @@ impl Catalog {
         Ok(())
     }
 
+    /// Returns the metadata for a document that is created by its first edit. Such a document is normally
+    /// shared with the workspace. After data loss, only administrators have access, because it could be a
+    /// private document that a client is uploading again.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the cluster request fails.
+    pub async fn implicit_meta(&self, id: &DocumentId) -> Result<Meta, CatalogError> {
+        let is_restricted =
+            match self.client.call(Command::new("EXISTS").key(DATA_LOSS_KEY).idempotent()).await {
+                Err(ClientError::Server(_)) => true,
+                exists => exists?.as_int() != Some(0),
+            };
+        Ok(Meta { sharing: is_restricted.then(Sharing::default), ..Meta::default_for(id, now_ms()) })
+    }
+
     /// Creates metadata for an implicitly created text document, unless the metadata already exists.
     ///
     /// # Errors
     ///
     /// Fails if the cluster request fails.
     pub async fn ensure_metadata(&self, id: &DocumentId) -> Result<(), CatalogError> {
-        let meta = Meta::default_for(id, now_ms());
+        let meta = self.implicit_meta(id).await?;
         if self.documents.create(&meta, Vec::new()).await? {
             self.webhooks.notify_created(&meta).await;
         }

@@ -29,8 +29,7 @@ async fn fill_disk(stage: &ServiceFixture) -> Ws {
         ana.type_text(&"x".repeat(EDIT)).await;
     }
     wait::until("the service reports a full disk", || {
-        let health = request(&stage.service, "GET", "/healthz", None);
-        health.status == 503 && health.error().contains("disk")
+        request(&stage.service, "GET", "/healthz", None).json()["problems"][0]["kind"] == "log_failed"
     });
     ana
 }
@@ -73,7 +72,7 @@ async fn client_stays_connected_while_the_disk_is_full() {
     ana.wait_saved(client, end).await;
     assert_eq!(stored_text(&mut connect_to_owner(&stage.cluster, "notes"), "notes").len(), end as usize);
     wait::until("the service is healthy again", || {
-        request(&stage.service, "GET", "/healthz", None).status == 200
+        request(&stage.service, "GET", "/healthz", None).json()["status"] == "ok"
     });
 }
 

@@ -174,6 +174,14 @@ fn corrupt_document_is_reported_at_startup_and_can_be_restored() {
     wait::until("the health check reports the damaged document", || {
         user.get("/healthz")["damage"].as_str().is_some_and(|words| words.contains("\"plan\""))
     });
+    let (is_healthy, printed) =
+        run(binary::SERVER, &["doctor", "--data", data, "--listen", &service.address()]);
+    assert!(!is_healthy && printed.contains("on 127.0.0.1 are corrupt"), "{printed}");
+    let metrics = user.try_request("GET /metrics", NULL).body;
+    assert!(
+        metrics.contains(r#"rustidocs_problem{machine="127.0.0.1",kind="damaged_slots"} 1"#),
+        "{metrics}"
+    );
     assert!(user.list_field("/documents", "documents", "damaged").contains(&json!(true)));
     service.terminate();
 

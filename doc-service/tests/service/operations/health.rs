@@ -1,16 +1,20 @@
 //! Tests that the service reports unsafe settings and failures that prevent saving, and recovers once they
 //! are fixed.
 
+use std::fs;
+
 use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::{
     BlockingConnection, Cluster, Process, Service, TestDir, TestNode, binary, wait,
 };
 use rustidocs_runtime::time::{Duration, Instant};
-use serde_json::json;
+use serde_json::{Value, json};
 
-use crate::support::fixture::ServiceFixture;
+use crate::support::fixture::{ServiceFixture, start_service_on};
 use crate::support::http::request;
 use crate::support::resp::{connect_to_owner, stored_text};
+use crate::support::team::TestUser;
+use crate::support::tokens::write_keys;
 use crate::support::ws::Ws;
 
 const LOG: [&str; 2] = ["--appendonly", "yes"];
@@ -203,4 +207,46 @@ fn health_check_writes_are_throttled() {
     let statistics = node.connect().call(&["INFO", "commandstats"]).as_str().unwrap().to_owned();
     let writes = statistics.split("cmdstat_xadd:calls=").nth(1).unwrap().split(',').next().unwrap();
     assert!(writes.parse::<u128>().unwrap() <= 2 + started.elapsed().as_millis() / 500, "{writes}");
+}
+
+#[test]
+fn unreachable_object_store_is_reported_by_every_service() {
+    let cluster = Cluster::start_rustidocs(1, 0);
+    let [lost, kept] = ["lost", "kept"].map(|name| cluster.dir().path().join(name));
+    let stage = ServiceFixture::with_cluster(cluster, &["--objects", lost.to_str().unwrap()]);
+    let other = start_service_on(&stage.cluster, &["--objects", kept.to_str().unwrap()]);
+    fs::remove_dir_all(&lost).unwrap();
+    fs::write(&lost, "a file in place of the directory").unwrap();
+    let problems = || request(&other, "GET", "/cluster", None).json()["problems"].take();
+    wait::until("the other service reports the outage", || problems()[0]["kind"] == "store_unavailable");
+    let health = request(&stage.service, "GET", "/healthz", None);
+    assert_eq!((health.status, &health.json()["status"]), (200, &json!("degraded")));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lost_shard_does_not_affect_other_documents_but_blocks_its_members() {
+    let options = [&LOG[..], &["--cluster-require-full-coverage", "no"]].concat();
+    let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &options);
+    let keys = write_keys(cluster.dir().path());
+    let mut stage = ServiceFixture::with_cluster(cluster, &[&keys[0], &keys[1]]);
+    let (root, lost) = (TestUser::admin(&stage.service), stage.cluster.owner_of("docs:members"));
+    assert_eq!(lost, stage.cluster.owner_of("docs:{default}"), "the document list should be lost too");
+    assert_ne!(lost, stage.cluster.owner_of("doc:{b}"));
+    root.request("POST /documents", json!({ "kind": "text", "id": "b" }));
+    let ana = root.add_member("Ana", "write");
+    let mut open = ana.open("b").await;
+    save(&mut open, "one").await;
+
+    stage.cluster.node_mut(lost).kill();
+    // This makes Ana's connection check its permissions now.
+    connect_to_owner(&stage.cluster, "b").call(&["PUBLISH", "docs:control", r#"{"event":"links"}"#]);
+    let denied = std::thread::spawn(move || ana.try_request("GET /documents/b/content", Value::Null).status);
+    save(&mut root.open("b").await, " two").await;
+    root.append("b", " three");
+    root.request("POST /documents/b/comments", json!({ "do": "add", "find": "two", "text": "Why?" }));
+    assert_eq!(root.read("b"), "one two three");
+    let health = root.get("/healthz");
+    assert_eq!((&health["status"], &health["unavailable_shards"]), (&json!("degraded"), &json!(1)));
+    assert_eq!(denied.join().unwrap(), 503);
+    assert_eq!(open.wait_closed().await.code, 1013);
 }

@@ -9,6 +9,7 @@ use rustidocs_runtime::testing::guide::{NAMES, Servers, commands};
 use rustidocs_runtime::testing::machines::run_isolated;
 use rustidocs_runtime::testing::{Process, cases, wait};
 use rustidocs_runtime::time::{Duration, Instant, sleep, timeout};
+use serde_json::json;
 use tokio::runtime::Runtime;
 use tokio::task::JoinSet;
 
@@ -43,18 +44,22 @@ struct Deployment {
 }
 
 impl Deployment {
-    /// Starts with a document on a single machine, then scales to three machines while users are typing.
-    fn scale_to_three() -> Deployment {
-        let servers = Servers::new(4);
-        let ([start], [link], [copy, first, ..]) =
-            (commands("Start"), commands("Invite users"), commands::<5>("Add machines"));
-        let mut alone = servers.start_server(0, &start);
+    /// Starts the first machine with this command, and creates an administrator's token.
+    fn new(start: &str) -> Deployment {
+        let (servers, [link]) = (Servers::new(4), commands("Invite users"));
+        let services = [Some(servers.start_server(0, start)), None, None, None];
         let link = servers.run(&link.replace("write", "admin"));
         let (token, runtime) = (link.split_once('#').unwrap().1.to_owned(), Runtime::new().unwrap());
-        let (services, record, is_done, people) = Default::default();
-        let mut team = Deployment { services, servers, token, record, is_done, people, runtime };
-        team.request(0, "POST /documents", Some(serde_json::json!({ "kind": "text", "id": "old" })));
-        alone.terminate();
+        let (record, is_done, people) = Default::default();
+        Deployment { services, servers, token, record, is_done, people, runtime }
+    }
+
+    /// Starts with a document on a single machine, then scales to three machines while users are typing.
+    fn scale_to_three() -> Deployment {
+        let [copy, first, ..] = commands::<5>("Add machines");
+        let mut team = Deployment::new(&Deployment::start_command());
+        team.request(0, "POST /documents", Some(json!({ "kind": "text", "id": "old" })));
+        team.stop(0);
         team.servers.run(&copy);
         team.services[0] = Some(team.servers.start_server(0, &first));
         for person in 0..PEOPLE {
@@ -90,6 +95,12 @@ impl Deployment {
     fn request(&self, machine: u8, what: &str, body: Option<serde_json::Value>) -> TestResponse {
         let ((method, path), bearer) = (what.split_once(' ').unwrap(), format!("Bearer {}", self.token));
         send(&self.address(machine), method, path, &[("authorization", &bearer)], body)
+    }
+
+    /// Appends text to a document, and returns the response status.
+    fn append(&self, machine: u8, id: &str, text: &str) -> u16 {
+        let edits = json!([{ "do": "append", "text": text }]);
+        self.request(machine, &format!("POST /documents/{id}/edits"), Some(edits)).status
     }
 
     fn join_command(&self, inviter: u8) -> String {
@@ -140,8 +151,7 @@ impl Deployment {
         let deadline = Instant::now() + 3 * wait::TIMEOUT;
         loop {
             let report = self.request(machine, "GET /cluster", None).json();
-            let shares = report["machines"].as_array().into_iter().flatten().map(|it| it["slots"].as_u64());
-            if shares.map(|slots| slots.unwrap() / 3).eq([5_461 / 3; 3]) && report["risk"].is_null() {
+            if is_balanced(&report) && report["risk"].is_null() {
                 return self.wait_for_doctor(machine, "can survive the loss of any one machine");
             }
             assert!(Instant::now() < deadline, "the cluster layout did not settle: {report}");
@@ -174,6 +184,12 @@ impl Deployment {
         }
         println!("all {} saved words are there", record.saved.iter().map(Vec::len).sum::<usize>());
     }
+}
+
+/// Returns true if a `/cluster` response lists three machines with equal shares of the slots.
+fn is_balanced(report: &serde_json::Value) -> bool {
+    let shares = report["machines"].as_array().into_iter().flatten().map(|it| it["slots"].as_u64());
+    shares.map(|slots| slots.unwrap() / 3).eq([5_461 / 3; 3])
 }
 
 /// Simulates a user typing. Each connection starts with an empty document, so it cannot restore a word that
@@ -275,7 +291,10 @@ fn add_and_remove_machines(team: &mut Deployment) {
     team.wait_for_progress("a replacement", None);
     team.servers.machines.reconnect(2);
     assert!(
-        team.servers.try_run(2, &Deployment::start_command()).unwrap().contains("removed from the cluster")
+        team.servers
+            .try_run(2, &Deployment::start_command())
+            .unwrap_err()
+            .contains("removed from the cluster")
     );
     team.wait_for_progress("the return of a removed machine", Some(2));
     team.wait_until_fault_tolerant(0);
@@ -309,4 +328,87 @@ fn add_and_remove_machines(team: &mut Deployment) {
             .unwrap_err()
             .contains("is no longer part of its cluster")
     );
+}
+
+#[test]
+fn last_machine_recovers_after_losing_the_majority() {
+    run_isolated(|| {
+        let ([_, first, ..], [report, recover]) = (commands::<5>("Add machines"), commands("Recover"));
+        let mut team = Deployment::new(&first);
+        // Replicas on the other machines cannot be elected, so the first failure takes a shard down.
+        for machine in [1, 2] {
+            let settings = team.servers.data_dir(machine).join("node.conf");
+            std::fs::write(settings, "cluster-replica-no-failover yes\n").unwrap();
+            team.join(machine, 0);
+        }
+        let deadline = Instant::now() + 3 * wait::TIMEOUT;
+        loop {
+            // This obstacle is only reported for replicas that are in sync.
+            let report = team.request(2, "GET /cluster", None).json();
+            if is_balanced(&report) && report.to_string().matches("no-failover is enabled").count() == 2 {
+                break;
+            }
+            assert!(Instant::now() < deadline, "the cluster layout did not settle: {report}");
+        }
+        let ids: Vec<String> = ('a'..='l').map(String::from).collect();
+        for id in &ids {
+            team.request(0, "POST /documents", Some(json!({ "kind": "text", "id": id })));
+            assert_eq!(team.append(0, id, "old"), 200);
+        }
+        let backup = |task: &str| {
+            format!("rustidocs-server {task} /var/lib/rustidocs/b.zip --data /var/lib/rustidocs")
+        };
+        team.servers.try_run(2, &backup("backup")).unwrap();
+
+        team.power_off(0);
+        wait::until("the other shards are still saving", || {
+            team.request(2, "GET /healthz", None).json()["unavailable_shards"] == 1
+        });
+        team.wait_for_doctor(2, "cannot be saved: one.example is not responding");
+        assert!(team.servers.try_run(2, &recover).unwrap_err().contains("a majority is still reachable"));
+        let wiped = first.replace("/var/lib/rustidocs", "/var/lib/rustidocs/wiped");
+        assert!(team.servers.try_run(0, &wiped).unwrap_err().contains("--join INVITATION"));
+
+        // This machine keeps running, and has to discover that it was removed.
+        team.servers.machines.disconnect(1);
+        let losses = wait::until_some("the majority is lost", || {
+            team.servers.try_run(2, &report).err().filter(|it| it.contains("nothing was changed"))
+        });
+        assert!(losses.contains("slots have no remaining copy"), "{losses}");
+        assert_eq!(team.request(2, "GET /healthz", None).status, 503);
+        println!("{losses}\n{}", team.servers.try_run(2, &recover).unwrap());
+        team.servers.machines.reconnect(0);
+        team.servers.machines.reconnect(1);
+        assert!(team.servers.try_run(0, &first).unwrap_err().contains("removed from the cluster"));
+        assert!(team.services[1].take().unwrap().wait().success());
+
+        team.wait_for_doctor(2, "stored on only one machine");
+        let listed = team.request(2, "GET /documents", None).json();
+        let is_listed =
+            |id: &&String| listed["documents"].as_array().unwrap().iter().any(|it| it["id"] == **id);
+        let (kept, lost): (Vec<_>, Vec<_>) = ids.iter().partition(is_listed);
+        assert!(kept.len() >= lost.len(), "only one of three shards should be lost: {listed}");
+        for id in kept {
+            assert_eq!(team.append(2, id, " new"), 200);
+            assert_eq!(team.request(2, &format!("GET /documents/{id}?format=text"), None).body, "old new");
+        }
+        assert!(lost.iter().all(|id| team.append(2, id, " new") == 404));
+        // A client that uploads its copy of a lost document must not expose it to the whole workspace.
+        team.runtime.block_on(async {
+            let mut tab = Ws::join(&team.address(2), &format!("{}?token={}", lost[1], team.token)).await;
+            tab.type_text("private").await;
+            tab.wait_for_echo().await;
+        });
+        let info = team.request(2, &format!("GET /documents/{}?format=info", lost[1]), None).json();
+        assert!(info["sharing"].is_object() && info["sharing"]["workspace"].is_null(), "{info}");
+        let lost = lost[0];
+        team.servers.try_run(2, &format!("{} --document {lost}", backup("restore"))).unwrap();
+        assert_eq!(team.request(2, &format!("GET /documents/{lost}?format=text"), None).body, "old");
+        if cases(false, true) {
+            std::fs::remove_dir_all(team.servers.data_dir(0)).unwrap();
+            team.join(0, 2);
+            team.join(3, 2);
+            team.wait_for_doctor(2, "no-failover is enabled");
+        }
+    });
 }

@@ -1,7 +1,7 @@
 // Admin dialog for the servers that store the documents.
 
 import { request } from '../api'
-import type { ClusterReport, MachineReport } from '../generated/http'
+import type { ClusterReport, MachineReport, Problem } from '../generated/http'
 import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
@@ -15,14 +15,18 @@ function row({ name, is_up, slots, replicas }: MachineReport): HTMLElement {
   return entry(name, [words.slots(slots), ...copies].join(' · '), h('span', { class: 'quiet' }, is_up ? words.up : words.down))
 }
 
+function problemRow({ message, advice }: Problem): HTMLElement {
+  return h('p', {}, h('span', { class: 'error' }, message), ' ', h('span', { class: 'quiet' }, advice))
+}
+
 /** Opens the server list. */
 export function openCluster(): void {
   const attempts = new RequestRunner()
   const [state, list] = [h('div', { role: 'status' }), h('ul', { class: 'entries', 'aria-label': words.machines })]
   const read = async (): Promise<void> => {
-    const { machines, risk, last_backup } = await request<ClusterReport>('GET', '/cluster')
+    const { machines, risk, last_backup, problems = [] } = await request<ClusterReport>('GET', '/cluster')
     const backup = last_backup == null ? words.noBackup : words.backup(formatMinute(last_backup))
-    fill(state, h('p', {}, `${risk ?? words.safe} ${backup}`))
+    fill(state, h('p', {}, `${risk ?? words.safe} ${backup}`), ...problems.map(problemRow))
     fill(list, ...machines.map(row))
   }
   openDialog(words.title, [state, list, attempts.error, attempts.button(words.refresh, read)]).className = 'medium'

@@ -23,7 +23,7 @@ pub struct Service {
 }
 
 impl Service {
-    /// Starts the service with `--NAME VALUE` options and waits until `/healthz` returns 200. `cluster` is
+    /// Starts the service with `--NAME VALUE` options and waits until every shard can save. `cluster` is
     /// the cluster URL, such as `redis://127.0.0.1:7000`. The log goes in `folder`.
     pub fn start_on(cluster: &str, folder: &Path, options: &[&str]) -> Service {
         Service::start_with(["--cluster", cluster], folder, options)
@@ -58,7 +58,9 @@ impl Service {
         args.extend(self.options.iter().cloned());
         let mut process =
             Process::spawn_without_sigxfsz(&binary::workspace_binary(binary::SERVER), &args, &self.log);
-        process.wait_ready(|| self.get("/healthz").is_some_and(|answer| answer.starts_with("HTTP/1.1 200")));
+        process.wait_ready(|| {
+            self.get("/healthz").is_some_and(|answer| answer.contains(r#""unavailable_shards":0"#))
+        });
         self.process = Some(process);
     }
 

@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::IntoResponse;
-use rustidocs_document::cluster::ClusterReport;
+use rustidocs_document::cluster::{ClusterReport, ProblemKind};
 use rustidocs_runtime::client::Command;
 use rustidocs_runtime::time::{Duration, timeout};
 use serde_json::{Value, json};
@@ -15,27 +15,27 @@ use shared::names::{DEFAULT_WORKSPACE, workspace_key};
 use crate::api::http::{Caller, EmptyQuery, HttpError};
 use crate::auth::AccessRole;
 use crate::auth::claims::TokenScope;
-use crate::runtime::cluster_status;
+use crate::runtime::health::HealthReport;
 use crate::runtime::metrics::{SampledMetrics, disk_bytes};
 use crate::service::Service;
 
-/// How long `/metrics` waits for the cluster. The timeout keeps the service's own metrics available during a
-/// cluster outage, when they are needed most.
+/// Timeout for optional readings. It keeps the service's own metrics available during a cluster outage, when
+/// they are needed most.
 const READINGS_MAX: Duration = Duration::from_secs(3);
 
 /// The failure reason shown to unauthorized callers.
 const SECRET_REASON: &str =
     "documents cannot be edited or saved right now; use a server-wide token to see details";
 
-/// Returns 200 if every primary successfully saves a test write, and 503 otherwise. No token is required, so
-/// any monitoring system can call this endpoint. The failure reason contains cluster addresses, so it is only
-/// shown to global administrators.
+/// Returns 200 if this service can save edits to at least one shard, and 503 otherwise. No token is required,
+/// so any load balancer can call this endpoint. The `status` is `ok`, `damaged` or `degraded`. Details
+/// contain cluster addresses, so they are only shown to global administrators.
 ///
 /// # Errors
 ///
-/// Fails with 503 if the cluster is currently unable to save edits.
+/// Fails with 503 if the service cannot save any edits.
 #[utoipa::path(get, path = "/healthz", tag = "service", security(()),
-    responses((status = 200, description = "The service is healthy and saving edits.", body = Object)))]
+    responses((status = 200, description = "The service is saving edits.", body = Object)))]
 pub async fn healthz(
     State(service): State<Arc<Service>>,
     _: EmptyQuery,
@@ -43,26 +43,35 @@ pub async fn healthz(
 ) -> Result<Json<Value>, HttpError> {
     let may_know = caller
         .is_ok_and(|Caller(claims)| service.auth.require_global_role(&claims, AccessRole::Admin).is_ok());
-    match service.health.request_check().await {
-        Ok(saved) => {
-            // Saving edits does not depend on the object store, so an object store outage does not make the
-            // service unhealthy.
-            let versions = match service.history.as_ref().map(|history| history.store.is_unavailable()) {
-                Some(false) => "ok",
-                Some(true) => "the object store is unavailable",
-                None => "off",
-            };
-            let mut health = json!({ "status": "ok", "saved": saved.to_string(), "versions": versions });
-            if service.health.is_damaged() {
-                health["status"] = "damaged".into();
-                health["damage"] =
-                    if may_know { service.corruption_report().await?.into() } else { Value::Null };
-            }
-            Ok(Json(health))
-        }
-        Err(problem) if may_know => Err(HttpError::unavailable(problem)),
-        Err(_) => Err(HttpError::unavailable(SECRET_REASON)),
+    let HealthReport { saved, shard_errors, cluster } = service.health.request_check().await;
+    let problems = cluster.problems;
+    let saved = saved.map_err(|error| {
+        let causes = problems.iter().filter(|it| it.kind != ProblemKind::NotSaving);
+        let reason = causes.fold(format!("{error}."), |reason, it| format!("{reason} {}", it.message));
+        HttpError::unavailable(if may_know { &reason } else { SECRET_REASON })
+    })?;
+    let versions = match service.history.as_ref().map(|history| history.store.is_unavailable()) {
+        Some(false) => "ok",
+        Some(true) => "the object store is unavailable",
+        None => "off",
+    };
+    let mut health = json!({
+        "status": if problems.is_empty() { "ok" } else { "degraded" },
+        "saved": saved.to_string(),
+        "versions": versions,
+        "unavailable_shards": shard_errors.len(),
+    });
+    if problems.iter().any(|it| it.kind == ProblemKind::DamagedSlots) {
+        health["status"] = "damaged".into();
+        health["damage"] = Value::Null;
     }
+    if may_know {
+        if let Ok(Some(damage)) = timeout(READINGS_MAX, service.corruption_report(&problems)).await {
+            health["damage"] = damage.into();
+        }
+        health["problems"] = json!(problems);
+    }
+    Ok(Json(health))
 }
 
 /// Returns metrics in the Prometheus text format. Requires a metrics or full-access token.
@@ -82,21 +91,22 @@ pub async fn metrics(
         service.auth.require_global_role(&claims, AccessRole::Admin)?;
     }
     let count = service.client.call(Command::new("ZCARD").key(workspace_key(DEFAULT_WORKSPACE)).idempotent());
-    let client = service.client.config();
-    let (documents, cluster) = tokio::join!(biased; timeout(READINGS_MAX, count), timeout(READINGS_MAX, cluster_status::report(&client)));
-    let saved = service.health.subscribe().borrow().clone();
+    let check = timeout(READINGS_MAX, service.health.request_check());
+    let (documents, report) = tokio::join!(biased; timeout(READINGS_MAX, count), check);
+    // A slow check continues in the background, and the next scrape reports its result.
+    let HealthReport { saved, cluster, .. } = report.unwrap_or_else(|_| service.health.last_check());
     let text = service.metrics.text(SampledMetrics {
         saved_meaning: saved.map_or_else(|_| "saving is unavailable".to_owned(), |it| it.to_string()),
         documents: documents.ok().and_then(|count| count.ok()?.as_int()?.try_into().ok()),
         room_bytes: service.memory.reserved() as u64,
         disk: service.data.as_deref().and_then(|data| disk_bytes(data).ok()),
-        cluster: cluster.ok().and_then(Result::ok),
+        cluster: Some(cluster).filter(|it| !it.machines.is_empty()),
     });
     Ok(([(CONTENT_TYPE, crate::runtime::metrics::MEDIA_TYPE)], text))
 }
 
-/// Lists the cluster's servers with their slots and replicas, and reports whether the cluster can survive the
-/// loss of any single server.
+/// Lists the cluster's servers with their slots, replicas and problems, and reports whether the cluster can
+/// survive the loss of any single server.
 ///
 /// # Errors
 ///
@@ -109,5 +119,9 @@ pub async fn cluster(
     _: EmptyQuery,
 ) -> Result<Json<ClusterReport>, HttpError> {
     service.auth.require_global_role(&claims, AccessRole::Admin)?;
-    cluster_status::report(&service.client.config()).await.map(Json).map_err(HttpError::unavailable)
+    let report = service.health.request_check().await.cluster;
+    if report.machines.is_empty() {
+        return Err(HttpError::unavailable(report.risk.unwrap_or_default()));
+    }
+    Ok(Json(report))
 }

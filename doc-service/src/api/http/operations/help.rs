@@ -84,7 +84,7 @@ Permissions, if authentication is enabled (Authorization: Bearer TOKEN, or ?toke
   POST   /session                                     {\"invitation\": \"TOKEN\"}; DELETE signs out
   GET    /audit                                       newest first; ?before=ID
 
-  GET    /healthz                                     whether every primary can currently save writes
+  GET    /healthz                                     whether edits can be saved, and any problems
   GET    /metrics                                     Prometheus metrics
   GET    /cluster                                     machines, slots, replicas, the last backup
   GET    /licences                                    third-party licenses for the web app
