@@ -217,7 +217,7 @@ impl Service {
             Comments::for_document(&self.client, id).put_in_trash(history, &meta).await?;
             history.put_in_trash(&meta, by.author(), now_ms()).await?;
         }
-        let links = self.auth.links.list(id, now_ms() / 1_000).await.unwrap_or_default();
+        let links = self.auth.links.list(id).await.unwrap_or_default();
         self.catalog.delete(&meta).await?;
         self.directory.close_deleted(id).await;
         announce::document_deleted(&self.client, id).await;

@@ -5,11 +5,11 @@ use std::io;
 use std::pin::pin;
 use std::sync::Arc;
 
-use rustidocs_runtime::SIMULATED;
-use rustidocs_runtime::client::{Client, ClientError};
+use rustidocs_runtime::client::{Address, Client, ClientError};
 use rustidocs_runtime::net::TcpListener;
 use rustidocs_runtime::time::{Duration, timeout};
 use rustidocs_runtime::tls::pem::PemError;
+use rustidocs_runtime::{SIMULATED, clock};
 use rustix::process::{Resource, getrlimit, setrlimit};
 
 use crate::api::sockets::admission::{ConnectionLimits, OPEN_FILES_NEEDED};
@@ -147,6 +147,7 @@ pub async fn run_until(
         never = service.health.run() => match never {},
         never = restart_failed_node(node.as_ref(), &service.health) => match never {},
         () = listener::serve(listener, certificate.clone(), router, open_file_limit(), &service.stranger_log) => {}
+        never = clock::follow_majority(|| (service.client.config(), nodes(&service.client))) => match never {},
         never = service.auth.refresh_keys() => match never {},
         never = service.catalog.webhooks.run() => match never {},
         never = service.notifications.run(&service.client) => match never {},
@@ -266,9 +267,19 @@ fn open_file_limit() -> usize {
     limit.and_then(|files| usize::try_from(files).ok()).unwrap_or(OPEN_FILES_NEEDED)
 }
 
-/// Connects to the cluster. A local node may be slow to load its files, so this keeps retrying as long as the
-/// node is running.
+/// Connects to the cluster, and compares clocks before anything is given a timestamp.
 async fn connect(settings: &ServerSettings, node: Option<&LocalNode>) -> Result<Client, StartError> {
+    let client = wait_for_cluster(settings, node).await?;
+    clock::compare_with(&client.config(), &nodes(&client)).await;
+    Ok(client)
+}
+
+fn nodes(client: &Client) -> Vec<Address> {
+    client.slot_map().nodes().cloned().collect()
+}
+
+/// A local node may be slow to load its files, so this keeps retrying as long as the node is running.
+async fn wait_for_cluster(settings: &ServerSettings, node: Option<&LocalNode>) -> Result<Client, StartError> {
     let Some(node) = node else { return Ok(Client::connect(settings.cluster.clone()).await?) };
     loop {
         match Client::connect(node.client()).await {

@@ -308,7 +308,7 @@ pub const PERSON_BYTES_MAX: usize = 200;
 /// even when escaped.
 pub const AUTHOR_BYTES_MAX: usize = 8 * PERSON_BYTES_MAX;
 
-/// Maximum number of active links per document.
+/// Maximum number of links per document. At the limit, a new link replaces an expired one.
 pub const DOCUMENT_LINKS_MAX: usize = 1_000;
 
 /// Maximum number of link changes queued per connection. If the queue overflows, the connection still

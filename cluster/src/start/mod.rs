@@ -4,11 +4,13 @@
 //!
 //! - [`effects`]: applies the cluster engine's state changes to the node.
 //! - [`redis_files`]: imports Redis and Valkey data files.
+//! - [`clock`]: keeps the node on the time that most machines agree on.
 //! - [`full_disk`]: restarts a node once its disk has space again.
 //! - [`local`]: runs an automatically configured cluster in a single process.
 //! - [`daemon`]: reports to the parent process. [`signals`]: handles termination signals. [`handover`]: hands
 //!   the primary role over to a replica on shutdown.
 
+mod clock;
 pub mod daemon;
 mod effects;
 pub mod full_disk;
@@ -222,6 +224,7 @@ impl RunningNode {
         if node.bus.is_some() {
             let migrating = slot_migration::run(Arc::clone(&node));
             node.workers.spawn_dedicated("slot-migration", migrating).map_err(NodeError::Worker)?;
+            node.workers.spawn(clock::follow_majority(Arc::clone(&node)));
             node.workers.spawn(slot_migration::complete_transfers(Arc::clone(&node)));
             node.workers.spawn(slot_migration::run_claims(Arc::clone(&node)));
             node.workers.spawn(slot_migration::run_claim_responder(Arc::clone(&node)));

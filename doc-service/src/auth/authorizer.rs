@@ -207,7 +207,7 @@ impl Auth {
         let (mut role, mut id) = (AccessRole::Admin, id.to_owned());
         for _ in 0..LINK_CHAIN_MAX {
             let link = self.links.find(document, &id).await?.ok_or(TokenValidationError::Revoked)?;
-            if link.expires.is_some_and(|expires| expires <= now_secs()) {
+            if link.is_expired(now_secs()) {
                 return Err(TokenValidationError::Expired.into());
             }
             role = role.min(link.role);

@@ -36,6 +36,11 @@ pub struct ShareLink {
 }
 
 impl ShareLink {
+    /// Returns true if the link has expired at this time, given in Unix seconds.
+    pub fn is_expired(&self, now_s: u64) -> bool {
+        self.expires.is_some_and(|expires| expires <= now_s)
+    }
+
     /// Ties a link to its creator's permissions. A link created by a member remains valid after the member's
     /// session ends.
     pub fn with_creator(self, maker: &Claims) -> ShareLink {
@@ -62,23 +67,17 @@ impl Links {
         Links { client }
     }
 
-    /// Returns a document's links, oldest first. Removes expired ones.
+    /// Returns a document's links, oldest first. This includes expired links, which are only removed to make
+    /// room for new ones, because the clock may be wrong.
     ///
     /// # Errors
     ///
     /// Returns [`ClientError`] if the cluster is unreachable or rejects the command.
-    pub async fn list(&self, document: &DocumentId, now_s: u64) -> Result<Vec<ShareLink>, ClientError> {
-        let key = document.links_key();
-        let fields =
-            self.client.call(Command::new("HGETALL").key(&key)).await?.into_pairs().unwrap_or_default();
-        let links = fields.iter().filter_map(|(id, link)| read(id.as_str()?, link.as_bytes()?));
-        let (mut links, over): (Vec<ShareLink>, Vec<ShareLink>) =
-            links.partition(|link| link.expires.is_none_or(|expires| expires > now_s));
-        if !over.is_empty() {
-            let remove =
-                over.iter().fold(Command::new("HDEL").key(&key), |remove, link| remove.arg(&link.id));
-            self.client.call(remove.idempotent()).await?;
-        }
+    pub async fn list(&self, document: &DocumentId) -> Result<Vec<ShareLink>, ClientError> {
+        let get = Command::new("HGETALL").key(document.links_key());
+        let fields = self.client.call(get).await?.into_pairs().unwrap_or_default();
+        let mut links: Vec<ShareLink> =
+            fields.iter().filter_map(|(id, link)| read(id.as_str()?, link.as_bytes()?)).collect();
         links.sort_by(|one, other| (one.created, &one.id).cmp(&(other.created, &other.id)));
         Ok(links)
     }
@@ -104,8 +103,11 @@ impl Links {
         document: &DocumentId,
         link: ShareLink,
     ) -> Result<Option<ShareLink>, ClientError> {
-        if self.list(document, link.created).await?.len() >= DOCUMENT_LINKS_MAX {
-            return Ok(None);
+        let links = self.list(document).await?;
+        if links.len() >= DOCUMENT_LINKS_MAX {
+            let expired = links.iter().filter(|old| old.is_expired(link.created));
+            let Some(oldest) = expired.min_by_key(|old| old.expires) else { return Ok(None) };
+            self.remove(document, &oldest.id).await?;
         }
         let link = ShareLink { id: format!("{:016x}", rng::random_u64()), ..link };
         self.client.call(store_command(&document.links_key(), &link)).await?;

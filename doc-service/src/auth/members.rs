@@ -118,7 +118,6 @@ impl Members {
             let watched = self.0.watched_transaction(&[MEMBERS_KEY], read, |replies| {
                 let mut team = Team::read(replies.first()?.clone());
                 let old = team.fields();
-                team.0.values_mut().for_each(|account| account.passes.retain(|_, pass| pass.is_valid()));
                 result = change(&mut team);
                 team.revoke_orphaned_invitations();
                 let (new, command) = (team.fields(), |name| Command::new(name).key(MEMBERS_KEY));
@@ -266,7 +265,8 @@ impl MemberCredential {
         MemberCredential { is_invitation, expires: Some(now_secs() + days * 24 * 3_600), by: None }
     }
 
-    fn is_valid(&self) -> bool {
+    /// Returns true unless the credential has expired.
+    pub fn is_valid(&self) -> bool {
         self.expires.is_none_or(|expires| expires > now_secs())
     }
 }

@@ -61,7 +61,7 @@ impl Auth {
             let claims = claims.as_ref().map_err(|_| MemberError::Unknown)?;
             let account = team.account(claims.member().unwrap_or_default())?;
             let pass = claims.pass.as_ref().and_then(|id| account.passes.remove(id));
-            pass.filter(|pass| pass.is_invitation).ok_or(MemberError::Unknown)?;
+            pass.filter(|pass| pass.is_invitation && pass.is_valid()).ok_or(MemberError::Unknown)?;
             Ok(account.issue(MemberCredential::valid_for_days(SESSION_DAYS, false)))
         };
         let issued =

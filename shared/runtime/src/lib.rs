@@ -7,13 +7,14 @@
 //! - [`mod@net`]: connections and listeners. [`nonblocking`]: non-blocking reads and writes.
 //! - [`tcp`]: plain sockets. [`tls`]: encryption. [`unix`]: Unix sockets.
 //! - [`task`]: spawns tasks and threads.
-//! - [`time`]: clocks, sleeping, deadlines.
+//! - [`time`]: clocks, sleeping, deadlines. [`clock`]: protects against a wrong system clock.
 //! - [`rng`]: random numbers.
 //! - [`client`]: the cluster client. `testing` (feature `testing`): real servers for tests.
 //! - `sim` (feature `sim`): the same APIs, implemented for simulated machines that behave deterministically
 //!   for a given seed.
 
 pub mod client;
+pub mod clock;
 #[cfg_attr(feature = "sim", path = "sim/fs.rs")]
 pub mod fs;
 pub mod net;

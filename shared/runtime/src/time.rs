@@ -12,8 +12,13 @@ pub fn now_ms() -> u64 {
     now_us() / 1_000
 }
 
-/// Wall-clock time in Unix microseconds.
+/// Wall-clock time in Unix microseconds, according to the [trusted clock](crate::clock).
 pub fn now_us() -> u64 {
+    crate::clock::trusted_us()
+}
+
+/// The system clock in Unix microseconds, even if it is wrong. Use it only to compare clocks.
+pub fn system_us() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since.as_micros()).unwrap_or(u64::MAX)
 }

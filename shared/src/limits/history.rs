@@ -34,6 +34,10 @@ pub const TRASH_LISTED_MAX: usize = 1_000;
 /// Trash retention period, in days.
 pub const TRASH_DAYS: u64 = 30;
 
+/// Maximum speed of the trash clock, relative to a service's running time. At this speed, it catches up on a
+/// day of downtime in an hour.
+pub const TRASH_CLOCK_SPEED_MAX: u64 = 24;
+
 /// Age, in days, at which the version history is thinned out. Beyond this age, only named versions and the
 /// last version of each day are listed.
 pub const VERSIONS_THINNED_DAYS: u64 = 30;

@@ -13,3 +13,13 @@ pub const LEAVING_PRIORITY: u32 = i32::MAX as u32;
 
 /// Marker file next to the node directories, indicating that the cluster no longer needs them.
 pub const LEFT_FILE: &str = "left";
+
+/// Maximum difference between two clocks that still agree, in milliseconds.
+pub const CLOCK_SKEW_MS_MAX: u64 = 2_000;
+
+/// How long a jump of the system clock is ignored if no majority of machines can confirm or reject it, in
+/// milliseconds. The jump may be a correction, so it cannot be ignored indefinitely.
+pub const CLOCK_JUMP_IGNORED_MS: u64 = 15 * 60_000;
+
+/// Maximum number of machines whose clocks are compared, which limits the traffic in a large cluster.
+pub const CLOCKS_COMPARED_MAX: usize = 7;

@@ -4,7 +4,7 @@
 pub const MEMBERS_MAX: usize = 5_000;
 
 /// Maximum number of sessions and invitations per member. At the limit, the entry that expires soonest is
-/// evicted.
+/// evicted. Expired entries are not removed before then, because the clock may be wrong.
 pub const MEMBER_PASSES_MAX: usize = 20;
 
 /// Days until a user must sign in again.

@@ -5,10 +5,10 @@ use std::path::Path;
 use hyper::{Request, StatusCode};
 use rustidocs_document::cluster::MachineReport;
 use rustidocs_runtime::client::{ClientConfig, Encryption};
-use rustidocs_runtime::fs;
 use rustidocs_runtime::time::now_ms;
+use rustidocs_runtime::{clock, fs};
 use rustix::process::{Resource, getrlimit};
-use shared::limits::MACHINES_FOR_FAILOVER;
+use shared::limits::{CLOCK_SKEW_MS_MAX, MACHINES_FOR_FAILOVER};
 use url::Url;
 use yasna::{ASN1Result, BERReader};
 
@@ -25,9 +25,6 @@ const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// Minimum free disk space, in bytes. A log rewrite needs space for both the old and the new file.
 const DISK_FREE_MIN: u64 = 1 << 30;
-
-/// Maximum clock skew, in milliseconds. Key expiry and version order depend on the clocks.
-const CLOCK_SKEW_MS_MAX: u64 = 2_000;
 
 /// Minimum remaining validity of a certificate, in days. Let's Encrypt certificates are renewed well before
 /// they reach this threshold.
@@ -195,9 +192,9 @@ async fn check_cluster(client: &ClientConfig) -> Vec<(&'static str, Finding)> {
 async fn check_clock(client: &ClientConfig, nodes: &[NodeStatus]) -> Finding {
     for node in nodes.iter().filter(|node| node.info.is_some()) {
         let before = now_ms();
-        let Ok(time) = client.query_node(&node.address, &["TIME"]).await else { continue };
-        let part = |index: usize| time.elements()?.get(index)?.as_str()?.parse::<u64>().ok();
-        let Some(there) = part(0).zip(part(1)).map(|(s, us)| s * 1_000 + us / 1_000) else { continue };
+        let Some(there) = clock::read_system_us(client, &node.address).await.map(|us| us / 1_000) else {
+            continue;
+        };
         let skew_ms = before.saturating_sub(there).max(there.saturating_sub(now_ms()));
         if skew_ms > CLOCK_SKEW_MS_MAX {
             let fact = format!("the clock on {} is off by {} s", node.machine, skew_ms / 1_000);

@@ -18,7 +18,6 @@ use zip::write::SimpleFileOptions;
 
 use super::{ArchivedDocument, CONTENTS, ErrorCount, Manifest, OBJECTS, SECRET, VERSION};
 use crate::auth::Claims;
-use crate::auth::authorizer::now_secs;
 use crate::config::SECRET_FILE;
 use crate::replica::calls::call::Body;
 use crate::replica::calls::reads;
@@ -124,8 +123,7 @@ async fn document(
     number: usize,
 ) -> Result<(ArchivedDocument, Vec<(String, Vec<u8>)>), CatalogError> {
     let (meta, content) = (service.info(id).await?, service.export(id, Ok).await?);
-    let (state, links) =
-        (format!("documents/{number}/state.yjs"), service.auth.links.list(id, now_secs()).await?);
+    let (state, links) = (format!("documents/{number}/state.yjs"), service.auth.links.list(id).await?);
     let mut files = vec![(state.clone(), content.update.to_vec())];
     let threads = Comments::for_document(&service.client, id).export().await?;
     let comments = threads.is_some().then(|| format!("documents/{number}/comments.json"));

@@ -50,8 +50,7 @@ impl HistoryStore {
         self.rewritten_ms.store(now_ms(), Ordering::Relaxed);
         self.client.refresh().await?;
         let (map, mut refusal) = (self.client.slot_map(), None);
-        let nodes: Vec<_> =
-            map.shards().iter().flat_map(|shard| shard.replicas.iter().chain([&shard.primary])).collect();
+        let nodes: Vec<_> = map.nodes().collect();
         for node in nodes {
             match self.client.call(Command::new("BGREWRITEAOF").on_node(node)).await {
                 Err(error) if !error.to_string().contains("appendonly is no") => {

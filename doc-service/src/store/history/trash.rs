@@ -1,12 +1,17 @@
 //! The trash. A deleted document consists of its history and a small `trash/TIME-DIGEST` object that
 //! references the history.
+//!
+//! A machine that starts with a wrong clock and has no others to compare with cannot tell this from having
+//! been turned off. The trash therefore has its own clock, which follows the wall clock at a limited speed.
 
 use rustidocs_catalog::Catalog;
 use rustidocs_document::catalog::{Meta, MetaLookup};
 use rustidocs_document::history::schema::TrashedDocument;
 use rustidocs_document::users::Author;
+use rustidocs_runtime::client::Command;
 use rustidocs_runtime::client::document::CatchUp;
-use shared::limits::{TRASH_DAYS, TRASH_LISTED_MAX};
+use rustidocs_runtime::time::Duration;
+use shared::limits::{TRASH_CLOCK_SPEED_MAX, TRASH_DAYS, TRASH_LISTED_MAX};
 use shared::names::DocumentId;
 
 use super::upload::HistoryParts;
@@ -15,6 +20,9 @@ use crate::store::catalog::CatalogError;
 
 /// The object store directory for trash entries.
 pub const FOLDER: &str = "trash";
+
+/// The key that holds the trash clock, in Unix milliseconds.
+const CLOCK_KEY: &str = "docs:trash-clock";
 
 const KEPT_MS: u64 = TRASH_DAYS * 24 * 3_600_000;
 
@@ -46,6 +54,8 @@ impl HistoryStore {
         self.put_all(&timeline.folder, &timeline.recent).await?;
         let Meta { id, kind, title, workspace, folder, sharing, created, keep_deleted, .. } = meta.clone();
         let (id, version) = (id.to_string(), timeline.end.to_string());
+        // If the wall clock is behind, the entry would expire as soon as the clock is corrected.
+        let deleted = now_ms.max(self.trash_clock().await?.unwrap_or(0));
         let trashed = TrashedDocument {
             id,
             kind,
@@ -54,7 +64,7 @@ impl HistoryStore {
             folder,
             sharing,
             created,
-            deleted: now_ms,
+            deleted,
             by,
             keep_deleted,
             version,
@@ -117,11 +127,19 @@ impl HistoryStore {
         self.store.delete(&object_name(trashed)).await
     }
 
-    /// Deletes expired documents from the trash.
-    pub(super) async fn sweep(&self, now_ms: u64) -> Result<(), CatalogError> {
-        let is_over = |name: &&String| **name < format!("{:016}", now_ms.saturating_sub(KEPT_MS));
+    /// Deletes expired documents from the trash. `elapsed` is the running time since the previous sweep.
+    pub(super) async fn sweep(&self, now_ms: u64, elapsed: Duration) -> Result<(), CatalogError> {
+        let expired = |name: &str, at_ms: u64| {
+            name.split_once('-')?.0.parse().ok().filter(|deleted| *deleted < at_ms.saturating_sub(KEPT_MS))
+        };
         let names = self.store.list(FOLDER).await?;
-        for name in names.iter().take_while(is_over) {
+        // The oldest entry proves that its time has passed, in case the trash clock is missing or far behind.
+        let oldest = names.first().and_then(|name| expired(name, now_ms));
+        let last = self.trash_clock().await?.max(oldest).unwrap_or(now_ms);
+        let step = TRASH_CLOCK_SPEED_MAX * elapsed.as_millis() as u64;
+        let clock = now_ms.clamp(last.saturating_sub(step), last.saturating_add(step));
+        self.client.call(Command::new("SET").key(CLOCK_KEY).arg(clock.to_string()).idempotent()).await?;
+        for name in names.iter().filter(|name| expired(name, clock.min(now_ms)).is_some()) {
             let Some(trashed) = self.read_trash_entry(name).await? else { continue };
             // After a deletion that failed halfway, the same document may have been deleted again.
             let all = self
@@ -136,6 +154,14 @@ impl HistoryStore {
             }
         }
         Ok(())
+    }
+
+    /// Returns `None` before the first sweep, or if the key is corrupt.
+    async fn trash_clock(&self) -> Result<Option<u64>, CatalogError> {
+        match self.client.call(Command::new("GET").key(CLOCK_KEY)).await {
+            Err(error) if error.is_corruption() => Ok(None),
+            time => Ok(time?.as_str().and_then(|time| time.parse().ok())),
+        }
     }
 
     /// Returns `None` for a missing or corrupt object, so that the remaining trash entries can still be
@@ -189,14 +215,22 @@ mod tests {
             history.put_in_trash(meta, Author::default(), 5).await.unwrap();
         }
         catalog.delete(&gone.id, &gone.workspace).await.unwrap();
-        history.sweep(5 + KEPT_MS).await.unwrap();
+        let [minute, month] = [60_000, KEPT_MS].map(Duration::from_millis);
+        // A jump of the wall clock purges nothing, and neither does the last millisecond of the thirty days.
+        history.sweep(2 * KEPT_MS, minute).await.unwrap();
+        history.sweep(5 + KEPT_MS, month).await.unwrap();
         let listed = history.list_trash(None, |_| true).await.unwrap();
         assert_eq!(listed.iter().map(|it| &it.id).collect::<Vec<_>>(), ["gone"]);
-        history.sweep(6 + KEPT_MS).await.unwrap();
+        history.sweep(6 + KEPT_MS, minute).await.unwrap();
         for (folder, count) in
             [(FOLDER.to_owned(), 0), (history_dir("gone", 1), 0), (history_dir("alive", 1), 1)]
         {
             assert_eq!(history.store.list(&folder).await.unwrap().len(), count, "{folder}");
         }
+        history.put_in_trash(&alive, Author::default(), 0).await.unwrap();
+        catalog.delete(&alive.id, &alive.workspace).await.unwrap();
+        history.sweep(7 + KEPT_MS, minute).await.unwrap();
+        let listed = history.list_trash(None, |_| true).await.unwrap();
+        assert_eq!(listed.len(), 1, "a document deleted while the clock was behind should be kept");
     }
 }

@@ -39,7 +39,7 @@ impl HistoryStore {
 
     /// Uploads pending parts and purges expired trash until the future is dropped.
     pub async fn run(&self) -> Infallible {
-        let (mut sweep_at, mut round) = (Instant::now(), BTreeSet::new());
+        let (mut sweep_at, mut swept_at, mut round) = (Instant::now(), Instant::now(), BTreeSet::new());
         loop {
             // A failed upload is deferred to the next round, so that it cannot starve other documents.
             if round.is_empty() {
@@ -54,7 +54,8 @@ impl HistoryStore {
                 }
                 None => {
                     sweep_at = Instant::now() + SWEEP_EVERY;
-                    self.sweep(now_ms()).await.and(self.erase().await)
+                    let elapsed = std::mem::replace(&mut swept_at, Instant::now()).elapsed();
+                    self.sweep(now_ms(), elapsed).await.and(self.erase().await)
                 }
             };
             match done {

@@ -12,6 +12,7 @@ use rustidocs_runtime::time::{Duration, Instant, sleep, timeout};
 use tokio::runtime::Runtime;
 use tokio::task::JoinSet;
 
+use super::clock::{assert_not_in_future, fake_time_env};
 use crate::support::http::{TestResponse, send};
 use crate::support::ws::{Ws, new_doc};
 
@@ -246,9 +247,20 @@ fn three_machine_cluster_survives_any_single_failure() {
                     .unwrap_err()
                     .contains("is not this cluster's object store")
             );
-            team.restart(machine);
+            // The third machine returns with a wrong clock.
+            let (env, days) = (fake_time_env().join("' '"), if machine == 2 { 32 } else { 0 });
+            let start = format!("'{env}' FAKETIME=+{days}d {}", Deployment::start_command());
+            team.services[usize::from(machine)] = Some(team.servers.start_server(machine, &start));
             team.wait_until_fault_tolerant(machine);
             team.wait_for_progress("an update", None);
+            wait::until("the wrong clock is logged", || {
+                team.services[2].as_ref().unwrap().log().contains("disagrees with the other machines")
+            });
+            for id in DOCUMENTS {
+                let name = Some(serde_json::json!({ "name": "Updated" }));
+                let version = team.request(machine, &format!("POST /documents/{id}/versions"), name).json();
+                assert_not_in_future(version["id"].as_str().unwrap());
+            }
         }
         if cases(false, true) {
             add_and_remove_machines(&mut team);

@@ -1,6 +1,7 @@
 //! Running the service: setup, monitoring, backups and upgrades.
 
 mod backup;
+mod clock;
 mod health;
 mod machines;
 mod memory;

@@ -98,6 +98,11 @@ impl SlotMap {
         self.owners[slot.index()].map(|index| &self.shards[usize::from(index)])
     }
 
+    /// All nodes. Each shard's replicas precede its primary.
+    pub fn nodes(&self) -> impl Iterator<Item = &Address> {
+        self.shards.iter().flat_map(|shard| shard.replicas.iter().chain([&shard.primary]))
+    }
+
     /// The primary that owns this slot.
     pub fn owner(&self, slot: Slot) -> Option<&Address> {
         self.shard(slot).map(|shard| &shard.primary)

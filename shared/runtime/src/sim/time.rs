@@ -19,6 +19,11 @@ pub fn now_us() -> u64 {
     u64::try_from(now).unwrap_or(u64::MAX).saturating_add_signed(ahead_us)
 }
 
+/// The system clock in Unix microseconds. A simulated machine always trusts it.
+pub fn system_us() -> u64 {
+    now_us()
+}
+
 /// Time since the machine was started.
 pub fn uptime() -> Duration {
     turmoil::sim_elapsed().unwrap_or_default()

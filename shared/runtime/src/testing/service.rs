@@ -53,11 +53,16 @@ impl Service {
 
     /// Starts or restarts the service on the same port and waits until it is healthy.
     pub fn start(&mut self) {
-        let mut args = vec!["--listen".to_owned(), self.address()];
+        self.start_with_env(&[]);
+    }
+
+    /// Like [`Service::start`], with additional environment variables given as `NAME=VALUE`.
+    pub fn start_with_env(&mut self, env: &[String]) {
+        let program = binary::workspace_binary(binary::SERVER).display().to_string();
+        let mut args = [env, &[program, "--listen".to_owned(), self.address()]].concat();
         args.extend(self.documents.iter().cloned());
         args.extend(self.options.iter().cloned());
-        let mut process =
-            Process::spawn_without_sigxfsz(&binary::workspace_binary(binary::SERVER), &args, &self.log);
+        let mut process = Process::spawn_without_sigxfsz(Path::new("env"), &args, &self.log);
         process.wait_ready(|| self.get("/healthz").is_some_and(|answer| answer.starts_with("HTTP/1.1 200")));
         self.process = Some(process);
     }

@@ -87,7 +87,8 @@ fn server(node: &Node) -> Vec<(String, String)> {
         "process_supervised" => node.settings().get("supervised").unwrap_or_default(),
         "run_id" => format!("{:016x}{:016x}{:08x}", node.proxy.run, node.started_ms, std::process::id()),
         "tcp_port" => if node.port == 0 { config.tls.port } else { node.port },
-        "server_time_usec" => rustidocs_runtime::time::now_us(),
+        // Other machines compare their clocks with this value, so it must not depend on theirs.
+        "server_time_usec" => rustidocs_runtime::time::system_us(),
         "uptime_in_seconds" => uptime_s,
         "uptime_in_days" => uptime_s / 86_400,
         "io_threads_active" => node.workers.len(),

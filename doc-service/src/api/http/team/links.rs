@@ -83,7 +83,7 @@ pub async fn list(
 ) -> Result<Json<LinkList>, HttpError> {
     let id = authorize(&service, &claims, id).await?;
     let mut links = Vec::new();
-    for link in service.auth.links.list(&id, now_secs()).await? {
+    for link in service.auth.links.list(&id).await?.into_iter().filter(|link| !link.is_expired(now_secs())) {
         match service.auth.link_role(&id, &link.id).await {
             // The link's creator no longer has access.
             Err(AccessDenied::Token(_)) => _ = service.auth.links.remove(&id, &link.id).await?,
