@@ -117,7 +117,13 @@ pub async fn run_until(
         signal = &mut stop => return stopped_early(signal),
         client = connect(&settings, node.as_ref()) => client?,
     };
+    let store = store.map(|store| store.with_copies_in(&client));
     let service = Arc::new(Service::new(client, &settings, keys, store));
+    if let Some(history) = &service.history {
+        // If this fails, `maintain_history` retries it.
+        let _ = timeout(SETTLE_DEADLINE, history.attach()).await;
+    }
+    settings.remember_store().map_err(|error| StartError::Store(error.into()))?;
     let requests = control::subscribe(&service.client).await?;
     // Other problems are transient.
     if let Err(HealthProblem::Cluster(error @ ClientError::Unsafe { .. })) =
@@ -196,6 +202,9 @@ pub fn run_task(mut settings: ServerSettings, task: backup::BackupTask) -> Resul
         let done = task.run(&service, settings.data.as_deref()).await;
         service.directory.stop().await;
         check_all_saved(&service).await?;
+        if done.is_ok() && matches!(task, backup::BackupTask::Restore(..)) && node.is_some() {
+            settings.remember_store()?;
+        }
         done
     })
 }

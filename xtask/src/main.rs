@@ -52,7 +52,7 @@ cargo xtask COMMAND
                      install test dependencies, build, and run all tests, or filter by crate or name
   test --all         run the nightly suite, with more random cases and seeds
   test --doc            run the doctests
-  test --s3             part of --all: versions and backups against SeaweedFS S3
+  test --s3             part of --all: versions and backups against MinIO, SeaweedFS and Garage
   test --openapi        part of --all: check the API against /openapi.json with schemathesis
   test --programs       part of --all: BullMQ, Celery and other Redis-based software against our node
   test --redis-suite [UNIT]…

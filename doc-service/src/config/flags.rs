@@ -87,7 +87,8 @@ pub struct StorageFlags {
     )]
     pub cluster: Vec<String>,
     /// Object store for versions and the trash: a directory, or `s3://BUCKET/PREFIX` with the variables
-    /// AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT. Default: `objects` in --data
+    /// AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT. Default: the store that
+    /// --data was last used with, initially its `objects` subdirectory
     #[arg(long, env = "RUSTIDOCS_OBJECTS", value_name = "PLACE")]
     pub objects: Option<StoreAddress>,
     /// Cluster username

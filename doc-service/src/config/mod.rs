@@ -8,3 +8,4 @@ mod settings;
 pub use crate::auth::settings::{AuthFlags, AuthSettings, SECRET_FILE};
 pub use flags::{AdminTask, CliTask, EndpointFlags, ServerFlags, StorageFlags};
 pub use settings::{CertificateFiles, MACHINE_FOLDER, MachineSettings, OBJECTS_FOLDER, ServerSettings};
+pub(crate) use settings::{object_store_for, replace_file};

@@ -1,5 +1,6 @@
 //! The parsed configuration: every value is typed and within range.
 
+use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
@@ -102,14 +103,39 @@ impl ServerSettings {
             auth,
         })
     }
+
+    /// Records the object store in the data directory, so that later commands do not need `--objects`. The
+    /// default store is not recorded, so that the directory can be moved.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the store has changed and the file cannot be written.
+    pub fn remember_store(&self) -> io::Result<()> {
+        let Some((data, store)) = self.data.as_ref().zip(self.objects.as_ref()) else { return Ok(()) };
+        if object_store_for(data).to_string() == store.to_string() {
+            return Ok(());
+        }
+        let folder = data.join(MACHINE_FOLDER);
+        fs::create_private_dir(&folder)?;
+        replace_file(&folder.join(OBJECTS_FOLDER), &format!("{store}\n"))
+    }
 }
 
-/// Returns the object store for a data directory, which is either local or shared with other machines.
-fn object_store_for(data: &Path) -> StoreAddress {
+/// Returns the object store that a data directory was last used with.
+pub(crate) fn object_store_for(data: &Path) -> StoreAddress {
     let shared = fs::read_to_string(data.join(MACHINE_FOLDER).join(OBJECTS_FOLDER)).ok();
     shared
         .and_then(|it| it.trim().parse().ok())
         .unwrap_or_else(|| StoreAddress::Folder(data.join(OBJECTS_FOLDER)))
+}
+
+/// Atomically and durably replaces a file in the data directory.
+pub(crate) fn replace_file(path: &Path, text: &str) -> io::Result<()> {
+    let new = path.with_added_extension("new");
+    let _missing = fs::remove_file(&new);
+    fs::create_private(&new, text.as_bytes())?;
+    fs::rename(&new, path)?;
+    fs::sync_dir(path.parent().unwrap_or(path))
 }
 
 impl EndpointFlags {

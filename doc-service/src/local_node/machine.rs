@@ -286,10 +286,7 @@ fn replace(path: &Path, text: &str) -> Result<(), LocalNodeError> {
     if read(path)?.is_some_and(|old| old == text.trim()) {
         return Ok(());
     }
-    let new = path.with_added_extension("new");
-    let _missing = fs::remove_file(&new);
-    let written = fs::create_private(&new, text.as_bytes()).and_then(|()| fs::rename(&new, path));
-    written.and_then(|()| fs::sync_dir(path.parent().unwrap_or(path))).map_err(file_error(path))
+    crate::config::replace_file(path, text).map_err(file_error(path))
 }
 
 fn file_error(path: &Path) -> impl FnOnce(io::Error) -> LocalNodeError {

@@ -11,6 +11,10 @@ pub const HISTORY_REPLAY_BYTES: usize = 1024 * 1024;
 /// Further edits are not recorded as separate versions.
 pub const HISTORY_WAITING_BYTES_MAX: usize = 256 * 1024 * 1024;
 
+/// Maximum number of bytes per minute that a service writes to an S3 store. Each object is also kept in the
+/// cluster for up to two minutes.
+pub const OBJECT_COPIES_BYTES_MAX: usize = 256 * 1024 * 1024;
+
 /// Maximum number of documents per service with a pending history upload. Additional documents are uploaded
 /// the next time they are closed.
 pub const HISTORY_UPLOADS_MAX: usize = 100_000;

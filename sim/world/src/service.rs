@@ -29,7 +29,7 @@ pub(crate) async fn run(world: Rc<World>, number: usize) {
         computer.wait_until_up().await;
         loop {
             trace::record(&computer.name, format_args!("starts"));
-            let ended = start::run_until(settings(&world), std::future::pending()).await;
+            let ended = Box::pin(start::run_until(settings(&world), std::future::pending())).await;
             trace::record(&computer.name, format_args!("ended: {ended:?}"));
             sleep(AGAIN).await;
         }

@@ -3,18 +3,18 @@
 //! # Layout
 //!
 //! - [`requirements`]: tests that cannot run on this machine. [`timings`]: the slowest tests.
-//! - [`fuzz`]: the fuzz targets.
+//! - [`fuzz`]: the fuzz targets. [`s3`]: the tests against S3 servers.
 
 mod fuzz;
 mod requirements;
+mod s3;
 mod timings;
 
 use std::num::NonZero;
 use std::path::PathBuf;
 use std::process::Command;
 
-use crate::bench::free_port;
-use crate::child::{Service, run_to_completion};
+use crate::child::run_to_completion;
 use crate::repository::{profile_dir, root};
 use crate::{TaskResult, build, ecosystem, openapi, package, redis_suite, setup, sim, translations, web};
 
@@ -34,10 +34,6 @@ const ON_OTHER_SERVERS: &str = "binary(node) & test(::compat_) \
     | binary(node) & test(/^commands::(consumer_groups::foreign_aof|hyperloglogs::bytes)/) | binary(service) \
     & test(/::(outage|control|disk|resp_only|health|http|lease|race|\
     permissions|saving|two_services|yjs)::/)";
-
-/// The SeaweedFS version, and the tests that run against its S3 API.
-const SEAWEEDFS: &str = "4.18";
-const ON_S3: &str = "binary(service) & test(/::(versions|backup)::/)";
 
 /// Installs test dependencies, then runs all tests, the model checks, and the first simulation seeds.
 /// Arguments can restrict the run to one crate (`-p NAME`) or to matching tests.
@@ -68,7 +64,7 @@ pub(crate) fn test(arguments: &[String]) -> TaskResult {
         return ecosystem::test();
     }
     if arguments == ["--s3"] {
-        return test_against_s3();
+        return s3::test();
     }
     if arguments == ["--doc"] {
         return doctests();
@@ -114,7 +110,7 @@ pub(crate) fn test(arguments: &[String]) -> TaskResult {
         doctests,
         openapi::test,
         || package::test(&[]),
-        test_against_s3,
+        s3::test,
         || redis_suite::test(&[]),
         || fuzz::test(&[]),
         test_against_other_servers,
@@ -145,55 +141,6 @@ fn test_against_other_servers() -> TaskResult {
         run_to_completion(nextest)?;
     }
     Ok(())
-}
-
-/// Runs the version history and backup tests against SeaweedFS, an object store that verifies request
-/// signatures.
-fn test_against_s3() -> TaskResult {
-    let (weed, folder) =
-        (install_from_conda_forge("seaweedfs", SEAWEEDFS)?.join("weed"), root().join("target/s3"));
-    let _ = std::fs::remove_dir_all(&folder);
-    std::fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
-    let keys = ["AWS_ACCESS_KEY_ID=tests", "AWS_SECRET_ACCESS_KEY=secret"];
-    let mut words = vec![
-        weed.display().to_string(),
-        "-logtostderr=false".to_owned(),
-        format!("-logdir={}", folder.display()),
-    ];
-    words.extend(
-        ["server", "-s3", "-ip=127.0.0.1", "-s3.port.iceberg=0", "-master.volumeSizeLimitMB=64"]
-            .map(str::to_owned),
-    );
-    let port = free_port()?;
-    words.extend([format!("-dir={}", folder.display()), format!("-s3.port={port}")]);
-    for part in [
-        "master.port",
-        "master.port.grpc",
-        "volume.port",
-        "volume.port.grpc",
-        "filer.port",
-        "filer.port.grpc",
-        "s3.port.grpc",
-    ] {
-        words.push(format!("-{part}={}", free_port()?));
-    }
-    let words: Vec<&str> = keys.into_iter().chain(words.iter().map(String::as_str)).collect();
-    let (_weed, endpoint) =
-        (Service::start("SeaweedFS", "env".as_ref(), &words)?, format!("http://127.0.0.1:{port}"));
-    let mut bucket = Command::new("curl");
-    bucket.args("-fs --noproxy * --retry 60 --retry-delay 1 --retry-all-errors -X PUT".split(' '));
-    bucket.args([
-        "--aws-sigv4",
-        "aws:amz:us-east-1:s3",
-        "--user",
-        "tests:secret",
-        &format!("{endpoint}/docs"),
-    ]);
-    run_to_completion(bucket)?;
-    let mut nextest = build::cargo(&["nextest", "run", "--lib", "--bins", "--tests", "-E", ON_S3]);
-    nextest.envs(keys.iter().filter_map(|key| key.split_once('=')));
-    nextest.envs([("AWS_ENDPOINT", &endpoint[..]), ("RUSTIDOCS_TEST_BUCKET", "s3://docs")]);
-    run_to_completion(nextest)
 }
 
 /// Installs a package into `target/` with micromamba. Returns its binary directory.

@@ -15,11 +15,12 @@ use yasna::{ASN1Result, BERReader};
 use super::probe;
 use crate::api::sockets::admission::{ConnectionLimits, OPEN_FILES_NEEDED};
 use crate::api::sockets::certificate::Certificate;
-use crate::config::{CertificateFiles, EndpointFlags, StorageFlags};
+use crate::config::{CertificateFiles, EndpointFlags, StorageFlags, object_store_for};
 use crate::local_node::LocalNode;
 use crate::runtime::cluster_status::{self, NodeStatus};
 use crate::runtime::fetch::Failure;
 use crate::runtime::metrics::disk_bytes;
+use crate::store::history;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
@@ -64,6 +65,11 @@ pub(super) async fn run(
     let to_do = "Check the service log. If the service is running, pass the same --listen and --tls-cert to \
          `doctor`.";
     findings.push(("service", service.map_or_else(|why| Fault(why.to_string(), to_do), Good)));
+    if let Some(address) = storage.objects.clone().or_else(|| data.map(object_store_for)) {
+        let to_do = "Check --objects, the mount and the AWS_… variables, which `doctor` needs too.";
+        let probed = history::probe::probe(&address, client.as_ref()).await;
+        findings.push(("objects", probed.map_or_else(|why| Fault(why.to_string(), to_do), Good)));
+    }
     match client {
         Some(client) => findings.extend(check_cluster(&client).await),
         None => findings

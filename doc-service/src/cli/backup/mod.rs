@@ -30,6 +30,7 @@ use crate::auth::links::ShareLink;
 use crate::runtime::fetch::Failure;
 use crate::service::Service;
 use crate::store::catalog::Meta;
+use crate::store::history::identity::store_id;
 
 const CONTENTS: &str = "backup.json";
 const OBJECTS: &str = "objects/";
@@ -93,8 +94,19 @@ impl BackupTask {
     /// Fails if the archive cannot be written or read, a cluster error occurs, or any item is skipped.
     pub async fn run(&self, service: &Arc<Service>, data: Option<&Path>) -> Result<(), Failure> {
         let mut faults = ErrorCount::default();
-        if service.history.is_none() {
-            println!("Skipping version history and trash because --objects is not set.");
+        let id = match store_id(&service.client).await {
+            // A corrupt slot must not get in the way of restoring other documents.
+            Err(error) if error.is_corruption() && matches!(self, BackupTask::Restore(..)) => None,
+            id => faults.record("the check of the object store", id).flatten(),
+        };
+        match (&service.history, id) {
+            (Some(history), Some(id)) => history.store.require_marker(&id),
+            (Some(_), None) => {}
+            (None, Some(_)) => {
+                let why = "this cluster has an object store: specify it with --objects";
+                faults.record("images, version history and the trash", Err::<(), _>(why));
+            }
+            (None, None) => println!("Skipping version history and trash because --objects is not set."),
         }
         match self {
             BackupTask::Backup(file) => save::save(service, file, data, &mut faults).await?,

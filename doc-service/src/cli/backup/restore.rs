@@ -72,6 +72,7 @@ pub(super) async fn restore(
     let (replicas, time) = (Replicas::new(service.clone()), (contents.time, format!("Backup from {made}")));
     let mut restoring = Restorer { replicas, zip, claims, time, revoked: BTreeSet::new() };
     if let Some(history) = &service.history {
+        history.store.check_marker().await?;
         restoring.revoked.extend(history.store.list(REVOKED).await?);
     }
     if only.is_none() {

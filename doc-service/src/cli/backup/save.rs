@@ -7,8 +7,10 @@ use std::path::{Path, PathBuf};
 
 use rustidocs_catalog::Catalog;
 use rustidocs_document::DocumentKind;
+use rustidocs_document::history::schema::TrashedDocument;
 use rustidocs_document::users::member::AuditEntry;
 use rustidocs_files::Format;
+use rustidocs_runtime::client::Command;
 use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::fs::{self, File};
 use rustidocs_runtime::time::now_ms;
@@ -25,8 +27,9 @@ use crate::runtime::fetch::Failure;
 use crate::service::Service;
 use crate::store::catalog::CatalogError;
 use crate::store::comments::Comments;
+use crate::store::history::archive::{HistoryProgress, PROGRESS_FIELD};
 use crate::store::history::erasure::REVOKED;
-use crate::store::history::{DOCUMENTS, trash};
+use crate::store::history::{DOCUMENTS, HistoryStore, history_dir, last_missing, trash};
 
 /// Maximum title length in a file name, in characters.
 const NAME_CHARS_MAX: usize = 60;
@@ -34,6 +37,16 @@ const NAME_CHARS_MAX: usize = 60;
 struct Archive {
     zip: ZipWriter<File>,
     names: BTreeSet<String>,
+}
+
+/// A history that the archive must contain. See [`last_missing`] for `end` and `archived`.
+struct ExpectedHistory {
+    id: String,
+    created: u64,
+    end: LogId,
+    archived: Option<LogId>,
+    /// The object that lists the document in the trash, if it was deleted.
+    trash_entry: Option<String>,
 }
 
 /// Writes the archive. The file is only renamed into place once it is complete, so an existing archive stays
@@ -47,9 +60,9 @@ pub(super) async fn save(
     let unfinished = PathBuf::from(format!("{}.part", file.display()));
     let created = File::create(&unfinished).map_err(|error| format!("{}: {error}", file.display()))?;
     let (mut archive, time) = (Archive { zip: ZipWriter::new(created), names: BTreeSet::new() }, now_ms());
-    let mut documents = Vec::new();
+    let (mut documents, mut histories) = (Vec::new(), Vec::new());
     for (number, id) in all_document_ids(service, faults).await?.iter().enumerate() {
-        let read = match document(service, id, number + 1).await {
+        let read = match document(service, id, number + 1, &mut histories).await {
             // Deleted concurrently.
             Err(CatalogError::Unknown(_)) => continue,
             read => read,
@@ -61,15 +74,8 @@ pub(super) async fn save(
     }
     // Back up objects after the documents, because parts of a document's history may move from the cluster to
     // the object store in the meantime.
-    for (history, folder) in
-        service.history.iter().flat_map(|it| [DOCUMENTS, trash::FOLDER, REVOKED].map(|folder| (it, folder)))
-    {
-        for name in faults.record("the object store", history.store.list(folder).await).unwrap_or_default() {
-            let name = format!("{folder}/{name}");
-            if let Some(bytes) = faults.record(&name, history.store.get(&name).await).flatten() {
-                archive.add(&format!("{OBJECTS}{name}"), &bytes)?;
-            }
-        }
+    if let Some(history) = &service.history {
+        save_objects(history, &mut archive, histories, faults).await?;
     }
     let mut audit = Vec::new();
     while let Some(page) = faults
@@ -86,6 +92,10 @@ pub(super) async fn save(
     let contents = Manifest { version: VERSION, time, members: team.fields(), documents };
     archive.add(CONTENTS, &serde_json::to_vec_pretty(&contents)?)?;
     archive.zip.finish()?.sync_all()?;
+    if faults.0 > 0 && fs::metadata(file).is_ok() {
+        println!("Kept the existing {}. The incomplete backup is {}.", file.display(), unfinished.display());
+        return Ok(());
+    }
     fs::rename(&unfinished, file)?;
     fs::sync_dir(file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new(".")))?;
     println!(
@@ -94,6 +104,48 @@ pub(super) async fn save(
         contents.documents.len(),
         team.0.len()
     );
+    Ok(())
+}
+
+/// Adds the object store, and verifies that the archive has every part of these histories and of the trash.
+async fn save_objects(
+    history: &HistoryStore,
+    archive: &mut Archive,
+    mut histories: Vec<ExpectedHistory>,
+    faults: &mut ErrorCount,
+) -> Result<(), Failure> {
+    let store = &history.store;
+    let Some(marked_ms) = faults.record("the object store", store.check_marker().await) else {
+        return Ok(());
+    };
+    // The trash comes first, because a trash entry is written after the history that it refers to.
+    for folder in [trash::FOLDER, DOCUMENTS, REVOKED] {
+        for name in faults.record("the object store", store.list(folder).await).unwrap_or_default() {
+            let name = format!("{folder}/{name}");
+            let Some(bytes) = faults.record(&name, store.get(&name).await).flatten() else { continue };
+            archive.add(&format!("{OBJECTS}{name}"), &bytes)?;
+            if folder == trash::FOLDER
+                && let Ok(TrashedDocument { id, created, version, .. }) = serde_json::from_slice(&bytes)
+                && let Ok(end) = version.parse()
+            {
+                histories.push(ExpectedHistory { id, created, end, archived: None, trash_entry: Some(name) });
+            }
+        }
+    }
+    for ExpectedHistory { id, created, end, archived, trash_entry } in histories {
+        let folder = format!("{OBJECTS}{}/", history_dir(&id, created));
+        let names = archive.names.range(folder.clone()..).map_while(|name| name.strip_prefix(&folder));
+        // Writing the marker accepts all earlier losses. Otherwise, no backup could ever succeed again.
+        let is_incomplete = last_missing(names, end, archived).is_some_and(|at| at.ms >= marked_ms);
+        let is_purged = match trash_entry.filter(|_| is_incomplete) {
+            Some(name) => matches!(store.get(&name).await, Ok(None)),
+            None => false,
+        };
+        if is_incomplete && !is_purged {
+            let why = "it is missing from the object store: restore it from an earlier backup";
+            faults.record(format_args!("part of the history of document {id}"), Err::<(), _>(why));
+        }
+    }
     Ok(())
 }
 
@@ -116,11 +168,12 @@ async fn all_document_ids(
     Ok(scanned.into_iter().chain(listed?).collect())
 }
 
-/// Returns a document along with the files to add to the archive.
+/// Returns a document along with the files to add to the archive, and adds its history to `histories`.
 async fn document(
     service: &Service,
     id: &DocumentId,
     number: usize,
+    histories: &mut Vec<ExpectedHistory>,
 ) -> Result<(ArchivedDocument, Vec<(String, Vec<u8>)>), CatalogError> {
     let (meta, content) = (service.info(id).await?, service.export(id, Ok).await?);
     let (state, links) = (format!("documents/{number}/state.yjs"), service.auth.links.list(id).await?);
@@ -129,14 +182,13 @@ async fn document(
     let comments = threads.is_some().then(|| format!("documents/{number}/comments.json"));
     files.extend(comments.clone().zip(threads));
     if let Some(history) = &service.history {
-        match history.timeline(&meta).await {
-            Ok(timeline) => files.extend(
-                timeline.pending_objects().map(|(name, it)| (format!("{OBJECTS}{name}"), it.to_vec())),
-            ),
-            // Backing up the content takes priority, so continue. The object store outage is reported later.
-            Err(CatalogError::StoreAway) => {}
-            Err(error) => return Err(error),
-        }
+        let progress =
+            service.client.call(Command::new("HGET").key(id.meta_key()).arg(PROGRESS_FIELD)).await?;
+        // This does not use the object store, so the content is backed up even if the store is unavailable.
+        let (objects, end) = history.pending_objects(&meta).await?;
+        files.extend(objects.into_iter().map(|(name, it)| (format!("{OBJECTS}{name}"), it.to_vec())));
+        let (id, archived) = (id.to_string(), progress.as_str().and_then(HistoryProgress::end));
+        histories.push(ExpectedHistory { id, created: meta.created, end, archived, trash_entry: None });
     }
     let (format, ending) =
         if meta.kind == DocumentKind::Sheet { (Format::Xlsx, "xlsx") } else { (Format::Markdown, "md") };

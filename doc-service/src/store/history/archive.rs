@@ -42,6 +42,11 @@ pub struct TrimmedLog {
 }
 
 impl HistoryProgress {
+    /// Returns the last log entry that the field says was added to the history.
+    pub fn end(field: &str) -> Option<LogId> {
+        field.split(' ').next()?.parse().ok()
+    }
+
     /// Parses the field. Returns `None` unless the history ends at this position.
     pub fn read(field: Option<&str>, position: LogId) -> Option<HistoryProgress> {
         let mut words = field?.split(' ');

@@ -8,6 +8,8 @@
 //! # Layout
 //!
 //! - [`store`]: the object store. `part`: history parts and their encoding.
+//! - [`identity`]: recognizes the cluster's store. `copies`: keeps new objects in the cluster for a while.
+//!   [`probe`]: tests a store.
 //! - [`archive`]: archives trimmed entries. `upload`: moves them to the store.
 //! - [`timeline`]: all parts of a document's history, wherever they are stored. [`versions`]: the positions
 //!   that are listed as versions.
@@ -15,9 +17,12 @@
 //! - `images`: a text document's images, which share its history's directory and lifetime.
 
 pub mod archive;
+mod copies;
 pub mod erasure;
+pub mod identity;
 mod images;
 mod part;
+pub mod probe;
 #[cfg(feature = "s3")]
 mod s3;
 pub mod store;
@@ -30,6 +35,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, AtomicUsize};
 
 use parking_lot::Mutex;
+pub use part::last_missing;
 use rustidocs_runtime::client::Client;
 use sha1::{Digest, Sha1};
 use shared::names::DocumentId;

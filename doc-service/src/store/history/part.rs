@@ -4,6 +4,7 @@
 //! state is a single Yjs v1 update. Edits are stored as a lib0-encoded list in which each entry has the time
 //! since the previous entry (in milliseconds), a sequence number, an author, and an update.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use bytes::Bytes;
@@ -44,6 +45,26 @@ impl fmt::Display for HistoryPart {
     }
 }
 
+/// Checks the part names of a history that should reach `end`. Returns the last position whose preceding
+/// part is missing. A history may resume after a gap, but only with a full state. `archived` is a position
+/// that the edits themselves are known to have reached.
+pub fn last_missing<'n>(
+    names: impl Iterator<Item = &'n str>,
+    end: LogId,
+    archived: Option<LogId>,
+) -> Option<LogId> {
+    let (mut states, mut edits) = (BTreeSet::from([LogId::START]), Vec::new());
+    for part in names.filter_map(HistoryPart::from_name) {
+        match part {
+            HistoryPart::State(at) => _ = states.insert(at),
+            HistoryPart::Edits { from, to } => edits.push((from, to)),
+        }
+    }
+    let starts = edits.iter().map(|(from, _)| *from).filter(|from| *from <= end);
+    let needed = starts.chain([end]).filter(|at| !states.contains(at)).chain(archived);
+    needed.filter(|at| !edits.iter().any(|(from, to)| from < at && at <= to)).max()
+}
+
 /// Encodes sorted entries.
 pub(super) fn encode(entries: &[LogEntry]) -> Bytes {
     let (mut out, mut last_ms) = (Vec::new(), 0);
@@ -75,6 +96,19 @@ pub(super) fn decode(bytes: &Bytes) -> Result<Vec<LogEntry>, CatalogError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn missing_part_is_found_but_a_gap_before_a_state_is_allowed() {
+        let at = |ms| LogId { ms, sequence: 0 };
+        let edits = |from, to| HistoryPart::Edits { from: at(from), to: at(to) };
+        let parts =
+            [edits(0, 2), edits(2, 4), HistoryPart::State(at(6)), edits(6, 8), HistoryPart::State(at(8))];
+        let names = parts.map(|part| part.to_string());
+        for (lost, missing) in [(None, None), (Some(0), Some(2)), (Some(2), Some(6)), (Some(3), Some(8))] {
+            let left = names.iter().enumerate().filter(|(index, _)| Some(*index) != lost);
+            assert_eq!(last_missing(left.map(|(_, name)| &name[..]), at(8), Some(at(8))), missing.map(at));
+        }
+    }
 
     #[test]
     fn part_names_and_encoding_are_stable() {

@@ -17,6 +17,8 @@ use crate::runtime::fetch::{Failure, FetchResponse, fetch};
 /// Opens a bucket, configured by the `AWS_*` environment variables.
 pub(super) fn open(bucket: &str, prefix: &str) -> Result<Box<dyn ObjectStore>, Failure> {
     let s3 = AmazonS3Builder::from_env().with_bucket_name(bucket).with_http_connector(Transport);
+    // Garage reports an error for a missing object in a bulk delete.
+    let s3 = s3.with_disable_bulk_delete(true);
     let s3 = s3.with_retry(RetryConfig { max_retries: 3, ..RetryConfig::default() }).build()?;
     Ok(Box::new(PrefixStore::new(s3, prefix)))
 }

@@ -13,10 +13,14 @@ use flate2::write::GzEncoder;
 use futures_util::TryStreamExt;
 use object_store::local::LocalFileSystem;
 use object_store::{ObjectStore, ObjectStoreExt};
+use parking_lot::Mutex;
+use rustidocs_runtime::client::Client;
 use rustidocs_runtime::time::{Duration, timeout};
 use rustidocs_runtime::{fs, task};
 use shared::limits::HISTORY_READ_BYTES_MAX;
 
+use super::copies::Copies;
+use super::identity::MARKERS;
 use crate::runtime::fetch::Failure;
 use crate::store::catalog::CatalogError;
 
@@ -42,7 +46,13 @@ pub enum StoreAddress {
 pub struct Store {
     /// The store's location.
     pub address: StoreAddress,
-    objects: Box<dyn ObjectStore>,
+    pub(super) objects: Box<dyn ObjectStore>,
+    /// The cluster's copies of new objects, for a store that may acknowledge a write too early.
+    pub(super) copies: Option<Copies>,
+    /// The object that must exist for any operation to succeed. See [`super::identity`].
+    marker: Mutex<Option<String>>,
+    /// True once the marker has been found in a bucket. Unlike a directory, a bucket cannot be unmounted.
+    is_verified: AtomicBool,
     /// True if the last operation failed.
     is_away: AtomicBool,
 }
@@ -94,7 +104,43 @@ impl Store {
                 return Err("this build does not include S3 support: rebuild with the `s3` feature".into());
             }
         };
-        Ok(Store { address: address.clone(), objects, is_away: AtomicBool::new(false) })
+        let (copies, marker, is_verified, is_away) = Default::default();
+        Ok(Store { address: address.clone(), objects, copies, marker, is_verified, is_away })
+    }
+
+    /// Keeps a copy of each new object in the cluster until the store has had time to write it to disk. A
+    /// directory needs no copies, because it is synced on every write.
+    pub fn with_copies_in(mut self, client: &Client) -> Store {
+        if let StoreAddress::S3 { .. } = self.address {
+            self.copies = Some(Copies::new(client.clone()));
+        }
+        self
+    }
+
+    /// Makes all further operations fail unless the store contains the marker with this id.
+    pub fn require_marker(&self, id: &str) {
+        *self.marker.lock() = Some(format!("{MARKERS}/{id}"));
+        self.is_verified.store(false, Ordering::Relaxed);
+    }
+
+    /// Looks for the required marker. Returns the time it was written in Unix milliseconds, or 0 if no marker
+    /// is required.
+    ///
+    /// # Errors
+    ///
+    /// Fails with a message for the operator if the store is unavailable or the marker is missing.
+    pub async fn check_marker(&self) -> Result<u64, String> {
+        let Some(marker) = self.marker.lock().clone() else { return Ok(0) };
+        let found = async { ignore_not_found(self.objects.head(&marker.as_str().into()).await) };
+        let Some(found) = with_deadline(found).await? else {
+            return Err(format!(
+                "{} is not this cluster's object store: check --objects and make sure the store is mounted. \
+                 If it is permanently lost, create an empty file {marker} in the new store",
+                self.address
+            ));
+        };
+        self.is_verified.store(matches!(self.address, StoreAddress::S3 { .. }), Ordering::Relaxed);
+        Ok(found.last_modified.timestamp_millis().try_into().unwrap_or(0))
     }
 
     /// Returns true if the last operation failed.
@@ -112,8 +158,16 @@ impl Store {
             let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
             encoder.write_all(&bytes).and_then(|()| encoder.finish())
         });
-        let packed = packed.await.map_err(|why| CatalogError::Damaged(why.to_string()))?;
-        self.request(self.objects.put(&name.into(), packed.into())).await.map(drop)
+        let packed = Bytes::from(packed.await.map_err(|why| CatalogError::Damaged(why.to_string()))?);
+        self.put_packed(name, packed.clone()).await?;
+        match &self.copies {
+            Some(copies) => copies.add(name, &packed).await,
+            None => Ok(()),
+        }
+    }
+
+    pub(super) async fn put_packed(&self, name: &str, packed: Bytes) -> Result<(), CatalogError> {
+        self.request(with_deadline(self.objects.put(&name.into(), packed.into()))).await.map(drop)
     }
 
     /// Returns `None` if there is no such object. The gzip checksum detects corruption.
@@ -122,10 +176,7 @@ impl Store {
     ///
     /// Fails if the store is unavailable or the object is corrupt.
     pub async fn get(&self, name: &str) -> Result<Option<Bytes>, CatalogError> {
-        let read = async { self.objects.get(&name.into()).await?.bytes().await };
-        let Some(packed) = self.request(async { ignore_not_found(read.await) }).await? else {
-            return Ok(None);
-        };
+        let Some(packed) = self.get_packed(name).await? else { return Ok(None) };
         let unpacked = run_blocking(move || {
             let (mut bytes, mut decoder) =
                 (Vec::new(), GzDecoder::new(&packed[..]).take(HISTORY_READ_BYTES_MAX as u64));
@@ -136,18 +187,26 @@ impl Store {
         Ok(Some(unpacked.await.map_err(damaged)?.into()))
     }
 
+    pub(super) async fn get_packed(&self, name: &str) -> Result<Option<Bytes>, CatalogError> {
+        let read = async { self.objects.get(&name.into()).await?.bytes().await };
+        self.request(with_deadline(async { ignore_not_found(read.await) })).await
+    }
+
     /// Lists the objects under a directory. The names are sorted and relative to that directory.
     ///
     /// # Errors
     ///
     /// Fails if the store is unavailable.
     pub async fn list(&self, folder: &str) -> Result<Vec<String>, CatalogError> {
-        let (mut found, mut names) = (self.objects.list(Some(&folder.into())), Vec::new());
-        while let Some(object) = self.request(found.try_next()).await? {
-            names.extend(object.location.as_ref().get(folder.len() + 1..).map(str::to_owned));
-        }
-        names.sort_unstable();
-        Ok(names)
+        let list = async {
+            let (mut found, mut names) = (self.objects.list(Some(&folder.into())), Vec::new());
+            while let Some(object) = with_deadline(found.try_next()).await? {
+                names.extend(object.location.as_ref().get(folder.len() + 1..).map(str::to_owned));
+            }
+            names.sort_unstable();
+            Ok(names)
+        };
+        self.request(list).await
     }
 
     /// Removes an object if it exists.
@@ -156,17 +215,29 @@ impl Store {
     ///
     /// Fails if the store is unavailable.
     pub async fn delete(&self, name: &str) -> Result<(), CatalogError> {
-        self.request(async { ignore_not_found(self.objects.delete(&name.into()).await) }).await.map(drop)
+        if let Some(copies) = &self.copies {
+            copies.remove(name).await?;
+        }
+        let delete = async { ignore_not_found(self.objects.delete(&name.into()).await) };
+        self.request(with_deadline(delete)).await.map(drop)
     }
 
-    async fn request<T>(
-        &self,
-        work: impl Future<Output = object_store::Result<T>>,
-    ) -> Result<T, CatalogError> {
-        let done = match timeout(DEADLINE, work).await {
-            Ok(done) => done.map_err(|error| error.to_string()),
-            Err(_) => Err("the request timed out".to_owned()),
+    /// Checks the marker before the work, so that nothing is written to an empty mount point, and afterward,
+    /// in case the directory was unmounted in between.
+    async fn request<T>(&self, work: impl Future<Output = Result<T, String>>) -> Result<T, CatalogError> {
+        let check = || async {
+            if self.is_verified.load(Ordering::Relaxed) {
+                Ok(())
+            } else {
+                self.check_marker().await.map(drop)
+            }
         };
+        let checked = async {
+            check().await?;
+            let done = work.await?;
+            check().await.map(|()| done)
+        };
+        let done = checked.await;
         match (self.is_away.swap(done.is_err(), Ordering::Relaxed), &done) {
             (false, Err(why)) => {
                 tracing::error!(why, "the object store is unavailable; queuing versions in the cluster")
@@ -178,8 +249,19 @@ impl Store {
     }
 }
 
+/// Runs one request with a timeout. The error is a message for the operator. The request is boxed because it
+/// is large, and each enclosing future would otherwise contain several copies of it.
+pub(super) fn with_deadline<T>(
+    work: impl Future<Output = object_store::Result<T>>,
+) -> impl Future<Output = Result<T, String>> {
+    let work = Box::pin(work);
+    async {
+        timeout(DEADLINE, work).await.map_err(|_| "the request timed out")?.map_err(|error| error.to_string())
+    }
+}
+
 /// Maps a not-found error to `None`.
-fn ignore_not_found<T>(result: object_store::Result<T>) -> object_store::Result<Option<T>> {
+pub(super) fn ignore_not_found<T>(result: object_store::Result<T>) -> object_store::Result<Option<T>> {
     if let Err(object_store::Error::NotFound { .. }) = result { Ok(None) } else { result.map(Some) }
 }
 

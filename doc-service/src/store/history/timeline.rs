@@ -42,6 +42,23 @@ impl HistoryStore {
     /// Fails if the cluster or the store is unavailable.
     pub async fn timeline(&self, meta: &Meta) -> Result<Timeline<'_>, CatalogError> {
         // Read the storage locations in the order that entries move through them, so that no entry is missed.
+        let (recent, end) = self.recent_parts(meta).await?;
+        self.build_timeline(history_dir(meta.id.as_str(), meta.created), recent, end).await
+    }
+
+    /// Returns the parts that have not been uploaded yet, with the object names that they will be stored
+    /// under. Also returns the position of the last entry.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the cluster is unavailable.
+    pub async fn pending_objects(&self, meta: &Meta) -> Result<(Vec<(String, Bytes)>, LogId), CatalogError> {
+        let (folder, (parts, end)) =
+            (history_dir(meta.id.as_str(), meta.created), self.recent_parts(meta).await?);
+        Ok((parts.into_iter().map(|(part, bytes)| (format!("{folder}/{part}"), bytes)).collect(), end))
+    }
+
+    async fn recent_parts(&self, meta: &Meta) -> Result<(HistoryParts, LogId), CatalogError> {
         let CatchUp { state, entries, position } = DocumentClient::new(&self.client, &meta.id).load().await?;
         let (_, mut recent) = self.pending_parts(&meta.id).await?;
         let from = state.as_ref().map_or(LogId::START, |state| state.covers);
@@ -49,7 +66,7 @@ impl HistoryStore {
         if from < position {
             recent.insert(HistoryPart::Edits { from, to: position }, part::encode(&entries));
         }
-        self.build_timeline(history_dir(meta.id.as_str(), meta.created), recent, position).await
+        Ok((recent, position))
     }
 
     pub(super) async fn build_timeline(
@@ -115,12 +132,6 @@ impl Timeline<'_> {
         // Prefer the latest state that is old enough to contain no later edits. If the history has a gap,
         // fall back to the first state after the gap.
         settled.last().into_iter().chain(&recent).find(|start| self.is_contiguous(**start, at)).copied()
-    }
-
-    /// Returns the parts that have not been uploaded yet, keyed by the object names that they will be stored
-    /// under.
-    pub fn pending_objects(&self) -> impl Iterator<Item = (String, &Bytes)> {
-        self.recent.iter().map(|(part, bytes)| (format!("{}/{part}", self.folder), bytes))
     }
 
     /// Returns the document with all of its edits, including edits that exist only in the latest state.

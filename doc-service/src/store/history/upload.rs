@@ -37,8 +37,17 @@ impl HistoryStore {
         self.has_uploads.notify_one();
     }
 
-    /// Uploads pending parts and purges expired trash until the future is dropped.
+    /// Uploads pending parts, verifies recent uploads and purges expired trash until the future is dropped.
     pub async fn run(&self) -> Infallible {
+        let Some(copies) = &self.store.copies else { return self.upload_and_sweep().await };
+        tokio::select! {
+            biased;
+            never = self.upload_and_sweep() => never,
+            never = copies.run(&self.store) => never,
+        }
+    }
+
+    async fn upload_and_sweep(&self) -> Infallible {
         let (mut sweep_at, mut swept_at, mut round) = (Instant::now(), Instant::now(), BTreeSet::new());
         loop {
             // A failed upload is deferred to the next round, so that it cannot starve other documents.
@@ -55,7 +64,8 @@ impl HistoryStore {
                 None => {
                     sweep_at = Instant::now() + SWEEP_EVERY;
                     let elapsed = std::mem::replace(&mut swept_at, Instant::now()).elapsed();
-                    self.sweep(now_ms(), elapsed).await.and(self.erase().await)
+                    let attached = self.attach().await;
+                    attached.and(self.sweep(now_ms(), elapsed).await).and(self.erase().await)
                 }
             };
             match done {

@@ -206,19 +206,27 @@ fn permanent_deletion_purges_content_from_all_files() {
 #[tokio::test(flavor = "multi_thread")]
 async fn editing_continues_during_object_store_outage() {
     let folder = TestDir::new("store-away");
-    let service = Service::start_standalone(folder.path(), ports::free_port(), &["--save-every", "50ms"]);
+    let mut service = Service::start_standalone(folder.path(), ports::free_port(), &["--save-every", "50ms"]);
     let (user, objects) = (TestUser::admin(&service), folder.path().join("objects"));
     let id = user.create_text("Notes", "one");
     std::fs::rename(&objects, folder.path().join("away")).unwrap();
-    std::fs::write(&objects, "a file in the place of the folder").unwrap();
+    // An unmounted file system leaves an empty mount point behind.
+    std::fs::create_dir(&objects).unwrap();
 
     let refused = user.try_request(&format!("DELETE /documents/{id}"), NULL);
     assert!(refused.status == 503 && refused.error().contains("object store"), "{refused:?}");
+    service.terminate();
+    service.start();
+    assert_eq!(
+        user.try_request("GET /trash", NULL).status,
+        503,
+        "a restart should not adopt the mount point"
+    );
     save(&mut user.open(&id).await, " two").await;
     let named = user.name_version(&id, "Meanwhile");
     assert!(user.get("/healthz")["versions"].as_str().unwrap().contains("unavailable"));
 
-    std::fs::remove_file(&objects).unwrap();
+    std::fs::remove_dir(&objects).expect("nothing should be written to the mount point");
     std::fs::rename(folder.path().join("away"), &objects).unwrap();
     assert_eq!(user.get(&format!("{named}?as=text")), "one two");
     assert!(!user.get("/healthz")["versions"].as_str().unwrap().contains("unavailable"));

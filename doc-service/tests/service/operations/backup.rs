@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use rustidocs_runtime::testing::{Service, TestDir, binary, ports, wait};
+use rustidocs_runtime::testing::{Cluster, Service, TestDir, binary, ports, wait};
 use serde_json::{Value, json};
 
 use crate::support::fixture::ServiceFixture;
@@ -88,6 +88,53 @@ fn backup_taken_under_load_can_be_restored() {
     assert_eq!(ana.get(&comments)["threads"], threads);
     ana.request(&format!("POST /trash/{gone}/restore"), NULL);
     assert_eq!([ana.read(&busy), ana.read(&gone)], [&kept, "one"]);
+}
+
+#[test]
+fn data_directory_remembers_its_object_store() {
+    let (folder, elsewhere) = (TestDir::new("remember"), TestDir::new("objects"));
+    let (data, file) = (folder.path().to_str().unwrap(), folder.path().join("all.zip").display().to_string());
+    let objects = new_object_store(elsewhere.path());
+    let service = Service::start_standalone(folder.path(), ports::free_port(), &["--objects", &objects]);
+    let user = TestUser::admin(&service);
+    user.request(&format!("DELETE /documents/{}", user.create_text("Gone", "last words")), NULL);
+
+    let (is_done, printed) = run(binary::SERVER, &["backup", &file, "--data", data]);
+    assert!(is_done, "{printed}");
+    assert!(String::from_utf8_lossy(&read_from_archive(&file, ".edits")).contains("last words"));
+    let doctor = ["doctor", "--data", data, "--listen", &service.address()];
+    let (_, printed) = run(binary::SERVER, &doctor);
+    assert!(printed.contains(&format!("{objects} can write, read, list and delete objects")), "{printed}");
+    let (is_done, printed) = run(binary::SERVER, &[&doctor[..], &["--objects", data]].concat());
+    assert!(!is_done && printed.contains("is not this cluster's object store"), "{printed}");
+}
+
+#[test]
+fn incomplete_backup_fails_and_keeps_the_previous_archive() {
+    let cluster = Cluster::start_rustidocs(3, 0);
+    let path = |name: &str| cluster.dir().path().join(name).display().to_string();
+    let (url, file, objects, empty) = (cluster.url(), path("all.zip"), path("objects"), path("empty"));
+    let stage = ServiceFixture::with_cluster(cluster, &["--objects", &objects]);
+    let user = TestUser::admin(&stage.service);
+    let gone = user.create_text("Gone", "one");
+    user.request(&format!("DELETE /documents/{gone}"), NULL);
+    let backup = |more: &[&str]| run(binary::SERVER, &[&["backup", &file, "--cluster", &url], more].concat());
+    assert!(backup(&["--objects", &objects]).0);
+    let complete = std::fs::read(&file).unwrap();
+
+    let assert_fails = |more: &[&str], why: &str| {
+        let (is_done, printed) = backup(more);
+        assert!(!is_done && printed.contains(why), "{printed}");
+        assert!(std::fs::read(&file).unwrap() == complete, "the previous archive should be kept");
+    };
+    assert_fails(&[], "specify it with --objects");
+    assert_fails(&["--objects", &empty], "is not this cluster's object store");
+    std::fs::remove_dir_all(format!("{objects}/documents")).unwrap();
+    assert_fails(&["--objects", &objects], &format!("part of the history of document {gone}"));
+
+    let marker = std::fs::read_dir(format!("{objects}/ids")).unwrap().next().unwrap().unwrap();
+    std::fs::write(marker.path(), "").unwrap();
+    assert!(backup(&["--objects", &objects]).0, "rewriting the marker should accept the loss");
 }
 
 #[tokio::test(flavor = "multi_thread")]
