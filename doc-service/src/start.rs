@@ -5,11 +5,11 @@ use std::io;
 use std::pin::pin;
 use std::sync::Arc;
 
-use rustidocs_runtime::SIMULATED;
-use rustidocs_runtime::client::{Client, ClientError};
+use rustidocs_runtime::client::{Address, Client, ClientError};
 use rustidocs_runtime::net::TcpListener;
 use rustidocs_runtime::time::{Duration, sleep, timeout};
 use rustidocs_runtime::tls::pem::PemError;
+use rustidocs_runtime::{SIMULATED, clock};
 use rustix::process::{Resource, getrlimit, setrlimit};
 
 use crate::api::sockets::admission::{ConnectionLimits, OPEN_FILES_NEEDED};
@@ -123,7 +123,13 @@ pub async fn run_until(
         signal = &mut stop => return stopped_early(signal),
         client = connect(&settings, node.as_ref()) => client?,
     };
+    let store = store.map(|store| store.with_copies_in(&client));
     let service = Arc::new(Service::new(client, &settings, keys, store));
+    if let Some(history) = &service.history {
+        // If this fails, `maintain_history` retries it.
+        let _ = timeout(SETTLE_DEADLINE, history.attach()).await;
+    }
+    settings.remember_store().map_err(|error| StartError::Store(error.into()))?;
     let requests = control::subscribe(&service.client).await?;
     // Other problems are transient.
     if let Err(HealthProblem::Cluster(error @ ClientError::Unsafe { .. })) =
@@ -157,6 +163,7 @@ pub async fn run_until(
         never = service.health.run() => match never {},
         never = restart_failed_node(node.as_ref(), &service.health) => match never {},
         () = listener::serve(listener, certificate.clone(), router, open_file_limit(), &service.stranger_log) => {}
+        never = clock::follow_majority(|| (service.client.config(), nodes(&service.client))) => match never {},
         never = service.auth.refresh_keys() => match never {},
         never = service.catalog.webhooks.run() => match never {},
         never = service.notifications.run(&service.client) => match never {},
@@ -205,6 +212,9 @@ pub fn run_task(mut settings: ServerSettings, task: backup::BackupTask) -> Resul
         let done = task.run(&service, settings.data.as_deref()).await;
         service.directory.stop().await;
         check_all_saved(&service).await?;
+        if done.is_ok() && matches!(task, backup::BackupTask::Restore(..)) && node.is_some() {
+            settings.remember_store()?;
+        }
         done
     })
 }
@@ -300,9 +310,19 @@ fn open_file_limit() -> usize {
     limit.and_then(|files| usize::try_from(files).ok()).unwrap_or(OPEN_FILES_NEEDED)
 }
 
-/// Connects to the cluster. A local node may be slow to load its files, so this keeps retrying as long as the
-/// node is running.
+/// Connects to the cluster, and compares clocks before anything is given a timestamp.
 async fn connect(settings: &ServerSettings, node: Option<&LocalNode>) -> Result<Client, StartError> {
+    let client = wait_for_cluster(settings, node).await?;
+    clock::compare_with(&client.config(), &nodes(&client)).await;
+    Ok(client)
+}
+
+fn nodes(client: &Client) -> Vec<Address> {
+    client.slot_map().nodes().cloned().collect()
+}
+
+/// A local node may be slow to load its files, so this keeps retrying as long as the node is running.
+async fn wait_for_cluster(settings: &ServerSettings, node: Option<&LocalNode>) -> Result<Client, StartError> {
     let Some(node) = node else { return Ok(Client::connect(settings.cluster.clone()).await?) };
     loop {
         match Client::connect(node.client()).await {

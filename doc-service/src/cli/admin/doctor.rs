@@ -5,30 +5,28 @@ use std::path::Path;
 use hyper::{Request, StatusCode};
 use rustidocs_document::cluster::{MachineReport, Problem};
 use rustidocs_runtime::client::{Client, ClientConfig, Encryption};
-use rustidocs_runtime::fs;
 use rustidocs_runtime::time::now_ms;
+use rustidocs_runtime::{clock, fs};
 use rustix::process::{Resource, getrlimit};
-use shared::limits::MACHINES_FOR_FAILOVER;
+use shared::limits::{CLOCK_SKEW_MS_MAX, MACHINES_FOR_FAILOVER};
 use url::Url;
 use yasna::{ASN1Result, BERReader};
 
 use super::probe;
 use crate::api::sockets::admission::{ConnectionLimits, OPEN_FILES_NEEDED};
 use crate::api::sockets::certificate::Certificate;
-use crate::config::{CertificateFiles, EndpointFlags, StorageFlags};
+use crate::config::{CertificateFiles, EndpointFlags, StorageFlags, object_store_for};
 use crate::local_node::LocalNode;
 use crate::runtime::cluster_status::{self, NodeStatus};
 use crate::runtime::fetch::Failure;
 use crate::runtime::health::Health;
 use crate::runtime::metrics::disk_bytes;
+use crate::store::history;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// Minimum free disk space, in bytes. A log rewrite needs space for both the old and the new file.
 const DISK_FREE_MIN: u64 = 1 << 30;
-
-/// Maximum clock skew, in milliseconds. Key expiry and version order depend on the clocks.
-const CLOCK_SKEW_MS_MAX: u64 = 2_000;
 
 /// Minimum remaining validity of a certificate, in days. Let's Encrypt certificates are renewed well before
 /// they reach this threshold.
@@ -70,6 +68,11 @@ pub(super) async fn run(
     let to_do = "Check the service log. If the service is running, pass the same --listen and --tls-cert to \
          `doctor`.";
     findings.push(("service", service.map_or_else(|why| Fault(why.to_string(), to_do), Good)));
+    if let Some(address) = storage.objects.clone().or_else(|| data.map(object_store_for)) {
+        let to_do = "Check --objects, the mount and the AWS_… variables, which `doctor` needs too.";
+        let probed = history::probe::probe(&address, client.as_ref()).await;
+        findings.push(("objects", probed.map_or_else(|why| Fault(why.to_string(), to_do), Good)));
+    }
     match client {
         Some(client) => findings.extend(check_cluster(&client).await),
         None => findings
@@ -202,9 +205,9 @@ async fn check_cluster(client: &ClientConfig) -> Vec<(&'static str, Finding)> {
 async fn check_clock(client: &ClientConfig, nodes: &[NodeStatus]) -> Finding {
     for node in nodes.iter().filter(|node| node.info.is_some()) {
         let before = now_ms();
-        let Ok(time) = client.query_node(&node.address, &["TIME"]).await else { continue };
-        let part = |index: usize| time.elements()?.get(index)?.as_str()?.parse::<u64>().ok();
-        let Some(there) = part(0).zip(part(1)).map(|(s, us)| s * 1_000 + us / 1_000) else { continue };
+        let Some(there) = clock::read_system_us(client, &node.address).await.map(|us| us / 1_000) else {
+            continue;
+        };
         let skew_ms = before.saturating_sub(there).max(there.saturating_sub(now_ms()));
         if skew_ms > CLOCK_SKEW_MS_MAX {
             let fact = format!("the clock on {} is off by {} s", node.machine, skew_ms / 1_000);

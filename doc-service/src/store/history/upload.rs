@@ -37,9 +37,18 @@ impl HistoryStore {
         self.has_uploads.notify_one();
     }
 
-    /// Uploads pending parts and purges expired trash until the future is dropped.
+    /// Uploads pending parts, verifies recent uploads and purges expired trash until the future is dropped.
     pub async fn run(&self) -> Infallible {
-        let (mut sweep_at, mut round) = (Instant::now(), BTreeSet::new());
+        let Some(copies) = &self.store.copies else { return self.upload_and_sweep().await };
+        tokio::select! {
+            biased;
+            never = self.upload_and_sweep() => never,
+            never = copies.run(&self.store) => never,
+        }
+    }
+
+    async fn upload_and_sweep(&self) -> Infallible {
+        let (mut sweep_at, mut swept_at, mut round) = (Instant::now(), Instant::now(), BTreeSet::new());
         loop {
             // A failed upload is deferred to the next round, so that it cannot starve other documents.
             if round.is_empty() {
@@ -54,7 +63,9 @@ impl HistoryStore {
                 }
                 None => {
                     sweep_at = Instant::now() + SWEEP_EVERY;
-                    self.sweep(now_ms()).await.and(self.erase().await)
+                    let elapsed = std::mem::replace(&mut swept_at, Instant::now()).elapsed();
+                    let attached = self.attach().await;
+                    attached.and(self.sweep(now_ms(), elapsed).await).and(self.erase().await)
                 }
             };
             match done {
