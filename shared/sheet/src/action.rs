@@ -168,7 +168,7 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// Propagates the error of the underlying method, such as [`Self::enter_input`] for [`SheetAction::Type`].
+    /// Returns the error of the underlying method, such as [`Self::enter_input`] for [`SheetAction::Type`].
     pub fn apply_action(&mut self, sheet: &str, action: &SheetAction) -> Result<SheetEdit, EditError> {
         match action {
             SheetAction::Type(at, text) => self.enter_input(sheet, *at, text),
