@@ -219,6 +219,7 @@ impl Component for App {
                 }
             }
         });
+        quit_on_sigterm(sender.input_sender().clone());
         let mut app = App {
             session: Some(init.session),
             wake: init.wake,
@@ -324,6 +325,15 @@ impl Component for App {
             }
         }
     }
+}
+
+/// Quits normally when the system shuts down, so that the local copies include the latest edits.
+fn quit_on_sigterm(app: relm4::Sender<AppMsg>) {
+    use tokio::signal::unix::{SignalKind, signal};
+    relm4::spawn(async move {
+        signal(SignalKind::terminate()).ok()?.recv().await?;
+        app.send(AppMsg::Quit).ok()
+    });
 }
 
 impl App {

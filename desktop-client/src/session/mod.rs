@@ -140,6 +140,7 @@ impl SessionHandle {
             mailbox: mailbox.clone(),
             person: settings.person,
             started: Instant::now(),
+            in_use: Default::default(),
         };
         let (_, thread) = Thread::start("session", Worker::new(context).run(receiver, window))?;
         Ok(SessionHandle { commands, mailbox, thread: Some(thread), last_opening_id: 0, shown: 0 })

@@ -1,10 +1,9 @@
 //! Downloads starred and recently opened documents in the background, so that they are available offline.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use hyper::Method;
-use parking_lot::Mutex;
 use rustidocs_document::catalog::DocumentListView;
 use rustidocs_runtime::fs;
 use rustidocs_runtime::time::{Duration, Instant, sleep};
@@ -30,8 +29,6 @@ const REFRESH_INTERVAL: Duration = Duration::from_secs(300);
 pub(super) struct Prefetcher {
     /// Notified after the document list is fetched.
     pub(super) listed: Notify,
-    /// The documents that this session has opened. Their local copies are kept up to date by their rooms.
-    pub(super) opened: Mutex<BTreeSet<DocumentId>>,
 }
 
 impl Prefetcher {
@@ -40,53 +37,53 @@ impl Prefetcher {
         let mut downloads = BTreeMap::new();
         loop {
             self.listed.notified().await;
-            while !self.run_pass(&context, &mut downloads).await {
+            while !run_pass(&context, &mut downloads).await {
                 sleep(PASS_INTERVAL).await;
             }
             sleep(PASS_INTERVAL).await;
         }
     }
+}
 
-    /// Downloads missing or outdated documents. Returns false if a retry is needed.
-    async fn run_pass(&self, context: &RoomContext, downloads: &mut BTreeMap<DocumentId, Instant>) -> bool {
-        downloads.retain(|_, at| at.elapsed() < REFRESH_INTERVAL);
-        let mut is_done = true;
-        for (view, count) in VIEWS {
-            let entries = match context.directory.list(&ListFilter { view, ..ListFilter::default() }).await {
-                Ok(listing) => listing.entries,
-                Err(error) => return !is_temporary(&error),
-            };
-            for entry in entries.iter().take(count).filter(|entry| self.needs_download(context, entry)) {
-                if downloads.contains_key(&entry.id) {
-                    is_done = false;
-                } else if self.download(context, entry).await.is_err_and(|error| is_temporary(&error)) {
-                    return false;
-                } else {
-                    downloads.insert(entry.id.clone(), Instant::now());
-                }
+/// Downloads missing or outdated documents. Returns false if a retry is needed.
+async fn run_pass(context: &RoomContext, downloads: &mut BTreeMap<DocumentId, Instant>) -> bool {
+    downloads.retain(|_, at| at.elapsed() < REFRESH_INTERVAL);
+    let mut is_done = true;
+    for (view, count) in VIEWS {
+        let entries = match context.directory.list(&ListFilter { view, ..ListFilter::default() }).await {
+            Ok(listing) => listing.entries,
+            Err(error) => return !is_temporary(&error),
+        };
+        for entry in entries.iter().take(count).filter(|entry| needs_download(context, entry)) {
+            if downloads.contains_key(&entry.id) {
+                is_done = false;
+            } else if download(context, entry).await.is_err_and(|error| is_temporary(&error)) {
+                return false;
+            } else {
+                downloads.insert(entry.id.clone(), Instant::now());
             }
         }
-        is_done
     }
+    is_done
+}
 
-    fn needs_download(&self, RoomContext { folder, .. }: &RoomContext, entry: &DocumentEntry) -> bool {
-        let is_current = |downloaded: Vec<u8>| downloaded == entry.facts.modified.to_string().as_bytes();
-        !folder.has_local_copy(&entry.id, entry.kind)
-            || !(self.opened.lock().contains(&entry.id)
-                || fs::read(folder.download_marker_path(&entry.id)).is_ok_and(is_current))
-    }
+fn needs_download(context: &RoomContext, entry: &DocumentEntry) -> bool {
+    let RoomContext { folder, in_use, .. } = context;
+    let is_current = |downloaded: Vec<u8>| downloaded == entry.facts.modified.to_string().as_bytes();
+    !folder.has_local_copy(&entry.id, entry.kind)
+        || !(in_use.lock().contains(&entry.id)
+            || fs::read(folder.download_marker_path(&entry.id)).is_ok_and(is_current))
+}
 
-    async fn download(&self, context: &RoomContext, entry: &DocumentEntry) -> Result<(), DirectoryError> {
-        let path = format!("/documents/{}?format=yjs", path_segment(entry.id.as_str()));
-        let state = context.directory.call(Method::GET, &path, Body::Empty).await?;
-        // The user may have opened the document in the meantime.
-        if self.needs_download(context, entry) && context.store_local_copy(&entry.id, entry.kind, &state) {
-            // Without this file, the document is merely downloaded again.
-            let _ =
-                fs::write(context.folder.download_marker_path(&entry.id), entry.facts.modified.to_string());
-        }
-        Ok(())
+async fn download(context: &RoomContext, entry: &DocumentEntry) -> Result<(), DirectoryError> {
+    let path = format!("/documents/{}?format=yjs", path_segment(entry.id.as_str()));
+    let state = context.directory.call(Method::GET, &path, Body::Empty).await?;
+    // The user may have opened the document in the meantime.
+    if needs_download(context, entry) && context.store_local_copy(&entry.id, entry.kind, &state) {
+        // Without this file, the document is merely downloaded again.
+        let _ = fs::write(context.folder.download_marker_path(&entry.id), entry.facts.modified.to_string());
     }
+    Ok(())
 }
 
 fn is_temporary(error: &DirectoryError) -> bool {

@@ -155,7 +155,7 @@ impl Worker {
     fn start(&mut self, opening: RoomOptions) {
         let (commands, receiver) = mpsc::channel(EDIT_QUEUE_MAX);
         let (document, opening_id) = (opening.document.clone(), opening.id);
-        self.prefetcher.opened.lock().insert(document.clone());
+        self.context.in_use.lock().insert(document.clone());
         let task = task::spawn(Driver::new(opening, self.context.clone(), receiver).run());
         self.rooms.insert(document, OpenRoom { opening_id, commands, task });
     }

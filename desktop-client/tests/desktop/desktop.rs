@@ -359,6 +359,12 @@ impl AppWindow {
         assert!(ended.success(), "{ended}");
     }
 
+    /// Stops the process with SIGTERM, as a system shutdown does.
+    pub(crate) fn terminate(mut self) {
+        let ended = self.process.terminate();
+        assert!(ended.success(), "{ended}");
+    }
+
     /// Kills the process with SIGKILL.
     pub(crate) fn kill(mut self) {
         self.process.kill();

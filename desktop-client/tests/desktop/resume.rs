@@ -20,7 +20,7 @@ fn app_restores_the_last_position_when_started_offline() {
     ana.wait_for_text("bring spons");
     ana.wait_for_label("All changes saved");
     ana.resize(360, 500);
-    ana.close();
+    ana.terminate();
 
     desktop.backend.service.kill();
     let ana = desktop.window_without_document("Ana");

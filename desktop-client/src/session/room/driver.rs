@@ -1,11 +1,13 @@
 //! The driver that handles network I/O, file I/O and timers for a room.
 
+use std::collections::BTreeSet;
 use std::future::Future;
 use std::ops::ControlFlow;
 use std::pin::Pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use parking_lot::Mutex;
 use rustidocs_document::DocumentKind;
 use rustidocs_document::users::{Access, AccessRole};
 use rustidocs_runtime::rng::{Rng, random_u64};
@@ -88,6 +90,8 @@ pub struct RoomContext {
     pub person: Collaborator,
     /// The instant from which all rooms measure time.
     pub started: Instant,
+    /// The documents whose local copies belong to their rooms. Background downloads skip them.
+    pub in_use: Arc<Mutex<BTreeSet<DocumentId>>>,
 }
 
 impl RoomContext {
@@ -129,6 +133,8 @@ pub struct Driver {
     copy_at: Option<Instant>,
     /// True if remote edits are no longer written to the document's local copy.
     is_copy_final: bool,
+    /// True if offline edits were merged in the background, where no page could repair conflicting markup.
+    needs_repair: bool,
     /// True while the user is not viewing the document.
     is_hidden: bool,
     /// False once the user can no longer return to the page.
@@ -189,6 +195,7 @@ impl Driver {
             // The local copy may not include the edits in the journal yet.
             copy_at: (copy.is_some() && !left.is_empty()).then_some(now),
             is_copy_final: false,
+            needs_repair: false,
             has_warned: false,
             gone: false,
             refused: None,
@@ -311,6 +318,7 @@ impl Driver {
                 RoomInboundMessage::Refused(ref why) => self.on_change_rejected(why),
                 // The document becomes available offline after its first download.
                 RoomInboundMessage::Synced if !self.room.is_ready() => self.copy_at = Some(Instant::now()),
+                RoomInboundMessage::Synced => self.needs_repair |= self.is_copy_final,
                 RoomInboundMessage::Update(_) if !self.is_copy_final => {
                     self.copy_at.get_or_insert_with(|| Instant::now() + COPY_WAIT);
                 }
@@ -363,7 +371,10 @@ impl Driver {
                 self.attempt_at = Instant::now().max(self.attempt_at + self.backoff.next_delay());
                 self.room.on_disconnect(self.now_ms());
                 match error {
-                    ConnectionError::Unreachable(_) => self.room.set_connection_error(None),
+                    ConnectionError::Unreachable(_) => match self.other_stored_kind() {
+                        Some(kind) => self.on_kind_mismatch(kind),
+                        None => self.room.set_connection_error(None),
+                    },
                     ConnectionError::Refused(why) => self.room.set_connection_error(Some(why)),
                     ConnectionError::Barred(why) => {
                         self.room.on_access_denied(why);

@@ -121,6 +121,14 @@ impl Room {
         }
     }
 
+    /// Merges a local copy that was downloaded while the room was disconnected.
+    pub fn merge_local_copy(&mut self, copy: &[u8]) {
+        match self.document.merge_snapshot(copy) {
+            Ok(missed) => self.foreign.extend(missed.map(Bytes::from)),
+            Err(error) => tracing::warn!(%error, "failed to merge the local copy"),
+        }
+    }
+
     /// The unsaved edits.
     pub fn pending(&self) -> &PendingEdits {
         &self.pending

@@ -169,12 +169,41 @@ fn only_starred_and_recent_documents_are_available_offline() {
         SessionClient::sheet(&backend, "Ana", id).wait_for_cell("A1", "data");
     }
 
+    SessionClient::text(&backend, "Ana", "starred").wait_for("the app switches to the stored kind", |ana| {
+        ana.reported.reopen_as == Some(DocumentKind::Sheet)
+    });
+
     let mut ana = SessionClient::sheet(&backend, "Ana", "other");
     ana.wait_for("the document is unavailable", |ana| ana.reported.status.is_unavailable);
     assert_eq!((ana.reported.is_ready, ana.reported.status.banner()), (false, None));
     backend.service.start();
     ana.wait_for("the document loads", |ana| ana.reported.is_ready && !ana.reported.status.is_unavailable);
     assert_eq!(ana.cell("A1"), "data");
+}
+
+#[test]
+fn starred_document_stays_current_after_the_user_leaves_it() {
+    let mut backend = Backend::new();
+    let mut ana = SessionClient::text(&backend, "Ana", "notes");
+    ana.wait_saved();
+    let session = ana.session.as_mut().unwrap();
+    session.open("other".parse().unwrap(), DocumentKind::Text, true).unwrap();
+    for (method, path, body) in [
+        ("POST", "/documents/notes/edits", r#"[{"do":"append","text":"news"}]"#),
+        ("PUT", "/stars/notes", ""),
+    ] {
+        let response = backend.service.request(method, path, body).unwrap();
+        assert!(response.starts_with("HTTP/1.1 2"), "{response}");
+    }
+    let server: ServerAddress = backend.url().parse().unwrap();
+    let folder = StateDir::new(&backend.dir().join("state-Ana"), &server.to_string());
+    ana.wait_for("the local copy is updated", |ana| {
+        let copy = folder.read_local_copy(&ana.handle.document, DocumentKind::Text).unwrap_or_default();
+        copy.windows(4).any(|bytes| bytes == b"news")
+    });
+    backend.service.kill();
+    ana.session.as_mut().unwrap().show(&ana.handle).unwrap();
+    ana.wait_for_text("news");
 }
 
 #[test]

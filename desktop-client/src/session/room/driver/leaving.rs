@@ -3,6 +3,8 @@
 
 use std::ops::ControlFlow;
 
+use rustidocs_document::DocumentKind;
+use rustidocs_runtime::fs;
 use rustidocs_runtime::time::Instant;
 
 use super::{Driver, RoomCommand};
@@ -23,6 +25,7 @@ impl Driver {
 
     pub(super) fn show(&mut self) {
         (self.is_hidden, self.is_copy_final, self.has_warned) = (false, false, false);
+        self.needs_repair = false;
         self.room.presence.set_hidden(false);
         self.attempt_at = Instant::now();
         // New edits may depend on updates that arrived after the local copy was written.
@@ -36,8 +39,11 @@ impl Driver {
     }
 
     /// Disconnects until the page is shown again or submits a late edit. Returns `Break` if the room should
-    /// stop instead.
+    /// stop instead. In the meantime, background downloads keep the local copy up to date.
     pub(super) async fn suspend(&mut self) -> ControlFlow<()> {
+        let marker = self.context.folder.download_marker_path(&self.opening.document);
+        let downloaded = fs::read(&marker).ok();
+        self.release_local_copy();
         self.disconnect().await;
         self.room.on_disconnect(self.now_ms());
         self.room.connection = ConnectionStatus::Connecting;
@@ -48,11 +54,38 @@ impl Driver {
             let resumes = matches!(command, RoomCommand::Show | RoomCommand::Edit(_));
             self.execute(command)?;
             if resumes {
+                let (document, folder) = (&self.opening.document, &self.context.folder);
+                self.context.in_use.lock().insert(document.clone());
+                if fs::read(&marker).ok() != downloaded
+                    && let Some(copy) = folder.read_local_copy(document, self.opening.kind)
+                {
+                    self.room.merge_local_copy(&copy);
+                }
                 self.notify_ui();
                 return ControlFlow::Continue(());
             }
         }
         ControlFlow::Break(())
+    }
+
+    /// Lets background downloads replace the local copy, unless it is needed to recover or repair edits.
+    fn release_local_copy(&mut self) {
+        if self.room.pending().is_empty() && !(self.needs_repair && self.opening.kind == DocumentKind::Text) {
+            if self.copy_at.take().is_some() {
+                self.write_local_copy();
+            }
+            self.context.in_use.lock().remove(&self.opening.document);
+        }
+    }
+
+    /// Returns the kind of the local copy if the page expects another kind. The command line and links only
+    /// guess the kind, and the server cannot correct the guess while it is unreachable.
+    pub(super) fn other_stored_kind(&self) -> Option<DocumentKind> {
+        let mut kinds = [DocumentKind::Text, DocumentKind::Sheet].into_iter();
+        (self.opening.make && !self.is_hidden && !self.room.is_ready()).then_some(())?;
+        kinds.find(|kind| {
+            *kind != self.opening.kind && self.context.folder.has_local_copy(&self.opening.document, *kind)
+        })
     }
 
     pub(super) async fn leave(mut self) {
