@@ -85,8 +85,18 @@ fn focus(editing: &EditHandle) {
 }
 
 /// Returns true if the caret is in a table that is drawn as a grid.
-pub(super) fn is_in_grid(view: &DocumentView) -> bool {
-    let line = line_start(&view.buffer());
+fn is_in_grid(view: &DocumentView) -> bool {
+    has_grid_at(view, view.buffer().cursor_position())
+}
+
+/// Like [`is_in_grid`], but also returns true at the blank line above or below the table.
+pub(super) fn is_near_grid(view: &DocumentView) -> bool {
+    (-2..=2).any(|offset| has_grid_at(view, (view.buffer().cursor_position() + offset).max(0)))
+}
+
+fn has_grid_at(view: &DocumentView, at: i32) -> bool {
+    let at = view.buffer().iter_at_offset(at);
+    let line = at.offset() - at.line_offset();
     view.decorations().borrow().iter().any(|ornament| {
         matches!(ornament, Decoration::Grid { rows, .. } if (rows.first()..=rows.last()).contains(&Some(&line)))
     })
@@ -130,9 +140,4 @@ pub(super) fn position_in_cell(view: &DocumentView, x: i32, y: i32) -> Option<i3
         [content.start, content.end].map(|at| view.iter_location(&view.buffer().iter_at_offset(at)).x());
     let is_on_text = start < x && x < end && line.offset() < content.start;
     (!is_on_text).then_some(if x <= start { content.start } else { content.end })
-}
-
-fn line_start(buffer: &gtk::TextBuffer) -> i32 {
-    let caret = buffer.iter_at_mark(&buffer.get_insert());
-    caret.offset() - caret.line_offset()
 }

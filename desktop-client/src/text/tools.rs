@@ -194,7 +194,7 @@ impl Tools {
         if matches!(command, MarkdownCommand::Backspace | MarkdownCommand::Delete) {
             // The preview can lag behind fast typing.
             self.preview.update();
-            if !tables::is_in_grid(&self.view) {
+            if !tables::is_near_grid(&self.view) {
                 return false;
             }
         }

@@ -64,7 +64,9 @@ await serve({
     await editor(ana).click()
     await ana.keyboard.type('# Minutes\n\n- Costs\nDates')
     await button(ana, 'Table').click()
-    await ana.keyboard.type('who')
+    await ana.keyboard.type('wh')
+    await press(ana, 'Tab', 'Shift+Tab', 'End', 'o')
+    assert.match(await text(ana), /\| who \|/)
     await press(ana, 'Control+End', 'Enter', 'Enter')
 
     await withClipboard(async () => {

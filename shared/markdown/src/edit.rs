@@ -53,9 +53,9 @@ pub enum MarkdownCommand {
     DeleteColumn,
     /// Aligns the table column at the caret.
     Align(Align),
-    /// Blocks Backspace at the start of a table cell.
+    /// Blocks Backspace at the start of a table cell, and at the blank line around a table.
     Backspace,
-    /// Blocks Delete at the end of a table cell.
+    /// Blocks Delete at the end of a table cell, and at the blank line around a table.
     Delete,
     /// Continues or ends a list or quote. In a table, moves to the cell below.
     Enter,

@@ -69,8 +69,8 @@ fn toggle_at_caret(edit: &mut MarkdownEdit, mark: &str) {
     edit.select(caret..caret);
 }
 
-/// If the caret is at the end of formatted text, moves it past the closing delimiters so that Enter does not
-/// push them to the next line. Returns false if there are no closing delimiters.
+/// If the caret is at the end of formatted text, moves it past the closing delimiters before Enter or Tab
+/// leaves the line or cell. Returns false if there are no closing delimiters.
 pub(crate) fn exit_formatting(edit: &mut MarkdownEdit) -> bool {
     let (text, at) = (&edit.text, edit.selection.head);
     let ends_here = |span: &Range<usize>| {

@@ -95,8 +95,11 @@ pub fn edit(text: &str, selection: Selection, command: MarkdownCommand) -> Optio
         MarkdownCommand::DeleteRow => tables::delete_row(&mut edit)?,
         MarkdownCommand::DeleteColumn => tables::delete_column(&mut edit)?,
         MarkdownCommand::Align(align) => tables::align(&mut edit, align)?,
-        MarkdownCommand::Backspace => tables::protect_cell_border(&mut edit, false)?,
-        MarkdownCommand::Delete => tables::protect_cell_border(&mut edit, true)?,
+        MarkdownCommand::Backspace | MarkdownCommand::Delete => {
+            let forward = command == MarkdownCommand::Delete;
+            tables::protect_cell_border(&mut edit, forward)
+                .or_else(|| tables::protect_margin(&mut edit, forward))?
+        }
         MarkdownCommand::Enter => {
             let has_moved = inline::exit_formatting(&mut edit);
             (tables::select_cell_below(&mut edit).or_else(|| lists::continue_block(&mut edit)))

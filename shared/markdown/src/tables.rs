@@ -4,6 +4,7 @@
 use std::ops::Range;
 
 use crate::edit::MarkdownEdit;
+use crate::inline;
 use crate::lines::{self, leading_run_len};
 use crate::spans::{Span, SpanKind, spans};
 
@@ -99,6 +100,8 @@ pub(crate) fn insert(edit: &mut MarkdownEdit) -> Option<()> {
 
 /// Selects the next or previous cell. Moving past the last cell adds a row.
 pub(crate) fn select_adjacent_cell(edit: &mut MarkdownEdit, forward: bool) -> Option<()> {
+    Table::at(&edit.text, edit.selection.head)?;
+    inline::exit_formatting(edit);
     let table = Table::at(&edit.text, edit.selection.head)?;
     table.select(edit, table.neighbor(forward).unwrap_or_default())
 }
@@ -216,6 +219,20 @@ pub(crate) fn protect_cell_border(edit: &mut MarkdownEdit, forward: bool) -> Opt
         if forward { at >= content.end && at < row.end } else { at <= content.start || at == row.end };
     let caret = at.clamp(content.start, content.end);
     (is_at_border || (forward && at == row.start)).then(|| edit.select(caret..caret))
+}
+
+/// Intercepts Backspace (or Delete, if `forward` is set) when it would remove the blank line between a table
+/// and the text next to it, which would merge that text into the table. The caret skips the line instead.
+pub(crate) fn protect_margin(edit: &mut MarkdownEdit, forward: bool) -> Option<()> {
+    let (text, at) = (&edit.text, Some(edit.selection.head).filter(|at| *at == edit.selection.anchor)?);
+    let gap = text[..at].trim_end_matches('\n').len()..at + leading_run_len(&text[at..], "\n");
+    let [near, far] = if forward { [gap.start, gap.end] } else { [gap.end, gap.start] };
+    let is_needed = gap.start > 0 && gap.end < text.len() && gap.len() <= "\n\n".len();
+    (is_needed && at != far).then_some(())?;
+    Table::at(text, far).or_else(|| Table::at(text, near))?;
+    let caret = caret_in_cell(text, None, far).unwrap_or(far);
+    edit.select(caret..caret);
+    Some(())
 }
 
 /// Adjusts text typed or pasted at `at` so that it does not split a table cell or become part of the table

@@ -25,6 +25,12 @@ const enter: Command = view => {
   return hasMoved
 }
 
+const leaveCell = (forward: boolean): Command =>
+  tables.inTable(view => {
+    inline.leave(view)
+    return tables.walk(forward)(view)
+  })
+
 /** Commands by name. */
 export const commands = {
   bold: inline.toggle('**'),
@@ -54,11 +60,11 @@ export const commands = {
   alignLeft: inProse(tables.align('left')),
   alignCenter: inProse(tables.align('center')),
   alignRight: inProse(tables.align('right')),
-  backspace: inProse(tables.guardBorder(false)),
-  delete: inProse(tables.guardBorder(true)),
+  backspace: inProse(tables.guardBorder(false), tables.guardMargin(false)),
+  delete: inProse(tables.guardBorder(true), tables.guardMargin(true)),
   enter: inProse(enter),
-  tab: inProse(tables.walk(true), lists.indent(true)),
-  backtab: inProse(tables.walk(false), lists.indent(false)),
+  tab: inProse(leaveCell(true), lists.indent(true)),
+  backtab: inProse(leaveCell(false), lists.indent(false)),
 } satisfies Record<string, Command>
 
 /** Command shortcuts. */

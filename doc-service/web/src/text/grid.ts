@@ -5,7 +5,7 @@ import { type Command, keymap } from '@codemirror/view'
 import { commands } from './commands'
 import { showsSource } from './live'
 import { spansOf } from './markup'
-import { caretInCell, endOfBlock, isInOneCell, isRow } from './tables'
+import { caretInCell, endOfBlock, isInOneCell, isRow, toCellEnd } from './tables'
 
 function isInGrid(state: EditorState, at: number): boolean {
   if (state.facet(showsSource) || !isRow(state.doc.lineAt(at).text)) return false
@@ -17,6 +17,15 @@ const inGrid =
   (run: Command): Command =>
   view =>
     !view.state.readOnly && isInGrid(view.state, view.state.selection.main.head) && run(view)
+
+/** Like `inGrid`, but also applies at the blank line above or below the table. */
+const nearGrid =
+  (run: Command): Command =>
+  view => {
+    const { doc, readOnly, selection } = view.state
+    const positions = [0, -1, 1, -2, 2].map(offset => selection.main.head + offset)
+    return !readOnly && positions.some(at => at >= 0 && at <= doc.length && isInGrid(view.state, at)) && run(view)
+  }
 
 const keepCaretInCell = EditorState.transactionFilter.of(transaction => {
   const { startState: state, newSelection, docChanged } = transaction
@@ -62,12 +71,17 @@ const fitInput = EditorState.transactionFilter.of(transaction => {
 export const gridEditing: Extension = [
   keepCaretInCell,
   fitInput,
-  Prec.high(keymap.of([{ key: 'Shift-Enter', run: inGrid(commands.enter) }])),
+  Prec.high(
+    keymap.of([
+      { key: 'Shift-Enter', run: inGrid(commands.enter) },
+      { key: 'End', run: inGrid(toCellEnd) },
+    ]),
+  ),
   Prec.high(
     keymap.of(
       ['', 'Shift-', 'Mod-', 'Alt-'].flatMap(modifier => [
-        { key: `${modifier}Backspace`, run: inGrid(commands.backspace) },
-        { key: `${modifier}Delete`, run: inGrid(commands.delete) },
+        { key: `${modifier}Backspace`, run: nearGrid(commands.backspace) },
+        { key: `${modifier}Delete`, run: nearGrid(commands.delete) },
       ]),
     ),
   ),

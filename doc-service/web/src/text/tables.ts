@@ -66,7 +66,7 @@ export const insert: Command = view => {
 }
 
 /** Creates a command that applies only inside a table. */
-const inTable =
+export const inTable =
   (run: (view: EditorView, table: Table) => boolean): Command =>
   view => {
     const table = tableAt(view.state.doc, view.state.selection.main.head)
@@ -205,6 +205,28 @@ export const guardBorder = (forward: boolean): Command =>
     if (isAtBorder) view.dispatch({ selection: { anchor: Math.max(from, Math.min(head, to)) } })
     return isAtBorder
   })
+
+/**
+ * Stops Backspace, or Delete if `forward`, from removing the blank line between a table and the text next to
+ * it. The caret skips the line instead.
+ */
+export const guardMargin =
+  (forward: boolean): Command =>
+  view => {
+    const { doc, selection } = view.state
+    const { head, empty } = selection.main
+    let [from, to] = [head, head]
+    while (from > 0 && doc.sliceString(from - 1, from) === '\n') from--
+    while (doc.sliceString(to, to + 1) === '\n') to++
+    const far = forward ? to : from
+    if (!empty || from === 0 || to === doc.length || to - from > 2 || head === far) return false
+    if ((tableAt(doc, from) ?? tableAt(doc, to)) === undefined) return false
+    view.dispatch({ selection: { anchor: caretInCell(doc, undefined, far) ?? far }, scrollIntoView: true })
+    return true
+  }
+
+/** Moves the caret to the end of its cell. */
+export const toCellEnd = inTable((view, table) => placeCaret(view, table, table.row, table.column))
 
 /** True if all positions are in the same cell and that cell has a closing pipe. */
 export const isInOneCell = ({ from, text }: Line, positions: number[]): boolean =>
