@@ -46,7 +46,7 @@ const SHARE: u32 = 100;
 /// Upper limit on the time that a step counts as work, per [`BYTES_MAX`] bytes hashed (rounded up).
 const WORK_MAX: Duration = Duration::from_millis(5);
 
-/// Config polling interval while digests are disabled.
+/// Polling interval while digests are disabled or postponed.
 const OFF: Duration = Duration::from_secs(1);
 
 /// Sends the primary's digests to one replica.
@@ -82,7 +82,8 @@ impl DigestSender {
             return;
         }
         let period = Duration::from_secs(node.config().repl_digest_period_s);
-        if period.is_zero() {
+        // A slow script holds its locks, so waiting for them would block this worker's clients.
+        if period.is_zero() || node.scripts.has_slow_script() {
             self.due = began + OFF;
             return;
         }
