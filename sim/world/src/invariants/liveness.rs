@@ -1,5 +1,5 @@
-//! While a majority is healthy and connected, saving never stops for longer than [`DEADLINE`]. This applies to
-//! every desktop app, and to a client in each shard that writes with QUORUM consistency.
+//! While a majority is healthy and connected, saving never stops for longer than [`DEADLINE`]. This applies
+//! to every desktop app, and to a client in each shard that writes with QUORUM consistency.
 
 use std::cell::Cell;
 use std::rc::Rc;
