@@ -156,7 +156,7 @@ pub enum AdminTask {
         /// This machine's data directory
         #[arg(long, env = "RUSTIDOCS_DATA", value_name = "DIR")]
         data: PathBuf,
-        /// All lost machines, separated by commas. Their data is given up, and they cannot rejoin with it
+        /// All lost machines, separated by commas. Their data is discarded, and they must be wiped to rejoin
         #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = machine_name)]
         dead: Vec<String>,
     },

@@ -259,7 +259,7 @@ impl Builder<'_> {
         self.function.loops.push(Loop { level, breaks: Vec::new() });
         compile(self)?;
         self.end_scope(level);
-        let finished = self.function.loops.pop().ok_or("no loop to end")?;
+        let finished = self.function.loops.pop().ok_or("not inside a loop")?;
         self.link_here(&finished.breaks)
     }
 

@@ -163,6 +163,17 @@ fn node_stays_responsive_while_a_script_that_has_written_loops() {
 }
 
 #[test]
+fn comparing_digests_with_a_replica_does_not_abort_a_slow_script() {
+    let options = ["--io-threads", "1", "--busy-reply-threshold", "10", "--repl-digest-period", "1"];
+    let server = TestServer::start(&[&options[..], &["--appendonly", "yes"]].concat());
+    let replica = replica_of(&server);
+    wait_in_sync(&server, &replica);
+    // The script outlasts a full round of digests, plus the time that a worker waits for its lock.
+    let script = format!("redis.call('set', KEYS[1], 1) {} return 7", SPIN.replace("0.2", "3"));
+    assert_eq!(format!("{:?}", server.connect().call(&["EVAL", &script, "1", "k"])), ":7");
+}
+
+#[test]
 fn script_that_blocks_a_worker_is_aborted() {
     let server = TestServer::start(&["--busy-reply-threshold", "10", "--appendonly", "yes"]);
     let mut client = server.connect();
