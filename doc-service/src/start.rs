@@ -127,9 +127,12 @@ pub async fn run_until(
     let service = Arc::new(Service::new(client, &settings, keys, store));
     if let Some(history) = &service.history {
         // If this fails, `maintain_history` retries it.
-        let _ = timeout(SETTLE_DEADLINE, history.attach()).await;
+        let verified = async { history.attach().await.is_ok() && history.store.check_marker().await.is_ok() };
+        // A mistyped `--objects` must not replace the store that the directory remembers.
+        if timeout(SETTLE_DEADLINE, verified).await.unwrap_or(false) {
+            settings.remember_store().map_err(|error| StartError::Store(error.into()))?;
+        }
     }
-    settings.remember_store().map_err(|error| StartError::Store(error.into()))?;
     let requests = control::subscribe(&service.client).await?;
     // Other problems are transient.
     if let Err(HealthProblem::Cluster(error @ ClientError::Unsafe { .. })) =

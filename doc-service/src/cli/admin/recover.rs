@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use rustidocs_catalog::Catalog;
-use rustidocs_runtime::client::{Client, ClientConfig, Command};
+use rustidocs_runtime::client::{Address, Client, ClientConfig, Command};
 use rustidocs_runtime::time::{Duration, sleep, timeout};
 use shared::limits::{DOCUMENTS_LISTED_MAX, SLOTS};
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
@@ -18,6 +18,10 @@ use crate::local_node::machine::REMOVED_NODES;
 use crate::runtime::cluster_status::{self, NodeStatus};
 use crate::runtime::fetch::Failure;
 use crate::store::catalog::{DATA_LOSS_KEY, Sharing};
+use crate::store::history::store::Store;
+
+/// The store directory that lists the slots lost in each recovery.
+const LOST_SLOTS: &str = "lost-slots";
 
 /// Timeout for the remaining nodes to agree on the new slot owners.
 const AGREE_MAX: Duration = Duration::from_secs(30);
@@ -62,21 +66,22 @@ pub(super) async fn run(data: &Path, confirmed: &[String]) -> Result<(), Failure
         )
         .into());
     }
-    // This comes first, so that the lost machines can never run alongside the recovered cluster.
+    let heir = plan.primaries.first().ok_or("no remaining machine has any data: restore a backup")?;
+    let lost_slots = plan.record_lost_slots(&store).await?;
+    // This comes before any takeover, so that the lost machines can never run alongside the recovered cluster.
     mark_removed_in_store(&store, &plan.dead).await?;
-    plan.reassign_slots(&config).await?;
+    plan.reassign_slots(&config, &heir.address).await?;
     let late = |_| "the remaining nodes did not agree on the new layout in time: run this command again";
     timeout(AGREE_MAX, wait_until_serving(&config)).await.map_err(late)?;
     let client = Client::connect(config.clone()).await?;
-    // An interrupted run may have reassigned lost slots already.
-    if is_resuming || !plan.lost_slots.is_empty() {
+    if !lost_slots.is_empty() {
         client
             .call(Command::new("SET").key(DATA_LOSS_KEY).arg("1").arg("EX").int(DATA_LOSS_S).idempotent())
             .await?;
     }
     mark_removed_in_cluster(&client, &plan.dead).await?;
     // Slots do not migrate until the lost machines are forgotten, so a scan finds every document.
-    repair_document_lists(&client, &plan.lost_slots).await?;
+    repair_document_lists(&client, &lost_slots).await?;
     for name in names {
         forget(&config, name).await?;
     }
@@ -140,9 +145,22 @@ impl<'n> Plan<'n> {
         }
     }
 
-    async fn reassign_slots(&self, config: &ClientConfig) -> Result<(), Failure> {
-        let heir =
-            &self.primaries.first().ok_or("no remaining machine has any data: restore a backup")?.address;
+    /// Returns the lost slots, including those that an interrupted run has already reassigned.
+    async fn record_lost_slots(&self, store: &Store) -> Result<SlotSet, Failure> {
+        let name = format!("{LOST_SLOTS}/{}", self.dead.iter().map(|node| &*node.id).min().unwrap_or("none"));
+        if let Some(recorded) = store.get(&name).await? {
+            return Ok(serde_json::from_slice::<Vec<u16>>(&recorded)?
+                .into_iter()
+                .filter_map(Slot::new)
+                .collect());
+        }
+        let numbers: Vec<u16> = self.lost_slots.iter().map(Slot::number).collect();
+        store.put(&name, serde_json::to_vec(&numbers)?.into()).await?;
+        Ok(self.lost_slots.clone())
+    }
+
+    /// Promotes the remaining replicas, and assigns the lost slots to `heir`.
+    async fn reassign_slots(&self, config: &ClientConfig, heir: &Address) -> Result<(), Failure> {
         for node in self.primaries.iter().filter(|node| !is_serving_primary(node)) {
             config.query_node(&node.address, &["CLUSTER", "FAILOVER", "TAKEOVER"]).await?;
         }

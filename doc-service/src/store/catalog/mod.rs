@@ -115,7 +115,7 @@ impl Catalog {
     pub async fn implicit_meta(&self, id: &DocumentId) -> Result<Meta, CatalogError> {
         let is_restricted =
             match self.client.call(Command::new("EXISTS").key(DATA_LOSS_KEY).idempotent()).await {
-                Err(ClientError::Server(_)) => true,
+                Err(error) if error.is_corruption() => true,
                 exists => exists?.as_int() != Some(0),
             };
         Ok(Meta { sharing: is_restricted.then(Sharing::default), ..Meta::default_for(id, now_ms()) })

@@ -38,13 +38,19 @@ impl HistoryStore {
     pub async fn attach(&self) -> Result<(), CatalogError> {
         let late = |_| Err(ClientError::Deadline("the id of the object store is unavailable".into()));
         let known = timeout(READ_DEADLINE, store_id(&self.client)).await.unwrap_or_else(late);
-        if let Ok(Some(id)) = &known {
-            self.store.require_marker(id);
-            return Ok(());
+        match &known {
+            Ok(Some(id)) => {
+                self.store.require_marker(id);
+                return Ok(());
+            }
+            Ok(None) => self.store.set_unconfirmed(false),
+            Err(_) => {}
         }
         // Even if the cluster cannot confirm this marker, it shows whether the directory is still mounted.
         let found = self.store.list(MARKERS).await?.into_iter().next();
         found.iter().for_each(|id| self.store.require_marker(id));
+        // Without a marker, only the cluster can tell a new store from an empty mount point.
+        self.store.set_unconfirmed(found.is_none() && known.is_err());
         known?;
         let id = found.clone().unwrap_or_else(|| format!("{:016x}", rng::random_u64()));
         if found.is_none() {

@@ -55,6 +55,8 @@ pub struct Store {
     is_verified: AtomicBool,
     /// True if the last operation failed.
     is_away: AtomicBool,
+    /// True while the store has no marker and the cluster cannot say whether it should have one.
+    is_unconfirmed: AtomicBool,
 }
 
 impl FromStr for StoreAddress {
@@ -104,8 +106,8 @@ impl Store {
                 return Err("this build does not include S3 support: rebuild with the `s3` feature".into());
             }
         };
-        let (copies, marker, is_verified, is_away) = Default::default();
-        Ok(Store { address: address.clone(), objects, copies, marker, is_verified, is_away })
+        let (copies, marker, is_verified, is_away, is_unconfirmed) = Default::default();
+        Ok(Store { address: address.clone(), objects, copies, marker, is_verified, is_away, is_unconfirmed })
     }
 
     /// Keeps a copy of each new object in the cluster until the store has had time to write it to disk. A
@@ -121,6 +123,12 @@ impl Store {
     pub fn require_marker(&self, id: &str) {
         *self.marker.lock() = Some(format!("{MARKERS}/{id}"));
         self.is_verified.store(false, Ordering::Relaxed);
+        self.set_unconfirmed(false);
+    }
+
+    /// Sets whether all operations fail because it is unknown which marker the store needs.
+    pub(super) fn set_unconfirmed(&self, is_unconfirmed: bool) {
+        self.is_unconfirmed.store(is_unconfirmed, Ordering::Relaxed);
     }
 
     /// Looks for the required marker. Returns the time it was written in Unix milliseconds, or 0 if no marker
@@ -130,6 +138,9 @@ impl Store {
     ///
     /// Fails with a message for the operator if the store is unavailable or the marker is missing.
     pub async fn check_marker(&self) -> Result<u64, String> {
+        if self.is_unconfirmed.load(Ordering::Relaxed) {
+            return Err(format!("cannot verify {} while the cluster is unavailable", self.address));
+        }
         let Some(marker) = self.marker.lock().clone() else { return Ok(0) };
         let found = async { ignore_not_found(self.objects.head(&marker.as_str().into()).await) };
         let Some(found) = with_deadline(found).await? else {

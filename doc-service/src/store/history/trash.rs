@@ -138,7 +138,10 @@ impl HistoryStore {
         let last = self.trash_clock().await?.max(oldest).unwrap_or(now_ms);
         let step = TRASH_CLOCK_SPEED_MAX * elapsed.as_millis() as u64;
         let clock = now_ms.clamp(last.saturating_sub(step), last.saturating_add(step));
-        self.client.call(Command::new("SET").key(CLOCK_KEY).arg(clock.to_string()).idempotent()).await?;
+        match self.client.call(Command::new("SET").key(CLOCK_KEY).arg(clock.to_string()).idempotent()).await {
+            Err(error) if !error.is_out_of_memory() && !error.is_corruption() => return Err(error.into()),
+            _ => {}
+        }
         for name in names.iter().filter(|name| expired(name, clock.min(now_ms)).is_some()) {
             let Some(trashed) = self.read_trash_entry(name).await? else { continue };
             // After a deletion that failed halfway, the same document may have been deleted again.
