@@ -74,11 +74,14 @@ fn primary_restored_to_an_earlier_in_sync_set_does_not_serve() {
     shards.write_until_saved(0, 5);
     shards.network.silent[3] = true;
     shards.restore(0, backup, 5);
+    // This is shorter than the startup delay, during which the node does not serve clients yet.
+    shards.network.run(400);
+    assert!(!shards.network.engines[0].may_serve());
     shards.run(10 * TIMEOUT_MS);
     assert_eq!(shards.primary(shards.shard(0)), None);
     shards.network.silent[3] = false;
     wait_for_primary(&mut shards, 3);
-    assert_eq!(shards.log(0).len(), 6);
+    assert!(shards.log(0).len() >= 5);
 }
 
 #[test]

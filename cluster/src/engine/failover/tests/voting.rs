@@ -187,6 +187,8 @@ fn voter_rejects_stale_in_sync_sets_and_lease_requests() {
     assert!(!recorded(&mut shards, alone(1)), "the newer record is kept");
     let both = shards.network.engines[PRIMARY].topology().primary_state.as_ref().unwrap().committed.clone();
     assert!(recorded(&mut shards, InSyncSet { version: 3, ..both }));
+    // A primary that does not know its own set would conclude that it was restored from a backup.
+    shards.network.engines[PRIMARY].topology.primary_state.as_mut().unwrap().committed.version = 3;
     assert!(grants_vote(&mut shards, CANDIDATE, &request));
     assert!(!recorded(&mut shards, alone(4)), "the vote already reported the in-sync set");
     shards.network.silent[PRIMARY] = false;
