@@ -12,7 +12,7 @@ use std::sync::Arc;
 pub use error::CatalogError;
 use rustidocs_document::DocumentKind;
 pub use rustidocs_document::catalog::{Meta, MetaLookup, SCHEMA, Search, Sharing};
-use rustidocs_runtime::client::{Client, ClientError, Command};
+use rustidocs_runtime::client::{Client, Command};
 use rustidocs_runtime::rng;
 use rustidocs_runtime::time::now_ms;
 use shared::limits::{DOCUMENT_TITLE_BYTES_MAX, DOCUMENTS_LISTED_MAX, FOLDER_BYTES_MAX, WORKSPACE_BYTES_MAX};
