@@ -12,7 +12,7 @@ use cluster::node::Node;
 use cluster::start::{RunningNode, disk_recovery};
 use rustidocs_runtime::fs::{self, FileExt};
 use rustidocs_runtime::rng::Rng;
-use rustidocs_runtime::sim::Disk;
+use rustidocs_runtime::sim::{Disk, is_bug_injected};
 use rustidocs_runtime::time::Instant;
 use shared::limits::RANGES;
 use tokio::time::sleep;
@@ -85,7 +85,7 @@ async fn run_node(world: &World, machine: &NodeMachine) {
                 let has_recovered = tokio::select! {
                     biased;
                     () = watch(world, machine, running.node()) => false,
-                    _ = writable => true,
+                    _ = writable, if !is_bug_injected("failed-replica-blocks-saving") => true,
                 };
                 if has_recovered {
                     world.count("disk recoveries");
