@@ -68,7 +68,7 @@ pub(super) async fn run(data: &Path, confirmed: &[String]) -> Result<(), Failure
     }
     let heir = plan.primaries.first().ok_or("no remaining machine has any data: restore a backup")?;
     let lost_slots = plan.record_lost_slots(&store).await?;
-    // This comes before any takeover, so that the lost machines can never run alongside the recovered cluster.
+    // Do this before any takeover, so that the lost machines never run alongside the recovered cluster.
     mark_removed_in_store(&store, &plan.dead).await?;
     plan.reassign_slots(&config, &heir.address).await?;
     let late = |_| "the remaining nodes did not agree on the new layout in time: run this command again";
