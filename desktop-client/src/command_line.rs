@@ -136,6 +136,7 @@ pub fn options(flags: DesktopArgs, defaults: Defaults) -> Result<AppOptions, Str
     if let Some(color) = color.as_ref().filter(|color| !is_color(color)) {
         return Err(format!("invalid color {color}: expected #RRGGBB"));
     }
+    let has_token_flag = token.is_some();
     let last = defaults.logins.first().map(|login| match document {
         Some(_) => login.server.clone(),
         None => login.link(),
@@ -166,7 +167,10 @@ pub fn options(flags: DesktopArgs, defaults: Defaults) -> Result<AppOptions, Str
     let token = page
         .token
         .clone()
-        .filter(|_| invitation.is_none())
+        // A link must not silently make the user act under another member's name.
+        .filter(|_| {
+            invitation.is_none() && (has_token_flag || page.account_switch(&defaults.logins).is_none())
+        })
         .or_else(|| known(&document).or_else(|| known(&None)));
     let mut server: ServerAddress = server
         .parse()
@@ -199,6 +203,26 @@ mod tests {
         let line = entry.lines().find_map(|line| line.strip_prefix("Exec=rustidocs")).unwrap();
         assert_eq!(parse_line(&line.replace("%f", "/a.xlsx")).unwrap().file, Some("/a.xlsx".into()));
         assert_eq!(parse_line(&line.replace("%f", "")).unwrap().file, None);
+    }
+
+    #[test]
+    fn link_with_another_members_token_does_not_replace_the_session() {
+        use base64::Engine;
+        let [ana, eve] = ["ana", "eve"].map(|id| {
+            let claims = serde_json::json!({ "sub": id, "name": id, "rustidocs_pass": "1" }).to_string();
+            format!("h.{}.s", base64::engine::general_purpose::URL_SAFE_NO_PAD.encode(claims))
+        });
+        let page = |link: String| PageAddress::read(&link).unwrap();
+        let logins = vec![page(format!("http://a/#{ana}"))];
+        let switch = |link| page(link).account_switch(&logins);
+        assert_eq!(switch(format!("http://a/#join={eve}")), Some(["ana".into(), "eve".into()]));
+        assert_eq!(
+            [format!("http://a/#join={ana}"), format!("http://b/#join={eve}")].map(switch),
+            [None, None]
+        );
+        let flags = DesktopArgs::parse_from(["rustidocs", &format!("http://a/d/plan#{eve}")]);
+        let server = options(flags, Defaults { logins, ..Defaults::default() }).unwrap().server;
+        assert_eq!(server, "http://a".parse::<ServerAddress>().unwrap().with_token(ana).unwrap());
     }
 
     fn parse_line(line: &str) -> Result<AppOptions, String> {

@@ -20,6 +20,7 @@ use crate::session::notice::to_sentence;
 use crate::session::startup_cache::StartupCache;
 use crate::session::url::PageAddress;
 use crate::session::{Api, DirectoryError, ServerAddress, SessionHandle, SessionSettings};
+use crate::ui::dialogs::DialogResponse;
 use crate::ui::panel::{Panel, PanelResult, Rows, row};
 use crate::ui::{dialogs, members};
 
@@ -71,7 +72,7 @@ impl App {
     }
 
     /// Connects to the server in a link and saves the link. If the link is an invitation, it is first
-    /// exchanged for a session.
+    /// exchanged for a session. Switching to another member's account requires confirmation.
     pub(super) fn sign_in(&mut self, link: PageAddress, is_remembered: bool, sender: &ComponentSender<App>) {
         let (logins, wake) = (Logins::new(&self.start.state), self.wake.clone());
         let defaults = Defaults { logins: logins.all(), ..self.start.defaults.clone() };
@@ -107,13 +108,37 @@ impl App {
         if let Some((id, kind)) = options.document {
             self.open(id, kind, true, sender);
         }
-        run_after_prompt(async move { is_remembered.then_some(()) }, sender, async move |()| {
+        let switch = link.account_switch(&logins.all()).filter(|_| is_remembered);
+        let is_switch = switch.is_some();
+        let answer: DialogResponse<()> = match (
+            switch,
+            link.invitation(),
+            self.window.flap.root().and_downcast::<gtk::Window>(),
+        ) {
+            (Some([current, name]), Some(_), Some(window)) => {
+                let hint = tr!(
+                    "You’re signed in as {current}, but this invitation is for {name}. If you switch, anything \
+                     you write will be attributed to {name}.",
+                    current,
+                    name
+                );
+                let question = tr!("Switch to the account of {name}?", name);
+                dialogs::confirm(&window, [&question, &hint, tr("Switch account")])
+            }
+            _ => Box::pin(async move { (is_remembered && !is_switch).then_some(()) }),
+        };
+        run_after_prompt(answer, sender, async move |()| {
             let mut link = link;
             if let Some(invitation) = link.invitation() {
                 let session: Value =
                     api.call(Method::POST, "/session", json!({ "invitation": invitation })).await?;
                 link.token = session["token"].as_str().map(str::to_owned);
-                to.emit(AppMsg::SignIn(link.clone(), false));
+                // The previous member's local copies must not carry over to the new account.
+                to.emit(if is_switch {
+                    AppMsg::SignOut(link.clone())
+                } else {
+                    AppMsg::SignIn(link.clone(), false)
+                });
             }
             // An address without a token must not replace the session.
             let is_same =
@@ -125,7 +150,7 @@ impl App {
         });
     }
 
-    /// Signs out and continues without a token. Local files are deleted last, because the old session saves a
+    /// Signs out and continues with the token in `here`, if any. Local files are deleted last, because the old session saves a
     /// local copy of the document on shutdown.
     pub(super) fn sign_out(&mut self, here: PageAddress, sender: &ComponentSender<App>) {
         self.sign_in(here, false, sender);

@@ -23,6 +23,9 @@ use crate::i18n::tr;
 /// The directory for pending commands, inside the server's directory.
 const UNSENT: &str = "comments.unsent";
 
+/// The file that stores the [guest key](CommentCommand::key), inside the server's directory.
+const KEY: &str = "comments.key";
+
 /// Maximum number of pending commands per document.
 const UNSENT_MAX: usize = 500;
 
@@ -115,7 +118,7 @@ impl CommentStore {
             return Err(tr("Too many unsent comments. Reconnect to add more.").to_owned());
         }
         let id = Some(format!("{:012x}{:016x}", now_ms(), rng::random_u64()));
-        let command = CommentCommand { id, name: Some(name.to_owned()), action };
+        let command = CommentCommand { id, name: Some(name.to_owned()), key: Some(self.key()), action };
         let unsent = PendingCommand { document: document.to_string(), command, refusal: None };
         replace_file(&self.path(unsent.id()), &json!(unsent).to_string(), true)
             .map_err(|error| tr!("Couldn’t save the comment on this computer: {error}.", error))?;
@@ -168,8 +171,8 @@ impl CommentStore {
         name: &str,
         known: &str,
     ) -> Result<ThreadList, DirectoryError> {
-        let (name, known) = (path_segment(name), path_segment(known));
-        let path = format!("{}?places=false&name={name}&known={known}", address(document.as_str()));
+        let [name, key, known] = [name, &self.key(), known].map(path_segment);
+        let path = format!("{}?places=false&name={name}&key={key}&known={known}", address(document.as_str()));
         let (list, file): (ThreadList, _) = (self.api.get(&path).await?, self.folder.threads_path(document));
         // If caching fails, the app just shows fewer comments when started offline.
         let _ = match &list.threads {
@@ -184,6 +187,17 @@ impl CommentStore {
     pub fn cached_threads(&self, document: &DocumentId) -> Vec<Thread> {
         serde_json::from_slice(&fs::read(self.folder.threads_path(document)).unwrap_or_default())
             .unwrap_or_default()
+    }
+
+    /// Returns the secret that identifies a guest's comments, creating it on first use.
+    fn key(&self) -> String {
+        let file = self.folder.root().join(KEY);
+        fs::read(&file).ok().and_then(|key| String::from_utf8(key).ok()).unwrap_or_else(|| {
+            let key = format!("{:016x}{:016x}", rng::random_u64(), rng::random_u64());
+            // If this fails, a guest can still comment, but cannot edit the comment later.
+            let _ = replace_file(&file, &key, true);
+            key
+        })
     }
 
     fn path(&self, id: &str) -> PathBuf {

@@ -50,10 +50,14 @@ impl Token {
     /// Returns true if the token is marked as read-only. This is only a hint, since the link's role may have
     /// changed on the service.
     pub fn is_read_only(&self) -> bool {
-        let claims = self.0.split('.').nth(1).and_then(|claims| URL_SAFE_NO_PAD.decode(claims).ok());
-        let claims = claims.and_then(|claims| serde_json::from_slice::<Value>(&claims).ok());
-        claims.is_some_and(|claims| claims["role"] == "read")
+        unverified_claims(&self.0)["role"] == "read"
     }
+}
+
+/// Returns a token's claims, or null if it is malformed.
+pub(super) fn unverified_claims(token: &str) -> Value {
+    let claims = token.split('.').nth(1).and_then(|claims| URL_SAFE_NO_PAD.decode(claims).ok());
+    claims.and_then(|claims| serde_json::from_slice(&claims).ok()).unwrap_or_default()
 }
 
 impl fmt::Debug for Token {

@@ -4,6 +4,7 @@ use percent_encoding::percent_decode_str;
 use url::{Position, Url};
 
 use super::ServerAddress;
+use super::server::unverified_claims;
 
 /// A shareable web app address, such as `http://127.0.0.1:8080/d/notes#TOKEN`.
 #[derive(Clone, PartialEq, Eq)]
@@ -56,6 +57,18 @@ impl PageAddress {
     /// Returns the invitation token, if this is an invitation.
     pub fn invitation(&self) -> Option<&str> {
         self.token.as_deref()?.strip_prefix("join=")
+    }
+
+    /// If the user is signed in to this server and the link's token or invitation belongs to another member,
+    /// returns the names of the user and of that member.
+    pub fn account_switch(&self, logins: &[PageAddress]) -> Option<[String; 2]> {
+        let member = |page: &PageAddress| {
+            Some(unverified_claims(page.token.as_ref()?)).filter(|it| it["rustidocs_pass"].is_string())
+        };
+        let login = logins.iter().find(|it| it.is_same_server(self) && it.document.is_none())?;
+        let members = [member(login)?, member(self)?];
+        (members[0]["sub"] != members[1]["sub"])
+            .then(|| members.map(|it| it["name"].as_str().unwrap_or_default().to_owned()))
     }
 
     /// Returns true if both addresses refer to the same service, even if they are written differently.

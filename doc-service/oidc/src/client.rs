@@ -83,24 +83,33 @@ impl Provider {
             let exchange = exchange.set_pkce_verifier(PkceCodeVerifier::new(attempt.verifier));
             let tokens = exchange.request_async(&http).await.map_err(error_chain)?;
             let token = tokens.id_token().ok_or("the provider did not return an ID token")?;
-            let claims =
-                token.claims(&client.id_token_verifier(), &Nonce::new(attempt.nonce)).map_err(error_chain)?;
+            let verifier = client
+                .id_token_verifier()
+                .set_other_audience_verifier_fn(|audience| self.audiences.contains(audience));
+            let claims = token.claims(&verifier, &Nonce::new(attempt.nonce)).map_err(error_chain)?;
+            // `openidconnect` leaves this check to the caller (OpenID Connect Core, 3.1.3.7).
+            if claims.authorized_party().is_some_and(|party| **party != self.client_id) {
+                return Err("the ID token was issued to another client".to_owned());
+            }
             let (mut email, mut is_verified, mut name) =
                 (claims.email().cloned(), claims.email_verified(), claims.name().cloned());
             // A provider may omit these claims from the ID token (OpenID Connect Core, 5.4).
-            if email.is_none() {
-                let request = client.user_info(tokens.access_token().clone(), Some(claims.subject().clone()));
-                let info: CoreUserInfoClaims = request
-                    .map_err(error_chain)?
-                    .request_async::<_, _, CoreGenderClaim>(&http)
-                    .await
-                    .map_err(error_chain)?;
-                (email, is_verified, name) =
-                    (info.email().cloned(), info.email_verified(), info.name().cloned());
+            if (email.is_none() || is_verified.is_none())
+                && let Ok(request) =
+                    client.user_info(tokens.access_token().clone(), Some(claims.subject().clone()))
+            {
+                let info: CoreUserInfoClaims =
+                    request.request_async::<_, _, CoreGenderClaim>(&http).await.map_err(error_chain)?;
+                (email, is_verified) =
+                    (info.email().cloned().or(email), info.email_verified().or(is_verified));
+                name = name.or_else(|| info.name().cloned());
             }
             Ok(OidcUser {
+                issuer: self.issuer.clone(),
                 subject: claims.subject().to_string(),
-                email: email.filter(|_| is_verified == Some(true)).map(|email| email.to_string()),
+                email: email
+                    .filter(|_| is_verified.unwrap_or(self.trusts_email))
+                    .map(|email| email.to_string()),
                 name: name.and_then(|name| Some(name.get(None)?.to_string())),
             })
         })

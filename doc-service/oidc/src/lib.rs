@@ -45,6 +45,10 @@ pub struct Provider {
     pub client_id: String,
     /// The client secret, unless this is a public client.
     pub client_secret: Option<String>,
+    /// True if an address counts as verified when the provider sends no `email_verified` claim.
+    pub trusts_email: bool,
+    /// Audiences that an ID token can name in addition to the client id.
+    pub audiences: Vec<String>,
 }
 
 /// The secrets for a pending sign-in attempt.
@@ -57,6 +61,8 @@ pub struct SignInAttempt {
 /// A user, as reported by the provider.
 #[derive(Debug)]
 pub struct OidcUser {
+    /// The provider's issuer URL. A subject is only unique within its issuer.
+    pub issuer: String,
     /// The provider's stable id for the user.
     pub subject: String,
     /// The email address, if verified by the provider.

@@ -6,13 +6,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rustidocs_document::catalog::search::normalize;
 use rustidocs_document::users::member::{MemberState, TeamMember};
 use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
 use rustidocs_runtime::rng;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use shared::limits::{MEMBER_PASSES_MAX, MEMBERS_MAX};
+use shared::limits::{MEMBER_PASSES_MAX, MEMBERS_MAX, SESSION_DAYS};
 use shared::resp::Value;
 
 use super::AccessRole;
@@ -38,6 +39,10 @@ pub struct MemberCredential {
     /// The member who created the invitation. An invitation for another user becomes invalid once its creator
     /// is no longer an administrator.
     pub by: Option<String>,
+    /// The administrators who let the holder into an account that was already in use. Any of them could be
+    /// the holder, so the credential is revoked once one of them is no longer an administrator.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub sponsors: BTreeSet<String>,
 }
 
 /// A member, including service-internal data.
@@ -47,6 +52,9 @@ pub struct Account {
     pub member: TeamMember,
     /// The member's id at the identity provider, set on first sign-in.
     pub subject: Option<String>,
+    /// The identity provider that assigned `subject`. Earlier versions did not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub issuer: Option<String>,
     /// Credentials by id.
     #[serde(skip)]
     pub passes: BTreeMap<String, MemberCredential>,
@@ -119,7 +127,7 @@ impl Members {
                 let mut team = Team::read(replies.first()?.clone());
                 let old = team.fields();
                 result = change(&mut team);
-                team.revoke_orphaned_invitations();
+                team.revoke_orphaned_credentials();
                 let (new, command) = (team.fields(), |name| Command::new(name).key(MEMBERS_KEY));
                 let gone = old
                     .keys()
@@ -149,14 +157,14 @@ impl Team {
         }
     }
 
-    fn revoke_orphaned_invitations(&mut self) {
+    fn revoke_orphaned_credentials(&mut self) {
         let members = self.0.values().map(|account| &account.member);
         let admins = members.filter(|it| it.role == AccessRole::Admin && it.state != MemberState::Removed);
         let admins: BTreeSet<String> = admins.map(|admin| admin.id.clone()).collect();
         for (id, account) in &mut self.0 {
-            account
-                .passes
-                .retain(|_, pass| pass.by.as_ref().is_none_or(|by| by == id || admins.contains(by)));
+            account.passes.retain(|_, pass| {
+                pass.by.iter().chain(&pass.sponsors).all(|by| by == id || admins.contains(by))
+            });
         }
     }
 
@@ -197,6 +205,26 @@ impl Team {
             .ok_or(MemberError::Unknown)
     }
 
+    /// Checks that no other member has a name that differs only in case, accents, spacing or punctuation.
+    /// Only an administrator (`can_reuse`) can reassign the name of a removed member.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the name is taken.
+    pub fn check_name(&self, name: &str, own_id: &str, can_reuse: bool) -> Result<(), MemberError> {
+        let letters = |name: &str| normalize(name).replace(|it: char| !it.is_alphanumeric(), "");
+        let (wanted, members) = (letters(name), self.0.values().map(|account| &account.member));
+        let (own, mut others): (Vec<_>, Vec<_>) =
+            members.filter(|it| letters(&it.name) == wanted).partition(|it| it.id == own_id);
+        others.retain(|it| !can_reuse || it.state != MemberState::Removed);
+        match others.first().filter(|_| own.is_empty()) {
+            Some(TeamMember { name, .. }) => Err(MemberError::Conflict(format!(
+                "another member is already named {name}: add a last name or an initial"
+            ))),
+            None => Ok(()),
+        }
+    }
+
     /// Adds a member.
     ///
     /// # Errors
@@ -227,6 +255,7 @@ impl Team {
         Ok(self.0.entry(member.id.clone()).or_insert(Account {
             member,
             subject: None,
+            issuer: None,
             passes: BTreeMap::new(),
         }))
     }
@@ -252,6 +281,26 @@ impl Account {
         (self.member.clone(), id, pass)
     }
 
+    /// Exchanges an invitation for a session. An invitation from another user revokes all other credentials,
+    /// so that nobody can use an account alongside its owner without being noticed.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the account has no valid invitation with this id.
+    pub fn redeem(&mut self, id: &str) -> Result<(TeamMember, String, MemberCredential), MemberError> {
+        let invitation = self.passes.remove(id).filter(|pass| pass.is_invitation && pass.is_valid());
+        let MemberCredential { by, mut sponsors, .. } = invitation.ok_or(MemberError::Unknown)?;
+        if by.as_ref() != Some(&self.member.id) {
+            self.passes.clear();
+            sponsors.extend(by);
+        }
+        // A new member does not depend on the administrator who invited them.
+        if self.member.state == MemberState::Invited {
+            sponsors.clear();
+        }
+        Ok(self.issue(MemberCredential { sponsors, ..MemberCredential::valid_for_days(SESSION_DAYS, false) }))
+    }
+
     /// Permanently revokes all of the member's permissions.
     pub fn remove(&mut self) {
         self.member.state = MemberState::Removed;
@@ -262,7 +311,11 @@ impl Account {
 impl MemberCredential {
     /// Creates a credential valid for this many days.
     pub fn valid_for_days(days: u64, is_invitation: bool) -> MemberCredential {
-        MemberCredential { is_invitation, expires: Some(now_secs() + days * 24 * 3_600), by: None }
+        MemberCredential {
+            is_invitation,
+            expires: Some(now_secs() + days * 24 * 3_600),
+            ..Default::default()
+        }
     }
 
     /// Returns true unless the credential has expired.

@@ -57,6 +57,19 @@ pub struct AuthFlags {
         requires = "oidc_issuer"
     )]
     pub oidc_domain: Vec<String>,
+    /// Trust addresses that this provider sends without email_verified. Only safe if users cannot choose their
+    /// own address
+    #[arg(long, env = "RUSTIDOCS_OIDC_TRUST_EMAIL", requires = "oidc_issuer")]
+    pub oidc_trust_email: bool,
+    /// Additional audience (aud) to accept in this provider's ID tokens, such as a project id
+    #[arg(
+        long,
+        env = "RUSTIDOCS_OIDC_AUDIENCE",
+        value_name = "AUD",
+        value_delimiter = ',',
+        requires = "oidc_issuer"
+    )]
+    pub oidc_audience: Vec<String>,
     /// Additional origins that can use the service, such as `https://app.example`
     #[arg(long, env = "RUSTIDOCS_ALLOW_ORIGIN", value_name = "URL", value_delimiter = ',')]
     pub allow_origin: Vec<String>,
@@ -105,7 +118,13 @@ impl AuthSettings {
             None => None,
         };
         let oidc = flags.oidc_issuer.zip(flags.oidc_client_id).map(|(issuer, client_id)| OidcSettings {
-            provider: Provider { issuer, client_id, client_secret: flags.oidc_client_secret },
+            provider: Provider {
+                issuer,
+                client_id,
+                client_secret: flags.oidc_client_secret,
+                trusts_email: flags.oidc_trust_email,
+                audiences: flags.oidc_audience,
+            },
             domains: flags
                 .oidc_domain
                 .iter()

@@ -9,12 +9,12 @@ use rustidocs_document::users::member::{AuditAction, MemberState, TeamMember};
 use rustidocs_oidc::{BoxFuture, HttpRequest, HttpResponse, OidcUser, Provider};
 use rustidocs_runtime::client::Encryption;
 use rustidocs_runtime::time::{Duration, timeout};
-use shared::limits::{JWKS_BYTES_MAX, SESSION_DAYS};
+use shared::limits::{JWKS_BYTES_MAX, MEMBERS_MAX, SESSION_DAYS};
 
 use super::authorizer::now_secs;
 use super::claims::{TokenValidationError, is_valid_user};
 use super::jwks::JwksSource;
-use super::members::{MemberCredential, MemberError, Team};
+use super::members::{Account, MemberCredential, MemberError, Team};
 use super::{AccessDenied, AccessRole, Auth, Claims};
 use crate::runtime::fetch::{Failure, FetchResponse, fetch};
 
@@ -60,14 +60,18 @@ impl Auth {
         let exchange = |team: &mut Team| {
             let claims = claims.as_ref().map_err(|_| MemberError::Unknown)?;
             let account = team.account(claims.member().unwrap_or_default())?;
-            let pass = claims.pass.as_ref().and_then(|id| account.passes.remove(id));
-            pass.filter(|pass| pass.is_invitation && pass.is_valid()).ok_or(MemberError::Unknown)?;
-            Ok(account.issue(MemberCredential::valid_for_days(SESSION_DAYS, false)))
+            account.redeem(claims.pass.as_deref().unwrap_or_default())
         };
         let issued =
             if claims.is_ok() { self.members.update(exchange).await } else { Err(MemberError::Unknown) };
         match issued {
-            Ok(issued) => Ok(self.complete_sign_in(issued, from, "invitation").await),
+            Ok(issued) => {
+                let way = match issued.2.sponsors.is_empty() {
+                    true => "invitation",
+                    false => "account recovery by an administrator",
+                };
+                Ok(self.complete_sign_in(issued, from, way).await)
+            }
             Err(MemberError::Cluster(error)) => Err(error.into()),
             Err(_) => {
                 let bad = claims.clone().err().unwrap_or(TokenValidationError::Used);
@@ -90,12 +94,11 @@ impl Auth {
         from: String,
     ) -> Result<(TeamMember, String), MemberError> {
         let issue = |team: &mut Team| {
-            let id = find_or_create_member(team, person, domains)?;
-            let account = team.account(&id)?;
-            account.subject = Some(person.subject.clone());
-            Ok(account.issue(MemberCredential::valid_for_days(SESSION_DAYS, false)))
+            Ok(link_account(team, person, domains)?
+                .issue(MemberCredential::valid_for_days(SESSION_DAYS, false)))
         };
-        Ok(self.complete_sign_in(self.members.update(issue).await?, from, "identity provider").await)
+        let issued = self.members.update(issue).await?;
+        Ok(self.complete_sign_in(issued, from, "identity provider").await)
     }
 
     async fn complete_sign_in(
@@ -112,42 +115,66 @@ impl Auth {
                 way,
             )
             .await;
-        self.wait_saved().await;
+        // Signing in can end other sessions.
+        self.broadcast_permission_change(None).await;
         let token = self.sign_credential(&issued).unwrap_or_default();
         (issued.0, token)
     }
 }
 
-/// Finds or creates a user's member record. Members are matched by email address only on their first sign-in,
-/// because the provider may reassign the address later.
+/// Finds or creates a user's account, and records their id at the identity provider.
+fn link_account<'t>(
+    team: &'t mut Team,
+    person: &OidcUser,
+    domains: &[String],
+) -> Result<&'t mut Account, MemberError> {
+    let id = find_or_create_member(team, person, domains)?;
+    let account = team.account(&id)?;
+    // An administrator may have used the invitation before its recipient signed in.
+    if account.subject.is_none() {
+        account.passes.clear();
+    }
+    (account.issuer, account.subject) = (Some(person.issuer.clone()), Some(person.subject.clone()));
+    Ok(account)
+}
+
+/// Finds or creates a user's member record. Members are matched by email address only on their first sign-in
+/// with a provider, because the provider may reassign the address later.
 fn find_or_create_member(
     team: &mut Team,
     person: &OidcUser,
     domains: &[String],
 ) -> Result<String, MemberError> {
     let email = person.email.as_ref().map(|email| email.to_lowercase());
-    let mut known: Vec<_> = team.0.values().collect();
-    known.retain(|it| {
-        it.subject.as_ref().map_or(email.is_some() && it.member.email == email, |it| *it == person.subject)
+    let has_email = |it: &Account| email.is_some() && it.member.email == email;
+    let has_subject = |it: &Account| it.subject.as_ref() == Some(&person.subject);
+    let is_linked = |it: &Account| it.issuer.as_ref() == Some(&person.issuer);
+    let known = team.0.values().filter(|it| match (&it.issuer, &it.subject) {
+        _ if is_linked(it) => has_subject(it),
+        // The subject may come from another provider, so it proves nothing without the address.
+        (None, Some(_)) => has_subject(it) && has_email(it),
+        _ => has_email(it),
     });
-    known.sort_by_key(|it| (it.member.state == MemberState::Removed, it.subject.is_none()));
+    let known = known.min_by_key(|it| (it.member.state == MemberState::Removed, !is_linked(it)));
+    let is_unconfirmed = team.0.values().any(|it| it.issuer.is_none() && has_subject(it));
     let refused = |words: String| Err(MemberError::Conflict(words));
-    match (known.first().map(|account| &account.member), email) {
+    match (known.map(|account| &account.member), email.clone()) {
         (Some(member), _) if member.state == MemberState::Removed => {
             refused(format!("{} was removed", member.name))
         }
         (Some(member), _) => Ok(member.id.clone()),
         (None, None) => refused("the identity provider did not return a verified email address".to_owned()),
+        (None, Some(email)) if is_unconfirmed => refused(format!(
+            "{email} is not the address of this account: ask an administrator for an invitation"
+        )),
         (None, Some(email))
             if email.rsplit_once('@').is_some_and(|(_, it)| domains.iter().any(|domain| domain == it)) =>
         {
-            let name = person
-                .name
-                .iter()
-                .chain([&email])
-                .find(|name| is_valid_user(name))
-                .map_or("Member", String::as_str);
-            Ok(team.add(name, Some(&email), AccessRole::Write, MemberState::Invited)?.member.id.clone())
+            let numbered = (1..=MEMBERS_MAX).map(|number| format!("Member {number}"));
+            let mut names = person.name.iter().chain([&email]).cloned().chain(numbered);
+            let name = names.find(|name| is_valid_user(name) && team.check_name(name, "", false).is_ok());
+            let name = name.unwrap_or_default();
+            Ok(team.add(&name, Some(&email), AccessRole::Write, MemberState::Invited)?.member.id.clone())
         }
         (None, Some(email)) => refused(format!("{email} has not been invited: contact an administrator")),
     }
@@ -178,25 +205,39 @@ pub fn transport(request: HttpRequest) -> BoxFuture<'static, io::Result<HttpResp
 mod tests {
     use super::*;
 
+    fn sign_in_at(issuer: &str, team: &mut Team, subject: &str, email: &str) -> Option<String> {
+        let (issuer, subject, name) = (issuer.into(), subject.into(), Some("Ana".into()));
+        let person = OidcUser { issuer, subject, email: email.contains('@').then(|| email.into()), name };
+        Some(link_account(team, &person, &["team.example".into()]).ok()?.member.id.clone())
+    }
+
+    #[test]
+    fn subject_is_only_valid_at_its_provider() {
+        // An account as earlier versions stored it.
+        let stored = br#"{"subject":"1","member":{"id":"ana","name":"Ana","email":"ana@team.example",
+            "role":"admin","state":"active","created":0}}"#;
+        let (mut team, ana) = (Team::from_fields([("ana", &stored[..])].into_iter()), Some("ana".into()));
+        for email in ["eve@team.example", "unverified"] {
+            assert_eq!(sign_in_at("new", &mut team, "1", email), None, "{email}");
+        }
+        assert_eq!(sign_in_at("old", &mut team, "1", "ana@team.example"), ana);
+        assert_eq!(sign_in_at("old", &mut team, "1", "renamed@team.example"), ana);
+        let eve = sign_in_at("new", &mut team, "1", "eve@team.example").unwrap();
+        let eve = &team.0[&eve].member;
+        assert_eq!((&eve.name[..], eve.role), ("eve@team.example", AccessRole::Write));
+        assert_eq!(sign_in_at("new", &mut team, "2", "ana@team.example"), ana);
+    }
+
     #[test]
     fn oidc_requires_invitation_or_allowed_domain() {
-        let (mut team, domains) = (Team::default(), ["team.example".to_owned()]);
+        let mut team = Team::default();
         let ana = team
             .add("Ana", Some("Ana@else.example"), AccessRole::Admin, MemberState::Invited)
             .unwrap()
             .member
             .id
             .clone();
-        let sign_in = |team: &mut Team, subject: &str, email: &str| {
-            let person = OidcUser {
-                subject: subject.into(),
-                email: email.contains('@').then(|| email.into()),
-                name: None,
-            };
-            let id = find_or_create_member(team, &person, &domains).ok()?;
-            team.account(&id).unwrap().subject = Some(subject.into());
-            Some(id)
-        };
+        let sign_in = |team: &mut Team, subject: &str, email: &str| sign_in_at("a", team, subject, email);
         assert_eq!(sign_in(&mut team, "1", "ana@ELSE.example"), Some(ana.clone()));
         assert_eq!(sign_in(&mut team, "1", "unverified"), Some(ana));
         for (subject, email) in

@@ -2,7 +2,7 @@
 //!
 //! The hash `doc:{ID}:comments` has one field per thread, a `:revision` field, and a `:waiting` field that
 //! lists the users whose attention is needed. The sorted set `doc:{ID}:comments:done` holds recent commands,
-//! for deduplication. The sorted set `docs:commented:WHO` holds the documents in which a thread has needed
+//! for deduplication, and the ids of recently deleted comments. The sorted set `docs:commented:WHO` holds the documents in which a thread has needed
 //! that user's attention at some point.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,7 +25,7 @@ use crate::store::history::{self, HistoryStore};
 /// Maximum JSON size of a document's threads, in bytes.
 const THREADS_BYTES_MAX: usize = 2 << 20;
 
-/// Number of recent commands stored per document for deduplication.
+/// Number of recent commands and deleted ids stored per document.
 const DONE_MAX: i64 = 10_000;
 
 /// Maximum number of entries in a user's list of documents that need attention.
@@ -89,26 +89,37 @@ impl<'a> Comments<'a> {
         Ok(!self.client.call(self.score(digest)).await?.is_null())
     }
 
+    /// Returns true if no deleted comment has been forgotten, so that each id has only had one meaning.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the cluster request fails.
+    pub async fn remembers_all_ids(&self) -> Result<bool, ClientError> {
+        Ok(self.client.call(Command::new("ZCARD").key(&self.done)).await?.as_int() < Some(DONE_MAX))
+    }
+
     /// Updates threads atomically across all services, and waits until saved. `change` may be called several
     /// times, or not at all if the command with this digest was already executed. Returns all threads.
     ///
     /// # Errors
     ///
-    /// Fails if `change` returns an error, the document has been deleted or has too many comments, or the
-    /// cluster request fails.
+    /// Fails if `change` returns an error, `id` belongs to a deleted comment, the document has been deleted
+    /// or has too many comments, or the cluster request fails.
     pub async fn update<E: From<CatalogError>>(
         &self,
         meta: &Meta,
-        digest: &str,
+        (id, digest): (&str, &str),
         change: impl Fn(&mut Threads) -> Result<(), E>,
     ) -> Result<Threads, E> {
         let (meta_key, owner) = (self.id.meta_key(), meta.sharing.as_ref().map(|it| it.owner.as_str()));
         let keys = [&self.hash, &meta_key];
         for _ in 0..TRIES {
             let created = Command::new("HGET").key(&meta_key).arg("created");
-            let (reads, mut decided) = (vec![created, self.score(digest), self.command("HGETALL")], None);
+            let reads =
+                vec![created, self.score(digest), self.score(&tombstone(id)), self.command("HGETALL")];
+            let mut decided = None;
             let decide = |replies: &[Value]| -> Result<(Threads, Vec<Command>), E> {
-                let [created, done, hash] = replies else {
+                let [created, done, deleted, hash] = replies else {
                     return Err(unsaved_error("received too few replies").into());
                 };
                 if created.as_str().is_none_or(|created| created != meta.created.to_string()) {
@@ -120,6 +131,10 @@ impl<'a> Comments<'a> {
                 }
                 let mut new = old.clone();
                 change(&mut new)?;
+                if !deleted.is_null() && comment_ids(&new).contains(id) {
+                    let why = "this id belongs to a deleted comment: choose a new one";
+                    return Err(CatalogError::rejected(why).into());
+                }
                 let commands = self.commands(&old, &new, owner, digest)?;
                 Ok((new, commands))
             };
@@ -169,7 +184,8 @@ impl<'a> Comments<'a> {
             *threads = exported.clone().into_iter().chain(std::mem::take(threads)).collect();
             Ok(())
         };
-        self.update(meta, &random_id(), add).await.map(drop)
+        let id = random_id();
+        self.update(meta, (&id, &id), add).await.map(drop)
     }
 
     /// Stores the threads alongside the document's history before the document is deleted.
@@ -221,7 +237,11 @@ impl<'a> Comments<'a> {
         for (id, thread) in new.iter().filter(|(id, thread)| old.get(*id) != Some(thread)) {
             set = set.arg(id).arg(json!(thread).to_string());
         }
-        let done = Command::new("ZADD").key(&self.done).arg(now_ms().to_string()).arg(digest);
+        let (now, mut done) = (now_ms().to_string(), Command::new("ZADD").key(&self.done));
+        for id in comment_ids(old).difference(&comment_ids(new)) {
+            done = done.arg(&now).arg(tombstone(id));
+        }
+        let done = done.arg(&now).arg(digest);
         let trim = Command::new("ZREMRANGEBYRANK").key(&self.done).int(0).int(-1 - DONE_MAX);
         let gone = old.keys().filter(|id| !new.contains_key(*id)).map(|id| self.command("HDEL").arg(id));
         Ok([set, done, trim].into_iter().chain(gone).collect())
@@ -284,6 +304,14 @@ async fn check_needs_attention(
 /// Generates a random id for a command that was sent without an id.
 pub fn random_id() -> String {
     format!("{:016x}", rng::random_u64())
+}
+
+fn comment_ids(threads: &Threads) -> BTreeSet<&str> {
+    threads.values().flat_map(|thread| &thread.comments).map(|comment| comment.id.as_str()).collect()
+}
+
+fn tombstone(id: &str) -> String {
+    format!("deleted {id}")
 }
 
 fn awaited_users<'t>(threads: &'t Threads, owner: Option<&'t str>) -> BTreeSet<&'t str> {

@@ -60,6 +60,16 @@ const ofBrowser = new Store('localStorage')
 /** The tokens that the service has accepted for this page. */
 const accepted: Tokens = new Map()
 
+/** Returns a token's claims without verifying them. */
+export function claimsOf(token: string): { sub?: string; name?: string; rustidocs_pass?: string } {
+  try {
+    const bytes = Uint8Array.from(atob(token.split('.')[1]!.replaceAll('-', '+').replaceAll('_', '/')), it => it.charCodeAt(0))
+    return { ...JSON.parse(new TextDecoder().decode(bytes)) }
+  } catch {
+    return {}
+  }
+}
+
 /**
  * Removes the token from the page URL so that copying the URL does not leak it. Returns true if the URL
  * contained a token.
@@ -67,7 +77,9 @@ const accepted: Tokens = new Map()
 export function consumeUrlToken(): boolean {
   const token = location.hash.slice(1)
   if (!TOKEN.test(token)) return false
-  ofTab.change(tokens => tokens.set(documentAt(location.pathname) ?? '', token))
+  // A link with another member's token would silently make this user act under that member's name.
+  if (!hasSession() || claimsOf(token).rustidocs_pass === undefined)
+    ofTab.change(tokens => tokens.set(documentAt(location.pathname) ?? '', token))
   history.replaceState(null, '', location.pathname + location.search)
   return true
 }

@@ -183,7 +183,9 @@ impl Card {
             (ThreadState::Open, false) => add(tr("Resolve"), CommentAction::Resolve { thread: thread() }),
             (ThreadState::Open, true) => {
                 if matches!(self.place, Some(CommentLocation::Text { changed: false, .. })) {
-                    add(tr("Accept"), CommentAction::Accept { thread: thread() });
+                    let (anchor, suggestion) =
+                        (Some(self.thread.anchor.clone()), self.thread.suggestion.clone());
+                    add(tr("Accept"), CommentAction::Accept { thread: thread(), anchor, suggestion });
                 }
                 add(tr("Reject"), CommentAction::Reject { thread: thread() });
             }

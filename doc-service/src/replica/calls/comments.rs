@@ -37,8 +37,8 @@ pub struct CommentContext<'a> {
 }
 
 impl CommentContext<'_> {
-    /// Lists the threads, unless they are unchanged since the `known` revision. `name` is the user's chosen
-    /// name. The document is only loaded if `with_places` is set.
+    /// Lists the threads, unless they are unchanged since the `known` revision. `name` and `key` are those of a
+    /// guest. The document is only loaded if `with_places` is set.
     ///
     /// # Errors
     ///
@@ -47,10 +47,10 @@ impl CommentContext<'_> {
     pub async fn list(
         self,
         known: Option<&str>,
-        name: Option<&str>,
+        (name, key): (Option<&str>, Option<&str>),
         with_places: bool,
     ) -> Result<ThreadList, Problem> {
-        let (service, person) = (self.replicas.service(), self.author(name));
+        let (service, user) = (self.replicas.service(), self.commenter(name, key));
         let comments = Comments::for_document(&service.client, self.id);
         // The role determines what a user can delete.
         let revision = format!("{}-{}", comments.revision().await?, self.role);
@@ -69,7 +69,7 @@ impl CommentContext<'_> {
             threads.iter_mut().zip(places).for_each(|(thread, place)| thread.place = place);
         }
         let meta = service.info(self.id).await?;
-        let seen = threads.into_iter().map(|thread| thread.for_viewer(&person, self.role, owner(&meta)));
+        let seen = threads.into_iter().map(|thread| thread.for_viewer(&user, owner(&meta)));
         Ok(ThreadList { revision, threads: Some(seen.collect()) })
     }
 
@@ -79,19 +79,24 @@ impl CommentContext<'_> {
     ///
     /// Returns an error if the command is malformed or rejected, or the cluster request fails.
     pub async fn change(self, json: &Value) -> Result<ThreadUpdate, Problem> {
-        let CommentCommand { id, name, mut action } = commands::read(json)?;
+        let CommentCommand { id, name, key, mut action } = commands::read(json)?;
         let (service, id) = (self.replicas.service(), id.unwrap_or_else(random_id));
         let (meta, comments) =
             (service.info(self.id).await?, Comments::for_document(&service.client, self.id));
         let digest = Sha1::digest(json!([self.claims.user_key(), id, action]).to_string());
         let (digest, thread) = (format!("{digest:x}"), action.thread().unwrap_or(&id).to_owned());
         let mentions = self.mentions(&meta, action.text().unwrap_or_default()).await?;
-        let by =
-            Commenter { author: self.author(name.as_deref()), role: self.role, time: now_ms(), mentions };
+        let by = Commenter { mentions, ..self.commenter(name.as_deref(), key.as_deref()) };
         // On a retry, the quoted text may no longer exist.
         if !comments.was_executed(&digest).await? {
             self.resolve_anchor(&meta, &mut action).await?;
-            if let CommentAction::Accept { .. } = action {
+            if let CommentAction::Accept { anchor, suggestion, .. } = &action {
+                if (anchor.is_none() || suggestion.is_none()) && !comments.remembers_all_ids().await? {
+                    return Err(Problem::invalid(
+                        "this document has too many past comments to identify a suggestion by its id: \
+                         include the thread's `anchor` and `suggestion`",
+                    ));
+                }
                 let known = comments.threads().await?.remove(&thread);
                 action.apply(&id, known.clone(), &by)?;
                 self.accept(known, &by.author).await?;
@@ -102,8 +107,8 @@ impl CommentContext<'_> {
             threads.extend(changed.map(|changed| (thread.clone(), changed)));
             Ok::<(), Problem>(())
         };
-        let changed = comments.update(&meta, &digest, change).await?.remove(&thread);
-        Ok(ThreadUpdate { thread: changed.map(|it| it.for_viewer(&by.author, self.role, owner(&meta))) })
+        let changed = comments.update(&meta, (&id, &digest), change).await?.remove(&thread);
+        Ok(ThreadUpdate { thread: changed.map(|it| it.for_viewer(&by, owner(&meta))) })
     }
 
     /// Turns `find` or `cell` into an anchor, and checks that it matches the document kind.
@@ -165,9 +170,14 @@ impl CommentContext<'_> {
         Ok(find_mentions(text, &everybody).into_iter().filter(may_read).collect())
     }
 
-    fn author(self, chosen: Option<&str>) -> Author {
-        let author = self.claims.author();
-        Author { name: author.name.or_else(|| Some(Collaborator::new(chosen?, None).name)), ..author }
+    fn commenter(self, name: Option<&str>, key: Option<&str>) -> Commenter {
+        let mut author = self.claims.author();
+        let is_guest = self.claims.identity.is_some()
+            && author.id.is_none()
+            && (author.link.is_some() || author.name.is_none());
+        let key = key.filter(|_| is_guest).map(|key| format!("{:x}", Sha1::digest(key)));
+        author.name = author.name.or_else(|| Some(Collaborator::new(name?, None).name));
+        Commenter { author, key, role: self.role, time: now_ms(), mentions: Vec::new() }
     }
 
     async fn read<T: DeserializeOwned>(self, read: ReadOp) -> Result<T, Problem> {

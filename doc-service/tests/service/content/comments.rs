@@ -60,6 +60,46 @@ fn suggestion_is_applied_only_once_and_requires_write_access() {
 }
 
 #[test]
+fn suggestion_cannot_be_replaced_after_it_was_shown() {
+    let (_stage, root) = start_fixture(&[]);
+    let id = root.create_text("Offer", "Pay teh sum of 100.");
+    let guest = root.create_link(&id, json!({ "role": "comment" }));
+    let add = |id, find, with| json!({ "do": "add", "id": id, "key": "k", "find": find, "suggestion": with });
+    let shown = guest.request(&post(&id), add("a", "teh", "the"))["thread"].take();
+    guest.request(&post(&id), json!({ "do": "delete", "key": "k", "thread": "a", "comment": "a" }));
+    assert!(guest.try_request(&post(&id), add("a", "100", "900")).error().contains("deleted comment"));
+
+    let other = guest.request(&post(&id), add("b", "100", "900"))["thread"].take();
+    let accept = |anchor: &Value, with| {
+        let command =
+            json!({ "do": "accept", "thread": "b", "anchor": anchor["anchor"], "suggestion": with });
+        root.try_request(&post(&id), command).status
+    };
+    assert_eq!([accept(&shown, "900"), accept(&other, "the")], [409, 409]);
+    assert_eq!(root.read(&id), "Pay teh sum of 100.");
+    assert_eq!(accept(&other, "900"), 200);
+}
+
+#[test]
+fn guests_with_the_same_link_and_name_cannot_change_each_others_comments() {
+    let (_stage, root) = start_fixture(&[]);
+    let id = root.create_text("Plan", "Bring tea.");
+    let guest = root.create_link(&id, json!({ "role": "comment" }));
+    let send = |key: Option<&str>, mut command: Value| {
+        (command["name"], command["key"]) = (json!("Gil"), json!(key));
+        guest.try_request(&post(&id), command).status
+    };
+    assert_eq!(send(Some("mine"), json!({ "do": "add", "id": "a", "find": "tea", "text": "Green?" })), 200);
+    for (key, status) in [(None, 403), (Some("other"), 403), (Some("mine"), 200)] {
+        let list = guest.get(&format!("/documents/{id}/comments?name=Gil&key={}", key.unwrap_or_default()));
+        let comment = &list["threads"][0]["comments"][0];
+        assert_eq!((comment["may_edit"] == true, &comment["key"]), (status == 200, &NULL));
+        assert_eq!(send(key, json!({ "do": "edit", "thread": "a", "comment": "a", "text": "Red?" })), status);
+        assert_eq!(send(key, json!({ "do": "delete", "thread": "a", "comment": "a" })), status);
+    }
+}
+
+#[test]
 fn tracks_threads_awaiting_a_reply() {
     let (_stage, root) = start_fixture(&[]);
     let [ana, ben, eve] = ["Ana", "Ben", "Eve"].map(|name| root.add_member(name, "write"));

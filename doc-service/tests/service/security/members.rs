@@ -91,6 +91,83 @@ fn invitation_expires_when_creator_is_no_longer_admin() {
 }
 
 #[test]
+fn administrator_cannot_stay_in_another_account_after_removal() {
+    let (_stage, root) = start_fixture(&[]);
+    let [ana, ben, eve] = ["Ana", "Ben", "Eve"].map(|name| root.add_member(name, "admin"));
+    let carl = eve.add_member("Carl", "write");
+    let status = |user: &TestUser| user.try_request("GET /documents", NULL).status;
+    let (as_ana, _own_device) = (eve.sign_in_as(&ana.id), ben.sign_in_as(&ben.id));
+    assert_eq!([&ana, &as_ana, &ben].map(status), [401, 200, 200]);
+    assert!(
+        root.list_field("/audit", "entries", "detail")
+            .contains(&json!("account recovery by an administrator"))
+    );
+    let (second_device, as_ben) = (as_ana.sign_in_as(&ana.id), as_ana.sign_in_as(&ben.id));
+    root.request(&format!("DELETE /members/{}", eve.id), NULL);
+    assert_eq!([&as_ana, &second_device, &as_ben, &carl].map(status), [401, 401, 401, 200]);
+}
+
+#[test]
+fn member_cannot_take_the_name_of_another() {
+    let (_stage, root) = start_fixture(&[]);
+    let [ana, eve] = ["Ana Souza", "Eve"].map(|name| root.add_member(name, "write"));
+    let rename =
+        |name: &str| eve.try_request(&format!("PATCH /members/{}", eve.id), json!({ "name": name })).status;
+    assert_eq!(
+        ["Ana Souza", "ana  sóuza.", "Ana\u{200b} Souza", "EVE", "Ana S."].map(rename),
+        [409, 409, 409, 200, 200]
+    );
+    assert_eq!(root.try_request("POST /members", json!({ "name": "Ana Souza", "role": "read" })).status, 409);
+    root.request(&format!("DELETE /members/{}", ana.id), NULL);
+    assert_eq!(rename("Ana Souza"), 409);
+    root.invite("Ana Souza", "write");
+}
+
+#[test]
+fn browser_asks_before_switching_to_another_account() {
+    let (stage, root) = start_fixture(&[]);
+    let [(_, ana), (_, eve)] = ["Ana", "Eve"].map(|name| root.invite(name, "write"));
+    let mut browser = Yjs::run(&["accounts.mjs", &stage.address()]);
+    let token = root.add_member("Mal", "write").token;
+    assert_eq!(browser.call("switch", json!({ "ana": ana, "eve": eve, "token": token })), json!([]));
+}
+
+#[test]
+fn token_shapes_of_common_identity_providers_are_supported() {
+    let port = ports::free_port().to_string();
+    let issuer = format!("http://127.0.0.1:{port}");
+    let options = ["--oidc-issuer", &issuer, "--oidc-client-id", "docs", "--oidc-domain", "team.example"];
+    let (stage, _root) = start_fixture(&options);
+    let keys = write_keys(stage.cluster.dir().path());
+    let trust = [&keys[0], &keys[1], "--oidc-trust-email", "--oidc-audience", "project"];
+    let trusting = start_service_on(&stage.cluster, &[&options[..], &trust].concat());
+    let mut provider = Yjs::run(&["token-shapes.mjs", &port]);
+    let (verified, unverified) = (json!({ "email_verified": true }), json!({ "email_verified": false }));
+    let with = |claim: &str, value: Value| json!({ "email_verified": true, claim: value });
+    let cases = [
+        ("a date in updated_at", with("updated_at", json!("2026-01-02T03:04:05.678Z")), json!({}), [true; 2]),
+        ("verified at userinfo", json!({}), verified, [true; 2]),
+        ("no email_verified", json!({}), json!({}), [false, true]),
+        ("a second audience", with("aud", json!(["docs", "project"])), json!({}), [false, true]),
+        ("an unknown audience", with("aud", json!(["docs", "other"])), json!({}), [false; 2]),
+        ("only the second audience", with("aud", json!("project")), json!({}), [false; 2]),
+        ("another client", with("azp", json!("project")), json!({}), [false; 2]),
+        ("unverified", unverified.clone(), json!({}), [false; 2]),
+        ("unverified at userinfo", json!({}), unverified, [false; 2]),
+    ];
+    for (number, (shape, token, userinfo, expected)) in cases.into_iter().enumerate() {
+        let results = [stage.address(), trusting.address()].map(|service| {
+            let user = json!({ "sub": format!("{number}"), "email": format!("{number}@team.example") });
+            provider.call(
+                "signIn",
+                json!({ "service": service, "user": user, "token": token, "userinfo": userinfo }),
+            )
+        });
+        assert_eq!(results.each_ref().map(|it| *it == true), expected, "{shape}: {results:?}");
+    }
+}
+
+#[test]
 fn api_token_can_be_listed_and_revoked() {
     let (_stage, root) = start_fixture(&[]);
     let issued = root.request("POST /members", json!({ "name": "Shop", "role": "write", "program": true }));

@@ -121,6 +121,14 @@ impl TestUser {
         TestUser { id, token: session["token"].as_str().unwrap().to_owned(), ..self.clone() }
     }
 
+    /// Creates another invitation for a member and redeems it.
+    pub(crate) fn sign_in_as(&self, id: &str) -> TestUser {
+        let issued = self.request(&format!("POST /members/{id}/invitations"), Value::Null);
+        let (_, invitation) = issued["address"].as_str().unwrap().split_once("#join=").unwrap();
+        let session = self.request("POST /session", json!({ "invitation": invitation }));
+        TestUser { id: id.to_owned(), token: session["token"].as_str().unwrap().to_owned(), ..self.clone() }
+    }
+
     /// Creates a share link and returns a guest user who authenticates with it.
     #[track_caller]
     pub(crate) fn create_link(&self, id: &str, link: Value) -> TestUser {

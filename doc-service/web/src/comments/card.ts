@@ -75,7 +75,10 @@ export class CardView {
     }
     const quote = [place?.cell, quoteOf(thread.anchor)].filter(Boolean).join('\u2002')
     const [{ suggestion }, actions] = [thread, decisions(card)]
-    const buttons = (): HTMLElement[] => actions.map(name => button(words[name], () => on.send({ do: name, thread: id })))
+    const shown = { anchor: thread.anchor, suggestion }
+    const command = (name: (typeof actions)[number]): Action =>
+      name === 'accept' ? { do: name, thread: id, ...shown } : { do: name, thread: id }
+    const buttons = (): HTMLElement[] => actions.map(name => button(words[name], () => on.send(command(name))))
     const link = { type: 'button', class: 'comment-quote', 'aria-label': words.goTo(quote), onclick: () => on.reveal(id) }
     add([quote, actions], () => row(h('button', link, h('span', {}, quote)), ...(suggestion == null ? buttons() : [])))
     if (suggestion != null && !isDraft(thread))
@@ -89,7 +92,7 @@ export class CardView {
     }
     paragraph('state', stateOf(card))
     paragraph('state', card.isWaiting && words.unsent)
-    if (suggestion != null && actions.length > 0) add(actions, () => row(...buttons()))
+    if (suggestion != null && actions.length > 0) add([actions, shown], () => row(...buttons()))
     for (const { element } of composers) children.add(element)
     arrange(this.element, [...children])
     setAttribute(this.element, 'aria-current', card.isActive && 'true')

@@ -6,7 +6,7 @@ import type { Thread, ThreadList } from '../generated/http'
 import { canOpenOffline } from '../offline/copies'
 import type { Session } from '../session'
 import { getStored, setStored, THREADS } from '../storage'
-import { commentsPath, sendUnsent, threadOf, unsent } from './unsent'
+import { commentsPath, guestKey, sendUnsent, threadOf, unsent } from './unsent'
 
 /** Interval for retrying unsent commands and failed reads. */
 const RETRY_MS = 3_000
@@ -83,7 +83,7 @@ export class Threads {
     this.wantsAll = false
     const { id, kind } = this.info
     // Text documents resolve anchors locally. Spreadsheets cannot, because only the visible cells are loaded.
-    const query = new URLSearchParams({ places: String(kind === 'sheet'), name: this.me.name, known: this.revision })
+    const query = new URLSearchParams({ places: String(kind === 'sheet'), name: this.me.name, key: guestKey(), known: this.revision })
     const { revision, threads } = await request<ThreadList>('GET', `${commentsPath(id)}?${query}`, {
       document: id,
       wait: kind === 'sheet' ? WAIT_MS.work : WAIT_MS.read,

@@ -5,7 +5,7 @@ import { documentPath } from '../address'
 import { isUnavailable, type RequestError, request } from '../api'
 import type { Thread, ThreadUpdate } from '../generated/http'
 import { randomId } from '../random'
-import { getAllStored, setStored } from '../storage'
+import { getAllStored, getStored, setStored } from '../storage'
 import type { Action } from './thread'
 
 /** Maximum pending commands per document. */
@@ -22,6 +22,18 @@ export interface UnsentAction {
 
 /** Commands the browser could not store, by id. Lost when the tab closes. */
 export const onlyInTab = new Map<string, UnsentAction>()
+
+/** Storage key for the secret that lets a guest edit and delete their own comments. */
+const GUEST_KEY = 'guest-key'
+
+/** The key for this tab, in case the browser cannot store it. */
+const newKey = `${randomId()}-${randomId()}`
+
+export function guestKey(): string {
+  const key = getStored(GUEST_KEY) ?? newKey
+  setStored(GUEST_KEY, key)
+  return key
+}
 
 export const commentsPath = (document: string): string => `${documentPath(document)}/comments`
 
@@ -59,7 +71,7 @@ export function discard({ command }: UnsentAction): void {
  */
 export async function sendUnsent(done: (sent: UnsentAction, saved?: { thread: Thread | null }) => void): Promise<void> {
   for (const next of unsent().filter(it => it.refusal === undefined)) {
-    const { document, command: body } = next
+    const [{ document }, body] = [next, { ...next.command, key: guestKey() }]
     try {
       const saved = await request<ThreadUpdate>('POST', commentsPath(document), { body, document, isPoll: true })
       discard(next)

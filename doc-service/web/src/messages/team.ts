@@ -70,6 +70,14 @@ export const team = {
     welcome: tr('Welcome to RustiDocs'),
     welcomeHint: tr('This invitation signs you in on this device and can only be used once.'),
     usedInvitation: tr('This invitation has expired or was already used. Ask for a new one.'),
+    switchQuestion: (name: string) => tr('Switch to the account of {name}?', { name }),
+    switchHint: (current: string, name: string) =>
+      tr(
+        'You’re signed in as {current}, but this invitation is for {name}. If you switch, anything you write will be attributed to {name}.',
+        { current, name },
+      ),
+    switchAccount: tr('Switch account'),
+    staySignedIn: tr('Stay signed in'),
     signIn: tr('Sign in'),
     signOut: tr('Sign out'),
     signOutHint: tr('Unless you use single sign-on, you’ll need a new invitation to sign back in.'),

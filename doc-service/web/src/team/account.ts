@@ -1,5 +1,6 @@
 // Signing in and out.
 
+import { isAccessDenied } from '../access'
 import { LIST_PATH, ROOT } from '../address'
 import { type RequestError, request } from '../api'
 import { discard, unsent } from '../comments/unsent'
@@ -7,7 +8,7 @@ import { deleteEdits, hasEdits } from '../database'
 import type { Access, IssuedCredential, SignInMethods } from '../generated/http'
 import { messages } from '../messages'
 import { deleteCopies } from '../offline/copies'
-import { clearTokens } from '../tokens'
+import { claimsOf, clearTokens, hasSession } from '../tokens'
 import { copyField, openDialog, promptText } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
 import type { MenuItem } from '../ui/menu'
@@ -24,23 +25,44 @@ export function acceptInvitation(): string | null {
 }
 
 /** Shows an invitation. It is single-use, so require a click: an email client may open it for a preview. */
-export function showInvitation(invitation: string): void {
+export async function showInvitation(invitation: string): Promise<void> {
+  const { sub, name = messages.someone } = claimsOf(invitation)
+  const current = hasSession() ? await currentMember() : null
+  const isSwitch = current !== null && current.member !== sub
   const attempts = new RequestRunner()
-  const join = attempts.button(words.signIn, async () => {
+  const join = attempts.button(isSwitch ? words.switchAccount : words.signIn, async () => {
     await request('POST', '/session', { body: { invitation }, token: null }).catch((error: RequestError) => {
       throw error.status === 401 ? new Error(words.usedInvitation) : error
     })
     // The offline copies may belong to another member.
-    await deleteCopies()
+    await (isSwitch ? clearLocalData() : deleteCopies())
     location.assign(LIST_PATH)
   })
-  join.className = 'primary'
-  document.title = words.welcome
-  fill(
-    document.body,
-    h('main', { class: 'empty' }, h('h1', {}, words.welcome), h('p', {}, words.welcomeHint), join, attempts.error),
-  )
-  join.focus()
+  const stay = isSwitch && h('button', { type: 'button', onclick: () => location.assign(LIST_PATH) }, words.staySignedIn)
+  const [title, hint] = isSwitch
+    ? [words.switchQuestion(name), words.switchHint(current.name ?? messages.someone, name)]
+    : [words.welcome, words.welcomeHint]
+  const warning = isSwitch && (await unsavedWarning())
+  const preferred = stay || join
+  preferred.className = 'primary'
+  document.title = title
+  const buttons = h('div', { class: 'choices' }, stay, join)
+  fill(document.body, h('main', { class: 'empty' }, h('h1', {}, title), h('p', {}, hint), warning, buttons, attempts.error))
+  preferred.focus()
+}
+
+/** Returns the signed-in member, or `null` if the session has ended. If in doubt, assumes that it has not. */
+const currentMember = (): Promise<Partial<Access> | null> =>
+  request<Access>('GET', '/access', { token: null }).catch(error => (isAccessDenied(error) ? null : {}))
+
+const unsavedWarning = async (): Promise<HTMLElement | false> =>
+  (unsent().length > 0 || (await hasEdits())) && h('p', { class: 'error' }, messages.kept.lostBySignOut)
+
+/** Removes the user's data, so that this browser's next user cannot read it or send it under their own name. */
+async function clearLocalData(): Promise<void> {
+  clearTokens()
+  await Promise.all([deleteCopies(), deleteEdits()])
+  unsent().forEach(discard)
 }
 
 /** Returns a container that gets a sign-in button if the service has an identity provider. */
@@ -79,9 +101,7 @@ export function accountItems({ member, name }: Access): MenuItem[] {
     await request('DELETE', '/session').catch((error: RequestError) => {
       if (error.status !== 401) throw error
     })
-    clearTokens()
-    await Promise.all([deleteCopies(), deleteEdits()])
-    unsent().forEach(discard)
+    await clearLocalData()
     location.reload()
   }
   return [
@@ -90,8 +110,7 @@ export function accountItems({ member, name }: Access): MenuItem[] {
     {
       label: words.signOut,
       run: async () => {
-        const warning = (unsent().length > 0 || (await hasEdits())) && h('p', { class: 'error' }, messages.kept.lostBySignOut)
-        openDialog(words.signOut, [h('p', {}, words.signOutHint), warning], { label: words.signOut, run })
+        openDialog(words.signOut, [h('p', {}, words.signOutHint), await unsavedWarning()], { label: words.signOut, run })
       },
     },
   ]

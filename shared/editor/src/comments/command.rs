@@ -13,10 +13,14 @@ const ID_BYTES_MAX: usize = 64;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CommentCommand {
     /// A client-chosen id consisting of letters, digits, `-` and `_`. Resending a command with the same id
-    /// does not run it again. Also used as the id of a new comment.
+    /// does not run it again. Also used as the id of a new comment, and cannot be reused after its deletion.
     pub id: Option<String>,
     /// The sender's name. Only used if the token does not include a name.
     pub name: Option<String>,
+    /// A secret that a guest chooses and keeps. Guests can only edit and delete comments that were sent with
+    /// the same key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
     /// The change.
     #[serde(flatten)]
     pub action: CommentAction,
@@ -45,8 +49,15 @@ pub enum CommentAction {
     Resolve { thread: String },
     /// Reopens a resolved or rejected thread.
     Reopen { thread: String },
-    /// Applies the suggestion as an edit by the sender.
-    Accept { thread: String },
+    /// Applies the suggestion as an edit by the sender. `anchor` and `suggestion` repeat what the sender was
+    /// shown, and the command fails if the thread proposes anything else.
+    Accept {
+        thread: String,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        anchor: Option<CommentAnchor>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        suggestion: Option<String>,
+    },
     /// Closes a suggestion without applying it.
     Reject { thread: String },
     /// Deletes a comment. Deleting a thread's first comment deletes the whole thread.
@@ -58,6 +69,8 @@ pub enum CommentAction {
 pub struct Commenter {
     /// The user.
     pub author: Author,
+    /// The digest of a guest's [key](CommentCommand::key).
+    pub key: Option<String>,
     /// The sender's role in the document.
     pub role: AccessRole,
     /// Timestamp in Unix milliseconds.
@@ -95,7 +108,7 @@ impl CommentAction {
             | CommentAction::Edit { thread, .. }
             | CommentAction::Resolve { thread }
             | CommentAction::Reopen { thread }
-            | CommentAction::Accept { thread }
+            | CommentAction::Accept { thread, .. }
             | CommentAction::Reject { thread }
             | CommentAction::Delete { thread, .. } => Some(thread),
         }
@@ -158,7 +171,7 @@ impl CommentAction {
             }
             (CommentAction::Delete { comment, .. }, state) => {
                 match thread.comments.iter().position(|it| it.id == *comment) {
-                    Some(at) if !thread.can_delete(at, &by.author, by.role) => needs(AccessRole::Admin)?,
+                    Some(at) if !thread.can_delete(at, by) => needs(AccessRole::Admin)?,
                     Some(0) => return Ok(None),
                     Some(at) => _ = thread.comments.remove(at),
                     None => {}
@@ -172,6 +185,12 @@ impl CommentAction {
             (CommentAction::Reopen { .. }, _) if thread.suggestion.is_none() => ThreadState::Open,
             _ if thread.suggestion.is_none() => return Err(Conflict("this thread has no suggestion")),
             _ if by.role < AccessRole::Write => return Err(CommentError::Role(AccessRole::Write)),
+            (CommentAction::Accept { anchor, suggestion, .. }, _)
+                if anchor.as_ref().is_some_and(|shown| *shown != thread.anchor)
+                    || suggestion.is_some() && *suggestion != thread.suggestion =>
+            {
+                return Err(Conflict("this is not the suggestion that you were shown: review it again"));
+            }
             (CommentAction::Accept { .. }, _) => ThreadState::Accepted,
             (_, ThreadState::Accepted) => return Err(Conflict("this suggestion has already been accepted")),
             (CommentAction::Reject { .. }, _) => ThreadState::Rejected,
@@ -189,13 +208,14 @@ const EMPTY: &str = "the comment must not be empty";
 
 impl Commenter {
     fn comment(&self, id: &str, text: &str) -> Result<Comment, CommentError> {
-        let Commenter { author, time, mentions, .. } = self.clone();
+        let Commenter { author, key, time, mentions, .. } = self.clone();
         check_length(text)?;
-        Ok(Comment { id: id.to_owned(), author, time, text: text.to_owned(), mentions, ..Comment::default() })
+        let (id, text) = (id.to_owned(), text.to_owned());
+        Ok(Comment { id, author, key, time, text, mentions, ..Comment::default() })
     }
 
     fn edit(&self, old: &mut Comment, text: &str) -> Result<(), CommentError> {
-        if !old.is_authored_by(&self.author) {
+        if !old.is_authored_by(self) {
             return Err(CommentError::NotAuthor);
         }
         *old = Comment { time: old.time, edited: true, ..self.comment(&old.id, text)? };

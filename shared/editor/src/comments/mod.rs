@@ -63,6 +63,10 @@ pub struct Comment {
     pub id: String,
     /// The author, as identified by their token.
     pub author: Author,
+    /// The digest of the guest's key. Stored, but never sent to clients.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(ignore)]
+    pub key: Option<String>,
     /// When the service received the comment, in Unix milliseconds.
     pub time: u64,
     /// Plain text.
@@ -99,9 +103,11 @@ pub struct ThreadUpdate {
 }
 
 impl Comment {
-    /// Returns true if the given user is the author. Guests who use the same link are distinguished by name.
-    fn is_authored_by(&self, user: &Author) -> bool {
-        self.author.is_same_as(user) && (user.id.is_some() || self.author.name == user.name)
+    /// Returns true if the given user is the author. Guests share a link and choose their own names, so only
+    /// their keys distinguish them.
+    fn is_authored_by(&self, user: &Commenter) -> bool {
+        let has_key = if self.key.is_some() { self.key == user.key } else { self.author.link.is_none() };
+        self.author.is_same_as(&user.author) && has_key
     }
 }
 
@@ -118,22 +124,23 @@ impl Thread {
 
     /// Fills in the fields that depend on the requesting user.
     #[must_use]
-    pub fn for_viewer(mut self, person: &Author, role: AccessRole, owner: Option<&str>) -> Thread {
-        let for_me = self.awaiting_reply_from(owner).any(|id| Some(id) == person.id.as_deref());
+    pub fn for_viewer(mut self, user: &Commenter, owner: Option<&str>) -> Thread {
+        let for_me = self.awaiting_reply_from(owner).any(|id| Some(id) == user.author.id.as_deref());
         for at in 0..self.comments.len() {
             self.comments[at].may_edit =
-                role >= AccessRole::Comment && self.comments[at].is_authored_by(person);
-            self.comments[at].may_delete = self.can_delete(at, person, role);
+                user.role >= AccessRole::Comment && self.comments[at].is_authored_by(user);
+            self.comments[at].may_delete = self.can_delete(at, user);
         }
+        self.comments.iter_mut().for_each(|comment| comment.key = None);
         Thread { for_me, ..self }
     }
 
     /// Once other users have replied, the first comment is protected from deletion, because deleting it would
     /// delete the whole thread.
-    fn can_delete(&self, at: usize, person: &Author, role: AccessRole) -> bool {
+    fn can_delete(&self, at: usize, user: &Commenter) -> bool {
         let mut going = self.comments.iter().enumerate().filter(|(other, _)| at == 0 || *other == at);
-        role == AccessRole::Admin
-            || role >= AccessRole::Comment && going.all(|(_, it)| it.author.is_same_as(person))
+        user.role == AccessRole::Admin
+            || user.role >= AccessRole::Comment && going.all(|(_, it)| it.is_authored_by(user))
     }
 }
 

@@ -62,7 +62,7 @@ fn commenter_cannot_moderate_threads() {
     let (document, words) = parse_marked("on «Monday»");
     let anchor = CommentAnchor::Text(Locator::new(&document).anchor(words.unwrap()).unwrap().into());
     let run = |id: &str, name, role, known: Option<Thread>, command: Value| {
-        let by = Commenter { author: named_author(name), role, time: 1, mentions: Vec::new() };
+        let by = Commenter { author: named_author(name), key: None, role, time: 1, mentions: Vec::new() };
         serde_json::from_value::<CommentAction>(command).unwrap().apply(id, known, &by)
     };
     let add = json!({ "do": "add", "anchor": anchor, "suggestion": "Sunday" });

@@ -32,6 +32,8 @@ struct ThreadsQuery {
     places: Option<bool>,
     /// The caller's display name for comments. Used if the token does not include a name.
     name: Option<String>,
+    /// The `key` that a guest sends with commands. It determines `may_edit` and `may_delete`.
+    key: Option<String>,
 }
 
 /// Lists comment threads, with the current positions of their text or cells.
@@ -46,8 +48,9 @@ pub(crate) async fn list(
 ) -> Result<Response, HttpError> {
     let review =
         CommentContext { replicas, id, claims, role: replicas.service().auth.role(claims, id).await? };
-    let ThreadsQuery { known, places, name } = Query::try_from_uri(&parts.uri)?.0;
-    let list = review.list(known.as_deref(), name.as_deref(), places.unwrap_or(true)).await?;
+    let ThreadsQuery { known, places, name, key } = Query::try_from_uri(&parts.uri)?.0;
+    let list =
+        review.list(known.as_deref(), (name.as_deref(), key.as_deref()), places.unwrap_or(true)).await?;
     Ok(Json(list).into_response())
 }
 

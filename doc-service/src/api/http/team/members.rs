@@ -116,7 +116,7 @@ pub async fn list(
 ///
 /// # Errors
 ///
-/// Fails if the caller is not an administrator, a field is malformed, or the email address is already in use.
+/// Fails if the caller is not an administrator, a field is malformed, or the name or email address is in use.
 #[utoipa::path(post, path = "/members", tag = "rights", operation_id = "add_member", request_body = CreateMemberRequest,
     responses((status = 201, description = "The member was added.", body = IssuedCredential)))]
 pub async fn add(
@@ -133,17 +133,20 @@ pub async fn add(
             "the email must be a valid address, such as ben@example.org, and cannot be set for an API client",
         ));
     }
-    let (state, pass) = match program {
-        true => (MemberState::Program, MemberCredential::default()),
-        false => (MemberState::Invited, invitation(&claims)),
-    };
     issue_credential(&service, &claims, |team| {
-        Ok(team.add(name.trim(), email.as_deref(), role, state)?.issue(pass.clone()))
+        team.check_name(&name, "", true)?;
+        let (state, pass) = match program {
+            true => (MemberState::Program, MemberCredential::default()),
+            false => (MemberState::Invited, invitation(team, &claims)?),
+        };
+        Ok(team.add(name.trim(), email.as_deref(), role, state)?.issue(pass))
     })
     .await
 }
 
-/// Creates another invitation, so a user can sign in on another device.
+/// Creates another invitation. Users create one for themselves to sign in on another device. An invitation
+/// from an administrator recovers the account: using it ends all other sessions, and the new session ends
+/// when its creator is no longer an administrator.
 ///
 /// # Errors
 ///
@@ -158,11 +161,14 @@ pub async fn invite(
 ) -> Result<(StatusCode, Json<IssuedCredential>), HttpError> {
     let Path(id) = id?;
     require_admin_or_self(&service, &claims, Some(&id))?;
-    issue_credential(&service, &claims, |team| match team.account(&id)? {
-        account if account.member.state == MemberState::Program => {
-            Err(MemberError::Conflict("an API client can have only one token".into()))
+    issue_credential(&service, &claims, |team| {
+        let (pass, account) = (invitation(team, &claims)?, team.account(&id)?);
+        match account.member.state {
+            MemberState::Program => {
+                Err(MemberError::Conflict("an API client can have only one token".into()))
+            }
+            _ => Ok(account.issue(pass)),
         }
-        account => Ok(account.issue(invitation(&claims))),
     })
     .await
 }
@@ -171,8 +177,8 @@ pub async fn invite(
 ///
 /// # Errors
 ///
-/// Fails if permission is denied, the member does not exist, or an administrator tried to change their own
-/// role.
+/// Fails if permission is denied, the member does not exist, the name is in use, or an administrator tried to
+/// change their own role.
 #[utoipa::path(patch, path = "/members/{id}", tag = "rights", operation_id = "change_member", params(MemberPath),
     request_body = MemberChange,
     responses((status = 200, description = "The member was updated.", body = TeamMember)))]
@@ -191,6 +197,9 @@ pub async fn change(
         require_admin_not_self(&service, &claims, &id)?;
     }
     let change = |team: &mut Team| {
+        if let Some(name) = &name {
+            team.check_name(name, &id, claims.role == AccessRole::Admin)?;
+        }
         let member = &mut team.account(&id)?.member;
         let old = member.name.clone();
         (member.name, member.role) =
@@ -315,11 +324,15 @@ pub async fn audit(
     Ok(Json(AuditList { more: entries.len() == AUDIT_LISTED_MAX, entries }))
 }
 
-fn invitation(by: &Claims) -> MemberCredential {
-    MemberCredential {
-        by: by.member().map(str::to_owned),
-        ..MemberCredential::valid_for_days(INVITATION_DAYS, true)
+/// Creates an invitation, which depends on the same administrators as the creator's session.
+fn invitation(team: &Team, by: &Claims) -> Result<MemberCredential, MemberError> {
+    let mut pass = MemberCredential::valid_for_days(INVITATION_DAYS, true);
+    if let Some((id, session)) = by.member().zip(by.pass.as_ref()) {
+        // The session may have ended since the request was authenticated.
+        let session = team.0.get(id).and_then(|it| it.passes.get(session)).ok_or(MemberError::Unknown)?;
+        (pass.by, pass.sponsors) = (Some(id.to_owned()), session.sponsors.clone());
     }
+    Ok(pass)
 }
 
 async fn issue_credential(
