@@ -29,13 +29,14 @@ use crate::runtime::log::UnauthenticatedLog;
 use crate::runtime::metrics::Metrics;
 use crate::runtime::notifications::Notifications;
 use crate::runtime::ticker::TickOrigin;
-use crate::store::catalog::{Catalog, CatalogError, Meta, MetaLookup};
+use crate::store::catalog::{self, Catalog, CatalogError, Meta, MetaLookup};
 use crate::store::comments::Comments;
 use crate::store::export::{ExportError, ExportLimiter, LiveWorkbooks};
 use crate::store::history::HistoryStore;
 use crate::store::history::erasure::REVOKED;
 use crate::store::history::store::Store;
 use crate::store::memory::MemoryBudget;
+use crate::store::redaction::RedactedStates;
 use crate::store::search::DocumentFinder;
 
 /// State that all endpoints share.
@@ -83,6 +84,8 @@ pub struct Service {
     pub text_exports: ExportLimiter,
     /// The source of formula values for saves.
     pub live_workbooks: Arc<LiveWorkbooks>,
+    /// Spreadsheets as read-only Yjs clients receive them.
+    pub redacted_states: RedactedStates,
 }
 
 impl Service {
@@ -134,6 +137,7 @@ impl Service {
             reverts: PermitPool::new(FILES_HELD_MAX, 1),
             exports: ExportLimiter::for_slow_jobs(),
             live_workbooks,
+            redacted_states: RedactedStates::default(),
             text_exports: ExportLimiter::for_text(),
         }
     }
@@ -217,6 +221,8 @@ impl Service {
             let _ = external_write::ingest(&self.catalog, &self.memory, id).await;
             Comments::for_document(&self.client, id).put_in_trash(history, &meta).await?;
             history.put_in_trash(&meta, by.author(), now_ms()).await?;
+        } else {
+            catalog::delete_subdocuments(&self.client, None, &meta).await?;
         }
         let links = self.auth.links.list(id).await.unwrap_or_default();
         self.catalog.delete(&meta).await?;

@@ -441,6 +441,9 @@ impl App {
         let Some(open) = self.open.as_mut().filter(|open| open.handle.opening_id == news.opening_id) else {
             return;
         };
+        if news.is_stale {
+            return self.reopen(sender);
+        }
         if !news.updates.is_empty() {
             open.page.emit(PageInput::Updates(news.updates));
         }

@@ -98,6 +98,16 @@ impl App {
         self.show_title();
     }
 
+    /// Replaces the open page with a new one, at the same position.
+    pub(super) fn reopen(&mut self, sender: &ComponentSender<App>) {
+        self.commit_input();
+        let Some(old) = self.open.take() else { return };
+        self.open(old.handle.document.clone(), old.handle.kind, false, sender);
+        if let Some(open) = &mut self.open {
+            open.place = old.position();
+        }
+    }
+
     /// Commits any open cell editor, because the page is about to close.
     pub(super) fn commit_input(&self) {
         if let Some(open) = &self.open {

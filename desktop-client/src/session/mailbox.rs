@@ -65,6 +65,8 @@ pub struct DocumentEvents {
     pub other_roots: Option<OtherRoots>,
     /// The latest connection and save status.
     pub status: Option<DocumentStatus>,
+    /// True if the page must be replaced, because it lacks content that updates cannot provide.
+    pub is_stale: bool,
     /// The reason the page must close, if any.
     pub closed: Option<UserNotice>,
 }

@@ -6,7 +6,8 @@ use std::rc::Rc;
 use adw::prelude::*;
 use hyper::Method;
 use relm4::{adw, gtk};
-use rustidocs_document::catalog::Sharing;
+use rustidocs_document::DocumentKind;
+use rustidocs_document::catalog::{Meta, Sharing};
 use rustidocs_document::users::member::{MemberState, TeamMember};
 use rustidocs_document::users::{Access, AccessRole};
 use serde::Deserialize;
@@ -93,6 +94,7 @@ pub fn open(
     );
     let people = Rows::add_to(&page, "");
     let address = Rows::add_to(&page, "");
+    let group = address.0.clone();
     // Above the form, so that a new link is visible without scrolling.
     let made = Rows::add_to(&page, "");
     page.add(&form);
@@ -115,6 +117,19 @@ pub fn open(
     if !access.links {
         return;
     }
+    panel.run(async move |panel| {
+        let meta: Meta = panel.api.get(&format!("/documents/{}?format=info", panel.parts.id)).await?;
+        group.set_description(match meta.kind {
+            DocumentKind::Sheet => {
+                Some(tr("Anyone with access can also read hidden sheets, rows and columns."))
+            }
+            DocumentKind::Text => meta.keep_deleted.then(|| {
+                tr("Anyone with access can also read deleted content, because this document \
+                    was created to keep it.")
+            }),
+        });
+        Ok(())
+    });
     let (role, end) = (choice_row(tr("Role"), &ROLES), choice_row(tr("Expires"), &ENDS));
     let (name, root) = (
         adw::EntryRow::builder().title(tr("Recipient (optional)")).build(),

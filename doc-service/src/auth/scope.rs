@@ -83,7 +83,7 @@ impl fmt::Display for Pattern {
 }
 
 /// Returns true if a document is `own`, or a subdocument of it at any depth.
-pub(super) fn belongs_to(document: &DocumentId, own: &DocumentId) -> bool {
+pub fn belongs_to(document: &DocumentId, own: &DocumentId) -> bool {
     document == own || parents(document).any(|parent| parent == own.as_str())
 }
 

@@ -4,11 +4,13 @@
 //! - [`history`]: versions and the trash, in an object store.
 //! - [`comments`]: comment threads. [`webhooks`]: subscriptions and their delivery queue.
 //! - [`export`]: readable forms of a document. [`memory`]: the memory budget for open documents.
+//! - [`redaction`]: documents without their deleted content.
 
 pub mod catalog;
 pub mod comments;
 pub mod export;
 pub mod history;
 pub mod memory;
+pub mod redaction;
 pub mod search;
 pub mod webhooks;

@@ -176,6 +176,11 @@ impl StateDir {
         Ok(())
     }
 
+    /// Removes a document's local copy, if it has one.
+    pub(in crate::session) fn remove_local_copy(&self, document: &DocumentId, kind: DocumentKind) {
+        let _ = fs::remove_file(self.local_copy_path(document, kind));
+    }
+
     /// Removes all local copies. Journals are kept, because their edits exist nowhere else.
     pub(in crate::session) fn remove_local_copies(&self) {
         for document in fs::read_dir(&self.root).into_iter().flatten().flatten() {

@@ -477,6 +477,7 @@ impl Driver {
     }
 
     fn notify_ui(&mut self) {
+        self.discard_stale_copy();
         let (foreign, peers) = (self.room.take_remote_updates(), self.room.take_peers());
         let (status, ready) = (self.room.status(self.now_ms()), self.room.is_ready());
         if self.is_hidden && !status.can_write() {

@@ -16,6 +16,7 @@ use std::collections::VecDeque;
 
 use bytes::Bytes;
 use rustidocs_document::other_roots::OtherRoots;
+use rustidocs_document::update::redact::Placeholders;
 use rustidocs_document::update::{UpdateChunks, UpdateLimits};
 use rustidocs_document::users::{Access, AccessRole};
 use rustidocs_document::{ApplyOutcome, Document, DocumentKind, UpdateValidationError, validate};
@@ -58,6 +59,10 @@ pub struct Room {
     foreign: Vec<Bytes>,
     other_roots: other_roots::OtherRootsTracker,
     ready: bool,
+    /// The values that the service withheld while the user had read-only access.
+    placeholders: Placeholders,
+    /// True if the document lacks a withheld value that the user now needs.
+    is_stale: bool,
 }
 
 /// State of the current connection.
@@ -101,6 +106,8 @@ impl Room {
             foreign: Vec::new(),
             other_roots: other_roots::OtherRootsTracker::default(),
             ready: false,
+            placeholders: Placeholders::default(),
+            is_stale: false,
         }
     }
 
@@ -112,6 +119,7 @@ impl Room {
         {
             self.document = document;
             self.ready = true;
+            self.track_placeholders(copy);
             self.foreign.push(Bytes::copy_from_slice(copy));
         }
         for edit in left {
@@ -123,6 +131,7 @@ impl Room {
 
     /// Merges a local copy that was downloaded while the room was disconnected.
     pub fn merge_local_copy(&mut self, copy: &[u8]) {
+        self.track_placeholders(copy);
         match self.document.merge_snapshot(copy) {
             Ok(missed) => self.foreign.extend(missed.map(Bytes::from)),
             Err(error) => tracing::warn!(%error, "failed to merge the local copy"),
@@ -179,6 +188,7 @@ impl Room {
     /// permission.
     pub fn set_access(&mut self, access: Access) {
         self.access = access;
+        self.is_stale |= self.can_write() && !self.placeholders.is_empty();
         if !self.can_write()
             && let Some(connected) = &mut self.connected
         {
@@ -333,6 +343,11 @@ impl Room {
         self.ready
     }
 
+    /// Returns true if the document must be reopened without its local copy.
+    pub fn is_stale(&self) -> bool {
+        self.is_stale
+    }
+
     /// The connection and save status.
     pub fn status(&self, now_ms: u64) -> DocumentStatus {
         DocumentStatus {
@@ -354,10 +369,15 @@ impl Room {
 
     /// The full document state, for the local copy; `None` if it is incomplete or corrupt.
     pub fn state(&self) -> Option<Vec<u8>> {
-        self.ready.then(|| self.document.snapshot().ok())?
+        (self.ready && !self.is_stale).then(|| self.document.snapshot().ok())?
+    }
+
+    fn track_placeholders(&mut self, update: &[u8]) {
+        self.is_stale |= self.document.kind() == DocumentKind::Sheet && self.placeholders.observe(update);
     }
 
     fn apply_remote_update(&mut self, update: Bytes) {
+        self.track_placeholders(&update);
         self.other_roots.mark_changed();
         match self.document.apply(&update) {
             Ok(ApplyOutcome::New | ApplyOutcome::Cleaned(_) | ApplyOutcome::Known) => {

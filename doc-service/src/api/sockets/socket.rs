@@ -21,6 +21,7 @@ use tokio_tungstenite::tungstenite;
 use super::connection::{ConnectionState, Output, REASSURE_EVERY, TICK_EVERY, keepalive_message};
 use super::heartbeat::HeartbeatMode;
 use super::incoming::{self, InboundLimiter};
+use super::redactor::Redactor;
 use crate::auth::{AccessRole, Authorization};
 use crate::room::chunked_edit::ChunkedEdit;
 use crate::room::registry::Membership;
@@ -131,7 +132,7 @@ impl ConnectedClient {
         pulse: HeartbeatMode,
     ) -> Option<CloseReason> {
         let ConnectedClient { service, outbox, member, stream, sink } = self;
-        let writing = write(service, outbox, sink, pulse);
+        let writing = write(service, authorization, outbox, sink, pulse);
         // With many clients, this task is mostly woken to write. `FuturesUnordered` ensures that the reader
         // is only polled when its own waker fires. This matters because each read attempt zeroes a whole
         // buffer, even if no data has arrived.
@@ -318,16 +319,23 @@ pub fn read_error_reason(error: axum::Error, bytes_max: usize) -> Option<CloseRe
 }
 
 async fn write(
-    service: &Service,
+    service: &Arc<Service>,
+    authorization: &Authorization,
     outbox: &Outbox,
     sink: &mut SplitSink<WebSocket, Message>,
     pulse: HeartbeatMode,
 ) -> Option<CloseReason> {
+    let mut redactor = Redactor::new(service.clone(), authorization.document().clone());
     loop {
-        let frames = match pulse.run_with_heartbeats(sink, pin!(outbox.wait())).await {
+        let mut frames = match pulse.run_with_heartbeats(sink, pin!(outbox.wait())).await {
             WriterAction::Close(reason) => return Some(reason),
             WriterAction::Frames(frames) => frames,
         };
+        if !authorization.permissions().write
+            && let Err(reason) = pulse.run_with_heartbeats(sink, pin!(redactor.redact(&mut frames))).await
+        {
+            return Some(reason);
+        }
         // The socket (`linger`) closes clients that stop reading for too long.
         let written = async {
             let mut bytes = 0;

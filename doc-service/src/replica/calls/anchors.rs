@@ -54,6 +54,23 @@ pub(super) fn resolve_in_workbook(
     anchors.iter().map(place).collect()
 }
 
+pub(super) fn redact_in_text(document: &TextDocument, anchors: &[CommentAnchor]) -> Vec<CommentAnchor> {
+    let locator = Locator::new(document);
+    let redact = |anchor: &CommentAnchor| match anchor {
+        CommentAnchor::Text(anchor) => CommentAnchor::Text(locator.without_deleted(anchor).into()),
+        CommentAnchor::Cell(_) => anchor.clone(),
+    };
+    anchors.iter().map(redact).collect()
+}
+
+pub(super) fn redact_in_workbook(workbook: &Workbook, anchors: &[CommentAnchor]) -> Vec<CommentAnchor> {
+    let redact = |anchor: &CommentAnchor| match anchor {
+        CommentAnchor::Cell(anchor) => CommentAnchor::Cell(anchor.without_deleted(workbook)),
+        CommentAnchor::Text(_) => anchor.clone(),
+    };
+    anchors.iter().map(redact).collect()
+}
+
 /// Replaces the anchored text if it still matches the quoted text. Returns the resulting updates.
 pub(super) fn replace(
     document: &mut TextDocument,

@@ -82,6 +82,8 @@ pub enum ReadOp {
     Anchor(String),
     /// The current position of each anchor.
     Places(Vec<CommentAnchor>),
+    /// Each anchor without its deleted content.
+    Quotes(Vec<CommentAnchor>),
 }
 
 /// A write operation.

@@ -38,7 +38,7 @@ pub struct CommentContext<'a> {
 
 impl CommentContext<'_> {
     /// Lists the threads, unless they are unchanged since the `known` revision. `name` and `key` are those of a
-    /// guest. The document is only loaded if `with_places` is set.
+    /// guest. For an editor, the document is only loaded if `with_places` is set.
     ///
     /// # Errors
     ///
@@ -68,6 +68,7 @@ impl CommentContext<'_> {
             let places: Vec<Option<CommentLocation>> = self.read(ReadOp::Places(anchors)).await?;
             threads.iter_mut().zip(places).for_each(|(thread, place)| thread.place = place);
         }
+        self.withhold_deleted_quotes(&mut threads).await?;
         let meta = service.info(self.id).await?;
         let seen = threads.into_iter().map(|thread| thread.for_viewer(&user, owner(&meta)));
         Ok(ThreadList { revision, threads: Some(seen.collect()) })
@@ -107,8 +108,19 @@ impl CommentContext<'_> {
             threads.extend(changed.map(|changed| (thread.clone(), changed)));
             Ok::<(), Problem>(())
         };
-        let changed = comments.update(&meta, (&id, &digest), change).await?.remove(&thread);
+        let mut changed = comments.update(&meta, (&id, &digest), change).await?.remove(&thread);
+        self.withhold_deleted_quotes(changed.as_mut_slice()).await?;
         Ok(ThreadUpdate { thread: changed.map(|it| it.for_viewer(&by, owner(&meta))) })
+    }
+
+    /// Removes deleted content from the anchors, unless the user can also read it in the history.
+    async fn withhold_deleted_quotes(self, threads: &mut [Thread]) -> Result<(), Problem> {
+        if self.role < AccessRole::Write && !threads.is_empty() {
+            let anchors = threads.iter().map(|thread| thread.anchor.clone()).collect();
+            let anchors: Vec<CommentAnchor> = self.read(ReadOp::Quotes(anchors)).await?;
+            threads.iter_mut().zip(anchors).for_each(|(thread, anchor)| thread.anchor = anchor);
+        }
+        Ok(())
     }
 
     /// Turns `find` or `cell` into an anchor, and checks that it matches the document kind.

@@ -163,9 +163,10 @@ fn capture(
             ));
         }
         // These operations do not need formula values, so they do not start the evaluator.
-        (ReplicaContent::Sheet(session), ReadOp::Charts(_) | ReadOp::Anchor(_) | ReadOp::Places(_)) => {
-            session.document().workbook().for_reader(context).into()
-        }
+        (
+            ReplicaContent::Sheet(session),
+            ReadOp::Charts(_) | ReadOp::Anchor(_) | ReadOp::Places(_) | ReadOp::Quotes(_),
+        ) => session.document().workbook().for_reader(context).into(),
         (ReplicaContent::Sheet(session), ReadOp::Content(..)) => session.state(InputContext::default()),
         (ReplicaContent::Sheet(session), _) => session.state(context),
     };
@@ -195,6 +196,7 @@ fn read_text(text: &TextDocument, read: ReadOp) -> Result<CapturedRead, Problem>
         // Concurrent text edits never overwrite each other.
         ReadOp::Conflicts => json!(Conflicts::default()),
         ReadOp::Places(all) => json!(anchors::resolve_in_text(text, &all)),
+        ReadOp::Quotes(all) => json!(anchors::redact_in_text(text, &all)),
         ReadOp::Content(formats, _) => {
             let body = export_text(text.document(), choose_format(DocumentKind::Text, &formats, None)?)?;
             let mark = check_plain_text(text)
@@ -253,6 +255,7 @@ fn read_workbook(state: &WorkbookState, read: ReadOp) -> Result<Body, Problem> {
         ReadOp::Chart(id, is_dark) => excerpts::chart(workbook, &*state.values()?, &id, is_dark)?.into(),
         ReadOp::Anchor(address) => json!(anchors::for_cell(workbook, &address)?),
         ReadOp::Places(all) => json!(anchors::resolve_in_workbook(workbook, &all)),
+        ReadOp::Quotes(all) => json!(anchors::redact_in_workbook(workbook, &all)),
         ReadOp::Content(formats, sheet) => {
             let sheet = sheet.as_deref();
             return export_workbook(state, choose_format(DocumentKind::Sheet, &formats, sheet)?, sheet);

@@ -7,6 +7,7 @@
 
 pub mod error;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 pub use error::CatalogError;
@@ -18,6 +19,9 @@ use rustidocs_runtime::time::now_ms;
 use shared::limits::{DOCUMENT_TITLE_BYTES_MAX, DOCUMENTS_LISTED_MAX, FOLDER_BYTES_MAX, WORKSPACE_BYTES_MAX};
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 
+use crate::auth::scope;
+use crate::runtime::announce;
+use crate::store::history::HistoryStore;
 use crate::store::webhooks::Webhooks;
 
 /// Alphabet for generated ids. It excludes lookalike characters, and also vowels so that ids cannot spell
@@ -237,6 +241,32 @@ impl Catalog {
         self.webhooks.notify_changed(meta).await;
         Ok(self.documents.upsert_listing(&meta.id, &meta.workspace, time_ms).await?)
     }
+}
+
+/// Permanently deletes a document's subdocuments, and their histories if there is an object store.
+///
+/// # Errors
+///
+/// Fails if a request to the cluster or the object store fails.
+pub async fn delete_subdocuments(
+    client: &Client,
+    history: Option<&HistoryStore>,
+    parent: &Meta,
+) -> Result<(), CatalogError> {
+    let catalog = rustidocs_catalog::Catalog::new(client.clone());
+    // A subdocument that is created by its first edit is listed in the default workspace.
+    for workspace in BTreeSet::from([DEFAULT_WORKSPACE, &parent.workspace]) {
+        let mut ids = catalog.ids(workspace, 0, usize::MAX).await?;
+        ids.retain(|id| *id != parent.id && scope::belongs_to(id, &parent.id));
+        for meta in catalog.find_existing(&ids).await? {
+            if let Some(history) = history {
+                history.delete_history(meta.id.as_str(), meta.created).await?;
+            }
+            catalog.delete(&meta.id, workspace).await?;
+            announce::document_deleted(client, &meta.id).await;
+        }
+    }
+    Ok(())
 }
 
 fn new_id() -> Result<DocumentId, CatalogError> {

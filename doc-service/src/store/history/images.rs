@@ -46,6 +46,19 @@ impl HistoryStore {
         }
     }
 
+    /// Deletes an image, if it exists.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the store is unavailable.
+    pub async fn delete_image(&self, meta: &Meta, name: &str) -> Result<(), CatalogError> {
+        if DocumentImage::media_type_for_name(name).is_none() {
+            return Ok(());
+        }
+        self.schedule_erase().await?;
+        self.store.delete(&object_name(meta, name)).await
+    }
+
     /// Copies images to another document if the source text still references them. Removed images are
     /// skipped, because read-only users have no access to old versions.
     ///

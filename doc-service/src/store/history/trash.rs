@@ -16,7 +16,7 @@ use shared::names::DocumentId;
 
 use super::upload::HistoryParts;
 use super::{HistoryStore, digest, history_dir};
-use crate::store::catalog::CatalogError;
+use crate::store::catalog::{CatalogError, delete_subdocuments};
 
 /// The object store directory for trash entries.
 pub const FOLDER: &str = "trash";
@@ -110,7 +110,7 @@ impl HistoryStore {
         timeline.last_content().await
     }
 
-    /// Removes a document from the trash. Unless it was restored, its whole history is deleted.
+    /// Removes a document from the trash. Unless it was restored, its history and subdocuments are deleted.
     ///
     /// # Errors
     ///
@@ -118,13 +118,24 @@ impl HistoryStore {
     /// trash.
     pub async fn remove_from_trash(&self, trashed: &TrashedDocument) -> Result<(), CatalogError> {
         if !self.exists_in_cluster(trashed).await? {
-            self.schedule_erase().await?;
-            let folder = history_dir(&trashed.id, trashed.created);
-            for name in self.store.list(&folder).await? {
-                self.store.delete(&format!("{folder}/{name}")).await?;
+            let meta = restored_meta(trashed, 0)?;
+            // If the id has been reused, the subdocuments belong to the new document.
+            if !matches!(Catalog::new(self.client.clone()).find(&meta.id).await?, MetaLookup::Document(_)) {
+                delete_subdocuments(&self.client, Some(self), &meta).await?;
             }
+            self.delete_history(&trashed.id, trashed.created).await?;
         }
         self.store.delete(&object_name(trashed)).await
+    }
+
+    /// Deletes a document's versions and images, and requests the erasure of its data from the nodes' files.
+    pub(in crate::store) async fn delete_history(&self, id: &str, created: u64) -> Result<(), CatalogError> {
+        self.schedule_erase().await?;
+        let folder = history_dir(id, created);
+        for name in self.store.list(&folder).await? {
+            self.store.delete(&format!("{folder}/{name}")).await?;
+        }
+        Ok(())
     }
 
     /// Deletes expired documents from the trash. `elapsed` is the running time since the previous sweep.

@@ -37,6 +37,11 @@ fn image_has_the_same_permissions_and_lifetime_as_its_document() {
     assert!(picture.body == GIF && picture.head.contains("content-type: image/gif"), "{picture:?}");
     assert_eq!(read(&token(json!({ "document": "other", "role": "write" })), "plan", &shown).status, 403);
     assert_eq!(read(&root.token, "other", &shown).status, 404);
+    assert!(picture.head.contains("vary: authorization, cookie"), "{picture:?}");
+    let unused = add(&root.token, &format!("{GIF};;")).json()["address"].as_str().unwrap().to_owned();
+    assert_eq!([&reader, &root.token].map(|token| read(token, "plan", &unused).status), [404, 200]);
+    root.request(&format!("DELETE /documents/plan/{unused}"), Value::Null);
+    assert_eq!(read(&root.token, "plan", &unused).status, 404);
 
     let copy = root.request("POST /copies/plan", json!({}))["id"].as_str().unwrap().to_owned();
     assert_eq!([&shown, &taken_out].map(|address| read(&root.token, &copy, address).status), [200, 404]);

@@ -1,6 +1,7 @@
 //! Accounts, permissions, quotas and encryption.
 
 mod acl;
+mod deleted;
 mod fairness;
 mod members;
 mod permissions;

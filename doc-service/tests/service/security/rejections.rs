@@ -206,6 +206,8 @@ fn insufficient_role_cases([ben, rita]: &[TestUser; 2]) -> Vec<RejectionCase> {
         ("GET /documents/notes/versions/current/changes", &null),
         ("POST /documents/notes/versions/1-0/restore", &null),
         ("POST /documents/notes/revert", &since),
+        ("GET /documents/notes/conflicts", &null),
+        ("DELETE /documents/notes/pictures/a.png", &null),
     ] {
         add(request, body, &[(&read, 403, "write role"), (&rita.token, 403, "write role")]);
         add(
@@ -226,6 +228,7 @@ fn insufficient_role_cases([ben, rita]: &[TestUser; 2]) -> Vec<RejectionCase> {
     ] {
         add(&request, body, &[(&ben.token, 403, "admin role"), (&owner, 403, elsewhere)]);
     }
+    add("DELETE /documents/notes/pictures/a.png", &null, &[(&write, 403, "admin role")]);
     add("GET /trash/gone", &null, &[(&owner, 404, "your trash")]);
     add("GET /trash", &null, &[]);
     add("GET /members", &null, &[(&owner, 403, elsewhere)]);

@@ -99,6 +99,8 @@ export const team = {
     remove: tr('Remove'),
     removeQuestion: (name: string) => tr('Remove {name}?', { name }),
     removeHint: tr('They’ll lose access immediately, and their sharing links will stop working. Their documents will be kept.'),
+    sharesHidden: tr('Anyone with access can also read hidden sheets, rows and columns.'),
+    sharesDeleted: tr('Anyone with access can also read deleted content, because this document was created to keep it.'),
     everybody: tr('All members'),
     addPerson: tr('Add people…'),
     noAccess: tr('No access'),

@@ -25,6 +25,8 @@ export function openShareDialog(info: DocumentInfo, access: Access): void {
       attempts.error,
       address,
       h('p', { class: 'hint' }, messages.plainLinkHint),
+      info.kind === 'sheet' && h('p', { class: 'hint' }, messages.team.sharesHidden),
+      info.keep_deleted === true && h('p', { class: 'hint' }, messages.team.sharesDeleted),
       new Links(info).element,
     ])
     return

@@ -126,7 +126,7 @@ fn entry<'a>(block: &UpdateBlock<'a>, state: &[u8]) -> Option<FirstEntry<'a>> {
 
 /// An update under construction.
 #[derive(Default)]
-struct Sections {
+pub(super) struct Sections {
     blocks: BTreeMap<ClientId, Section>,
     /// Deleted clock ranges, as (start, end) pairs.
     deletes: BTreeMap<ClientId, Vec<(u32, u32)>>,
@@ -134,7 +134,7 @@ struct Sections {
 
 /// The blocks of one client.
 #[derive(Default)]
-struct Section {
+pub(super) struct Section {
     first: u32,
     end: u32,
     count: u64,
@@ -145,19 +145,22 @@ struct Section {
 
 impl Sections {
     /// Returns the section to append this edit to.
-    fn section_for(&mut self, Id { client, clock }: Id) -> Result<&mut Section, UpdateValidationError> {
+    pub(super) fn section_for(
+        &mut self,
+        Id { client, clock }: Id,
+    ) -> Result<&mut Section, UpdateValidationError> {
         let section =
             self.blocks.entry(client).or_insert(Section { first: clock, end: clock, ..Section::default() });
         if section.end == clock { Ok(section) } else { Err(UpdateValidationError::Clock) }
     }
 
-    fn delete(&mut self, deletes: &[DeleteRange]) {
+    pub(super) fn delete(&mut self, deletes: &[DeleteRange]) {
         for delete in deletes {
             self.deletes.entry(delete.id.client).or_default().push((delete.id.clock, delete.end()));
         }
     }
 
-    fn finish(self) -> Vec<u8> {
+    pub(super) fn finish(self) -> Vec<u8> {
         let mut out = Vec::new();
         write_number(&mut out, self.blocks.len() as u64);
         // Yjs writes clients in descending order of id.
@@ -190,7 +193,7 @@ impl Sections {
 }
 
 impl Section {
-    fn push(&mut self, block: &UpdateBlock<'_>, update: &[u8]) {
+    pub(super) fn push(&mut self, block: &UpdateBlock<'_>, update: &[u8]) {
         self.write_dropped();
         self.bytes.extend_from_slice(&update[block.byte_range()]);
         (self.count, self.end) = (self.count + 1, block.end());

@@ -10,6 +10,7 @@
 //! - [`parser`]: parses an update into blocks and deletions that borrow from the input buffer.
 //! - [`chunks`]: splits a large update into small ones.
 //! - [`entries`]: reads and writes map entries in bulk, bypassing the merge engine.
+//! - [`redact`]: withholds values from readers.
 //! - [`weight`]: an update's memory footprint once applied.
 //! - `content`: kinds of content, their lengths, and nested values.
 //! - `wrap`: encodes content in an opaque form if the merge engine would otherwise alter or misread it.
@@ -18,6 +19,7 @@ pub mod chunks;
 pub(super) mod content;
 pub mod entries;
 pub mod parser;
+pub mod redact;
 pub mod weight;
 pub mod wrap;
 

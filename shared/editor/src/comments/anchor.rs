@@ -106,12 +106,27 @@ impl<'d> Locator<'d> {
 
     /// Creates an anchor for a range. Returns `None` if the range is empty or the document is broken.
     pub fn anchor(&self, range: Range<usize>) -> Option<TextAnchor> {
+        let quote = Some(self.document.visible().slice(range.clone())).filter(|quote| !quote.is_empty())?;
+        let unique = find_unique(self.full_text(), &quote).is_some();
+        self.anchor_with_quote(range, quote, unique)
+    }
+
+    /// Returns an equivalent anchor that contains no deleted text. Its quote is empty if that text has changed.
+    pub fn without_deleted(&self, anchor: &TextAnchor) -> TextAnchor {
+        let current = self.range(anchor).and_then(|range| {
+            let quote = if anchor.matches_at(self.document.visible(), &range) { &anchor.quote } else { "" };
+            self.anchor_with_quote(range, quote.to_owned(), anchor.unique)
+        });
+        let (quote, before, after) = Default::default();
+        current.unwrap_or_else(|| TextAnchor { quote, before, after, ..anchor.clone() })
+    }
+
+    fn anchor_with_quote(&self, range: Range<usize>, quote: String, unique: bool) -> Option<TextAnchor> {
         let text = self.document.visible();
-        let quote = Some(text.slice(range.clone())).filter(|quote| !quote.is_empty())?;
         Some(TextAnchor {
             before: text.slice(range.start.saturating_sub(CONTEXT_CHARS)..range.start),
             after: text.slice(range.end..range.end + CONTEXT_CHARS),
-            unique: find_unique(self.full_text(), &quote).is_some(),
+            unique,
             start: self.document.anchor(range.start, AnchorSide::After).ok()?,
             end: self.document.anchor(range.end, AnchorSide::Before).ok()?,
             quote,
@@ -190,6 +205,12 @@ impl CellAnchor {
             col: sheet.cols().id(key.col).to_string(),
             quote: workbook.input_text(sheet, key).chars().take(Self::QUOTE_CHARS_MAX).collect(),
         })
+    }
+
+    /// Returns this anchor with the cell's current content as its quote.
+    pub fn without_deleted(&self, workbook: &Workbook) -> CellAnchor {
+        let current = self.position(workbook).and_then(|(sheet, at)| CellAnchor::new(workbook, sheet, at));
+        current.unwrap_or_else(|| CellAnchor { quote: String::new(), ..self.clone() })
     }
 
     /// Returns the cell's sheet and position, or `None` if it was deleted.

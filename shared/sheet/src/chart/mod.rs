@@ -43,7 +43,7 @@ use crate::grid::range::{CellRange, Position};
 pub(super) mod suggest;
 
 /// Prefix of chart keys in a sheet's shared map.
-const PREFIX: &str = "chart/";
+pub(crate) const PREFIX: &str = "chart/";
 
 /// Maximum size in bytes of a chart property read from the document. Image properties may be larger.
 const PROPERTY_BYTES_MAX: usize = 16 * 1024;

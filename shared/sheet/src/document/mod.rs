@@ -6,6 +6,7 @@ pub mod genesis;
 pub(crate) mod growth;
 pub(crate) mod observer;
 pub(crate) mod read;
+pub mod redact;
 pub(crate) mod undo_stacks;
 
 use std::sync::Arc;

@@ -78,6 +78,16 @@ impl Driver {
         }
     }
 
+    /// Has the window reopen a stale document. Unsaved edits carry over in the journal.
+    pub(super) fn discard_stale_copy(&self) {
+        if self.room.is_stale() {
+            self.context.folder.remove_local_copy(&self.opening.document, self.opening.kind);
+            if self.opening.id != 0 {
+                self.context.mailbox.post_document(self.opening.id, |news| news.is_stale = true);
+            }
+        }
+    }
+
     /// Returns the kind of the local copy if the page expects another kind. The command line and links only
     /// guess the kind, and the server cannot correct the guess while it is unreachable.
     pub(super) fn other_stored_kind(&self) -> Option<DocumentKind> {

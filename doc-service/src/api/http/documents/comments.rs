@@ -28,7 +28,7 @@ struct ThreadsQuery {
     /// The `revision` from an earlier response. The threads are omitted from the response if nothing has
     /// changed since then.
     known: Option<String>,
-    /// Set to false to omit positions, which avoids loading the document.
+    /// Set to false to omit positions.
     places: Option<bool>,
     /// The caller's display name for comments. Used if the token does not include a name.
     name: Option<String>,

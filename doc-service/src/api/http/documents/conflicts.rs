@@ -23,7 +23,8 @@ struct ListQuery {
     locale: Option<String>,
 }
 
-/// Lists the unresolved conflicts. Use the `resolve_conflicts` command to resolve them.
+/// Lists the unresolved conflicts. Use the `resolve_conflicts` command to resolve them. Requires write
+/// access, because conflicts contain deleted values.
 #[utoipa::path(get, path = "/documents/{id}/conflicts", tag = "content", operation_id = "list_conflicts",
     params(DocumentPath, ListQuery),
     responses((status = 200, description = "The list of conflicts.", body = Conflicts)))]

@@ -215,7 +215,8 @@ impl Resource<'_> {
             | Resource::Pictures
             | Resource::Restore(_)
             | Resource::Revert => "POST",
-            Resource::Events | Resource::Picture(_) | Resource::Version(_) | Resource::Changes(_) => "GET",
+            Resource::Picture(_) => "GET, DELETE",
+            Resource::Events | Resource::Version(_) | Resource::Changes(_) => "GET",
             Resource::Excerpt(_) | Resource::Conflicts | Resource::Charts | Resource::Chart(_) => "GET",
             Resource::Versions | Resource::Comments => "GET, POST",
         }
@@ -259,7 +260,6 @@ async fn dispatch(
             | Resource::Content
             | Resource::Picture(_)
             | Resource::Excerpt(_)
-            | Resource::Conflicts
             | Resource::Charts
             | Resource::Chart(_)
     );
@@ -286,7 +286,10 @@ async fn dispatch(
             return excerpts::chart(asked, ChartPath { chart: decode_segment(chart)? }).await;
         }
         Resource::Pictures => return images::add(service, &claims, &id, body).await,
-        Resource::Picture(name) => return images::read(service, &id, ImagePath { name }).await,
+        Resource::Picture(name) if parts.method.is_safe() => {
+            return images::read(service, &claims, &id, ImagePath { name }).await;
+        }
+        Resource::Picture(name) => return images::delete(service, &claims, &id, ImagePath { name }).await,
         Resource::Versions if parts.method.is_safe() => {
             return versions::list(service, &claims, &id, &parts).await;
         }

@@ -114,6 +114,16 @@ pub async fn follow(
     }))
 }
 
+/// Subscribes to a document. Readers cannot resume, because past events may contain deleted content.
+async fn subscribe(
+    replicas: &Replicas,
+    authorization: &Authorization,
+    after: Option<String>,
+) -> Result<EventFollower, Problem> {
+    let after = after.filter(|_| authorization.permissions().write);
+    replicas.registry.subscribe(authorization.document(), after).await
+}
+
 async fn sse_response(
     replicas: &Replicas,
     authorization: Authorization,
@@ -121,7 +131,7 @@ async fn sse_response(
 ) -> Result<Response, HttpError> {
     let permit =
         replicas.service().auth.quotas.acquire(authorization.claims(), None).map_err(Problem::from)?;
-    let follower = replicas.registry.subscribe(authorization.document(), after).await?;
+    let follower = subscribe(replicas, &authorization, after).await?;
     let ended = Box::pin(async move {
         let _permit = permit;
         authorization.wait_revoked().await
@@ -180,11 +190,7 @@ async fn serve(
     let (came_at, (mut sink, mut stream)) = (Instant::now(), socket.split());
     let served = async {
         let _permit = replicas.service().auth.quotas.acquire(authorization.claims(), None)?;
-        let follower = replicas
-            .registry
-            .subscribe(authorization.document(), after)
-            .await
-            .map_err(Problem::into_close_reason)?;
+        let follower = subscribe(replicas, authorization, after).await.map_err(Problem::into_close_reason)?;
         tokio::select! {
             biased;
             denied = authorization.wait_revoked() => Err(denied.into()),

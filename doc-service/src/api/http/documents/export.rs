@@ -12,6 +12,7 @@ use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use bytes::Bytes;
 use futures_util::stream;
+use rustidocs_document::update::redact::Redaction;
 use rustidocs_document::users::member::AuditAction;
 use rustidocs_files::prose::{EmbedContent, Excerpt, TextExport, TextFile};
 use rustidocs_files::{Format, Losses};
@@ -30,6 +31,7 @@ use crate::auth::{AccessRole, Claims};
 use crate::replica::Replicas;
 use crate::replica::calls::call::{ApiTask, Body, ReadOp};
 use crate::replica::calls::{ApiCall, reads};
+use crate::store::redaction::without_deleted;
 
 /// Header listing the content lost in the export, as JSON: `{"formulas": 2}`.
 pub(crate) const NOT_KEPT: &str = "x-not-kept";
@@ -102,8 +104,20 @@ pub(super) async fn respond(
     locale: Option<&str>,
     version: Option<&str>,
 ) -> Result<Response, HttpError> {
+    let service = replicas.service();
     let (format, response) = match body {
         Body::Json(json) => return Ok(Json(json).into_response()),
+        Body::Content(format @ Format::Yjs, _, losses)
+            if service.auth.role(claims, id).await? < AccessRole::Write =>
+        {
+            // A replica retains deleted text for undo, so the state is read from the room.
+            let permit = service.acquire_work_permit(claims).await?;
+            let state = service.export(id, move |document| {
+                let _permit = permit;
+                without_deleted(document.kind, document.update, Redaction::Placeholder)
+            });
+            (format, file_response(format.content_type(), state.await?.into(), &losses))
+        }
         Body::Content(format, bytes, losses) => {
             (format, file_response(format.content_type(), bytes, &losses))
         }
@@ -113,7 +127,7 @@ pub(super) async fn respond(
         }
     };
     let detail = version.map_or(format.name().to_owned(), |version| format!("version {version}"));
-    replicas.service().auth.audit.record(claims, AuditAction::Exported, Some(id), detail).await;
+    service.auth.audit.record(claims, AuditAction::Exported, Some(id), detail).await;
     Ok(response)
 }
 

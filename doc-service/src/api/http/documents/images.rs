@@ -3,9 +3,10 @@
 use axum::Json;
 use axum::body::{Body, to_bytes};
 use axum::http::StatusCode;
-use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
+use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, VARY};
 use axum::response::{IntoResponse, Response};
 use rustidocs_document::DocumentKind;
+use rustidocs_document::users::member::AuditAction;
 use rustidocs_markdown::{DocumentImage, Embed, InvalidImage, PICTURE_BYTES_MAX};
 use serde::Serialize;
 use shared::names::DocumentId;
@@ -15,7 +16,9 @@ use super::DocumentPath;
 use super::upload::Binary;
 use crate::api::http::HttpError;
 use crate::auth::{AccessRole, Claims};
+use crate::room::save::load::EncodedDocument;
 use crate::service::Service;
+use crate::store::export::readable_snapshot_from_state;
 use crate::store::history::HistoryStore;
 
 /// The image path parameter.
@@ -62,22 +65,55 @@ pub(crate) async fn add(
     Ok((StatusCode::CREATED, Json(ImageUploadResponse { address })).into_response())
 }
 
-/// Downloads an image from a text document.
+/// Downloads an image from a text document. Without write access, the image must appear in the current text.
 #[utoipa::path(get, path = "/documents/{id}/pictures/{name}", tag = "content", operation_id = "read_picture",
     params(DocumentPath, ImagePath), responses((status = 200, description = "The image.", content(
         (Binary = "image/png"), (Binary = "image/jpeg"), (Binary = "image/gif"), (Binary = "image/webp")))))]
 pub(crate) async fn read(
     service: &Service,
+    claims: &Claims,
     id: &DocumentId,
     ImagePath { name }: ImagePath<'_>,
 ) -> Result<Response, HttpError> {
-    let bytes = image_store(service)?.image(&service.info(id).await?, name).await?;
+    let mut bytes = image_store(service)?.image(&service.info(id).await?, name).await?;
+    if bytes.is_some() && service.auth.role(claims, id).await? < AccessRole::Write {
+        let (permit, name) = (service.text_exports.acquire(claims.user_key()).await?, name.to_owned());
+        let is_in_use = service.export(id, move |EncodedDocument { kind, update, .. }| {
+            let _permit = permit;
+            // The name is usually stored in one piece, either in the text or in a rich-text attribute.
+            Ok(update.windows(name.len()).any(|bytes| bytes == name.as_bytes())
+                || readable_snapshot_from_state(kind, &update)?.contains(&name))
+        });
+        if !is_in_use.await? {
+            bytes = None;
+        }
+    }
     let found = DocumentImage::media_type_for_name(name).zip(bytes);
     let (media_type, bytes) =
         found.ok_or_else(|| HttpError::not_found("image not found in this document"))?;
-    // Images are immutable: a given name always refers to the same content.
-    let headers = [(CONTENT_TYPE, media_type), (CACHE_CONTROL, "private, max-age=86400, immutable")];
+    // Images are immutable, but a browser must not reuse one after its user has signed out.
+    let headers = [
+        (CONTENT_TYPE, media_type),
+        (CACHE_CONTROL, "private, max-age=86400, immutable"),
+        (VARY, "authorization, cookie"),
+    ];
     Ok((headers, bytes).into_response())
+}
+
+/// Permanently deletes an image, including from earlier versions. Does not change the text.
+#[utoipa::path(delete, path = "/documents/{id}/pictures/{name}", tag = "content", operation_id = "delete_picture",
+    params(DocumentPath, ImagePath), responses((status = 204, description = "The image no longer exists.")))]
+pub(crate) async fn delete(
+    service: &Service,
+    claims: &Claims,
+    id: &DocumentId,
+    ImagePath { name }: ImagePath<'_>,
+) -> Result<Response, HttpError> {
+    // The history cannot undo this, so editors are not allowed to do it.
+    service.auth.require_role(claims, id, AccessRole::Admin).await?;
+    image_store(service)?.delete_image(&service.info(id).await?, name).await?;
+    service.auth.audit.record(claims, AuditAction::DeletedForever, Some(id), format!("image {name}")).await;
+    Ok(StatusCode::NO_CONTENT.into_response())
 }
 
 /// Returns the image store.

@@ -8,6 +8,7 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use rustidocs_catalog::notifications::ChangeTopic;
 use rustidocs_document::DocumentKind;
+use rustidocs_document::update::redact::Redaction;
 use rustidocs_document::users::member::AuditAction;
 use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::task;
@@ -22,6 +23,7 @@ use crate::room::save::load::EncodedDocument;
 use crate::service::Service;
 use crate::store::catalog::{Catalog, Meta, NewDocument};
 use crate::store::export;
+use crate::store::redaction::without_deleted;
 use crate::store::search::marks::DocumentMark;
 
 type Id = Result<Path<String>, PathRejection>;
@@ -82,7 +84,8 @@ pub async fn opened(
     set_mark(&service, &claims, id, DocumentMark::Opened, true).await
 }
 
-/// Copies a document's content to a new document. Versions, links and collaborators are not copied.
+/// Copies a document's content to a new document. Deleted content, versions, links and collaborators are not
+/// copied.
 ///
 /// # Errors
 ///
@@ -106,6 +109,8 @@ pub async fn copy(
     let new = NewDocument { kind, id: None, title, workspace, folder: Some(folder), keep_deleted };
     let meta = Meta { sharing: service.auth.initial_sharing(&claims).await?, ..Catalog::build_meta(new)? };
     let with_source = |content: EncodedDocument| {
+        let update = without_deleted(content.kind, content.update, Redaction::Deletion)?;
+        let content = EncodedDocument { update, ..content };
         let source = match content.kind {
             DocumentKind::Text => export::readable_snapshot_from_state(DocumentKind::Text, &content.update),
             DocumentKind::Sheet => Ok(String::new()),

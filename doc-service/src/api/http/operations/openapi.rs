@@ -27,6 +27,7 @@ use crate::replica::calls::call::ProblemDetails;
         documents::list, documents::create, documents::export::read, documents::rename, documents::delete,
         content::read_values, content::write_values, content::append_rows, content::edit,
         content::read_content, content::write_content, events::follow, images::add, images::read,
+        images::delete,
         excerpts::cells, excerpts::charts, excerpts::chart, conflicts::list,
         versions::list, versions::name, versions::read, versions::changes, versions::restore, versions::revert,
         comments::list, comments::change,

@@ -13,12 +13,13 @@ use rustidocs_runtime::time::{Duration, Instant, sleep};
 use shared::limits::{LONG_MESSAGE_BYTES_MIN, STATELESS_BYTES_MAX};
 use shared::names::InvalidDocumentId;
 use shared::protocol::{self, StateVector};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 
 use super::message;
 use crate::api::sockets::connection::{ConnectionState, Output};
 use crate::api::sockets::incoming::InboundLimiter;
 use crate::api::sockets::rate::RateLimiter;
+use crate::api::sockets::redactor::Redactor;
 use crate::api::sockets::socket::{
     self, StopReason, access_message, execute, notify_access_changes, split_message,
 };
@@ -173,17 +174,21 @@ impl Document {
             member.query(RoomQuery::Missing(StateVector::new())).await;
         }
         let mut connection = ConnectionState::new(authorization.permissions(), None, Instant::now());
+        // Each new token brings its own authorization.
+        let (current_role, roles) = watch::channel(authorization.changes());
         let mut writing = pin!(write(
             self.key.clone(),
             outbox.clone(),
             self.to_socket.clone(),
             Arc::clone(&self.uncounted),
             self.sender,
+            (Redactor::new(self.service.clone(), authorization.document().clone()), roles),
         ));
         let (to_socket, key) = (self.to_socket.clone(), self.key.clone());
         let reason = loop {
             connection.set_identity(authorization.claims().identity.clone());
             outbox.push(&[access_message(&authorization)]);
+            current_role.send_replace(authorization.changes());
             let changes = Some(authorization.changes());
             let token = tokio::select! {
                 biased;
@@ -337,13 +342,18 @@ async fn write(
     to_socket: mpsc::Sender<SocketMessage>,
     uncounted: Arc<AtomicU64>,
     own_sender: u64,
+    (mut redactor, role): (Redactor, watch::Receiver<watch::Receiver<AccessRole>>),
 ) -> Option<CloseReason> {
     let (mut saved, mut may_write) = (0, false);
     loop {
-        let frames = match outbox.wait().await {
+        let mut frames = match outbox.wait().await {
             WriterAction::Close(reason) => return Some(reason),
             WriterAction::Frames(frames) => frames,
         };
+        let is_reader = *role.borrow().borrow() < AccessRole::Write;
+        if is_reader && let Err(reason) = redactor.redact(&mut frames).await {
+            return Some(reason);
+        }
         for frame in frames {
             let OutboxFrame::Message(message) = frame else {
                 to_socket.send(SocketMessage::Frame(Message::Ping(Bytes::new()))).await.ok()?;

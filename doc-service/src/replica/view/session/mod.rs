@@ -164,7 +164,7 @@ impl SheetSession {
     /// Changes a web client's permissions.
     pub fn set_permissions(&mut self, id: SheetClientId, permissions: Permissions) {
         if let Some(client) = self.clients.get_mut(&id) {
-            client.user.role = role(permissions);
+            (client.user.role, client.stale.conflicts) = (role(permissions), true);
             if !permissions.write {
                 client.user.clipboard = None;
             }

@@ -1,5 +1,7 @@
 //! Builds a web client's next view update.
 
+use rustidocs_document::users::AccessRole;
+use rustidocs_sheet::conflict::Conflicts;
 use rustidocs_sheet::{Position, Sheet, SheetProperties};
 
 use super::super::search::Search;
@@ -126,7 +128,11 @@ impl SheetSession {
         view_update.layout_id =
             layout.filter(|_| std::mem::replace(&mut client.told_layout, layout) != layout);
         view_update.synced = stale.synced;
-        view_update.conflicts = stale.conflicts.then(|| self.document.conflicts(&client.user.context.locale));
+        view_update.conflicts = stale.conflicts.then(|| match client.user.role >= AccessRole::Write {
+            true => self.document.conflicts(&client.user.context.locale),
+            // Conflicts contain deleted values.
+            false => Conflicts::default(),
+        });
         if view_update == ViewUpdate::default() {
             return None;
         }
