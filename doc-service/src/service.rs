@@ -1,22 +1,24 @@
 //! Shared state and document operations used by all endpoints (WebSocket, HTTP, and the control channel).
 
+use std::convert::Infallible;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use rustidocs_document::cluster::{Problem, ProblemKind};
 use rustidocs_document::users::member::AuditAction;
 use rustidocs_document::{DocumentKind, DocumentOptions};
 use rustidocs_runtime::client::{Client, ClientError, Command};
-use rustidocs_runtime::time::{Instant, now_ms};
+use rustidocs_runtime::time::{Duration, Instant, now_ms, sleep, timeout_at};
 use rustidocs_runtime::{rng, task};
 use shared::limits::{FILES_HELD_MAX, PERSON_FILES_HELD_MAX, SIGN_INS_MAX};
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 use tokio::sync::Semaphore;
 
-use crate::auth::members::Team;
 use crate::auth::quota::Quotas;
+use crate::auth::revocations::sharing_id;
 use crate::auth::sign_in::OidcSettings;
-use crate::auth::{Auth, Claims, Keys, PermitPool, PoolPermit};
+use crate::auth::{AccessRole, Auth, Claims, Keys, PermitPool, PoolPermit};
 use crate::config::ServerSettings;
 use crate::room::Context;
 use crate::room::registry::RoomRegistry;
@@ -29,7 +31,7 @@ use crate::runtime::log::UnauthenticatedLog;
 use crate::runtime::metrics::Metrics;
 use crate::runtime::notifications::Notifications;
 use crate::runtime::ticker::TickOrigin;
-use crate::store::catalog::{self, Catalog, CatalogError, Meta, MetaLookup};
+use crate::store::catalog::{self, Catalog, CatalogError, Meta, MetaLookup, Sharing};
 use crate::store::comments::Comments;
 use crate::store::export::{ExportError, ExportLimiter, LiveWorkbooks};
 use crate::store::history::HistoryStore;
@@ -38,6 +40,12 @@ use crate::store::history::store::Store;
 use crate::store::memory::MemoryBudget;
 use crate::store::redaction::RedactedStates;
 use crate::store::search::DocumentFinder;
+
+/// Interval for loading the revocations that other services have recorded.
+const REVOCATIONS_LOAD_INTERVAL: Duration = Duration::from_secs(60);
+
+/// Delay before retrying a failed synchronization of revocations.
+const REVOCATIONS_RETRY_DELAY: Duration = Duration::from_secs(2);
 
 /// State that all endpoints share.
 #[derive(Debug)]
@@ -121,7 +129,7 @@ impl Service {
             oidc: settings.auth.oidc.clone().map(|oidc| (oidc, Semaphore::new(SIGN_INS_MAX))),
             notifications: Notifications::default(),
             watcher_quotas: Arc::default(),
-            finder: DocumentFinder::new(client.clone()),
+            finder: DocumentFinder::new(client.clone(), auth.revocations.clone()),
             beat,
             catalog,
             history,
@@ -194,7 +202,7 @@ impl Service {
     }
 
     /// Returns a document's metadata. For an implicitly created document, this creates the metadata
-    /// immediately instead of waiting for the first save.
+    /// immediately instead of waiting for the first save. Outdated sharing settings are replaced by no access.
     ///
     /// # Errors
     ///
@@ -203,7 +211,7 @@ impl Service {
         if self.catalog.find(id).await? == MetaLookup::Nothing && self.has_content(id).await? {
             self.catalog.ensure_metadata(id).await?;
         }
-        self.catalog.info(id).await
+        Ok(self.auth.revocations.restrict(self.catalog.info(id).await?))
     }
 
     /// Deletes a document and closes it in all services. If there is an object store, the document is moved
@@ -226,12 +234,11 @@ impl Service {
         }
         let links = self.auth.links.list(id).await.unwrap_or_default();
         self.catalog.delete(&meta).await?;
+        let sharing = meta.sharing.as_ref().map(|_| sharing_id(&meta));
+        self.auth.revocations.add(links.into_iter().map(|link| link.id).chain(sharing).collect()).await;
         self.directory.close_deleted(id).await;
         announce::document_deleted(&self.client, id).await;
         self.auth.audit.record(by, AuditAction::Deleted, Some(id), meta.title).await;
-        for link in links {
-            self.record_revocation(&link.id).await;
-        }
         Ok(())
     }
 
@@ -249,27 +256,66 @@ impl Service {
         Ok(meta)
     }
 
-    /// Records that a link, session, or membership was revoked, so that restoring a backup cannot reinstate
-    /// it.
-    pub async fn record_revocation(&self, id: &str) {
-        if let Some(history) = &self.history {
-            history.record_revocation(id).await;
-        }
+    /// Sets who has access to a document, and disconnects anyone who loses access.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the document is missing or a cluster request fails.
+    pub async fn share(&self, meta: Meta, sharing: Sharing) -> Result<Meta, CatalogError> {
+        let everyone = Sharing { workspace: Some(AccessRole::Write), ..Sharing::default() };
+        let revokes = sharing.is_stricter_than(meta.sharing.as_ref().unwrap_or(&everyone))
+            || self.auth.revocations.is_outdated(&meta);
+        let revoked = Vec::from_iter(revokes.then(|| sharing_id(&meta)));
+        let meta = self.catalog.share(meta, sharing, revokes.then(catalog::new_sharing_version)).await?;
+        self.auth.revocations.add(revoked).await;
+        self.auth.broadcast_permission_change(Some(&meta.id)).await;
+        Ok(meta)
     }
 
-    /// Reapplies any member and session revocations that a cluster repair has undone.
+    /// Loads all recorded revocations, and reapplies any to the member list that the cluster has lost.
     ///
     /// # Errors
     ///
     /// Fails if a request to the object store or the cluster fails.
-    pub async fn reapply_revocations(&self) -> Result<(), Failure> {
-        let Some(history) = &self.history else { return Ok(()) };
-        let revoked = history.store.list(REVOKED).await?.into_iter().collect();
-        let end = |team: &mut Team| {
-            team.revoke(&revoked);
-            Ok(())
-        };
-        Ok(self.auth.members.update(end).await?)
+    pub async fn load_revocations(&self) -> Result<(), Failure> {
+        // Pending revocations are read first, because they move to the store.
+        let pending = self.auth.revocations.pending().await.map(|ids| self.auth.revocations.remember(ids));
+        if let Some(history) = &self.history {
+            self.auth.revocations.remember(history.store.list(REVOKED).await?);
+        }
+        self.auth.members.update(|_| Ok(())).await?;
+        Ok(pending?)
+    }
+
+    /// Writes new revocations to the object store, retrying until that succeeds, and periodically loads those
+    /// of other services.
+    pub async fn sync_revocations(&self) -> Infallible {
+        if !self.auth.supports_links() {
+            return std::future::pending().await;
+        }
+        let (revocations, mut load_at) = (&self.auth.revocations, Instant::now());
+        loop {
+            let synced = async {
+                for id in revocations.pending().await? {
+                    if let Some(history) = &self.history {
+                        history.store.put(&format!("{REVOKED}/{id}"), Bytes::new()).await?;
+                    }
+                    revocations.mark_stored(&id).await;
+                }
+                if Instant::now() >= load_at {
+                    self.load_revocations().await?;
+                    load_at = Instant::now() + REVOCATIONS_LOAD_INTERVAL;
+                }
+                Ok::<_, Failure>(())
+            };
+            match synced.await.map_err(|error| error.to_string()) {
+                Ok(()) => _ = timeout_at(load_at, revocations.added.notified()).await,
+                Err(error) => {
+                    tracing::debug!(error, "failed to synchronize revocations with the object store");
+                    sleep(REVOCATIONS_RETRY_DELAY).await;
+                }
+            }
+        }
     }
 
     /// Describes the corrupt slots among these problems, if any, and lists the affected documents in the

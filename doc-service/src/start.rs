@@ -144,8 +144,8 @@ pub async fn run_until(
     if let Some(secret) = new_secret {
         first_link::announce(&service.auth, &secret, address, certificate.is_some()).await;
     }
-    if !matches!(timeout(SETTLE_DEADLINE, service.reapply_revocations()).await, Ok(Ok(()))) {
-        tracing::warn!("failed to check the object store for removed members");
+    if !matches!(timeout(SETTLE_DEADLINE, service.load_revocations()).await, Ok(Ok(()))) {
+        tracing::warn!("failed to check the object store for revoked access");
     }
     let damage = async { service.corruption_report(&service.health.reported_problems().await).await };
     if let Ok(Some(damage)) = timeout(SETTLE_DEADLINE, damage).await {
@@ -167,6 +167,7 @@ pub async fn run_until(
         never = restart_failed_node(node.as_ref(), &service.health) => match never {},
         () = listener::serve(listener, certificate.clone(), router, open_file_limit(), &service.stranger_log) => {}
         never = clock::follow_majority(|| (service.client.config(), nodes(&service.client))) => match never {},
+        never = service.sync_revocations() => match never {},
         never = service.auth.refresh_keys() => match never {},
         never = service.catalog.webhooks.run() => match never {},
         never = service.notifications.run(&service.client) => match never {},

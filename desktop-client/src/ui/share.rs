@@ -197,8 +197,13 @@ impl Panel<ShareDialog> {
     async fn sharing(&self) -> Result<Option<Sharing>, DirectoryError> {
         let sharing: Option<Sharing> =
             self.api.fetch_field(&format!("/documents/{}?format=info", self.parts.id), "sharing").await?;
-        let first = |owner| Sharing { owner, workspace: Some(AccessRole::Write), ..Sharing::default() };
-        Ok(sharing.or(self.parts.member.clone().map(first)))
+        let everyone = Sharing { workspace: Some(AccessRole::Write), ..Sharing::default() };
+        Ok(match sharing.unwrap_or(everyone) {
+            sharing if sharing.owner.is_empty() => {
+                self.parts.member.clone().map(|owner| Sharing { owner, ..sharing })
+            }
+            sharing => Some(sharing),
+        })
     }
 
     async fn load_members(self: &Rc<Self>) -> PanelResult {

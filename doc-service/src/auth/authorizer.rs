@@ -20,6 +20,7 @@ use super::keys::Keys;
 use super::links::{Links, ShareLink};
 use super::members::Members;
 use super::quota::Quotas;
+use super::revocations::Revocations;
 use super::scope;
 use crate::runtime::announce;
 use crate::runtime::outbox::CloseReason;
@@ -36,6 +37,8 @@ pub struct Auth {
     pub links: Links,
     /// The team's users and API clients.
     pub members: Members,
+    /// Access that stays revoked even if the cluster loses the change.
+    pub revocations: Arc<Revocations>,
     /// The audit log.
     pub audit: Audit,
     /// Per-user concurrency quotas.
@@ -82,12 +85,16 @@ impl Auth {
     /// Creates the service's authorizer. If no keys are configured, everyone has full access.
     pub fn new(client: Client, keys: Option<Keys>, allowed_origins: AllowedOrigins) -> Auth {
         let (changes, _) = broadcast::channel(LINK_CHANGES_MAX);
-        let (links, catalog) = (Links::new(client.clone()), Catalog::new(client.clone()));
-        let (members, audit) = (Members::new(client.clone()), Audit::new(client.clone()));
+        let revocations = Arc::new(Revocations::new(client.clone()));
+        let (links, catalog) =
+            (Links::new(client.clone(), revocations.clone()), Catalog::new(client.clone()));
+        let (members, audit) =
+            (Members::new(client.clone(), revocations.clone()), Audit::new(client.clone()));
         Auth {
             allowed_origins,
             links,
             members,
+            revocations,
             audit,
             quotas: Arc::default(),
             keys,
@@ -182,7 +189,8 @@ impl Auth {
             // A subdocument belongs to its parent's workspace, regardless of where it is listed.
             TokenScope::Workspace(_) => match self.catalog.find(&scope::root_document(document)).await? {
                 MetaLookup::Document(meta) => {
-                    role_for_listed_document(claims, &meta).ok_or(AccessDenied::Elsewhere)
+                    role_for_listed_document(claims, &self.revocations.restrict(meta))
+                        .ok_or(AccessDenied::Elsewhere)
                 }
                 _ => Err(AccessDenied::Elsewhere),
             },
@@ -411,6 +419,7 @@ impl Auth {
     /// Returns [`ClientError`] if the cluster is unreachable or rejects the command.
     pub async fn revoke_link(&self, document: &DocumentId, id: &str) -> Result<bool, ClientError> {
         let is_removed = self.links.remove(document, id).await?;
+        self.revocations.add(Vec::from_iter(is_removed.then(|| id.to_owned()))).await;
         self.broadcast_permission_change(Some(document)).await;
         Ok(is_removed)
     }

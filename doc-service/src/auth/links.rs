@@ -4,6 +4,8 @@
 //! document therefore invalidates the link everywhere. Tokens are not stored in the hash and cannot be
 //! derived from it.
 
+use std::sync::Arc;
+
 use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
 use rustidocs_runtime::rng;
 use serde::{Deserialize, Serialize};
@@ -12,6 +14,7 @@ use shared::limits::DOCUMENT_LINKS_MAX;
 use shared::names::DocumentId;
 
 use super::claims::{AccessRole, Claims};
+use super::revocations::Revocations;
 
 /// A link to a document.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
@@ -59,12 +62,13 @@ impl ShareLink {
 #[derive(Debug)]
 pub struct Links {
     client: Client,
+    revocations: Arc<Revocations>,
 }
 
 impl Links {
     /// Opens the link store using the given cluster client.
-    pub fn new(client: Client) -> Links {
-        Links { client }
+    pub fn new(client: Client, revocations: Arc<Revocations>) -> Links {
+        Links { client, revocations }
     }
 
     /// Returns a document's links, oldest first. This includes expired links, which are only removed to make
@@ -78,6 +82,7 @@ impl Links {
         let fields = self.client.call(get).await?.into_pairs().unwrap_or_default();
         let mut links: Vec<ShareLink> =
             fields.iter().filter_map(|(id, link)| read(id.as_str()?, link.as_bytes()?)).collect();
+        links.retain(|link| !self.revocations.contains(&link.id));
         links.sort_by(|one, other| (one.created, &one.id).cmp(&(other.created, &other.id)));
         Ok(links)
     }
@@ -89,7 +94,7 @@ impl Links {
     /// Returns [`ClientError`] if the cluster is unreachable or rejects the command.
     pub async fn find(&self, document: &DocumentId, id: &str) -> Result<Option<ShareLink>, ClientError> {
         let found = self.client.call(Command::new("HGET").key(document.links_key()).arg(id)).await?;
-        Ok(found.as_bytes().and_then(|link| read(id, link)))
+        Ok(found.as_bytes().and_then(|link| read(id, link)).filter(|_| !self.revocations.contains(id)))
     }
 
     /// Adds a link with a new id, or returns `None` if the document already has too many links. `link.id` is

@@ -5,6 +5,7 @@
 //! tokens or passwords.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use rustidocs_document::catalog::search::normalize;
 use rustidocs_document::users::member::{MemberState, TeamMember};
@@ -18,6 +19,7 @@ use shared::resp::Value;
 
 use super::AccessRole;
 use super::authorizer::now_secs;
+use super::revocations::Revocations;
 
 /// The key of the hash.
 pub const MEMBERS_KEY: &str = "docs:members";
@@ -27,7 +29,10 @@ const TRIES: usize = 16;
 
 /// The team members stored in a cluster.
 #[derive(Debug)]
-pub struct Members(Client);
+pub struct Members {
+    client: Client,
+    revocations: Arc<Revocations>,
+}
 
 /// A session, an API token, or an invitation.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -80,8 +85,8 @@ pub enum MemberError {
 
 impl Members {
     /// Opens the member store using the given cluster client.
-    pub fn new(client: Client) -> Members {
-        Members(client)
+    pub fn new(client: Client, revocations: Arc<Revocations>) -> Members {
+        Members { client, revocations }
     }
 
     /// Reads all members.
@@ -90,7 +95,7 @@ impl Members {
     ///
     /// Returns an error if the cluster request fails.
     pub async fn team(&self) -> Result<Team, ClientError> {
-        Ok(Team::read(self.0.call(Command::new("HGETALL").key(MEMBERS_KEY)).await?))
+        Ok(Team::read(self.client.call(Command::new("HGETALL").key(MEMBERS_KEY)).await?))
     }
 
     /// Returns an active member, and the given credential if it is still valid.
@@ -103,15 +108,21 @@ impl Members {
         id: &str,
         pass: &str,
     ) -> Result<Option<(TeamMember, Option<MemberCredential>)>, ClientError> {
-        let found =
-            self.0.call(Command::new("HMGET").key(MEMBERS_KEY).arg(id).arg(format!("{id}/{pass}"))).await?;
+        let found = self
+            .client
+            .call(Command::new("HMGET").key(MEMBERS_KEY).arg(id).arg(format!("{id}/{pass}")))
+            .await?;
+        if self.revocations.contains(id) || self.revocations.contains(pass) {
+            return Ok(None);
+        }
         let Some([account, pass]) = found.elements() else { return Ok(None) };
         let member =
             read::<Account>(account).map(|it| it.member).filter(|it| it.state != MemberState::Removed);
         Ok(member.map(|member| (member, read(pass).filter(MemberCredential::is_valid))))
     }
 
-    /// Updates the team atomically across all services. `change` may be called several times.
+    /// Updates the team atomically across all services. `change` may be called several times. Also records
+    /// new revocations, and reapplies any that the cluster has lost.
     ///
     /// # Errors
     ///
@@ -123,11 +134,14 @@ impl Members {
         for _ in 0..TRIES {
             let (read, mut result) =
                 (vec![Command::new("HGETALL").key(MEMBERS_KEY)], Err(MemberError::Unknown));
-            let watched = self.0.watched_transaction(&[MEMBERS_KEY], read, |replies| {
+            let mut revoked = Vec::new();
+            let watched = self.client.watched_transaction(&[MEMBERS_KEY], read, |replies| {
                 let mut team = Team::read(replies.first()?.clone());
-                let old = team.fields();
+                let (old, valid) = (team.fields(), team.valid_ids());
+                team.revoke(&self.revocations);
                 result = change(&mut team);
                 team.revoke_orphaned_credentials();
+                revoked = valid.difference(&team.valid_ids()).cloned().collect();
                 let (new, command) = (team.fields(), |name| Command::new(name).key(MEMBERS_KEY));
                 let gone = old
                     .keys()
@@ -139,6 +153,9 @@ impl Members {
                 Some(commands).filter(|commands| result.is_ok() && !commands.is_empty())
             });
             if watched.await? != WatchOutcome::Changed {
+                if result.is_ok() {
+                    self.revocations.add(revoked).await;
+                }
                 return result;
             }
         }
@@ -148,13 +165,19 @@ impl Members {
 
 impl Team {
     /// Revokes the members and credentials with these ids.
-    pub fn revoke(&mut self, revoked: &BTreeSet<String>) {
+    pub fn revoke(&mut self, revoked: &Revocations) {
         for (id, account) in &mut self.0 {
             account.passes.retain(|id, _| !revoked.contains(id));
             if revoked.contains(id) {
                 account.remove();
             }
         }
+    }
+
+    /// Returns the ids of all current members and their credentials.
+    fn valid_ids(&self) -> BTreeSet<String> {
+        let accounts = self.0.iter().filter(|(_, it)| it.member.state != MemberState::Removed);
+        accounts.flat_map(|(id, account)| account.passes.keys().chain([id])).cloned().collect()
     }
 
     fn revoke_orphaned_credentials(&mut self) {

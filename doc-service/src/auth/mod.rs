@@ -11,6 +11,7 @@
 //!   keys. [`jwks`]: the keys they publish.
 //! - [`links`]: share links, stored in the cluster. [`authorization`]: an open connection's access.
 //! - [`members`]: the team's users and API clients. [`sign_in`]: how they sign in. [`audit`]: the audit log.
+//! - [`revocations`]: keeps access revoked after a repair or a restore.
 //! - [`allowed_origins`]: allowed origins and hosts. [`quota`]: per-user concurrency limits. [`permits`]:
 //!   shared permits for expensive work.
 //! - [`command`]: `rustidocs-server token`. [`first_link`]: the first user's link. [`address`]: link URLs.
@@ -32,6 +33,7 @@ pub mod members;
 pub mod permits;
 mod public_key;
 pub mod quota;
+pub mod revocations;
 pub mod scope;
 pub(crate) mod settings;
 pub mod sign_in;

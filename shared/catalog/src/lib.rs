@@ -312,6 +312,10 @@ pub fn set_missing_fields(meta: &Meta) -> Vec<Command> {
         ("keep_deleted", if meta.keep_deleted { "1".to_owned() } else { String::new() }),
         ("folder", meta.folder.clone()),
         ("changed_by", meta.changed_by.clone()),
+        (
+            "sharing_version",
+            if meta.sharing_version > 0 { meta.sharing_version.to_string() } else { String::new() },
+        ),
         ("sharing", meta.sharing.as_ref().map(Sharing::to_json).unwrap_or_default()),
     ];
     let fields = fields.into_iter().chain(optional.into_iter().filter(|(_, value)| !value.is_empty()));

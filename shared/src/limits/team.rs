@@ -49,3 +49,6 @@ pub const SEARCH_EXCERPTS_MAX: usize = 30;
 /// Maximum number of workspaces for which a service caches metadata and search terms. At the limit, the least
 /// recently used workspace is evicted.
 pub const WORKSPACES_KEPT_MAX: usize = 64;
+
+/// Maximum number of revocations that a service keeps in memory.
+pub const REVOCATIONS_MAX: usize = 1_000_000;

@@ -27,10 +27,9 @@ use crate::replica::calls::{ApiCall, versions};
 use crate::room::save::load::{EncodedDocument, Size};
 use crate::runtime::fetch::Failure;
 use crate::service::Service;
-use crate::store::catalog::{Meta, MetaLookup};
+use crate::store::catalog::{Meta, MetaLookup, new_sharing_version};
 use crate::store::comments::Comments;
 use crate::store::history;
-use crate::store::history::erasure::REVOKED;
 use crate::store::history::versions::{Marker, RevertedEdits};
 
 struct Restorer {
@@ -39,8 +38,6 @@ struct Restorer {
     claims: Claims,
     /// The backup time in Unix milliseconds, and its version name.
     time: (u64, String),
-    /// Links, sessions and members known to be revoked.
-    revoked: BTreeSet<String>,
 }
 
 pub(super) async fn restore(
@@ -70,11 +67,11 @@ pub(super) async fn restore(
     let identity = Some(Identity { name: Some("Backup".to_owned()), id: None });
     let claims = Claims { identity, from: "command line".to_owned(), ..Claims::unrestricted() };
     let (replicas, time) = (Replicas::new(service.clone()), (contents.time, format!("Backup from {made}")));
-    let mut restoring = Restorer { replicas, zip, claims, time, revoked: BTreeSet::new() };
+    let mut restoring = Restorer { replicas, zip, claims, time };
     if let Some(history) = &service.history {
         history.store.check_marker().await?;
-        restoring.revoked.extend(history.store.list(REVOKED).await?);
     }
+    service.load_revocations().await?;
     if only.is_none() {
         restoring.restore_members(&contents).await?;
         data.map_or(Ok(()), |data| restoring.restore_secret(&data.join(SECRET_FILE)))?;
@@ -115,7 +112,7 @@ impl Restorer {
                 .0
                 .iter()
                 .for_each(|(id, account)| _ = team.0.entry(id.clone()).or_insert_with(|| account.clone()));
-            team.revoke(&self.revoked);
+            team.revoke(&self.replicas.service().auth.revocations);
             Ok(team.0.len() - known)
         };
         let added = self.replicas.service().auth.members.update(add).await?;
@@ -137,8 +134,8 @@ impl Restorer {
         Ok(())
     }
 
-    /// Restores a document. Returns false if a different document now has the same id. In that case, the
-    /// content is restored into that document, which keeps its own history.
+    /// Restores a document. Returns false if a client has recreated the document after it was lost. In that
+    /// case, the content is restored into the new document, which keeps its own history.
     async fn restore_document(
         &mut self,
         ArchivedDocument { meta, links, state, comments }: &ArchivedDocument,
@@ -146,7 +143,7 @@ impl Restorer {
         let (update, service, id) = (read(&mut self.zip, state)?, self.replicas.service(), &meta.id);
         let (found, mut marker) =
             (service.catalog.find(id).await?, Marker { author: self.claims.author(), ..Marker::default() });
-        let mut is_same = true;
+        let (mut is_same, revocations) = (true, &service.auth.revocations);
         if let MetaLookup::Document(now) = found {
             if now.kind != meta.kind {
                 return Err(format!(
@@ -155,24 +152,24 @@ impl Restorer {
                 )
                 .into());
             }
+            (is_same, marker.undone) =
+                (now.created == meta.created, Some(RevertedEdits { after: (self.time.0, 0), by: None }));
+            let has_owner = now.sharing.as_ref().is_some_and(|it| !it.owner.is_empty());
+            // The users of another document must not receive this one's content.
+            if !is_same
+                && (has_owner
+                    || now.workspace != meta.workspace
+                    || !service.auth.links.list(id).await?.is_empty())
+            {
+                return Err("its id is now used by another document: delete that document first".into());
+            }
+            let now = match revocations.restrict(meta.clone()).sharing.filter(|_| !has_owner) {
+                Some(sharing) => service.share(now, sharing).await?,
+                None => now,
+            };
             self.replicas
                 .call(id, ApiCall::new(&self.claims, None, ApiTask::Write(WriteOp::Restore(update)))?)
                 .await?;
-            (is_same, marker.undone) =
-                (now.created == meta.created, Some(RevertedEdits { after: (self.time.0, 0), by: None }));
-            // The document was lost during a repair and then recreated by an open browser tab.
-            let now = match meta
-                .sharing
-                .clone()
-                .filter(|_| now.sharing.as_ref().is_none_or(|it| it.owner.is_empty()))
-            {
-                Some(sharing) => {
-                    let shared = service.catalog.share(now, sharing).await?;
-                    service.auth.broadcast_permission_change(Some(id)).await;
-                    shared
-                }
-                None => now,
-            };
             if (&now.title, &now.folder) != (&meta.title, &meta.folder) {
                 service
                     .catalog
@@ -184,11 +181,21 @@ impl Restorer {
                 Some(history) => history.list_trash(Some(id), |_| true).await?,
                 None => Vec::new(),
             };
-            let sharing = in_trash
-                .first()
-                .filter(|it| it.created == meta.created)
-                .map_or(&meta.sharing, |it| &it.sharing);
-            let meta = Meta { sharing: sharing.clone(), ..meta.clone() };
+            let sharing = match in_trash.first().filter(|it| it.created == meta.created) {
+                Some(trashed) => trashed.sharing.clone(),
+                None => {
+                    if revocations.is_outdated(meta) {
+                        println!(
+                            "Access to {id} has changed since the backup. An administrator must share it again."
+                        );
+                    }
+                    revocations.restrict(meta.clone()).sharing
+                }
+            };
+            // Keeping a valid version ensures that revoking it also applies to later restores.
+            let is_revoked = revocations.is_outdated(meta);
+            let sharing_version = if is_revoked { new_sharing_version() } else { meta.sharing_version };
+            let meta = Meta { sharing, sharing_version, ..meta.clone() };
             let content =
                 EncodedDocument { kind: meta.kind, weight: Size::from_entry(&update).weight, update };
             // The object store may contain edits made after the backup. Leaving a gap in the history excludes
@@ -197,7 +204,7 @@ impl Restorer {
                 .await?;
             // Deleting a document revoked its links.
             let was_deleted = found == MetaLookup::Deleted || !in_trash.is_empty();
-            for link in links.iter().filter(|link| !was_deleted && !self.revoked.contains(&link.id)) {
+            for link in links.iter().filter(|link| !was_deleted && !revocations.contains(&link.id)) {
                 service.client.call(links::store_command(&id.links_key(), link)).await?;
             }
         }

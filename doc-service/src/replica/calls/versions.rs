@@ -14,7 +14,7 @@ use crate::room::request::NOTHING;
 use crate::room::save::initial_content::{InitialContent, publish};
 use crate::room::save::load::{self, EncodedDocument};
 use crate::service::Service;
-use crate::store::catalog::{CatalogError, Meta, MetaLookup};
+use crate::store::catalog::{CatalogError, Meta, MetaLookup, new_sharing_version};
 use crate::store::comments::Comments;
 use crate::store::history::HistoryStore;
 use crate::store::history::timeline::Timeline;
@@ -105,6 +105,8 @@ pub async fn undelete(
 ) -> Result<Meta, Problem> {
     let (history, meta, turn) =
         (history(service)?, restored_meta(trashed, now_ms())?, service.acquire_work_permit(claims).await?);
+    // The deletion revoked the previous version.
+    let meta = Meta { sharing_version: new_sharing_version(), ..meta };
     let content = history.last_content(trashed).await?;
     let (position, document) =
         (content.position, load::encode(&service.memory, meta.options(), content).await?);

@@ -17,7 +17,8 @@ use rustidocs_runtime::client::{Client, Command};
 use rustidocs_runtime::rng;
 use rustidocs_runtime::time::now_ms;
 use shared::limits::{DOCUMENT_TITLE_BYTES_MAX, DOCUMENTS_LISTED_MAX, FOLDER_BYTES_MAX, WORKSPACE_BYTES_MAX};
-use shared::names::{DEFAULT_WORKSPACE, DocumentId};
+use shared::names::{DEFAULT_WORKSPACE, DocumentId, workspace_key};
+use shared::resp::Value;
 
 use crate::auth::scope;
 use crate::runtime::announce;
@@ -110,18 +111,28 @@ impl Catalog {
     }
 
     /// Returns the metadata for a document that is created by its first edit. Such a document is normally
-    /// shared with the workspace. After data loss, only administrators have access, because it could be a
-    /// private document that a client is uploading again.
+    /// shared with the workspace. If there is any sign that the id has been used before, only administrators
+    /// have access, because a client could be uploading a private document whose metadata was lost.
     ///
     /// # Errors
     ///
     /// Fails if the cluster request fails.
     pub async fn implicit_meta(&self, id: &DocumentId) -> Result<Meta, CatalogError> {
-        let is_restricted =
-            match self.client.call(Command::new("EXISTS").key(DATA_LOSS_KEY).idempotent()).await {
+        let mut is_restricted = is_generated(id);
+        for sign in [
+            Command::new("EXISTS").key(DATA_LOSS_KEY),
+            Command::new("ZSCORE").key(workspace_key(DEFAULT_WORKSPACE)).arg(id.as_str()),
+        ] {
+            is_restricted |= match self.client.call(sign.idempotent()).await {
                 Err(error) if error.is_corruption() => true,
-                exists => exists?.as_int() != Some(0),
+                found => !matches!(found?, Value::Null | Value::Int(0)),
             };
+        }
+        // Another service may have just created and listed the document.
+        if is_restricted && let MetaLookup::Document(meta @ Meta { created: 1.., .. }) = self.find(id).await?
+        {
+            return Ok(meta);
+        }
         Ok(Meta { sharing: is_restricted.then(Sharing::default), ..Meta::default_for(id, now_ms()) })
     }
 
@@ -185,7 +196,7 @@ impl Catalog {
     /// the title is invalid, or [`CatalogError::Cluster`] if the cluster request fails.
     pub async fn rename(&self, mut meta: Meta, new_title: String) -> Result<Meta, CatalogError> {
         meta.title = validate_title(new_title)?;
-        self.set(meta.clone(), "title", &meta.title).await
+        self.set(meta.clone(), &[("title", &meta.title)]).await
     }
 
     /// Moves a document to a folder. An empty name means no folder.
@@ -195,23 +206,31 @@ impl Catalog {
     /// Fails if the document is missing, the name is invalid, or a cluster request fails.
     pub async fn move_to_folder(&self, mut meta: Meta, name: &str) -> Result<Meta, CatalogError> {
         meta.folder = normalize_folder(name)?;
-        self.set(meta.clone(), "folder", &meta.folder).await
+        self.set(meta.clone(), &[("folder", &meta.folder)]).await
     }
 
-    /// Sets who has access to a document.
+    /// Sets who has access to a document, optionally starting a new [sharing version](Meta::sharing_version).
     ///
     /// # Errors
     ///
     /// Fails if the document is missing or a cluster request fails.
-    pub async fn share(&self, meta: Meta, sharing: Sharing) -> Result<Meta, CatalogError> {
-        let json = sharing.to_json();
-        self.set(Meta { sharing: Some(sharing), ..meta }, "sharing", &json).await
+    pub async fn share(
+        &self,
+        meta: Meta,
+        sharing: Sharing,
+        version: Option<u64>,
+    ) -> Result<Meta, CatalogError> {
+        let (json, number) = (sharing.to_json(), version.map(|version| version.to_string()));
+        let mut fields = vec![("sharing", json.as_str())];
+        fields.extend(number.as_deref().map(|number| ("sharing_version", number)));
+        let sharing_version = version.unwrap_or(meta.sharing_version);
+        self.set(Meta { sharing: Some(sharing), sharing_version, ..meta }, &fields).await
     }
 
     /// Every metadata change gets a new timestamp, which is how other services detect it.
-    async fn set(&self, meta: Meta, field: &str, value: &str) -> Result<Meta, CatalogError> {
+    async fn set(&self, meta: Meta, fields: &[(&str, &str)]) -> Result<Meta, CatalogError> {
         let modified = now_ms().max(meta.modified + 1);
-        if !self.documents.set(&meta.id, &[(field, value), ("modified", &modified.to_string())]).await? {
+        if !self.documents.set(&meta.id, &[fields, &[("modified", &modified.to_string())]].concat()).await? {
             return Err(CatalogError::Unknown(meta.id));
         }
         self.mark_modified(&meta, modified).await?;
@@ -274,6 +293,19 @@ fn new_id() -> Result<DocumentId, CatalogError> {
     rng::fill(&mut bytes);
     let letters = bytes.iter().map(|byte| char::from(ID_LETTERS[usize::from(*byte) % ID_LETTERS.len()]));
     letters.collect::<String>().parse().map_err(CatalogError::rejected)
+}
+
+/// Returns true if an id was almost certainly generated by [`new_id`]. Other apps often use hexadecimal ids.
+fn is_generated(id: &DocumentId) -> bool {
+    let id = id.as_str().as_bytes();
+    id.len() == ID_LENGTH
+        && id.iter().all(|it| ID_LETTERS.contains(it))
+        && !id.iter().all(u8::is_ascii_hexdigit)
+}
+
+/// Generates a [sharing version](Meta::sharing_version) that fits in a JavaScript number.
+pub fn new_sharing_version() -> u64 {
+    rng::random_u64() >> 11
 }
 
 fn validate_title(title: String) -> Result<String, CatalogError> {

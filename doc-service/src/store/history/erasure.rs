@@ -1,4 +1,4 @@
-//! Erases permanently deleted data from the nodes' files, and records revocations.
+//! Erases permanently deleted data from the nodes' files.
 //!
 //! A node's log retains the old values of a deleted key until the log is rewritten. The rewrite request is
 //! stored as an object in `erase/` so that it is not lost in a crash.
@@ -15,7 +15,7 @@ use crate::store::catalog::CatalogError;
 
 const ERASE: &str = "erase";
 
-/// The directory that contains an empty marker object for each revoked link, session and member.
+/// The directory that contains an empty marker object for each [revocation](crate::auth::revocations).
 pub const REVOKED: &str = "revoked";
 
 /// Minimum interval between rewrites, in milliseconds. Rewrites are expensive because they write out all of a
@@ -23,13 +23,6 @@ pub const REVOKED: &str = "revoked";
 const REWRITE_DISTANCE_MS: u64 = 5 * 60_000;
 
 impl HistoryStore {
-    /// Records that a link, session or member was revoked. Failures are logged.
-    pub async fn record_revocation(&self, id: &str) {
-        if !self.store.is_unavailable() {
-            let _ = self.store.put(&format!("{REVOKED}/{id}"), Bytes::new()).await;
-        }
-    }
-
     pub(super) async fn schedule_erase(&self) -> Result<(), CatalogError> {
         self.store.put(&format!("{ERASE}/{:016x}", rng::random_u64()), Bytes::new()).await
     }

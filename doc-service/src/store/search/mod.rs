@@ -32,6 +32,7 @@ use tokio::sync::Mutex;
 use crate::auth::Claims;
 use crate::auth::authorizer::role_for_listed_document;
 use crate::auth::claims::TokenScope;
+use crate::auth::revocations::Revocations;
 use crate::store::catalog::{CatalogError, Meta, Search};
 use crate::store::comments;
 
@@ -42,6 +43,7 @@ const INDEX_DEADLINE: Duration = Duration::from_secs(25);
 #[derive(Debug)]
 pub struct DocumentFinder {
     client: Client,
+    revocations: Arc<Revocations>,
     workspaces: parking_lot::Mutex<HashMap<String, (Arc<Workspace>, Instant)>>,
 }
 
@@ -70,8 +72,8 @@ struct Workspace {
 
 impl DocumentFinder {
     /// Creates a finder with an empty cache.
-    pub fn new(client: Client) -> DocumentFinder {
-        DocumentFinder { client, workspaces: parking_lot::Mutex::default() }
+    pub fn new(client: Client, revocations: Arc<Revocations>) -> DocumentFinder {
+        DocumentFinder { client, revocations, workspaces: parking_lot::Mutex::default() }
     }
 
     /// Lists the documents that a user can read, most recently modified first.
@@ -124,6 +126,7 @@ impl DocumentFinder {
             let some;
             (some, rest) = rest.split_at(missing.min(DOCUMENTS_LISTED_MAX).min(rest.len()));
             for meta in catalog.find_existing(some).await? {
+                let meta = self.revocations.restrict(meta);
                 match role_for_listed_document(claims, &meta).filter(|_| wanted.matches(claims, &meta)) {
                     Some(_) if skipped < wanted.offset => skipped += 1,
                     Some(role) => listed.push(DocumentSummary {

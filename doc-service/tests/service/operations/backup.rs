@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 
 use crate::support::fixture::ServiceFixture;
 use crate::support::team::{TestUser, new_object_store, start_fixture};
+use crate::support::tokens::write_keys;
 
 const NULL: Value = Value::Null;
 
@@ -174,10 +175,56 @@ fn removed_member_stays_removed_after_rollback() {
             .chain(fields.iter().map(|it| it.as_str().unwrap()))
             .collect::<Vec<_>>(),
     );
-    ben.get("/documents");
+    assert_eq!(ben.try_request("GET /documents", NULL).status, 401);
     stage.service.kill();
     stage.service.start();
     assert_eq!(ben.try_request("GET /documents", NULL).status, 401);
+}
+
+#[test]
+fn revocation_is_stored_once_the_object_store_is_back() {
+    let cluster = Cluster::start_rustidocs(3, 0);
+    let (keys, objects) = (write_keys(cluster.dir().path()), cluster.dir().path().join("objects"));
+    let options = [&keys[0], &keys[1], "--objects", objects.to_str().unwrap()];
+    let mut stage = ServiceFixture::with_cluster(cluster, &options);
+    let (root, revoked) = (TestUser::admin(&stage.service), objects.join("revoked"));
+    let (ben, _) = root.invite("Ben", "admin");
+    std::fs::write(&revoked, "not a directory").unwrap();
+    root.request(&format!("DELETE /members/{ben}"), NULL);
+    stage.service.kill();
+    std::fs::remove_file(&revoked).unwrap();
+    stage.service.start();
+    wait::until("the removal is in the object store", || revoked.join(&ben).exists());
+}
+
+#[test]
+fn restore_does_not_expose_a_private_document() {
+    let (stage, root) = start_fixture(&[]);
+    let [ana, ben] = ["Ana", "Ben"].map(|name| root.add_member(name, "write"));
+    let [reused, unshared] = ["Pay", "Plan"].map(|title| ana.create_text(title, "secret"));
+    let share = |people| {
+        ana.request(&format!("PUT /sharing/{unshared}"), json!({ "owner": ana.id, "people": people }))
+    };
+    let (url, file) = (stage.cluster.url(), stage.cluster.dir().path().join("all.zip").display().to_string());
+    share(json!({ &ben.id: "read" }));
+    run_subcommand(&stage, &["backup", &file]);
+    share(json!({}));
+    for request in [&reused, &unshared]
+        .map(|id| [format!("DELETE /documents/{id}"), format!("DELETE /trash/{id}")])
+        .concat()
+    {
+        ana.request(&request, NULL);
+    }
+    root.request("POST /documents", json!({ "kind": "text", "id": reused }));
+    let guest = root.create_link(&reused, json!({ "role": "read" }));
+
+    let objects = new_object_store(stage.cluster.dir().path());
+    let (is_done, printed) =
+        run(binary::SERVER, &["restore", &file, "--cluster", &url, "--objects", &objects]);
+    assert!(!is_done && printed.contains("now used by another document"), "{printed}");
+    assert!(printed.contains("must share it again"), "{printed}");
+    assert_eq!([guest.read(&reused), root.read(&unshared)], ["", "secret"]);
+    assert_eq!(ben.try_request(&format!("GET /documents/{unshared}"), NULL).status, 403);
 }
 
 /// Flips one bit of this string in every slot range file that contains the string.

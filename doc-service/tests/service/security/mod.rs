@@ -4,6 +4,7 @@ mod acl;
 mod deleted;
 mod fairness;
 mod members;
+mod model;
 mod permissions;
 mod rejections;
 mod tls;

@@ -24,7 +24,7 @@ export function userList(document: string, self: string | undefined, attempts: R
   // Another user may have changed the sharing settings while the dialog was open.
   const current = async (): Promise<Required<Sharing> | undefined> => {
     const { sharing } = await request<DocumentInfo>('GET', `${documentPath(document)}?format=info`, { document })
-    if (sharing) return { workspace: null, people: {}, ...sharing }
+    if (sharing) return { workspace: null, people: {}, ...sharing, owner: sharing.owner || (self ?? '') }
     return self === undefined ? undefined : { owner: self, workspace: 'write', people: {} }
   }
   const grant =

@@ -42,6 +42,10 @@ pub struct Meta {
     /// The owner and access list. Without an owner, the whole workspace has access.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sharing: Option<Sharing>,
+    /// A random number that changes whenever a user loses access. It identifies settings that a repair or a
+    /// restore has rolled back.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub sharing_version: u64,
     /// True if a corrupt file prevents the cluster from reading the document. In that case, only the id is
     /// available.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -61,6 +65,10 @@ pub enum MetaLookup {
     Deleted,
     /// The document exists.
     Document(Meta),
+}
+
+fn is_zero(number: &u64) -> bool {
+    *number == 0
 }
 
 fn read_id<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<DocumentId, D::Error> {
@@ -86,6 +94,7 @@ impl Meta {
             folder: String::new(),
             changed_by: String::new(),
             sharing: None,
+            sharing_version: 0,
             damaged: false,
         }
     }
@@ -122,6 +131,7 @@ impl MetaLookup {
                 "changed_by" => meta.changed_by = value.to_owned(),
                 // An unparsable value grants no access.
                 "sharing" => meta.sharing = Some(serde_json::from_str(value).unwrap_or_default()),
+                "sharing_version" => meta.sharing_version = value.parse().unwrap_or(0),
                 _ => {}
             }
         }

@@ -30,6 +30,12 @@ impl Sharing {
         }
     }
 
+    /// Returns true if anyone has a lower role than with the `old` settings.
+    pub fn is_stricter_than(&self, old: &Sharing) -> bool {
+        let members = old.people.keys().chain([&old.owner]).filter(|id| !id.is_empty());
+        members.map(|id| Some(id.as_str())).chain([None]).any(|id| self.role_of(id) < old.role_of(id))
+    }
+
     /// Serializes the settings as JSON for storage in the document's metadata.
     pub fn to_json(&self) -> String {
         serde_json::to_string(self).unwrap_or_default()

@@ -195,7 +195,6 @@ pub async fn revoke(
         return Err(link_not_found());
     }
     service.auth.audit.record(&claims, AuditAction::RevokedLink, Some(&id), format!("link {link}")).await;
-    service.record_revocation(&link).await;
     Ok(StatusCode::NO_CONTENT)
 }
 

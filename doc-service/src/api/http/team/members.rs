@@ -247,7 +247,6 @@ pub async fn remove(
     let name = service.auth.members.update(remove).await?;
     service.auth.broadcast_permission_change(None).await;
     service.auth.audit.record(&claims, AuditAction::RemovedMember, None, name).await;
-    service.record_revocation(&id).await;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -298,8 +297,7 @@ pub async fn share(
     for (id, role) in &sharing.people {
         detail += &format!(", {} ({role})", name(id)?);
     }
-    let meta = service.catalog.share(meta, sharing).await?;
-    service.auth.broadcast_permission_change(Some(&id)).await;
+    let meta = service.share(meta, sharing).await?;
     service.auth.audit.record(&claims, AuditAction::Shared, Some(&id), detail).await;
     Ok(Json(meta))
 }

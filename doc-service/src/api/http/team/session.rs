@@ -121,7 +121,6 @@ pub async fn sign_out(
         service.auth.members.update(|team: &mut Team| Ok(team.account(id)?.passes.remove(pass))).await?;
         service.auth.broadcast_permission_change(None).await;
         service.auth.audit.record(&claims, AuditAction::SignedOut, None, "").await;
-        service.record_revocation(pass).await;
         Ok::<_, HttpError>(StatusCode::NO_CONTENT)
     };
     (session_cookies(&service, &headers, ""), ended.await).into_response()

@@ -1,0 +1,166 @@
+//! Checks random sequences of sharing, removal, trash and data loss against a model of who may read what. To
+//! repeat a run, set `RUSTIDOCS_SEED`.
+
+use std::collections::BTreeSet;
+
+use rustidocs_runtime::rng::{Rng, random_u64};
+use rustidocs_runtime::testing::{Cluster, wait};
+use serde_json::{Value, json};
+
+use crate::support::team::{TestUser, start_fixture};
+
+const NULL: Value = Value::Null;
+
+/// What the users intended for one document. Members are identified by their index.
+#[derive(Default)]
+struct Document {
+    id: String,
+    owner: usize,
+    people: BTreeSet<usize>,
+    is_shared_with_all: bool,
+    is_trashed: bool,
+    /// Each guest, and whether their link is still valid.
+    guests: Vec<(TestUser, bool)>,
+    /// True after data loss. Until the document is shared again, its users may also have too little access.
+    is_rolled_back: bool,
+    /// Earlier contents of the document's metadata and links.
+    past: Vec<[Vec<String>; 2]>,
+}
+
+fn keys(id: &str) -> [String; 2] {
+    ["meta", "links"].map(|name| format!("doc:{{{id}}}:{name}"))
+}
+
+fn read_hash(cluster: &Cluster, key: &str) -> Vec<String> {
+    let fields = cluster.node(cluster.owner_of(key)).connect().call(&["HGETALL", key]);
+    fields.elements().unwrap().iter().map(|it| it.as_str().unwrap().to_owned()).collect()
+}
+
+/// Puts back a hash's earlier content, as a repair does when it discards the end of a log.
+fn roll_back(cluster: &Cluster, key: &str, fields: &[String]) {
+    let mut wire = cluster.node(cluster.owner_of(key)).connect();
+    wire.call(&["DEL", key]);
+    if !fields.is_empty() {
+        wire.call(&Vec::from_iter(["HSET", key].into_iter().chain(fields.iter().map(String::as_str))));
+    }
+}
+
+fn can_read(user: &TestUser, id: &str) -> bool {
+    let response = user.try_request(&format!("GET /documents/{id}?format=info"), NULL);
+    assert!(response.status < 500, "{response:?}");
+    response.status == 200
+}
+
+#[test]
+fn nobody_can_read_more_than_was_intended() {
+    let seed = std::env::var("RUSTIDOCS_SEED").map_or_else(|_| random_u64(), |seed| seed.parse().unwrap());
+    println!("seed {seed}");
+    let (mut rng, (mut stage, root)) = (Rng::from_seed(seed), start_fixture(&[]));
+    let mut pick = |count: usize| rng.below(count as u64) as usize;
+    let members = ["Ana", "Ben", "Cleo", "Dan"].map(|name| root.add_member(name, "write"));
+    let (mut removed, team) = (BTreeSet::new(), read_hash(&stage.cluster, "docs:members"));
+    let mut documents = [0, 1].map(|owner| Document {
+        id: members[owner].create_text("Plan", "text"),
+        owner,
+        ..Document::default()
+    });
+
+    for step in 0..80 {
+        let (document, action) = (&mut documents[pick(2)], pick(20));
+        let id = document.id.clone();
+        if !document.is_trashed {
+            document.past.push(keys(&id).map(|key| read_hash(&stage.cluster, &key)));
+        }
+        println!("step {step}: action {action} on {id}");
+        match action {
+            _ if document.is_trashed && action < 12 => {
+                root.request(&format!("POST /trash/{id}/restore"), NULL);
+                document.is_trashed = false;
+            }
+            0..6 => {
+                (document.owner, document.is_shared_with_all) = (pick(4), pick(4) == 0);
+                (document.people, document.is_rolled_back) = ((0..pick(3)).map(|_| pick(4)).collect(), false);
+                let people: Value = document.people.iter().map(|at| (&members[*at].id, "read")).collect();
+                let workspace = document.is_shared_with_all.then_some("read");
+                let sharing =
+                    json!({ "owner": members[document.owner].id, "people": people, "workspace": workspace });
+                root.request(&format!("PUT /sharing/{id}"), sharing);
+            }
+            6..8 => document.guests.push((root.create_link(&id, json!({ "role": "read" })), true)),
+            8..11 => {
+                if let Some((guest, is_valid)) =
+                    document.guests.iter_mut().find(|(guest, _)| can_read(guest, &id))
+                {
+                    root.request(&format!("DELETE /links/{id}?link={}", guest.id), NULL);
+                    *is_valid = false;
+                }
+            }
+            11 => {
+                root.request(&format!("DELETE /documents/{id}"), NULL);
+                document.is_trashed = true;
+                document.guests.iter_mut().for_each(|(_, is_valid)| *is_valid = false);
+            }
+            12..17 if !document.is_trashed => {
+                // Later states never happened, and neither did the grants in them.
+                document.past.truncate(1 + pick(document.past.len()));
+                let hashes = document.past.last().unwrap();
+                keys(&id).iter().zip(hashes).for_each(|(key, fields)| roll_back(&stage.cluster, key, fields));
+                document.is_rolled_back = true;
+                document.guests.retain(|(guest, is_valid)| !is_valid || hashes[1].contains(&guest.id));
+            }
+            17 if removed.len() < 2 => {
+                let member = pick(4);
+                if removed.insert(member) {
+                    root.request(&format!("DELETE /members/{}", members[member].id), NULL);
+                }
+            }
+            18 => roll_back(&stage.cluster, "docs:members", &team),
+            19 if pick(3) == 0 => {
+                stage.service.kill();
+                stage.service.start();
+            }
+            _ => continue,
+        }
+
+        let lists = members.each_ref().map(|member| member.try_request("GET /documents", NULL).body);
+        for document in &documents {
+            for (at, member) in members.iter().enumerate() {
+                let is_shared =
+                    at == document.owner || document.is_shared_with_all || document.people.contains(&at);
+                let may_read = is_shared && !document.is_trashed && !removed.contains(&at);
+                for reads in [can_read(member, &document.id), lists[at].contains(&document.id)] {
+                    assert!(
+                        reads == may_read || may_read && document.is_rolled_back,
+                        "member {at} reads {}: {reads}",
+                        document.id
+                    );
+                }
+            }
+            for (guest, is_valid) in &document.guests {
+                assert_eq!(can_read(guest, &document.id), *is_valid, "link {}", guest.id);
+            }
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn document_that_loses_its_metadata_is_only_for_administrators() {
+    let (stage, root) = start_fixture(&[]);
+    let (ana, ben) = (root.add_member("Ana", "admin"), root.add_member("Ben", "write"));
+    ana.request("POST /documents", json!({ "kind": "text", "id": "listed" }));
+    let unlisted = ana.create_text("Pay", "secret");
+    stage.cluster.node(stage.cluster.owner_of("docs:{default}")).connect().call(&[
+        "ZREM",
+        "docs:{default}",
+        &unlisted,
+    ]);
+    for (id, is_private) in [("listed", true), (&unlisted, true), ("new", false)] {
+        let mut tab = ana.open(id).await;
+        roll_back(&stage.cluster, &keys(id)[0], &[]);
+        tab.type_text("more").await;
+        wait::until("the document is recreated", || {
+            read_hash(&stage.cluster, &keys(id)[0]).contains(&"created".into())
+        });
+        assert_eq!([can_read(&ana, id), can_read(&ben, id)], [true, !is_private], "{id}");
+    }
+}
