@@ -277,6 +277,7 @@ impl Panel<Account> {
             );
             Ok(())
         });
+        let sessions = self.sessions_button(id, &name);
         let rename = self.button(tr("Rename…"), tr("Your name"), async move |panel| {
             if let Some(name) =
                 dialogs::prompt(&panel.window, [tr("Your name"), "", tr("Name"), tr("_Rename")], &name).await
@@ -287,6 +288,6 @@ impl Panel<Account> {
             }
             Ok(())
         });
-        self.parts.own.extend([row(&title, "", [rename, device].map(Cast::upcast::<gtk::Widget>))]);
+        self.parts.own.extend([row(&title, "", [rename, device, sessions].map(Cast::upcast::<gtk::Widget>))]);
     }
 }

@@ -7,7 +7,7 @@ use adw::prelude::*;
 use hyper::Method;
 use relm4::{adw, gtk};
 use rustidocs_document::users::AccessRole;
-use rustidocs_document::users::member::{AuditAction, AuditEntry, MemberState, TeamMember};
+use rustidocs_document::users::member::{AuditAction, AuditEntry, MemberSession, MemberState, TeamMember};
 use serde_json::{Value, json};
 use shared::limits::AUDIT_LISTED_MAX;
 
@@ -15,7 +15,7 @@ use super::adaptive::wrap_box;
 use super::dialogs;
 use super::panel::{
     Panel, PanelResult, Rows, author_display_name, choice_row, entry_text, format_date_time, join_details,
-    label_for, row, selected_value, translated_choices,
+    label_for, local_time, row, selected_value, translated_choices,
 };
 use crate::i18n::{msgid, tr};
 use crate::session::Api;
@@ -101,25 +101,24 @@ impl Panel<MembersDialog> {
     async fn read(self: &Rc<Self>) -> PanelResult {
         let own: Option<String> = self.api.fetch_field("/access", "member").await?;
         let members: Vec<TeamMember> = self.api.fetch_field("/members", "members").await?;
-        self.parts
-            .list
-            .set(members.iter().filter_map(|member| self.row(member, own.as_ref() == Some(&member.id))));
+        self.parts.list.set(members.iter().filter_map(|member| self.row(member, own.as_deref())));
         Ok(())
     }
 
     fn row(
         self: &Rc<Self>,
-        TeamMember { id, name, email, role, state, .. }: &TeamMember,
-        is_own: bool,
+        TeamMember { id, name, email, role, state, suspended, .. }: &TeamMember,
+        own: Option<&str>,
     ) -> Option<adw::ActionRow> {
         let told = match state {
+            MemberState::Removed => return None,
+            _ if *suspended => tr("Suspended"),
             MemberState::Invited => tr("Invited"),
             MemberState::Active => tr("Active"),
             MemberState::Program => tr("API client"),
-            MemberState::Removed => return None,
         };
         let told = join_details(&[email.as_deref().unwrap_or_default(), told]);
-        if is_own {
+        if own == Some(id) {
             return Some(row(name, &told, [gtk::Label::new(Some(label_for(&ROLES, role))).upcast()]));
         }
         let (path, question) = (format!("/members/{id}"), tr!("Remove {name}?", name));
@@ -135,6 +134,14 @@ impl Panel<MembersDialog> {
                 Ok(())
             });
         invite.set_visible(*state != MemberState::Program);
+        let (member, suspends) = (path.clone(), !*suspended);
+        let label = if suspends { tr("Suspend") } else { tr("Reinstate") };
+        let suspend = self.button(label, &format!("{label}: {name}"), async move |panel| {
+            panel.api.send_command(Method::PATCH, &member, json!({ "suspended": suspends })).await?;
+            panel.read().await
+        });
+        let sessions = self.sessions_button(id, name);
+        sessions.set_visible(*state == MemberState::Active);
         let role = self.dropdown(
             &tr!("Role for {name}", name),
             (&translated_choices(ROLES), role),
@@ -143,15 +150,65 @@ impl Panel<MembersDialog> {
                 done.and(panel.read().await)
             },
         );
+        let new_owner = if own.is_some() { tr("You’ll become the owner of those documents.") } else { "" };
         let remove = self.button(tr("Remove"), &tr!("Remove {name}", name), async move |panel| {
             let hint = tr("They’ll lose access immediately, and their sharing links will stop working. \
                  Their documents will be kept.");
-            if dialogs::confirm(&panel.window, [&question, hint, tr("_Remove")]).await.is_some() {
+            let hint = format!("{hint} {new_owner}");
+            if dialogs::confirm(&panel.window, [&question, hint.trim_end(), tr("_Remove")]).await.is_some() {
                 panel.api.send_command(Method::DELETE, &path, Value::Null).await?;
             }
             panel.read().await
         });
-        Some(row(name, &told, [invite.upcast(), role.upcast(), remove.upcast()]))
+        Some(row(
+            name,
+            &told,
+            [invite.upcast(), sessions.upcast(), role.upcast(), suspend.upcast(), remove.upcast()],
+        ))
+    }
+}
+
+impl<T: 'static> Panel<T> {
+    /// Creates a button that opens a member's sessions.
+    pub fn sessions_button(self: &Rc<Self>, id: &str, name: &str) -> gtk::Button {
+        let (path, title) = (format!("/members/{id}/sessions"), tr!("Sessions of {name}", name));
+        self.button(tr("Sessions"), &title.clone(), async move |parent| {
+            let page = adw::PreferencesPage::new();
+            let parts = SessionsDialog { path: path.clone(), list: Rows::add_to(&page, "") };
+            let panel = Panel::open((&parent.window, parent.api.clone()), &title, (520, 400), &page, parts);
+            panel.run(async |panel| panel.read().await);
+            Ok(())
+        })
+    }
+}
+
+struct SessionsDialog {
+    path: String,
+    list: Rows,
+}
+
+impl Panel<SessionsDialog> {
+    async fn read(self: &Rc<Self>) -> PanelResult {
+        let sessions: Vec<MemberSession> = self.api.fetch_field(&self.parts.path, "sessions").await?;
+        self.parts.list.set(sessions.iter().map(|MemberSession { id, from, expires, current }| {
+            let (path, end) =
+                (format!("{}/{id}", self.parts.path), local_time(expires * 1_000, tr("Expires %x")));
+            let sign_out =
+                self.button(tr("Sign out"), &format!("{}: {from}", tr("Sign out")), async move |panel| {
+                    panel.api.send_command(Method::DELETE, &path, Value::Null).await?;
+                    Box::pin(panel.read()).await
+                });
+            sign_out.set_visible(!current);
+            row(
+                if *current { tr("This device") } else { tr("Another device") },
+                &join_details(&[from, &end]),
+                [sign_out.upcast()],
+            )
+        }));
+        if sessions.is_empty() {
+            self.parts.list.set([row(tr("Not signed in on any device."), "", [])]);
+        }
+        Ok(())
     }
 }
 

@@ -34,7 +34,7 @@ pub struct Panel<T> {
 impl<T: 'static> Panel<T> {
     /// Opens a dialog with this width and height in pixels.
     pub fn open(
-        (parent, api): (&adw::ApplicationWindow, Api),
+        (parent, api): (&(impl IsA<gtk::Window> + IsA<gtk::Widget>), Api),
         title: &str,
         (width, height): (i32, i32),
         content: &impl IsA<gtk::Widget>,

@@ -48,6 +48,12 @@ pub struct MemberCredential {
     /// the holder, so the credential is revoked once one of them is no longer an administrator.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub sponsors: BTreeSet<String>,
+    /// For an invitation, the latest expiry of the resulting session, in Unix seconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub session_limit: Option<u64>,
+    /// For a session, the address that the member signed in from.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub from: String,
 }
 
 /// A member, including service-internal data.
@@ -116,8 +122,7 @@ impl Members {
             return Ok(None);
         }
         let Some([account, pass]) = found.elements() else { return Ok(None) };
-        let member =
-            read::<Account>(account).map(|it| it.member).filter(|it| it.state != MemberState::Removed);
+        let member = read::<Account>(account).map(|it| it.member).filter(TeamMember::has_access);
         Ok(member.map(|member| (member, read(pass).filter(MemberCredential::is_valid))))
     }
 
@@ -182,7 +187,7 @@ impl Team {
 
     fn revoke_orphaned_credentials(&mut self) {
         let members = self.0.values().map(|account| &account.member);
-        let admins = members.filter(|it| it.role == AccessRole::Admin && it.state != MemberState::Removed);
+        let admins = members.filter(|it| it.role == AccessRole::Admin && it.has_access());
         let admins: BTreeSet<String> = admins.map(|admin| admin.id.clone()).collect();
         for (id, account) in &mut self.0 {
             account.passes.retain(|_, pass| {
@@ -273,8 +278,15 @@ impl Team {
                 other.member.name
             )));
         }
-        let member =
-            TeamMember { id: new_id(), name: name.to_owned(), email, role, state, created: now_secs() };
+        let member = TeamMember {
+            id: new_id(),
+            name: name.to_owned(),
+            email,
+            role,
+            state,
+            created: now_secs(),
+            suspended: false,
+        };
         Ok(self.0.entry(member.id.clone()).or_insert(Account {
             member,
             subject: None,
@@ -309,10 +321,16 @@ impl Account {
     ///
     /// # Errors
     ///
-    /// Fails if the account has no valid invitation with this id.
-    pub fn redeem(&mut self, id: &str) -> Result<(TeamMember, String, MemberCredential), MemberError> {
+    /// Fails if the account has no valid invitation with this id, or is suspended.
+    pub fn redeem(
+        &mut self,
+        id: &str,
+        from: &str,
+    ) -> Result<(TeamMember, String, MemberCredential), MemberError> {
         let invitation = self.passes.remove(id).filter(|pass| pass.is_invitation && pass.is_valid());
-        let MemberCredential { by, mut sponsors, .. } = invitation.ok_or(MemberError::Unknown)?;
+        let invitation = invitation.filter(|_| self.member.has_access());
+        let MemberCredential { by, mut sponsors, session_limit, .. } =
+            invitation.ok_or(MemberError::Unknown)?;
         if by.as_ref() != Some(&self.member.id) {
             self.passes.clear();
             sponsors.extend(by);
@@ -321,7 +339,9 @@ impl Account {
         if self.member.state == MemberState::Invited {
             sponsors.clear();
         }
-        Ok(self.issue(MemberCredential { sponsors, ..MemberCredential::valid_for_days(SESSION_DAYS, false) }))
+        let session = MemberCredential::session(from);
+        let expires = session.expires.into_iter().chain(session_limit).min();
+        Ok(self.issue(MemberCredential { sponsors, expires, ..session }))
     }
 
     /// Permanently revokes all of the member's permissions.
@@ -339,6 +359,11 @@ impl MemberCredential {
             expires: Some(now_secs() + days * 24 * 3_600),
             ..Default::default()
         }
+    }
+
+    /// Creates a session for a user at this address.
+    pub fn session(from: &str) -> MemberCredential {
+        MemberCredential { from: from.to_owned(), ..MemberCredential::valid_for_days(SESSION_DAYS, false) }
     }
 
     /// Returns true unless the credential has expired.

@@ -9,7 +9,7 @@ use rustidocs_document::users::member::{AuditAction, MemberState, TeamMember};
 use rustidocs_oidc::{BoxFuture, HttpRequest, HttpResponse, OidcUser, Provider};
 use rustidocs_runtime::client::Encryption;
 use rustidocs_runtime::time::{Duration, timeout};
-use shared::limits::{JWKS_BYTES_MAX, MEMBERS_MAX, SESSION_DAYS};
+use shared::limits::{JWKS_BYTES_MAX, MEMBERS_MAX};
 
 use super::authorizer::now_secs;
 use super::claims::{TokenValidationError, is_valid_user};
@@ -60,7 +60,7 @@ impl Auth {
         let exchange = |team: &mut Team| {
             let claims = claims.as_ref().map_err(|_| MemberError::Unknown)?;
             let account = team.account(claims.member().unwrap_or_default())?;
-            account.redeem(claims.pass.as_deref().unwrap_or_default())
+            account.redeem(claims.pass.as_deref().unwrap_or_default(), &from)
         };
         let issued =
             if claims.is_ok() { self.members.update(exchange).await } else { Err(MemberError::Unknown) };
@@ -94,8 +94,7 @@ impl Auth {
         from: String,
     ) -> Result<(TeamMember, String), MemberError> {
         let issue = |team: &mut Team| {
-            Ok(link_account(team, person, domains)?
-                .issue(MemberCredential::valid_for_days(SESSION_DAYS, false)))
+            Ok(link_account(team, person, domains)?.issue(MemberCredential::session(&from)))
         };
         let issued = self.members.update(issue).await?;
         Ok(self.complete_sign_in(issued, from, "identity provider").await)
@@ -162,6 +161,7 @@ fn find_or_create_member(
         (Some(member), _) if member.state == MemberState::Removed => {
             refused(format!("{} was removed", member.name))
         }
+        (Some(member), _) if member.suspended => refused(format!("{} is suspended", member.name)),
         (Some(member), _) => Ok(member.id.clone()),
         (None, None) => refused("the identity provider did not return a verified email address".to_owned()),
         (None, Some(email)) if is_unconfirmed => refused(format!(

@@ -1,4 +1,4 @@
-// A signed-in member opens links that belong to other members.
+// A signed-in member opens links that belong to other members, and manages their sessions.
 
 import { accessible, faults, person, serve } from './chromium.mjs'
 
@@ -27,6 +27,21 @@ await serve({
     await open(`join=${eve}`)
     await press('Switch account')
     await isSignedInAs('Eve')
+    return faults
+  },
+
+  async manageMember () {
+    await press('Main menu')
+    await page.getByRole('menuitem', { name: 'Members' }).click()
+    await press('Suspend: Mal')
+    await page.getByText('Suspended').waitFor()
+    await press('Reinstate: Mal')
+    await page.getByText('Suspended').waitFor({ state: 'detached' })
+    await press('Sessions of Mal')
+    await page.getByText('Another device').waitFor()
+    await accessible(page)
+    await press('Sign out: 127.0.0.1')
+    await page.getByText('Not signed in on any device.').waitFor()
     return faults
   }
 })

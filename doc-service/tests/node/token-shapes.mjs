@@ -27,7 +27,7 @@ await once(server.listen(process.argv[2], '127.0.0.1'), 'listening')
 
 const part = value => Buffer.from(JSON.stringify(value)).toString('base64url')
 
-/** Returns true if the user is signed in, or else the rejection message. */
+/** Returns the session token, or else the rejection message. */
 async function signIn ({ service, user, token, userinfo }) {
   const start = await fetch(`http://${service}/oidc`, { redirect: 'manual' })
   const { state, nonce } = Object.fromEntries(new URL(start.headers.get('location')).searchParams)
@@ -38,7 +38,7 @@ async function signIn ({ service, user, token, userinfo }) {
   replies['/userinfo'] = { ...user, ...userinfo }
   const headers = { cookie: start.headers.getSetCookie()[0].split(';')[0] }
   const end = await fetch(`http://${service}/oidc?${new URLSearchParams({ state, code: 'any' })}`, { redirect: 'manual', headers })
-  return end.status === 303 || await end.text()
+  return end.status === 303 ? { token: end.headers.getSetCookie()[0].split(/[=;]/)[1] } : await end.text()
 }
 
 for await (const line of readline.createInterface({ input: process.stdin })) {

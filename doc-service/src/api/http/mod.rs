@@ -79,6 +79,8 @@ pub fn router(replicas: Arc<Replicas>) -> Router {
         .route("/members", get(team::members::list).post(team::members::add))
         .route("/members/{id}", patch(team::members::change).delete(team::members::remove))
         .route("/members/{id}/invitations", post(team::members::invite))
+        .route("/members/{id}/sessions", get(team::session::list))
+        .route("/members/{id}/sessions/{session}", delete(team::session::end))
         .route("/audit", get(team::members::audit))
         .route(
             "/session",

@@ -227,6 +227,22 @@ impl Catalog {
         self.set(Meta { sharing: Some(sharing), sharing_version, ..meta }, &fields).await
     }
 
+    /// Gives a removed member's documents a new owner.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a cluster request fails. Some documents may already have been transferred.
+    pub async fn transfer_ownership(&self, from: &str, to: &str) -> Result<(), CatalogError> {
+        for ids in self.documents.ids(DEFAULT_WORKSPACE, 0, usize::MAX).await?.chunks(DOCUMENTS_LISTED_MAX) {
+            for meta in self.documents.find_existing(ids).await? {
+                let Some(mut sharing) = meta.sharing.clone().filter(|it| it.owner == from) else { continue };
+                sharing.people.remove(to);
+                self.share(meta, Sharing { owner: to.to_owned(), ..sharing }, None).await?;
+            }
+        }
+        Ok(())
+    }
+
     /// Every metadata change gets a new timestamp, which is how other services detect it.
     async fn set(&self, meta: Meta, fields: &[(&str, &str)]) -> Result<Meta, CatalogError> {
         let modified = now_ms().max(meta.modified + 1);

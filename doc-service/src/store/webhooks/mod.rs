@@ -52,6 +52,9 @@ pub struct Webhook {
     /// The signing secret. Only returned once, when the webhook is added.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub secret: String,
+    /// The member who added the webhook. It is removed when they are no longer an administrator.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub by_member: Option<String>,
 }
 
 /// Request to add a webhook.
@@ -128,6 +131,7 @@ impl Webhooks {
     pub async fn add(
         &self,
         CreateWebhookRequest { url, events }: CreateWebhookRequest,
+        by_member: Option<String>,
     ) -> Result<Webhook, WebhookError> {
         let url = validate_url(&url).map_err(|why| WebhookError::Invalid("url", why))?;
         let mut events = events.unwrap_or(vec![EventType::Created, EventType::Changed, EventType::Deleted]);
@@ -146,7 +150,7 @@ impl Webhooks {
         rng::fill(&mut key);
         let (id, secret) =
             (format!("{:016x}", rng::random_u64()), format!("{SECRET_PREFIX}{}", STANDARD.encode(key)));
-        let webhook = Webhook { id, url: url.into(), events, secret };
+        let webhook = Webhook { id, url: url.into(), events, secret, by_member };
         let json = serde_json::to_vec(&webhook).unwrap_or_default();
         self.client.call(Command::new("HSET").key(KEY).arg(&webhook.id).arg(json).idempotent()).await?;
         self.announce().await;
@@ -179,6 +183,18 @@ impl Webhooks {
         }
         self.announce().await;
         DeliveryQueue::new(&self.client, id).clear().await.map(|()| true)
+    }
+
+    /// Removes the webhooks that a member added.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the cluster is unavailable.
+    pub async fn remove_added_by(&self, member: &str) -> Result<(), ClientError> {
+        for webhook in self.read().await?.iter().filter(|it| it.by_member.as_deref() == Some(member)) {
+            self.remove(&webhook.id).await?;
+        }
+        Ok(())
     }
 
     /// Queues a document creation event.

@@ -2,8 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use rustidocs_runtime::testing::ports;
+use rustidocs_runtime::testing::{ports, wait};
 use serde_json::{Value, json};
+use shared::limits::SESSION_DAYS;
 
 use crate::support::fixture::start_service_on;
 use crate::support::http::{TestResponse, send};
@@ -124,12 +125,13 @@ fn member_cannot_take_the_name_of_another() {
 }
 
 #[test]
-fn browser_asks_before_switching_to_another_account() {
+fn browser_asks_before_switching_accounts_and_manages_sessions() {
     let (stage, root) = start_fixture(&[]);
-    let [(_, ana), (_, eve)] = ["Ana", "Eve"].map(|name| root.invite(name, "write"));
+    let [(_, ana), (_, eve)] = ["Ana", "Eve"].map(|name| root.invite(name, "admin"));
     let mut browser = Yjs::run(&["accounts.mjs", &stage.address()]);
     let token = root.add_member("Mal", "write").token;
     assert_eq!(browser.call("switch", json!({ "ana": ana, "eve": eve, "token": token })), json!([]));
+    assert_eq!(browser.call("manageMember", json!({})), json!([]));
 }
 
 #[test]
@@ -137,7 +139,7 @@ fn token_shapes_of_common_identity_providers_are_supported() {
     let port = ports::free_port().to_string();
     let issuer = format!("http://127.0.0.1:{port}");
     let options = ["--oidc-issuer", &issuer, "--oidc-client-id", "docs", "--oidc-domain", "team.example"];
-    let (stage, _root) = start_fixture(&options);
+    let (stage, root) = start_fixture(&options);
     let keys = write_keys(stage.cluster.dir().path());
     let trust = [&keys[0], &keys[1], "--oidc-trust-email", "--oidc-audience", "project"];
     let trusting = start_service_on(&stage.cluster, &[&options[..], &trust].concat());
@@ -163,8 +165,75 @@ fn token_shapes_of_common_identity_providers_are_supported() {
                 json!({ "service": service, "user": user, "token": token, "userinfo": userinfo }),
             )
         });
-        assert_eq!(results.each_ref().map(|it| *it == true), expected, "{shape}: {results:?}");
+        assert_eq!(results.each_ref().map(|it| it["token"].is_string()), expected, "{shape}: {results:?}");
     }
+
+    // Adding a device does not extend a session from the provider, and a suspended member cannot sign in.
+    let request = json!({ "service": stage.address(), "user": { "sub": "0", "email_verified": true } });
+    let mut user = root.clone();
+    user.token = provider.call("signIn", request.clone())["token"].as_str().unwrap().to_owned();
+    let access = user.get("/access");
+    let (id, expires) = (access["member"].as_str().unwrap(), access["expires"].as_i64().unwrap());
+    wait::until("a new session would expire later", || {
+        seconds_from_now(SESSION_DAYS as i64 * 86_400) > expires
+    });
+    assert_eq!(user.sign_in_as(id).get("/access")["expires"], expires);
+    root.request(&format!("PATCH /members/{id}"), json!({ "suspended": true }));
+    assert!(provider.call("signIn", request).to_string().contains("is suspended"));
+}
+
+#[test]
+fn sessions_can_be_listed_and_ended() {
+    let (_stage, root) = start_fixture(&[]);
+    let laptop = root.add_member("Ana", "write");
+    let (phone, path) = (laptop.sign_in_as(&laptop.id), format!("/members/{}/sessions", laptop.id));
+    let invitation =
+        phone.request(&format!("POST /members/{}/invitations", phone.id), NULL)["address"].take();
+    let mut sessions = laptop.get(&path)["sessions"].as_array().unwrap().clone();
+    sessions.sort_by_key(|session| session["current"] == true);
+    assert_eq!((sessions.len(), &sessions[0]["from"]), (2, &json!("127.0.0.1")));
+    let status = |user: &TestUser| user.try_request("GET /documents", NULL).status;
+    for (by, session, expected) in [(&laptop, &sessions[0], [200, 401]), (&root, &sessions[1], [401, 401])] {
+        by.request(&format!("DELETE {path}/{}", session["id"].as_str().unwrap()), NULL);
+        assert_eq!([&laptop, &phone].map(status), expected);
+    }
+    let invitation = invitation.as_str().unwrap().split_once("#join=").unwrap().1;
+    assert_eq!(root.try_request("POST /session", json!({ "invitation": invitation })).status, 401);
+}
+
+#[test]
+fn suspended_member_has_no_access_until_reinstated() {
+    let (_stage, root) = start_fixture(&[]);
+    let ana = root.add_member("Ana", "write");
+    let id = ana.create_text("Plan", "text");
+    let guest = ana.create_link(&id, json!({ "role": "read" }));
+    for (suspended, status) in [(true, 401), (false, 200)] {
+        root.request(&format!("PATCH /members/{}", ana.id), json!({ "suspended": suspended }));
+        assert_eq!(
+            [&ana, &guest].map(|user| user.try_request(&format!("GET /documents/{id}"), NULL).status),
+            [status; 2]
+        );
+    }
+}
+
+#[test]
+fn removal_transfers_documents_and_stops_webhooks() {
+    let (_stage, root) = start_fixture(&[]);
+    let [ana, eve, ben] = [("Ana", "admin"), ("Eve", "admin"), ("Ben", "write")]
+        .map(|(name, role)| root.add_member(name, role));
+    let id = eve.create_text("Plan", "text");
+    for admin in [&ana, &eve] {
+        admin.request(
+            "POST /webhooks",
+            json!({ "url": "http://127.0.0.1:1/", "events": ["document.deleted"] }),
+        );
+    }
+    assert_eq!(ana.try_request(&format!("DELETE /members/{0}?new_owner={0}", eve.id), NULL).status, 409);
+    ana.request(&format!("DELETE /members/{}?new_owner={}", eve.id, ben.id), NULL);
+    assert_eq!(role(&ben, &id), "admin");
+    assert_eq!(root.list_field("/webhooks", "webhooks", "by_member"), [&ana.id[..]]);
+    ana.request(&format!("DELETE /members/{}", ben.id), NULL);
+    assert_eq!(root.get(&format!("/documents/{id}?format=info"))["sharing"]["owner"], ana.id);
 }
 
 #[test]

@@ -225,6 +225,9 @@ fn insufficient_role_cases([ben, rita]: &[TestUser; 2]) -> Vec<RejectionCase> {
         (format!("PATCH {other}"), &name),
         (format!("DELETE {other}"), &null),
         (format!("POST {other}/invitations"), &null),
+        (format!("PATCH {own}"), &json!({ "suspended": false })),
+        (format!("GET {other}/sessions"), &null),
+        (format!("DELETE {other}/sessions/1"), &null),
     ] {
         add(&request, body, &[(&ben.token, 403, "admin role"), (&owner, 403, elsewhere)]);
     }

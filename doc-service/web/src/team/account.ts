@@ -5,14 +5,15 @@ import { LIST_PATH, ROOT } from '../address'
 import { type RequestError, request } from '../api'
 import { discard, unsent } from '../comments/unsent'
 import { deleteEdits, hasEdits } from '../database'
-import type { Access, IssuedCredential, SignInMethods } from '../generated/http'
+import type { Access, IssuedCredential, MemberSession, SessionList, SignInMethods } from '../generated/http'
 import { messages } from '../messages'
 import { deleteCopies } from '../offline/copies'
 import { claimsOf, clearTokens, hasSession } from '../tokens'
 import { copyField, openDialog, promptText } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
 import type { MenuItem } from '../ui/menu'
-import { RequestRunner } from '../ui/panel'
+import { entry, RequestRunner } from '../ui/panel'
+import { formatDay } from '../ui/time'
 import { renameMember } from './name'
 
 const words = messages.team
@@ -88,6 +89,24 @@ export const showCredential = ({ address, token }: IssuedCredential): HTMLElemen
     ? [copyField(words.token, token ?? ''), h('p', { class: 'hint' }, words.tokenHint)]
     : [copyField(words.invitation, location.origin + ROOT + address), h('p', { class: 'hint' }, words.invitationHint)]
 
+/** Opens the list of a member's sessions. */
+export function openSessions(member: string, name: string): void {
+  const [attempts, path] = [new RequestRunner(), `/members/${member}/sessions`]
+  const list = h('ul', { class: 'entries', 'aria-label': words.sessions })
+  const row = ({ id, from, expires, current }: MemberSession): HTMLElement => {
+    const end = (): Promise<void> => request('DELETE', `${path}/${id}`).then(read)
+    const facts = [from, messages.until(formatDay(expires * 1_000))].filter(Boolean).join(' · ')
+    if (current) return entry(words.thisDevice, facts)
+    return entry(words.otherDevice, facts, attempts.button(words.signOut, end, `${words.signOut}: ${from}`))
+  }
+  const read = async (): Promise<void> => {
+    const { sessions } = await request<SessionList>('GET', path)
+    fill(list, ...sessions.map(row), sessions.length === 0 && entry(words.noSessions, ''))
+  }
+  openDialog(words.sessionsOf(name), [list, attempts.error])
+  void attempts.run(read)
+}
+
 /** Returns the menu items for the user's own account. */
 export function accountItems({ member, name }: Access): MenuItem[] {
   if (member == null) return []
@@ -107,6 +126,7 @@ export function accountItems({ member, name }: Access): MenuItem[] {
   return [
     { label: messages.yourName, run: () => promptText(messages.yourName, words.name, name ?? '', messages.useName, rename) },
     { label: words.anotherDevice, run: addDevice },
+    { label: words.sessions, run: () => openSessions(member, name ?? '') },
     {
       label: words.signOut,
       run: async () => {

@@ -8,7 +8,7 @@ import { openDialog } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
 import { entry, RequestRunner } from '../ui/panel'
 import { formatMinute } from '../ui/time'
-import { invitationFor, showCredential } from './account'
+import { invitationFor, openSessions, showCredential } from './account'
 
 const words = messages.team
 
@@ -22,26 +22,31 @@ export function openMembers(self?: string): void {
   const attempts = new RequestRunner()
   const [list, made] = [h('ul', { class: 'entries', 'aria-label': words.members }), h('div', { role: 'status' })]
   const read = async (): Promise<void> => fill(list, ...(await readMembers()).filter(({ state }) => state !== 'removed').map(row))
-  const row = ({ id, name, email, role, state }: TeamMember): HTMLElement => {
+  const row = ({ id, name, email, role, state, suspended }: TeamMember): HTMLElement => {
     const path = `/members/${id}`
-    const facts = [email, words.states[state]].filter(Boolean).join(' · ')
+    const facts = [email, suspended ? words.suspended : words.states[state]].filter(Boolean).join(' · ')
     if (id === self) return entry(name, facts, h('span', { class: 'quiet' }, words.roles[role]))
     const run = async (): Promise<void> => {
       await request('DELETE', path)
       await attempts.run(read)
     }
     const confirmAction = (): void => {
-      openDialog(words.removeQuestion(name), [h('p', {}, words.removeHint)], { label: words.remove, isDangerous: true, run })
+      const hints = [words.removeHint, self !== undefined && words.newOwnerHint].map(hint => hint && h('p', {}, hint))
+      openDialog(words.removeQuestion(name), hints, { label: words.remove, isDangerous: true, run })
     }
     const invite = async (): Promise<void> => {
       fill(made, h('b', {}, name), ...(await invitationFor(id)))
       made.scrollIntoView({ block: 'nearest' })
     }
+    const toggle = suspended ? words.reinstate : words.suspend
+    const suspend = (): Promise<void> => request('PATCH', path, { body: { suspended: !suspended } }).then(read)
     return entry(
       name,
       facts,
       state !== 'program' && attempts.button(words.inviteAgain, invite, `${words.inviteAgain}: ${name}`),
+      state === 'active' && attempts.button(words.sessions, () => openSessions(id, name), words.sessionsOf(name)),
       attempts.choice(`${words.role}: ${name}`, ROLES, role, role => request('PATCH', path, { body: { role } })),
+      attempts.button(toggle, suspend, `${toggle}: ${name}`),
       attempts.button(words.remove, confirmAction, `${words.remove}: ${name}`),
     )
   }

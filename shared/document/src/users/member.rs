@@ -22,6 +22,29 @@ pub struct TeamMember {
     pub state: MemberState,
     /// When the member was invited, in Unix seconds.
     pub created: u64,
+    /// True if the member and their share links have no access until an administrator reinstates them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub suspended: bool,
+}
+
+impl TeamMember {
+    /// Returns true unless the member is removed or suspended.
+    pub fn has_access(&self) -> bool {
+        self.state != MemberState::Removed && !self.suspended
+    }
+}
+
+/// A device on which a member is signed in.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct MemberSession {
+    /// Session id.
+    pub id: String,
+    /// The address that the member signed in from. Empty if unknown.
+    pub from: String,
+    /// When the session ends, in Unix seconds.
+    pub expires: u64,
+    /// True for the session that made the request.
+    pub current: bool,
 }
 
 /// A member's status.

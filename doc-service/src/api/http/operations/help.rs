@@ -78,8 +78,9 @@ Permissions, if authentication is enabled (Authorization: Bearer TOKEN, or ?toke
   PUT    /sharing/ID                                  {\"owner\": \"MEMBER\", \"workspace\": \"read\", \"people\": {\"MEMBER\": \"write\"}}
   GET    /members                                     users and API clients (docs/using/sharing.md)
   POST   /members                                     {\"name\": \"Ben\", \"role\": \"write\"}, with \"email\" or \"program\": true
-  PATCH  /members/MEMBER                              {\"name\": \"…\", \"role\": \"…\"}
-  DELETE /members/MEMBER                              also revokes their sessions and links
+  PATCH  /members/MEMBER                              {\"name\": \"…\", \"role\": \"…\", \"suspended\": true}
+  DELETE /members/MEMBER                              also revokes their sessions and links; ?new_owner=MEMBER
+  GET    /members/MEMBER/sessions                     DELETE …/sessions/SESSION ends one
   POST   /members/MEMBER/invitations                  to sign in on another device
   POST   /session                                     {\"invitation\": \"TOKEN\"}; DELETE signs out
   GET    /audit                                       newest first; ?before=ID

@@ -33,7 +33,7 @@ use crate::replica::calls::call::ProblemDetails;
         comments::list, comments::change,
         shortcuts::star, shortcuts::unstar, shortcuts::opened, shortcuts::copy,
         members::list, members::add, members::change, members::remove, members::invite, members::share, members::audit,
-        session::ways, session::sign_in, session::sign_out,
+        session::ways, session::sign_in, session::sign_out, session::list, session::end,
         trash::list, trash::status, trash::restore, trash::purge,
         files::import, crate::api::http::documents::text_files::paste, roots::list, roots::remove,
         access::access, links::list, links::make, links::change, links::revoke,

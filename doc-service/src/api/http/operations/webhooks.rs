@@ -53,7 +53,7 @@ pub async fn add(
     body: Result<Json<CreateWebhookRequest>, JsonRejection>,
 ) -> Result<(StatusCode, Json<Webhook>), HttpError> {
     service.auth.require_global_role(&claims, AccessRole::Admin)?;
-    match service.catalog.webhooks.add(body?.0).await {
+    match service.catalog.webhooks.add(body?.0, claims.member().map(str::to_owned)).await {
         Ok(webhook) => Ok((StatusCode::CREATED, Json(webhook))),
         Err(WebhookError::Invalid(field, why)) => {
             Err(Problem::invalid(why).with_pointer(&format!("/{field}")).into())

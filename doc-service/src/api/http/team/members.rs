@@ -57,6 +57,17 @@ pub struct CreateMemberRequest {
 pub struct MemberChange {
     name: Option<String>,
     role: Option<AccessRole>,
+    /// True to suspend the member, false to reinstate them.
+    suspended: Option<bool>,
+}
+
+/// Query parameters for `DELETE /members/{ID}`.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct RemovalQuery {
+    /// The member who takes over the documents. Defaults to the caller, if the caller is a member.
+    new_owner: Option<String>,
 }
 
 /// A member and their new credential, which is only shown once.
@@ -137,7 +148,7 @@ pub async fn add(
         team.check_name(&name, "", true)?;
         let (state, pass) = match program {
             true => (MemberState::Program, MemberCredential::default()),
-            false => (MemberState::Invited, invitation(team, &claims)?),
+            false => (MemberState::Invited, invitation(&service, team, &claims, None)?),
         };
         Ok(team.add(name.trim(), email.as_deref(), role, state)?.issue(pass))
     })
@@ -162,7 +173,7 @@ pub async fn invite(
     let Path(id) = id?;
     require_admin_or_self(&service, &claims, Some(&id))?;
     issue_credential(&service, &claims, |team| {
-        let (pass, account) = (invitation(team, &claims)?, team.account(&id)?);
+        let (pass, account) = (invitation(&service, team, &claims, Some(&id))?, team.account(&id)?);
         match account.member.state {
             MemberState::Program => {
                 Err(MemberError::Conflict("an API client can have only one token".into()))
@@ -173,12 +184,12 @@ pub async fn invite(
     .await
 }
 
-/// Changes a member's name or role. Users can change their own name.
+/// Changes a member's name or role, or suspends or reinstates them. Users can change their own name.
 ///
 /// # Errors
 ///
 /// Fails if permission is denied, the member does not exist, the name is in use, or an administrator tried to
-/// change their own role.
+/// change their own role or suspension.
 #[utoipa::path(patch, path = "/members/{id}", tag = "rights", operation_id = "change_member", params(MemberPath),
     request_body = MemberChange,
     responses((status = 200, description = "The member was updated.", body = TeamMember)))]
@@ -191,9 +202,9 @@ pub async fn change(
 ) -> Result<Json<TeamMember>, HttpError> {
     let Path(id) = id?;
     require_admin_or_self(&service, &claims, Some(&id))?;
-    let Json(MemberChange { name, role }) = body?;
+    let Json(MemberChange { name, role, suspended }) = body?;
     name.as_deref().map_or(Ok(()), check_name)?;
-    if role.is_some() {
+    if role.is_some() || suspended.is_some() {
         require_admin_not_self(&service, &claims, &id)?;
     }
     let change = |team: &mut Team| {
@@ -204,10 +215,12 @@ pub async fn change(
         let old = member.name.clone();
         (member.name, member.role) =
             (name.as_deref().unwrap_or(&old).trim().to_owned(), role.unwrap_or(member.role));
+        member.suspended = suspended.unwrap_or(member.suspended);
         Ok((old, member.clone()))
     };
     let (old, member) = service.auth.members.update(change).await?;
     service.auth.broadcast_permission_change(None).await;
+    let status = suspended.map_or("", |suspended| if suspended { ", suspended" } else { ", reinstated" });
     let renamed = if old == member.name { String::new() } else { format!("{old} → ") };
     service
         .auth
@@ -216,37 +229,51 @@ pub async fn change(
             &claims,
             AuditAction::ChangedMember,
             None,
-            format!("{renamed}{} ({})", member.name, member.role),
+            format!("{renamed}{} ({}{status})", member.name, member.role),
         )
         .await;
+    if member.role != AccessRole::Admin || member.suspended {
+        service.catalog.webhooks.remove_added_by(&id).await?;
+    }
     Ok(Json(member))
 }
 
 /// Permanently removes a member. Their sessions and share links are revoked, including any that are in use.
-/// Their documents are kept.
+/// Their webhooks are removed, and their documents get a new owner. Repeat the request if it fails.
 ///
 /// # Errors
 ///
 /// Fails if the caller is not an administrator, the caller tries to remove their own account, or the member
 /// does not exist.
-#[utoipa::path(delete, path = "/members/{id}", tag = "rights", operation_id = "remove_member", params(MemberPath),
+#[utoipa::path(delete, path = "/members/{id}", tag = "rights", operation_id = "remove_member",
+    params(MemberPath, RemovalQuery),
     responses((status = 204, description = "Removed successfully.")))]
 pub async fn remove(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    _: EmptyQuery,
+    query: Result<Query<RemovalQuery>, QueryRejection>,
     id: Id,
 ) -> Result<StatusCode, HttpError> {
     let Path(id) = id?;
     require_admin_not_self(&service, &claims, &id)?;
+    let new_owner = query?.0.new_owner.or_else(|| claims.member().map(str::to_owned));
     let remove = |team: &mut Team| {
-        let account = team.account(&id)?;
+        let account = team.0.get_mut(&id).ok_or(MemberError::Unknown)?;
         account.remove();
-        Ok(account.member.name.clone())
+        let name = account.member.name.clone();
+        match new_owner.as_ref().map(|owner| team.account(owner)).transpose() {
+            Ok(Some(owner)) => Ok(format!("{name} (new owner: {})", owner.member.name)),
+            Ok(None) => Ok(name),
+            Err(_) => Err(MemberError::Conflict("the new owner must be another member".into())),
+        }
     };
-    let name = service.auth.members.update(remove).await?;
+    let detail = service.auth.members.update(remove).await?;
     service.auth.broadcast_permission_change(None).await;
-    service.auth.audit.record(&claims, AuditAction::RemovedMember, None, name).await;
+    service.auth.audit.record(&claims, AuditAction::RemovedMember, None, detail).await;
+    service.catalog.webhooks.remove_added_by(&id).await?;
+    if let Some(new_owner) = new_owner {
+        service.catalog.transfer_ownership(&id, &new_owner).await?;
+    }
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -323,12 +350,21 @@ pub async fn audit(
 }
 
 /// Creates an invitation, which depends on the same administrators as the creator's session.
-fn invitation(team: &Team, by: &Claims) -> Result<MemberCredential, MemberError> {
+fn invitation(
+    service: &Service,
+    team: &Team,
+    by: &Claims,
+    member: Option<&str>,
+) -> Result<MemberCredential, MemberError> {
     let mut pass = MemberCredential::valid_for_days(INVITATION_DAYS, true);
     if let Some((id, session)) = by.member().zip(by.pass.as_ref()) {
         // The session may have ended since the request was authenticated.
-        let session = team.0.get(id).and_then(|it| it.passes.get(session)).ok_or(MemberError::Unknown)?;
+        let account = team.0.get(id).ok_or(MemberError::Unknown)?;
+        let session = account.passes.get(session).ok_or(MemberError::Unknown)?;
         (pass.by, pass.sponsors) = (Some(id.to_owned()), session.sponsors.clone());
+        // Only the identity provider can confirm that the user still has an account there.
+        let uses_provider = service.oidc.is_some() && account.subject.is_some();
+        pass.session_limit = session.expires.filter(|_| uses_provider && member == Some(id));
     }
     Ok(pass)
 }
@@ -364,7 +400,11 @@ fn require_member(service: &Service, claims: &Claims) -> Result<(), HttpError> {
 }
 
 /// Checks that the caller is either an administrator or the given member.
-fn require_admin_or_self(service: &Service, claims: &Claims, member: Option<&str>) -> Result<(), HttpError> {
+pub(super) fn require_admin_or_self(
+    service: &Service,
+    claims: &Claims,
+    member: Option<&str>,
+) -> Result<(), HttpError> {
     require_member(service, claims)?;
     let is_allowed = claims.role == AccessRole::Admin || member.is_some() && claims.member() == member;
     if is_allowed { Ok(()) } else { Err(AccessDenied::Role(AccessRole::Admin).into()) }

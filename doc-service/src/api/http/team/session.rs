@@ -1,20 +1,22 @@
 //! `/session` and `/oidc`: member sign-in and sign-out. Browsers receive the session token in a cookie that
 //! scripts cannot read.
 
+use std::cmp::Reverse;
 use std::sync::Arc;
 
 use axum::Json;
-use axum::extract::rejection::{JsonRejection, QueryRejection};
-use axum::extract::{Query, State};
+use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
+use axum::extract::{Path, Query, State};
 use axum::http::header::{CACHE_CONTROL, LOCATION, ORIGIN, SET_COOKIE};
 use axum::http::{HeaderMap, HeaderName, StatusCode};
 use axum::response::{AppendHeaders, IntoResponse, Response};
-use rustidocs_document::users::member::{AuditAction, TeamMember};
+use rustidocs_document::users::member::{AuditAction, MemberSession, TeamMember};
 use rustidocs_oidc::Transport;
 use serde::{Deserialize, Serialize};
 use shared::limits::SESSION_DAYS;
 use utoipa::ToSchema;
 
+use super::members::{MemberPath, require_admin_or_self};
 use crate::api::http::caller::{ClientAddress, SESSION_COOKIE, cookie};
 use crate::api::http::operations::help::substitute_urls;
 use crate::api::http::{Caller, EmptyQuery, HttpError};
@@ -54,6 +56,12 @@ pub struct NewSession {
     /// The session token. Browsers get a cookie instead.
     #[serde(skip_serializing_if = "Option::is_none")]
     token: Option<String>,
+}
+
+/// A member's sessions.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct SessionList {
+    sessions: Vec<MemberSession>,
 }
 
 /// Query parameters for `/oidc`. Providers may add others.
@@ -118,12 +126,78 @@ pub async fn sign_out(
             .member()
             .zip(claims.pass.as_ref())
             .ok_or_else(|| HttpError::conflict("not a session token"))?;
-        service.auth.members.update(|team: &mut Team| Ok(team.account(id)?.passes.remove(pass))).await?;
-        service.auth.broadcast_permission_change(None).await;
-        service.auth.audit.record(&claims, AuditAction::SignedOut, None, "").await;
-        Ok::<_, HttpError>(StatusCode::NO_CONTENT)
+        end_session(&service, &claims, id, pass).await
     };
     (session_cookies(&service, &headers, ""), ended.await).into_response()
+}
+
+/// Lists a member's sessions, latest expiry first.
+///
+/// # Errors
+///
+/// Fails if the member does not exist, or the caller is neither that member nor an administrator.
+#[utoipa::path(get, path = "/members/{id}/sessions", tag = "rights", operation_id = "list_sessions", params(MemberPath),
+    responses((status = 200, description = "The list of sessions.", body = SessionList)))]
+pub async fn list(
+    State(service): State<Arc<Service>>,
+    Caller(claims): Caller,
+    _: EmptyQuery,
+    id: Result<Path<String>, PathRejection>,
+) -> Result<Json<SessionList>, HttpError> {
+    let Path(id) = id?;
+    require_admin_or_self(&service, &claims, Some(&id))?;
+    let passes = std::mem::take(&mut service.auth.members.team().await?.account(&id)?.passes);
+    let sessions =
+        passes.into_iter().filter(|(_, it)| !it.is_invitation && it.is_valid()).filter_map(|(id, it)| {
+            Some(MemberSession {
+                current: claims.pass.as_ref() == Some(&id),
+                id,
+                from: it.from,
+                expires: it.expires?,
+            })
+        });
+    let mut sessions: Vec<_> = sessions.collect();
+    sessions.sort_by_key(|session| Reverse(session.expires));
+    Ok(Json(SessionList { sessions }))
+}
+
+/// Ends one of a member's sessions, including its open connections. Succeeds if it has already ended.
+///
+/// # Errors
+///
+/// Fails if the member does not exist, or the caller is neither that member nor an administrator.
+#[utoipa::path(delete, path = "/members/{id}/sessions/{session}", tag = "rights", operation_id = "end_session",
+    params(MemberPath, ("session" = String, Path, description = "The session id.")),
+    responses((status = 204, description = "The session has ended.")))]
+pub async fn end(
+    State(service): State<Arc<Service>>,
+    Caller(claims): Caller,
+    _: EmptyQuery,
+    path: Result<Path<(String, String)>, PathRejection>,
+) -> Result<StatusCode, HttpError> {
+    let Path((id, session)) = path?;
+    require_admin_or_self(&service, &claims, Some(&id))?;
+    end_session(&service, &claims, &id, &session).await
+}
+
+async fn end_session(
+    service: &Service,
+    by: &Claims,
+    id: &str,
+    session: &str,
+) -> Result<StatusCode, HttpError> {
+    let end = |team: &mut Team| {
+        let account = team.account(id)?;
+        // A stolen session could return through an invitation that it created.
+        let is_own = by.pass.as_deref() == Some(session);
+        account.passes.retain(|other, pass| other != session && (is_own || pass.by.as_deref() != Some(id)));
+        Ok(account.member.name.clone())
+    };
+    let name = service.auth.members.update(end).await?;
+    service.auth.broadcast_permission_change(None).await;
+    let detail = if by.member() == Some(id) { String::new() } else { name };
+    service.auth.audit.record(by, AuditAction::SignedOut, None, detail).await;
+    Ok(StatusCode::NO_CONTENT)
 }
 
 /// Redirects to the identity provider and handles its callback. Errors are user-facing.
