@@ -15,6 +15,7 @@ use shared::limits::{FILES_HELD_MAX, PERSON_FILES_HELD_MAX, SIGN_INS_MAX};
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 use tokio::sync::Semaphore;
 
+use crate::auth::members::MemberError;
 use crate::auth::quota::Quotas;
 use crate::auth::revocations::sharing_id;
 use crate::auth::sign_in::OidcSettings;
@@ -202,7 +203,7 @@ impl Service {
     }
 
     /// Returns a document's metadata. For an implicitly created document, this creates the metadata
-    /// immediately instead of waiting for the first save. Outdated sharing settings are replaced by no access.
+    /// immediately instead of waiting for the first save. Outdated sharing settings grant no access.
     ///
     /// # Errors
     ///
@@ -279,11 +280,15 @@ impl Service {
     /// Fails if a request to the object store or the cluster fails.
     pub async fn load_revocations(&self) -> Result<(), Failure> {
         // Pending revocations are read first, because they move to the store.
-        let pending = self.auth.revocations.pending().await.map(|ids| self.auth.revocations.remember(ids));
+        let pending = self.auth.revocations.load_pending().await;
         if let Some(history) = &self.history {
             self.auth.revocations.remember(history.store.list(REVOKED).await?);
         }
-        self.auth.members.update(|_| Ok(())).await?;
+        match self.auth.members.update(|_| Ok(())).await {
+            // Documents can be restored while the member list is corrupt.
+            Err(MemberError::Cluster(error)) if error.is_corruption() => {}
+            updated => updated?,
+        }
         Ok(pending?)
     }
 
@@ -296,7 +301,7 @@ impl Service {
         let (revocations, mut load_at) = (&self.auth.revocations, Instant::now());
         loop {
             let synced = async {
-                for id in revocations.pending().await? {
+                for id in revocations.pending() {
                     if let Some(history) = &self.history {
                         history.store.put(&format!("{REVOKED}/{id}"), Bytes::new()).await?;
                     }
@@ -305,6 +310,7 @@ impl Service {
                 if Instant::now() >= load_at {
                     self.load_revocations().await?;
                     load_at = Instant::now() + REVOCATIONS_LOAD_INTERVAL;
+                    revocations.added.notify_one();
                 }
                 Ok::<_, Failure>(())
             };

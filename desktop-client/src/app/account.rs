@@ -123,7 +123,11 @@ impl App {
                     name
                 );
                 let question = tr!("Switch to the account of {name}?", name);
-                dialogs::confirm(&window, [&question, &hint, tr("Switch account")])
+                // At startup, the dialog must wait for its parent window, or it would open behind it.
+                Box::pin(async move {
+                    window.present();
+                    dialogs::confirm(&window, [&question, &hint, tr("Switch account")]).await
+                })
             }
             _ => Box::pin(async move { (is_remembered && !is_switch).then_some(()) }),
         };
@@ -150,8 +154,8 @@ impl App {
         });
     }
 
-    /// Signs out and continues with the token in `here`, if any. Local files are deleted last, because the old session saves a
-    /// local copy of the document on shutdown.
+    /// Signs out and continues with the token in `here`, if any. Local files are deleted last, because the
+    /// old session saves a local copy of the document on shutdown.
     pub(super) fn sign_out(&mut self, here: PageAddress, sender: &ComponentSender<App>) {
         self.sign_in(here, false, sender);
         self.clear_list();

@@ -9,11 +9,16 @@ use std::collections::BTreeSet;
 use parking_lot::RwLock;
 use rustidocs_document::catalog::{Meta, Sharing};
 use rustidocs_runtime::client::{Client, ClientError, Command};
+use rustidocs_runtime::task;
+use rustidocs_runtime::time::{Duration, timeout};
 use sha1::{Digest, Sha1};
 use shared::limits::REVOCATIONS_MAX;
 use tokio::sync::Notify;
 
 const KEY: &str = "docs:revocations";
+
+/// How long a request waits for the set, whose shard may be down. The write then continues in the background.
+const WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// The revocations that this service knows of.
 #[derive(Debug)]
@@ -56,9 +61,13 @@ impl Revocations {
         self.remember(ids.clone());
         extend_with_limit(&mut self.pending.write(), ids.clone());
         let add = ids.iter().fold(Command::new("SADD").key(KEY), Command::arg);
-        if let Err(error) = self.client.call(add.idempotent()).await {
-            tracing::warn!(%error, "failed to queue a revocation in the cluster");
-        }
+        let client = self.client.clone();
+        let queued = task::spawn(async move {
+            if let Err(error) = client.call(add.idempotent()).await {
+                tracing::warn!(%error, "failed to queue a revocation in the cluster");
+            }
+        });
+        let _ = timeout(WAIT_MAX, queued).await;
         self.added.notify_one();
     }
 
@@ -67,19 +76,25 @@ impl Revocations {
         extend_with_limit(&mut self.known.write(), ids);
     }
 
-    /// Returns the revocations that are not in the object store yet.
+    /// Returns this service's revocations that are not in the object store yet.
+    pub fn pending(&self) -> Vec<String> {
+        self.pending.read().iter().cloned().collect()
+    }
+
+    /// Takes over the pending revocations of all services, including any that have stopped.
     ///
     /// # Errors
     ///
-    /// Fails if the cluster request fails.
-    pub async fn pending(&self) -> Result<Vec<String>, ClientError> {
-        let mut ids = self.pending.read().clone();
-        match self.client.call(Command::new("SMEMBERS").key(KEY)).await {
-            Err(error) if error.is_corruption() => {}
-            queued => ids
-                .extend(queued?.elements().into_iter().flatten().filter_map(|id| Some(id.as_str()?.into()))),
-        }
-        Ok(ids.into_iter().collect())
+    /// Fails if the cluster is unavailable.
+    pub async fn load_pending(&self) -> Result<(), ClientError> {
+        let queued = match self.client.call(Command::new("SMEMBERS").key(KEY)).await {
+            Err(error) if error.is_corruption() => return Ok(()),
+            queued => queued?.into_elements().unwrap_or_default(),
+        };
+        let ids: Vec<String> = queued.iter().filter_map(|id| Some(id.as_str()?.to_owned())).collect();
+        self.remember(ids.clone());
+        extend_with_limit(&mut self.pending.write(), ids);
+        Ok(())
     }
 
     /// Records that a revocation is in the object store. If the cluster fails, it is merely stored again.

@@ -57,8 +57,8 @@ pub struct AuthFlags {
         requires = "oidc_issuer"
     )]
     pub oidc_domain: Vec<String>,
-    /// Trust addresses that this provider sends without email_verified. Only safe if users cannot choose their
-    /// own address
+    /// Trust addresses that this provider sends without email_verified. Only safe if users cannot choose
+    /// their own address
     #[arg(long, env = "RUSTIDOCS_OIDC_TRUST_EMAIL", requires = "oidc_issuer")]
     pub oidc_trust_email: bool,
     /// Additional audience (aud) to accept in this provider's ID tokens, such as a project id

@@ -2,8 +2,8 @@
 //!
 //! The hash `doc:{ID}:comments` has one field per thread, a `:revision` field, and a `:waiting` field that
 //! lists the users whose attention is needed. The sorted set `doc:{ID}:comments:done` holds recent commands,
-//! for deduplication, and the ids of recently deleted comments. The sorted set `docs:commented:WHO` holds the documents in which a thread has needed
-//! that user's attention at some point.
+//! for deduplication, and the ids of recently deleted comments. The sorted set `docs:commented:WHO` holds
+//! the documents in which a thread has needed that user's attention at some point.
 
 use std::collections::{BTreeMap, BTreeSet};
 

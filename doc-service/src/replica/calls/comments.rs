@@ -37,8 +37,8 @@ pub struct CommentContext<'a> {
 }
 
 impl CommentContext<'_> {
-    /// Lists the threads, unless they are unchanged since the `known` revision. `name` and `key` are those of a
-    /// guest. For an editor, the document is only loaded if `with_places` is set.
+    /// Lists the threads, unless they are unchanged since the `known` revision. `name` and `key` are those of
+    /// a guest. For an editor, the document is only loaded if `with_places` is set.
     ///
     /// # Errors
     ///

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use rustidocs_runtime::rng::{Rng, random_u64};
-use rustidocs_runtime::testing::{Cluster, wait};
+use rustidocs_runtime::testing::{Cluster, cases, wait};
 use serde_json::{Value, json};
 
 use crate::support::team::{TestUser, start_fixture};
@@ -65,7 +65,7 @@ fn nobody_can_read_more_than_was_intended() {
         ..Document::default()
     });
 
-    for step in 0..80 {
+    for step in 0..cases(30, 400) {
         let (document, action) = (&mut documents[pick(2)], pick(20));
         let id = document.id.clone();
         if !document.is_trashed {

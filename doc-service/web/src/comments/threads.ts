@@ -83,7 +83,12 @@ export class Threads {
     this.wantsAll = false
     const { id, kind } = this.info
     // Text documents resolve anchors locally. Spreadsheets cannot, because only the visible cells are loaded.
-    const query = new URLSearchParams({ places: String(kind === 'sheet'), name: this.me.name, key: guestKey(), known: this.revision })
+    const query = new URLSearchParams({
+      places: String(kind === 'sheet'),
+      name: this.me.name,
+      key: guestKey(),
+      known: this.revision,
+    })
     const { revision, threads } = await request<ThreadList>('GET', `${commentsPath(id)}?${query}`, {
       document: id,
       wait: kind === 'sheet' ? WAIT_MS.work : WAIT_MS.read,

@@ -33,12 +33,12 @@ export type CommentAction = { anchor?: CommentAnchor | null, cell?: string | nul
   | { comment: string, do: "edit", text: string, thread: string }
   | { do: "resolve", thread: string }
   | { do: "reopen", thread: string }
-  | { do: "accept", thread: string }
+  | { anchor?: CommentAnchor | null, do: "accept", suggestion?: string | null, thread: string }
   | { do: "reject", thread: string }
   | { comment: string, do: "delete", thread: string }
 export type CommentAnchor = { text: TextAnchor }
   | { cell: CellAnchor }
-export type CommentCommand = (CommentAction) & ({ id?: string | null, name?: string | null })
+export type CommentCommand = (CommentAction) & ({ id?: string | null, key?: string | null, name?: string | null })
 export type CommentLocation = { at: number, changed: boolean, length: number }
   | { cell: string }
 export type Conflict = { cell?: string | null, current: AuthoredValue, deleted?: DeletedPart | null, id: string, lost: AuthoredValue, moved?: Axis | null, sheet: string }
@@ -76,10 +76,11 @@ export type LinkChange = { role: AccessRole }
 export type LinkList = { links: Array<ShareLink> }
 export type Losses = Partial<Record<"charts" | "chart_details" | "pictures" | "notes" | "conditional_formats" | "rule_details" | "input_rules" | "frozen_panes" | "filters" | "groups" | "links" | "pivot_tables" | "cell_details" | "sparklines" | "page_details" | "sheet_details" | "shapes" | "tables" | "table_details" | "macros" | "protection" | "rich_texts" | "all_but_cells" | "sheet_formulas" | "formulas" | "values" | "uncompared_values" | "names" | "sheets" | "sheet_names" | "long_texts" | "merges" | "letters" | "text_looks" | "headers" | "comments" | "tracked_changes" | "equations" | "objects" | "ranges" | "cut_ranges" | "note_links" | "cells" | "files", number>>
 export type MachineReport = { is_up: boolean, name: string, replicas: Array<ReplicaReport>, slots: number }
-export type MemberChange = { name?: string | null, role?: AccessRole | null }
+export type MemberChange = { name?: string | null, role?: AccessRole | null, suspended?: boolean | null }
 export type MemberList = { members: Array<TeamMember> }
+export type MemberSession = { current: boolean, expires: number, from: string, id: string }
 export type MemberState = "invited" | "active" | "program" | "removed"
-export type Meta = { changed_by?: string, created: number, damaged?: boolean, folder?: string, id: string, keep_deleted?: boolean, kind: DocumentKind, modified: number, schema: number, sharing?: Sharing | null, title: string, workspace: string }
+export type Meta = { changed_by?: string, created: number, damaged?: boolean, folder?: string, id: string, keep_deleted?: boolean, kind: DocumentKind, modified: number, schema: number, sharing?: Sharing | null, sharing_version?: number, title: string, workspace: string }
 export type NamedVersion = { id: string }
 export type NewDocument = { folder?: string | null, id?: string | null, keep_deleted?: boolean, kind: DocumentKind, title?: string | null, workspace?: string | null }
 export type NewLink = { expires?: string | null, name?: string | null, role: AccessRole }
@@ -140,6 +141,7 @@ export type Revert = { author: Author, since: number }
 export type RichTextNode = { attrs?: Record<string, unknown> | null, content?: Array<RichTextNode> | null, marks?: Array<Record<string, unknown>>, text?: string | null, type: string }
 export type RowChanges = { cells: Array<Array<DiffRun>>, name: string }
 export type SearchQuery = { all_sheets?: boolean, formulas?: boolean, match_case?: boolean, text?: string, whole_cell?: boolean }
+export type SessionList = { sessions: Array<MemberSession> }
 export type ShareLink = { by_link?: string | null, by_member?: string | null, created: number, expires?: number | null, id?: string, name?: string | null, role: AccessRole }
 export type Sharing = { owner: string, people?: Record<string, AccessRole>, workspace?: AccessRole | null }
 export type SheetChange = { hidden: boolean }
@@ -180,7 +182,7 @@ export type TableOperation = { by: Array<SortBy>, header?: boolean | null, range
   | { axis: Axis, count: number, what: "freeze" }
   | { axis: Axis, change: OutlineChange, range: RangeRef, what: "outline" }
   | { what: "fit", widths: Array<[string | number, number]> }
-export type TeamMember = { created: number, email?: string | null, id: string, name: string, role: AccessRole, state: MemberState }
+export type TeamMember = { created: number, email?: string | null, id: string, name: string, role: AccessRole, state: MemberState, suspended?: boolean }
 export type Test = "greater" | "atleast" | "less" | "atmost" | "between" | "equal" | "other" | "contains" | "empty" | "duplicate" | "formula" | "scale" | "bar"
 export type TextAnchor = { after: string, before: string, end: Record<string, unknown>, quote: string, start: Record<string, unknown>, unique: boolean }
 export type TextCommand = { after?: string | null, all?: boolean, at?: number | null, before?: string | null, do: "insert", text: string }
@@ -204,7 +206,7 @@ export type Version = { authors: Array<Author>, id: string, name?: string | null
 export type VersionList = { more: boolean, versions: Array<Version> }
 export type VersionReason = "start" | "time" | "before_deletion" | "before_import" | "before_restore" | "named"
 export type VerticalAlign = "top" | "middle" | "bottom"
-export type Webhook = { events: Array<EventType>, id: string, secret?: string, url: string }
+export type Webhook = { by_member?: string | null, events: Array<EventType>, id: string, secret?: string, url: string }
 export type WebhookList = { webhooks: Array<WebhookStatus> }
 export type WebhookStatus = (Webhook) & ({ last_failure?: string | null, waiting: number })
 export type WriteValuesRequest = { raw?: boolean, values: Array<Array<CellValue>> }

@@ -68,7 +68,7 @@ export function openMembers(self?: string): void {
     made,
     attempts.error,
     list,
-  ]).className = 'medium'
+  ]).className = 'members'
   name.focus()
   void attempts.run(read)
 }

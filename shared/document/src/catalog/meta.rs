@@ -58,6 +58,7 @@ pub const LAST_FIELD: &str = "schema";
 
 /// Result of reading the hash.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::large_enum_variant, reason = "nearly every lookup finds a document")]
 pub enum MetaLookup {
     /// The hash does not exist: the document was never created or saved.
     Nothing,

@@ -111,7 +111,7 @@ impl<'d> Locator<'d> {
         self.anchor_with_quote(range, quote, unique)
     }
 
-    /// Returns an equivalent anchor that contains no deleted text. Its quote is empty if that text has changed.
+    /// Returns an equivalent anchor without deleted text. Its quote is empty if the quoted text has changed.
     pub fn without_deleted(&self, anchor: &TextAnchor) -> TextAnchor {
         let current = self.range(anchor).and_then(|range| {
             let quote = if anchor.matches_at(self.document.visible(), &range) { &anchor.quote } else { "" };

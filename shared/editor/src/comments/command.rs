@@ -19,7 +19,6 @@ pub struct CommentCommand {
     pub name: Option<String>,
     /// A secret that a guest chooses and keeps. Guests can only edit and delete comments that were sent with
     /// the same key.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
     /// The change.
     #[serde(flatten)]
@@ -51,13 +50,7 @@ pub enum CommentAction {
     Reopen { thread: String },
     /// Applies the suggestion as an edit by the sender. `anchor` and `suggestion` repeat what the sender was
     /// shown, and the command fails if the thread proposes anything else.
-    Accept {
-        thread: String,
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        anchor: Option<CommentAnchor>,
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        suggestion: Option<String>,
-    },
+    Accept { thread: String, anchor: Option<CommentAnchor>, suggestion: Option<String> },
     /// Closes a suggestion without applying it.
     Reject { thread: String },
     /// Deletes a comment. Deleting a thread's first comment deletes the whole thread.
