@@ -3,7 +3,9 @@
 use std::path::Path;
 use std::process::Command;
 
+use rustidocs_runtime::testing::curl::curl;
 use rustidocs_runtime::testing::{Cluster, Service, TestDir, binary, wait};
+use serde_json::Value;
 
 /// Name of the service's secret file.
 pub(crate) const SECRET: &str = "secret";
@@ -54,6 +56,16 @@ impl Backend {
             .args(["--url", &format!("http://{}", self.service.address())]);
         let printed = server.env("RUSTIDOCS_SECRET_FILE", self.folder.path().join(SECRET)).output();
         String::from_utf8_lossy(&printed.expect("a token").stdout).trim().to_owned()
+    }
+
+    /// Sends a request such as `POST /members` as an administrator, and returns the response.
+    pub(crate) fn request(&self, request: &str, body: &Value) -> Value {
+        let (method, path) = request.split_once(' ').expect("the request should have a method");
+        let (link, url) =
+            (self.link("--everything --role admin"), format!("http://{}{path}", self.service.address()));
+        let token = format!("authorization: Bearer {}", link.split_once('#').expect("a token").1);
+        let response = curl(&["-X", method, "-H", &token, "--json", &body.to_string(), &url]);
+        serde_json::from_slice(&response).unwrap_or_default()
     }
 
     /// Waits until the CSV export of a spreadsheet contains `text`, and returns the response.

@@ -1,5 +1,10 @@
 //! Tests for sharing documents with write, comment and read-only access.
 
+use rustidocs_runtime::testing::wait;
+use rustidocs_sheet::Axis;
+use rustidocs_sheet::document::genesis::FIRST_SHEET;
+use serde_json::json;
+
 use crate::backend::Backend;
 use crate::desktop::{AppWindow, Desktop};
 use crate::session::SessionClient;
@@ -12,6 +17,36 @@ fn share_links_grant_guests_the_specified_access_level() {
     write_until_the_link_is_revoked(&desktop, &ana);
     suggest_offline_and_crash(&mut desktop, &ana);
     read_a_spreadsheet(&desktop);
+}
+
+#[test]
+fn app_asks_before_switching_accounts_and_manages_sessions() {
+    let desktop = Desktop::new(Backend::with_link_auth());
+    let [ana, eve] = ["Ana", "Eve"].map(|name| {
+        let issued = desktop.backend.request("POST /members", &json!({ "name": name, "role": "admin" }));
+        format!(
+            "http://{}{}",
+            desktop.backend.service.address(),
+            issued["address"].as_str().unwrap_or_default()
+        )
+    });
+    let logins = || std::fs::read_to_string(desktop.dir().join("state-Ana/rustidocs/logins")).ok();
+    let first = desktop.open(&[&ana], "Ana");
+    let session = wait::until_some("Ana is signed in", logins);
+    first.kill();
+    let window = desktop.open(&[&eve], "Ana");
+    window.wait_for_label("Switch to the account of Eve?");
+    assert_eq!(logins().as_ref(), Some(&session));
+    window.click("Switch account");
+    wait::until("Eve is signed in", || logins().is_some_and(|now| now != session));
+
+    window.wait_for_label("No documents yet");
+    window.press(&["F10", "m"]);
+    window.click("Suspend: Ana");
+    window.wait_for_label("Suspended");
+    window.click("Sessions of Ana");
+    window.click("Sign out: 127.0.0.1");
+    window.wait_for_label("Not signed in on any device.");
 }
 
 fn write_until_the_link_is_revoked(desktop: &Desktop, ana: &AppWindow) {
@@ -97,4 +132,27 @@ fn read_a_spreadsheet(desktop: &Desktop) {
     rui.go_to("B2");
     rui.go_to("A1");
     rui.wait_for_sheet("A1: 42");
+
+    // The service withholds a deleted row from viewers, so the app has to reload when the row is restored.
+    owner.fill("A2", "43");
+    owner.edit_sheet(|sheet| sheet.delete_dimension(FIRST_SHEET, Axis::Row, 0, 1).ok());
+    owner.wait_saved();
+    let eve = desktop.open(&[&desktop.backend.link("--document plan --role read")], "Eve");
+    eve.wait_for("the sheet loads", |sight| sight.sheet().is_some_and(|it| it.starts_with("A1: 43")));
+    owner.edit_sheet(|sheet| sheet.undo().ok());
+    for viewer in [&rui, &eve] {
+        viewer.wait_for("the selection follows its row", |sight| {
+            sight.sheet().is_some_and(|it| it.starts_with("A2: 43"))
+        });
+        viewer.go_to("A1");
+        viewer.wait_for("the row is restored", |sight| {
+            sight.sheet().is_some_and(|it| it.starts_with("A1: 42"))
+        });
+    }
+
+    // A viewer's local copy has no conflict records, so an editor cannot use it.
+    eve.close();
+    let mut editor =
+        SessionClient::open(&desktop.backend, "Eve", &["--server", &everything, "--kind", "sheet", "plan"]);
+    editor.wait_stale();
 }

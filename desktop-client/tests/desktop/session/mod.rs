@@ -35,6 +35,7 @@ pub(crate) struct SessionClient {
 struct ReportedState {
     status: DocumentStatus,
     is_ready: bool,
+    is_stale: bool,
     peers: Vec<String>,
     titles: Vec<String>,
     notices: Vec<String>,
@@ -93,6 +94,16 @@ impl SessionClient {
         let at = Position::from_a1(cell).expect("invalid cell address");
         let edit = self.spreadsheet.enter_input(FIRST_SHEET, at, text).expect("the edit should succeed");
         self.send_edit(edit);
+    }
+
+    pub(crate) fn edit_sheet(&mut self, edit: impl FnOnce(&mut SheetDocument) -> Option<SheetEdit>) {
+        let edit = edit(&mut self.spreadsheet).expect("the edit should succeed");
+        self.send_edit(edit);
+    }
+
+    #[track_caller]
+    pub(crate) fn wait_stale(&mut self) {
+        self.wait_for("the document must be reopened", |client| client.reported.is_stale);
     }
 
     fn send_edit(&mut self, edit: SheetEdit) {
@@ -161,6 +172,7 @@ impl SessionClient {
             return;
         };
         reported.is_ready |= news.ready;
+        reported.is_stale |= news.is_stale;
         if let Some(status) = news.status {
             reported.status = status;
         }
