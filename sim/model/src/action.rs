@@ -44,6 +44,8 @@ pub enum ModelAction {
     Crash(CopyId),
     /// A node crashes and restarts with an empty data directory.
     LoseData(CopyId),
+    /// A primary restarts from a copy of its directory that predates its election.
+    Restore(CopyId),
     /// A voter crashes and restarts.
     CrashVoter(VoterId),
     /// A client sends a QUORUM read to a primary.

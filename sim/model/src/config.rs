@@ -14,6 +14,8 @@ pub struct Config {
     pub crashes: u8,
     /// Number of nodes that restart with an empty data directory but keep their `nodes.conf`.
     pub empties: u8,
+    /// Number of primaries that restart from an old copy of their directory.
+    pub restores: u8,
     /// Number of times a primary is paused and resumed (SIGSTOP, SIGCONT).
     pub freezes: u8,
     /// Number of new in-sync sets that primaries propose.
@@ -41,6 +43,7 @@ impl Config {
         writes: 0,
         crashes: 0,
         empties: 0,
+        restores: 0,
         freezes: 0,
         isr_changes: 0,
         candidacies: 0,
@@ -149,6 +152,9 @@ pub enum ProtocolFault {
     WakesWithItsLease,
     /// A voter votes immediately after a restart, even though it may have granted a lease.
     VoterForgetsPromise,
+    /// Voters accept a candidate whose config epoch shows that it was restored from an old copy of its
+    /// directory.
+    OlderRoleWins,
 }
 
 /// A protocol rule that is useful but not required by any invariant.
@@ -156,7 +162,8 @@ pub enum ProtocolFault {
 pub enum RelaxedRule {
     /// A candidate keeps acknowledging the old primary until it is promoted.
     AcksAsCandidate,
-    /// Voters do not check that the candidate's config epoch is at least as high as their own.
+    /// Voters do not check that the candidate's config epoch is at least as high as their own. The check is
+    /// required if directories can be restored ([`ProtocolFault::OlderRoleWins`]).
     StaleConfigEpoch,
     /// A replica that has more data than its restarted primary accepts the new history and discards the extra
     /// data.

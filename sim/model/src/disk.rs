@@ -4,7 +4,8 @@ use crate::config::{Config, ProtocolFault, RestartPolicy};
 use crate::ids::{COPIES_MAX, CopyId};
 use crate::lease::drop_lease;
 use crate::log::{Epoch, Log};
-use crate::state::{EventCounts, ModelState};
+use crate::primary::committed_isr;
+use crate::state::{CopyState, EventCounts, ModelState};
 
 pub(crate) fn can_crash(config: &Config, spent: &EventCounts) -> bool {
     spent.crashes < config.crashes
@@ -36,6 +37,34 @@ pub(crate) fn lose_data(config: &Config, state: &mut ModelState, copy: CopyId) {
         _ => ProtocolFault::EmptyPrimaryServes,
     };
     restart(config, state, copy, goes_on);
+}
+
+/// Returns true if a primary can be restored from a copy that predates its election.
+///
+/// The restore must be the only failure. Another node is therefore in sync, the previous primary has stepped
+/// down, and only one more election can be won, so that the successor does not fail before the node has
+/// caught up. A voter must have heard from the primary, which a real primary needs for its lease.
+pub(crate) fn can_restore(config: &Config, state: &ModelState, copy: CopyId) -> bool {
+    let node = state.node(copy);
+    state.spent.restores < config.restores
+        && node.is_primary
+        && node.config_epoch > 1
+        && config.node_ids().all(|other| state.node(other).config_epoch == node.config_epoch)
+        && node.config_epoch + 1 == config.epochs
+        && committed_isr(config, state, node.config_epoch).logs().any(|(other, _)| other != copy)
+        && state.voters.iter().any(|voter| voter.config_epoch >= node.config_epoch)
+}
+
+/// Restarts a primary with its initial log and config epoch. The directory keeps its id, so the node is still
+/// listed in the in-sync sets.
+///
+/// The node keeps its `currentEpoch`, or it could count the votes for its last election again. In reality,
+/// those were sent to the previous process, and a voter that has heard from the winner does not repeat them.
+pub(crate) fn restore(state: &mut ModelState, copy: CopyId) {
+    state.spent.restores += 1;
+    let CopyState { generation, current_epoch, config_epoch, .. } = *state.node(copy);
+    drop_lease(state, config_epoch);
+    *state.node_mut(copy) = CopyState { config_epoch: 1, current_epoch, generation, ..CopyState::default() };
 }
 
 /// Restarts a node, clearing its in-memory state. A primary resumes with its current log if

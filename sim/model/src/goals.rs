@@ -22,6 +22,8 @@ pub const REELECTION: &str = "a restarted primary is elected again";
 /// The primary restarted with no data, its replica was elected, and the former primary then recovered all of
 /// the data.
 pub const EMPTY_PRIMARY: &str = "a replica is elected after its primary restarts empty";
+/// A primary was restored from an old copy, and its successor has the writes that it had saved.
+pub const RESTORED_PRIMARY: &str = "a replica is elected after its primary is restored from an old copy";
 /// The second primary served a QUORUM read.
 pub const READ_AFTER_FAILOVER: &str = "a QUORUM read succeeds after a failover";
 /// A primary that was paused can serve requests under a lease again.
@@ -60,6 +62,10 @@ pub fn all() -> Vec<Property<Config>> {
         Property::sometimes(EMPTY_PRIMARY, |_, state: &ModelState| {
             let back = state.node(P1).generation == 1 && has_saved_writes(state, P1);
             new_primary(state).is_some() && back && has_saved_entry_in_epoch(state, 1)
+        }),
+        Property::sometimes(RESTORED_PRIMARY, |_, state: &ModelState| {
+            let is_replaced = state.spent.restores > 0 && state.node(P1).is_serving();
+            is_replaced && has_saved_writes(state, P1) && has_saved_entry_in_epoch(state, 2)
         }),
         Property::sometimes(READ_AFTER_FAILOVER, |_, state: &ModelState| {
             state.read.is_some_and(|read| read.answered && read.epoch > 1 && !read.must_show.is_empty())

@@ -34,7 +34,8 @@ impl Model for Config {
     fn next_state(&self, last: &ModelState, action: ModelAction) -> Option<ModelState> {
         let mut next = *last;
         self.perform(&mut next, action);
-        next.broken.epoch_went_back |= epoch_decreased(last, &next);
+        next.broken.epoch_went_back |=
+            !matches!(action, ModelAction::Restore(_)) && epoch_decreased(last, &next);
         next.voters.sort_unstable();
         (next != *last).then_some(next)
     }
@@ -120,6 +121,9 @@ impl Config {
         if disk::can_lose_data(self, state, copy) {
             actions.push(ModelAction::LoseData(copy));
         }
+        if disk::can_restore(self, state, copy) {
+            actions.push(ModelAction::Restore(copy));
+        }
         if lease::can_freeze(self, state, copy) {
             actions.push(ModelAction::Freeze(copy));
         }
@@ -148,6 +152,7 @@ impl Config {
             ModelAction::Wake(copy) => lease::wake(self, state, copy),
             ModelAction::Crash(copy) => disk::crash(self, state, copy),
             ModelAction::LoseData(copy) => disk::lose_data(self, state, copy),
+            ModelAction::Restore(copy) => disk::restore(state, copy),
             ModelAction::CrashVoter(voter) => voter::crash(self, state, voter),
             ModelAction::AskRead(copy) => read::request(state, copy),
             ModelAction::ConfirmRead(copy) => read::confirm(state, copy),

@@ -95,6 +95,8 @@ pub struct EventCounts {
     pub crashes: u8,
     /// Data directories lost.
     pub empties: u8,
+    /// Data directories restored from an old copy.
+    pub restores: u8,
     /// Number of times a primary has been paused.
     pub freezes: u8,
     /// In-sync sets proposed.

@@ -56,8 +56,10 @@ pub(crate) fn can_vote(
     let v = state.voter(voter);
     let Some(request) = state.epoch_messages(epoch).requests[copy.index()] else { return false };
     let promised_to_other = v.promised != 0 && state.epoch_messages(v.promised).primary != Some(copy);
+    let accepts_older_role =
+        config.is_relaxed(RelaxedRule::StaleConfigEpoch) || config.has_fault(ProtocolFault::OlderRoleWins);
     epoch > v.last_vote.max(v.config_epoch)
-        && (request.config_epoch >= v.config_epoch || config.is_relaxed(RelaxedRule::StaleConfigEpoch))
+        && (request.config_epoch >= v.config_epoch || accepts_older_role)
         && !promised_to_other
         && in_sync(config, last_isr_before(state, v, epoch), copy, request.generation)
 }

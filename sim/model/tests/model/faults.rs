@@ -47,5 +47,6 @@ found! {
     read_shows_unsaved: ReadShowsUnsaved, Config { read: true, ..TWO }, KEPT;
     saved_by_majority_of_copies: SavedByMajorityOfCopies, THREE, KEPT;
     wakes_with_its_lease: WakesWithItsLease, Config { freezes: 1, lease: true, ..TWO }, ALONE;
+    older_role_wins: OlderRoleWins, Config { restores: 1, candidacies: 3, writes: 1, ..TWO }, KEPT;
     voter_forgets_promise: VoterForgetsPromise, Config { crashes: 1, lease: true, ..TWO }, ALONE;
 }

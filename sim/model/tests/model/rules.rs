@@ -88,6 +88,12 @@ fn invariants_hold_when_one_of_three_nodes_restarts_empty() {
 }
 
 #[test]
+fn invariants_hold_when_a_primary_is_restored_from_an_old_copy() {
+    let config = Config { restores: 1, candidacies: 4, ..TWO };
+    assert_holds("two copies, a restored primary", config, &[goals::RESTORED_PRIMARY]);
+}
+
+#[test]
 fn invariants_hold_with_a_quorum_read() {
     let config = Config { writes: 1, isr_changes: 2, candidacies: 1, read: true, ..THREE };
     assert_holds("three copies, a QUORUM read", config, &[goals::READ_AFTER_FAILOVER]);
