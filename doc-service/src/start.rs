@@ -167,7 +167,7 @@ pub async fn run_until(
         never = restart_failed_node(node.as_ref(), &service.health) => match never {},
         () = listener::serve(listener, certificate.clone(), router, open_file_limit(), &service.stranger_log) => {}
         never = clock::follow_majority(|| (service.client.config(), nodes(&service.client))) => match never {},
-        never = service.auth.refresh_keys() => match never {},
+        never = service.auth.refresh() => match never {},
         never = service.catalog.webhooks.run() => match never {},
         never = service.notifications.run(&service.client) => match never {},
         never = maintain_history(&service) => match never {},

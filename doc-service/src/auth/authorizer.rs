@@ -143,11 +143,13 @@ impl Auth {
         self.changes.subscribe()
     }
 
-    /// Keeps the JWKS up to date.
-    pub async fn refresh_keys(&self) -> Infallible {
-        match &self.keys {
-            Some(keys) => keys.refresh().await,
-            None => std::future::pending().await,
+    /// Keeps the JWKS and the copy of the member list up to date.
+    pub async fn refresh(&self) -> Infallible {
+        let Some(keys) = &self.keys else { return std::future::pending().await };
+        tokio::select! {
+            biased;
+            never = keys.refresh() => never,
+            never = self.members.cache.refresh(&self.client, self.subscribe()) => never,
         }
     }
 
@@ -421,10 +423,18 @@ impl Auth {
         let _ = self.changes.send(document.cloned());
     }
 
+    /// Handles a change to one document's permissions, or to the member list if `document` is `None`.
+    pub fn handle_permission_change(&self, document: Option<&DocumentId>) {
+        if document.is_none() {
+            self.members.cache.invalidate();
+        }
+        self.recheck_permissions(document);
+    }
+
     /// Notifies all service instances of a permission change, which may affect one document or all documents.
     /// Returns once the change is saved.
     pub async fn broadcast_permission_change(&self, document: Option<&DocumentId>) {
-        self.recheck_permissions(document);
+        self.handle_permission_change(document);
         announce::permissions_changed(&self.client, document).await;
         self.wait_saved().await;
     }

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rustidocs_document::users::member::{MemberState, TeamMember};
 use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
 use rustidocs_runtime::rng;
+use rustidocs_runtime::time::Instant;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -17,6 +18,7 @@ use shared::resp::Value;
 
 use super::AccessRole;
 use super::authorizer::now_secs;
+use super::member_cache::MemberCache;
 
 /// The key of the hash.
 pub const MEMBERS_KEY: &str = "docs:members";
@@ -26,7 +28,10 @@ const TRIES: usize = 16;
 
 /// The team members stored in a cluster.
 #[derive(Debug)]
-pub struct Members(Client);
+pub struct Members {
+    client: Client,
+    pub(super) cache: MemberCache,
+}
 
 /// A session, an API token, or an invitation.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -73,7 +78,7 @@ pub enum MemberError {
 impl Members {
     /// Opens the member store using the given cluster client.
     pub fn new(client: Client) -> Members {
-        Members(client)
+        Members { client, cache: MemberCache::default() }
     }
 
     /// Reads all members.
@@ -82,7 +87,7 @@ impl Members {
     ///
     /// Returns an error if the cluster request fails.
     pub async fn team(&self) -> Result<Team, ClientError> {
-        Ok(Team::read(self.0.call(Command::new("HGETALL").key(MEMBERS_KEY)).await?))
+        Ok(Team::read(self.client.call(Command::new("HGETALL").key(MEMBERS_KEY)).await?))
     }
 
     /// Returns an active member, and the given credential if it is still valid.
@@ -95,8 +100,13 @@ impl Members {
         id: &str,
         pass: &str,
     ) -> Result<Option<(TeamMember, Option<MemberCredential>)>, ClientError> {
-        let found =
-            self.0.call(Command::new("HMGET").key(MEMBERS_KEY).arg(id).arg(format!("{id}/{pass}"))).await?;
+        let credential = format!("{id}/{pass}");
+        let cached = |name: &str| self.cache.field_during_outage(name, Instant::now());
+        let cached_credential = if pass.is_empty() { Some(Value::Null) } else { cached(&credential) };
+        let found = match cached(id).zip(cached_credential) {
+            Some((account, credential)) => Value::Array(vec![account, credential]),
+            None => self.client.call(Command::new("HMGET").key(MEMBERS_KEY).arg(id).arg(credential)).await?,
+        };
         let Some([account, pass]) = found.elements() else { return Ok(None) };
         let member =
             read::<Account>(account).map(|it| it.member).filter(|it| it.state != MemberState::Removed);
@@ -115,7 +125,7 @@ impl Members {
         for _ in 0..TRIES {
             let (read, mut result) =
                 (vec![Command::new("HGETALL").key(MEMBERS_KEY)], Err(MemberError::Unknown));
-            let watched = self.0.watched_transaction(&[MEMBERS_KEY], read, |replies| {
+            let watched = self.client.watched_transaction(&[MEMBERS_KEY], read, |replies| {
                 let mut team = Team::read(replies.first()?.clone());
                 let old = team.fields();
                 result = change(&mut team);

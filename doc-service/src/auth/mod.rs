@@ -11,6 +11,7 @@
 //!   keys. [`jwks`]: the keys they publish.
 //! - [`links`]: share links, stored in the cluster. [`authorization`]: an open connection's access.
 //! - [`members`]: the team's users and API clients. [`sign_in`]: how they sign in. [`audit`]: the audit log.
+//! - `member_cache`: a copy of the member list for when its shard is down.
 //! - [`allowed_origins`]: allowed origins and hosts. [`quota`]: per-user concurrency limits. [`permits`]:
 //!   shared permits for expensive work.
 //! - [`command`]: `rustidocs-server token`. [`first_link`]: the first user's link. [`address`]: link URLs.
@@ -28,6 +29,7 @@ pub mod jwks;
 pub mod keys;
 pub mod lifetime;
 pub mod links;
+mod member_cache;
 pub mod members;
 pub mod permits;
 mod public_key;

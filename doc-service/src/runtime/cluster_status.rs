@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::{join_all, select_ok};
 use rustidocs_document::cluster::{ClusterReport, MachineReport, Problem, ReplicaReport};
-use rustidocs_runtime::client::{Address, ClientConfig};
+use rustidocs_runtime::client::{Address, Client, ClientConfig};
 use rustidocs_runtime::time::{Duration, sleep, timeout};
 use shared::limits::{MACHINES_FOR_FAILOVER, SLOTS};
 use shared::names::LAST_BACKUP_KEY;
@@ -108,6 +108,16 @@ pub async fn nodes(config: &ClientConfig) -> Result<Vec<NodeStatus>, String> {
 /// Like [`nodes`], but waits only briefly for nodes that are known to have failed.
 pub(super) async fn nodes_for_report(config: &ClientConfig) -> Result<Vec<NodeStatus>, String> {
     query_nodes(config, FAILED_ANSWER_MAX).await
+}
+
+/// Returns true if a majority of the primaries cannot reach the owner of a slot. The owner then cannot renew
+/// its lease, so the slot's keys cannot change until it returns or is replaced.
+pub async fn is_slot_down(client: &Client, slot: Slot) -> bool {
+    let (config, map) = (client.config(), client.slot_map());
+    let others = map.shards().iter().filter(|shard| Some(&shard.primary) != map.owner(slot));
+    let views = join_all(others.map(|shard| nodes_from_seed(&config, &shard.primary))).await;
+    let is_down = |nodes: &&Vec<NodeStatus>| nodes.iter().any(|it| it.slots.contains(slot) && it.is_failed);
+    views.iter().flatten().filter(is_down).count() > map.shards().len() / 2
 }
 
 async fn query_nodes(config: &ClientConfig, failed_max: Duration) -> Result<Vec<NodeStatus>, String> {

@@ -27,7 +27,7 @@ pub async fn handle_request(replicas: &Replicas, message: ControlMessage) {
             return;
         }
         ControlMessage::Links(document) => {
-            return service.auth.recheck_permissions(document.and_then(|id| id.parse().ok()).as_ref());
+            return service.auth.handle_permission_change(document.and_then(|id| id.parse().ok()).as_ref());
         }
         ControlMessage::Invalid { id, reply, why } => {
             if !try_claim(service, &id).await {
