@@ -95,7 +95,8 @@ fn data_directory_remembers_its_object_store() {
     let (folder, elsewhere) = (TestDir::new("remember"), TestDir::new("objects"));
     let (data, file) = (folder.path().to_str().unwrap(), folder.path().join("all.zip").display().to_string());
     let objects = new_object_store(elsewhere.path());
-    let service = Service::start_standalone(folder.path(), ports::free_port(), &["--objects", &objects]);
+    let port = ports::free_port();
+    let mut service = Service::start_standalone(folder.path(), port, &["--objects", &objects]);
     let user = TestUser::admin(&service);
     user.request(&format!("DELETE /documents/{}", user.create_text("Gone", "last words")), NULL);
 
@@ -107,6 +108,12 @@ fn data_directory_remembers_its_object_store() {
     assert!(printed.contains(&format!("{objects} can write, read, list and delete objects")), "{printed}");
     let (is_done, printed) = run(binary::SERVER, &[&doctor[..], &["--objects", data]].concat());
     assert!(!is_done && printed.contains("is not this cluster's object store"), "{printed}");
+
+    service.terminate();
+    let mistyped = ["--objects", &format!("{objects}-typo")];
+    let _service = Service::start_standalone(folder.path(), port, &mistyped);
+    let (is_done, printed) = run(binary::SERVER, &["backup", &file, "--data", data]);
+    assert!(is_done, "a mistyped store should not replace the remembered one: {printed}");
 }
 
 #[test]

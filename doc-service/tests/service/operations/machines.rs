@@ -57,8 +57,8 @@ impl Deployment {
         Deployment { services, servers, token, record, is_done, people, runtime }
     }
 
-    /// Starts with a document on a single machine, then scales to three machines while users are typing.
-    fn scale_to_three() -> Deployment {
+    /// Starts with a document on a single machine, prepares that machine for a cluster, and lets users type.
+    fn start_typing() -> Deployment {
         let [copy, first, ..] = commands::<5>("Add machines");
         let mut team = Deployment::new(&Deployment::start_command());
         team.request(0, "POST /documents", Some(json!({ "kind": "text", "id": "old" })));
@@ -71,6 +71,12 @@ impl Deployment {
                 write(person, addresses, team.token.clone(), team.record.clone(), team.is_done.clone());
             team.people.spawn_on(typing, team.runtime.handle());
         }
+        team
+    }
+
+    /// Scales from one machine to three while users are typing.
+    fn scale_to_three() -> Deployment {
+        let mut team = Deployment::start_typing();
         let alone = team.join_command(0).replace("--objects /mnt/objects", "");
         assert!(
             team.servers.try_run(1, &alone).unwrap_err().contains("no other machine uses this object store")

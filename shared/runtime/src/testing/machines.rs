@@ -107,6 +107,14 @@ impl Machines {
         self.ip(&["-n", &self.name(from), "neigh", "del", &address(to).to_string(), "dev", "net"]);
     }
 
+    /// Drops or allows the packets that one machine sends to a range of TCP ports on another, like a
+    /// misconfigured firewall. Connections in the opposite direction are not affected.
+    pub fn set_ports_blocked(&self, from: u8, to: u8, ports: &str, is_blocked: bool) {
+        let (verb, to) = (if is_blocked { "add" } else { "del" }, address(to).to_string());
+        let rule = ["rule", verb, "to", &to, "ipproto", "tcp", "dport", ports, "blackhole"];
+        self.ip(&[&["-n", &self.name(from)], &rule[..]].concat());
+    }
+
     /// The address the test uses to reach a machine.
     pub fn test_address(&self, machine: u8) -> Ipv4Addr {
         self.test_link_address(machine, 2)

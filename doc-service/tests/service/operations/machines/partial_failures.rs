@@ -3,8 +3,10 @@
 
 use std::path::Path;
 use std::process::Command;
+use std::sync::mpsc::{self, TryRecvError};
 
-use rustidocs_runtime::testing::machines::run_isolated;
+use rustidocs_runtime::testing::guide::commands;
+use rustidocs_runtime::testing::machines::{Machines, run_isolated};
 use rustidocs_runtime::time::{Duration, Instant};
 use rustix::process::Signal;
 
@@ -90,24 +92,88 @@ fn machine_restored_from_an_old_copy_rejoins() {
 }
 
 #[test]
+fn first_machine_with_an_empty_disk_refuses_to_start_until_it_joins() {
+    run_isolated(|| {
+        let (mut team, [_, first, ..]) = (Deployment::scale_to_three(), commands::<5>("Add machines"));
+        team.power_off(0);
+        shell(r#"rm -r "$0"; mkdir "$0""#, &team.servers.data_dir(0));
+        team.servers.machines.reconnect(0);
+        let refusal = team.servers.try_run(0, &first).unwrap_err();
+        assert!(refusal.contains("--join INVITATION"), "{refusal}");
+        team.wait_for_progress("an empty disk", Some(0));
+        team.join(0, 1);
+        team.assert_recovers(0, Some(0));
+    });
+}
+
+#[test]
+fn half_met_nodes_complete_their_handshake() {
+    run_isolated(|| {
+        let mut team = Deployment::start_typing();
+        team.join(1, 0);
+        // The third machine can introduce itself, but the others cannot connect back to it.
+        let block = |team: &Deployment, is_blocked| {
+            for from in 0..2 {
+                team.servers.machines.set_ports_blocked(from, 2, "17000-17001", is_blocked);
+            }
+        };
+        block(&team, true);
+        team.services[2] = Some(team.servers.start(2, &team.join_command(0)));
+        team.keep_saving("a one-sided handshake", Some(2));
+        assert_eq!(team.request(0, "GET /cluster", None).json()["machines"].as_array().unwrap().len(), 2);
+        block(&team, false);
+        team.assert_recovers(0, Some(2));
+    });
+}
+
+/// Limits the processes on some machines to 5% of the time while `body` runs.
+fn throttle(machines: &Machines, throttled: &[u8], body: impl FnOnce()) {
+    std::thread::scope(|scope| {
+        // Dropping the sender stops the thread, even if `body` panics.
+        let (_running, stopped) = mpsc::channel::<()>();
+        scope.spawn(move || {
+            while stopped.try_recv() == Err(TryRecvError::Empty) {
+                let pids: Vec<_> = throttled.iter().flat_map(|it| machines.processes(*it)).collect();
+                for _ in 0..5 {
+                    for (signal, ms) in [(Signal::STOP, 190), (Signal::CONT, 10)] {
+                        pids.iter().for_each(|pid| _ = rustix::process::kill_process(*pid, signal));
+                        std::thread::sleep(Duration::from_millis(ms));
+                    }
+                }
+            }
+        });
+        body();
+    });
+}
+
+#[test]
 fn users_keep_saving_while_a_machine_gets_little_cpu_time() {
     run_isolated(|| {
         let team = Deployment::scale_to_three();
-        let (machines, end) = (&team.servers.machines, Instant::now() + FAULT_DURATION);
-        std::thread::scope(|scope| {
-            scope.spawn(|| {
-                let pids = machines.processes(1);
-                let signal_all =
-                    |signal| pids.iter().for_each(|pid| _ = rustix::process::kill_process(*pid, signal));
-                while Instant::now() < end {
-                    signal_all(Signal::STOP);
-                    std::thread::sleep(Duration::from_millis(190));
-                    signal_all(Signal::CONT);
-                    std::thread::sleep(Duration::from_millis(10));
-                }
-            });
-            team.keep_saving("throttling", Some(1));
-        });
+        throttle(&team.servers.machines, &[1], || team.keep_saving("throttling", Some(1)));
         team.assert_recovers(1, Some(1));
+    });
+}
+
+#[test]
+fn machines_join_while_all_of_them_get_little_cpu_time() {
+    run_isolated(|| {
+        let mut team = Deployment::start_typing();
+        let (join, began) = (team.join_command(0), Instant::now());
+        let mut joining = Vec::new();
+        throttle(&team.servers.machines, &[0, 1, 2], || {
+            for machine in [1, 2] {
+                let service = team.servers.start(machine, &join);
+                while !service.log().contains("Ready to accept connections on") {
+                    assert!(began.elapsed() < 20 * FAULT_DURATION, "{}", service.log());
+                    team.wait_for_progress("a slow join", Some(machine));
+                }
+                println!("machine {machine} joined after {:?}", began.elapsed());
+                joining.push(service);
+            }
+            team.keep_saving("throttling all machines", Some(2));
+        });
+        team.services[1..].iter_mut().zip(joining).for_each(|(slot, service)| *slot = Some(service));
+        team.assert_recovers(0, Some(2));
     });
 }
