@@ -187,6 +187,11 @@ impl Store {
         self.owner.core.durable.reached()
     }
 
+    /// The highest generation that a caller has asked to make durable.
+    pub fn requested_durable(&self) -> Generation {
+        Generation(self.owner.core.wanted_durable.load(Ordering::Acquire))
+    }
+
     /// Waits until a generation is written. The writer starts immediately.
     ///
     /// # Errors

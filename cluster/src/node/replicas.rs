@@ -40,26 +40,29 @@ pub struct Feed {
     heard_ms: AtomicU64,
     /// True if the same replica has opened a newer link, in which case acks on this link are ignored.
     replaced: AtomicBool,
-    /// The generation that the replica must persist before a waiting client can continue, and the time at
-    /// which the wait began.
-    awaited: Mutex<Option<(u64, Instant)>>,
+    sync_timer: SyncTimer,
+}
+
+/// Measures how long a disk takes to persist a generation. Holds the oldest generation that a client is
+/// waiting for, and the time at which the wait was first observed.
+#[derive(Debug, Default)]
+struct SyncTimer(Mutex<Option<(u64, Instant)>>);
+
+impl SyncTimer {
+    /// How long a client has been waiting, in milliseconds. Must be polled regularly.
+    fn waited_ms(&self, durable: u64, wanted: u64) -> u64 {
+        let (mut awaited, now) = (self.0.lock(), Instant::now());
+        if awaited.is_none_or(|(generation, _)| durable >= generation) {
+            *awaited = (wanted > durable).then_some((wanted, now));
+        }
+        awaited
+            .map_or(0, |(_, since)| u64::try_from(now.duration_since(since).as_millis()).unwrap_or(u64::MAX))
+    }
 }
 
 impl Feed {
     fn is_durable(&self, generation: u64) -> bool {
         self.is_online() && self.durable.load(Ordering::Relaxed) >= generation
-    }
-
-    /// How long a client has been waiting for the replica to persist a write, in milliseconds.
-    fn durability_lag_ms(&self, wanted: u64) -> u64 {
-        let (mut awaited, durable, now) =
-            (self.awaited.lock(), self.durable.load(Ordering::Relaxed), Instant::now());
-        let held = awaited.is_none_or(|(generation, _)| durable >= generation);
-        if held {
-            *awaited = (wanted > durable).then_some((wanted, now));
-        }
-        awaited
-            .map_or(0, |(_, since)| u64::try_from(now.duration_since(since).as_millis()).unwrap_or(u64::MAX))
     }
 
     /// Returns true if the replica has finished syncing and is receiving the replication stream.
@@ -99,6 +102,8 @@ pub struct Feeds {
     departures_known: AtomicU64,
     /// Per-replica send progress.
     pub sent: SendProgress,
+    /// Times this node's own disk.
+    sync_timer: SyncTimer,
 }
 
 /// The replica links, and the set of replicas that must persist a write before it counts as saved.
@@ -167,6 +172,7 @@ impl Feeds {
             departures: AtomicU64::new(1),
             departures_known: AtomicU64::new(0),
             sent: SendProgress::default(),
+            sync_timer: SyncTimer::default(),
         }
     }
 }
@@ -246,7 +252,7 @@ impl Feeds {
         let feed = Arc::new(Feed {
             address,
             copy,
-            awaited: Mutex::default(),
+            sync_timer: SyncTimer::default(),
             online: AtomicBool::new(false),
             applied: AtomicU64::new(0),
             durable: AtomicU64::new(0),
@@ -319,19 +325,25 @@ impl Feeds {
         waits.wait().await;
     }
 
+    /// How long a client has been waiting for this node's own disk, in milliseconds.
+    pub fn local_lag_ms(&self, store: &Store) -> u64 {
+        self.sync_timer.waited_ms(store.durable().number(), store.requested_durable().number())
+    }
+
     /// Returns the state of the connected replicas for use in failover decisions.
     pub fn replica_states(&self, store: &Store) -> Vec<ConnectedReplica> {
         // Read the log offsets first, so that a replica that has reached them is known to have been fully
         // caught up at that point.
         let (end, pending) = (store.end_offsets().iter().sum::<u64>(), store.status().pending_bytes);
-        let wanted = *self.wanted.borrow();
+        // A replica is not to blame for data that this node has not managed to write and send.
+        let wanted = store.written().number().min(*self.wanted.borrow());
         let list = self.list.lock();
         let follower = |feed: &Arc<Feed>| {
             Some(ConnectedReplica {
                 copy: feed.copy?,
                 follows: feed.is_online(),
                 level: feed.is_durable(list.floor),
-                behind_ms: feed.durability_lag_ms(wanted),
+                behind_ms: feed.sync_timer.waited_ms(feed.durable.load(Ordering::Relaxed), wanted),
                 caught_up: feed.is_online() && pending == 0 && feed.offset() == end,
             })
         };

@@ -22,6 +22,7 @@ impl BusHost for Node {
             offset: store.end_offsets().iter().sum(),
             whole: !self.log.is_damaged() && !(0..RANGES).any(|range| store.is_receiving(range)),
             failed: store.check().is_err(),
+            behind_ms: self.replication.feeds.local_lag_ms(store),
             followers: self.replication.feeds.replica_states(store),
         }
     }

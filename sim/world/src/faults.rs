@@ -135,6 +135,7 @@ impl Faults {
             }
             SimFault::BrokenDisk(node) => machine(*node).host.set_disk_state(Disk::Broken),
             SimFault::FullDisk(node) => machine(*node).host.set_disk_state(Disk::Full),
+            SimFault::HungDisk(node) => machine(*node).host.set_disk_state(Disk::Hung),
             SimFault::SlowDisk(node, ms) => machine(*node).host.set_disk_delay(Duration::from_millis(*ms)),
             SimFault::Freeze(node) | SimFault::Throttle(node, _) => machine(*node).host.freeze(),
             SimFault::AwaitHealth => return,
@@ -175,7 +176,7 @@ impl Faults {
             SimFault::Blackout => {
                 self.restore_power(sim, number, &std::array::from_fn::<usize, NODES, _>(|node| node));
             }
-            SimFault::BrokenDisk(node) | SimFault::FullDisk(node) => {
+            SimFault::BrokenDisk(node) | SimFault::FullDisk(node) | SimFault::HungDisk(node) => {
                 self.world.machines[*node].host.set_disk_state(Disk::Healthy);
             }
             SimFault::SlowDisk(node, _) => self.world.machines[*node].host.set_disk_delay(machine::DISK),

@@ -162,7 +162,7 @@ async fn watch(world: &World, machine: &NodeMachine, node: &Node) {
         {
             world.report_failure(format!("failed to back up {}: {error}", machine.name));
         }
-        if machine.host.disk_state() != Disk::Healthy {
+        if matches!(machine.host.disk_state(), Disk::Broken | Disk::Full) {
             // The node failed to persist its state, so that state was never sent to another node.
             continue;
         }

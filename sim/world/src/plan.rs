@@ -33,6 +33,8 @@ pub(crate) enum SimFault {
     BrokenDisk(usize),
     /// Writes fail (ENOSPC) until the fault is repaired.
     FullDisk(usize),
+    /// Syncs of the log do not complete until the fault is repaired.
+    HungDisk(usize),
     /// Each sync takes up to this many milliseconds.
     SlowDisk(usize, u64),
     /// A node runs for only 5% of each period of this many milliseconds.

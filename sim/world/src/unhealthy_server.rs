@@ -25,7 +25,7 @@ pub(crate) fn plan(number: u64) -> Plan {
     let nodes = [&both[..], &both[..], &both[..1], &both[1..]][rng.below(4) as usize];
     let on_each = |fault: &dyn Fn(usize) -> SimFault| nodes.iter().map(|node| fault(*node)).collect();
     let (short_ms, sign) = (20 + rng.below(1_500), [1, -1][rng.below(2) as usize]);
-    let lasting: Vec<SimFault> = match number % 12 {
+    let lasting: Vec<SimFault> = match number % 13 {
         0 => on_each(&SimFault::Freeze),
         1 => on_each(&SimFault::FullDisk),
         2 | 8 => return restore(&mut rng, both),
@@ -36,7 +36,8 @@ pub(crate) fn plan(number: u64) -> Plan {
         7 => on_each(&|node| SimFault::SlowDisk(node, short_ms)),
         9 => on_each(&|node| SimFault::Clock(node, sign * CLOCK_ERROR_MS)),
         10 => vec![SimFault::OneWay { group: nodes.iter().copied().collect(), out: sign > 0 }],
-        _ => on_each(&SimFault::Power),
+        11 => on_each(&SimFault::Power),
+        _ => on_each(&SimFault::HungDisk),
     };
     let faults = [SimFault::AwaitHealth].into_iter().chain(lasting);
     with_healthy_majority(faults.map(|fault| ScheduledFault::new(START_MS, LOAD_MS, fault)).collect())

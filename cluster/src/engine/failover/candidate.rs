@@ -103,6 +103,8 @@ impl Engine {
             Some("the log is still loading")
         } else if self.failover.log.failed {
             Some("the log cannot be written")
+        } else if self.is_disk_hung() {
+            Some("the disk is not responding")
         } else if !self.failover.log.whole {
             Some("the log is damaged or a full sync has not finished")
         } else if !self.my_copy_id().is_some_and(held) {

@@ -60,6 +60,8 @@ pub struct LogStatus {
     pub whole: bool,
     /// True if the log rejects writes because its disk has failed.
     pub failed: bool,
+    /// How long a client has been waiting for this node's disk to persist a write, in milliseconds.
+    pub behind_ms: u64,
     /// Connected replicas.
     pub followers: Vec<ConnectedReplica>,
 }

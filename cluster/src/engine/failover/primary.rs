@@ -15,7 +15,24 @@ use crate::topology::{CopyId, InSyncSet, MonotonicTime, PrimaryState, ShardId};
 /// milliseconds. Capped at half the node timeout.
 const SYNC_TIMEOUT_MS_MAX: u64 = 1_000;
 
+/// A disk counts as hung once a client has waited for it this long, or for the node timeout if that is
+/// longer. In milliseconds.
+const DISK_TIMEOUT_MS_MIN: u64 = 3_000;
+
 impl Engine {
+    /// True if this node's disk has stopped completing writes without reporting an error.
+    pub(super) fn is_disk_hung(&self) -> bool {
+        self.failover.log.behind_ms > self.settings.node_timeout_ms.max(DISK_TIMEOUT_MS_MIN)
+    }
+
+    /// True if the in-sync set is stable and includes a replica that keeps up.
+    fn has_healthy_successor(&self) -> bool {
+        self.topology.primary_state.as_ref().is_some_and(|state| {
+            state.pending.is_none()
+                && state.committed.copies.iter().any(|copy| self.healthy_replica(*copy).is_some())
+        })
+    }
+
     /// True if this node is an active primary, meaning that it has not stepped down and still has the log it
     /// was elected with.
     pub(crate) fn is_active_primary(&self) -> bool {
@@ -85,6 +102,11 @@ impl Engine {
             && self.topology.primary_state.as_ref().is_some_and(|state| state.committed.copies.len() > 1)
         {
             tracing::warn!("disk failure; waiting for a replica to take over");
+            return self.resign(now);
+        }
+        // If the replicas' disks are just as slow, a failover would only add to the delay.
+        if self.is_disk_hung() && self.has_healthy_successor() {
+            tracing::warn!("the disk is not responding; waiting for a replica to take over");
             return self.resign(now);
         }
         if self.is_rejected_by_voters() && self.lease_expiry().is_some_and(|until| until <= now) {

@@ -182,16 +182,18 @@ fn health_check_reports_durability_for_each_fsync_policy() {
 }
 
 #[test]
-fn health_check_waits_for_the_replica() {
+fn unresponsive_replica_weakens_the_guarantee_but_does_not_stop_saving() {
     // This timeout keeps nodes from being marked as failed.
     let options = [&LOG[..], &["--cluster-node-timeout", "60000"]].concat();
     let stage = ServiceFixture::with_cluster(Cluster::with_options(ServerBinary::Ours, 1, 1, &options), &[]);
     assert_eq!(stage.cluster.node(0).connect().call(&["DBSIZE"]).as_int(), Some(0));
     let replica = stage.cluster.node(1).process().unwrap();
+    let is_replicated = || durability_guarantee(&stage.service).contains("and on a replica");
+    assert!(is_replicated());
     replica.pause();
-    assert!(unhealthy_reason(&stage.service).contains("to confirm a write"));
+    wait::until("the replica has left the in-sync set", || !is_replicated());
     replica.resume();
-    durability_guarantee(&stage.service);
+    wait::until("the replica is in sync again", is_replicated);
 }
 
 #[test]
@@ -224,7 +226,7 @@ fn unreachable_object_store_is_reported_by_every_service() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn lost_shard_does_not_affect_other_documents_but_blocks_its_members() {
+async fn members_keep_editing_other_documents_while_a_shard_is_down() {
     let options = [&LOG[..], &["--cluster-require-full-coverage", "no"]].concat();
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &options);
     let keys = write_keys(cluster.dir().path());
@@ -233,20 +235,26 @@ async fn lost_shard_does_not_affect_other_documents_but_blocks_its_members() {
     assert_eq!(lost, stage.cluster.owner_of("docs:{default}"), "the document list should be lost too");
     assert_ne!(lost, stage.cluster.owner_of("doc:{b}"));
     root.request("POST /documents", json!({ "kind": "text", "id": "b" }));
-    let ana = root.add_member("Ana", "write");
+    let (ana, ben) = (root.add_member("Ana", "write"), root.add_member("Ben", "write"));
+    root.request(&format!("DELETE /members/{}", ben.id), Value::Null);
     let mut open = ana.open("b").await;
     save(&mut open, "one").await;
+    let mut members = connect_to_owner(&stage.cluster, "docs:members");
+    assert!(members.call(&["CONFIG", "RESETSTAT"]).is_ok());
+    wait::until("the service has read the member list", || {
+        members.call(&["INFO", "commandstats"]).as_str().unwrap().contains("cmdstat_hgetall")
+    });
 
     stage.cluster.node_mut(lost).kill();
-    // This makes Ana's connection check its permissions now.
-    connect_to_owner(&stage.cluster, "b").call(&["PUBLISH", "docs:control", r#"{"event":"links"}"#]);
-    let denied = std::thread::spawn(move || ana.try_request("GET /documents/b/content", Value::Null).status);
-    save(&mut root.open("b").await, " two").await;
-    root.append("b", " three");
-    root.request("POST /documents/b/comments", json!({ "do": "add", "find": "two", "text": "Why?" }));
-    assert_eq!(root.read("b"), "one two three");
+    let status = |user: &TestUser| user.try_request("GET /documents/b/content", Value::Null).status;
+    let removed = std::thread::spawn(move || status(&ben));
+    wait::until("Ana has access", || status(&ana) == 200);
+    save(&mut open, " two").await;
+    save(&mut ana.open("b").await, " three").await;
+    ana.append("b", " four");
+    ana.request("POST /documents/b/comments", json!({ "do": "add", "find": "two", "text": "Why?" }));
+    assert_eq!(ana.read("b"), "one two three four");
     let health = root.get("/healthz");
     assert_eq!((&health["status"], &health["unavailable_shards"]), (&json!("degraded"), &json!(1)));
-    assert_eq!(denied.join().unwrap(), 503);
-    assert_eq!(open.wait_closed().await.code, 1013);
+    assert_eq!(removed.join().unwrap(), 503);
 }

@@ -37,6 +37,9 @@ pub struct Capabilities {
     pub unsafe_setting: Option<UnsafeSetting>,
     /// True if the server's last write to the append-only log failed.
     pub has_disk_error: bool,
+    /// The size of the shard's in-sync set, including the primary, or 0 while the set is changing. Reported
+    /// only by rustidocs-node in cluster mode.
+    pub in_sync_copies: Option<usize>,
 }
 
 /// Server implementations, which differ in their `WAITAOF` semantics.
@@ -73,6 +76,12 @@ impl Capabilities {
         self.waitaof && self.append_only
     }
 
+    /// Returns true if the primary confirms an fsync only once every replica that could take over has the
+    /// write. Also requiring a number of replicas would let one that is out of sync block saving.
+    pub(crate) fn waits_for_in_sync_set(&self) -> bool {
+        self.can_wait_for_fsync() && self.in_sync_copies.is_some()
+    }
+
     pub(super) fn disk_guarantee(&self) -> DiskGuarantee {
         match self.append_fsync.as_deref() {
             _ if !self.append_only => DiskGuarantee::Never,
@@ -84,7 +93,7 @@ impl Capabilities {
     }
 
     async fn probe(core: &Core, primary: &Address) -> Result<Capabilities, ClientError> {
-        let info = Command::new("INFO").arg("server").arg("memory").arg("persistence");
+        let info = Command::new("INFO").arg("server").arg("memory").arg("persistence").arg("replication");
         let waitaof = Command::new("COMMAND").arg("INFO").arg("waitaof");
         let fsync = Command::new("CONFIG").arg("GET").arg("appendfsync");
         let [info, waitaof, fsync] = [info, waitaof, fsync].map(|command| query(core, primary, command));
@@ -118,6 +127,7 @@ impl Capabilities {
             append_fsync: append_fsync.map(str::to_owned),
             unsafe_setting,
             has_disk_error: field("aof_last_write_status") == Some("err"),
+            in_sync_copies: field("in_sync_copies").and_then(|count| count.parse().ok()),
         }
     }
 }

@@ -84,7 +84,8 @@ impl Client {
         if primary.has_disk_error {
             return Err(ClientError::Disk(address));
         }
-        let (replica, is_cluster) = (!shard.replicas.is_empty(), self.slot_map().is_cluster());
+        let replica = !shard.replicas.is_empty() && primary.in_sync_copies != Some(1);
+        let is_cluster = self.slot_map().is_cluster();
         Ok(DurabilityGuarantee { disk: primary.disk_guarantee(), replica, is_cluster })
     }
 

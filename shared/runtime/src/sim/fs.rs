@@ -37,7 +37,7 @@ fn live_host() -> io::Result<SimHost> {
 fn writable_host() -> io::Result<SimHost> {
     let host = live_host()?;
     match host.disk_state() {
-        Disk::Healthy => Ok(host),
+        Disk::Healthy | Disk::Hung => Ok(host),
         Disk::Broken => Err(Error::from_raw_os_error(EIO)),
         Disk::Full => Err(Error::from_raw_os_error(ENOSPC)),
     }

@@ -29,6 +29,8 @@ pub enum Disk {
     Broken,
     /// Writing fails (ENOSPC).
     Full,
+    /// Syncs of the log do not complete until the disk is healthy again.
+    Hung,
 }
 
 /// A handle to a simulated machine. Clones refer to the same machine.
@@ -172,6 +174,9 @@ impl SimHost {
     pub async fn simulate_disk_latency(&self) {
         let us = Rng::from_system().below(self.state.disk_us_max.load(Ordering::Relaxed) + 1);
         time::sleep(Duration::from_micros(us)).await;
+        while self.disk_state() == Disk::Hung {
+            time::sleep(Duration::from_millis(10)).await;
+        }
     }
 
     pub(crate) fn lock(&self, path: &Path) -> bool {

@@ -191,6 +191,15 @@ impl Cluster {
                 info.as_str().is_some_and(|info| info.contains("master_link_status:up"))
             });
         }
+        let copies = self.nodes.len() / self.primaries;
+        for wire in wires[..self.primaries].iter_mut().filter(|_| copies > 1) {
+            wait::until("the replicas can be elected", || {
+                let info = wire.call(&["INFO", "replication", "persistence"]);
+                let has = |text: &str| info.as_str().is_some_and(|info| info.contains(text));
+                // Redis has no in-sync set.
+                !has("in_sync_copies:") || has("aof_enabled:0") || has(&format!("in_sync_copies:{copies}"))
+            });
+        }
         // Other nodes only learn of a new replica over the cluster bus.
         let replicas = self.nodes.len() - self.primaries;
         for wire in &mut wires {

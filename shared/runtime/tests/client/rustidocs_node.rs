@@ -35,7 +35,7 @@ fn client_recognizes_rustidocs_nodes_as_a_cluster() {
 }
 
 #[test]
-fn save_confirmation_waits_for_replica_fsync() {
+fn save_confirmation_waits_for_a_replica_until_it_leaves_the_in_sync_set() {
     // With this timeout, no node is marked as failed during the test.
     let options = ["--appendonly", "yes", "--cluster-node-timeout", "60000"];
     let mut cluster = Cluster::with_options(ServerBinary::Ours, 3, 1, &options);
@@ -48,9 +48,16 @@ fn save_confirmation_waits_for_replica_fsync() {
         timeout(TIMEOUT, document_client.wait_until_saved()).await.unwrap();
         let replica = 3 + cluster.owner_of("doc:{notes}");
         cluster.node(replica).process().unwrap().pause();
+        let paused = Instant::now();
         document_client.publish(&b"second"[..]).await.unwrap();
-        assert!(timeout(Duration::from_millis(700), document_client.wait_until_saved()).await.is_err());
+        // The replica is still listed as available, but leaves the in-sync set after one second.
+        timeout(TIMEOUT, document_client.wait_until_saved()).await.unwrap();
+        assert!(paused.elapsed() >= Duration::from_secs(1), "saved after {:?}", paused.elapsed());
+        let meaning = client.durability_guarantee().await.unwrap().to_string();
+        assert_eq!(meaning, "on the primary's disk; not every shard has a replica");
         cluster.node(replica).process().unwrap().resume();
+        wait_until_in_sync(&cluster, replica - 3);
+        document_client.publish(&b"third"[..]).await.unwrap();
         timeout(TIMEOUT, document_client.wait_until_saved()).await.unwrap();
         // The primary is down, so the replica can only recover data from its own disk.
         cluster.node_mut(replica - 3).kill();
@@ -90,22 +97,17 @@ fn edits_are_saved_while_replica_is_down() {
     });
 }
 
-/// Starts a cluster and waits until all replicas are in sync and ready for failover.
-fn synced_cluster() -> Cluster {
-    let cluster = Cluster::start_rustidocs(3, 1);
-    for primary in 0..3 {
-        let mut wire = cluster.node(primary).connect();
-        rustidocs_runtime::testing::wait::until("the replica is in sync", || {
-            let info = wire.call(&["INFO", "replication"]);
-            info.as_str().is_some_and(|info| info.contains("in_sync_copies:2"))
-        });
-    }
-    cluster
+fn wait_until_in_sync(cluster: &Cluster, primary: usize) {
+    let mut wire = cluster.node(primary).connect();
+    rustidocs_runtime::testing::wait::until("the replica is in sync", || {
+        let info = wire.call(&["INFO", "replication"]);
+        info.as_str().is_some_and(|info| info.contains("in_sync_copies:2"))
+    });
 }
 
 #[test]
 fn editing_and_saving_continue_after_failover() {
-    let mut cluster = synced_cluster();
+    let mut cluster = Cluster::start_rustidocs(3, 1);
     run(async {
         let client = client(&cluster).await;
         let opened = DocumentClient::open(&client, &notes()).await.unwrap();

@@ -34,6 +34,28 @@ fn replica_that_reconnects_without_acknowledging_leaves_the_set() {
 }
 
 #[test]
+fn primary_with_a_hung_disk_is_replaced() {
+    let mut shards = Shards::new(1, 1);
+    shards.write_until_saved(0, 5);
+    shards.stall(0, true);
+    shards.write(0);
+    let shard = shards.shard(0);
+    assert!(shards.run_until(8_000, |shards| shards.primary(shard) == Some(3)), "{}", shards.dump_state());
+    shards.write_until_saved(3, 10);
+    shards.stall(0, false);
+    wait_for_primary(&mut shards, 3);
+}
+
+#[test]
+fn primary_stays_if_its_replica_is_just_as_slow() {
+    let mut shards = Shards::new(1, 1);
+    [0, 3].into_iter().for_each(|node| shards.stall(node, true));
+    shards.write(0);
+    shards.run(8_000);
+    assert_eq!(shards.primary(shards.shard(0)), Some(0));
+}
+
+#[test]
 fn primary_restored_as_a_replica_is_replaced() {
     for seed in 0..4 {
         let mut shards = Shards::new(1, seed);

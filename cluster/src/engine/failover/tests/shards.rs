@@ -378,6 +378,7 @@ impl Shards {
             offset: disk.log.len() as u64,
             whole: true,
             failed: disk.failed,
+            behind_ms: if disk.synced < disk.log.len() { disk.stalled_ms } else { 0 },
             followers: disk.acked.iter().map(follower).collect(),
         }
     }

@@ -147,7 +147,7 @@ pub(super) async fn wait_for_durability(
     loop {
         let capabilities = core.capabilities.get(core, primary).await.map_err(words)?;
         core.capabilities.check(core).await.map_err(words)?;
-        let replicas = i64::from(has_replica(core, primary).await?);
+        let replicas = i64::from(has_replica(core, primary).await? && !capabilities.waits_for_in_sync_set());
         let wait_ms = i64::try_from(WAIT.as_millis()).unwrap_or(i64::MAX);
         let disk = i64::from(capabilities.can_wait_for_fsync());
         let command = if capabilities.waitaof {
