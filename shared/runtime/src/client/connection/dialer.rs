@@ -44,8 +44,10 @@ pub(crate) struct Dialer {
 }
 
 /// The outcome of recent attempts to connect to a node.
-#[derive(Debug, Default, Clone, Copy)]
+#[derive(Debug, Default, Clone)]
 struct DialHistory {
+    /// Raised when an established connection times out.
+    timeouts: Arc<Notify>,
     relays_failed_at: Option<Instant>,
     handshake_timed_out_at: Option<Instant>,
 }
@@ -58,7 +60,7 @@ impl Dialer {
     /// Sets the nodes that can be used as relays.
     pub(crate) fn set_members<'a>(&self, addresses: impl Iterator<Item = &'a Address>) {
         let mut members = self.members.lock();
-        let history = |address: &Address| members.get(address).copied().unwrap_or_default();
+        let history = |address: &Address| members.get(address).cloned().unwrap_or_default();
         *members = addresses.map(|address| (address.clone(), history(address))).collect();
     }
 
@@ -202,6 +204,10 @@ impl Connector for NodeConnector {
 
     async fn connect(&self) -> Result<(RespConnection, Vec<Value>), Failure> {
         Ok((Box::pin(self.dialer.connect(&self.address)).await?, Vec::new()))
+    }
+
+    fn timeouts(&self) -> Option<Arc<Notify>> {
+        self.dialer.with_history(&self.address, |history| Arc::clone(&history.timeouts))
     }
 
     fn on_connection_lost(&self) {

@@ -3,7 +3,7 @@
 use std::fmt::Display;
 use std::sync::Arc;
 
-use tokio::sync::{Semaphore, mpsc, oneshot};
+use tokio::sync::{Notify, Semaphore, mpsc, oneshot};
 
 use super::RespConnection;
 use super::pipeline::Pipeline;
@@ -34,6 +34,11 @@ pub trait Connector: Display + Send + Sync + 'static {
     /// Waits until the connection to the node is no longer needed, and returns the reason.
     fn gone(&self) -> impl Future<Output = String> + Send {
         std::future::pending()
+    }
+
+    /// Returns a signal that is shared by all links to this node, and raised when one of them times out.
+    fn timeouts(&self) -> Option<Arc<Notify>> {
+        None
     }
 
     /// Called when a connection is lost or cannot be established.
@@ -113,7 +118,8 @@ impl<C: Connector> LinkTask<C> {
                     self.backoff.reset();
                     let mut pipeline = Pipeline::new(connection, none, C::IDLE_MAX);
                     pipeline.admit(first);
-                    let why = pipeline.run(&mut self.requests, self.connector.gone()).await;
+                    let timeouts = self.connector.timeouts().unwrap_or_default();
+                    let why = pipeline.run(&mut self.requests, self.connector.gone(), &timeouts).await;
                     let Some(why) = why else { return };
                     tracing::debug!(node = %self.connector, %why, "connection lost");
                     pipeline.fail(&format!("{}: {why}", self.connector));

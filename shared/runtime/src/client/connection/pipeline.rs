@@ -9,7 +9,7 @@ use std::pin::pin;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::{Buf, BytesMut};
-use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
+use tokio::sync::{Notify, OwnedSemaphorePermit, mpsc, oneshot};
 
 use super::RespConnection;
 use super::request::{Failure, LinkRequest, QueuedRequest, Replies, Reply, RequestResult};
@@ -20,6 +20,10 @@ use shared::limits::{IN_FLIGHT_REQUESTS_MAX, WRITE_GATHER_BYTES};
 
 /// The next connection id. Ids are unique within the process.
 static CONNECTIONS: AtomicU64 = AtomicU64::new(1);
+
+/// When another connection to the same node times out, this one is closed too if it has received nothing for
+/// this long. If the route is broken, the timeouts would otherwise add up, one connection after the other.
+const SILENCE_MAX: Duration = Duration::from_secs(4);
 
 /// An established connection and its in-flight requests.
 pub(super) struct Pipeline<R> {
@@ -39,6 +43,8 @@ pub(super) struct Pipeline<R> {
     /// The time when data was last received from the server, or when the first request after an idle period
     /// was sent.
     heard: Instant,
+    /// The time when data was last received from the server.
+    received: Instant,
 }
 
 /// A request awaiting replies.
@@ -66,6 +72,7 @@ impl<R: Replies> Pipeline<R> {
             queued: 0,
             written: 0,
             heard: Instant::now(),
+            received: Instant::now(),
         }
     }
 
@@ -105,13 +112,15 @@ impl<R: Replies> Pipeline<R> {
     }
 
     /// Drives the connection until it fails, its idle timeout expires, or the `gone` future completes, and
-    /// returns the reason. Returns `None` if all senders have been dropped.
+    /// returns the reason. Returns `None` if all senders have been dropped. `timeouts` is shared with the
+    /// other connections to the node.
     pub(super) async fn run(
         &mut self,
         requests: &mut mpsc::Receiver<QueuedRequest<R>>,
         gone: impl Future<Output = String>,
+        timeouts: &Notify,
     ) -> Option<String> {
-        let mut gone = pin!(gone);
+        let (mut gone, mut other_timeout) = (pin!(gone), pin!(timeouts.notified()));
         let mut open = true;
         loop {
             while open && self.has_capacity() {
@@ -152,7 +161,18 @@ impl<R: Replies> Pipeline<R> {
                     None => open = false,
                 },
                 why = &mut gone => return Some(why),
-                () = wait_for_deadline(deadline) => return Some(why.to_owned()),
+                () = wait_for_deadline(deadline) => {
+                    if !self.in_flight.is_empty() {
+                        timeouts.notify_waiters();
+                    }
+                    return Some(why.to_owned());
+                }
+                () = &mut other_timeout => {
+                    if self.received.elapsed() >= SILENCE_MAX {
+                        return Some("another connection timed out waiting for a reply".to_owned());
+                    }
+                    other_timeout.set(timeouts.notified());
+                }
             }
         }
     }
@@ -186,6 +206,7 @@ impl<R: Replies> Pipeline<R> {
         if !nonblocking::read(&connection.stream, &mut connection.input)? {
             return Ok(());
         }
+        self.received = Instant::now();
         // Data received for a canceled request does not reset the timeout. Otherwise later requests would
         // have to wait for the entire unwanted reply.
         let is_given_up = |answer: &oneshot::Sender<RequestResult<R>>| answer.is_closed();
