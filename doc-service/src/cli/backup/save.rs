@@ -34,6 +34,8 @@ use crate::store::history::{DOCUMENTS, HistoryStore, history_dir, last_missing, 
 /// Maximum title length in a file name, in characters.
 const NAME_CHARS_MAX: usize = 60;
 
+const MISSING: &str = "it is missing from the object store: restore it from an earlier backup";
+
 struct Archive {
     zip: ZipWriter<File>,
     names: BTreeSet<String>,
@@ -107,7 +109,8 @@ pub(super) async fn save(
     Ok(())
 }
 
-/// Adds the object store, and verifies that the archive has every part of these histories and of the trash.
+/// Adds the object store, and verifies that the archive has every part of these histories and of the
+/// trash, and every image.
 async fn save_objects(
     history: &HistoryStore,
     archive: &mut Archive,
@@ -118,6 +121,12 @@ async fn save_objects(
     let Some(marked_ms) = faults.record("the object store", store.check_marker().await) else {
         return Ok(());
     };
+    let read_inventory = async || match store.inventory() {
+        Some(inventory) => inventory.written_since(marked_ms).await,
+        None => Ok(Vec::new()),
+    };
+    let expected: BTreeSet<String> =
+        faults.record("the list of objects", read_inventory().await).into_iter().flatten().collect();
     // The trash comes first, because a trash entry is written after the history that it refers to.
     for folder in [trash::FOLDER, DOCUMENTS, REVOKED] {
         for name in faults.record("the object store", store.list(folder).await).unwrap_or_default() {
@@ -132,6 +141,12 @@ async fn save_objects(
             }
         }
     }
+    // Objects that were added or deleted during the backup are not on both lists.
+    for name in faults.record("the list of objects", read_inventory().await).unwrap_or_default() {
+        if expected.contains(&name) && !archive.names.contains(&format!("{OBJECTS}{name}")) {
+            faults.record(&name, Err::<(), _>(MISSING));
+        }
+    }
     for ExpectedHistory { id, created, end, archived, trash_entry } in histories {
         let folder = format!("{OBJECTS}{}/", history_dir(&id, created));
         let names = archive.names.range(folder.clone()..).map_while(|name| name.strip_prefix(&folder));
@@ -142,8 +157,7 @@ async fn save_objects(
             None => false,
         };
         if is_incomplete && !is_purged {
-            let why = "it is missing from the object store: restore it from an earlier backup";
-            faults.record(format_args!("part of the history of document {id}"), Err::<(), _>(why));
+            faults.record(format_args!("part of the history of document {id}"), Err::<(), _>(MISSING));
         }
     }
     Ok(())

@@ -9,7 +9,7 @@ use super::{HistoryStore, history_dir};
 use crate::store::catalog::CatalogError;
 
 /// Name prefix for image objects.
-const PREFIX: &str = "picture-";
+pub(super) const PREFIX: &str = "picture-";
 
 fn object_name(meta: &Meta, name: &str) -> String {
     format!("{}/{PREFIX}{name}", history_dir(meta.id.as_str(), meta.created))

@@ -9,7 +9,7 @@
 //!
 //! - [`store`]: the object store. `part`: history parts and their encoding.
 //! - [`identity`]: recognizes the cluster's store. `copies`: keeps new objects in the cluster for a while.
-//!   [`probe`]: tests a store.
+//!   [`probe`]: tests a store. [`inventory`]: the objects that backups expect.
 //! - [`archive`]: archives trimmed entries. `upload`: moves them to the store.
 //! - [`timeline`]: all parts of a document's history, wherever they are stored. [`versions`]: the positions
 //!   that are listed as versions.
@@ -21,6 +21,7 @@ mod copies;
 pub mod erasure;
 pub mod identity;
 mod images;
+pub mod inventory;
 mod part;
 pub mod probe;
 #[cfg(feature = "s3")]

@@ -21,6 +21,7 @@ use shared::limits::HISTORY_READ_BYTES_MAX;
 
 use super::copies::Copies;
 use super::identity::MARKERS;
+use super::inventory::Inventory;
 use crate::runtime::fetch::Failure;
 use crate::store::catalog::CatalogError;
 
@@ -53,6 +54,7 @@ pub struct Store {
     marker: Mutex<Option<String>>,
     /// True once the marker has been found in a bucket. Unlike a directory, a bucket cannot be unmounted.
     is_verified: AtomicBool,
+    inventory: Option<Inventory>,
     /// True if the last operation failed.
     is_away: AtomicBool,
     /// True while the store has no marker and the cluster cannot say whether it should have one.
@@ -106,17 +108,32 @@ impl Store {
                 return Err("this build does not include S3 support: rebuild with the `s3` feature".into());
             }
         };
-        let (copies, marker, is_verified, is_away, is_unconfirmed) = Default::default();
-        Ok(Store { address: address.clone(), objects, copies, marker, is_verified, is_away, is_unconfirmed })
+        let (copies, inventory, marker, is_verified, is_away, is_unconfirmed) = Default::default();
+        Ok(Store {
+            address: address.clone(),
+            objects,
+            copies,
+            inventory,
+            marker,
+            is_verified,
+            is_away,
+            is_unconfirmed,
+        })
     }
 
     /// Keeps a copy of each new object in the cluster until the store has had time to write it to disk. A
-    /// directory needs no copies, because it is synced on every write.
+    /// directory needs no copies, because it is synced on every write. Also keeps the [`Inventory`] there.
     pub fn with_copies_in(mut self, client: &Client) -> Store {
+        self.inventory = Some(Inventory(client.clone()));
         if let StoreAddress::S3 { .. } = self.address {
             self.copies = Some(Copies::new(client.clone()));
         }
         self
+    }
+
+    /// The cluster's list of the objects that this store should hold.
+    pub fn inventory(&self) -> Option<&Inventory> {
+        self.inventory.as_ref()
     }
 
     /// Makes all further operations fail unless the store contains the marker with this id.
@@ -171,6 +188,9 @@ impl Store {
         });
         let packed = Bytes::from(packed.await.map_err(|why| CatalogError::Damaged(why.to_string()))?);
         self.put_packed(name, packed.clone()).await?;
+        if let Some(inventory) = &self.inventory {
+            inventory.add(name).await;
+        }
         match &self.copies {
             Some(copies) => copies.add(name, &packed).await,
             None => Ok(()),
@@ -228,6 +248,9 @@ impl Store {
     pub async fn delete(&self, name: &str) -> Result<(), CatalogError> {
         if let Some(copies) = &self.copies {
             copies.remove(name).await?;
+        }
+        if let Some(inventory) = &self.inventory {
+            inventory.remove(name).await?;
         }
         let delete = async { ignore_not_found(self.objects.delete(&name.into()).await) };
         self.request(with_deadline(delete)).await.map(drop)

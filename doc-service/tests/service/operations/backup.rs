@@ -136,6 +136,9 @@ fn incomplete_backup_fails_and_keeps_the_previous_archive() {
     };
     assert_fails(&[], "specify it with --objects");
     assert_fails(&["--objects", &empty], "is not this cluster's object store");
+    std::fs::rename(format!("{objects}/trash"), format!("{objects}/moved")).unwrap();
+    assert_fails(&["--objects", &objects], "trash/");
+    std::fs::rename(format!("{objects}/moved"), format!("{objects}/trash")).unwrap();
     std::fs::remove_dir_all(format!("{objects}/documents")).unwrap();
     assert_fails(&["--objects", &objects], &format!("part of the history of document {gone}"));
 
