@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures_util::future::{join_all, select_ok};
 use rustidocs_document::cluster::{ClusterReport, MachineReport, Problem, ReplicaReport};
 use rustidocs_runtime::client::{Address, Client, ClientConfig};
+use rustidocs_runtime::clock;
 use rustidocs_runtime::time::{Duration, sleep, timeout};
 use shared::limits::{MACHINES_FOR_FAILOVER, SLOTS};
 use shared::names::LAST_BACKUP_KEY;
@@ -177,6 +178,7 @@ pub(super) async fn report(config: &ClientConfig, nodes: &[NodeStatus]) -> Clust
     let risk = availability_risk(nodes, &problems);
     let outages = outages.and_then(Value::into_elements).unwrap_or_default();
     problems.extend(outages.iter().filter_map(Value::as_str).map(problems::store_unavailable));
+    problems.extend(clock::wrong_clocks().iter().map(|clock| problems::wrong_clock(clock, nodes)));
     ClusterReport { machines: machines(nodes), risk, last_backup, problems }
 }
 

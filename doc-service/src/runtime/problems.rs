@@ -2,6 +2,7 @@
 
 use rustidocs_document::cluster::{Problem, ProblemKind};
 use rustidocs_runtime::client::Address;
+use rustidocs_runtime::clock::WrongClock;
 
 use super::cluster_status::NodeStatus;
 
@@ -18,6 +19,7 @@ fn problem(kind: ProblemKind, machine: &str, message: String) -> Problem {
         }
         ProblemKind::StoreUnavailable => "Check the mount, the network and the credentials on that machine.",
         ProblemKind::NotSaving => "Fix any other problems first. If this persists, check that machine's log.",
+        ProblemKind::WrongClock => "Enable NTP on that machine: `timedatectl set-ntp true`.",
     };
     Problem { kind, machine: machine.to_owned(), message, advice: advice.to_owned() }
 }
@@ -55,6 +57,13 @@ fn of_node(node: &NodeStatus, nodes: &[NodeStatus]) -> Option<Problem> {
 /// Describes a service that cannot reach the object store.
 pub(super) fn store_unavailable(machine: &str) -> Problem {
     problem(ProblemKind::StoreUnavailable, machine, format!("{machine} cannot reach the object store."))
+}
+
+/// Describes a machine whose clock disagrees with the majority.
+pub(super) fn wrong_clock(clock: &WrongClock, nodes: &[NodeStatus]) -> Problem {
+    let node = nodes.iter().find(|node| node.address.host() == clock.host);
+    let (machine, seconds) = (node.map_or(&clock.host, |node| &node.machine), clock.ahead_ms.abs() / 1_000);
+    problem(ProblemKind::WrongClock, machine, format!("The clock on {machine} is off by {seconds} s."))
 }
 
 /// Describes a shard that failed to save a test write. The primary may just be waiting for its replica or for

@@ -47,6 +47,8 @@ pub enum ProblemKind {
     StoreUnavailable,
     /// A shard failed to save a test write.
     NotSaving,
+    /// A machine's clock disagrees with the majority.
+    WrongClock,
 }
 
 /// A group of nodes that share a hostname, or that share an IP address if they do not announce a hostname.

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use hyper::{Request, StatusCode};
-use rustidocs_document::cluster::{MachineReport, Problem};
+use rustidocs_document::cluster::{MachineReport, Problem, ProblemKind};
 use rustidocs_runtime::client::{Client, ClientConfig, Encryption};
 use rustidocs_runtime::time::now_ms;
 use rustidocs_runtime::{clock, fs};
@@ -163,6 +163,8 @@ async fn check_cluster(client: &ClientConfig) -> Vec<(&'static str, Finding)> {
     let check = async {
         // Unlike `Client::connect`, this does not retry if no node responds.
         let nodes = cluster_status::nodes(client).await?;
+        let addresses: Vec<_> = nodes.iter().map(|node| node.address.clone()).collect();
+        clock::compare_with(client, &addresses).await;
         let health = Health::new(Client::connect(client.clone()).await.map_err(|why| why.to_string())?);
         Ok::<_, String>((nodes, health.check().await.cluster))
     };
@@ -197,9 +199,17 @@ async fn check_cluster(client: &ClientConfig) -> Vec<(&'static str, Finding)> {
         }
         Some(days) => Advice(format!("the last backup is {days} days old"), to_do),
     };
-    let state = report.problems.is_empty().then_some(state);
-    let cluster = report.problems.into_iter().map(Unhealthy).chain(state).map(|finding| ("cluster", finding));
-    cluster.chain([("clock", check_clock(client, &nodes).await), ("backup", backup)]).collect()
+    let (mut clocks, problems): (Vec<_>, Vec<_>) =
+        report.problems.into_iter().partition(|it| it.kind == ProblemKind::WrongClock);
+    // With fewer than three machines, no majority can overrule a clock.
+    let clock = match clocks.pop() {
+        Some(problem) => Unhealthy(problem),
+        None => check_clock(client, &nodes).await,
+    };
+    let state = problems.is_empty().then_some(state);
+    let cluster =
+        problems.into_iter().chain(clocks).map(Unhealthy).chain(state).map(|finding| ("cluster", finding));
+    cluster.chain([("clock", clock), ("backup", backup)]).collect()
 }
 
 async fn check_clock(client: &ClientConfig, nodes: &[NodeStatus]) -> Finding {

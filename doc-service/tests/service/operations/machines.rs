@@ -280,6 +280,10 @@ fn three_machine_cluster_survives_any_single_failure() {
             wait::until("the wrong clock is logged", || {
                 team.services[2].as_ref().unwrap().log().contains("disagrees with the other machines")
             });
+            wait::until("the wrong clock is reported", || {
+                let problems = team.request(0, "GET /cluster", None).json()["problems"].to_string();
+                machine != 2 || problems.contains("The clock on three.example is off")
+            });
             for id in DOCUMENTS {
                 let name = Some(serde_json::json!({ "name": "Updated" }));
                 let version = team.request(machine, &format!("POST /documents/{id}/versions"), name).json();
