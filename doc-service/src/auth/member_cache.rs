@@ -1,15 +1,15 @@
 //! An in-memory copy of the member list, so that members can use the other shards' documents while the shard
 //! that stores the list is down.
 //!
-//! The copy is used only while a majority of the primaries cannot reach that shard. The list cannot change
-//! during that time, so the copy stays as accurate as it was when the shard failed.
+//! The copy is used only while a majority of the primaries cannot reach that shard, or while it is busy with
+//! a script. The list cannot change during that time, so the copy stays as accurate as it was before.
 
 use std::collections::HashMap;
 use std::convert::Infallible;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
-use rustidocs_runtime::client::{Client, Command};
+use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::time::{Duration, Instant, timeout};
 use shared::names::DocumentId;
 use shared::resp::Value;
@@ -77,6 +77,11 @@ impl MemberCache {
             if client.slot_map().shards().len() > 2 {
                 match timeout(READ_TIMEOUT, client.call(Command::new("HGETALL").key(MEMBERS_KEY))).await {
                     Ok(Ok(hash)) => self.store(hash, version, began),
+                    // A slow script keeps everyone else from changing the list, too.
+                    Ok(Err(ClientError::Server(error))) if error.code() == "BUSY" => {
+                        interval = RETRY_INTERVAL;
+                        self.record_failure(true, Instant::now());
+                    }
                     _ => {
                         interval = RETRY_INTERVAL;
                         let slot = Slot::for_key(MEMBERS_KEY.as_bytes());
@@ -101,7 +106,9 @@ impl MemberCache {
         let mut snapshot = self.snapshot.lock();
         snapshot.take_if(|it| !it.is_recent(now));
         if let Some(snapshot) = &mut *snapshot {
-            snapshot.is_shard_down = is_shard_down;
+            if !std::mem::replace(&mut snapshot.is_shard_down, is_shard_down) && is_shard_down {
+                tracing::warn!("a shard is unavailable; using the last copy of the member list");
+            }
             if is_shard_down {
                 snapshot.confirmed_at = now;
             }

@@ -102,8 +102,12 @@ impl Members {
     ) -> Result<Option<(TeamMember, Option<MemberCredential>)>, ClientError> {
         let credential = format!("{id}/{pass}");
         let cached = |name: &str| self.cache.field_during_outage(name, Instant::now());
-        let cached_credential = if pass.is_empty() { Some(Value::Null) } else { cached(&credential) };
-        let found = match cached(id).zip(cached_credential) {
+        let account = cached(id);
+        let known = account.as_ref().and_then(read::<Account>);
+        let needs_credential =
+            !pass.is_empty() && known.is_some_and(|it| it.member.state != MemberState::Removed);
+        let found = match account.zip(if needs_credential { cached(&credential) } else { Some(Value::Null) })
+        {
             Some((account, credential)) => Value::Array(vec![account, credential]),
             None => self.client.call(Command::new("HMGET").key(MEMBERS_KEY).arg(id).arg(credential)).await?,
         };

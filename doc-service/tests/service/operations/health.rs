@@ -197,6 +197,21 @@ fn unresponsive_replica_weakens_the_guarantee_but_does_not_stop_saving() {
 }
 
 #[test]
+fn service_survives_a_rejected_control_subscription() {
+    let (service, node, _folder) = start_standalone(ServerBinary::Ours, &LOG);
+    let mut wire = node.connect();
+    assert!(wire.call(&["ACL", "SETUSER", "default", "-subscribe"]).is_ok());
+    wire.call(&["CLIENT", "KILL", "TYPE", "pubsub"]);
+    wait::until("the service retries", || {
+        service.process().unwrap().log().contains("failed to subscribe to docs:control")
+    });
+    assert!(wire.call(&["ACL", "SETUSER", "default", "+subscribe"]).is_ok());
+    wait::until("the service has subscribed again", || {
+        wire.call(&["PUBLISH", "docs:control", r#"{"event":"links"}"#]).as_int() == Some(1)
+    });
+}
+
+#[test]
 fn health_check_writes_are_throttled() {
     let (service, node, _folder) = start_standalone(ServerBinary::Redis, &LOG);
     node.connect().call(&["CONFIG", "RESETSTAT"]);
@@ -247,8 +262,10 @@ async fn members_keep_editing_other_documents_while_a_shard_is_down() {
 
     stage.cluster.node_mut(lost).kill();
     let status = |user: &TestUser| user.try_request("GET /documents/b/content", Value::Null).status;
-    let removed = std::thread::spawn(move || status(&ben));
-    wait::until("Ana has access", || status(&ana) == 200);
+    // Requests that start before the outage is confirmed time out, so do not wait for them.
+    wait::until("the service uses its copy of the list", || {
+        stage.service.process().unwrap().log().contains("using the last copy of the member list")
+    });
     save(&mut open, " two").await;
     save(&mut ana.open("b").await, " three").await;
     ana.append("b", " four");
@@ -256,5 +273,5 @@ async fn members_keep_editing_other_documents_while_a_shard_is_down() {
     assert_eq!(ana.read("b"), "one two three four");
     let health = root.get("/healthz");
     assert_eq!((&health["status"], &health["unavailable_shards"]), (&json!("degraded"), &json!(1)));
-    assert_eq!(removed.join().unwrap(), 503);
+    assert_eq!(status(&ben), 401);
 }
