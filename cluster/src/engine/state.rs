@@ -21,6 +21,8 @@ pub(super) struct ClusterState {
     /// True if this node has reached a majority of primaries at least once since startup. Until then, it is
     /// treated as starting up rather than partitioned.
     had_majority: bool,
+    /// True while this node cannot reach a majority of primaries that it has reached before.
+    is_isolated: bool,
     /// When this node was last in a minority partition.
     minority_at: Option<MonotonicTime>,
 }
@@ -28,11 +30,21 @@ pub(super) struct ClusterState {
 impl ClusterState {
     pub(super) fn new(now: MonotonicTime, owns_slots: bool, node_timeout_ms: u64) -> ClusterState {
         let delay = if owns_slots { clamp_delay_ms(START_DELAY_MS, node_timeout_ms) } else { 0 };
-        ClusterState { up: false, starting_until: now.after(delay), had_majority: false, minority_at: None }
+        ClusterState {
+            up: false,
+            starting_until: now.after(delay),
+            had_majority: false,
+            is_isolated: false,
+            minority_at: None,
+        }
     }
 
     pub(super) fn is_up(&self) -> bool {
         self.up
+    }
+
+    pub(super) fn is_isolated(&self) -> bool {
+        self.is_isolated
     }
 }
 
@@ -51,6 +63,7 @@ impl Engine {
         } else if self.state.had_majority {
             self.state.minority_at = Some(now);
         }
+        self.state.is_isolated = self.state.had_majority && !is_heard;
         // Only an active primary serves its slots. Lease expiry does not change the state: replies wait until
         // the lease is renewed, or until this node has been isolated for the node timeout.
         let entitled = !self.topology.me().is_voter() || self.may_serve();

@@ -102,8 +102,10 @@ pub struct Feeds {
     departures_known: AtomicU64,
     /// Per-replica send progress.
     pub sent: SendProgress,
-    /// Times this node's own disk.
+    /// Times the syncs of this node's own disk.
     sync_timer: SyncTimer,
+    /// Times its writes. A blocked write can hold up a worker before any client has requested a sync.
+    write_timer: SyncTimer,
 }
 
 /// The replica links, and the set of replicas that must persist a write before it counts as saved.
@@ -173,6 +175,7 @@ impl Feeds {
             departures_known: AtomicU64::new(0),
             sent: SendProgress::default(),
             sync_timer: SyncTimer::default(),
+            write_timer: SyncTimer::default(),
         }
     }
 }
@@ -327,7 +330,9 @@ impl Feeds {
 
     /// How long a client has been waiting for this node's own disk, in milliseconds.
     pub fn local_lag_ms(&self, store: &Store) -> u64 {
-        self.sync_timer.waited_ms(store.durable().number(), store.requested_durable().number())
+        let being_written = store.generation().number().saturating_sub(1);
+        let writing = self.write_timer.waited_ms(store.written().number(), being_written);
+        writing.max(self.sync_timer.waited_ms(store.durable().number(), store.requested_durable().number()))
     }
 
     /// Returns the state of the connected replicas for use in failover decisions.

@@ -116,6 +116,12 @@ impl Engine {
 
     /// Starts an election when due, retries vote requests, and gives up on timeout.
     pub(crate) fn update_candidacy(&mut self, now: MonotonicTime, rng: &mut Rng) {
+        // If both are cut off, the primary resumes serving when the partition heals.
+        if let Some(id) = self.topology.me().primary.filter(|_| self.state.is_isolated())
+            && let Some(primary) = self.topology.member_mut(id)
+        {
+            primary.idle_since = primary.idle_since.map(|_| now);
+        }
         let before = self.candidate_epoch();
         self.start_or_end_candidacy(now, rng);
         if before > self.candidate_epoch() {

@@ -112,6 +112,8 @@ pub(crate) struct Failover {
     joining: BTreeSet<CopyId>,
     /// Disconnected replicas in the committed in-sync set, and when each one disconnected.
     absent: BTreeMap<CopyId, MonotonicTime>,
+    /// Since when this primary has wanted to remove a replica from the in-sync set.
+    shrink_wanted_since: Option<MonotonicTime>,
     /// The replicas whose acknowledgments the driver waits for. `None` if no write can currently be saved.
     waited_for: Option<BTreeSet<CopyId>>,
     /// When this node will start an election, if one is scheduled.
@@ -147,6 +149,7 @@ impl Failover {
             recorded_by: BTreeMap::new(),
             joining: BTreeSet::new(),
             absent: BTreeMap::new(),
+            shrink_wanted_since: None,
             waited_for: None,
             candidate_at: None,
             candidacy: None,
@@ -242,10 +245,14 @@ impl Engine {
         self.may_serve().then(|| (self.topology.my_id(), self.topology.me().term))
     }
 
-    /// True if this node is either a replica with a complete log, or a primary that has not stepped down and
-    /// still has the log it was elected with.
+    /// True if this node is either a replica with a complete log, or a primary that has not stepped down,
+    /// still has the log it was elected with, and is not isolated. A primary that can send but not receive
+    /// looks healthy to its peers, so it has to report the problem itself.
     pub fn is_serving(&self) -> bool {
-        if self.topology.me().primary.is_some() { self.failover.log.whole } else { self.is_active_primary() }
+        match self.topology.me().primary {
+            Some(_) => self.failover.log.whole,
+            None => self.is_active_primary() && !self.state.is_isolated(),
+        }
     }
 
     /// True if this primary is eligible to serve its slots, subject to approval by a majority.

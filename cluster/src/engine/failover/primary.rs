@@ -95,6 +95,7 @@ impl Engine {
         if !self.is_active_primary() {
             self.failover.joining.clear();
             self.failover.absent.clear();
+            self.failover.shrink_wanted_since = None;
             self.set_required_replicas(None);
             return;
         }
@@ -193,6 +194,12 @@ impl Engine {
         let mut copies = BTreeSet::from([me]);
         let others = state.committed.copies.iter().copied().filter(|copy| copy.node != me.node);
         copies.extend(others.filter(|copy| self.should_stay_in_set(*copy, now)));
+        if copies.len() < state.committed.copies.len() && !self.confirm_contact_with_voters(now) {
+            return;
+        }
+        if !copies.iter().any(|copy| self.failover.absent.contains_key(copy)) {
+            self.failover.shrink_wanted_since = None;
+        }
         let coming = self.failover.joining.iter().copied().chain(state.inherited.iter().copied());
         let level = |copy: &CopyId| {
             waited_for.contains(copy) && self.healthy_replica(*copy).is_some_and(|follower| follower.level)
@@ -211,6 +218,24 @@ impl Engine {
         self.mark_changed();
         self.update_required_replicas();
         self.commit_pending();
+    }
+
+    /// Returns true once a quorum of voters has replied since this primary first wanted to remove a replica.
+    ///
+    /// A primary that can send but not receive would otherwise remove its healthy replica. The voters would
+    /// record that, and the shard would have neither a working primary nor a replica that can be elected.
+    fn confirm_contact_with_voters(&mut self, now: MonotonicTime) -> bool {
+        if self.failover.shrink_wanted_since.is_none() {
+            // The next tick sends a heartbeat to every voter.
+            self.failover.lease_asked = MonotonicTime::default();
+        }
+        let since = *self.failover.shrink_wanted_since.get_or_insert(now);
+        let has_replied = |voter: &&NodeId| {
+            self.topology.member(**voter).and_then(|it| it.contact.heard).is_some_and(|at| at > since)
+        };
+        let is_confirmed =
+            self.voters().iter().filter(has_replied).count() >= self.topology.voter_count() / 2;
+        self.failover.shrink_wanted_since.take_if(|_| is_confirmed).is_some()
     }
 
     /// Sends the latest in-sync set to the voters and replicas that have not recorded it. Voters use the set

@@ -56,6 +56,15 @@ fn primary_stays_if_its_replica_is_just_as_slow() {
 }
 
 #[test]
+fn primary_that_cannot_receive_does_not_remove_its_replica() {
+    let mut shards = Shards::new(1, 1);
+    shards.write_until_saved(0, 5);
+    shards.network.blocked.extend((1..6).map(|from| (from, 0)));
+    let shard = shards.shard(0);
+    assert!(shards.run_until(8_000, |shards| shards.primary(shard) == Some(3)), "{}", shards.dump_state());
+}
+
+#[test]
 fn primary_restored_as_a_replica_is_replaced() {
     for seed in 0..4 {
         let mut shards = Shards::new(1, seed);
