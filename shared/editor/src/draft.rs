@@ -67,8 +67,8 @@ impl Draft {
 
     /// Returns true if the formula refers to cells by address.
     pub fn has_addresses(&self) -> bool {
-        let is_reference = |piece: &_| matches!(piece, formula::stored::StoredToken::Reference(_));
-        formula::stored::tokenize(&self.whole.stored).iter().any(is_reference)
+        let is_reference = |piece| matches!(piece, formula::stored::StoredToken::Reference(_));
+        formula::stored::tokenize(&self.whole.stored).any(is_reference)
     }
 }
 

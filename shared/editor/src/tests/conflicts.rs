@@ -181,6 +181,39 @@ fn rewritten_formula_is_not_treated_as_user_input() {
 }
 
 #[test]
+fn sorting_running_balances_conflicts_only_with_concurrent_edits() {
+    let sort = |down| {
+        let by = json!([{"col": "A", "down": down}]);
+        json!({"do": "table", "what": "sort", "range": "A2:B5", "by": by, "header": false})
+    };
+    let insert = json!({"do": "insert", "range": "A4", "axis": "rows"});
+    let enter = |at, text| json!({"do": "type", "at": at, "text": text});
+    for (commands, lost) in [
+        (vec![sort(true)], None),
+        (vec![insert.clone()], None),
+        (vec![enter("B3", "typed")], Some("typed")),
+        // The 3 returns to its slot, where Ben's sorts make the balance skip the new row.
+        (vec![insert, enter("B4", "=B3+A4"), enter("B5", "=B4+A5")], Some("=B4+A5")),
+    ] {
+        let ana = Fixture::with_rows("\t0\n4\t=B1+A2\n1\t=B2+A3\n3\t=B3+A4\n2\t=B4+A5");
+        let mut users = [ana.fork(8, "Ben"), ana];
+        [true, false].into_iter().for_each(|down| _ = users[0].run(sort(down)).unwrap());
+        commands.into_iter().for_each(|command| _ = users[1].run(command).unwrap());
+        synchronize(&mut users);
+        for _ in 0..2 {
+            let conflicts = users[0].fork(9, "Eve").conflicts();
+            let found = conflicts.iter().map(|it| [&it.lost.value[..], &it.lost.author, &it.current.author]);
+            assert_eq!(Vec::from_iter(found), Vec::from_iter(lost.map(|value| [value, "Ana", "Ben"])));
+            // Another sort must not close the conflict.
+            let by = json!([{"col": "A", "down": true}]);
+            users[0]
+                .run(json!({"do": "table", "what": "sort", "range": "A2:B3", "by": by, "header": false}))
+                .unwrap();
+        }
+    }
+}
+
+#[test]
 fn conflict_is_still_reported_after_both_users_overwrite_the_cell() {
     let mut users = ana_and_ben();
     for texts in [["lost", "won"], ["", ""], ["again", "again"]] {

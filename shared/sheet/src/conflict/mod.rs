@@ -190,6 +190,10 @@ impl SheetDocument {
         let rival = rivals.rfind(|(_, value)| {
             current.as_ref().is_none_or(|current| current == as_rewrite(value).map_or(*value, |it| it.0))
         });
+        let is_repinned =
+            current.as_ref().and_then(Cell::from_value).is_some_and(|it| it.has_relative_anchors());
+        let rival =
+            rival.or_else(|| self.records.for_target(sheet, &WriteTarget::Repinned).rfind(|_| is_repinned));
         let stored_name = || read::text(read::child_map(txn, &self.sheets, sheet)?.get(txn, key::NAME));
         let name = self.workbook.sheet(sheet).map(|sheet| sheet.name().to_owned()).or_else(stored_name);
         Conflict {
@@ -199,7 +203,7 @@ impl SheetDocument {
             deleted: deletion.as_ref().map(|deletion| match deletion {
                 WriteTarget::Row(_) => DeletedPart::Row,
                 WriteTarget::Column(_) => DeletedPart::Column,
-                WriteTarget::Sheet | WriteTarget::Cell(_) => DeletedPart::Sheet,
+                WriteTarget::Sheet | WriteTarget::Cell(_) | WriteTarget::Repinned => DeletedPart::Sheet,
             }),
             moved: None,
             lost: side(self.records.value(record), Some(*batch)),

@@ -46,8 +46,12 @@ pub(super) struct BatchId {
 ///   contain the original formula.
 /// - For a deletion, the record is `[batches, keys]`. `batches` lists the batches whose values the user had
 ///   seen before deleting them, and `keys` lists the row's cells that lie next to a sorted range.
+/// - For [`Self::Repinned`], the record is `[token]`, the [`SeenToken`] of the replica at the time.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum WriteTarget {
+    /// All formulas in a sheet whose relative anchors were pinned to other slots, with no other change. A
+    /// sort does this to every running balance, so these rewrites share one record.
+    Repinned,
     Sheet,
     Row(Arc<str>),
     Column(Arc<str>),
@@ -262,6 +266,14 @@ impl Records {
     pub(super) fn seen_token(&self) -> SeenToken {
         SeenToken::from_latest(&self.latest)
     }
+
+    /// Returns the writes that each replica had seen when it last [repinned](WriteTarget::Repinned) formulas.
+    pub(super) fn seen_when_repinned(&self, sheet: &SheetId) -> impl Iterator<Item = SeenToken> {
+        self.for_target(sheet, &WriteTarget::Repinned).filter_map(|(_, record)| {
+            let Any::Array(parts) = record else { return None };
+            Some(as_text(parts.first()?)?.to_owned().into())
+        })
+    }
 }
 
 impl RecordBatch {
@@ -343,6 +355,7 @@ impl WriteTarget {
     /// Parses the notation used by style keys.
     fn parse(text: Arc<str>) -> WriteTarget {
         match text.split_once(':') {
+            Some(("^", "^")) => WriteTarget::Repinned,
             Some((read::ALL, read::ALL)) => WriteTarget::Sheet,
             Some((row, read::ALL)) => WriteTarget::Row(row.into()),
             Some((read::ALL, column)) => WriteTarget::Column(column.into()),
@@ -352,6 +365,7 @@ impl WriteTarget {
 
     fn encode(&self) -> Arc<str> {
         match self {
+            WriteTarget::Repinned => "^:^".into(),
             WriteTarget::Sheet => "*:*".into(),
             WriteTarget::Row(id) => format!("{id}:*").into(),
             WriteTarget::Column(id) => format!("*:{id}").into(),
@@ -373,6 +387,7 @@ impl WriteTarget {
         let sheet = read::child_map(txn, sheets, sheet)?;
         let flag = |id| format!("{id}/{}", key::DELETED).into();
         Some(match self {
+            WriteTarget::Repinned => return None,
             WriteTarget::Sheet => (sheet, key::DELETED.into()),
             WriteTarget::Row(id) => (read::child_map(txn, &sheet, key::ROW_ATTRIBUTES)?, flag(id)),
             WriteTarget::Column(id) => (read::child_map(txn, &sheet, key::COL_ATTRIBUTES)?, flag(id)),

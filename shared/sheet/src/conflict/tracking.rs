@@ -38,6 +38,14 @@ pub(crate) enum WriteKind {
     IntoDeleted,
     /// A formula rewritten to an equivalent form.
     Rewrite,
+    /// A rewrite that only pins relative anchors to other slots; see [`WriteTarget::Repinned`].
+    Repin,
+}
+
+impl WriteKind {
+    fn is_rewrite(self) -> bool {
+        matches!(self, WriteKind::Rewrite | WriteKind::Repin)
+    }
 }
 
 /// A transaction's changes to one sheet.
@@ -182,12 +190,25 @@ impl SheetDocument {
         let (mut added, deleted) = (Vec::new(), self.discardable_batches(sheet, targets));
         let is_recorded = targets.len() <= RECORDED_CELLS_MAX;
         let cells = read::sheet_child_map(txn, &self.sheets, sheet, key::CELLS);
+        let is_rewriting = self.tracker.kind.is_rewrite() && is_recorded;
+        // The shared record would also cover, and therefore close, a conflict between two relative formulas.
+        let is_relative = |record| {
+            self.records.value(record).and_then(Cell::from_value).is_some_and(|it| it.has_relative_anchors())
+        };
+        let is_repin =
+            is_rewriting && self.tracker.kind == WriteKind::Repin && !self.tracker.open().any(is_relative);
+        let mut has_repinned = false;
         for (target, mut rivals) in targets.iter().zip(self.records.for_targets(sheet, targets)) {
+            // After any other rewrite, only the cell's own record links the formula to the entered one.
+            if is_repin && rivals.iter().all(|(_, old)| as_rewrite(old).is_none()) {
+                has_repinned = true;
+                continue;
+            }
             let value = match (target, &cells) {
                 (WriteTarget::Cell(key), Some(cells)) => value_or_null(cells.get(txn, key)),
                 _ => target.read(txn, &self.sheets, sheet),
             };
-            let is_rewrite = self.tracker.kind == WriteKind::Rewrite && is_recorded && target.is_cell();
+            let is_rewrite = is_rewriting && target.is_cell();
             let is_replaced = |(record, old): &mut (&RecordKey, &Any)| match Cell::from_value(old) {
                 None => true,
                 Some(_) if is_rewrite || self.records.is_being_resolved(record) => false,
@@ -221,6 +242,10 @@ impl SheetDocument {
                 value => value,
             };
             added.push((target.clone(), record));
+        }
+        if has_repinned {
+            replaced.extend(self.records.for_target(sheet, &WriteTarget::Repinned).map(|it| it.0.clone()));
+            added.push((WriteTarget::Repinned, Any::Array([String::from(self.seen_token()).into()].into())));
         }
         added
     }
@@ -282,7 +307,7 @@ impl SheetDocument {
         changes: &mut Vec<WorkbookChange>,
     ) -> Result<(), EnginePanic> {
         // A recorded rewrite accounts for every visible value it replaces, so it cannot create a conflict.
-        let is_rewrite = self.tracker.kind == WriteKind::Rewrite
+        let is_rewrite = self.tracker.kind.is_rewrite()
             && written.iter().all(|written| written.targets.len() <= RECORDED_CELLS_MAX);
         let mut stale = BTreeMap::<SheetId, Vec<WriteTarget>>::new();
         for (sheet, target) in self.document.read(|txn| self.records.refresh(txn))? {
@@ -295,7 +320,8 @@ impl SheetDocument {
             }
             stale.entry(sheet).or_default().extend(targets);
         }
-        if changes.iter().any(WorkbookChange::moves_cells) {
+        let has_repinned = stale.values().flatten().any(|target| *target == WriteTarget::Repinned);
+        if has_repinned || changes.iter().any(WorkbookChange::moves_cells) {
             for RecordKey { sheet, target, .. } in self.tracker.lost.keys() {
                 stale.entry(sheet.clone()).or_default().push(target.clone());
             }
@@ -315,9 +341,10 @@ impl SheetDocument {
             }
             cells.sort();
             cells.dedup();
-            let lost: Vec<_> = self
-                .document
-                .read(|txn| cells.iter().flat_map(|cell| self.lost_records(txn, &sheet, cell)).collect())?;
+            let repins = Vec::from_iter(self.records.seen_when_repinned(&sheet).take(CONCURRENT_MAX));
+            let lost: Vec<_> = self.document.read(|txn| {
+                cells.iter().flat_map(|cell| self.lost_records(txn, &sheet, cell, &repins)).collect()
+            })?;
             let before = self.tracker.lost.len();
             self.tracker.lost.retain(|it, _| it.sheet != sheet || cells.binary_search(&it.target).is_err());
             has_changed |= self.tracker.lost.len() < before || !lost.is_empty();
@@ -327,18 +354,23 @@ impl SheetDocument {
         Ok(())
     }
 
-    /// Returns the entries of [`ConflictTracker::lost`] for one cell.
+    /// Returns the entries of [`ConflictTracker::lost`] for one cell. `repins` is the result of
+    /// [`Records::seen_when_repinned`](super::Records::seen_when_repinned).
     fn lost_records(
         &self,
         txn: &impl ReadTxn,
         sheet: &SheetId,
         cell: &WriteTarget,
+        repins: &[SeenToken],
     ) -> Vec<(RecordKey, bool)> {
         let (records, deletions) =
             (self.records.for_target(sheet, cell), self.enclosing_deletions(sheet, cell));
         let current = Cell::from_value(&cell.read(txn, &self.sheets, sheet));
-        // Other Yjs clients write cells without records. Their overwrites count as deliberate.
-        let is_contested = current.is_none() || records.clone().nth(1).is_some();
+        // Other Yjs clients write cells without records. Their overwrites count as deliberate. A repinned
+        // formula has no record of its own either, but those clients do not write relative anchors.
+        let is_contested =
+            records.clone().nth(1).is_some() || current.as_ref().is_none_or(Cell::has_relative_anchors);
+        let was_seen = |record: &RecordKey| repins.iter().any(|seen| seen.includes(record.batch));
         let shown = |stored: &str| formula::to_display(stored, &self.workbook, Some(sheet));
         let rewrites = records.clone().filter_map(|(_, value)| as_rewrite(value)).take(CONCURRENT_MAX);
         let rewrites: Vec<_> = rewrites.filter(|(formula, _)| Cell::from_value(formula) == current).collect();
@@ -347,6 +379,7 @@ impl SheetDocument {
                 _ if deletions.iter().any(|deletion| self.was_deleted_concurrently(deletion, record)) => true,
                 (value, current) if !is_contested || Some(value) == current.as_ref() => return None,
                 _ if rewrites.iter().any(|(_, originals)| record.batch.is_in(originals)) => return None,
+                (value, Some(current)) if was_seen(record) && current.equals_unpinned(value) => return None,
                 (Cell::Formula(value), Some(Cell::Formula(current))) => shown(value) != shown(current),
                 _ => true,
             };

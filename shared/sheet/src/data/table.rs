@@ -73,7 +73,7 @@ impl SheetTable {
     fn read<'w>(name: &str, text: &str, workbook: &'w Workbook) -> Option<(&'w Sheet, SheetTable)> {
         text.get(..START.len()).filter(|start| start.eq_ignore_ascii_case(START))?;
         let [_, stored::StoredToken::Reference(cells), stored::StoredToken::Text(rest)] =
-            stored::tokenize(text)[..]
+            Vec::from_iter(stored::tokenize(text))[..]
         else {
             return None;
         };

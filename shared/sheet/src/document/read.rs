@@ -191,9 +191,13 @@ fn load_attribute(lines: &mut Dimension, key: &str, value: Option<&Out>) {
         return lines.outline.set(ends, collapsed);
     }
     if key.ends_with(SORT) || key.ends_with(HOLD) {
-        let entry =
-            text(value.cloned()).and_then(|json| serde_json::from_str::<LogEntry<String>>(&json).ok());
-        let entry = entry.map(|entry| entry.map(|id| lines.intern(&id)));
+        /// Borrows from the JSON text where possible, because an entry can list every row twice.
+        #[derive(Default, serde::Deserialize)]
+        struct RowId<'a>(#[serde(borrow)] std::borrow::Cow<'a, str>);
+
+        let json = text(value.cloned()).unwrap_or_default();
+        let entry = serde_json::from_str::<LogEntry<RowId<'_>>>(&json).ok();
+        let entry = entry.map(|entry| entry.map(|RowId(id)| lines.intern(&id)));
         return Arc::make_mut(&mut lines.sorts).set(key, entry);
     }
     if key.ends_with(MOVE) {

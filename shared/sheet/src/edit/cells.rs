@@ -7,7 +7,7 @@ use shared::limits::{CELL_TEXT_BYTES_MAX, SHEET_CELLS_MAX, SHEET_LINES_AT_ONCE_M
 use yrs::Map;
 
 use super::inherited_formats::inherited_format;
-use super::relative::{PendingFormulas, has_relative_anchors};
+use super::relative::PendingFormulas;
 use super::{CellRange, EditError, Position};
 use crate::action::DimensionRange;
 use crate::conflict::{WriteKind, WriteTarget};
@@ -270,7 +270,7 @@ impl SheetDocument {
         // The source formula of the copies needs relative anchors too.
         let original = |at: Position| {
             let key = here.key_at(at.row, at.col).filter(|_| !formulas.is_written(at))?;
-            let old = here.cell(key).filter(|cell| !has_relative_anchors(cell))?;
+            let old = here.cell(key).filter(|cell| !cell.has_relative_anchors())?;
             Some((shared_key(here, key), Some(here.with_relative_anchors(old, key)?)))
         };
         for (at, typed) in contents {

@@ -246,7 +246,7 @@ impl SheetDocument {
             (last + 1 < lines.len()).then_some(last + 1)
         };
         let end = |formula: &'a str, of: Option<&str>| {
-            let references = stored::tokenize(formula).into_iter().filter_map(|piece| match piece {
+            let references = stored::tokenize(formula).filter_map(|piece| match piece {
                 stored::StoredToken::Reference(reference) => Some(reference),
                 _ => None,
             });

@@ -9,6 +9,7 @@ use crate::entry::CellInput;
 use crate::formula::convert::{current_address, replace_references};
 use crate::formula::stored::{StoredReference, StoredToken, tokenize};
 use crate::grid::address::{AddressPart, Reference};
+use crate::grid::anchor::row_offset;
 use crate::{Cell, CellKey, Sheet, SheetDocument, SheetEdit, Workbook, formula};
 
 /// The number of rows re-anchored on each side of an insertion.
@@ -33,10 +34,25 @@ pub(super) fn depends_on_adjacent_rows(target: &Reference, row: usize) -> bool {
     }
 }
 
-pub(super) fn has_relative_anchors(cell: &Cell) -> bool {
-    let is_relative =
-        |piece: &StoredToken<'_>| matches!(piece, StoredToken::Reference(it) if it.is_relative());
-    matches!(cell, Cell::Formula(stored) if tokenize(stored).iter().any(is_relative))
+impl Cell {
+    pub(crate) fn has_relative_anchors(&self) -> bool {
+        let is_relative = |token| matches!(token, StoredToken::Reference(it) if it.is_relative());
+        matches!(self, Cell::Formula(stored) if tokenize(stored).any(is_relative))
+    }
+
+    /// Returns true if both cells contain the same formula, ignoring the slots that its relative anchors are
+    /// pinned to.
+    pub(crate) fn equals_unpinned(&self, other: &Cell) -> bool {
+        let (Cell::Formula(one), Cell::Formula(other)) = (self, other) else { return false };
+        let unpinned = |token| match token {
+            StoredToken::Reference(reference) if let Some(rows) = reference.rows() => {
+                let [first, last] = rows.map(|anchor| row_offset(anchor).unwrap_or(anchor));
+                StoredToken::Reference(reference.with_rows(first, last))
+            }
+            token => token,
+        };
+        tokenize(one).map(unpinned).eq(tokenize(other).map(unpinned))
+    }
 }
 
 impl Sheet {
@@ -93,10 +109,11 @@ impl SheetDocument {
             CellRange { last_col: here.used_extent().1, ..CellRange::default() }.with_span(Axis::Row, rows);
         let renewed = near.positions().filter_map(|at| {
             let key = here.key_at(at.row, at.col)?;
-            let old = here.cell(key).filter(|cell| has_relative_anchors(cell))?;
+            let old = here.cell(key).filter(|cell| cell.has_relative_anchors())?;
             // A formula still in its original slot needs no update.
             let Cell::Formula(stored) = old else { return None };
-            (!stored.contains(&here.rows.relative_suffix(at.row, &here.cols.id(key.col))?)).then_some(())?;
+            let home = here.rows.with_relative_suffix(String::new(), at.row, &here.cols.id(key.col))?;
+            (!stored.contains(&home)).then_some(())?;
             Some((
                 shared_key(here, key),
                 Some(here.with_relative_anchors(old, key).filter(|new| new != old)?),

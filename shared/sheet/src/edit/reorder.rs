@@ -14,7 +14,7 @@ use shared::limits::{SHEET_LINES_AT_ONCE_MAX, SHEET_ROWS_MAX};
 use super::attached::AttachedRanges;
 use super::cells::shared_key;
 use super::dimensions::insert_ids_before;
-use super::relative::{has_relative_anchors, is_relative_to_other_rows};
+use super::relative::is_relative_to_other_rows;
 use super::{Axis, CellRange, EditError, Position};
 use crate::document::undo_stacks::Reordering;
 use crate::entry::CellInput;
@@ -203,8 +203,8 @@ impl SheetDocument {
         let formulas = self.workbook.sheets().iter().flat_map(|home| {
             // A running total in a deleted row keeps its relative references, regardless of where the other
             // rows move.
-            let is_dormant = move |key, cell| {
-                axis == Axis::Row && home.position(key).is_none() && has_relative_anchors(cell)
+            let is_dormant = move |key, cell: &Cell| {
+                axis == Axis::Row && home.position(key).is_none() && cell.has_relative_anchors()
             };
             home.cells()
                 .filter(move |(key, cell)| matches!(cell, Cell::Formula(_)) && !is_dormant(*key, cell))
@@ -249,7 +249,7 @@ impl SheetDocument {
             }
         }
         self.write_planned_formulas(edit, wanted, |home, key| {
-            home.cell(key).is_some_and(has_relative_anchors)
+            home.cell(key).is_some_and(Cell::has_relative_anchors)
                 || **home.id() == *sheet && running.contains(&key)
         })?;
         self.write_planned_names(edit, names)?;

@@ -10,9 +10,11 @@
 //! | from a filled-down formula to the row above or below the range | the row at the same distance |
 //! | from any other cell, or with `$` | the same address |
 
+use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use serde::{Serialize, Serializer};
 use shared::limits::{SHEET_LINES_AT_ONCE_MAX, SHEET_ROWS_MAX, SORT_ENTRY_BYTES_MAX};
 use yrs::Any;
 
@@ -21,13 +23,18 @@ use super::cells::shared_key;
 use super::dimensions::base36;
 use super::relative::{depends_on_adjacent_rows, is_relative_to_other_rows};
 use super::{Axis, CellRange, EditError, Position};
+use crate::conflict::WriteKind;
 use crate::formula::REF_ERROR;
 use crate::formula::convert::{current_address, replace_references, store_reference};
 use crate::formula::stored::{StoredToken, tokenize};
 use crate::grid::address::{AddressPart, Corner, Reference};
-use crate::grid::anchor::{SLOT, has_row_offset};
+use crate::grid::anchor::{SLOT, row_offset};
 use crate::grid::sort_log::{HOLD, LogEntry, SORT};
 use crate::{Cell, CellKey, Dimension, DimensionKey, Sheet, SheetDocument, SheetEdit};
+
+/// Maximum number of formulas to repin in one transaction. A transaction visits its cells several times in
+/// hash order, which is much faster while they fit in the CPU cache.
+const REPINNED_AT_ONCE_MAX: usize = 1_024;
 
 impl SheetDocument {
     /// Reorders the rows of a range. Each number in `order` is the current position of a row. Cells to the
@@ -75,11 +82,7 @@ impl SheetDocument {
         self.write_attributes(&mut edit, sheet, Axis::Row, entries)?;
         self.undo_stacks.lock().record_sort(sheet, if pinned.is_empty() { Vec::new() } else { slots });
         self.write_reanchored(&mut edit, reanchored)?;
-        let here = self.sheet(sheet)?;
-        let formulas = planned
-            .into_iter()
-            .filter_map(|formula| Some((shared_key(here, formula.key), Some(formula.rewrite(here)?))));
-        self.rewrite_formulas(&mut edit, sheet, formulas.collect())?;
+        self.write_sorted_formulas(&mut edit, sheet, &planned)?;
         // A conditional format or image that lies within a single sorted row moves with that row.
         let is_sorted = |at: &CellRange| range.first_col <= at.first_col && at.last_col <= range.last_col;
         self.remap_attached_ranges(&mut edit, sheet, &attached, |at| {
@@ -87,6 +90,27 @@ impl SheetDocument {
         })?;
         self.mark_moving(&mut edit, sheet, false)?;
         Ok(edit)
+    }
+
+    /// Rewrites the formulas that depend on the row order, once the rows have moved.
+    fn write_sorted_formulas(
+        &mut self,
+        edit: &mut SheetEdit,
+        sheet: &str,
+        planned: &[SortedFormula],
+    ) -> Result<(), EditError> {
+        let mut rewritten = Vec::new();
+        for formulas in planned.chunks(REPINNED_AT_ONCE_MAX) {
+            let (here, mut repinned) = (self.sheet(sheet)?, Vec::new());
+            for formula in formulas {
+                if let Some((old, new)) = here.cell(formula.key).zip(formula.rewrite(here)) {
+                    let list = if new.equals_unpinned(old) { &mut repinned } else { &mut rewritten };
+                    list.push((shared_key(here, formula.key), Some(new)));
+                }
+            }
+            self.write_as(WriteKind::Repin, |document| document.write_cells(edit, sheet, repinned))?;
+        }
+        self.rewrite_formulas(edit, sheet, rewritten)
     }
 
     /// Prevents concurrent sorts from putting other rows into slots that are being moved or deleted.
@@ -169,7 +193,8 @@ impl SheetDocument {
                 reference.sheet.map_or(own.is_some(), |id| *id == **here.id()).then_some(())?;
                 if reference.is_relative() {
                     // An endpoint in the formula's own row stays correct regardless of the row order.
-                    let has_distance = reference.rows()?.into_iter().any(has_row_offset);
+                    let has_distance =
+                        reference.rows()?.into_iter().filter_map(row_offset).any(|it| it != "0");
                     relative.extend(sorted.map(|(key, _)| key).filter(|_| has_distance));
                     return None;
                 }
@@ -207,10 +232,9 @@ impl SortedFormula {
     /// Computes the new addresses. Must be called before the rows move.
     fn plan(here: &Sheet, key: CellKey, map: impl Fn(&Reference) -> Option<Reference>) -> Option<Self> {
         let Cell::Formula(stored) = here.cell(key)? else { return None };
-        let tokens = tokenize(stored);
-        let targets = tokens.iter().filter_map(|token| match token {
+        let targets = tokenize(stored).filter_map(|token| match token {
             StoredToken::Reference(reference) if reference.sheet.is_none() => {
-                Some(current_address(here, reference).as_ref().and_then(&map))
+                Some(current_address(here, &reference).as_ref().and_then(&map))
             }
             _ => None,
         });
@@ -243,7 +267,21 @@ impl SortedFormula {
 }
 
 fn encode(rows: &Dimension, entry: LogEntry) -> Result<Any, EditError> {
-    let json = serde_json::to_string(&entry.map(|row| rows.id(row))).ok();
+    /// Serializes a row's id through a shared buffer, because an entry can list every row twice.
+    struct RowId<'a>(DimensionKey, &'a Dimension, &'a RefCell<String>);
+
+    impl Serialize for RowId<'_> {
+        fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+            let RowId(row, rows, buffer) = self;
+            let mut id = buffer.borrow_mut();
+            id.clear();
+            rows.write_id(*row, &mut id);
+            serializer.serialize_str(&id)
+        }
+    }
+
+    let buffer = RefCell::default();
+    let json = serde_json::to_string(&entry.map(|row| RowId(row, rows, &buffer))).ok();
     json.filter(|json| json.len() <= SORT_ENTRY_BYTES_MAX).map(Any::from).ok_or(EditError::TooLarge)
 }
 

@@ -100,7 +100,7 @@ pub fn to_display_with(
 /// Resolves a stored formula that consists of a single sheet-qualified reference, which is typical for
 /// defined names. Returns `None` for any other formula, or if the cells were deleted.
 pub fn resolve_range<'w>(stored: &str, workbook: &'w Workbook) -> Option<(&'w Sheet, CellRange)> {
-    let pieces = stored::tokenize(stored.strip_prefix('=').unwrap_or(stored));
+    let pieces = Vec::from_iter(stored::tokenize(stored.strip_prefix('=').unwrap_or(stored)));
     let [stored::StoredToken::Reference(reference)] = &pieces[..] else { return None };
     let sheet = workbook.sheet(reference.sheet?)?;
     Some((sheet, CellRange::from(&current_address(sheet, reference)?)))

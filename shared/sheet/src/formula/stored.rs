@@ -49,30 +49,26 @@ pub struct StoredPart<'a> {
 
 /// Tokenizes a stored formula. The formula could come from any client, so invalid parts produce `Broken`
 /// tokens instead of errors.
-pub fn tokenize(formula: &str) -> Vec<StoredToken<'_>> {
-    let mut pieces = Vec::new();
-    let (mut at, mut text_from) = (0, 0);
-    while let Some(c) = formula[at..].chars().next() {
-        match c {
-            '"' | '\'' => at += quoted_len(&formula[at..], c).unwrap_or(formula.len() - at),
-            OPEN => {
-                if text_from < at {
-                    pieces.push(StoredToken::Text(&formula[text_from..at]));
-                }
-                let inside = at + OPEN.len_utf8();
-                let len = formula[inside..].find(CLOSE);
-                let piece = len.and_then(|len| StoredReference::read(&formula[inside..inside + len]));
-                pieces.push(piece.map_or(StoredToken::Broken, StoredToken::Reference));
-                at = len.map_or(formula.len(), |len| inside + len + CLOSE.len_utf8());
-                text_from = at;
-            }
-            _ => at += c.len_utf8(),
+pub fn tokenize(formula: &str) -> impl Iterator<Item = StoredToken<'_>> {
+    let mut rest = formula;
+    std::iter::from_fn(move || {
+        if let Some(inside) = rest.strip_prefix(OPEN) {
+            let parts = inside.split_once(CLOSE);
+            rest = parts.map_or("", |(_, after)| after);
+            let reference = parts.and_then(|(text, _)| StoredReference::read(text));
+            return Some(reference.map_or(StoredToken::Broken, StoredToken::Reference));
         }
-    }
-    if text_from < formula.len() {
-        pieces.push(StoredToken::Text(&formula[text_from..]));
-    }
-    pieces
+        let mut end = 0;
+        while let Some(c) = rest[end..].chars().next().filter(|c| *c != OPEN) {
+            end += match c {
+                '"' | '\'' => quoted_len(&rest[end..], c).unwrap_or(rest.len() - end),
+                _ => c.len_utf8(),
+            };
+        }
+        let (text, after) = rest.split_at(end);
+        rest = after;
+        (end > 0).then_some(StoredToken::Text(text))
+    })
 }
 
 /// Adds the given sheet to every reference in a stored formula that does not already specify a sheet.
@@ -91,13 +87,13 @@ pub fn qualify_with_sheet(formula: &str, sheet: &str) -> String {
 }
 
 impl<'a> StoredReference<'a> {
-    /// Parses the text between the brackets.
+    /// Parses the text between the brackets. On such short text, array patterns are faster than characters.
     fn read(text: &'a str) -> Option<StoredReference<'a>> {
-        let (sheet, range) = match text.split_once('!') {
+        let (sheet, range) = match text.split_once(['!']) {
             Some((sheet, range)) => (Some(sheet), range),
             None => (None, text),
         };
-        let (first, last) = match range.split_once(',') {
+        let (first, last) = match range.split_once([',']) {
             Some((first, last)) => (StoredCorner::read(first)?, Some(StoredCorner::read(last)?)),
             None => (StoredCorner::read(range)?, None),
         };
@@ -171,7 +167,7 @@ impl<'a> StoredReference<'a> {
 
 impl<'a> StoredCorner<'a> {
     fn read(text: &'a str) -> Option<StoredCorner<'a>> {
-        let (row, col) = text.split_once(':')?;
+        let (row, col) = text.split_once([':'])?;
         let (row, col) = (StoredPart::read(row)?, StoredPart::read(col)?);
         (row.is_some() || col.is_some()).then_some(StoredCorner { row, col })
     }

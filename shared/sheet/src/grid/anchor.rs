@@ -49,27 +49,34 @@ pub(crate) fn base_anchor(anchor: &str) -> &str {
     anchor.split([TAG_OPEN, RELATIVE]).next().unwrap_or(anchor)
 }
 
-/// Returns true if the anchor is relative and points to a row other than the one containing the formula.
-pub(crate) fn has_row_offset(anchor: &str) -> bool {
-    anchor.split(RELATIVE).nth(1).is_some_and(|distance| distance != "0")
+/// Returns a relative anchor's distance from the row of its formula, such as `-1`.
+pub(crate) fn row_offset(anchor: &str) -> Option<&str> {
+    anchor.split([RELATIVE]).nth(1)
 }
 
 impl Dimension {
     /// Returns the relative anchor that a formula in `row` uses to refer to the position `target`.
     pub(crate) fn relative_anchor(&self, target: usize, row: usize, column: &str) -> Option<String> {
-        let (slot, home) = (self.id(self.slot_at(target)?), self.relative_suffix(row, column)?);
-        Some([&*slot, "^", itoa::Buffer::new().format(target as isize - row as isize), &home].concat())
+        let mut anchor = String::with_capacity(48);
+        self.write_id(self.slot_at(target)?, &mut anchor);
+        anchor.extend(["^", itoa::Buffer::new().format(target as isize - row as isize)]);
+        self.with_relative_suffix(anchor, row, column)
     }
 
-    /// Returns a relative anchor's suffix, which identifies its formula's slot and cell.
-    pub(crate) fn relative_suffix(&self, row: usize, column: &str) -> Option<String> {
-        let stored = self.arrangement().stored_row(self.at(row)?, column);
-        Some(["^", &self.id(self.slot_at(row)?), "^", &self.id(stored), "^", column].concat())
+    /// Appends a relative anchor's suffix, which identifies its formula's slot and cell.
+    pub(crate) fn with_relative_suffix(&self, mut text: String, row: usize, column: &str) -> Option<String> {
+        let (arrangement, line) = (self.arrangement(), self.at(row)?);
+        for key in [arrangement.rows.slot(line), arrangement.stored_row(line, column)] {
+            text.push(RELATIVE);
+            self.write_id(key, &mut text);
+        }
+        text.extend(["^", column]);
+        Some(text)
     }
 
     /// Returns the row or column in the slot that an untagged anchor points to.
     fn resolve_slot(&self, anchor: &str) -> Option<DimensionKey> {
-        let (arrangement, mut parts) = (self.arrangement(), anchor.split(RELATIVE));
+        let (arrangement, mut parts) = (self.arrangement(), anchor.split([RELATIVE]));
         let slot = self.key_for_id(parts.next()?)?;
         if let Some(distance) = parts.next() {
             let (home, stored) = (self.key_for_id(parts.next()?)?, self.key_for_id(parts.next()?)?);

@@ -299,7 +299,6 @@ fn contents(document: &SheetDocument) -> Contents {
             let text = match cell {
                 // When undo moves rows, other users' references may get new endpoints.
                 Cell::Formula(stored) => tokenize(stored)
-                    .into_iter()
                     .map(|piece| if let StoredToken::Text(text) = piece { text } else { "·" })
                     .collect(),
                 other => format!("{other:?}"),
