@@ -48,9 +48,37 @@ pub(super) fn read<T: Serialize + DeserializeOwned>(json: &Value) -> Result<T, P
     let known = serde_json::to_value(&command).map_err(Problem::invalid)?;
     // Fields omitted on serialization: the old name of `range`, and defaults.
     let is_known = |name: &str| known.get(name).is_some() || ["sheet", "back"].contains(&name);
-    match fields.keys().find(|name| !is_known(name)) {
-        Some(name) => Err(unknown_field(name)),
-        None => Ok(command),
+    if let Some(name) = fields.keys().find(|name| !is_known(name)) {
+        return Err(unknown_field(name));
+    }
+    let Some((name, at)) = find_ignored_field(json, &known) else { return Ok(command) };
+    let message = format!("unknown field `{name}`: see /openapi.json for the valid fields");
+    Err(Problem::invalid(message).with_pointer(&at))
+}
+
+/// Finds a nested field, such as a style key, that parsing has dropped. Returns its name and JSON pointer.
+fn find_ignored_field<'a>(sent: &'a Value, parsed: &Value) -> Option<(&'a str, String)> {
+    // Serialization may omit these values, and ignoring them does no harm.
+    let is_default = |value: &Value| match value {
+        Value::Object(fields) => fields.values().all(Value::is_null),
+        Value::Array(items) => items.is_empty(),
+        other => other.is_null() || *other == false || *other == "",
+    };
+    let inside = |step: &str, (name, at): (&'a str, String)| (name, pointer(step) + &at);
+    match (sent, parsed) {
+        (Value::Object(sent), Value::Object(parsed)) => {
+            sent.iter().find_map(|(name, value)| match parsed.get(name) {
+                Some(parsed) => Some(inside(name, find_ignored_field(value, parsed)?)),
+                None if is_default(value) => None,
+                None => Some((&name[..], pointer(name))),
+            })
+        }
+        (Value::Array(sent), Value::Array(parsed)) => {
+            (sent.iter().zip(parsed).enumerate()).find_map(|(at, (sent, parsed))| {
+                find_ignored_field(sent, parsed).map(|it| inside(&at.to_string(), it))
+            })
+        }
+        _ => None,
     }
 }
 
@@ -91,7 +119,15 @@ mod tests {
 
     #[test]
     fn error_points_to_invalid_field() {
+        let rule =
+            |style| json!({"do": "add_rule", "range": "A1", "test": "empty", "values": [], "style": style});
         for (command, field) in [
+            (rule(json!({"b": true, "fill": "#ff0000"})), "/style/fill"),
+            (rule(json!({"l": {"t": {"color": "#ff0000"}}})), "/style/l/t/color"),
+            (
+                json!({"do": "table", "what": "sort", "range": "A1", "by": [{"col": 0, "desc": true}]}),
+                "/by/0/desc",
+            ),
             (json!({"do": "type", "at": "A1"}), "/text"),
             (json!({"do": "type", "at": 7, "text": "x"}), "/at"),
             (json!({"do": "type", "at": "A1", "text": 7}), "/text"),
@@ -104,6 +140,7 @@ mod tests {
         ] {
             assert_eq!(read::<Command>(&command).unwrap_err().pointer.as_deref(), Some(field), "{command}");
         }
+        assert!(read::<Command>(&rule(json!({"b": false, "g": null, "l": {}, "i": true}))).is_ok());
         assert!(read::<Command>(&json!({"do": "paste", "range": "A1", "text": "x", "html": null})).is_ok());
     }
 }
