@@ -44,10 +44,6 @@ const PAGE_WIDTH_MIN: i32 = 340;
 /// Maximum title length in characters. A longer title would push the buttons out of the header.
 const TITLE_CHARS_MAX: i32 = 30;
 
-/// Toast duration in seconds. This is long enough to read the message twice, since the toast may be the only
-/// record of the text that the user typed.
-const TOAST_S: u32 = 15;
-
 /// The window's widgets.
 pub(super) struct MainWindow {
     root: adw::ApplicationWindow,
@@ -309,8 +305,7 @@ impl MainWindow {
     }
 
     pub(super) fn toast(&self, words: &str) {
-        self.toasts
-            .add_toast(adw::Toast::builder().title(glib::markup_escape_text(words)).timeout(TOAST_S).build());
+        self.toasts.add_toast(crate::ui::toast(words));
     }
 }
 

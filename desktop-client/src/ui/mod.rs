@@ -19,6 +19,9 @@
 
 use std::time::Duration;
 
+use relm4::adw;
+use relm4::gtk::glib;
+
 pub mod accessible;
 pub mod adaptive;
 pub mod banner;
@@ -50,3 +53,12 @@ pub mod watch;
 
 /// How long a user's name label stays visible after their caret or selection moves.
 pub const NAME_SHOWN: Duration = Duration::from_secs(4);
+
+/// Toast duration in seconds. This is long enough to read the message twice, since the toast may be the only
+/// record of the text that the user typed.
+const TOAST_S: u32 = 15;
+
+/// Creates a toast that shows plain text.
+pub(crate) fn toast(words: &str) -> adw::Toast {
+    adw::Toast::builder().title(glib::markup_escape_text(words)).timeout(TOAST_S).build()
+}

@@ -236,6 +236,18 @@ const requests = {
     await show({ C3: 'next', C4: 'last' })
   },
 
+  /** A notice offers Undo only while Undo would revert the change that it reports. */
+  async extendTotal () {
+    const undo = ana.locator('.sheet-note').getByRole('button', { name: 'Undo' })
+    await keys('<Control+g>F11<Enter>1<Enter>2<Enter><ArrowDown>=SUM(F11:F12)<Enter><ArrowUp><ArrowUp>4<Enter>')
+    await undo.click()
+    await show({ F13: '4', F14: '3' })
+    await keys('<ArrowUp><Delete>5<Enter>')
+    await undo.waitFor()
+    await keys('<Control+Home>10<Enter>')
+    await undo.waitFor({ state: 'detached' })
+  },
+
   /** The toolbar and notes act on the active cell, not the previous one. */
   async useTools () {
     await ahead('<Control+g>D1<Enter>1.5<Enter><ArrowUp><Control+Alt+c>one<Escape>')

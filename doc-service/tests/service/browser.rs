@@ -114,7 +114,7 @@ fn keystrokes_are_applied_correctly_when_the_service_stalls() {
     let mut ana = Yjs::run(&["typing.mjs", &stage.address()]);
     let mut does = |step: &str| drop(ana.call(step, json!({})));
     ["beginText", "formatText", "beginSheet", "editContent", "typeAhead"].into_iter().for_each(&mut does);
-    ["useTools", "composeInCells", "refuse", "getBack"].into_iter().for_each(&mut does);
+    ["extendTotal", "useTools", "composeInCells", "refuse", "getBack"].into_iter().for_each(&mut does);
     assert_eq!(ana.call("faults", json!({})), json!([]));
 }
 

@@ -14,8 +14,9 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::sync::Arc;
 
+use gtk::glib;
 use gtk::prelude::*;
-use relm4::gtk;
+use relm4::{adw, gtk};
 use rustidocs_calc::view::clipboard::ClipboardCells;
 use rustidocs_calc::{EvaluatorClient, Values};
 use rustidocs_editor::Operation;
@@ -143,6 +144,8 @@ pub(super) struct Binding {
     /// The local user's name.
     person: RefCell<String>,
     charts: Charts,
+    /// The toast whose button undoes the latest edit.
+    undo_toast: glib::WeakRef<adw::Toast>,
     /// True if the user can edit and the document is displayed.
     editable: Cell<bool>,
     /// True if the user has permission to edit.
@@ -185,6 +188,7 @@ impl Binding {
             helping: RefCell::default(),
             person: RefCell::default(),
             charts: Charts::default(),
+            undo_toast: glib::WeakRef::new(),
             editable: Cell::new(false),
             may_edit: Cell::new(false),
             is_opening: Cell::new(false),

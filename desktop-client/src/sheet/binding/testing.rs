@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 use gtk::prelude::*;
-use relm4::gtk;
+use relm4::{adw, gtk};
 use rustidocs_calc::EvaluatorClient;
 use rustidocs_document::DocumentKind;
 use rustidocs_runtime::testing::wait::TIMEOUT;
@@ -61,7 +61,9 @@ impl SheetFixture {
         column.append(parts.bar.widget());
         column.append(&overlay);
         column.append(parts.tabs.widget());
-        let window = gtk::Window::builder().default_width(800).default_height(500).child(&column).build();
+        let toasts = adw::ToastOverlay::new();
+        toasts.set_child(Some(&column));
+        let window = gtk::Window::builder().default_width(800).default_height(500).child(&toasts).build();
         window.present();
         let notes: Rc<RefCell<Vec<BindingEvent>>> = Rc::default();
         let noted = Rc::clone(&notes);

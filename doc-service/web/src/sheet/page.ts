@@ -67,6 +67,16 @@ export class SheetPage {
 
   private readonly notice = new Notice()
   private readonly say = this.notice.notify
+  /** The number of the latest command. A notice offers Undo only for this command, since Undo would revert it. */
+  private lastCommand = 0
+  private readonly undoAction = {
+    label: messages.undo,
+    run: () => {
+      this.dispatch({ do: 'undo' })
+      this.focus()
+    },
+  }
+
   private readonly answers = new PendingRequests({
     isOpen: () => this.connection.isOpen,
     request: question => this.connection.request(question),
@@ -404,7 +414,7 @@ export class SheetPage {
 
   private onRejected({ n, code, words: reason }: NoticeView): void {
     const known = messages.grid.refusals as Record<string, string>
-    if (code === 'extended') return this.say(messages.grid.extended(reason))
+    if (code === 'extended') return this.say(messages.grid.extended(reason), n === this.lastCommand ? this.undoAction : undefined)
     if (['emptied', 'partial'].includes(code)) return this.say(known[code] ?? messages.formatting.emptied)
     const [why, entered] = [known[code] ?? messages.refused(reason), code === 'unlisted' ? undefined : this.entered.get(n)]
     // If the user has continued typing, show the rejected input in a message instead of reopening the editor.
@@ -456,6 +466,8 @@ export class SheetPage {
     const isTaken = this.connection.dispatch({ seen: this.seen, ...command })
     if (!isTaken) this.say(messages.grid.notOffline)
     else if (isMoving(command)) this.answers.wait()
+    this.lastCommand = this.connection.last
+    this.notice.removeAction()
     this.showContent()
     return isTaken
   }

@@ -10,9 +10,16 @@ const LETTER_MS = 120
 export class Notice {
   readonly element = h('div', { class: 'sheet-note', role: 'status', hidden: true })
   private timer: ReturnType<typeof setTimeout> | undefined
+  private text = ''
 
-  readonly notify = (text: string): void => {
-    fill(this.element, text)
+  /** Shows a notice, optionally with a button. */
+  readonly notify = (text: string, action?: { label: string; run: () => void }): void => {
+    const onclick = (): void => {
+      this.dismissNotice(text)
+      action?.run()
+    }
+    this.text = text
+    fill(this.element, text, action && h('button', { type: 'button', onclick }, action.label))
     this.element.hidden = false
     clearTimeout(this.timer)
     this.timer = setTimeout(() => this.dismissNotice(text), Math.max(NOTICE_MS_MIN, text.length * LETTER_MS))
@@ -20,6 +27,11 @@ export class Notice {
 
   /** Dismisses a notice if it is still shown. */
   readonly dismissNotice = (text: string): void => {
-    if (this.element.textContent === text) this.element.hidden = true
+    if (this.text === text) this.element.hidden = true
+  }
+
+  /** Removes the button, but keeps the notice. */
+  removeAction(): void {
+    this.element.querySelector('button')?.remove()
   }
 }

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use gtk::prelude::*;
-use relm4::gtk;
+use relm4::{adw, gtk};
 use rustidocs_document::guard::EnginePanic;
 use rustidocs_document::users::AccessRole;
 use rustidocs_editor::user::SelectedCells;
@@ -119,10 +119,34 @@ impl Binding {
             self.show_charts();
         }
         self.show_cut_outline();
-        for words in notices.into_iter().filter_map(notice_message) {
-            (self.report)(BindingEvent::Message(words));
+        for notice in notices {
+            let can_undo = matches!(notice, CommandNotice::Extended(_));
+            match notice_message(notice) {
+                Some(words) if can_undo => self.offer_undo(&words),
+                Some(words) => (self.report)(BindingEvent::Message(words)),
+                None => {}
+            }
         }
         (self.report)(BindingEvent::Changed);
+    }
+
+    /// Shows a message with a button that undoes the latest edit.
+    fn offer_undo(self: &Rc<Self>, words: &str) {
+        let overlay = self.parts.grid.ancestor(adw::ToastOverlay::static_type());
+        let Some(overlay) = overlay.and_downcast::<adw::ToastOverlay>() else { return };
+        let (toast, binding) = (crate::ui::toast(words), Rc::downgrade(self));
+        toast.set_button_label(Some(tr("Undo")));
+        toast.connect_button_clicked(move |_| {
+            if let Some(binding) = binding.upgrade().filter(|it| it.parts.grid.is_mapped()) {
+                binding.undo_toast.set(None);
+                binding.undo();
+                binding.focus_editor_or_grid();
+            }
+        });
+        // Otherwise, the new toast would wait for the previous one.
+        self.undo_toast.upgrade().inspect(|previous| previous.dismiss());
+        self.undo_toast.set(Some(&toast));
+        overlay.add_toast(toast);
     }
 
     /// Shows the user why a command was rejected.
@@ -157,6 +181,8 @@ impl Binding {
         if edit.updates.is_empty() && edit.changes.is_empty() {
             return;
         }
+        // The button would now undo this edit instead.
+        self.undo_toast.upgrade().inspect(|toast| toast.set_button_label(None));
         self.replica.borrow_mut().mark_modified();
         for update in edit.updates {
             self.outgoing.push(update.into());

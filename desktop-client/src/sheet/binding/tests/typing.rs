@@ -348,6 +348,24 @@ fn undo_reverts_only_local_edits() {
 }
 
 #[test]
+fn toast_offers_to_undo_an_extended_total_until_the_next_edit() {
+    run_on_display(|| {
+        let fixture = SheetFixture::new();
+        let toast = || fixture.binding.undo_toast.upgrade().expect("a toast");
+        for (cell, text) in [("A1", "1"), ("A2", "2"), ("A5", "=SUM(A1:A2)"), ("A3", "4")] {
+            fixture.type_into(cell, text);
+        }
+        assert_eq!(toast().button_label().as_deref(), Some("Undo"));
+        fixture.type_into("B1", "later");
+        assert_eq!(toast().button_label().unwrap_or_default(), "");
+        fixture.type_into("A4", "8");
+        toast().emit_by_name::<()>("button-clicked", &[]);
+        fixture.recalculate();
+        assert_eq!([fixture.text("A4"), fixture.text("A5")], ["8", "7"]);
+    });
+}
+
+#[test]
 fn offscreen_cells_are_drawn_when_scrolled_into_view() {
     run_on_display(|| {
         let mut fixture = SheetFixture::new();

@@ -73,7 +73,7 @@ impl SheetSession {
                 }
                 CommandNotice::Partial => (0, "partial", PARTIAL.to_owned()),
                 CommandNotice::Emptied(cells) => (0, "emptied", format!("{cells} cells were cleared")),
-                CommandNotice::Extended(total) => (0, "extended", total.name()),
+                CommandNotice::Extended(total) => (n, "extended", total.name()),
                 CommandNotice::Unlisted => {
                     (n, "unlisted", "the value was entered, but is not in the cell's dropdown list".into())
                 }
