@@ -8,6 +8,7 @@
 //! - [`figures`]: loads images, ranges, charts and the table of contents. [`drawing`] lays them out.
 //!   [`images`] and [`ranges`] insert them.
 //! - [`tools`]: the Markdown toolbar and shortcuts, with the [`outline`]. [`editing`] applies their edits.
+//! - [`typed_format`]: keeps bold and other formats valid while the user types.
 //! - [`tables`]: the table menu, and caret movement in rendered tables.
 //! - [`preferences`]: the source view and zoom preferences.
 //! - [`find`]: find and replace. [`spelling`]: spell checking.
@@ -56,6 +57,7 @@ mod statistics;
 mod tables;
 mod tags;
 mod tools;
+mod typed_format;
 mod view;
 pub(crate) mod viewer;
 

@@ -12,6 +12,7 @@ use rustidocs_markdown::{MarkdownCommand, edit};
 use super::editing::EditHandle;
 use super::input::BufferBinding;
 use super::preview::{Preview, PreviewMode};
+use super::typed_format::TypedFormat;
 use super::view::DocumentView;
 use super::{images, outline, preferences, ranges, tables};
 use crate::i18n::tr;
@@ -29,6 +30,7 @@ pub(super) struct Tools {
     view: DocumentView,
     input: Rc<BufferBinding>,
     editing: EditHandle,
+    typed_format: Rc<TypedFormat>,
     preview: Rc<Preview>,
     is_markdown: Rc<Cell<bool>>,
 }
@@ -36,8 +38,10 @@ pub(super) struct Tools {
 impl Tools {
     pub(super) fn bind(view: &DocumentView, input: &Rc<BufferBinding>) -> Rc<Tools> {
         let is_markdown = Rc::new(Cell::new(true));
+        let editing = EditHandle::new(view, input, &is_markdown);
         let tools = Rc::new(Tools {
-            editing: EditHandle::new(view, input, &is_markdown),
+            typed_format: TypedFormat::bind(&view.buffer(), &editing),
+            editing,
             root: gtk::Box::builder().css_classes(["tool-bar"]).build(),
             buttons: RefCell::default(),
             modes: gtk::Box::builder().css_classes(["tools", "modes"]).build(),
@@ -191,6 +195,7 @@ impl Tools {
 
     /// Runs a command. Returns false if it does not apply, in which case the view handles the key.
     pub(super) fn run(&self, command: MarkdownCommand) -> bool {
+        use MarkdownCommand::{Bold, Code, Italic, Strike};
         if matches!(command, MarkdownCommand::Backspace | MarkdownCommand::Delete) {
             // The preview can lag behind fast typing.
             self.preview.update();
@@ -198,7 +203,12 @@ impl Tools {
                 return false;
             }
         }
-        !self.input.is_composing() && self.editing.apply(|text, selection| edit(text, selection, command))
+        let is_applied = !self.input.is_composing()
+            && self.editing.apply(|text, selection| edit(text, selection, command));
+        if is_applied && matches!(command, Bold | Italic | Strike | Code) {
+            self.typed_format.start();
+        }
+        is_applied
     }
 }
 

@@ -134,4 +134,13 @@ fn find_replace_and_format(ana: &AppWindow, ben: &AppWindow) {
     ana.press(&["Escape", "ctrl+z", "ctrl+End", "ctrl+shift+8", "Return", "Tab", "ctrl+b"]);
     ana.type_text("tea");
     ben.wait_for_text("- pine nuts and walchart\n  - **tea**");
+
+    // Punctuation and spaces that would invalidate the bold markup are moved out of it.
+    ana.type_text(":");
+    ana.press(&["ctrl+b"]);
+    ana.type_text("green");
+    ana.press(&["ctrl+b"]);
+    ana.type_text(" hot ");
+    ana.press(&["ctrl+Home"]);
+    ben.wait_for_text("- pine nuts and walchart\n  - **tea**:green **hot** ");
 }

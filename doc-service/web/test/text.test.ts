@@ -9,6 +9,7 @@ import cases from '../../../shared/markdown/cases.tsv'
 import { commands } from '../src/text/commands'
 import { embedOf, insertBlock } from '../src/text/embeds'
 import { fitToTable } from '../src/text/grid'
+import { fixTypedFormat } from '../src/text/inline'
 import { formatOf } from '../src/text/languages'
 import { outline } from '../src/text/outline'
 import { caretInCell } from '../src/text/tables'
@@ -39,6 +40,12 @@ for (const line of cases.split('\n').filter(line => line !== '' && !line.startsW
       const { doc, selection } = read(before)
       const { anchor, head, empty } = selection.main
       return assert.equal(caretInCell(doc, empty ? undefined : anchor, head), read(after).selection.main.head)
+    }
+    if (name === 'typed') {
+      const state = read(before.replace(/[⟨⟩]/g, ''))
+      const typed = read(before.replace(/[‸«»]/g, '').replace('⟨', '«').replace('⟩', '»')).selection.main
+      const fix = fixTypedFormat(state, typed)
+      return assert.deepEqual(fix && state.update(fix).state.toJSON(), after === 'no rule' ? undefined : read(after).toJSON())
     }
     if (name === 'see') return assert.equal(visibleText(read(before)), after)
     const view = {

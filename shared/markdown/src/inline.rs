@@ -7,7 +7,11 @@ use crate::formats::line_marker;
 use crate::lines::{self, Prefix, leading_run_len};
 use crate::tables;
 
+const MARKS: [&str; 4] = ["**", "*", "~~", "`"];
 const DELIMITERS: &str = "*~`";
+
+/// Punctuation that is not markup, so it can be left out of a format.
+const PUNCTUATION: &str = "!\"#%&'()+,-./:;=?@^{}¡¿«»–—‘’“”„…、。「」（），：；！？";
 
 type Changes<'a> = Vec<(Range<usize>, &'a str)>;
 
@@ -19,7 +23,7 @@ pub(crate) fn toggle(edit: &mut MarkdownEdit, mark: &str) {
     }
     // A format cannot span two blocks or cells, nor start or end with a space.
     let parts: Vec<_> = (edit.selected_lines().into_iter().flat_map(|line| formattable_ranges(text, line)))
-        .map(|scope| (trim(text, scope.start.max(selected.start)..scope.end.min(selected.end)), scope))
+        .map(|scope| (trim(text, scope.start.max(selected.start)..scope.end.min(selected.end), mark), scope))
         .filter(|(part, _)| !is_blank(&text[part.clone()]))
         .map(|(part, scope)| (part, formatted_spans(text, scope, mark, None)))
         .collect();
@@ -69,6 +73,54 @@ fn toggle_at_caret(edit: &mut MarkdownEdit, mark: &str) {
     edit.select(caret..caret);
 }
 
+/// Keeps a format valid after it was turned on or off at the caret, by moving spaces and punctuation out of
+/// it. `typed` is the text that the user has typed since that command. Call this after each keystroke, and
+/// once more when the caret leaves the end of `typed`. Returns `None` if there is nothing to fix.
+pub fn fix_typed_format(text: &str, selection: Selection, typed: Range<usize>) -> Option<MarkdownEdit> {
+    let (mut content, at) = (text.get(selection.range()).and(text.get(typed.clone()))?, typed.start);
+    let delimiters = text[..at].trim_end_matches(['*', '~']).len()..at;
+    let relocate = |range: Range<usize>, to| [(to..to, &text[range.clone()]), (range, "")];
+    let mut changes = Changes::new();
+    let mut spans = MARKS.into_iter().flat_map(|mark| formatted_spans_near(text, at, mark));
+    if let Some(span) = spans.find(|span| delimiters.contains(&(span.end - 1))) {
+        // `**Note:**rest`
+        let inner = &text[span.start.min(delimiters.start)..delimiters.start];
+        let kept = inner.trim_end_matches(is_separator);
+        if content.starts_with(char::is_alphanumeric) && !is_blank(kept) && !inner.contains("](") {
+            changes.extend(relocate(span.start + kept.len()..delimiters.start, at));
+        }
+    } else if !delimiters.is_empty() && text[typed.end..].starts_with(['*', '~']) {
+        // `** word**` and `a**(b)**`
+        let follows_letter = text[..delimiters.start].ends_with(char::is_alphanumeric);
+        content = content.trim_start_matches(|it| it == ' ' || follows_letter && is_separator(it));
+        changes.extend(relocate(at..typed.end - content.len(), delimiters.start));
+    }
+    if selection.range() != (typed.end..typed.end) {
+        let end = typed.end + leading_run_len(&text[typed.end..], DELIMITERS);
+        let closing = |mark| {
+            let spans = formatted_spans_near(text, typed.end, mark);
+            spans.into_iter().find(|span| span.start < typed.end && typed.end < span.end && span.end <= end)
+        };
+        if typed.is_empty() {
+            // `****`
+            let opened = text[..at].trim_end_matches(|it| DELIMITERS.contains(it)).len();
+            let empty = MARKS.into_iter().filter(|mark| closing(mark).is_some_and(|it| it.start >= opened));
+            let length = empty.map(str::len).sum::<usize>().min(at - opened).min(end - at);
+            changes.push((at - length..at + length, ""));
+        } else if !content.trim().is_empty() && MARKS.into_iter().any(|mark| closing(mark).is_some()) {
+            // `**word **`
+            let spaces = content.len() - content.trim_end_matches(' ').len();
+            changes.extend(relocate(typed.end - spaces..typed.end, end));
+        }
+    }
+    changes.retain(|(range, text)| !range.is_empty() || !text.is_empty());
+    (!changes.is_empty()).then(|| {
+        let mut edit = MarkdownEdit { text: text.to_owned(), selection, splices: Vec::new() };
+        edit.replace_all(changes);
+        edit
+    })
+}
+
 /// If the caret is at the end of formatted text, moves it past the closing delimiters before Enter or Tab
 /// leaves the line or cell. Returns false if there are no closing delimiters.
 pub(crate) fn exit_formatting(edit: &mut MarkdownEdit) -> bool {
@@ -78,7 +130,7 @@ pub(crate) fn exit_formatting(edit: &mut MarkdownEdit) -> bool {
             && span.end <= at + leading_run_len(&text[at..], DELIMITERS)
             && !is_blank(&text[span.start..at])
     };
-    let spans = ["**", "*", "~~", "`"].into_iter().flat_map(|mark| formatted_spans_near(text, at, mark));
+    let spans = MARKS.into_iter().flat_map(|mark| formatted_spans_near(text, at, mark));
     let is_at_end = edit.selection.anchor == at && spans.into_iter().any(|span| ends_here(&span));
     if is_at_end {
         move_caret_past_delimiters(edit, at + leading_run_len(&text[at..], DELIMITERS));
@@ -117,7 +169,7 @@ fn apply_format<'a>(spans: &[Range<usize>], part: &Range<usize>, mark: &'a str) 
 fn remove_format<'a>(text: &str, span: &Range<usize>, part: &Range<usize>, mark: &'a str) -> Changes<'a> {
     let (opener, closer) = (span.start..span.start + mark.len(), span.end - mark.len()..span.end);
     let [start, end] = [part.start, part.end].map(|at| at.clamp(opener.end, closer.start));
-    let [left, right] = [span.start..start, end..span.end].map(|side| trim(text, side));
+    let [left, right] = [span.start..start, end..span.end].map(|side| trim(text, side, mark));
     vec![
         if is_blank(&text[left.clone()]) { (opener, "") } else { (left.end..left.end, mark) },
         if is_blank(&text[right.clone()]) { (closer, "") } else { (right.start..right.start, mark) },
@@ -178,9 +230,26 @@ fn is_blank(text: &str) -> bool {
     text.chars().all(|character| character.is_whitespace() || DELIMITERS.contains(character))
 }
 
-fn trim(text: &str, range: Range<usize>) -> Range<usize> {
+/// Shrinks a range so that `mark` can enclose it. CommonMark ignores a delimiter that has a space on its
+/// inner side, or punctuation on its inner side and a letter on its outer side, as in `**Note:**rest`.
+fn trim(text: &str, range: Range<usize>, mark: &str) -> Range<usize> {
     let rest = text.get(range.clone()).unwrap_or_default().trim_start();
-    range.end - rest.len()..range.end - rest.len() + rest.trim_end().len()
+    let (start, inner) = (range.end - rest.len(), rest.trim_end());
+    let mut range = start..start + inner.len();
+    // In a link or an image, punctuation is markup.
+    if mark != "`" && inner.contains(char::is_alphanumeric) && !inner.contains("](") {
+        if text[..range.start].ends_with(char::is_alphanumeric) {
+            range.start = range.end - inner.trim_start_matches(is_separator).len();
+        }
+        if text[range.end..].starts_with(char::is_alphanumeric) {
+            range.end = start + inner.trim_end_matches(is_separator).len();
+        }
+    }
+    range
+}
+
+fn is_separator(character: char) -> bool {
+    character == ' ' || PUNCTUATION.contains(character)
 }
 
 /// Maps a position through a list of changes. If `is_after` is set, text inserted exactly at the position

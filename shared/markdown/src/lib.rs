@@ -40,6 +40,7 @@ pub use dialect::{OPTIONS, parse};
 pub use edit::{MarkdownCommand, MarkdownEdit, Selection, Splice};
 pub use embeds::Embed;
 pub use images::{DocumentImage, InvalidImage, PICTURE_BYTES_MAX, PICTURES_MAX};
+pub use inline::fix_typed_format;
 pub use outline::{Heading, outline};
 pub use plain::plain_text;
 pub use repair::{ChangeCause, TableRepairState, repair};

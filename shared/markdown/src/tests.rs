@@ -139,6 +139,13 @@ fn behavior_matches_shared_fixtures() {
             assert_eq!(Embed::parse(before).map_or("no rule".into(), |it| it.path("a/b")), after, "{case}");
             continue;
         }
+        if name == "typed" {
+            let typed = read(&before.replace(['‸', '«', '»'], "").replace('⟨', "«").replace('⟩', "»")).1;
+            let (text, selection) = read(&before.replace(['⟨', '⟩'], ""));
+            let fixed = fix_typed_format(&text, selection, typed.range()).map(|it| (it.text, it.selection));
+            assert_eq!(fixed, (after != "no rule").then(|| read(after)), "{case}");
+            continue;
+        }
         let (text, selection) = read(before);
         if name == "block" {
             let edit = insert_block(&text, selection, selection.range().end, "X").unwrap();
@@ -215,6 +222,10 @@ proptest! {
             prop_assert!(text.get(span.range).is_some());
         }
         prop_assert!(caret_in_cell(&text, Some(anchor), head).is_none_or(|at| text.is_char_boundary(at)));
+        for caret in [anchor, head] {
+            let fixed = fix_typed_format(&text, Selection { anchor: caret, head: caret }, Selection { anchor, head }.range());
+            prop_assert!(fixed.is_none_or(|it| it.text.get(it.selection.range()).is_some()));
+        }
         for (anchor, (_, command)) in [anchor, head].into_iter().flat_map(|at| COMMANDS.map(|it| (at, it))) {
             let Some(edit) = edit(&text, Selection { anchor, head }, command) else { continue };
             let mut letters: Vec<char> = text.chars().collect();

@@ -23,6 +23,7 @@ import { carets } from './carets'
 import { bindings } from './commands'
 import { Figures, figuresOf } from './figures'
 import { gridEditing } from './grid'
+import { typedFormats } from './inline'
 import { inserting } from './insert-embeds'
 import type { TextFormat } from './languages'
 import { live, showsSource } from './live'
@@ -196,6 +197,7 @@ const prose: Extension = [
   styleClass('prose'),
   live,
   gridEditing,
+  typedFormats,
   repairing,
   inserting,
   EditorView.contentAttributes.of({ spellcheck: 'true', autocorrect: 'on', autocapitalize: 'sentences' }),
