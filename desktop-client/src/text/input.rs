@@ -129,6 +129,11 @@ impl BufferBinding {
         self.too_long.take()
     }
 
+    /// Returns true if a merge seems to have duplicated a table row or column, and resets the flag.
+    pub(super) fn take_duplicate_flag(&self) -> bool {
+        self.replica.borrow_mut().take_duplicate_flag()
+    }
+
     /// Returns true if the session has ended and no longer accepts edits.
     pub(super) fn is_session_closed(&self) -> bool {
         self.outgoing.is_session_closed()

@@ -249,6 +249,10 @@ impl Component for TextPage {
             }
         }
         self.report_undo_state(&sender);
+        if self.input.take_duplicate_flag() {
+            let words = tr("Simultaneous edits may have duplicated a table row or column. Check the table.");
+            let _ = sender.output(PageOutput::Notice(words.into()));
+        }
         if self.input.has_failed() {
             let words = tr("This document has content that this version of RustiDocs can’t display.");
             let _ = sender.output(PageOutput::Failed(words.into()));

@@ -23,6 +23,10 @@ class User {
   readonly undoManager = new Y.UndoManager(this.text, { captureTimeout: Infinity })
   readonly memory = new TableMemory(this.text)
   outbox: Uint8Array[] = []
+  isNotified = false
+  readonly onDuplicate = (): void => {
+    this.isNotified = true
+  }
 
   constructor(client: number) {
     this.doc.clientID = client
@@ -71,8 +75,8 @@ class User {
   }
 }
 
-/** Returns each user's final text. */
-export function play({ text, users: actions, undoing }: Round): string[] {
+/** Returns each user's final text, and whether they were notified of a duplicate. */
+export function play({ text, users: actions, undoing }: Round): Array<[string, boolean]> {
   const creator = new User(99)
   creator.text.insert(0, text)
   const users = actions.map((_, index) => new User(index + 1))
@@ -98,5 +102,5 @@ export function play({ text, users: actions, undoing }: Round): string[] {
     users[index]!.change(() => users[index]!.undoManager.undo())
     synchronize(users)
   }
-  return users.map(user => user.text.toString())
+  return users.map(user => [user.text.toString(), user.isNotified])
 }

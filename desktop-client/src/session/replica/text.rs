@@ -131,6 +131,11 @@ impl TextReplica {
             .map_err(|_| CorruptReplicaError)
     }
 
+    /// See [`TableRepairState::take_duplicate_flag`].
+    pub fn take_duplicate_flag(&mut self) -> bool {
+        self.memory.take_duplicate_flag()
+    }
+
     /// Applies remote updates in one transaction. Returns the changes for the view.
     ///
     /// # Errors

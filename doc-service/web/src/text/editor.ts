@@ -24,7 +24,7 @@ import { bindings } from './commands'
 import { Figures, figuresOf } from './figures'
 import { gridEditing } from './grid'
 import { typedFormats } from './inline'
-import { inserting } from './insert-embeds'
+import { inserting, showNotice } from './insert-embeds'
 import type { TextFormat } from './languages'
 import { live, showsSource } from './live'
 import { markdown } from './markdown'
@@ -83,6 +83,7 @@ export class Editor {
     const { text, awareness } = options
     this.undoManager = new Y.UndoManager(text)
     this.figures = new Figures(options.id, () => this.view.requestMeasure())
+    const onDuplicate = (): void => showNotice(this.view, messages.figures.duplicated)
     const nonce = document.querySelector<HTMLScriptElement>('script[nonce]')?.nonce ?? ''
     this.view = new EditorView({
       state: EditorState.create({
@@ -100,7 +101,7 @@ export class Editor {
           // Undo reverts only local edits. We draw remote carets ourselves because the library's carets
           // require inline styles.
           yCollab(text, null, { undoManager: this.undoManager }),
-          sharedText.of({ text, memory: new TableMemory(text), undoManager: this.undoManager }),
+          sharedText.of({ text, memory: new TableMemory(text), undoManager: this.undoManager, onDuplicate }),
           carets(text, awareness),
           keepScrollAnchor,
           figuresOf.of(this.figures),

@@ -33,6 +33,9 @@ class PendingInsertions {
 
 const places = ViewPlugin.fromClass(PendingInsertions)
 
+/** Shows a notice over the editor. */
+export const showNotice = (view: EditorView, text: string): void => view.plugin(places)?.notice.notify(text)
+
 /** Inserts the paragraph returned by `make` below the last line of the current selection. */
 async function insertLater(view: EditorView, create: (notice: Notice) => Promise<string>): Promise<void> {
   const plugin = view.plugin(places)

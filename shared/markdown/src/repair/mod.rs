@@ -4,6 +4,7 @@
 //! insert text are only made by the author of the marker or row. Positions in this module are character
 //! offsets.
 
+mod duplicates;
 mod state;
 mod table_diff;
 mod tables;
@@ -94,14 +95,24 @@ pub fn repair(
     repair.fix_inline_formats(&pairs);
     repair.remove_orphaned_check_marks();
 
-    let (mut splices, mut done) = (tables::plan(document, before, steps, &changes, cause, memory), 0);
+    let ((mut splices, grown), mut done) =
+        (tables::plan(document, before, steps, &changes, cause, memory), 0);
     // Text recovered on behalf of other users must survive this user's next undo.
     let is_own = splices.is_empty() || cause == ChangeCause::Remote;
     splices.extend(repair.splices);
     splices.sort_by_key(|(range, _)| (range.start, range.end));
     splices.retain(|(range, _)| (done <= range.start).then(|| done = range.end).is_some());
     let amends = is_own && splices.iter().any(|(_, text)| !text.is_empty());
-    if splices.is_empty() { Ok(None) } else { document.repair(&splices, amends) }
+    let repaired = if splices.is_empty() { None } else { document.repair(&splices, amends)? };
+    let text = document.visible();
+    for (old, at) in grown {
+        let earlier = splices.iter().take_while(|(range, _)| range.end <= at);
+        let at = earlier.fold(at, |at, (range, text)| at + text.chars().count() - range.len());
+        let lines = (text.line_and_column(at).0..text.lines()).map(|it| Line::from_document(text, it).text);
+        let table = Vec::from_iter(lines.take_while(|line| line.contains('|'))).join("\n");
+        memory.has_duplicate |= duplicates::has_new_duplicate(&before.slice(old), &table);
+    }
+    Ok(repaired)
 }
 
 struct Change {

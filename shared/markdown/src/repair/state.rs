@@ -22,6 +22,7 @@ pub struct TableRepairState {
     /// True once a table change has been received from another user in real time. Until then, any of the text
     /// could have been written by the local user in a previous session.
     pub(super) is_live: bool,
+    pub(super) has_duplicate: bool,
 }
 
 pub(super) struct DeletedRow {
@@ -33,6 +34,12 @@ pub(super) struct DeletedRow {
 }
 
 impl TableRepairState {
+    /// Returns true if a merge or an undo seems to have duplicated a table row or column since the last call.
+    /// The editor must then notify its user.
+    pub fn take_duplicate_flag(&mut self) -> bool {
+        std::mem::take(&mut self.has_duplicate)
+    }
+
     /// Remembers the row that a command is about to delete or move, if any.
     pub fn record(&mut self, document: &TextDocument, splices: &[Splice]) {
         let (chars, shift) = match splices {

@@ -24,6 +24,9 @@ const RESCUE_ROW: &str = "\n|";
 
 type Splices = Vec<(Range<usize>, String)>;
 
+/// A table that may have gained a row or column with text: its old range and its new position.
+type GrownTable = (Range<usize>, usize);
+
 /// Returns the repairs for all tables that `changes` touch.
 pub(super) fn plan(
     document: &TextDocument,
@@ -32,8 +35,8 @@ pub(super) fn plan(
     changes: &[Change],
     cause: ChangeCause,
     memory: &mut TableRepairState,
-) -> Splices {
-    let (mut splices, mut done) = (Splices::new(), 0);
+) -> (Splices, Vec<GrownTable>) {
+    let (mut splices, mut grown, mut done) = (Splices::new(), Vec::new(), 0);
     for change in changes {
         let number = before.line_and_column(change.old_start).0;
         // Text left over from a deleted cell or row can precede the first pipe.
@@ -52,15 +55,22 @@ pub(super) fn plan(
             if memory.is_shared && done - start <= TABLE_CHARS_MAX {
                 let chars = diff(before, steps, start..done);
                 let rows = Vec::from_iter(rows(&chars).flatten());
-                splices.extend(
+                let repairs =
                     TableRepair::new(document, cause, &rows, memory, is_damaged(&Segment(&chars).after()))
                         .map(|it| it.plan(memory))
-                        .unwrap_or_default(),
-                );
+                        .unwrap_or_default();
+                let mut inserted = Segment(&chars).text(|it| it.fate == Inserted);
+                inserted.extend(repairs.iter().map(|(_, text)| &text[..]));
+                if inserted.contains('|') && inserted.contains(char::is_alphanumeric)
+                    || is_damaged(&Segment(&chars).before())
+                {
+                    grown.extend(rows.first().map(|header| (start..done, header.pipe(0))));
+                }
+                splices.extend(repairs);
             }
         }
     }
-    splices
+    (splices, grown)
 }
 
 /// A column in the repaired table.

@@ -5,7 +5,7 @@
 //! rendered the words before syncing. After syncing, every word must appear exactly once, every changed
 //! property must have a value set by one of the users, all other properties must be unchanged, and no markup
 //! may be visible. If an edit conflicts with a move or deletion of its table row or column, that row or
-//! column is allowed to remain or be duplicated, since the result is visible to all users.
+//! column is allowed to remain. It may be duplicated only if every user was notified.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -46,6 +46,9 @@ struct Round {
     /// The users who undo their actions afterward, in the order in which they do so.
     undoing: Vec<usize>,
 }
+
+/// The converged text, and whether each user was notified of a duplicate.
+type Outcome = (String, Vec<bool>);
 
 struct User {
     document: TextDocument,
@@ -105,8 +108,8 @@ fn synchronize(users: &mut [User]) {
 }
 
 impl Round {
-    /// Returns each user's final text.
-    fn play(&self) -> Vec<String> {
+    /// Returns each user's final text, and whether they were notified of a duplicate.
+    fn play(&self) -> Vec<(String, bool)> {
         let initial = TextDocument::new(99).unwrap().splice(0, 0, self.text, 0).unwrap().unwrap();
         let mut users = Vec::new();
         for (client, actions) in (1..).zip(&self.users) {
@@ -137,14 +140,17 @@ impl Round {
             }
             synchronize(&mut users);
         }
-        users.iter().map(|user| user.document.visible().to_string()).collect()
+        users
+            .iter_mut()
+            .map(|it| (it.document.visible().to_string(), it.memory.take_duplicate_flag()))
+            .collect()
     }
 
     fn indents_numbered_item(&self) -> bool {
         self.text.starts_with("1.") && self.users.iter().flatten().any(|action| action.2 == "tab")
     }
 
-    fn check(&self, result: &str) -> Result<(), String> {
+    fn check(&self, (result, notified): &Outcome) -> Result<(), String> {
         let (initial, actual) = (appearance(self.text)?, appearance(result)?);
         let own_view = |actions: &[Action]| {
             appearance(
@@ -158,7 +164,10 @@ impl Round {
         let keys: BTreeSet<_> = views.iter().chain([&initial, &actual]).flat_map(Appearance::keys).collect();
         let actions = || self.users.iter().flatten();
         let cuts = actions().filter(|it| moves_or_deletes_cells(it.2)).count();
-        let may_repeat = cuts > 0 && (actions().count() > 2 || !self.undoing.is_empty());
+        if cuts == 0 && notified.contains(&true) {
+            return Err("a user was notified of a duplicate".into());
+        }
+        let may_repeat = (actions().count() > 2 || !self.undoing.is_empty()) && !notified.contains(&false);
         for key in keys {
             let exists = (key.0.clone(), "exists");
             let is_deleted =
@@ -336,15 +345,16 @@ fn round(seed: u64, names: &[&'static str], documents: &[&'static str]) -> Round
     Round { text, users, undoing: if mode == 1 { undoing.to_vec() } else { Vec::new() } }
 }
 
-/// Runs the rounds in both apps. Returns the converged text from Rust and from TypeScript.
-fn play_all(rounds: &[Round]) -> Vec<[String; 2]> {
+/// Runs the rounds in both apps. Returns the outcomes in Rust and in TypeScript.
+fn play_all(rounds: &[Round]) -> Vec<[Outcome; 2]> {
     let inputs = rounds.iter().map(|it| json!({ "text": it.text, "users": it.users, "undoing": it.undoing }));
-    let web: Vec<Vec<String>> =
+    let web: Vec<Vec<(String, bool)>> =
         serde_json::from_value(run_in_web_app("play", inputs.collect::<Value>())).unwrap();
-    let common = |round: &Round, mut texts: Vec<String>| {
+    let common = |round: &Round, users: Vec<(String, bool)>| {
+        let (mut texts, notified): (Vec<_>, _) = users.into_iter().unzip();
         texts.dedup();
         assert_eq!(texts.len(), 1, "{round:?} diverges: {texts:?}");
-        texts.remove(0)
+        (texts.remove(0), notified)
     };
     rounds.iter().zip(web).map(|(round, web)| [common(round, round.play()), common(round, web)]).collect()
 }
@@ -416,7 +426,7 @@ fn only_conflicting_markup_is_repaired() {
     .map(|(text, users, expected)| (Round { text, users, undoing: Vec::new() }, expected))
     .unzip();
     for (results, expected) in play_all(&rounds).into_iter().zip(expected) {
-        assert_eq!(results, [expected; 2]);
+        assert_eq!(results.map(|(text, _)| text), [expected; 2]);
     }
 }
 
@@ -474,7 +484,7 @@ fn concurrent_repairs_converge() {
 fn check_all(rounds: &[Round]) {
     let mut failures = Vec::new();
     for (round, results) in rounds.iter().zip(play_all(rounds)) {
-        let check = |(app, result): (&str, &String)| {
+        let check = |(app, result): (&str, &Outcome)| {
             Some(format!("{round:?} in {app}: {result:?}: {}\n", round.check(result).err()?))
         };
         failures.extend(["Rust", "TypeScript"].into_iter().zip(&results).find_map(check));

@@ -1,11 +1,12 @@
 // Cleans up markup that several users inserted at the same place, as in `shared/markdown/src/repair`.
 
-import { type ChangeDesc, type Extension, Facet, type Line, type Text } from '@codemirror/state'
+import { type ChangeDesc, ChangeSet, type Extension, Facet, type Line, type Text } from '@codemirror/state'
 import { ViewPlugin, type ViewUpdate } from '@codemirror/view'
 import * as Y from 'yjs'
 import { blockAt, markerAt, prefixOf } from '../lists'
 import { followCell, isDelimiterRow, isRow } from '../tables'
 import { Authorship } from './authorship'
+import { hasNewDuplicate } from './duplicates'
 import type { TableMemory } from './memory'
 import { planTables, type Splice } from './tables'
 
@@ -34,6 +35,8 @@ export interface SharedText {
   text: Y.Text
   undoManager: Y.UndoManager
   memory: TableMemory
+  /** Called when a merge or an undo seems to have duplicated a table row or column. */
+  onDuplicate: () => void
 }
 
 /** The step that was just undone or redone, or `null` for a remote change. */
@@ -84,7 +87,7 @@ function followCaret({ view, startState: { doc, selection }, changes }: ViewUpda
  * undo then includes what the repair inserts, so that peers do not insert it too.
  */
 export function repair(
-  { text, undoManager, memory }: SharedText,
+  { text, undoManager, memory, onDuplicate }: SharedText,
   before: Text,
   doc: Text,
   changed: ChangeDesc,
@@ -96,28 +99,29 @@ export function repair(
     if (changes.length < CHANGES_MAX) changes.push({ from, to, deleted: before.sliceString(start, end) })
   })
   const cause = undone !== null ? 'undo' : isReconnect ? 'reconnect' : 'remote'
-  const inTables = planTables(before, doc, changed, new Authorship(text), cause, memory)
+  const [inTables, grown] = planTables(before, doc, changed, new Authorship(text), cause, memory)
   const splices = [...inTables, ...new Repair(doc, new Authorship(text), changes, undone).plan()]
-  if (splices.length === 0) return
   // Text recovered on behalf of other users must survive this user's next undo.
   const amends = (inTables.length === 0 || cause === 'remote') && splices.some(({ insert }) => insert)
   if (amends) {
     undoManager.addTrackedOrigin(AMENDMENT)
     undoManager.lastChange = Date.now()
   }
-  text.doc!.transact(
-    () => {
-      let [done, shift] = [0, 0]
-      for (const { from, to, insert = '' } of splices.sort((one, other) => one.from - other.from || one.to - other.to)) {
-        if (from < done) continue
-        text.delete(from + shift, to - from)
-        text.insert(from + shift, insert)
-        shift += insert.length - (to - from)
-        done = to
-      }
-    },
-    amends ? AMENDMENT : 'repair',
-  )
+  const applied: Splice[] = []
+  for (const { from, to, insert = '' } of splices.sort((one, other) => one.from - other.from || one.to - other.to))
+    if (from >= (applied.at(-1)?.to ?? 0)) applied.push({ from, to, insert })
+  const apply = (): void => {
+    let shift = 0
+    for (const { from, to, insert = '' } of applied) {
+      text.delete(from + shift, to - from)
+      text.insert(from + shift, insert)
+      shift += insert.length - (to - from)
+    }
+  }
+  if (applied.length > 0) text.doc!.transact(apply, amends ? AMENDMENT : 'repair')
+  const fix = ChangeSet.of(grown.length > 0 ? applied : [], doc.length, '\n')
+  const linesAt = (at: number): string[] => blockAt(fix.apply(doc), fix.mapPos(at), line => line.includes('|')).map(it => it.text)
+  if (grown.some(([lines, at]) => hasNewDuplicate(lines, linesAt(at)))) onDuplicate()
 }
 
 interface Part {

@@ -1,7 +1,7 @@
 // Repairs a table whose rows or columns were changed concurrently with another edit, as in
 // `shared/markdown/src/repair/tables.rs`.
 
-import type { ChangeDesc, Text } from '@codemirror/state'
+import type { ChangeDesc, Line, Text } from '@codemirror/state'
 import { blockAt } from '../lists'
 import { cellsOf, isDelimiterRow, isRow, NEW_CELL } from '../tables'
 import type { Authorship } from './authorship'
@@ -37,6 +37,9 @@ const isBlank = (text: string): boolean => !/[^\n| ]/.test(text)
 /** Stranded text can precede the first pipe of a row. */
 const mayBeRow = (line: string): boolean => isRow(line) || line.endsWith('|')
 
+/** A table that may have gained a row or column with text: its old lines and its new position. */
+type GrownTable = [string[], number]
+
 /** Returns the repairs for all tables that `changes` touch. */
 export function planTables(
   before: Text,
@@ -45,8 +48,9 @@ export function planTables(
   history: Authorship,
   cause: Cause,
   memory: TableMemory,
-): Splice[] {
+): [Splice[], GrownTable[]] {
   const splices: Splice[][] = []
+  const grown: GrownTable[] = []
   let done = 0
   changes.iterChangedRanges((start, end, from, to) => {
     const line = before.lineAt(start)
@@ -59,14 +63,19 @@ export function planTables(
     done = block.at(-1)!.to
     const rows = done - block[0]!.from <= TABLE_CHARS_MAX ? diffRows(before, doc, changes, block[0]!.from, done) : []
     const lines = blockAt(doc, rows[0]?.pipe(0) ?? 0, line => line.includes('|'))
-    // A stray cell after the closing pipe can mask a missing cell.
-    const hasStrandedCell = lines.some(({ text }) => text.endsWith(`|${NEW_CELL}`))
-    const isDamaged = hasStrandedCell || new Set(lines.map(({ text }) => cellsOf(text).length)).size > 1
-    if (isRegular(rows) && deletesWholeParts(rows))
-      splices.push(new TableRepair(history, cause, rows, rows[0]!, memory, isDamaged).plan())
+    const canRepair = isRegular(rows) && deletesWholeParts(rows)
+    const repairs = canRepair ? new TableRepair(history, cause, rows, rows[0]!, memory, isDamaged(lines)).plan() : []
+    const inserted = [...rows.map(row => row.text(({ fate }) => fate === 'inserted')), ...repairs.map(it => it.insert)].join('')
+    if (rows.length > 0 && ((inserted.includes('|') && /[\p{Alpha}\p{N}]/u.test(inserted)) || isDamaged(block)))
+      grown.push([block.map(({ text }) => text), rows[0]!.pipe(0)])
+    splices.push(repairs)
   })
-  return splices.flat()
+  return [splices.flat(), grown]
 }
+
+/** True if the rows differ in length. A stray cell after the closing pipe can mask a missing cell. */
+const isDamaged = (lines: Line[]): boolean =>
+  lines.some(({ text }) => text.endsWith(`|${NEW_CELL}`)) || new Set(lines.map(({ text }) => cellsOf(text).length)).size > 1
 
 /** True if the header and delimiter row changed together, as they do when a table command is used. */
 const isRegular = ([header, delimiter]: Row[]): boolean =>
