@@ -112,6 +112,8 @@ pub(crate) struct Failover {
     joining: BTreeSet<CopyId>,
     /// Disconnected replicas in the committed in-sync set, and when each one disconnected.
     absent: BTreeMap<CopyId, MonotonicTime>,
+    /// When the first tick after opening the log ran.
+    first_tick: Option<MonotonicTime>,
     /// Since when this primary has wanted to remove a replica from the in-sync set.
     shrink_wanted_since: Option<MonotonicTime>,
     /// The replicas whose acknowledgments the driver waits for. `None` if no write can currently be saved.
@@ -149,6 +151,7 @@ impl Failover {
             recorded_by: BTreeMap::new(),
             joining: BTreeSet::new(),
             absent: BTreeMap::new(),
+            first_tick: None,
             shrink_wanted_since: None,
             waited_for: None,
             candidate_at: None,
@@ -187,6 +190,9 @@ impl Engine {
         if self.topology.shards().count().max(self.failover.promises.len()) > self.topology.len() {
             self.topology.prune_empty_shards();
             self.prune_leases();
+        }
+        if self.failover.opened {
+            self.failover.first_tick.get_or_insert(now);
         }
         self.renew_lease(now, rng);
         self.maintain_in_sync_set(now);

@@ -15,6 +15,10 @@ use crate::topology::{CopyId, InSyncSet, MonotonicTime, PrimaryState, ShardId};
 /// milliseconds. Capped at half the node timeout.
 const SYNC_TIMEOUT_MS_MAX: u64 = 1_000;
 
+/// How long a restarted primary waits for an in-sync replica to reconnect, in milliseconds. Only the replica's
+/// log can reveal that the primary was restored from an old copy, so this must exceed its reconnect delay.
+const RECONNECT_MS_MAX: u64 = 4_000;
+
 /// A disk counts as hung once a client has waited for it this long, or for the node timeout if that is
 /// longer. In milliseconds.
 const DISK_TIMEOUT_MS_MIN: u64 = 3_000;
@@ -162,7 +166,9 @@ impl Engine {
             self.failover.log.followers.iter().any(|follower| follower.copy == copy && follower.follows);
         let reachable = self.topology.member(copy.node).is_some_and(|member| member.is_reachable());
         let since = *self.failover.absent.entry(copy).or_insert(now);
-        !linked && reachable && now.since(since) < self.sync_timeout_ms()
+        let is_after_restart = self.failover.first_tick == Some(since);
+        let timeout = if is_after_restart { RECONNECT_MS_MAX } else { self.sync_timeout_ms() };
+        !linked && reachable && now.since(since) < timeout
     }
 
     fn update_required_replicas(&mut self) {

@@ -65,6 +65,17 @@ fn primary_that_cannot_receive_does_not_remove_its_replica() {
 }
 
 #[test]
+fn restored_primary_keeps_a_replica_that_is_slow_to_reconnect() {
+    let mut shards = Shards::new(1, 1);
+    shards.write_until_saved(0, 5);
+    shards.roll_back(0, 5);
+    // Only gossip runs, so the replica does not reconnect yet.
+    shards.network.run(2_000);
+    wait_for_primary(&mut shards, 3);
+    assert_eq!(shards.log(0).len(), 5);
+}
+
+#[test]
 fn primary_restored_as_a_replica_is_replaced() {
     for seed in 0..4 {
         let mut shards = Shards::new(1, seed);
