@@ -37,7 +37,7 @@ fn one_vote_per_epoch(_: &Config, state: &ModelState) -> bool {
     state.voters.iter().all(|voter| voter.votes.iter().all(|votes| votes.count_ones() <= 1))
 }
 
-/// The persisted `currentEpoch`, `configEpoch` and `lastVoteEpoch` decrease only when a directory is restored.
+/// The persisted `currentEpoch`, `configEpoch` and `lastVoteEpoch` decrease only in a restore.
 fn epochs_never_decrease(_: &Config, state: &ModelState) -> bool {
     !state.broken.epoch_went_back
 }

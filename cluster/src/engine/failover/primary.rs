@@ -15,8 +15,8 @@ use crate::topology::{CopyId, InSyncSet, MonotonicTime, PrimaryState, ShardId};
 /// milliseconds. Capped at half the node timeout.
 const SYNC_TIMEOUT_MS_MAX: u64 = 1_000;
 
-/// How long a restarted primary waits for an in-sync replica to reconnect, in milliseconds. Only the replica's
-/// log can reveal that the primary was restored from an old copy, so this must exceed its reconnect delay.
+/// How long a restarted primary waits for an in-sync replica to reconnect, in milliseconds. Only the
+/// replica's log can reveal a restore from an old copy, so this must exceed the replica's reconnect delay.
 const RECONNECT_MS_MAX: u64 = 4_000;
 
 /// A disk counts as hung once a client has waited for it this long, or for the node timeout if that is

@@ -130,7 +130,7 @@ fn half_met_nodes_complete_their_handshake() {
 fn throttle(machines: &Machines, throttled: &[u8], body: impl FnOnce()) {
     std::thread::scope(|scope| {
         // Dropping the sender stops the thread, even if `body` panics.
-        let (_running, stopped) = mpsc::channel::<()>();
+        let (_running, stopped) = mpsc::sync_channel::<()>(0);
         scope.spawn(move || {
             while stopped.try_recv() == Err(TryRecvError::Empty) {
                 let pids: Vec<_> = throttled.iter().flat_map(|it| machines.processes(*it)).collect();
