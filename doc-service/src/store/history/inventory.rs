@@ -69,7 +69,7 @@ mod tests {
         let temporary = TestDir::new("inventory");
         let node = TestNode::start_redis(temporary.path(), &[]);
         let store = Store::open(&StoreAddress::Folder(temporary.path().join("objects"))).unwrap();
-        let store = store.with_copies_in(&Client::connect_url(&node.url()).await.unwrap());
+        let store = store.with_inventory_in(&Client::connect_url(&node.url()).await.unwrap());
         for name in ["documents/a/picture-1.png", "documents/a/1-2", "trash/1-a", "trash/2-b"] {
             store.put(name, name.into()).await.unwrap();
         }

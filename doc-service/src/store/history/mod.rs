@@ -64,6 +64,7 @@ pub struct HistoryStore {
 impl HistoryStore {
     /// Creates a history store with no pending uploads.
     pub fn new(client: Client, store: Store) -> HistoryStore {
+        let store = store.with_inventory_in(&client);
         let (uploads, has_uploads, waiting_bytes, rewritten_ms) = Default::default();
         HistoryStore { client, store, uploads, has_uploads, waiting_bytes, rewritten_ms }
     }

@@ -122,13 +122,17 @@ impl Store {
     }
 
     /// Keeps a copy of each new object in the cluster until the store has had time to write it to disk. A
-    /// directory needs no copies, because it is synced on every write. Also keeps the [`Inventory`] there.
+    /// directory needs no copies, because it is synced on every write.
     pub fn with_copies_in(mut self, client: &Client) -> Store {
-        self.inventory = Some(Inventory(client.clone()));
         if let StoreAddress::S3 { .. } = self.address {
             self.copies = Some(Copies::new(client.clone()));
         }
         self
+    }
+
+    /// Keeps an [`Inventory`] of this store in the cluster.
+    pub(super) fn with_inventory_in(self, client: &Client) -> Store {
+        Store { inventory: Some(Inventory(client.clone())), ..self }
     }
 
     /// The cluster's list of the objects that this store should hold.
