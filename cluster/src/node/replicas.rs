@@ -49,7 +49,7 @@ pub struct Feed {
 struct SyncTimer(Mutex<Option<(u64, Instant)>>);
 
 impl SyncTimer {
-    /// How long a client has been waiting, in milliseconds. Must be polled regularly.
+    /// Returns the age of the oldest pending generation, in milliseconds. Must be polled regularly.
     fn waited_ms(&self, durable: u64, wanted: u64) -> u64 {
         let (mut awaited, now) = (self.0.lock(), Instant::now());
         if awaited.is_none_or(|(generation, _)| durable >= generation) {
@@ -102,9 +102,9 @@ pub struct Feeds {
     departures_known: AtomicU64,
     /// Per-replica send progress.
     pub sent: SendProgress,
-    /// Times the syncs of this node's own disk.
+    /// Timer for fsyncs on the local disk.
     sync_timer: SyncTimer,
-    /// Times its writes. A blocked write can hold up a worker before any client has requested a sync.
+    /// Timer for local writes, which can block a worker before any client has requested an fsync.
     write_timer: SyncTimer,
 }
 
@@ -328,7 +328,7 @@ impl Feeds {
         waits.wait().await;
     }
 
-    /// How long a client has been waiting for this node's own disk, in milliseconds.
+    /// Returns the age of the oldest pending write or fsync on the local disk, in milliseconds.
     pub fn local_lag_ms(&self, store: &Store) -> u64 {
         let being_written = store.generation().number().saturating_sub(1);
         let writing = self.write_timer.waited_ms(store.written().number(), being_written);

@@ -45,7 +45,7 @@ struct Snapshot {
     fields: HashMap<String, Value>,
     /// The cache's version when the read began.
     version: u64,
-    /// When the list was last read, or last known to be unchangeable.
+    /// Time of the last successful read, or of the last confirmation that the shard is down.
     confirmed_at: Instant,
     is_shard_down: bool,
 }

@@ -60,7 +60,7 @@ pub struct LogStatus {
     pub whole: bool,
     /// True if the log rejects writes because its disk has failed.
     pub failed: bool,
-    /// How long a client has been waiting for this node's disk to persist a write, in milliseconds.
+    /// Age of the oldest pending write or fsync on this node's disk, in milliseconds.
     pub behind_ms: u64,
     /// Connected replicas.
     pub followers: Vec<ConnectedReplica>,
@@ -112,9 +112,9 @@ pub(crate) struct Failover {
     joining: BTreeSet<CopyId>,
     /// Disconnected replicas in the committed in-sync set, and when each one disconnected.
     absent: BTreeMap<CopyId, MonotonicTime>,
-    /// When the first tick after opening the log ran.
+    /// Time of the first tick after the log was opened.
     first_tick: Option<MonotonicTime>,
-    /// Since when this primary has wanted to remove a replica from the in-sync set.
+    /// Time at which this primary decided to remove a replica from the in-sync set.
     shrink_wanted_since: Option<MonotonicTime>,
     /// The replicas whose acknowledgments the driver waits for. `None` if no write can currently be saved.
     waited_for: Option<BTreeSet<CopyId>>,

@@ -15,7 +15,7 @@ use crate::topology::{CopyId, InSyncSet, MonotonicTime, PrimaryState, ShardId};
 /// milliseconds. Capped at half the node timeout.
 const SYNC_TIMEOUT_MS_MAX: u64 = 1_000;
 
-/// How long a restarted primary waits for an in-sync replica to reconnect, in milliseconds. Only the
+/// Timeout for an in-sync replica to reconnect after the primary restarts, in milliseconds. Only the
 /// replica's log can reveal a restore from an old copy, so this must exceed the replica's reconnect delay.
 const RECONNECT_MS_MAX: u64 = 4_000;
 

@@ -11,7 +11,7 @@ use super::{images, trash};
 
 const KEY: &str = "docs:objects";
 
-/// How long an upload waits for its object to be listed.
+/// Timeout for adding an object to the list.
 const ADD_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The list of images and trash entries.
