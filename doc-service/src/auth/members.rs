@@ -11,6 +11,7 @@ use rustidocs_document::catalog::search::normalize;
 use rustidocs_document::users::member::{MemberState, TeamMember};
 use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
 use rustidocs_runtime::rng;
+use rustidocs_runtime::time::Instant;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -19,6 +20,7 @@ use shared::resp::Value;
 
 use super::AccessRole;
 use super::authorizer::now_secs;
+use super::member_cache::MemberCache;
 use super::revocations::Revocations;
 
 /// The key of the hash.
@@ -31,6 +33,7 @@ const TRIES: usize = 16;
 #[derive(Debug)]
 pub struct Members {
     client: Client,
+    pub(super) cache: MemberCache,
     revocations: Arc<Revocations>,
 }
 
@@ -92,7 +95,7 @@ pub enum MemberError {
 impl Members {
     /// Opens the member store using the given cluster client.
     pub fn new(client: Client, revocations: Arc<Revocations>) -> Members {
-        Members { client, revocations }
+        Members { client, revocations, cache: MemberCache::default() }
     }
 
     /// Reads all members.
@@ -114,10 +117,17 @@ impl Members {
         id: &str,
         pass: &str,
     ) -> Result<Option<(TeamMember, Option<MemberCredential>)>, ClientError> {
-        let found = self
-            .client
-            .call(Command::new("HMGET").key(MEMBERS_KEY).arg(id).arg(format!("{id}/{pass}")))
-            .await?;
+        let credential = format!("{id}/{pass}");
+        let cached = |name: &str| self.cache.field_during_outage(name, Instant::now());
+        let account = cached(id);
+        let known = account.as_ref().and_then(read::<Account>);
+        let needs_credential =
+            !pass.is_empty() && known.is_some_and(|it| it.member.has_access());
+        let found = match account.zip(if needs_credential { cached(&credential) } else { Some(Value::Null) })
+        {
+            Some((account, credential)) => Value::Array(vec![account, credential]),
+            None => self.client.call(Command::new("HMGET").key(MEMBERS_KEY).arg(id).arg(credential)).await?,
+        };
         if self.revocations.contains(id) || self.revocations.contains(pass) {
             return Ok(None);
         }

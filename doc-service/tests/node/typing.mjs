@@ -127,6 +127,10 @@ const requests = {
       ['word', ['Bulleted list'], ['Bulleted list'], 'word'],
       ['- a word', 'word<Home>', ['Bulleted list'], 'a '],
       ['**word** on', ['Bold'], 'word', ['Bold'], ' on'],
+      ['**Note**:rest', ['Bold'], 'Note:', ['Bold'], 'rest'],
+      ['**Note:** rest', ['Bold'], 'Note:', ['Bold'], ' rest'],
+      ['a **word** ', 'a', ['Bold'], ' word <Home>'],
+      ['a', 'a', ['Bold'], '<Home>'],
       ['***word***', ['Bold'], ['Italic'], 'word'],
       ['**word** ', 'word <Shift+Home>', ['Bold']],
       ['`word`', ['Code'], 'word'],
@@ -234,6 +238,18 @@ const requests = {
     await show({ A5: 'found' })
     await ahead('<Control+g>C2<Enter><Control+c><ArrowDown><Control+v><ArrowDown>last<Enter>')
     await show({ C3: 'next', C4: 'last' })
+  },
+
+  /** A notice offers Undo only while Undo would revert the change that it reports. */
+  async extendTotal () {
+    const undo = ana.locator('.sheet-note').getByRole('button', { name: 'Undo' })
+    await keys('<Control+g>F11<Enter>1<Enter>2<Enter><ArrowDown>=SUM(F11:F12)<Enter><ArrowUp><ArrowUp>4<Enter>')
+    await undo.click()
+    await show({ F13: '4', F14: '3' })
+    await keys('<ArrowUp><Delete>5<Enter>')
+    await undo.waitFor()
+    await keys('<Control+Home>10<Enter>')
+    await undo.waitFor({ state: 'detached' })
   },
 
   /** The toolbar and notes act on the active cell, not the previous one. */

@@ -15,7 +15,28 @@ use crate::topology::{CopyId, InSyncSet, MonotonicTime, PrimaryState, ShardId};
 /// milliseconds. Capped at half the node timeout.
 const SYNC_TIMEOUT_MS_MAX: u64 = 1_000;
 
+/// Timeout for an in-sync replica to reconnect after the primary restarts, in milliseconds. Only the
+/// replica's log can reveal a restore from an old copy, so this must exceed the replica's reconnect delay.
+const RECONNECT_MS_MAX: u64 = 4_000;
+
+/// A disk counts as hung once a client has waited for it this long, or for the node timeout if that is
+/// longer. In milliseconds.
+const DISK_TIMEOUT_MS_MIN: u64 = 3_000;
+
 impl Engine {
+    /// True if this node's disk has stopped completing writes without reporting an error.
+    pub(super) fn is_disk_hung(&self) -> bool {
+        self.failover.log.behind_ms > self.settings.node_timeout_ms.max(DISK_TIMEOUT_MS_MIN)
+    }
+
+    /// True if the in-sync set is stable and includes a replica that keeps up.
+    fn has_healthy_successor(&self) -> bool {
+        self.topology.primary_state.as_ref().is_some_and(|state| {
+            state.pending.is_none()
+                && state.committed.copies.iter().any(|copy| self.healthy_replica(*copy).is_some())
+        })
+    }
+
     /// True if this node is an active primary, meaning that it has not stepped down and still has the log it
     /// was elected with.
     pub(crate) fn is_active_primary(&self) -> bool {
@@ -78,6 +99,7 @@ impl Engine {
         if !self.is_active_primary() {
             self.failover.joining.clear();
             self.failover.absent.clear();
+            self.failover.shrink_wanted_since = None;
             self.set_required_replicas(None);
             return;
         }
@@ -85,6 +107,11 @@ impl Engine {
             && self.topology.primary_state.as_ref().is_some_and(|state| state.committed.copies.len() > 1)
         {
             tracing::warn!("disk failure; waiting for a replica to take over");
+            return self.resign(now);
+        }
+        // If the replicas' disks are just as slow, a failover would only add to the delay.
+        if self.is_disk_hung() && self.has_healthy_successor() {
+            tracing::warn!("the disk is not responding; waiting for a replica to take over");
             return self.resign(now);
         }
         if self.is_rejected_by_voters() && self.lease_expiry().is_some_and(|until| until <= now) {
@@ -139,7 +166,9 @@ impl Engine {
             self.failover.log.followers.iter().any(|follower| follower.copy == copy && follower.follows);
         let reachable = self.topology.member(copy.node).is_some_and(|member| member.is_reachable());
         let since = *self.failover.absent.entry(copy).or_insert(now);
-        !linked && reachable && now.since(since) < self.sync_timeout_ms()
+        let is_after_restart = self.failover.first_tick == Some(since);
+        let timeout = if is_after_restart { RECONNECT_MS_MAX } else { self.sync_timeout_ms() };
+        !linked && reachable && now.since(since) < timeout
     }
 
     fn update_required_replicas(&mut self) {
@@ -171,6 +200,12 @@ impl Engine {
         let mut copies = BTreeSet::from([me]);
         let others = state.committed.copies.iter().copied().filter(|copy| copy.node != me.node);
         copies.extend(others.filter(|copy| self.should_stay_in_set(*copy, now)));
+        if copies.len() < state.committed.copies.len() && !self.confirm_contact_with_voters(now) {
+            return;
+        }
+        if !copies.iter().any(|copy| self.failover.absent.contains_key(copy)) {
+            self.failover.shrink_wanted_since = None;
+        }
         let coming = self.failover.joining.iter().copied().chain(state.inherited.iter().copied());
         let level = |copy: &CopyId| {
             waited_for.contains(copy) && self.healthy_replica(*copy).is_some_and(|follower| follower.level)
@@ -189,6 +224,24 @@ impl Engine {
         self.mark_changed();
         self.update_required_replicas();
         self.commit_pending();
+    }
+
+    /// Returns true once a quorum of voters has replied since this primary first wanted to remove a replica.
+    ///
+    /// A primary that can send but not receive would otherwise remove its healthy replica. The voters would
+    /// record that, and the shard would have neither a working primary nor a replica that can be elected.
+    fn confirm_contact_with_voters(&mut self, now: MonotonicTime) -> bool {
+        if self.failover.shrink_wanted_since.is_none() {
+            // The next tick sends a heartbeat to every voter.
+            self.failover.lease_asked = MonotonicTime::default();
+        }
+        let since = *self.failover.shrink_wanted_since.get_or_insert(now);
+        let has_replied = |voter: &&NodeId| {
+            self.topology.member(**voter).and_then(|it| it.contact.heard).is_some_and(|at| at > since)
+        };
+        let is_confirmed =
+            self.voters().iter().filter(has_replied).count() >= self.topology.voter_count() / 2;
+        self.failover.shrink_wanted_since.take_if(|_| is_confirmed).is_some()
     }
 
     /// Sends the latest in-sync set to the voters and replicas that have not recorded it. Voters use the set

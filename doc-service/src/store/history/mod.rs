@@ -9,7 +9,7 @@
 //!
 //! - [`store`]: the object store. `part`: history parts and their encoding.
 //! - [`identity`]: recognizes the cluster's store. `copies`: keeps new objects in the cluster for a while.
-//!   [`probe`]: tests a store.
+//!   [`probe`]: tests a store. [`inventory`]: the objects that backups expect.
 //! - [`archive`]: archives trimmed entries. `upload`: moves them to the store.
 //! - [`timeline`]: all parts of a document's history, wherever they are stored. [`versions`]: the positions
 //!   that are listed as versions.
@@ -21,6 +21,7 @@ mod copies;
 pub mod erasure;
 pub mod identity;
 mod images;
+pub mod inventory;
 mod part;
 pub mod probe;
 #[cfg(feature = "s3")]
@@ -63,6 +64,7 @@ pub struct HistoryStore {
 impl HistoryStore {
     /// Creates a history store with no pending uploads.
     pub fn new(client: Client, store: Store) -> HistoryStore {
+        let store = store.with_inventory_in(&client);
         let (uploads, has_uploads, waiting_bytes, rewritten_ms) = Default::default();
         HistoryStore { client, store, uploads, has_uploads, waiting_bytes, rewritten_ms }
     }

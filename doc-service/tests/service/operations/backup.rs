@@ -96,7 +96,8 @@ fn data_directory_remembers_its_object_store() {
     let (folder, elsewhere) = (TestDir::new("remember"), TestDir::new("objects"));
     let (data, file) = (folder.path().to_str().unwrap(), folder.path().join("all.zip").display().to_string());
     let objects = new_object_store(elsewhere.path());
-    let service = Service::start_standalone(folder.path(), ports::free_port(), &["--objects", &objects]);
+    let port = ports::free_port();
+    let mut service = Service::start_standalone(folder.path(), port, &["--objects", &objects]);
     let user = TestUser::admin(&service);
     user.request(&format!("DELETE /documents/{}", user.create_text("Gone", "last words")), NULL);
 
@@ -108,6 +109,12 @@ fn data_directory_remembers_its_object_store() {
     assert!(printed.contains(&format!("{objects} can write, read, list and delete objects")), "{printed}");
     let (is_done, printed) = run(binary::SERVER, &[&doctor[..], &["--objects", data]].concat());
     assert!(!is_done && printed.contains("is not this cluster's object store"), "{printed}");
+
+    service.terminate();
+    let mistyped = ["--objects", &format!("{objects}-typo")];
+    let _service = Service::start_standalone(folder.path(), port, &mistyped);
+    let (is_done, printed) = run(binary::SERVER, &["backup", &file, "--data", data]);
+    assert!(is_done, "a mistyped store should not replace the remembered one: {printed}");
 }
 
 #[test]
@@ -130,6 +137,9 @@ fn incomplete_backup_fails_and_keeps_the_previous_archive() {
     };
     assert_fails(&[], "specify it with --objects");
     assert_fails(&["--objects", &empty], "is not this cluster's object store");
+    std::fs::rename(format!("{objects}/trash"), format!("{objects}/moved")).unwrap();
+    assert_fails(&["--objects", &objects], "trash/");
+    std::fs::rename(format!("{objects}/moved"), format!("{objects}/trash")).unwrap();
     std::fs::remove_dir_all(format!("{objects}/documents")).unwrap();
     assert_fails(&["--objects", &objects], &format!("part of the history of document {gone}"));
 
