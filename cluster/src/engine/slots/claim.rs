@@ -30,9 +30,25 @@ use crate::topology::{ShardId, Transfer, TransferId, TransferRole};
 const LEAVING_TICKS: u8 = 4;
 
 impl Engine {
-    /// True if `to` is this node, and it is importing the slot.
+    /// True if `to` is this node, and it must ask another shard to release the slot.
     pub fn is_import_target(&self, slot: Slot, to: NodeId) -> bool {
-        to == self.topology.my_id() && self.topology.moves.importing.contains_key(&slot)
+        to == self.topology.my_id() && self.import_source(slot).is_some()
+    }
+
+    /// The node that this node is importing a slot from.
+    ///
+    /// A failover or restart can lose the importing state after the old owner has released the slot. Taking
+    /// the slot without asking would not last if that owner's epoch is higher, because its next heartbeat
+    /// would take the slot back. In that case the owner is treated as the source.
+    fn import_source(&self, slot: Slot) -> Option<NodeId> {
+        let me = self.topology.me();
+        let prevailing_owner = self.topology.owner(slot).filter(|owner| {
+            owner.shard != me.shard
+                && owner.config_epoch > me.config_epoch
+                && owner.is_reachable()
+                && !self.topology.is_claim_withdrawn(slot)
+        });
+        self.topology.moves.importing.get(&slot).copied().or(prevailing_owner.map(|owner| owner.id))
     }
 
     /// Records that this node will claim a slot that it imported.
@@ -44,7 +60,7 @@ impl Engine {
         self.ensure_primary()?;
         self.ensure_not_in_transfer(slot)?;
         self.check_transfer_limit()?;
-        let from = self.topology.moves.importing.get(&slot).and_then(|from| self.topology.member(*from));
+        let from = self.import_source(slot).and_then(|from| self.topology.member(from));
         let shard = from.map(|from| from.shard).ok_or(ClusterAdminError::NotImporting(slot.number()))?;
         // The claim must have a higher epoch than other nodes' claims. This epoch must also reach the next
         // node to claim a slot, so that it picks a higher one.

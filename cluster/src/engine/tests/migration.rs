@@ -167,6 +167,20 @@ fn released_slot_keeps_its_owner_until_claimed() {
 }
 
 #[test]
+fn new_owner_can_claim_a_released_slot_after_losing_its_importing_state() {
+    let (mut network, slot) = cluster_with_migration(14);
+    let to = network.id(1);
+    release_slot(&mut network, slot, 0, to);
+    network.execute(0, |engine, _, _| engine.assign_new_epoch());
+    network.restart(1);
+    network.run(3_000);
+    assert_eq!(network.engines[1].topology().moves, SlotMoves::default());
+    assert!(network.engines[1].is_import_target(slot, to));
+    claim(&mut network, slot, 1).unwrap();
+    assert!(network.run_until(2_000, |n| n.all_agree() && (0..3).all(|node| owner(n, node, slot) == to)));
+}
+
+#[test]
 fn released_slot_cannot_be_modified_by_other_commands() {
     let (mut network, slot) = cluster_with_migration(12);
     let [from, to, third] = [0, 1, 2].map(|node| network.id(node));
