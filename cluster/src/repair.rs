@@ -49,7 +49,10 @@ pub fn run(repairs: bool, args: &[String]) -> Result<bool, String> {
             discarded.iter().flat_map(|(slot, effect)| describe_keys(*slot, effect)).collect();
         stale.iter().for_each(|key| println!("may be stale: {key}"));
         if notes.iter().any(|note| note.contains("Lost: ")) {
-            println!("The lost writes may have included permission revocations. Review who has access.");
+            println!(
+                "The lost writes may have revoked access. Only administrators can open the documents in these \
+                 slots until one of them confirms who has access."
+            );
         }
         left.iter().for_each(|damage| println!("{damage}"));
         println!("{} is {}", store.display(), if left.is_empty() { "sound" } else { "damaged" });

@@ -167,7 +167,7 @@ pub async fn run_until(
         never = restart_failed_node(node.as_ref(), &service.health) => match never {},
         () = listener::serve(listener, certificate.clone(), router, open_file_limit(), &service.stranger_log) => {}
         never = clock::follow_majority(|| (service.client.config(), nodes(&service.client))) => match never {},
-        never = service.sync_revocations() => match never {},
+        never = service.run_upkeep() => match never {},
         never = service.auth.refresh() => match never {},
         never = service.catalog.webhooks.run() => match never {},
         never = service.notifications.run(&service.client) => match never {},
@@ -176,6 +176,7 @@ pub async fn run_until(
         () = service.directory.check_snapshots() => {}
         () = control::serve(replicas, requests) => {}
     }
+    service.auth.audit.flush(true).await;
     service.directory.stop().await;
     check_all_saved(&service).await?;
     tracing::info!("stopped; all open documents were saved");

@@ -20,6 +20,9 @@ pub const LAST_BACKUP_KEY: &str = "docs:last-backup";
 /// The default workspace, which is used when a document does not specify a workspace.
 pub const DEFAULT_WORKSPACE: &str = "default";
 
+/// The metadata field that a node sets to `1` for each document in a repaired slot range.
+pub const QUARANTINED_FIELD: &str = "quarantined";
+
 /// Returns the key for the sorted set that lists a workspace's documents. Each score is the last modification
 /// time in Unix milliseconds.
 pub fn workspace_key(workspace: &str) -> String {
@@ -143,6 +146,11 @@ impl DocumentId {
     /// Key marking that a conditional write has started at this revision.
     pub fn revision_key(&self, revision: u64) -> String {
         format!("{}:revision:{revision:016x}", self.snapshot_key())
+    }
+
+    /// Returns the document that a [metadata key](Self::meta_key) belongs to.
+    pub fn from_meta_key(key: &[u8]) -> Option<DocumentId> {
+        str::from_utf8(key).ok()?.strip_prefix("doc:{")?.strip_suffix("}:meta")?.parse().ok()
     }
 
     /// Parses a document channel name. Returns `None` for other channels.

@@ -4,6 +4,7 @@
 //!
 //! - [`effects`]: applies the cluster engine's state changes to the node.
 //! - [`redis_files`]: imports Redis and Valkey data files.
+//! - `quarantine`: flags the documents in repaired slot ranges.
 //! - [`clock`]: keeps the node on the time that most machines agree on.
 //! - [`disk_recovery`]: restarts a node once its disk is writable again.
 //! - [`local`]: runs an automatically configured cluster in a single process.
@@ -16,6 +17,7 @@ pub mod disk_recovery;
 mod effects;
 pub mod handover;
 pub mod local;
+mod quarantine;
 pub mod redis_files;
 pub mod signals;
 
@@ -204,9 +206,10 @@ impl RunningNode {
             started_ms: time::now_ms(),
         });
         access::warn_about_overrides(&node);
-        if let Err(error) = redis_files::import(&node) {
+        let imported = redis_files::import(&node).map_err(NodeError::from);
+        if let Err(error) = imported.and_then(|()| quarantine::flag_repaired_documents(&node)) {
             let _stopped = RunningNode { node }.stop();
-            return Err(error.into());
+            return Err(error);
         }
         if let Some(bus) = &node.bus {
             bus.attach(&node, !node.replication.is_replica());

@@ -266,7 +266,7 @@ fn load_snapshot<'b>(import: &mut Import<'_>, config: &Config, bytes: &'b [u8]) 
 }
 
 /// Replays an append-only file. Returns false if it ends mid-command or mid-transaction.
-fn run_commands(import: &mut Import<'_>, mut bytes: &[u8]) -> Result<bool, String> {
+pub(super) fn run_commands(import: &mut Import<'_>, mut bytes: &[u8]) -> Result<bool, String> {
     let mut words = Vec::new();
     while !bytes.is_empty() {
         let consumed = match decode(bytes, &mut words).map_err(|error| error.to_string())? {

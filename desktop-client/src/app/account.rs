@@ -8,6 +8,7 @@ use hyper::Method;
 use relm4::prelude::*;
 use relm4::{Sender, adw, gtk};
 use rustidocs_document::users::Access;
+use rustidocs_document::users::member::TeamMember;
 use serde_json::{Value, json};
 
 use super::prompts::run_after_prompt;
@@ -105,6 +106,7 @@ impl App {
         (self.memory, self.last) = (StartupCache::read(&self.start.state, &self.server), None);
         self.show_cached_list();
         self.connect_comments();
+        self.watch_inbox(sender);
         if let Some((id, kind)) = options.document {
             self.open(id, kind, true, sender);
         }
@@ -231,6 +233,8 @@ pub(super) fn open(
     panel.run(async |panel| {
         if let Ok(Access { member: Some(id), name, .. }) = panel.api.get("/access").await {
             panel.show_member(&id, name.unwrap_or_default());
+        } else if panel.api.fetch_field("/session", "mail").await == Ok(true) {
+            panel.offer_sign_in_link();
         }
         Ok(())
     });
@@ -245,7 +249,17 @@ impl Panel<Account> {
     }
 
     async fn sign_out(&self) -> PanelResult {
-        let hint = tr("You’ll need a new invitation or link to sign back in.");
+        let sessions = async {
+            let member: String = self.api.fetch_field("/access", "member").await.ok()?;
+            self.api.get::<Value>(&format!("/members/{member}/sessions")).await.ok()
+        };
+        let hint = match sessions.await {
+            Some(list) if list["can_sign_in"] == true || list["sessions"].get(1).is_some() => {
+                tr("Offline copies will be removed from this device.")
+            }
+            Some(_) => tr("This is your last session. You’ll need a new invitation to sign back in."),
+            None => tr("You’ll need a new invitation or link to sign back in."),
+        };
         let (Some(here), Some(())) = (
             &self.parts.here,
             dialogs::confirm(&self.window, [tr("Sign out?"), hint, tr("_Sign out")]).await,
@@ -269,6 +283,24 @@ impl Panel<Account> {
         Ok(())
     }
 
+    fn offer_sign_in_link(self: &Rc<Self>) {
+        let label = tr("Email me a sign-in link");
+        let send = self.button(label, label, async move |panel| {
+            if let Some(email) =
+                dialogs::prompt(&panel.window, [tr("Sign in"), "", tr("Email"), label], "").await
+            {
+                panel.api.send_command(Method::POST, "/session/link", json!({ "email": email })).await?;
+                panel.parts.made.set([row(
+                    tr("If this address belongs to a member, a sign-in link is on its way."),
+                    "",
+                    [],
+                )]);
+            }
+            Ok(())
+        });
+        self.parts.own.extend([row(tr("Not signed in"), "", [send.upcast()])]);
+    }
+
     fn show_member(self: &Rc<Self>, id: &str, name: String) {
         let (path, title) = (format!("/members/{id}"), tr!("Signed in as {name}", name));
         let invitations = format!("{path}/invitations");
@@ -281,7 +313,24 @@ impl Panel<Account> {
             );
             Ok(())
         });
-        let sessions = self.sessions_button(id, &name);
+        let (sessions, own, member) = (self.sessions_button(id, &name), id.to_owned(), path.clone());
+        let email = self.button(tr("Email…"), tr("Your email address"), async move |panel| {
+            let members: Vec<TeamMember> = panel.api.fetch_field("/members", "members").await?;
+            let known =
+                members.into_iter().find(|it| it.id == own).and_then(|it| it.email).unwrap_or_default();
+            match dialogs::prompt(
+                &panel.window,
+                [tr("Your email address"), "", tr("Email"), tr("_Save")],
+                &known,
+            )
+            .await
+            {
+                Some(email) => {
+                    panel.api.send_command(Method::PATCH, &member, json!({ "email": email })).await
+                }
+                None => Ok(()),
+            }
+        });
         let rename = self.button(tr("Rename…"), tr("Your name"), async move |panel| {
             if let Some(name) =
                 dialogs::prompt(&panel.window, [tr("Your name"), "", tr("Name"), tr("_Rename")], &name).await
@@ -292,6 +341,10 @@ impl Panel<Account> {
             }
             Ok(())
         });
-        self.parts.own.extend([row(&title, "", [rename, device, sessions].map(Cast::upcast::<gtk::Widget>))]);
+        self.parts.own.extend([row(
+            &title,
+            "",
+            [rename, email, device, sessions].map(Cast::upcast::<gtk::Widget>),
+        )]);
     }
 }

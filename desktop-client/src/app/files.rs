@@ -22,6 +22,7 @@ use crate::session::Api;
 use crate::session::room::driver::random_client_id;
 use crate::sheet::page::SheetContent;
 use crate::ui::accessible::with_accessible_name;
+use crate::ui::dialogs::choose_file;
 
 const SEPARATORS: [(char, &str); 4] =
     [(',', msgid("Comma")), (';', msgid("Semicolon")), ('\t', msgid("Tab")), ('|', "|")];
@@ -172,30 +173,6 @@ async fn print(
     };
     let pages = in_background(make).await??;
     crate::ui::printing::run(window.upcast_ref(), crate::sheet::print::operation(title, pages), pdf).await
-}
-
-/// Shows a file chooser.
-pub(super) async fn choose_file(
-    window: &adw::ApplicationWindow,
-    action: gtk::FileChooserAction,
-    title: &str,
-    accept: &str,
-    name: Option<&str>,
-) -> Option<PathBuf> {
-    let chooser =
-        gtk::FileChooserNative::new(Some(title), Some(window), action, Some(accept), Some(tr("_Cancel")));
-    let filter = gtk::FileFilter::new();
-    filter.set_name(Some(tr("Documents and spreadsheets")));
-    for ending in file::extensions::all() {
-        filter.add_suffix(ending);
-    }
-    match name {
-        Some(name) => chooser.set_current_name(name),
-        None if action == gtk::FileChooserAction::Open => chooser.add_filter(&filter),
-        None => {}
-    }
-    let answer = chooser.run_future().await;
-    (answer == gtk::ResponseType::Accept).then(|| chooser.file()?.path()).flatten()
 }
 
 /// Previews the first rows of a text file and lets the user adjust how it is parsed.

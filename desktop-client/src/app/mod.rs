@@ -9,6 +9,7 @@
 //! - [`pages`]: switching documents. [`welcome`]: the first launch.
 //! - [`user`]: the user's name and presence. [`trashed`]: the page for a document in the trash.
 //! - [`comments`]: connects the comments panel to the server and the page.
+//! - [`inbox`]: a member's notifications.
 //! - [`unsaved`]: the warning about rejected edits.
 
 use std::collections::BTreeMap;
@@ -40,6 +41,7 @@ mod account;
 mod actions;
 mod comments;
 mod files;
+mod inbox;
 mod pages;
 mod prompts;
 mod resume;
@@ -169,6 +171,12 @@ pub enum AppMsg {
     Renamed(String),
     /// Reports that a document was closed or could not be opened because it is in the trash.
     Trashed(DocumentId, TrashStatus),
+    /// Reports the number of inbox items and the paths of the shared folders.
+    TeamNews(usize, Vec<String>),
+    /// Reports that a member has no access to a document.
+    AccessDenied(DocumentId),
+    /// Shows the documents in a folder.
+    ShowFolder(String),
     /// Shows the user a notice.
     Notice(String),
     /// Removes all data other than the text or sheets from the open document.
@@ -242,6 +250,7 @@ impl Component for App {
         };
         app.show_cached_list();
         app.connect_comments();
+        app.watch_inbox(&sender);
         app.welcome_new_user(&sender);
         if let Some(invitation) = init.options.invitation {
             app.sign_in(invitation, true, &sender);
@@ -283,6 +292,9 @@ impl Component for App {
             AppMsg::SignOut(here) => self.sign_out(here, &sender),
             AppMsg::Renamed(name) => self.rename_user(name, &sender),
             AppMsg::Trashed(id, status) => self.show_trash_notice(&id, &status, &sender),
+            AppMsg::TeamNews(count, folders) => self.window.sidebar.show_team_news(Some(count), folders),
+            AppMsg::AccessDenied(id) => self.offer_access_request(&id, &sender),
+            AppMsg::ShowFolder(path) => self.window.sidebar.show_folder(&path),
             AppMsg::Notice(words) => self.window.toast(&words),
             AppMsg::RemoveOtherRoots => {
                 // The focused button is about to disappear.
@@ -340,7 +352,8 @@ impl App {
     /// Requests a new document and directs all subsequent keystrokes to it.
     fn create(&mut self, kind: DocumentKind, title: String, root: &adw::ApplicationWindow) {
         let Some(session) = &self.session else { return };
-        if let Err(error) = session.request(DirectoryRequest::Create { id: None, kind, title }) {
+        let folder = self.window.sidebar.folder();
+        if let Err(error) = session.request(DirectoryRequest::Create { id: None, kind, title, folder }) {
             return self.window.toast(&error.to_string());
         }
         self.is_creating = true;

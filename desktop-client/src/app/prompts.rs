@@ -4,7 +4,7 @@ use hyper::Method;
 use relm4::adw;
 use relm4::prelude::*;
 use rustidocs_document::DocumentKind;
-use rustidocs_document::catalog::Meta;
+use rustidocs_document::catalog::{Meta, SharedFolder, is_in_folder, normalize_folder};
 use serde_json::{Value, json};
 use shared::names::DocumentId;
 
@@ -15,7 +15,7 @@ use crate::session::notice::NEEDS_CONNECTION;
 use crate::session::status::ConnectionStatus;
 use crate::session::url::path_segment;
 use crate::ui::panel::PanelResult;
-use crate::ui::{cluster, dialogs, history, members, share, trash};
+use crate::ui::{audit, cluster, dialogs, history, inbox, members, share, trash};
 
 /// A dialog that applies to the whole service rather than to one document.
 #[derive(Debug, Clone, Copy)]
@@ -27,6 +27,9 @@ pub enum ServiceDialog {
     Cluster,
     Account,
     Name,
+    Inbox,
+    ShareFolder,
+    RenameFolder,
 }
 
 /// An action on a single document.
@@ -52,9 +55,38 @@ impl App {
         let Some(around) = self.session.as_ref().map(|session| (root, session.api())) else { return };
         match ask {
             ServiceDialog::Name => self.prompt_for_name(around, sender),
+            ServiceDialog::Inbox => {
+                let to = sender.input_sender().clone();
+                inbox::open(around, move |subject| match subject {
+                    inbox::Subject::Document(meta) => to.emit(AppMsg::Open(meta.id, meta.kind)),
+                    inbox::Subject::Folder(path) => to.emit(AppMsg::ShowFolder(path)),
+                });
+            }
+            ServiceDialog::ShareFolder => {
+                share::open_folder(around, self.window.sidebar.folder().unwrap_or_default())
+            }
+            ServiceDialog::RenameFolder => {
+                let (old, to) =
+                    (self.window.sidebar.folder().unwrap_or_default(), sender.input_sender().clone());
+                let hint = tr("To move it into another folder, enter a path such as Archive/2026.");
+                let (answer, api) = (
+                    dialogs::prompt(root, [tr("Rename folder"), hint, tr("Folder"), tr("_Rename")], &old),
+                    around.1,
+                );
+                run_after_prompt(answer, sender, async move |path| {
+                    api.send_command(
+                        Method::PATCH,
+                        &format!("/folders/{}", path_segment(&old)),
+                        json!({ "path": path }),
+                    )
+                    .await?;
+                    to.emit(AppMsg::ShowFolder(normalize_folder(&path)));
+                    Ok(())
+                });
+            }
             ServiceDialog::Trash => trash::open(around),
             ServiceDialog::Members => members::open(around, self.server.base_url().unwrap_or_default()),
-            ServiceDialog::Audit => members::open_audit(around),
+            ServiceDialog::Audit => audit::open(around),
             ServiceDialog::Cluster => cluster::open(around),
             ServiceDialog::Account => {
                 account::open(around, &self.server, &self.start, sender.input_sender().clone())
@@ -136,7 +168,21 @@ impl App {
                     [tr("Move to folder"), hint, tr("Folder"), tr("_Move")],
                     &facts.folder,
                 );
+                let root = root.clone();
                 run_after_prompt(answer, sender, async move |folder| {
+                    let folders: Vec<SharedFolder> = api.fetch_field("/folders", "folders").await?;
+                    let meta: Meta = api.get(&format!("/documents/{name}?format=info")).await?;
+                    let shared =
+                        folders.iter().rfind(|it| is_in_folder(&normalize_folder(&folder), &it.path));
+                    if let Some(shared) = shared.filter(|it| !meta.shared_folders.contains(&it.id)) {
+                        let question = tr!("Move to the shared folder “{folder}”?", folder = shared.path);
+                        if dialogs::confirm(&root, [&question, tr(share::INHERIT_HINT), tr("_Move")])
+                            .await
+                            .is_none()
+                        {
+                            return Ok(());
+                        }
+                    }
                     api.send_command(
                         Method::PATCH,
                         &format!("/documents/{name}"),

@@ -22,12 +22,13 @@ use serde_json::Value;
 use shared::limits::FILE_BYTES_MAX;
 
 use super::AppMsg;
-use super::files::{choose_file, confirm_data_loss, error_message, in_background, show_message};
+use super::files::{confirm_data_loss, error_message, in_background, show_message};
 use crate::convert::locale_name;
 use crate::i18n::{tr, trn};
 use crate::session::url::path_segment;
 use crate::session::{Api, Body, DirectoryError, DocumentHandle};
 use crate::text::print;
+use crate::ui::dialogs::choose_file;
 
 /// Maximum number of entries to visit in a folder of notes. This guards against symlink cycles.
 const ENTRIES_MAX: usize = 10_000;

@@ -286,8 +286,8 @@ async fn execute(
     room: Option<mpsc::Sender<RoomCommand>>,
 ) -> Result<(), DirectoryError> {
     match request {
-        DirectoryRequest::Create { id, kind, title } => {
-            let created = directory.create(id, kind, &title).await?;
+        DirectoryRequest::Create { id, kind, title, folder } => {
+            let created = directory.create(id, kind, &title, folder.as_deref()).await?;
             mailbox.post(|batch| batch.created = Some(created));
             Ok(())
         }

@@ -1,5 +1,6 @@
 //! Dialogs and other secondary windows.
 
+use std::path::PathBuf;
 use std::pin::Pin;
 
 use adw::prelude::*;
@@ -89,6 +90,30 @@ pub fn confirm_on_return(entry: &gtk::Entry) {
 /// label.
 pub fn confirm(window: &impl IsA<gtk::Window>, words: [&str; 3]) -> DialogResponse<()> {
     present(&message_dialog(window, words, adw::ResponseAppearance::Destructive), || ())
+}
+
+/// Shows a file chooser.
+pub async fn choose_file(
+    window: &impl IsA<gtk::Window>,
+    action: gtk::FileChooserAction,
+    title: &str,
+    accept: &str,
+    name: Option<&str>,
+) -> Option<PathBuf> {
+    let chooser =
+        gtk::FileChooserNative::new(Some(title), Some(window), action, Some(accept), Some(tr("_Cancel")));
+    let filter = gtk::FileFilter::new();
+    filter.set_name(Some(tr("Documents and spreadsheets")));
+    for ending in rustidocs_files::extensions::all() {
+        filter.add_suffix(ending);
+    }
+    match name {
+        Some(name) => chooser.set_current_name(name),
+        None if action == gtk::FileChooserAction::Open => chooser.add_filter(&filter),
+        None => {}
+    }
+    let answer = chooser.run_future().await;
+    (answer == gtk::ResponseType::Accept).then(|| chooser.file()?.path()).flatten()
 }
 
 /// Truncates a title to fit a two-line heading.

@@ -1,21 +1,20 @@
-//! The admin dialogs for managing team members and viewing the audit log.
+//! The dialogs for managing team members, their sessions and their budgets.
 
-use std::cell::RefCell;
 use std::rc::Rc;
 
 use adw::prelude::*;
 use hyper::Method;
 use relm4::{adw, gtk};
 use rustidocs_document::users::AccessRole;
-use rustidocs_document::users::member::{AuditAction, AuditEntry, MemberSession, MemberState, TeamMember};
+use rustidocs_document::users::member::{Budget, BudgetUsage, MemberSession, MemberState, TeamMember};
 use serde_json::{Value, json};
-use shared::limits::AUDIT_LISTED_MAX;
 
+use super::accessible::with_accessible_name;
 use super::adaptive::wrap_box;
 use super::dialogs;
 use super::panel::{
-    Panel, PanelResult, Rows, author_display_name, choice_row, entry_text, format_date_time, join_details,
-    label_for, local_time, row, selected_value, translated_choices,
+    Panel, PanelResult, Rows, choice_row, entry_text, join_details, label_for, local_time, row,
+    selected_value, translated_choices,
 };
 use crate::i18n::{msgid, tr};
 use crate::session::Api;
@@ -61,8 +60,7 @@ pub fn show_credential(rows: &Rows, root: &str, issued: &Value) {
 pub fn open(around: (&adw::ApplicationWindow, Api), root: String) {
     let (page, form, role) =
         (adw::PreferencesPage::new(), adw::PreferencesGroup::new(), choice_row(tr("Role"), &ROLES));
-    let [name, email] = [tr("Name"), tr("Email (for single sign-on)")]
-        .map(|title| adw::EntryRow::builder().title(title).build());
+    let [name, email] = [tr("Name"), tr("Email")].map(|title| adw::EntryRow::builder().title(title).build());
     for widget in [name.upcast_ref::<gtk::Widget>(), email.upcast_ref(), role.upcast_ref()] {
         form.add(widget);
     }
@@ -107,7 +105,7 @@ impl Panel<MembersDialog> {
 
     fn row(
         self: &Rc<Self>,
-        TeamMember { id, name, email, role, state, suspended, .. }: &TeamMember,
+        TeamMember { id, name, email, role, state, suspended, budget, .. }: &TeamMember,
         own: Option<&str>,
     ) -> Option<adw::ActionRow> {
         let told = match state {
@@ -118,8 +116,13 @@ impl Panel<MembersDialog> {
             MemberState::Program => tr("API client"),
         };
         let told = join_details(&[email.as_deref().unwrap_or_default(), told]);
+        let budget = self.budget_button(id, name, *budget);
         if own == Some(id) {
-            return Some(row(name, &told, [gtk::Label::new(Some(label_for(&ROLES, role))).upcast()]));
+            return Some(row(
+                name,
+                &told,
+                [gtk::Label::new(Some(label_for(&ROLES, role))).upcast(), budget.upcast()],
+            ));
         }
         let (path, question) = (format!("/members/{id}"), tr!("Remove {name}?", name));
         let (changed, invitations) = (path.clone(), format!("{path}/invitations"));
@@ -163,8 +166,58 @@ impl Panel<MembersDialog> {
         Some(row(
             name,
             &told,
-            [invite.upcast(), sessions.upcast(), role.upcast(), suspend.upcast(), remove.upcast()],
+            [
+                invite.upcast(),
+                sessions.upcast(),
+                role.upcast(),
+                budget.upcast(),
+                suspend.upcast(),
+                remove.upcast(),
+            ],
         ))
+    }
+
+    /// Creates a button that opens a member's budget.
+    fn budget_button(self: &Rc<Self>, id: &str, name: &str, budget: Budget) -> gtk::Button {
+        let (path, title) = (format!("/members/{id}"), tr!("Budget of {name}", name));
+        self.button(tr("Budget"), &title.clone(), async move |parent| {
+            let BudgetUsage { memory_bytes, storage_bytes } = parent.api.get(&format!("{path}/usage")).await?;
+            let [memory, storage] = [memory_bytes, storage_bytes].map(|bytes| bytes.div_ceil(1 << 20));
+            let page = adw::PreferencesPage::new();
+            let rows = Rows::add_to(&page, "");
+            rows.0.set_description(Some(&tr!(
+                "Using {memory} MiB of memory and {storage} MiB of storage. Their share links count toward this \
+                 budget.",
+                memory,
+                storage
+            )));
+            let fields = [
+                (tr("Concurrent uploads"), budget.jobs),
+                (tr("Requests per second"), budget.requests_per_second),
+                (tr("Memory (MiB)"), budget.memory_mib),
+                (tr("Storage (MiB)"), budget.storage_mib),
+            ]
+            .map(|(label, value)| {
+                let field: gtk::SpinButton = with_accessible_name(label);
+                field.set_adjustment(&gtk::Adjustment::new(value.into(), 1.0, u32::MAX.into(), 1.0, 100.0, 0.0));
+                field.set_valign(gtk::Align::Center);
+                rows.extend([row(label, "", [field.clone().upcast()])]);
+                field
+            });
+            let panel = Panel::open((&parent.window, parent.api.clone()), &title, (520, 400), &page, ());
+            let (path, parent) = (path.clone(), Rc::clone(parent));
+            let save = panel.button(tr("Save"), tr("Save"), async move |panel| {
+                fields.iter().for_each(gtk::SpinButton::update);
+                let [jobs, requests_per_second, memory_mib, storage_mib] = fields.each_ref().map(|it| it.value() as u32);
+                let budget = Budget { jobs, requests_per_second, memory_mib, storage_mib };
+                panel.api.send_command(Method::PATCH, &path, json!({ "budget": budget })).await?;
+                panel.window.close();
+                Box::pin(parent.read()).await
+            });
+            save.add_css_class("suggested-action");
+            panel.header.pack_end(&save);
+            Ok(())
+        })
     }
 }
 
@@ -209,73 +262,5 @@ impl Panel<SessionsDialog> {
             self.parts.list.set([row(tr("Not signed in on any device."), "", [])]);
         }
         Ok(())
-    }
-}
-
-struct AuditDialog {
-    list: Rows,
-    /// The query that fetches the next page of older entries.
-    older: RefCell<String>,
-}
-
-/// Opens the audit log.
-pub fn open_audit(around: (&adw::ApplicationWindow, Api)) {
-    let page = adw::PreferencesPage::new();
-    let panel = Panel::open(
-        around,
-        tr("Audit log"),
-        (660, 600),
-        &page,
-        AuditDialog { list: Rows::add_to(&page, ""), older: RefCell::default() },
-    );
-    panel.run(async |panel| panel.read().await);
-}
-
-impl Panel<AuditDialog> {
-    async fn read(self: &Rc<Self>) -> PanelResult {
-        let path = format!("/audit{}", self.parts.older.borrow());
-        let entries: Vec<AuditEntry> = self.api.fetch_field(&path, "entries").await?;
-        self.parts.list.extend(entries.iter().map(
-            |AuditEntry { time, action, by, from, document, detail, .. }| {
-                let told = join_details(&[
-                    &format_date_time(*time),
-                    from,
-                    detail,
-                    document.as_deref().unwrap_or_default(),
-                ]);
-                row(&format!("{} {}", author_display_name(by), action_label(*action)), &told, [])
-            },
-        ));
-        if entries.is_empty() && self.parts.older.borrow().is_empty() {
-            self.parts.list.set([row(tr("No activity yet."), "", [])]);
-        }
-        let last = entries.last().filter(|_| entries.len() == AUDIT_LISTED_MAX);
-        self.parts.list.0.set_header_suffix(last.map(|last| self.load_older_button(last)).as_ref());
-        Ok(())
-    }
-
-    fn load_older_button(self: &Rc<Self>, last: &AuditEntry) -> gtk::Button {
-        self.parts.older.replace(format!("?before={}", last.id));
-        self.button(tr("Show more"), tr("Show more"), async |panel| {
-            panel.parts.list.set([]);
-            Box::pin(panel.read()).await
-        })
-    }
-}
-
-fn action_label(action: AuditAction) -> &'static str {
-    match action {
-        AuditAction::SignedIn => tr("signed in"),
-        AuditAction::SignInFailed => tr("failed to sign in"),
-        AuditAction::SignedOut => tr("signed out"),
-        AuditAction::Invited => tr("invited"),
-        AuditAction::ChangedMember => tr("updated a member"),
-        AuditAction::RemovedMember => tr("removed a member"),
-        AuditAction::Shared => tr("shared"),
-        AuditAction::RevokedLink => tr("revoked a link"),
-        AuditAction::Exported => tr("exported"),
-        AuditAction::Deleted => tr("deleted"),
-        AuditAction::Restored => tr("restored"),
-        AuditAction::DeletedForever => tr("permanently deleted"),
     }
 }

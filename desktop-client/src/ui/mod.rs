@@ -16,6 +16,7 @@
 //! - `controls`, `icons`: the toolbars, menus and icons shared with the web app.
 //! - [`adaptive`]: widgets that adapt to a narrow window.
 //! - [`style`]: colors and sizes; [`contrast`]: legible text on a user's color.
+//! - [`inbox`]: a member's notifications. [`audit`]: the audit log.
 
 use std::time::Duration;
 
@@ -24,6 +25,7 @@ use relm4::gtk::glib;
 
 pub mod accessible;
 pub mod adaptive;
+pub mod audit;
 pub mod banner;
 pub mod changes;
 pub mod cluster;
@@ -36,6 +38,7 @@ pub mod empty;
 pub mod find_bar;
 pub mod history;
 pub(crate) mod icons;
+pub mod inbox;
 pub mod keys;
 pub mod members;
 pub mod other_roots;

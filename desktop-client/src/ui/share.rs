@@ -6,8 +6,7 @@ use std::rc::Rc;
 use adw::prelude::*;
 use hyper::Method;
 use relm4::{adw, gtk};
-use rustidocs_document::DocumentKind;
-use rustidocs_document::catalog::{Meta, Sharing};
+use rustidocs_document::catalog::{Meta, SharedFolder, Sharing};
 use rustidocs_document::users::member::{MemberState, TeamMember};
 use rustidocs_document::users::{Access, AccessRole};
 use serde::Deserialize;
@@ -23,7 +22,7 @@ use crate::session::url::path_segment;
 use crate::session::{Api, DirectoryError, ServerAddress};
 
 /// The roles a link can grant, with their labels. The first is the default.
-const ROLES: [(AccessRole, &str); 4] = [
+pub const ROLES: [(AccessRole, &str); 4] = [
     (AccessRole::Read, msgid("Viewer")),
     (AccessRole::Comment, msgid("Commenter")),
     (AccessRole::Write, msgid("Editor")),
@@ -55,10 +54,21 @@ const OPEN_TO_ALL: &str = msgid("Anyone with access to this server can open this
 const ONLY_OWNERS_SHARE: &str =
     msgid("Only people with access can open this link. Ask the owner to share it with others.");
 
+/// Explains what sharing a folder does.
+pub const INHERIT_HINT: &str =
+    msgid("Everyone with access to this folder also has access to its documents and subfolders.");
+
 #[derive(Clone, Copy, PartialEq)]
 enum Permission {
     Role(Option<AccessRole>),
     Owner,
+}
+
+#[derive(Deserialize)]
+struct LinkList {
+    links: Vec<ShareLink>,
+    #[serde(default)]
+    has_hidden: bool,
 }
 
 #[derive(Deserialize)]
@@ -71,10 +81,13 @@ struct ShareLink {
 }
 
 struct ShareDialog {
-    /// The document id, as a path segment.
+    /// The document id or the folder's path, as a path segment.
     id: String,
+    is_folder: bool,
     /// The signed-in member, who becomes the owner if the document has none.
     member: Option<String>,
+    /// Notices above and below the members.
+    notices: [Rows; 2],
     people: Rows,
     made: Rows,
     links: Rows,
@@ -92,19 +105,35 @@ pub fn open(
         adw::PreferencesPage::new(),
         adw::PreferencesGroup::builder().title(tr("New guest link")).visible(access.links).build(),
     );
-    let people = Rows::add_to(&page, "");
-    let address = Rows::add_to(&page, "");
+    let [above, people, below, address] = [(); 4].map(|()| Rows::add_to(&page, ""));
     let group = address.0.clone();
     // Above the form, so that a new link is visible without scrolling.
     let made = Rows::add_to(&page, "");
     page.add(&form);
     let links = Rows::add_to(&page, tr("Links"));
-    let parts =
-        ShareDialog { id: path_segment(id.as_str()), member: access.member.clone(), people, made, links };
+    let parts = ShareDialog {
+        id: path_segment(id.as_str()),
+        is_folder: false,
+        member: access.member.clone(),
+        notices: [above, below],
+        people,
+        made,
+        links,
+    };
+    let can_request = access.member.is_some() && access.role < AccessRole::Write;
     let panel = Panel::open(
         around,
         &tr!("Share “{title}”", title),
-        (520, if access.links { 680 } else { 220 }),
+        (
+            520,
+            if access.links {
+                680
+            } else if can_request {
+                320
+            } else {
+                220
+            },
+        ),
         &page,
         parts,
     );
@@ -114,20 +143,24 @@ pub fn open(
         (false, false) => tr(OPEN_TO_ALL),
     };
     address.set([panel.address_row(server.document_url(id).unwrap_or_default(), hint)]);
+    if can_request {
+        let ask = panel.button(tr("Request access"), tr("Request access"), async |panel| {
+            panel.parts.made.set([row(request_access(&panel.api, &panel.parts.id).await?, "", [])]);
+            Ok(())
+        });
+        panel.parts.made.set([row(tr("Editor"), "", [ask.upcast()])]);
+    }
     if !access.links {
         return;
     }
     panel.run(async move |panel| {
+        let has_hidden = panel.load_links().await?;
         let meta: Meta = panel.api.get(&format!("/documents/{}?format=info", panel.parts.id)).await?;
-        group.set_description(match meta.kind {
-            DocumentKind::Sheet => {
-                Some(tr("Anyone with access can also read hidden sheets, rows and columns."))
-            }
-            DocumentKind::Text => meta.keep_deleted.then(|| {
-                tr("Anyone with access can also read deleted content, because this document \
-                    was created to keep it.")
-            }),
-        });
+        let hidden =
+            tr("This spreadsheet has hidden sheets, rows or columns. Anyone with access can read them.");
+        let deleted = tr("Anyone with access can also read deleted content, because this document \
+            was created to keep it.");
+        group.set_description(has_hidden.then_some(hidden).or(meta.keep_deleted.then_some(deleted)));
         Ok(())
     });
     let (role, end) = (choice_row(tr("Role"), &ROLES), choice_row(tr("Expires"), &ENDS));
@@ -148,14 +181,39 @@ pub fn open(
             address,
             tr("Copy this link now. You won’t be able to see it again."),
         );
-        panel.load_links().await
+        panel.load_links().await.map(drop)
     });
     make.add_css_class("suggested-action");
     form.set_header_suffix(Some(&make));
-    panel.run(async |panel| panel.load_links().await);
     if access.team {
         panel.run(async |panel| panel.load_members().await);
     }
+}
+
+/// Opens the dialog for a folder.
+pub fn open_folder(around: (&adw::ApplicationWindow, Api), path: String) {
+    let (parent, api) = (around.0.clone(), around.1);
+    relm4::spawn_local(async move {
+        let (page, member) = (adw::PreferencesPage::new(), api.fetch_field("/access", "member").await.ok());
+        let [above, people, below, made, links] = [(); 5].map(|()| Rows::add_to(&page, ""));
+        people.0.set_description(Some(tr(INHERIT_HINT)));
+        let (id, notices) = (path_segment(&path), [above, below]);
+        let parts = ShareDialog { id, is_folder: true, member, notices, people, made, links };
+        let panel =
+            Panel::open((&parent, api), &tr!("Share “{title}”", title = path), (520, 480), &page, parts);
+        panel.run(async |panel| panel.load_members().await);
+    });
+}
+
+/// Asks the owner of a document for permission to edit it, and returns the message to show. `id` is a path
+/// segment.
+///
+/// # Errors
+///
+/// Fails if the request fails.
+pub async fn request_access(api: &Api, id: &str) -> Result<&'static str, DirectoryError> {
+    api.send_command(Method::POST, &format!("/requests/{id}"), json!({ "role": AccessRole::Write })).await?;
+    Ok(tr("If this document exists, its owner has been asked to give you access."))
 }
 
 impl Panel<ShareDialog> {
@@ -171,11 +229,11 @@ impl Panel<ShareDialog> {
         row
     }
 
-    async fn load_links(self: &Rc<Self>) -> PanelResult {
-        let links: Vec<ShareLink> =
-            self.api.fetch_field(&format!("/links/{}", self.parts.id), "links").await?;
+    /// Shows the links, and returns true if the document has hidden content.
+    async fn load_links(self: &Rc<Self>) -> Result<bool, DirectoryError> {
+        let LinkList { links, has_hidden } = self.api.get(&format!("/links/{}", self.parts.id)).await?;
         self.parts.links.set(links.into_iter().map(|link| self.link_row(link)));
-        Ok(())
+        Ok(has_hidden)
     }
 
     fn link_row(self: &Rc<Self>, ShareLink { id, role, name, expires }: ShareLink) -> adw::ActionRow {
@@ -185,7 +243,7 @@ impl Panel<ShareDialog> {
         );
         let revoke = self.button(tr("Revoke"), &tr!("Revoke link for {name}", name), async move |panel| {
             panel.api.send_command(Method::DELETE, &path, Value::Null).await?;
-            panel.load_links().await
+            Box::pin(panel.load_links()).await.map(drop)
         });
         let end = expires.map_or_else(
             || tr("Never expires").to_owned(),
@@ -194,16 +252,44 @@ impl Panel<ShareDialog> {
         row(name, &join_details(&[label_for(&ROLES, &role), &end]), [revoke.upcast()])
     }
 
-    async fn sharing(&self) -> Result<Option<Sharing>, DirectoryError> {
-        let sharing: Option<Sharing> =
-            self.api.fetch_field(&format!("/documents/{}?format=info", self.parts.id), "sharing").await?;
-        let everyone = Sharing { workspace: Some(AccessRole::Write), ..Sharing::default() };
-        Ok(match sharing.unwrap_or(everyone) {
-            sharing if sharing.owner.is_empty() => {
-                self.parts.member.clone().map(|owner| Sharing { owner, ..sharing })
-            }
-            sharing => Some(sharing),
-        })
+    /// The path for changing the settings.
+    fn path(&self) -> String {
+        format!("/{}/{}", if self.parts.is_folder { "folders" } else { "sharing" }, self.parts.id)
+    }
+
+    /// Reads the current settings, and shows the notices that depend on them.
+    async fn sharing(self: &Rc<Self>) -> Result<Option<Sharing>, DirectoryError> {
+        let folders: Vec<SharedFolder> = self.api.fetch_field("/folders", "folders").await?;
+        let [above, below] = &self.parts.notices;
+        let notice = |words: &str, label: &str, method: Method, body: Value| {
+            let button = self.button(label, label, async move |panel| {
+                panel.api.send_command(method.clone(), &panel.path(), body.clone()).await?;
+                Box::pin(panel.load_members()).await
+            });
+            row(words, "", [button.upcast()])
+        };
+        let sharing = if self.parts.is_folder {
+            let own = folders.into_iter().find(|it| path_segment(&it.path) == self.parts.id);
+            below.set(own.iter().map(|it| notice(&it.path, tr("Stop sharing"), Method::DELETE, Value::Null)));
+            own.map(|it| it.sharing).unwrap_or_default()
+        } else {
+            let meta: Meta = self.api.get(&format!("/documents/{}?format=info", self.parts.id)).await?;
+            let hint = tr(
+                "Only administrators can open this document after a repair. Check its members and links, \
+                then confirm.",
+            );
+            above.set(
+                meta.quarantined
+                    .then(|| notice(hint, tr("Confirm access"), Method::PUT, json!(meta.sharing))),
+            );
+            below.set(meta.shared_folders.iter().map(|id| match folders.iter().find(|it| it.id == *id) {
+                Some(it) => row(&tr!("Also shared through the folder “{folder}”.", folder = it.path), "", []),
+                None => row(tr("Also shared through a folder."), "", []),
+            }));
+            meta.sharing
+        };
+        let owner = sharing.owner().map(str::to_owned).or(self.parts.member.clone());
+        Ok(owner.map(|owner| Sharing { owner, ..sharing }))
     }
 
     async fn load_members(self: &Rc<Self>) -> PanelResult {
@@ -257,8 +343,7 @@ impl Panel<ShareDialog> {
                 _ = sharing.people.insert(std::mem::replace(&mut sharing.owner, id), AccessRole::Admin)
             }
         }
-        let done =
-            self.api.send_command(Method::PUT, &format!("/sharing/{}", self.parts.id), json!(sharing)).await;
+        let done = self.api.send_command(Method::PUT, &self.path(), json!(sharing)).await;
         done.and(self.load_members().await)
     }
 }

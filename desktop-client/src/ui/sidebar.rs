@@ -10,7 +10,7 @@ use gtk::prelude::*;
 use gtk::{gio, glib, pango};
 use relm4::gtk;
 use rustidocs_document::DocumentKind;
-use rustidocs_document::catalog::{DocumentListView, Search};
+use rustidocs_document::catalog::{DocumentListView, Search, is_in_folder};
 use rustidocs_document::users::AccessRole;
 use rustidocs_runtime::time::now_ms;
 use shared::names::DocumentId;
@@ -43,6 +43,10 @@ pub struct Sidebar {
     list: gtk::ListBox,
     search: gtk::SearchEntry,
     views: gtk::DropDown,
+    share_folder: gtk::Button,
+    inbox: gtk::Button,
+    /// The paths of the shared folders, which are listed even if they are empty.
+    shared: RefCell<Vec<String>>,
     stack: gtk::Stack,
     /// Placeholder for an empty list, such as "No documents yet".
     words: gtk::Label,
@@ -106,7 +110,23 @@ impl Sidebar {
         views.add_css_class("sidebar-search");
         views.set_visible(false);
         root.append(&views);
+        let button =
+            |label, action| gtk::Button::builder().label(label).action_name(action).hexpand(true).build();
+        let share_folder = button(tr("Share folder"), "win.share-folder");
+        let folder_actions =
+            gtk::Box::builder().spacing(6).css_classes(["sidebar-search"]).visible(false).build();
+        folder_actions.append(&share_folder);
+        folder_actions.append(&button(tr("Rename…"), "win.rename-folder"));
+        views
+            .bind_property("selected", &folder_actions, "visible")
+            .transform_to(|_, at: u32| Some(at >= VIEWS.len() as u32))
+            .build();
+        root.append(&folder_actions);
         root.append(&stack);
+        let inbox = button(tr("Inbox"), "win.inbox");
+        inbox.add_css_class("sidebar-sign-in");
+        root.append(&inbox);
+        root.set_hexpand(false);
         let sign_in = gtk::Button::builder()
             .label(tr("Sign in…"))
             .action_name("win.account")
@@ -162,6 +182,9 @@ impl Sidebar {
             list,
             search,
             views,
+            share_folder,
+            inbox,
+            shared: RefCell::default(),
             stack,
             words,
             scroller,
@@ -182,6 +205,38 @@ impl Sidebar {
         self.search.grab_focus();
     }
 
+    /// The selected folder, if any.
+    pub fn folder(&self) -> Option<String> {
+        current_filter(&self.search, &self.views).folder
+    }
+
+    /// Selects a folder.
+    pub fn show_folder(&self, path: &str) {
+        let Some(names) = self.views.model().and_downcast::<gtk::StringList>() else { return };
+        let (mut folders, old) = (VIEWS.len() as u32..names.n_items(), self.folder());
+        let at = folders.find(|at| names.string(*at).is_some_and(|it| it == path)).unwrap_or(names.n_items());
+        if at == names.n_items() {
+            // The folder was renamed.
+            self.shared.borrow_mut().retain(|it| old.as_ref().is_none_or(|old| !is_in_folder(it, old)));
+            names.append(path);
+        }
+        self.views.set_selected(at);
+        self.update_folders(&self.recent.borrow());
+    }
+
+    /// Shows a member's shared folders and the number of items in their inbox. Other users have no inbox.
+    pub fn show_team_news(&self, inbox: Option<usize>, folders: Vec<String>) {
+        self.share_folder.set_visible(inbox.is_some());
+        self.inbox.set_visible(inbox.is_some());
+        match inbox.filter(|count| *count > 0) {
+            Some(count) => self.inbox.set_label(&tr!("Inbox ({count})", count)),
+            None => self.inbox.set_label(tr("Inbox")),
+        }
+        self.views.set_visible(self.views.is_visible() || !folders.is_empty());
+        self.shared.replace(folders);
+        self.update_folders(&self.recent.borrow());
+    }
+
     /// A document's list entry.
     pub fn entry(&self, id: &DocumentId) -> Option<DocumentEntry> {
         self.rows.borrow().get(id).map(|row| row.entry.clone())
@@ -190,7 +245,8 @@ impl Sidebar {
     /// Shows the most recently modified documents.
     pub fn show(&self, entries: Vec<DocumentEntry>, open: Option<&DocumentId>) {
         self.update_folders(&entries);
-        self.views.set_visible(entries.iter().any(|entry| entry.facts.role.is_some()));
+        let has_folders = !self.shared.borrow().is_empty();
+        self.views.set_visible(has_folders || entries.iter().any(|entry| entry.facts.role.is_some()));
         self.recent.replace(entries);
         self.draw(open);
     }
@@ -198,8 +254,13 @@ impl Sidebar {
     /// Updates only the drop-down entries that differ, preserving the selection.
     fn update_folders(&self, entries: &[DocumentEntry]) {
         let Some(names) = self.views.model().and_downcast::<gtk::StringList>() else { return };
-        let mut folders = BTreeSet::new();
-        for folder in entries.iter().map(|entry| &entry.facts.folder).filter(|folder| !folder.is_empty()) {
+        let (mut folders, shared) = (BTreeSet::new(), self.shared.borrow());
+        for folder in entries
+            .iter()
+            .map(|entry| &entry.facts.folder)
+            .chain(&*shared)
+            .filter(|folder| !folder.is_empty())
+        {
             folders.extend(folder.match_indices('/').map(|(at, _)| &folder[..at]).chain([folder.as_str()]));
         }
         let mut at = VIEWS.len() as u32;
@@ -358,6 +419,7 @@ fn populate_row(row: Row) -> Row {
     let (about, target) = (&row.entry.facts, row.entry.id.as_str().to_variant());
     let words = match &about.excerpt {
         _ if about.damaged => tr("Corrupted on the server").to_owned(),
+        _ if about.quarantined => tr("Access needs review").to_owned(),
         Some(excerpt) => excerpt.clone(),
         None => join_details(&[if about.starred { "★" } else { "" }, &about.folder, &about.changed_by]),
     };

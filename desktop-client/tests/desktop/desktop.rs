@@ -280,6 +280,16 @@ impl AppWindow {
         self.reader.lock().query_closed_windows();
     }
 
+    /// Saves a screenshot if `RUSTIDOCS_SCREENSHOTS` names a directory.
+    pub(crate) fn shot(&self, name: &str) {
+        if let Ok(dir) = std::env::var("RUSTIDOCS_SCREENSHOTS") {
+            self.focus();
+            let mut import = Command::new("import");
+            import.env("DISPLAY", &self.display).args(["-pause", "1", "-window", "root"]);
+            import.arg(format!("{dir}/desktop-{name}.png")).status().expect("ImageMagick is installed");
+        }
+    }
+
     /// Types text into the document.
     pub(crate) fn type_text(&self, letters: &str) {
         self.focus();

@@ -20,7 +20,7 @@ fn share_links_grant_guests_the_specified_access_level() {
 }
 
 #[test]
-fn app_asks_before_switching_accounts_and_manages_sessions() {
+fn app_manages_accounts_folders_and_access_requests() {
     let desktop = Desktop::new(Backend::with_link_auth());
     let [ana, eve] = ["Ana", "Eve"].map(|name| {
         let issued = desktop.backend.request("POST /members", &json!({ "name": name, "role": "admin" }));
@@ -47,6 +47,60 @@ fn app_asks_before_switching_accounts_and_manages_sessions() {
     window.click("Sessions of Ana");
     window.click("Sign out: 127.0.0.1");
     window.wait_for_label("Not signed in on any device.");
+    window.press(&["Escape"]);
+    window.shot("members");
+    window.click("Budget of Ana");
+    window.wait_for_label("Storage (MiB)");
+    window.shot("budget");
+    window.click("Save");
+    window.wait_for("the budget is saved", |sight| !sight.has_text("Storage (MiB)"));
+    window.press(&["Escape"]);
+    request_access_and_share_a_folder(&desktop, &window);
+}
+
+fn request_access_and_share_a_folder(desktop: &Desktop, eve: &AppWindow) {
+    let (backend, root) = (&desktop.backend, format!("http://{}", desktop.backend.service.address()));
+    backend.request("POST /documents", &json!({ "kind": "text", "id": "pay", "folder": "Work" }));
+    backend.request("PUT /sharing/pay", &json!({ "owner": "" }));
+    let issued = backend.request("POST /members", &json!({ "name": "Ben", "role": "write" }));
+    let ben = desktop.open(&[&format!("{root}{}", issued["address"].as_str().unwrap_or_default())], "Ben");
+    ben.wait_for_label("Inbox");
+    ben.close();
+    let ben = desktop.open(&[&format!("{root}/d/pay")], "Ben");
+    ben.wait_for_label("Request access");
+    ben.shot("request");
+    ben.click("Request access");
+    eve.click("Inbox (1)");
+    eve.wait_for_label("Give access");
+    eve.shot("inbox");
+    eve.click("Give access: Ben requested access to “pay”");
+    eve.wait_for_label("You’re all caught up.");
+    eve.press(&["Escape"]);
+
+    eve.click("View");
+    eve.press(&["End", "Return"]);
+    eve.click("Share folder");
+    eve.click("Add people");
+    eve.press(&["End", "Return"]);
+    eve.wait_for_label("Stop sharing");
+    eve.shot("share-folder");
+    eve.press(&["Escape"]);
+    eve.click("Rename…");
+    eve.wait_for_label("Rename folder");
+    eve.type_text("Team");
+    eve.press(&["Return"]);
+    wait::until("the folder is renamed", || {
+        backend.request("GET /folders", &json!({}))["folders"][0]["path"] == "Team"
+    });
+    eve.press(&["ctrl+n"]);
+    ben.wait_for_label("Untitled document");
+    eve.shot("folder");
+    ben.click("Inbox (2)");
+    ben.click("Open: Eve shared “pay” with you");
+    ben.wait_for_label("All changes saved");
+    eve.press(&["F10", "l"]);
+    eve.wait_for_label("Ben requested access");
+    eve.shot("audit");
 }
 
 fn write_until_the_link_is_revoked(desktop: &Desktop, ana: &AppWindow) {

@@ -1,32 +1,33 @@
-//! The audit log, stored in the cluster stream `docs:audit`. Failed sign-ins use a separate stream, so
-//! unauthenticated clients cannot push out other entries.
+//! Records audit log entries in cluster streams, from which they move to the object store
+//! (`docs/decisions/audit-log.md`).
+//!
+//! Readers and strangers can repeat some actions at will. Those actions are folded, and have their own stream
+//! so that they cannot push out other entries while there is no object store.
 
-use std::collections::HashSet;
-use std::hash::{BuildHasher, RandomState};
+use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
 use rustidocs_document::users::member::{AuditAction, AuditEntry};
-use rustidocs_runtime::client::document::LogId;
-use rustidocs_runtime::client::{Client, ClientError, Command};
+use rustidocs_runtime::client::{Client, Command};
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, now_ms, timeout};
 use serde_json::json;
-use shared::limits::{AUDIT_ENTRIES_MAX, AUDIT_LISTED_MAX};
+use shared::limits::AUDIT_ENTRIES_MAX;
 use shared::names::DocumentId;
-use shared::resp::Value;
 
 use super::Claims;
 
-const KEY: &str = "docs:audit";
-const FAILURES_KEY: &str = "docs:audit:failures";
+/// The stream for changes, and the stream for folded actions.
+pub const STREAMS: [&str; 2] = ["docs:audit", "docs:audit:failures"];
 
-/// Deduplication window for export and failure entries, in milliseconds. API clients tend to generate the
-/// same entries repeatedly.
-const REPEAT_MS: u64 = 10 * 60_000;
+/// How long repeats of an action are folded, in milliseconds.
+const FOLD_MS: u64 = 10 * 60_000;
 
-/// Maximum number of distinct exports and failures tracked per deduplication window. Further failures are not
-/// recorded.
-const REMEMBERED_MAX: usize = 10_000;
+/// Number of entries with different addresses or details that are recorded before those are folded, too.
+const VARIANTS_MAX: usize = 20;
+
+/// Maximum number of actions that are being folded. At the limit, all of them are written.
+const FOLDS_MAX: usize = 10_000;
 
 /// How long a request waits for its audit entry to be written. After this timeout, the write continues in the
 /// background.
@@ -36,16 +37,23 @@ const WAIT_MAX: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub struct Audit {
     client: Client,
-    /// The index of the current deduplication window, and the hashes of the exports and failures recorded in
-    /// it.
-    recent: Mutex<(u64, HashSet<u64>)>,
-    hasher: RandomState,
+    /// Recent actions, by action, user and document.
+    folds: Mutex<BTreeMap<String, Fold>>,
+}
+
+#[derive(Debug)]
+struct Fold {
+    since: u64,
+    /// The address and details of each recorded entry.
+    variants: Vec<(String, String)>,
+    /// The last repeat that was not recorded.
+    folded: Option<AuditEntry>,
 }
 
 impl Audit {
     /// Opens the audit log using the given cluster client.
     pub fn new(client: Client) -> Audit {
-        Audit { client, recent: Mutex::default(), hasher: RandomState::new() }
+        Audit { client, folds: Mutex::default() }
     }
 
     /// Records a user action. If the entry cannot be stored in the cluster, it is written to the service log
@@ -59,61 +67,71 @@ impl Audit {
     ) {
         let (by, from, document) =
             (claims.author(), claims.from.clone(), document.map(DocumentId::to_string));
-        let mut entry =
-            AuditEntry { id: String::new(), time: 0, action, by, from, document, detail: detail.to_string() };
-        if matches!(action, AuditAction::Exported | AuditAction::SignInFailed) && !self.should_record(&entry)
-        {
+        let (id, time, detail) = (String::new(), now_ms(), detail.to_string());
+        let entry = AuditEntry { id, time, action, by, from, document, detail, repeats: None };
+        if self.folds.lock().len() >= FOLDS_MAX {
+            self.flush(true).await;
+        }
+        let entry = if is_folded(action) { self.fold(entry) } else { Some(entry) };
+        // Opening a document must not depend on the shard that stores the log.
+        let wait = if action == AuditAction::Opened { Duration::ZERO } else { WAIT_MAX };
+        self.write(Vec::from_iter(entry), wait).await;
+    }
+
+    /// Records that a user with a token has opened a document in this way.
+    pub async fn record_opening(&self, claims: &Claims, document: &DocumentId, way: &str) {
+        if claims.identity.is_some() {
+            self.record(claims, AuditAction::Opened, Some(document), way).await;
+        }
+    }
+
+    /// Writes an entry for the repeats of each action whose folding period is over, or of `all` actions.
+    pub async fn flush(&self, all: bool) {
+        let (now, mut entries) = (now_ms(), Vec::new());
+        self.folds.lock().retain(|_, fold| {
+            let is_over = all || now.abs_diff(fold.since) >= FOLD_MS;
+            entries.extend(fold.folded.take_if(|_| is_over));
+            !is_over
+        });
+        self.write(entries, WAIT_MAX).await;
+    }
+
+    /// Returns the entry, or `None` if it only counts as a repeat.
+    fn fold(&self, entry: AuditEntry) -> Option<AuditEntry> {
+        let (key, mut folds) =
+            (json!([entry.action, entry.by, entry.document]).to_string(), self.folds.lock());
+        let fold = folds.entry(key).or_insert(Fold { since: entry.time, variants: Vec::new(), folded: None });
+        let variant = (entry.from.clone(), entry.detail.clone());
+        if fold.variants.len() < VARIANTS_MAX && !fold.variants.contains(&variant) {
+            fold.variants.push(variant);
+            return Some(entry);
+        }
+        let earlier = fold.folded.as_ref().and_then(|it| it.repeats).unwrap_or(0);
+        fold.folded = Some(AuditEntry { repeats: Some(earlier + 1), ..entry });
+        None
+    }
+
+    async fn write(&self, entries: Vec<AuditEntry>, wait: Duration) {
+        if entries.is_empty() {
             return;
         }
-        entry.time = now_ms();
-        let (client, json) = (self.client.clone(), json!(entry).to_string());
-        let add =
-            Command::new("XADD").key(if action == AuditAction::SignInFailed { FAILURES_KEY } else { KEY });
-        let add = add.arg("MAXLEN").arg("~").arg(AUDIT_ENTRIES_MAX.to_string()).arg("*").arg("e").arg(&json);
+        let client = self.client.clone();
         let written = task::spawn(async move {
-            if let Err(error) = client.call(add).await {
-                tracing::error!(%error, entry = json, "failed to write an audit log entry");
+            for entry in entries {
+                let (json, stream) =
+                    (json!(entry).to_string(), STREAMS[usize::from(is_folded(entry.action))]);
+                let add =
+                    Command::new("XADD").key(stream).arg("MAXLEN").arg("~").int(AUDIT_ENTRIES_MAX as i64);
+                if let Err(error) = client.call(add.arg("*").arg("e").arg(&json)).await {
+                    tracing::error!(%error, entry = json, "failed to write an audit log entry");
+                }
             }
         });
-        let _ = timeout(WAIT_MAX, written).await;
-    }
-
-    /// Returns up to [`AUDIT_LISTED_MAX`] entries before the given one, newest first.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the request to the cluster is unsuccessful.
-    pub async fn entries(&self, before: Option<LogId>) -> Result<Vec<AuditEntry>, ClientError> {
-        let (end, mut entries) = (before.map_or("+".to_owned(), |id| format!("({id}")), Vec::new());
-        for key in [KEY, FAILURES_KEY] {
-            let read = Command::new("XREVRANGE")
-                .key(key)
-                .arg(&end)
-                .arg("-")
-                .arg("COUNT")
-                .int(AUDIT_LISTED_MAX as i64);
-            entries.extend(
-                self.client.call(read).await?.elements().unwrap_or_default().iter().filter_map(entry),
-            );
-        }
-        entries.sort_by_key(|(id, _)| std::cmp::Reverse(*id));
-        Ok(entries.into_iter().take(AUDIT_LISTED_MAX).map(|(_, entry)| entry).collect())
-    }
-
-    fn should_record(&self, entry: &AuditEntry) -> bool {
-        let (period, mut recent) = (now_ms() / REPEAT_MS, self.recent.lock());
-        if recent.0 != period {
-            *recent = (period, HashSet::new());
-        }
-        if recent.1.len() >= REMEMBERED_MAX {
-            return entry.action != AuditAction::SignInFailed;
-        }
-        recent.1.insert(self.hasher.hash_one(json!(entry).to_string()))
+        let _ = timeout(wait, written).await;
     }
 }
 
-fn entry(reply: &Value) -> Option<(LogId, AuditEntry)> {
-    let [id, fields] = reply.elements()? else { return None };
-    let (id, entry) = (id.as_str()?, serde_json::from_slice(fields.elements()?.get(1)?.as_bytes()?).ok()?);
-    Some((id.parse().ok()?, AuditEntry { id: id.to_owned(), ..entry }))
+fn is_folded(action: AuditAction) -> bool {
+    use AuditAction::{Exported, Opened, RequestedAccess, SignInFailed};
+    matches!(action, Exported | Opened | RequestedAccess | SignInFailed)
 }

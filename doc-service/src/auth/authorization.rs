@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 use rustidocs_document::users::Access;
 use rustidocs_runtime::client::ClientError;
-use rustidocs_runtime::time::{Duration, Instant, now_ms, timeout};
+use rustidocs_runtime::time::{Duration, Instant, now_ms, sleep, timeout};
 use shared::names::DocumentId;
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::watch;
@@ -25,12 +25,17 @@ use tokio::sync::watch;
 use super::Permissions;
 use super::authorizer::{AccessDenied, Auth};
 use super::claims::{AccessRole, Claims, TokenScope};
+use crate::runtime::announce::PermissionChange;
 
 /// Interval for rechecking a share link's permissions even if no change notification arrives.
 const CHECK_EVERY: Duration = Duration::from_secs(10);
 
 /// Retry delay if the cluster did not respond.
 const AGAIN: Duration = Duration::from_secs(1);
+
+/// Minimum interval between checks for changes that affect everyone. Any member can cause those by sharing a
+/// folder.
+const GLOBAL_PAUSE: Duration = Duration::from_secs(1);
 
 /// Timeout for the cluster's reply.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
@@ -96,7 +101,7 @@ impl Authorization {
         }
         // Subscribe first so that no later change is missed. The first check picks up any changes made since
         // `begin`.
-        let mut changes = self.auth.subscribe();
+        let mut changes = PermissionWatcher::new(&self.auth);
         let mut failing_since = None;
         loop {
             let since = *failing_since.get_or_insert_with(Instant::now);
@@ -111,9 +116,8 @@ impl Authorization {
                 Err(_) => return ClientError::Deadline("permissions could not be verified".into()).into(),
                 Ok(Err(denied)) => return denied,
             };
-            let _ =
-                timeout(wait.min(self.time_left()), permissions_changed(&mut changes, Some(&self.document)))
-                    .await;
+            let changed = changes.changed(&self.claims, Some(&self.document));
+            let _ = timeout(wait.min(self.time_left()), changed).await;
         }
     }
 
@@ -124,11 +128,36 @@ impl Authorization {
     }
 }
 
-/// Waits for a permission change notification that applies to this document or to all documents.
-pub async fn permissions_changed(changes: &mut Receiver<Option<DocumentId>>, document: Option<&DocumentId>) {
-    while let Ok(Some(changed)) = changes.recv().await {
-        if document.is_some_and(|own| changed == *own || changed == super::scope::root_document(own)) {
-            return;
+/// A connection's subscription to permission changes.
+#[derive(Debug)]
+pub struct PermissionWatcher {
+    changes: Receiver<PermissionChange>,
+    last_global: Option<Instant>,
+}
+
+impl PermissionWatcher {
+    /// Subscribes to all later changes.
+    pub fn new(auth: &Auth) -> PermissionWatcher {
+        PermissionWatcher { changes: auth.subscribe(), last_global: None }
+    }
+
+    /// Waits for a change that may affect this caller's access to a document, or to the document list.
+    pub async fn changed(&mut self, claims: &Claims, document: Option<&DocumentId>) {
+        let is_own = |id: &DocumentId| document.is_some_and(|own| super::scope::belongs_to(own, id));
+        loop {
+            match self.changes.recv().await {
+                Ok(PermissionChange::Document(id)) if !is_own(&id) => {}
+                Ok(PermissionChange::Sessions(member)) if claims.member() != Some(&member) => {}
+                Ok(PermissionChange::Document(_) | PermissionChange::Sessions(_)) => break,
+                Ok(PermissionChange::All) | Err(_) => {
+                    let pause = self.last_global.map(|last| GLOBAL_PAUSE.saturating_sub(last.elapsed()));
+                    sleep(pause.unwrap_or_default()).await;
+                    self.last_global = Some(Instant::now());
+                    break;
+                }
+            }
         }
+        // The caller's next check covers all earlier changes.
+        self.changes = self.changes.resubscribe();
     }
 }

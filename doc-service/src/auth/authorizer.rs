@@ -6,9 +6,9 @@ use std::sync::Arc;
 use rustidocs_catalog::Catalog;
 use rustidocs_document::catalog::{Meta, MetaLookup, Sharing};
 use rustidocs_document::users::Access;
-use rustidocs_document::users::member::{AuditAction, MemberState};
+use rustidocs_document::users::member::{AuditAction, Budget, MemberState};
 use rustidocs_runtime::client::{Client, ClientError};
-use rustidocs_runtime::time::{Duration, now_ms};
+use rustidocs_runtime::time::{Duration, now_ms, sleep};
 use shared::limits::{LINK_CHAIN_MAX, LINK_CHANGES_MAX};
 use shared::names::DocumentId;
 use tokio::sync::broadcast;
@@ -16,17 +16,27 @@ use tokio::sync::broadcast;
 use super::allowed_origins::AllowedOrigins;
 use super::audit::Audit;
 use super::claims::{AccessRole, Claims, TokenScope, TokenValidationError};
+use super::folders::Folders;
 use super::keys::Keys;
 use super::links::{Links, ShareLink};
 use super::members::Members;
 use super::quota::Quotas;
 use super::revocations::Revocations;
 use super::scope;
-use crate::runtime::announce;
+use crate::runtime::announce::{self, PermissionChange};
 use crate::runtime::outbox::CloseReason;
+use crate::runtime::rate::KeyedRateLimiter;
 
 /// Timeout for saving a permission change.
 const SAVED_DEADLINE: Duration = Duration::from_secs(4);
+
+/// Seconds of a member's request budget that can be used at once.
+const BURST_S: f64 = 20.0;
+
+/// Longest delay for a request that exceeds the rate. It is shorter for guests, so that they can never keep
+/// the member who invited them from revoking their link.
+const GUEST_DELAY_MAX: Duration = Duration::from_secs(1);
+const MEMBER_DELAY_MAX: Duration = Duration::from_secs(4);
 
 /// Makes authorization decisions.
 #[derive(Debug)]
@@ -46,8 +56,8 @@ pub struct Auth {
     pub(super) keys: Option<Keys>,
     client: Client,
     catalog: Catalog,
-    /// Documents whose links have changed. `None` means any document.
-    changes: broadcast::Sender<Option<DocumentId>>,
+    request_rates: KeyedRateLimiter,
+    changes: broadcast::Sender<PermissionChange>,
 }
 
 /// Reasons for denying a request.
@@ -67,6 +77,9 @@ pub enum AccessDenied {
     /// used by content that has no metadata, and that content would become part of the workspace.
     #[error("a workspace token cannot choose document ids: omit the id to have one generated")]
     ChosenId,
+    /// The caller's request budget is used up.
+    #[error("too many requests, try again later")]
+    RateLimited,
     /// The cluster is unavailable.
     #[error("cluster error: {0}")]
     Away(#[from] ClientError),
@@ -100,6 +113,7 @@ impl Auth {
             keys,
             client,
             catalog,
+            request_rates: KeyedRateLimiter::default(),
             changes,
         }
     }
@@ -124,7 +138,7 @@ impl Auth {
         let entered = async {
             claims = Claims { from: claims.from.clone(), ..checked? };
             if let (TokenScope::Document(own), Some(link)) = (&claims.scope, &claims.link) {
-                self.link_role(own, link).await?;
+                claims.budget = Some(self.resolve_link(own, link).await?.1);
             }
             self.current_claims(&claims).await
         };
@@ -133,6 +147,23 @@ impl Auth {
             self.audit.record(&claims, AuditAction::SignInFailed, None, bad).await;
         }
         entered
+    }
+
+    /// Counts a request against the caller's budget, and waits if it exceeds the rate.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`AccessDenied::RateLimited`] if the wait would be too long.
+    pub async fn throttle(&self, claims: &Claims) -> Result<(), AccessDenied> {
+        let Some((holder, budget)) = &claims.budget else { return Ok(()) };
+        let rate = f64::from(budget.requests_per_second.max(1));
+        let delay_max = if claims.link.is_some() { GUEST_DELAY_MAX } else { MEMBER_DELAY_MAX };
+        let delay = self.request_rates.take(holder, rate, rate * BURST_S, delay_max);
+        match delay.ok_or(AccessDenied::RateLimited)? {
+            Duration::ZERO => {}
+            delay => sleep(delay).await,
+        }
+        Ok(())
     }
 
     /// Returns up-to-date permissions for a member's token. The permissions of other tokens never change.
@@ -145,8 +176,8 @@ impl Auth {
         }
     }
 
-    /// Subscribes to permission changes by document. `None` means any document.
-    pub fn subscribe(&self) -> broadcast::Receiver<Option<DocumentId>> {
+    /// Subscribes to permission changes.
+    pub fn subscribe(&self) -> broadcast::Receiver<PermissionChange> {
         self.changes.subscribe()
     }
 
@@ -191,8 +222,9 @@ impl Auth {
             // A subdocument belongs to its parent's workspace, regardless of where it is listed.
             TokenScope::Workspace(_) => match self.catalog.find(&scope::root_document(document)).await? {
                 MetaLookup::Document(meta) => {
-                    role_for_listed_document(claims, &self.revocations.restrict(meta))
-                        .ok_or(AccessDenied::Elsewhere)
+                    let meta = self.revocations.restrict(meta);
+                    let folders = self.members.folders(meta.shared_folders.iter().collect()).await?;
+                    role_for_listed_document(claims, &meta, &folders).ok_or(AccessDenied::Elsewhere)
                 }
                 _ => Err(AccessDenied::Elsewhere),
             },
@@ -211,10 +243,25 @@ impl Auth {
     ///
     /// # Errors
     ///
-    /// Returns [`AccessDenied::Token`] if any of the link's creators has lost access, or
-    /// [`AccessDenied::Away`] if the cluster is unavailable.
+    /// Returns [`AccessDenied::Token`] if any of the link's creators has lost access,
+    /// [`AccessDenied::Elsewhere`] while the document is quarantined, or [`AccessDenied::Away`] if the
+    /// cluster is unavailable.
     pub async fn link_role(&self, document: &DocumentId, id: &str) -> Result<AccessRole, AccessDenied> {
+        Ok(self.resolve_link(document, id).await?.0)
+    }
+
+    /// Returns a link's effective role, and the budget that it uses.
+    async fn resolve_link(
+        &self,
+        document: &DocumentId,
+        id: &str,
+    ) -> Result<(AccessRole, (String, Budget)), AccessDenied> {
         let (mut role, mut id) = (AccessRole::Admin, id.to_owned());
+        let meta = match self.catalog.find(&scope::root_document(document)).await? {
+            MetaLookup::Document(meta) if meta.quarantined => return Err(AccessDenied::Elsewhere),
+            MetaLookup::Document(meta) => self.revocations.restrict(meta),
+            MetaLookup::Nothing | MetaLookup::Deleted => return Err(TokenValidationError::Revoked.into()),
+        };
         for _ in 0..LINK_CHAIN_MAX {
             let link = self.links.find(document, &id).await?.ok_or(TokenValidationError::Revoked)?;
             if link.is_expired(now_secs()) {
@@ -223,17 +270,17 @@ impl Auth {
             role = role.min(link.role);
             match (link.by_link, link.by_member) {
                 (Some(maker), _) => id = maker,
-                (None, None) => return Ok(role),
+                (None, None) => return Ok((role, (id, Budget::DEFAULT))),
                 (None, Some(maker)) => {
                     let (member, _) =
                         self.members.find(&maker, "").await?.ok_or(TokenValidationError::Revoked)?;
-                    return match self
-                        .role_by_scope(&Claims::unrestricted().with_member(&member), document)
-                        .await
-                    {
-                        Err(AccessDenied::Elsewhere) => Err(TokenValidationError::Revoked.into()),
-                        of_maker => Ok(role.min(of_maker?)),
-                    };
+                    let folders = self.members.folders(meta.shared_folders.iter().collect()).await?;
+                    let creator = Claims::unrestricted().with_member(&member);
+                    let limit = role_for_listed_document(&creator, &meta, &folders);
+                    return Ok((
+                        role.min(limit.ok_or(TokenValidationError::Revoked)?),
+                        (maker, member.budget),
+                    ));
                 }
             }
         }
@@ -256,10 +303,15 @@ impl Auth {
 
     /// Returns the role that the caller had for a deleted document. Share links no longer apply, because they
     /// are deleted with the document.
-    pub fn role_for_deleted_document(&self, claims: &Claims, meta: &Meta) -> Option<AccessRole> {
+    pub fn role_for_deleted_document(
+        &self,
+        claims: &Claims,
+        meta: &Meta,
+        folders: &Folders,
+    ) -> Option<AccessRole> {
         let covers = match &claims.scope {
             TokenScope::Everything | TokenScope::Workspace(_) => {
-                return role_for_listed_document(claims, meta);
+                return role_for_listed_document(claims, meta, folders);
             }
             TokenScope::Documents(patterns) => patterns.iter().any(|pattern| pattern.covers(&meta.id)),
             TokenScope::Document(own) => claims.link.is_none() && scope::belongs_to(&meta.id, own),
@@ -274,15 +326,15 @@ impl Auth {
     /// # Errors
     ///
     /// Fails if the cluster is unavailable.
-    pub async fn initial_sharing(&self, claims: &Claims) -> Result<Option<Sharing>, AccessDenied> {
-        let Some(owner) = claims.member() else { return Ok(None) };
+    pub async fn initial_sharing(&self, claims: &Claims) -> Result<Sharing, AccessDenied> {
+        let Some(owner) = claims.member() else { return Ok(Sharing::open()) };
         let is_program =
             self.members.find(owner, "").await?.is_some_and(|(it, _)| it.state == MemberState::Program);
-        Ok(Some(Sharing {
+        Ok(Sharing {
             owner: owner.to_owned(),
             workspace: is_program.then_some(AccessRole::Write),
             ..Sharing::default()
-        }))
+        })
     }
 
     /// Returns true if the service has members and the caller is allowed to list them.
@@ -410,7 +462,7 @@ impl Auth {
         by: &Claims,
     ) -> Result<Option<ShareLink>, ClientError> {
         let changed = self.links.set_role(document, id, role, by).await?;
-        self.broadcast_permission_change(Some(document)).await;
+        self.broadcast_permission_change(PermissionChange::Document(document.clone())).await;
         Ok(changed)
     }
 
@@ -422,29 +474,28 @@ impl Auth {
     pub async fn revoke_link(&self, document: &DocumentId, id: &str) -> Result<bool, ClientError> {
         let is_removed = self.links.remove(document, id).await?;
         self.revocations.add(Vec::from_iter(is_removed.then(|| id.to_owned()))).await;
-        self.broadcast_permission_change(Some(document)).await;
+        self.broadcast_permission_change(PermissionChange::Document(document.clone())).await;
         Ok(is_removed)
     }
 
-    /// Makes open connections recheck their permissions for one document or for all documents.
-    pub fn recheck_permissions(&self, document: Option<&DocumentId>) {
+    /// Makes the affected connections recheck their permissions.
+    pub fn recheck_permissions(&self, change: PermissionChange) {
         // Without open connections, there is no one to notify.
-        let _ = self.changes.send(document.cloned());
+        let _ = self.changes.send(change);
     }
 
-    /// Handles a change to one document's permissions, or to the member list if `document` is `None`.
-    pub fn handle_permission_change(&self, document: Option<&DocumentId>) {
-        if document.is_none() {
+    /// Handles a change that this service or another one has made.
+    pub fn handle_permission_change(&self, change: PermissionChange) {
+        if !matches!(change, PermissionChange::Document(_)) {
             self.members.cache.invalidate();
         }
-        self.recheck_permissions(document);
+        self.recheck_permissions(change);
     }
 
-    /// Notifies all service instances of a permission change, which may affect one document or all documents.
-    /// Returns once the change is saved.
-    pub async fn broadcast_permission_change(&self, document: Option<&DocumentId>) {
-        self.handle_permission_change(document);
-        announce::permissions_changed(&self.client, document).await;
+    /// Notifies all service instances of a permission change. Returns once the change is saved.
+    pub async fn broadcast_permission_change(&self, change: PermissionChange) {
+        self.handle_permission_change(change.clone());
+        announce::permissions_changed(&self.client, &change).await;
         self.wait_saved().await;
     }
 
@@ -456,21 +507,32 @@ impl Auth {
     }
 }
 
-/// Returns the role that a global or workspace token grants for a listed document.
-pub fn role_for_listed_document(claims: &Claims, meta: &Meta) -> Option<AccessRole> {
-    match (&claims.scope, &meta.sharing) {
-        (TokenScope::Everything, _) => Some(claims.role),
+/// Returns the role that a global or workspace token grants for a listed document. `folders` must include
+/// the document's shared folders.
+pub fn role_for_listed_document(claims: &Claims, meta: &Meta, folders: &Folders) -> Option<AccessRole> {
+    match &claims.scope {
+        TokenScope::Everything => Some(claims.role),
         // A subdocument inherits its parent's permissions.
-        (TokenScope::Workspace(own), _)
-            if *own != meta.workspace || scope::root_document(&meta.id) != meta.id =>
-        {
+        TokenScope::Workspace(own) if *own != meta.workspace || scope::root_document(&meta.id) != meta.id => {
             None
         }
-        (TokenScope::Workspace(_), Some(sharing)) if claims.role != AccessRole::Admin => sharing
-            .role_of(claims.member())
-            .map(|role| if claims.role < AccessRole::Write { role.min(claims.role) } else { role }),
-        (TokenScope::Workspace(_), _) => Some(claims.role),
-        (TokenScope::Document(_) | TokenScope::Documents(_) | TokenScope::Metrics, _) => None,
+        TokenScope::Workspace(_) => {
+            let inherited = folders.granted_role(&meta.shared_folders, claims.member());
+            cap_role(
+                claims,
+                meta.sharing.role_of(claims.member()).max(inherited).filter(|_| !meta.quarantined),
+            )
+        }
+        TokenScope::Document(_) | TokenScope::Documents(_) | TokenScope::Metrics => None,
+    }
+}
+
+/// Combines the role that sharing settings grant with the role in the caller's token.
+pub(super) fn cap_role(claims: &Claims, granted: Option<AccessRole>) -> Option<AccessRole> {
+    match claims.role {
+        role if role == AccessRole::Admin || claims.scope == TokenScope::Everything => Some(role),
+        AccessRole::Read | AccessRole::Comment => granted.min(Some(claims.role)),
+        _ => granted,
     }
 }
 
@@ -481,6 +543,7 @@ impl From<AccessDenied> for CloseReason {
             AccessDenied::Elsewhere | AccessDenied::Role(_) | AccessDenied::ChosenId => {
                 CloseReason::Elsewhere(denied.to_string())
             }
+            AccessDenied::RateLimited => CloseReason::Full("requests"),
             AccessDenied::Away(error) => CloseReason::ClusterAway(error.to_string()),
         }
     }

@@ -7,11 +7,12 @@
 
 pub use rustidocs_document::users::AccessRole;
 use rustidocs_document::users::Author;
-use rustidocs_document::users::member::TeamMember;
+use rustidocs_document::users::member::{Budget, TeamMember};
 use serde_json::{Map, Value, json};
 use shared::limits::PERSON_BYTES_MAX;
 use shared::names::DEFAULT_WORKSPACE;
 
+use super::Holder;
 use super::scope::Pattern;
 pub use super::scope::TokenScope;
 
@@ -47,6 +48,9 @@ pub struct Claims {
     pub pass: Option<String>,
     /// The client's address, for the audit log.
     pub from: String,
+    /// The budget that the caller uses, and the id of its holder. A share link uses its creator's budget.
+    /// Application tokens have none.
+    pub budget: Option<(String, Budget)>,
 }
 
 /// Reasons for rejecting a token. The error messages never include the token itself.
@@ -90,8 +94,9 @@ pub enum TokenValidationError {
 impl Claims {
     /// Returns the permissions granted to everyone when tokens are not required.
     pub fn unrestricted() -> Claims {
-        let (identity, expires, link, pass, from) = Default::default();
-        Claims { scope: TokenScope::Everything, role: AccessRole::Admin, identity, expires, link, pass, from }
+        let (identity, expires, link, pass, from, budget) = Default::default();
+        let (scope, role) = (TokenScope::Everything, AccessRole::Admin);
+        Claims { scope, role, identity, expires, link, pass, from, budget }
     }
 
     /// Returns these claims with a member's current name and permissions.
@@ -102,7 +107,8 @@ impl Claims {
         // An id is only treated as a member id if `pass` is set. A link's creator is looked up without a
         // credential, so default to an empty one.
         let pass = Some(self.pass.unwrap_or_default());
-        Claims { scope, role: member.role, identity, link: None, pass, ..self }
+        let budget = Some((member.id.clone(), member.budget));
+        Claims { scope, role: member.role, identity, link: None, pass, budget, ..self }
     }
 
     /// The member id, if this is a member's token.
@@ -143,7 +149,7 @@ impl Claims {
         }
         let pass = string_claim(raw_claims, "rustidocs_pass", "rustidocs_pass must be a string")?;
         let identity = Some(Identity { name, id });
-        let claims = Claims { scope, role, identity, expires, link, pass, from: String::new() };
+        let claims = Claims { scope, role, identity, expires, link, pass, from: String::new(), budget: None };
         if claims.is_expired(now_s) { Err(TokenValidationError::Expired) } else { Ok(claims) }
     }
 
@@ -159,6 +165,20 @@ impl Claims {
         let identity = self.identity.as_ref()?;
         let id = identity.id.as_ref().map(|id| format!("id {id}"));
         Some(id.unwrap_or_else(|| Value::Object(self.raw_claims()).to_string()))
+    }
+
+    /// Returns the user that shared resources are counted for: the holder of the budget if there is one, or
+    /// else [the caller](Self::user_key).
+    pub fn holder(&self) -> Option<Holder> {
+        match &self.budget {
+            Some((id, budget)) => Some(Holder { key: format!("id {id}"), jobs: budget.jobs }),
+            None => self.user_key().map(Holder::from),
+        }
+    }
+
+    /// Returns true for an administrator of the whole service.
+    pub fn is_global_admin(&self) -> bool {
+        self.scope == TokenScope::Everything && self.role == AccessRole::Admin
     }
 
     /// The author of edits made with these claims.

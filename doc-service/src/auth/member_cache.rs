@@ -11,12 +11,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use parking_lot::Mutex;
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::time::{Duration, Instant, timeout};
-use shared::names::DocumentId;
 use shared::resp::Value;
 use shared::slot::Slot;
 use tokio::sync::broadcast::Receiver;
 
 use super::members::MEMBERS_KEY;
+use crate::runtime::announce::PermissionChange;
 use crate::runtime::cluster_status::is_slot_down;
 
 /// Interval between reads of the list, in case a change notification is lost.
@@ -68,7 +68,7 @@ impl MemberCache {
     pub(super) async fn refresh(
         &self,
         client: &Client,
-        mut changes: Receiver<Option<DocumentId>>,
+        mut changes: Receiver<PermissionChange>,
     ) -> Infallible {
         loop {
             let (began, version) = (Instant::now(), self.version.load(Ordering::SeqCst));
@@ -90,7 +90,8 @@ impl MemberCache {
                 }
             }
             // Changes to a single document's permissions do not affect the list.
-            let list_changed = async { while let Ok(Some(_)) = changes.recv().await {} };
+            let list_changed =
+                async { while let Ok(PermissionChange::Document(_)) = changes.recv().await {} };
             let _ = timeout(interval, list_changed).await;
         }
     }

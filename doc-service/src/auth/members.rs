@@ -2,13 +2,13 @@
 //!
 //! The `ID` field stores a member, and each `ID/PASS` field stores one of that member's sessions or
 //! invitations. A token references both fields and is only valid while both exist. The hash contains no
-//! tokens or passwords.
+//! tokens or passwords. Each `folder:ID` field stores a shared folder.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rustidocs_document::catalog::search::normalize;
-use rustidocs_document::users::member::{MemberState, TeamMember};
+use rustidocs_document::users::member::{Budget, MemberState, TeamMember};
 use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
 use rustidocs_runtime::rng;
 use rustidocs_runtime::time::Instant;
@@ -20,6 +20,7 @@ use shared::resp::Value;
 
 use super::AccessRole;
 use super::authorizer::now_secs;
+use super::folders::{self, Folders};
 use super::member_cache::MemberCache;
 use super::revocations::Revocations;
 
@@ -54,6 +55,9 @@ pub struct MemberCredential {
     /// For an invitation, the latest expiry of the resulting session, in Unix seconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub session_limit: Option<u64>,
+    /// True for an invitation that was sent by email.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_mailed: bool,
     /// For a session, the address that the member signed in from.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub from: String,
@@ -69,14 +73,22 @@ pub struct Account {
     /// The identity provider that assigned `subject`. Earlier versions did not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub issuer: Option<String>,
+    /// Changes whenever the member's role is lowered or they are suspended, which revokes the old version.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub version: String,
     /// Credentials by id.
     #[serde(skip)]
     pub passes: BTreeMap<String, MemberCredential>,
 }
 
-/// All members by id.
+/// All members and shared folders.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Team(pub BTreeMap<String, Account>);
+pub struct Team {
+    /// The members by id.
+    pub accounts: BTreeMap<String, Account>,
+    /// The shared folders.
+    pub folders: Folders,
+}
 
 /// Reasons why a member update fails.
 #[derive(Debug, thiserror::Error)]
@@ -98,13 +110,15 @@ impl Members {
         Members { client, revocations, cache: MemberCache::default() }
     }
 
-    /// Reads all members.
+    /// Reads all members and shared folders.
     ///
     /// # Errors
     ///
     /// Returns an error if the cluster request fails.
     pub async fn team(&self) -> Result<Team, ClientError> {
-        Ok(Team::read(self.client.call(Command::new("HGETALL").key(MEMBERS_KEY)).await?))
+        let mut team = Team::read(self.client.call(Command::new("HGETALL").key(MEMBERS_KEY)).await?);
+        team.revoke(&self.revocations);
+        Ok(team)
     }
 
     /// Returns an active member, and the given credential if it is still valid.
@@ -121,8 +135,7 @@ impl Members {
         let cached = |name: &str| self.cache.field_during_outage(name, Instant::now());
         let account = cached(id);
         let known = account.as_ref().and_then(read::<Account>);
-        let needs_credential =
-            !pass.is_empty() && known.is_some_and(|it| it.member.has_access());
+        let needs_credential = !pass.is_empty() && known.is_some_and(|it| it.member.has_access());
         let found = match account.zip(if needs_credential { cached(&credential) } else { Some(Value::Null) })
         {
             Some((account, credential)) => Value::Array(vec![account, credential]),
@@ -132,8 +145,30 @@ impl Members {
             return Ok(None);
         }
         let Some([account, pass]) = found.elements() else { return Ok(None) };
-        let member = read::<Account>(account).map(|it| it.member).filter(TeamMember::has_access);
+        let account = read::<Account>(account).filter(|it| !self.revocations.contains(&it.version_id()));
+        let member = account.map(|it| it.member).filter(TeamMember::has_access);
         Ok(member.map(|member| (member, read(pass).filter(MemberCredential::is_valid))))
+    }
+
+    /// Reads the shared folders with these ids, skipping any that no longer exist.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the cluster request fails.
+    pub async fn folders(&self, ids: BTreeSet<&String>) -> Result<Folders, ClientError> {
+        let fields: Vec<_> = ids.iter().map(|id| format!("{}{id}", folders::PREFIX)).collect();
+        let cached = fields.iter().map(|field| self.cache.field_during_outage(field, Instant::now()));
+        let values = match cached.collect::<Option<Vec<_>>>() {
+            Some(values) => values,
+            None => {
+                let get = fields.iter().fold(Command::new("HMGET").key(MEMBERS_KEY), Command::arg);
+                self.client.call(get).await?.into_elements().unwrap_or_default()
+            }
+        };
+        let found = ids.into_iter().zip(&values).filter_map(|(id, json)| Some((id.clone(), read(json)?)));
+        let mut folders = Folders(found.collect());
+        folders.revoke(&self.revocations);
+        Ok(folders)
     }
 
     /// Updates the team atomically across all services. `change` may be called several times. Also records
@@ -179,27 +214,34 @@ impl Members {
 }
 
 impl Team {
-    /// Revokes the members and credentials with these ids.
+    /// Reapplies revocations. A member whose lowered role or suspension was lost is suspended.
     pub fn revoke(&mut self, revoked: &Revocations) {
-        for (id, account) in &mut self.0 {
+        self.folders.revoke(revoked);
+        for (id, account) in &mut self.accounts {
             account.passes.retain(|id, _| !revoked.contains(id));
             if revoked.contains(id) {
                 account.remove();
+            } else if revoked.contains(&account.version_id()) {
+                (account.member.suspended, account.version) = (true, new_id());
             }
         }
     }
 
-    /// Returns the ids of all current members and their credentials.
+    /// Returns the ids that grant access: members, their credentials, and the versions of members and
+    /// folders.
     fn valid_ids(&self) -> BTreeSet<String> {
-        let accounts = self.0.iter().filter(|(_, it)| it.member.state != MemberState::Removed);
-        accounts.flat_map(|(id, account)| account.passes.keys().chain([id])).cloned().collect()
+        let mut ids: BTreeSet<_> = self.folders.0.values().map(|it| it.version.clone()).collect();
+        for (id, account) in self.accounts.iter().filter(|(_, it)| it.member.state != MemberState::Removed) {
+            ids.extend(account.passes.keys().cloned().chain([id.clone(), account.version_id()]));
+        }
+        ids
     }
 
     fn revoke_orphaned_credentials(&mut self) {
-        let members = self.0.values().map(|account| &account.member);
+        let members = self.accounts.values().map(|account| &account.member);
         let admins = members.filter(|it| it.role == AccessRole::Admin && it.has_access());
         let admins: BTreeSet<String> = admins.map(|admin| admin.id.clone()).collect();
-        for (id, account) in &mut self.0 {
+        for (id, account) in &mut self.accounts {
             account.passes.retain(|_, pass| {
                 pass.by.iter().chain(&pass.sponsors).all(|by| by == id || admins.contains(by))
             });
@@ -210,9 +252,12 @@ impl Team {
     pub fn from_fields<'f>(fields: impl Iterator<Item = (&'f str, &'f [u8])> + Clone) -> Team {
         let accounts =
             fields.clone().filter_map(|(id, json)| Some((id.to_owned(), serde_json::from_slice(json).ok()?)));
-        let mut team = Team(accounts.collect());
+        let folders = fields.clone().filter_map(|(field, json)| {
+            Some((field.strip_prefix(folders::PREFIX)?.to_owned(), serde_json::from_slice(json).ok()?))
+        });
+        let mut team = Team { accounts: accounts.collect(), folders: Folders(folders.collect()) };
         for ((id, pass), json) in fields.filter_map(|(field, json)| Some((field.split_once('/')?, json))) {
-            if let Some((account, read)) = team.0.get_mut(id).zip(serde_json::from_slice(json).ok()) {
+            if let Some((account, read)) = team.accounts.get_mut(id).zip(serde_json::from_slice(json).ok()) {
                 account.passes.insert(pass.to_owned(), read);
             }
         }
@@ -221,8 +266,10 @@ impl Team {
 
     /// Serializes to hash fields.
     pub fn fields(&self) -> BTreeMap<String, String> {
-        let mut fields = BTreeMap::new();
-        for (id, account) in &self.0 {
+        let folders = self.folders.0.iter();
+        let mut fields: BTreeMap<_, _> =
+            folders.map(|(id, it)| (format!("{}{id}", folders::PREFIX), json!(it).to_string())).collect();
+        for (id, account) in &self.accounts {
             fields.insert(id.clone(), json!(account).to_string());
             fields.extend(
                 account.passes.iter().map(|(name, pass)| (format!("{id}/{name}"), json!(pass).to_string())),
@@ -237,7 +284,7 @@ impl Team {
     ///
     /// Fails if no active member has this id.
     pub fn account(&mut self, id: &str) -> Result<&mut Account, MemberError> {
-        self.0
+        self.accounts
             .get_mut(id)
             .filter(|account| account.member.state != MemberState::Removed)
             .ok_or(MemberError::Unknown)
@@ -251,7 +298,7 @@ impl Team {
     /// Fails if the name is taken.
     pub fn check_name(&self, name: &str, own_id: &str, can_reuse: bool) -> Result<(), MemberError> {
         let letters = |name: &str| normalize(name).replace(|it: char| !it.is_alphanumeric(), "");
-        let (wanted, members) = (letters(name), self.0.values().map(|account| &account.member));
+        let (wanted, members) = (letters(name), self.accounts.values().map(|account| &account.member));
         let (own, mut others): (Vec<_>, Vec<_>) =
             members.filter(|it| letters(&it.name) == wanted).partition(|it| it.id == own_id);
         others.retain(|it| !can_reuse || it.state != MemberState::Removed);
@@ -259,6 +306,26 @@ impl Team {
             Some(TeamMember { name, .. }) => Err(MemberError::Conflict(format!(
                 "another member is already named {name}: add a last name or an initial"
             ))),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns the current member with this lowercase email address.
+    pub fn with_email(&self, email: &str) -> Option<&Account> {
+        let mut accounts = self.accounts.values().filter(|it| it.member.state != MemberState::Removed);
+        accounts.find(|it| it.member.email.as_deref() == Some(email))
+    }
+
+    /// Checks that no other member uses this lowercase email address.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the address is taken.
+    pub fn check_email(&self, email: &str, own_id: &str) -> Result<(), MemberError> {
+        match self.with_email(email).map(|it| &it.member).filter(|it| it.id != own_id) {
+            Some(other) => {
+                Err(MemberError::Conflict(format!("{} already uses this email address", other.name)))
+            }
             None => Ok(()),
         }
     }
@@ -276,18 +343,10 @@ impl Team {
         state: MemberState,
     ) -> Result<&mut Account, MemberError> {
         let email = email.map(str::to_lowercase);
-        if self.0.len() >= MEMBERS_MAX {
+        if self.accounts.len() >= MEMBERS_MAX {
             return Err(MemberError::Conflict(format!("a team can have at most {MEMBERS_MAX} members")));
         }
-        let has_it = |it: &&Account| {
-            email.is_some() && it.member.email == email && it.member.state != MemberState::Removed
-        };
-        if let Some(other) = self.0.values().find(has_it) {
-            return Err(MemberError::Conflict(format!(
-                "{} already uses this email address",
-                other.member.name
-            )));
-        }
+        email.iter().try_for_each(|email| self.check_email(email, ""))?;
         let member = TeamMember {
             id: new_id(),
             name: name.to_owned(),
@@ -296,11 +355,13 @@ impl Team {
             state,
             created: now_secs(),
             suspended: false,
+            budget: Budget::DEFAULT,
         };
-        Ok(self.0.entry(member.id.clone()).or_insert(Account {
+        Ok(self.accounts.entry(member.id.clone()).or_insert(Account {
             member,
             subject: None,
             issuer: None,
+            version: String::new(),
             passes: BTreeMap::new(),
         }))
     }
@@ -312,6 +373,18 @@ impl Team {
 }
 
 impl Account {
+    /// Changes the member's role and suspension.
+    pub fn set_access(&mut self, role: AccessRole, suspended: bool) {
+        if role < self.member.role || suspended && !self.member.suspended {
+            self.version = new_id();
+        }
+        (self.member.role, self.member.suspended) = (role, suspended);
+    }
+
+    fn version_id(&self) -> String {
+        format!("{}-{}", self.member.id, self.version)
+    }
+
     /// Adds a credential. Returns the member and the credential id.
     pub fn issue(&mut self, pass: MemberCredential) -> (TeamMember, String, MemberCredential) {
         if self.passes.len() >= MEMBER_PASSES_MAX {
@@ -383,7 +456,7 @@ impl MemberCredential {
 }
 
 /// Generates an id. Ids do not need to be secret, because tokens are signed.
-fn new_id() -> String {
+pub(super) fn new_id() -> String {
     format!("{:016x}", rng::random_u64())
 }
 

@@ -11,6 +11,7 @@
 //!   keys. [`jwks`]: the keys they publish.
 //! - [`links`]: share links, stored in the cluster. [`authorization`]: an open connection's access.
 //! - [`members`]: the team's users and API clients. [`sign_in`]: how they sign in. [`audit`]: the audit log.
+//! - [`folders`]: shared folders, whose documents inherit their permissions.
 //! - `member_cache`: a copy of the member list for when its shard is down.
 //! - [`revocations`]: keeps access revoked after a repair or a restore.
 //! - [`allowed_origins`]: allowed origins and hosts. [`quota`]: per-user concurrency limits. [`permits`]:
@@ -26,6 +27,7 @@ pub mod authorizer;
 pub mod claims;
 pub mod command;
 pub mod first_link;
+pub mod folders;
 pub mod jwks;
 pub mod keys;
 pub mod lifetime;
@@ -45,7 +47,7 @@ pub use authorization::Authorization;
 pub use authorizer::{AccessDenied, Auth};
 pub use claims::{AccessRole, Claims, Identity};
 pub use keys::{KeyLoadError, Keys};
-pub use permits::{PermitPool, PoolPermit};
+pub use permits::{Holder, PermitPool, PoolPermit};
 
 /// An open connection's permissions for its document.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

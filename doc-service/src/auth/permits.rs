@@ -7,6 +7,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
+use rustidocs_document::users::member::Budget;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// The permits for one kind of work. Clones share the pool.
@@ -14,9 +15,23 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 pub struct PermitPool {
     all: Arc<Semaphore>,
     per_person: usize,
-    /// The per-user semaphore of each [holder](super::Claims::user_key) that has a permit or is waiting for
-    /// one.
-    shares: Arc<Mutex<HashMap<String, Weak<Semaphore>>>>,
+    /// The per-user semaphore of each holder that has a permit or is waiting for one.
+    shares: Arc<Mutex<HashMap<Holder, Weak<Semaphore>>>>,
+}
+
+/// The user that permits are counted for.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub struct Holder {
+    /// Identifies the user.
+    pub key: String,
+    /// The user's [`Budget::jobs`], which scales their share of each pool.
+    pub jobs: u32,
+}
+
+impl From<String> for Holder {
+    fn from(key: String) -> Holder {
+        Holder { key, jobs: Budget::DEFAULT.jobs }
+    }
 }
 
 /// A permit, released on drop.
@@ -27,14 +42,14 @@ pub struct PoolPermit {
 }
 
 impl PermitPool {
-    /// Creates a pool of this size, with at most `per_person` permits per user.
+    /// Creates a pool of this size, with `per_person` permits for a user with the default budget.
     pub fn new(all: usize, per_person: usize) -> PermitPool {
         PermitPool { all: Arc::new(Semaphore::new(all)), per_person, shares: Arc::default() }
     }
 
     /// Waits for a permit. The caller must authorize the user first. `holder` is `None` if tokens are not
     /// required.
-    pub async fn acquire(&self, holder: Option<String>) -> PoolPermit {
+    pub async fn acquire(&self, holder: Option<Holder>) -> PoolPermit {
         let own = match holder {
             Some(holder) => self.user_semaphore(holder).acquire_owned().await.ok(),
             None => None,
@@ -43,18 +58,19 @@ impl PermitPool {
     }
 
     /// Acquires a permit if one is available.
-    pub fn try_acquire(&self, holder: Option<String>) -> Option<PoolPermit> {
+    pub fn try_acquire(&self, holder: Option<Holder>) -> Option<PoolPermit> {
         let own = holder.map(|holder| self.user_semaphore(holder).try_acquire_owned()).transpose().ok()?;
         Some(PoolPermit { permits: [own, Some(Arc::clone(&self.all).try_acquire_owned().ok()?)] })
     }
 
-    fn user_semaphore(&self, holder: String) -> Arc<Semaphore> {
+    fn user_semaphore(&self, holder: Holder) -> Arc<Semaphore> {
         let mut shares = self.shares.lock();
         if let Some(share) = shares.get(&holder).and_then(Weak::upgrade) {
             return share;
         }
         shares.retain(|_, share| share.strong_count() > 0);
-        let share = Arc::new(Semaphore::new(self.per_person));
+        let scaled = self.per_person.saturating_mul(holder.jobs as usize) / Budget::DEFAULT.jobs as usize;
+        let share = Arc::new(Semaphore::new(scaled.clamp(1, Semaphore::MAX_PERMITS)));
         shares.insert(holder, Arc::downgrade(&share));
         share
     }
@@ -76,7 +92,7 @@ mod tests {
     #[test]
     fn user_at_their_limit_does_not_block_others() {
         let (places, ana, ben) =
-            (PermitPool::new(3, 2), || Some("ana".to_owned()), || Some("ben".to_owned()));
+            (PermitPool::new(3, 2), || Some("ana".to_owned().into()), || Some("ben".to_owned().into()));
         let first = places.try_acquire(ana()).unwrap();
         assert!(!first.is_contended());
         let _second = places.try_acquire(ana()).unwrap();

@@ -15,7 +15,7 @@ use shared::names::DocumentId;
 use super::claims::Claims;
 use crate::runtime::outbox::CloseReason;
 
-/// Service usage per token [holder](Claims::user_key).
+/// Service usage per token [holder](Claims::holder).
 #[derive(Debug, Default)]
 pub struct Quotas {
     used: Mutex<HashMap<String, Usage>>,
@@ -47,7 +47,7 @@ impl Quotas {
         claims: &Claims,
         sheet: Option<&DocumentId>,
     ) -> Result<QuotaPermit, CloseReason> {
-        let holder = claims.user_key();
+        let holder = claims.holder().map(|holder| holder.key);
         if let Some(holder) = &holder {
             let mut all = self.used.lock();
             let used = all.entry(holder.clone()).or_default();

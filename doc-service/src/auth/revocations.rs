@@ -1,8 +1,8 @@
 //! A second record of revoked access, which outlives a repair or a restore of the cluster
 //! (`docs/decisions/share-link-revocation.md`).
 //!
-//! A revocation is the id of a link, a member, a member's credential, or a version of a document's sharing
-//! settings. It waits in the set `docs:revocations` until it is in the object store.
+//! A revocation is the id of a link, a member, a member's credential, or a version of a member's role or
+//! of sharing settings. It waits in the set `docs:revocations` until it is in the object store.
 
 use std::collections::BTreeSet;
 
@@ -50,7 +50,11 @@ impl Revocations {
 
     /// Restricts a document to administrators if its sharing settings are outdated.
     pub fn restrict(&self, meta: Meta) -> Meta {
-        if self.is_outdated(&meta) { Meta { sharing: Some(Sharing::default()), ..meta } } else { meta }
+        if self.is_outdated(&meta) {
+            Meta { sharing: Sharing::default(), shared_folders: Vec::new(), ..meta }
+        } else {
+            meta
+        }
     }
 
     /// Records new revocations.

@@ -88,7 +88,7 @@ pub fn belongs_to(document: &DocumentId, own: &DocumentId) -> bool {
 }
 
 /// Returns the top-level document of a subdocument, or the document itself if it has no parent.
-pub(super) fn root_document(document: &DocumentId) -> DocumentId {
+pub fn root_document(document: &DocumentId) -> DocumentId {
     parents(document).find_map(|parent| parent.parse().ok()).unwrap_or_else(|| document.clone())
 }
 

@@ -10,6 +10,7 @@ use crate::auth::jwks::{JwksSettings, JwksSource};
 use crate::auth::keys::AUDIENCE;
 use crate::auth::sign_in::OidcSettings;
 use crate::runtime::bad_settings::SettingsError;
+use crate::runtime::mail::MailSettings;
 
 /// Name of the secret file in the data directory.
 pub const SECRET_FILE: &str = "secret";
@@ -70,6 +71,23 @@ pub struct AuthFlags {
         requires = "oidc_issuer"
     )]
     pub oidc_audience: Vec<String>,
+    /// SMTP server for notifications and sign-in links: `smtps://USER:PASSWORD@HOST`, or
+    /// `smtp://USER:PASSWORD@HOST?tls=required` for STARTTLS. Use the environment variable to keep the
+    /// password out of the process list
+    #[arg(
+        long,
+        env = "RUSTIDOCS_SMTP",
+        value_name = "URL",
+        hide_env_values = true,
+        requires_all = ["mail_from", "public_url"]
+    )]
+    pub smtp: Option<String>,
+    /// Sender of emails, such as docs@example.org
+    #[arg(long, env = "RUSTIDOCS_MAIL_FROM", value_name = "ADDRESS", requires = "smtp")]
+    pub mail_from: Option<String>,
+    /// This service's URL for the links in emails, such as `https://docs.example`
+    #[arg(long, env = "RUSTIDOCS_PUBLIC_URL", value_name = "URL", requires = "smtp")]
+    pub public_url: Option<String>,
     /// Additional origins that can use the service, such as `https://app.example`
     #[arg(long, env = "RUSTIDOCS_ALLOW_ORIGIN", value_name = "URL", value_delimiter = ',')]
     pub allow_origin: Vec<String>,
@@ -89,6 +107,8 @@ pub struct AuthSettings {
     pub jwks: Option<JwksSettings>,
     /// The identity provider for members.
     pub oidc: Option<OidcSettings>,
+    /// The SMTP server, if the service sends email.
+    pub mail: Option<MailSettings>,
     /// The origins that can use the service.
     pub allowed_origins: AllowedOrigins,
 }
@@ -177,7 +197,9 @@ impl AuthSettings {
             return Err(bad("--allow-host", host, "expected HOST or HOST:PORT, such as docs.example".into()));
         }
         let allowed_origins = AllowedOrigins { origins, hosts: flags.allow_host, checks_host: is_open };
-        Ok(AuthSettings { secret_file, public_key, jwks, oidc, allowed_origins })
+        let (from, url) = (flags.mail_from.unwrap_or_default(), flags.public_url.unwrap_or_default());
+        let mail = flags.smtp.map(|smtp| MailSettings::new(&smtp, &from, &url)).transpose()?;
+        Ok(AuthSettings { secret_file, public_key, jwks, oidc, mail, allowed_origins })
     }
 }
 

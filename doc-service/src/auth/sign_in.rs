@@ -9,13 +9,14 @@ use rustidocs_document::users::member::{AuditAction, MemberState, TeamMember};
 use rustidocs_oidc::{BoxFuture, HttpRequest, HttpResponse, OidcUser, Provider};
 use rustidocs_runtime::client::Encryption;
 use rustidocs_runtime::time::{Duration, timeout};
-use shared::limits::{JWKS_BYTES_MAX, MEMBERS_MAX};
+use shared::limits::{JWKS_BYTES_MAX, MEMBERS_MAX, SIGN_IN_LINK_MINUTES};
 
 use super::authorizer::now_secs;
 use super::claims::{TokenValidationError, is_valid_user};
 use super::jwks::JwksSource;
 use super::members::{Account, MemberCredential, MemberError, Team};
 use super::{AccessDenied, AccessRole, Auth, Claims};
+use crate::runtime::announce::PermissionChange;
 use crate::runtime::fetch::{Failure, FetchResponse, fetch};
 
 /// Timeout for one request to the identity provider.
@@ -28,6 +29,27 @@ pub struct OidcSettings {
     pub provider: Provider,
     /// Lowercase email domains whose users can join without an invitation.
     pub domains: Vec<String>,
+}
+
+impl Account {
+    /// Returns an invitation to send by email. A recent one is reused, so that a stranger who keeps
+    /// requesting links cannot invalidate it.
+    pub fn sign_in_link(&mut self) -> (TeamMember, String, MemberCredential) {
+        let (now, lifetime) = (now_secs(), SIGN_IN_LINK_MINUTES * 60);
+        self.passes.retain(|_, pass| !pass.is_mailed || pass.is_valid());
+        let is_recent = |pass: &MemberCredential| pass.is_mailed && pass.expires > Some(now + lifetime / 2);
+        if let Some((id, pass)) = self.passes.iter().find(|(_, pass)| is_recent(pass)) {
+            return (self.member.clone(), id.clone(), pass.clone());
+        }
+        let (expires, by) = (Some(now + lifetime), Some(self.member.id.clone()));
+        self.issue(MemberCredential {
+            is_invitation: true,
+            is_mailed: true,
+            expires,
+            by,
+            ..Default::default()
+        })
+    }
 }
 
 impl Auth {
@@ -115,7 +137,7 @@ impl Auth {
             )
             .await;
         // Signing in can end other sessions.
-        self.broadcast_permission_change(None).await;
+        self.broadcast_permission_change(PermissionChange::Sessions(issued.0.id.clone())).await;
         let token = self.sign_credential(&issued).unwrap_or_default();
         (issued.0, token)
     }
@@ -148,14 +170,14 @@ fn find_or_create_member(
     let has_email = |it: &Account| email.is_some() && it.member.email == email;
     let has_subject = |it: &Account| it.subject.as_ref() == Some(&person.subject);
     let is_linked = |it: &Account| it.issuer.as_ref() == Some(&person.issuer);
-    let known = team.0.values().filter(|it| match (&it.issuer, &it.subject) {
+    let known = team.accounts.values().filter(|it| match (&it.issuer, &it.subject) {
         _ if is_linked(it) => has_subject(it),
         // The subject may come from another provider, so it proves nothing without the address.
         (None, Some(_)) => has_subject(it) && has_email(it),
         _ => has_email(it),
     });
     let known = known.min_by_key(|it| (it.member.state == MemberState::Removed, !is_linked(it)));
-    let is_unconfirmed = team.0.values().any(|it| it.issuer.is_none() && has_subject(it));
+    let is_unconfirmed = team.accounts.values().any(|it| it.issuer.is_none() && has_subject(it));
     let refused = |words: String| Err(MemberError::Conflict(words));
     match (known.map(|account| &account.member), email.clone()) {
         (Some(member), _) if member.state == MemberState::Removed => {
@@ -223,7 +245,7 @@ mod tests {
         assert_eq!(sign_in_at("old", &mut team, "1", "ana@team.example"), ana);
         assert_eq!(sign_in_at("old", &mut team, "1", "renamed@team.example"), ana);
         let eve = sign_in_at("new", &mut team, "1", "eve@team.example").unwrap();
-        let eve = &team.0[&eve].member;
+        let eve = &team.accounts[&eve].member;
         assert_eq!((&eve.name[..], eve.role), ("eve@team.example", AccessRole::Write));
         assert_eq!(sign_in_at("new", &mut team, "2", "ana@team.example"), ana);
     }

@@ -31,6 +31,11 @@ impl Authorship {
         Authorship { is_named: author.name.is_some(), encoded: author.encode().into(), author }
     }
 
+    /// Returns true if the author uses a share link.
+    pub fn is_guest(&self) -> bool {
+        self.author.link.is_some()
+    }
+
     /// Returns the author encoded as JSON. The result is empty if there is no author.
     pub fn encoded(&self) -> Bytes {
         self.encoded.clone()

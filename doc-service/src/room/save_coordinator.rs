@@ -129,6 +129,7 @@ impl Actor {
             id: self.id.clone(),
             options: self.options,
             weight: self.room.size().weight(),
+            stored_bytes: self.room.size().stored_bytes(),
             holder: self.context.holder.clone(),
             covers: self.saving.covers,
             position: self.position,

@@ -4,11 +4,13 @@
 //! The size is measured whenever the state is written. Between measurements, each edit is assumed to add its
 //! worst-case size.
 
+use rustidocs_document::users::member::Budget;
 use rustidocs_runtime::time::{Duration, Instant};
 
 use crate::room::save::job::StateRequirement;
 use crate::room::save::load::Size;
 use crate::runtime::outbox::CloseReason;
+use crate::store::budgets::mib;
 use crate::store::memory::Reservation;
 
 /// The state is rewritten when the log exceeds this fraction of the state's size. This keeps the cost of
@@ -45,6 +47,9 @@ impl DocumentSize {
         // The memory estimate for the log is an upper bound. An overestimate must not permanently prevent the
         // document from opening.
         let weight = (state.weight + log.weight).min(reservation.memory().load_limit());
+        if reservation.owner().is_some_and(|owner| !owner.can_open(weight)) {
+            return Err(CloseReason::Full("of the owner's large documents are open"));
+        }
         if !reservation.try_resize(weight) {
             return Err(NO_MEMORY);
         }
@@ -59,6 +64,36 @@ impl DocumentSize {
     /// Returns the size of the edits made since the state was last written.
     pub fn log(&self) -> Size {
         self.log
+    }
+
+    /// Returns the encoded size of the state and the log, in bytes.
+    pub fn stored_bytes(&self) -> usize {
+        self.state.bytes + self.log.bytes
+    }
+
+    /// Checks an edit that adds at most `growth` against the owner's budget. In a document without an owner,
+    /// guests have the default memory budget.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`CloseReason::OverBudget`], or [`CloseReason::Full`] if the edit may fit later.
+    pub fn check_budget(&mut self, growth: usize, is_guest: bool, now: Instant) -> Result<(), CloseReason> {
+        let weight = self.weight() + growth;
+        let exceeded = match self.reservation.owner() {
+            Some(owner) => owner.exceeded_by(self.reservation.bytes(), weight),
+            None => (is_guest && weight > mib(Budget::DEFAULT.memory_mib)).then_some("memory"),
+        };
+        match exceeded {
+            // The estimate for the log may be too high.
+            Some("memory")
+                if self.log.weight >= growth && self.asks_after.is_none_or(|after| now >= after) =>
+            {
+                self.is_asked = true;
+                Err(CloseReason::Full("edits at once"))
+            }
+            Some(resource) => Err(CloseReason::OverBudget(resource)),
+            None => Ok(()),
+        }
     }
 
     /// Decides whether to accept an edit that adds at most `growth`.

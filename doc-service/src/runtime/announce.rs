@@ -12,15 +12,26 @@ pub async fn publish(client: &Client, channel: &str, message: &Value) {
     }
 }
 
-/// Notifies all services that permissions have changed, either for one document or globally, so that they
-/// reauthorize their open connections.
-pub async fn permissions_changed(client: &Client, document: Option<&DocumentId>) {
-    publish(
-        client,
-        CONTROL_CHANNEL,
-        &json!({ "event": "links", "document": document.map(DocumentId::as_str) }),
-    )
-    .await;
+/// The permissions that a change may have affected.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum PermissionChange {
+    /// Anyone's permissions.
+    All,
+    /// The sessions of the member with this id.
+    Sessions(String),
+    /// Access to one document.
+    Document(DocumentId),
+}
+
+/// Notifies all services that permissions have changed, so that they reauthorize the affected connections.
+pub async fn permissions_changed(client: &Client, change: &PermissionChange) {
+    let mut message = json!({ "event": "links", "document": null });
+    match change {
+        PermissionChange::All => {}
+        PermissionChange::Sessions(member) => message["member"] = json!(member),
+        PermissionChange::Document(id) => message["document"] = json!(id.as_str()),
+    }
+    publish(client, CONTROL_CHANNEL, &message).await;
 }
 
 /// Notifies all services that a document was deleted, so they close it.

@@ -5,6 +5,7 @@
 //! - `problems`: decides what is wrong, and which machine is at fault.
 //! - [`fetch`]: outgoing HTTP requests. [`ticker`]: aligns timers so that they fire together.
 //! - [`bad_settings`]: the error for an invalid flag. [`notifications`]: change notifications for the apps.
+//! - [`rate`]: rate limits. [`mail`]: outgoing email.
 
 pub mod announce;
 pub mod bad_settings;
@@ -12,8 +13,10 @@ pub mod cluster_status;
 pub mod fetch;
 pub mod health;
 pub mod log;
+pub mod mail;
 pub mod metrics;
 pub mod notifications;
 pub mod outbox;
 mod problems;
+pub mod rate;
 pub mod ticker;

@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures_util::future::try_join_all;
 use rustidocs_catalog::{Catalog, comment_keys};
 use rustidocs_document::catalog::Meta;
+use rustidocs_document::users::Author;
 use rustidocs_editor::comments::Thread;
 use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
 use rustidocs_runtime::rng;
@@ -24,6 +25,11 @@ use crate::store::history::{self, HistoryStore};
 
 /// Maximum JSON size of a document's threads, in bytes.
 const THREADS_BYTES_MAX: usize = 2 << 20;
+
+/// Maximum size of the comments by one share link, by all links together, and by one other user, in bytes.
+const LINK_BYTES_MAX: usize = THREADS_BYTES_MAX / 8;
+const GUESTS_BYTES_MAX: usize = THREADS_BYTES_MAX / 2;
+const USER_BYTES_MAX: usize = THREADS_BYTES_MAX / 4;
 
 /// Number of recent commands and deleted ids stored per document.
 const DONE_MAX: i64 = 10_000;
@@ -111,7 +117,7 @@ impl<'a> Comments<'a> {
         (id, digest): (&str, &str),
         change: impl Fn(&mut Threads) -> Result<(), E>,
     ) -> Result<Threads, E> {
-        let (meta_key, owner) = (self.id.meta_key(), meta.sharing.as_ref().map(|it| it.owner.as_str()));
+        let (meta_key, owner) = (self.id.meta_key(), meta.sharing.owner());
         let keys = [&self.hash, &meta_key];
         for _ in 0..TRIES {
             let created = Command::new("HGET").key(&meta_key).arg("created");
@@ -299,6 +305,28 @@ async fn check_needs_attention(
     };
     let people: Option<BTreeSet<String>> = json.as_bytes().and_then(|it| serde_json::from_slice(it).ok());
     Ok(people.is_some_and(|people| people.contains(person)).then_some(id))
+}
+
+/// Returns the space that an author's comments use, and its limit, for each limit that applies to them.
+pub fn space_used_by(threads: &Threads, author: &Author) -> Vec<(usize, usize)> {
+    let size = |is_counted: &dyn Fn(&Author) -> bool| {
+        let mut bytes = 0;
+        for thread in threads.values() {
+            for (at, comment) in thread.comments.iter().enumerate().filter(|(_, it)| is_counted(&it.author)) {
+                let extras = (at == 0).then_some((&thread.anchor, &thread.suggestion));
+                bytes += json!((comment, extras)).to_string().len();
+            }
+        }
+        bytes
+    };
+    match author {
+        Author { link: Some(_), .. } => vec![
+            (size(&|it| it.link == author.link), LINK_BYTES_MAX),
+            (size(&|it| it.link.is_some()), GUESTS_BYTES_MAX),
+        ],
+        Author { id: Some(_), .. } => vec![(size(&|it| it.id == author.id), USER_BYTES_MAX)],
+        Author { .. } => Vec::new(),
+    }
 }
 
 /// Generates a random id for a command that was sent without an id.

@@ -13,7 +13,7 @@ use rustidocs_sheet::Workbook;
 use shared::limits::CALCULATIONS_MAX;
 use shared::names::DocumentId;
 
-use crate::auth::{PermitPool, PoolPermit};
+use crate::auth::{Holder, PermitPool, PoolPermit};
 use crate::store::catalog::CatalogError;
 
 /// Timeout applied separately to starting a calculation and to waiting for its results. It is longer than the
@@ -180,13 +180,13 @@ impl ExportLimiter {
         }
     }
 
-    /// Acquires a permit for this [holder](crate::auth::Claims::user_key). The permit is released when it is
+    /// Acquires a permit for this [holder](crate::auth::Claims::holder). The permit is released when it is
     /// dropped.
     ///
     /// # Errors
     ///
     /// Returns [`CatalogError::Busy`] if the queue is full or the wait times out.
-    pub async fn acquire(&self, holder: Option<String>) -> Result<PoolPermit, CatalogError> {
+    pub async fn acquire(&self, holder: Option<Holder>) -> Result<PoolPermit, CatalogError> {
         let _waiting = self.waiting.try_acquire(holder.clone()).ok_or(CatalogError::Busy)?;
         timeout(TURN_DEADLINE, self.turns.acquire(holder)).await.map_err(|_| CatalogError::Busy)
     }

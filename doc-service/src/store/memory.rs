@@ -17,6 +17,7 @@ use rustidocs_runtime::time::{Duration, timeout};
 use shared::limits::DOCUMENT_WEIGHT_BYTES_MAX;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use crate::store::budgets::{OwnerUsage, Owners};
 use crate::store::catalog::CatalogError;
 
 /// Maximum memory size, in bytes, for which work runs inline. Up to this size, running inline is faster than
@@ -37,6 +38,8 @@ const COPY_DEADLINE: Duration = Duration::from_secs(20);
 /// A service's memory budget for documents.
 #[derive(Debug)]
 pub struct MemoryBudget {
+    /// Each owner's share.
+    pub owners: Owners,
     bound: usize,
     reserved: AtomicUsize,
     copies: Arc<Semaphore>,
@@ -46,6 +49,7 @@ pub struct MemoryBudget {
 #[derive(Debug)]
 pub struct Reservation {
     memory: Arc<MemoryBudget>,
+    owner: Option<Arc<OwnerUsage>>,
     bytes: usize,
 }
 
@@ -53,7 +57,7 @@ impl MemoryBudget {
     /// Creates a budget with no reservations. `bound` is the limit in bytes.
     pub fn new(bound: usize) -> MemoryBudget {
         let copies = Arc::new(Semaphore::new(bound / 4 / COPY_UNIT_BYTES));
-        MemoryBudget { bound, reserved: AtomicUsize::new(0), copies }
+        MemoryBudget { owners: Owners::default(), bound, reserved: AtomicUsize::new(0), copies }
     }
 
     /// Returns the memory usage above which a document rejects edits, in bytes.
@@ -74,7 +78,12 @@ impl MemoryBudget {
 
     /// Creates an empty reservation.
     pub fn reserve(self: &Arc<Self>) -> Reservation {
-        Reservation { memory: self.clone(), bytes: 0 }
+        self.reserve_for(None)
+    }
+
+    /// Creates an empty reservation that also counts toward the budget of a document's owner.
+    pub fn reserve_for(self: &Arc<Self>, owner: Option<&str>) -> Reservation {
+        Reservation { memory: self.clone(), owner: owner.map(|id| self.owners.get(id)), bytes: 0 }
     }
 
     /// Waits until there is enough memory to copy a document. The memory is released when the permit is
@@ -129,6 +138,24 @@ impl Reservation {
         &self.memory
     }
 
+    /// Returns the usage of the document's owner, if it has one.
+    pub fn owner(&self) -> Option<&OwnerUsage> {
+        self.owner.as_deref()
+    }
+
+    /// Returns the reserved bytes.
+    pub fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// Updates the size and the owner's usage, and returns the old size.
+    fn record(&mut self, bytes: usize) -> usize {
+        if let Some(owner) = &self.owner {
+            owner.memory.fetch_add(bytes.wrapping_sub(self.bytes), Ordering::Relaxed);
+        }
+        std::mem::replace(&mut self.bytes, bytes)
+    }
+
     /// Resizes the reservation if the budget allows it. Returns true on success.
     pub fn try_resize(&mut self, bytes: usize) -> bool {
         let open_max = self.memory.bound / 4 * 3;
@@ -137,7 +164,7 @@ impl Reservation {
         let has_room =
             self.memory.reserved.fetch_update(Ordering::Relaxed, Ordering::Relaxed, resized).is_ok();
         if has_room {
-            self.bytes = bytes;
+            self.record(bytes);
         }
         has_room
     }
@@ -146,7 +173,8 @@ impl Reservation {
     /// use.
     pub fn resize(&mut self, bytes: usize) {
         self.memory.reserved.fetch_add(bytes, Ordering::Relaxed);
-        self.memory.reserved.fetch_sub(std::mem::replace(&mut self.bytes, bytes), Ordering::Relaxed);
+        let old = self.record(bytes);
+        self.memory.reserved.fetch_sub(old, Ordering::Relaxed);
     }
 }
 

@@ -4,12 +4,16 @@
 //! - [`history`]: versions and the trash, in an object store.
 //! - [`comments`]: comment threads. [`webhooks`]: subscriptions and their delivery queue.
 //! - [`export`]: readable forms of a document. [`memory`]: the memory budget for open documents.
-//! - [`redaction`]: documents without their deleted content.
+//! - [`redaction`]: documents without their deleted content. [`budgets`]: each owner's memory and storage.
+//! - [`inbox`]: members' notifications. [`audit`]: archives and searches the audit log.
 
+pub mod audit;
+pub mod budgets;
 pub mod catalog;
 pub mod comments;
 pub mod export;
 pub mod history;
+pub mod inbox;
 pub mod memory;
 pub mod redaction;
 pub mod search;

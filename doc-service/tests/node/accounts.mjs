@@ -1,10 +1,15 @@
-// A signed-in member opens links that belong to other members, and manages their sessions.
+// A signed-in member opens links that belong to other members, and manages members, folders and requests.
 
+import { readFile } from 'node:fs/promises'
 import { accessible, faults, person, serve } from './chromium.mjs'
 
 const page = await person('Ana')
 const press = name => page.getByRole('button', { name, exact: true }).click()
 const isSignedInAs = name => page.getByRole('banner').getByText(name).waitFor()
+
+/** Saves a screenshot if `RUSTIDOCS_SCREENSHOTS` names a directory. */
+const shot = (name, of = page) =>
+  process.env.RUSTIDOCS_SCREENSHOTS && of.screenshot({ path: `${process.env.RUSTIDOCS_SCREENSHOTS}/${name}.png` })
 
 async function open (fragment) {
   await page.goto('about:blank')
@@ -42,6 +47,79 @@ await serve({
     await accessible(page)
     await press('Sign out: 127.0.0.1')
     await page.getByText('Not signed in on any device.').waitFor()
+    await page.keyboard.press('Escape')
+    await shot('members')
+    await press('Budget of Mal')
+    await page.getByLabel('Storage (MiB)').fill('64')
+    await shot('budget')
+    await press('Save')
+    await page.getByLabel('Storage (MiB)').waitFor({ state: 'detached' })
     return faults
+  },
+
+  async shareFolder () {
+    const newDocument = async () => {
+      await press('New document')
+      await page.locator('.cm-content').waitFor()
+    }
+    await page.goto('/')
+    await newDocument()
+    await page.goto('/')
+    await page.locator('.row .more').first().click()
+    await page.getByRole('menuitem', { name: 'Move to folder' }).click()
+    await page.getByLabel('Folder', { exact: true }).fill('Work')
+    await page.keyboard.press('Enter')
+    await press('Work')
+    await press('Share folder')
+    await page.getByLabel('Add people…').selectOption({ label: 'Ben' })
+    await page.getByRole('button', { name: 'Stop sharing' }).waitFor()
+    await accessible(page)
+    await shot('share-folder')
+    await press('Close')
+    await press('Rename folder')
+    await page.getByLabel('Folder', { exact: true }).fill('Archive/Work')
+    await page.keyboard.press('Enter')
+    await page.getByRole('button', { name: 'Archive/Work (shared)', pressed: true }).waitFor()
+    await shot('folder')
+    await newDocument()
+    await press('Share')
+    await page.getByText('Also shared through the folder “Archive/Work”.').waitFor()
+    await shot('share')
+    return faults
+  },
+
+  async requestAccess ({ cleo, id }) {
+    const other = await person('Cleo')
+    await other.goto(`/#join=${cleo}`)
+    await other.getByRole('button', { name: 'Sign in' }).click()
+    await other.getByRole('button', { name: 'Inbox' }).waitFor()
+    await other.goto(`/d/${id}`)
+    await other.getByRole('button', { name: 'Request access' }).waitFor()
+    await shot('request', other)
+    await other.getByRole('button', { name: 'Request access' }).click()
+    await other.getByText('its owner has been asked').waitFor()
+    await page.goto('/')
+    await press('Inbox (1)')
+    await page.getByText('Cleo requested access to “Pay”').waitFor()
+    await accessible(page)
+    await shot('inbox')
+    await page.getByRole('button', { name: 'Give access' }).click()
+    await page.getByText('You’re all caught up.').waitFor()
+    await other.goto('/')
+    await other.getByRole('button', { name: 'Inbox (1)' }).click()
+    await other.getByRole('button', { name: /^Open: Eve shared/ }).click()
+    await other.locator('.cm-content').waitFor()
+
+    await press('Close')
+    await press('Main menu')
+    await page.getByRole('menuitem', { name: 'Audit log' }).click()
+    await page.getByText('Cleo requested access').waitFor()
+    await page.getByLabel('User').selectOption({ label: 'Cleo' })
+    await page.getByText('Eve shared').first().waitFor({ state: 'detached' })
+    await accessible(page)
+    await shot('audit')
+    const [download] = await Promise.all([page.waitForEvent('download'), press('Export')])
+    const csv = await readFile(await download.path(), 'utf8')
+    return [...faults, ...(csv.includes('requested_access') && !csv.includes('"Eve"') ? [] : [csv])]
   }
 })

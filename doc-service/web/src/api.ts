@@ -141,12 +141,12 @@ const json = async <T>({ status, content }: ApiResponse): Promise<T> =>
   (status === 204 ? null : JSON.parse(await content.text())) as T
 
 async function reason(answer: ApiResponse): Promise<string> {
-  const { error } = await json<ProblemDetails>(answer).catch(() => ({ error: undefined }))
+  const { error, code } = await json<ProblemDetails>(answer).catch((): Partial<ProblemDetails> => ({}))
   switch (answer.status) {
     case 401:
       return messages.noToken
     case 403:
-      return messages.notAllowed
+      return code === 'folder_access' ? messages.refused(error ?? '') : messages.notAllowed
     case 404:
       return messages.noDocument
     case 502:

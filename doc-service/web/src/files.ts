@@ -163,7 +163,8 @@ export async function saveFile({ id, title }: DocumentInfo, format: Format): Pro
 }
 
 /** Triggers a file download. */
-function save(content: Blob, name: string): void {
+/** Offers a file to the user as a download. */
+export function save(content: Blob, name: string): void {
   const address = URL.createObjectURL(content)
   h('a', { href: address, download: name.replace(/[/\\]/g, '-') }).click()
   setTimeout(() => URL.revokeObjectURL(address), 10_000)

@@ -1,7 +1,7 @@
 //! Detects and repairs corruption in a closed store. See FORMAT.md, "What to do about damage".
 
 use std::fmt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use rustidocs_runtime::fs;
 use shared::limits::{RANGES, SLOTS_PER_RANGE};
@@ -52,6 +52,12 @@ pub fn format_slot_range(range: usize) -> String {
     format!("{}-{}", range * SLOTS_PER_RANGE, (range + 1) * SLOTS_PER_RANGE - 1)
 }
 
+/// Returns the path of the empty file that shows that [`RepairMode::Cut`] may have lost writes to a range.
+/// The store's user removes it after acting on it.
+pub fn loss_marker(dir: &Path, range: usize) -> PathBuf {
+    dir.join(format!("repaired-{range:02}"))
+}
+
 /// Reads all of a store's files. As on startup, it first replays any journal left by a crash. If that fails,
 /// the ranges are not read.
 ///
@@ -100,6 +106,9 @@ pub fn repair(dir: &Path, remedy: RepairMode) -> Result<RepairReport, Error> {
         if is_journal && matches!(remedy, RepairMode::Lossless) {
             return Err(error);
         } else if is_journal {
+            if let RepairMode::Cut(_) = remedy {
+                (0..RANGES).try_for_each(|range| mark_loss(dir, range).map(drop))?;
+            }
             write_id(&layout)?;
             salvage::back_up_file(&layout.journal())?;
             notes.push(format!("{error}. The writes in that journal record may be lost."));
@@ -123,7 +132,13 @@ pub fn repair(dir: &Path, remedy: RepairMode) -> Result<RepairReport, Error> {
     for (damage, range) in left.iter().zip(ranges) {
         let done = match remedy {
             RepairMode::Cut(slot_of) => {
-                salvage::salvage_valid_records(&layout.range(range), slot_of, &mut discarded)?
+                // The marker comes first, in case the repair is interrupted.
+                let is_new = mark_loss(dir, range)?;
+                let done = salvage::salvage_valid_records(&layout.range(range), slot_of, &mut discarded)?;
+                if is_new && done == salvage::NOTHING_LOST {
+                    disk::remove(&loss_marker(dir, range))?;
+                }
+                done
             }
             _ => salvage::mark_for_resync(&layout.range(range))
                 .map(|()| "They will be restored from another node.".into())?,
@@ -131,6 +146,16 @@ pub fn repair(dir: &Path, remedy: RepairMode) -> Result<RepairReport, Error> {
         notes.push(format!("{damage}. {done}"));
     }
     Ok(RepairReport { notes, left: damaged_ranges(&layout)?, discarded })
+}
+
+/// Creates a range's [`loss_marker`]. Returns false if it already exists.
+fn mark_loss(dir: &Path, range: usize) -> Result<bool, Error> {
+    let marker = loss_marker(dir, range);
+    if fs::metadata(&marker).is_ok() {
+        return Ok(false);
+    }
+    fs::create_private(&marker, b"").io_context("cannot create", &marker)?;
+    disk::sync_dir(dir).map(|()| true)
 }
 
 fn lock(dir: &Path) -> Result<(StoreLayout, DirectoryLock), Error> {

@@ -21,6 +21,8 @@ use crate::log::reader::walk;
 use crate::manifest::{InstallError, Manifest};
 use crate::record::{CUTS_SLOT, Items, RECORD_HEADER_BYTES, RecordHeader, offset_at, record_crc};
 
+pub(super) const NOTHING_LOST: &str = "No data was lost.";
+
 const BASE_LOST: &str = "everything written before their last rewrite";
 
 /// Backs up a file, if it exists, under a name that the store ignores.
@@ -95,7 +97,7 @@ pub(super) fn salvage_valid_records(
 }
 
 fn describe(lost: &[String]) -> String {
-    if lost.is_empty() { "No data was lost.".to_owned() } else { format!("Lost: {}.", lost.join("; ")) }
+    if lost.is_empty() { NOTHING_LOST.to_owned() } else { format!("Lost: {}.", lost.join("; ")) }
 }
 
 /// Backs up all of a range's files. Returns an unused file number.

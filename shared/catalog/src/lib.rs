@@ -5,11 +5,11 @@ pub mod notifications;
 
 use notifications::ChangeTopic;
 use rustidocs_document::catalog::meta::LAST_FIELD;
-use rustidocs_document::catalog::{Meta, MetaLookup, Search, Sharing};
+use rustidocs_document::catalog::{Meta, MetaLookup, Search};
 use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
 use rustidocs_runtime::time::{Duration, now_ms};
 use shared::limits::DOCUMENTS_LISTED_MAX;
-use shared::names::{DocumentId, workspace_key};
+use shared::names::{DocumentId, QUARANTINED_FIELD, workspace_key};
 use shared::resp::Value;
 
 /// How long a deleted document's tombstone is kept. A client that was offline for less than this time cannot
@@ -47,8 +47,8 @@ impl Catalog {
     pub async fn create(&self, meta: &Meta, content: Vec<Command>) -> Result<bool, ClientError> {
         let (id, key, has_content) = (&meta.id, meta.id.meta_key(), !content.is_empty());
         self.client.check_settings(&key).await?;
-        let mut commands = set_missing_fields(meta);
-        commands.push(Command::new("HDEL").key(&key).arg("deleted"));
+        let mut commands = vec![Command::new("HDEL").key(&key).arg("deleted").arg(QUARANTINED_FIELD)];
+        commands.extend(set_missing_fields(meta));
         commands.push(Command::new("PERSIST").key(&key));
         commands.extend(content);
         let keys = [key.clone(), id.snapshot_key(), id.state_key(), id.log_key()];
@@ -179,16 +179,24 @@ impl Catalog {
     /// Returns [`ClientError::Unsafe`] if a primary is configured in a way that could lose the write, or a
     /// different [`ClientError`] if the cluster is unreachable or rejects a command.
     pub async fn set(&self, id: &DocumentId, fields: &[(&str, &str)]) -> Result<bool, ClientError> {
+        let set = Command::new("HSET").key(id.meta_key());
+        self.update(id, vec![fields.iter().fold(set, |set, (name, value)| set.arg(name).arg(value))]).await
+    }
+
+    /// Runs commands on a document's metadata atomically. Returns false if the document does not exist.
+    ///
+    /// # Errors
+    ///
+    /// Returns the same errors as [`Catalog::set`].
+    pub async fn update(&self, id: &DocumentId, commands: Vec<Command>) -> Result<bool, ClientError> {
         let key = id.meta_key();
         self.client.check_settings(&key).await?;
-        let set =
-            fields.iter().fold(Command::new("HSET").key(&key), |set, (name, value)| set.arg(name).arg(value));
         let exists = |found: &[Value]| found.first().and_then(Value::as_int) == Some(1);
         for _ in 0..CREATE_TRIES {
             let read = vec![Command::new("HEXISTS").key(&key).arg("created")];
             match self
                 .client
-                .watched_transaction(&[&key], read, |found| exists(found).then(|| vec![set.clone()]))
+                .watched_transaction(&[&key], read, |found| exists(found).then(|| commands.clone()))
                 .await?
             {
                 WatchOutcome::Changed => {}
@@ -306,17 +314,16 @@ pub fn set_missing_fields(meta: &Meta) -> Vec<Command> {
         ("workspace", meta.workspace.clone()),
         ("modified", meta.modified.to_string()),
         ("schema", meta.schema.to_string()),
+        ("sharing", meta.sharing.to_json()),
+        ("sharing_version", meta.sharing_version.to_string()),
     ];
     let key = meta.id.meta_key();
     let optional = [
         ("keep_deleted", if meta.keep_deleted { "1".to_owned() } else { String::new() }),
         ("folder", meta.folder.clone()),
         ("changed_by", meta.changed_by.clone()),
-        (
-            "sharing_version",
-            if meta.sharing_version > 0 { meta.sharing_version.to_string() } else { String::new() },
-        ),
-        ("sharing", meta.sharing.as_ref().map(Sharing::to_json).unwrap_or_default()),
+        ("shared_folders", meta.shared_folders.join(" ")),
+        (QUARANTINED_FIELD, if meta.quarantined { "1".to_owned() } else { String::new() }),
     ];
     let fields = fields.into_iter().chain(optional.into_iter().filter(|(_, value)| !value.is_empty()));
     fields.map(|(name, value)| Command::new("HSETNX").key(&key).arg(name).arg(value)).collect()

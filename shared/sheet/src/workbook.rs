@@ -257,6 +257,15 @@ impl Sheet {
         &self.locale
     }
 
+    /// Returns true if the sheet is hidden, or has rows or columns that are hidden, filtered or collapsed.
+    pub fn hides_content(&self) -> bool {
+        self.properties.hidden
+            || [&self.rows, &self.cols].into_iter().any(|lines| {
+                lines.collapsed().next().is_some()
+                    || lines.iter_attributes().iter().any(|(_, it)| it.hidden || it.filtered)
+            })
+    }
+
     /// Returns the sheet settings.
     pub fn properties(&self) -> &super::SheetProperties {
         &self.properties

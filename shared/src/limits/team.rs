@@ -22,7 +22,19 @@ pub const LINK_CHAIN_MAX: usize = 8;
 /// Maximum number of concurrent sign-ins waiting on the identity provider.
 pub const SIGN_INS_MAX: usize = 32;
 
-/// Maximum number of entries in the audit log. Failed sign-ins are stored separately, with the same limit.
+/// Minutes until a sign-in link that was sent by email expires.
+pub const SIGN_IN_LINK_MINUTES: u64 = 15;
+
+/// Maximum number of shared folders that one member can own.
+pub const MEMBER_FOLDERS_MAX: usize = 200;
+
+/// Maximum number of items in a member's inbox. At the limit, the oldest item is removed.
+pub const INBOX_ITEMS_MAX: usize = 200;
+
+/// Days for which the object store keeps audit log entries.
+pub const AUDIT_DAYS: u64 = 400;
+
+/// Maximum number of entries in each audit log stream while they cannot be moved to an object store.
 pub const AUDIT_ENTRIES_MAX: usize = 100_000;
 
 /// Maximum number of audit log entries per response.

@@ -52,6 +52,8 @@ pub struct DocumentDetails {
     pub excerpt: Option<String>,
     /// True if the document cannot be read from the cluster.
     pub damaged: bool,
+    /// True if an administrator must confirm who has access after a repair.
+    pub quarantined: bool,
 }
 
 /// A filter on the list. The default matches everything.
@@ -88,6 +90,8 @@ pub enum DirectoryRequest {
         kind: DocumentKind,
         /// The document title.
         title: String,
+        /// The folder. Ignored without a document service.
+        folder: Option<String>,
     },
     /// Renames a document.
     Rename(DocumentId, String),
@@ -160,9 +164,10 @@ impl Directory {
         id: Option<DocumentId>,
         kind: DocumentKind,
         title: &str,
+        folder: Option<&str>,
     ) -> Result<(DocumentId, DocumentKind), DirectoryError> {
         match self {
-            Directory::Service(service) => service.create(id, kind, title).await,
+            Directory::Service(service) => service.create(id, kind, title, folder).await,
             Directory::Cluster(cluster) => cluster.create(id, kind, title).await,
         }
     }
@@ -188,7 +193,7 @@ impl Directory {
                 _ => {}
             }
         }
-        Ok(self.create(Some(id.clone()), kind, id.as_str()).await?.1)
+        Ok(self.create(Some(id.clone()), kind, id.as_str(), None).await?.1)
     }
 
     /// A document's kind, or `None` if it does not exist.

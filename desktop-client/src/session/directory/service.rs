@@ -104,8 +104,9 @@ impl ServiceDirectory {
         id: Option<DocumentId>,
         kind: DocumentKind,
         title: &str,
+        folder: Option<&str>,
     ) -> Result<(DocumentId, DocumentKind), DirectoryError> {
-        let mut wanted = json!({ "kind": kind.as_str(), "title": title });
+        let mut wanted = json!({ "kind": kind.as_str(), "title": title, "folder": folder });
         if let Some(id) = &id {
             wanted["id"] = json!(id.as_str());
         }
@@ -294,7 +295,7 @@ mod tests {
             };
             let id = "plan".parse().unwrap();
             tokio::select! {
-                made = directory.create(Some(id), DocumentKind::Sheet, "plan") => made.map(|(_, kind)| kind),
+                made = directory.create(Some(id), DocumentKind::Sheet, "plan", None) => made.map(|(_, kind)| kind),
                 () = answers => unreachable!("it waits for ever"),
             }
         })

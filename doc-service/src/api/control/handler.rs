@@ -26,9 +26,7 @@ pub async fn handle_request(replicas: &Replicas, message: ControlMessage) {
             }
             return;
         }
-        ControlMessage::Links(document) => {
-            return service.auth.handle_permission_change(document.and_then(|id| id.parse().ok()).as_ref());
-        }
+        ControlMessage::Links(change) => return service.auth.handle_permission_change(change),
         ControlMessage::Invalid { id, reply, why } => {
             if !try_claim(service, &id).await {
                 return;

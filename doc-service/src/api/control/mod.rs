@@ -21,6 +21,7 @@ use shared::names::CONTROL_CHANNEL;
 use tokio::sync::Semaphore;
 
 use crate::replica::Replicas;
+use crate::runtime::announce::PermissionChange;
 
 /// Delay between attempts to restore a rejected subscription.
 const RESUBSCRIBE_DELAY: Duration = Duration::from_secs(1);
@@ -48,7 +49,7 @@ pub async fn serve(replicas: Arc<Replicas>, mut subscription: Subscription) {
                 if event.is_none() {
                     subscription = resubscribe(&replicas.service().client).await;
                 }
-                replicas.service().auth.recheck_permissions(None);
+                replicas.service().auth.recheck_permissions(PermissionChange::All);
                 replicas.service().catalog.webhooks.reload();
                 continue;
             }

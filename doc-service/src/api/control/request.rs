@@ -5,6 +5,7 @@ use serde_json::{Map, Value};
 use shared::limits::{CONTROL_NAME_BYTES_MAX, CONTROL_REQUEST_BYTES_MAX};
 
 use crate::replica::calls::call::Rendering;
+use crate::runtime::announce::PermissionChange;
 
 /// One request. CONTROL.md lists the fields of each `op`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -118,7 +119,7 @@ pub enum ControlMessage {
     Deleted(String),
     /// Another service changed this document's permissions. If no document is given, all documents may be
     /// affected.
-    Links(Option<String>),
+    Links(PermissionChange),
     /// Another service instance added or removed a webhook.
     Webhooks,
     /// A reply from a service, or a message that needs no reply.
@@ -135,6 +136,7 @@ impl ControlMessage {
             op: Option<serde_json::Value>,
             event: Option<String>,
             document: Option<String>,
+            member: Option<String>,
         }
         if payload.len() > CONTROL_REQUEST_BYTES_MAX {
             return ControlMessage::Nothing;
@@ -142,7 +144,12 @@ impl ControlMessage {
         let Ok(outline) = serde_json::from_slice::<Envelope>(payload) else { return ControlMessage::Nothing };
         match (outline.event.as_deref(), &outline.document) {
             (Some("deleted"), Some(document)) => return ControlMessage::Deleted(document.clone()),
-            (Some("links"), document) => return ControlMessage::Links(document.clone()),
+            (Some("links"), document) => {
+                let document = document.as_ref().and_then(|id| id.parse().ok());
+                let change = document.map(PermissionChange::Document);
+                let change = change.or(outline.member.map(PermissionChange::Sessions));
+                return ControlMessage::Links(change.unwrap_or(PermissionChange::All));
+            }
             (Some("webhooks"), _) => return ControlMessage::Webhooks,
             _ => {}
         }
@@ -200,7 +207,7 @@ mod tests {
         );
         assert_eq!(
             ControlMessage::read(br#"{"event":"links","document":"x"}"#),
-            ControlMessage::Links(Some("x".into()))
+            ControlMessage::Links(PermissionChange::Document("x".parse().unwrap()))
         );
         let long = format!(r#"{{"id":"{}","op":"list"}}"#, "x".repeat(CONTROL_NAME_BYTES_MAX + 1));
         for noise in [r#"{"id":"r1","ok":{}}"#, "hello", "", "{", r#"{"op":"list"}"#, "[[[[", &long] {

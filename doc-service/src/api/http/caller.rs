@@ -38,6 +38,7 @@ impl FromRequestParts<Arc<Service>> for Caller {
             // Serve the request even if no slot for authenticated connections is available.
             let _ = incoming.admit(&claims);
         }
+        service.auth.throttle(&claims).await?;
         Ok(Caller(claims))
     }
 }

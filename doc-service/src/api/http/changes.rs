@@ -34,7 +34,7 @@ use super::websocket::accept;
 use crate::api::sockets::heartbeat::HeartbeatMode;
 use crate::api::sockets::incoming::InboundLimiter;
 use crate::api::sockets::socket::close_gracefully;
-use crate::auth::authorization::permissions_changed;
+use crate::auth::authorization::PermissionWatcher;
 use crate::auth::authorizer::ListScope;
 use crate::auth::{AccessRole, Claims};
 use crate::replica::Replicas;
@@ -104,8 +104,9 @@ pub(super) async fn upgrade(
 impl Watcher {
     async fn serve(&self, sink: &mut SplitSink<WebSocket, Message>) -> Result<Infallible, CloseReason> {
         let service = self.replicas.service();
-        let mut permissions = service.auth.subscribe();
+        let mut permissions = PermissionWatcher::new(&service.auth);
         let claims = self.authorize().await?;
+        service.auth.throttle(&claims).await?;
         self.incoming.admit(&claims)?;
         let _permit =
             service.watcher_quotas.acquire(&claims, self.document.as_ref().filter(|_| self.is_content))?;
@@ -139,10 +140,9 @@ impl Watcher {
                 tokio::select! {
                     biased;
                     changed = changes.changed() => changed.map_err(|_| CloseReason::reloading())?,
-                    () = permissions_changed(&mut permissions, document) => {}
+                    () = permissions.changed(&claims, document) => {}
                     () = sleep(REFRESH_EVERY) => {}
                 }
-                permissions = permissions.resubscribe();
                 self.authorize().await
             };
             let round = async {

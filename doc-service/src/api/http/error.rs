@@ -1,7 +1,7 @@
 //! Error responses: a status and problem details (RFC 9457).
 
 use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
-use axum::http::header::{CONTENT_TYPE, WWW_AUTHENTICATE};
+use axum::http::header::{CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use rustidocs_runtime::client::ClientError;
@@ -112,6 +112,9 @@ impl From<AccessDenied> for HttpError {
             AccessDenied::Elsewhere | AccessDenied::Role(_) | AccessDenied::ChosenId => {
                 HttpError::forbidden(denied)
             }
+            AccessDenied::RateLimited => {
+                HttpError(Problem::new(StatusCode::TOO_MANY_REQUESTS, "rate_limited", denied))
+            }
             AccessDenied::Away(error) => error.into(),
         }
     }
@@ -156,6 +159,9 @@ impl IntoResponse for HttpError {
         let mut response = (status, [(CONTENT_TYPE, PROBLEM_TYPE)], body).into_response();
         if status == StatusCode::UNAUTHORIZED {
             response.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
+        }
+        if status == StatusCode::TOO_MANY_REQUESTS {
+            response.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));
         }
         response
     }

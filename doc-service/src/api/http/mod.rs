@@ -75,13 +75,28 @@ pub fn router(replicas: Arc<Replicas>) -> Router {
                 .patch(team::links::change)
                 .delete(team::links::revoke),
         )
-        .route("/sharing/{*id}", put(team::members::share))
+        .route("/sharing/{*id}", put(team::sharing::share))
+        .route("/quarantine", delete(team::sharing::release_all))
+        .route("/folders", get(team::sharing::list_folders))
+        .route(
+            "/folders/{*path}",
+            put(team::sharing::share_folder)
+                .patch(team::sharing::rename_folder)
+                .delete(team::sharing::unshare_folder),
+        )
+        .route("/requests/{*id}", post(team::inbox::request_access))
+        .route("/inbox", get(team::inbox::list))
+        .route("/inbox/{item}", delete(team::inbox::dismiss))
+        .route("/inbox/{item}/grant", post(team::inbox::grant))
         .route("/members", get(team::members::list).post(team::members::add))
         .route("/members/{id}", patch(team::members::change).delete(team::members::remove))
         .route("/members/{id}/invitations", post(team::members::invite))
         .route("/members/{id}/sessions", get(team::session::list))
         .route("/members/{id}/sessions/{session}", delete(team::session::end))
-        .route("/audit", get(team::members::audit))
+        .route("/members/{id}/usage", get(team::members::usage))
+        .route("/audit", get(team::audit::list))
+        .route("/audit/export", get(team::audit::export))
+        .route("/session/link", post(team::session::send_link))
         .route(
             "/session",
             get(team::session::ways).post(team::session::sign_in).delete(team::session::sign_out),

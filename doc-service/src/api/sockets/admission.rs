@@ -47,7 +47,7 @@ struct State {
     strangers: BTreeMap<IpAddr, BTreeMap<u64, watch::Sender<bool>>>,
     stranger_count: usize,
     admitted: usize,
-    /// Number of admitted connections by [holder](crate::auth::Claims::user_key).
+    /// Number of admitted connections by [holder](crate::auth::Claims::holder).
     persons: HashMap<String, usize>,
 }
 

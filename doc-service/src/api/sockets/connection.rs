@@ -16,10 +16,10 @@ use shared::protocol::awareness::{self, AwarenessEntry};
 use shared::protocol::{InvalidMessage, Message, StateVector};
 
 use super::identity;
-use super::rate::RateLimiter;
 use crate::auth::{Identity, Permissions};
 use crate::room::{RoomQuery, RoomRequest, ValidatedEdit, presence};
 use crate::runtime::outbox::CloseReason;
+use crate::runtime::rate::RateLimiter;
 
 /// Interval between calls to [`ConnectionState::tick`].
 pub const TICK_EVERY: Duration = Duration::from_secs(5);

@@ -24,7 +24,7 @@ use shared::limits::{
 use tokio::sync::watch;
 
 use super::admission::Ticket;
-use crate::auth::{AccessRole, Authorization, Claims, PermitPool, PoolPermit};
+use crate::auth::{AccessRole, Authorization, Claims, Holder, PermitPool, PoolPermit};
 use crate::runtime::outbox::CloseReason;
 
 /// Timeout for receiving a large message, measured from when its permit is acquired. This is how long a
@@ -75,7 +75,7 @@ pub struct InboundLimiter {
 
 #[derive(Debug)]
 struct DocumentGrant {
-    holder: Option<String>,
+    holder: Option<Holder>,
     /// Receives role changes. The channel is closed when the client leaves the document.
     role: watch::Receiver<AccessRole>,
 }
@@ -128,7 +128,7 @@ impl InboundLimiter {
     /// # Errors
     /// Fails if no slot is available.
     pub fn admit(&self, claims: &Claims) -> Result<(), CloseReason> {
-        self.ticket.admit(claims.user_key())
+        self.ticket.admit(claims.holder().map(|holder| holder.key))
     }
 
     /// Waits until the connection is evicted to make room for a newer one. Only unauthenticated connections
@@ -151,13 +151,13 @@ impl InboundLimiter {
     /// Fails if no slot is available.
     pub fn admit_websocket(&self, authorization: &Authorization) -> Result<(), CloseReason> {
         self.add_grant(DocumentGrant {
-            holder: authorization.claims().user_key(),
+            holder: authorization.claims().holder(),
             role: authorization.changes(),
         })
     }
 
     fn add_grant(&self, right: DocumentGrant) -> Result<(), CloseReason> {
-        self.ticket.admit(right.holder.clone())?;
+        self.ticket.admit(right.holder.clone().map(|holder| holder.key))?;
         self.stranger_until.store(u64::MAX, Ordering::Relaxed);
         let mut permissions = self.permissions.lock();
         permissions.retain(DocumentGrant::is_valid);
@@ -297,7 +297,7 @@ pub(super) mod tests {
             );
             incoming.begin_websocket();
             incoming
-                .add_grant(DocumentGrant { holder: Some(holder.to_owned()), role: role.subscribe() })
+                .add_grant(DocumentGrant { holder: Some(holder.to_owned().into()), role: role.subscribe() })
                 .unwrap();
             Client { incoming, state: PermitState::None, role }
         }

@@ -10,7 +10,7 @@
 //!   awareness states.
 //! - [`hocuspocus`]: HocuspocusProvider clients.
 //! - [`sheet`]: serves the web app's spreadsheet view.
-//! - [`rate`]: per-client rate limiting. `redactor`: withholds deleted content from readers.
+//! - `redactor`: withholds deleted content from readers.
 
 pub mod admission;
 pub mod certificate;
@@ -21,7 +21,6 @@ mod identity;
 pub mod incoming;
 mod linger;
 pub mod listener;
-pub mod rate;
 mod redactor;
 pub mod sheet;
 pub mod socket;

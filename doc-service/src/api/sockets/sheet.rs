@@ -12,7 +12,6 @@ use shared::limits::{SHEET_MESSAGE_BYTES_MAX, SHEET_MESSAGES_BURST_MAX, SHEET_ME
 
 use crate::api::sockets::heartbeat::HeartbeatMode;
 use crate::api::sockets::incoming::InboundLimiter;
-use crate::api::sockets::rate::RateLimiter;
 use crate::api::sockets::socket::{close_gracefully, read_error_reason};
 use crate::auth::{Authorization, Permissions};
 use crate::replica::Replicas;
@@ -20,6 +19,7 @@ use crate::replica::registry::Viewer;
 use crate::replica::view::request::{BrowserRequest, SequencedRequest, ViewRequest};
 use crate::replica::view::view_outbox::{ViewOutbox, ViewWriterAction};
 use crate::runtime::outbox::CloseReason;
+use crate::runtime::rate::RateLimiter;
 
 /// Ping interval.
 const PING_EVERY: Duration = Duration::from_secs(20);

@@ -58,8 +58,10 @@ pub async fn authorize(
     id: DocumentId,
 ) -> Result<Authorization, CloseReason> {
     let claims = service.auth.authenticate(token, incoming.address()).await?;
+    service.auth.throttle(&claims).await?;
     let authorization = Authorization::begin(Arc::clone(&service.auth), claims, id).await?;
     incoming.admit_websocket(&authorization)?;
+    service.auth.audit.record_opening(authorization.claims(), authorization.document(), "live").await;
     Ok(authorization)
 }
 

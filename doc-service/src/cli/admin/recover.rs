@@ -196,15 +196,13 @@ async fn wait_until_serving(config: &ClientConfig) {
 /// documents that were lost.
 async fn repair_document_lists(client: &Client, lost_slots: &SlotSet) -> Result<(), Failure> {
     let (catalog, keys) = (Catalog::new(client.clone()), client.scan("doc:{*}:meta").all().await?);
-    let id =
-        |key: &[u8]| str::from_utf8(key).ok()?.strip_prefix("doc:{")?.strip_suffix("}:meta")?.parse().ok();
-    let ids: Vec<DocumentId> = keys.iter().filter_map(|key| id(key)).collect();
+    let ids: Vec<DocumentId> = keys.iter().filter_map(|key| DocumentId::from_meta_key(key)).collect();
     let is_lost = |id: &DocumentId| lost_slots.contains(Slot::for_key(id.meta_key().as_bytes()));
     let mut workspaces = BTreeSet::from([DEFAULT_WORKSPACE.to_owned()]);
     for ids in ids.chunks(DOCUMENTS_LISTED_MAX) {
         for meta in catalog.find_existing(ids).await? {
             // A client uploaded this document before the data loss was recorded.
-            if is_lost(&meta.id) && meta.sharing.is_none() {
+            if is_lost(&meta.id) && meta.sharing == Sharing::open() {
                 catalog.set(&meta.id, &[("sharing", &Sharing::default().to_json())]).await?;
             }
             catalog.upsert_listing(&meta.id, &meta.workspace, meta.modified).await?;

@@ -27,7 +27,7 @@ use crate::replica::calls::{ApiCall, versions};
 use crate::room::save::load::{EncodedDocument, Size};
 use crate::runtime::fetch::Failure;
 use crate::service::Service;
-use crate::store::catalog::{Meta, MetaLookup, new_sharing_version};
+use crate::store::catalog::{Meta, MetaLookup, Sharing, new_sharing_version};
 use crate::store::comments::Comments;
 use crate::store::history;
 use crate::store::history::versions::{Marker, RevertedEdits};
@@ -100,24 +100,33 @@ pub(super) async fn restore(
 }
 
 impl Restorer {
-    /// Restores any members that do not exist in this service.
+    /// Restores any members and shared folders that do not exist in this service.
     async fn restore_members(&mut self, contents: &Manifest) -> Result<(), Failure> {
         let mut archived =
             Team::from_fields(contents.members.iter().map(|(field, json)| (&field[..], json.as_bytes())));
         // Invitations may have been used since the backup was taken.
-        archived.0.values_mut().for_each(|account| account.passes.retain(|_, pass| !pass.is_invitation));
+        archived
+            .accounts
+            .values_mut()
+            .for_each(|account| account.passes.retain(|_, pass| !pass.is_invitation));
         let add = |team: &mut Team| {
-            let known = team.0.len();
-            archived
-                .0
-                .iter()
-                .for_each(|(id, account)| _ = team.0.entry(id.clone()).or_insert_with(|| account.clone()));
+            let known = team.accounts.len();
+            archived.accounts.iter().for_each(|(id, account)| {
+                _ = team.accounts.entry(id.clone()).or_insert_with(|| account.clone())
+            });
+            for (id, folder) in &archived.folders.0 {
+                if team.folders.id_of(&folder.path).is_none() {
+                    team.folders.0.entry(id.clone()).or_insert_with(|| folder.clone());
+                }
+            }
             team.revoke(&self.replicas.service().auth.revocations);
-            Ok(team.0.len() - known)
+            Ok(team.accounts.len() - known)
         };
         let added = self.replicas.service().auth.members.update(add).await?;
         if added > 0 {
-            println!("Restored {added} members. Reapply any role or sharing changes made since the backup.");
+            println!(
+                "Restored {added} members. Those whose role was lowered since the backup are suspended."
+            );
         }
         Ok(())
     }
@@ -154,26 +163,33 @@ impl Restorer {
             }
             (is_same, marker.undone) =
                 (now.created == meta.created, Some(RevertedEdits { after: (self.time.0, 0), by: None }));
-            let has_owner = now.sharing.as_ref().is_some_and(|it| !it.owner.is_empty());
+            let has_owner = now.sharing.owner().is_some();
             // The users of another document must not receive this one's content.
             if !is_same
                 && (has_owner
+                    || !now.shared_folders.is_empty()
+                    || !now.sharing.people.is_empty()
                     || now.workspace != meta.workspace
                     || !service.auth.links.list(id).await?.is_empty())
             {
                 return Err("its id is now used by another document: delete that document first".into());
             }
-            let now = match revocations.restrict(meta.clone()).sharing.filter(|_| !has_owner) {
-                Some(sharing) => service.share(now, sharing).await?,
-                None => now,
+            let Meta { sharing, shared_folders, .. } = revocations.restrict(meta.clone());
+            let now = match has_owner || is_same && sharing == Sharing::open() {
+                true => now,
+                false => service.set_access(&now, Meta { sharing, shared_folders, ..now.clone() }).await?,
             };
             self.replicas
                 .call(id, ApiCall::new(&self.claims, None, ApiTask::Write(WriteOp::Restore(update)))?)
                 .await?;
-            if (&now.title, &now.folder) != (&meta.title, &meta.folder) {
+            // The folder determines who has access, so a document stays in its shared folder.
+            let stays = !now.shared_folders.is_empty() && now.shared_folders != meta.shared_folders;
+            let folder = if stays { &now.folder } else { &meta.folder };
+            if (&now.title, &now.folder) != (&meta.title, folder) {
+                let renamed = service.catalog.rename(now.clone(), meta.title.clone()).await?;
                 service
                     .catalog
-                    .move_to_folder(service.catalog.rename(now, meta.title.clone()).await?, &meta.folder)
+                    .set_access(&renamed, Meta { folder: folder.clone(), ..renamed.clone() })
                     .await?;
             }
         } else {
@@ -181,21 +197,22 @@ impl Restorer {
                 Some(history) => history.list_trash(Some(id), |_| true).await?,
                 None => Vec::new(),
             };
-            let sharing = match in_trash.first().filter(|it| it.created == meta.created) {
-                Some(trashed) => trashed.sharing.clone(),
+            let (sharing, shared_folders) = match in_trash.first().filter(|it| it.created == meta.created) {
+                Some(trashed) => (trashed.sharing.clone(), trashed.shared_folders.clone()),
                 None => {
                     if revocations.is_outdated(meta) {
                         println!(
                             "Access to {id} has changed since the backup. An administrator must share it again."
                         );
                     }
-                    revocations.restrict(meta.clone()).sharing
+                    let Meta { sharing, shared_folders, .. } = revocations.restrict(meta.clone());
+                    (sharing, shared_folders)
                 }
             };
             // Keeping a valid version ensures that revoking it also applies to later restores.
             let is_revoked = revocations.is_outdated(meta);
             let sharing_version = if is_revoked { new_sharing_version() } else { meta.sharing_version };
-            let meta = Meta { sharing, sharing_version, ..meta.clone() };
+            let meta = Meta { sharing, shared_folders, sharing_version, ..meta.clone() };
             let content =
                 EncodedDocument { kind: meta.kind, weight: Size::from_entry(&update).weight, update };
             // The object store may contain edits made after the backup. Leaving a gap in the history excludes

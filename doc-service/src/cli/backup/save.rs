@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 use rustidocs_catalog::Catalog;
 use rustidocs_document::DocumentKind;
 use rustidocs_document::history::schema::TrashedDocument;
-use rustidocs_document::users::member::AuditEntry;
 use rustidocs_files::Format;
 use rustidocs_runtime::client::Command;
 use rustidocs_runtime::client::document::LogId;
@@ -25,6 +24,7 @@ use crate::replica::calls::call::Body;
 use crate::replica::calls::reads;
 use crate::runtime::fetch::Failure;
 use crate::service::Service;
+use crate::store::audit::{self, AuditFilter};
 use crate::store::catalog::CatalogError;
 use crate::store::comments::Comments;
 use crate::store::history::archive::{HistoryProgress, PROGRESS_FIELD};
@@ -79,14 +79,18 @@ pub(super) async fn save(
     if let Some(history) = &service.history {
         save_objects(history, &mut archive, histories, faults).await?;
     }
-    let mut audit = Vec::new();
-    while let Some(page) = faults
-        .record("the audit log", service.auth.audit.entries(audit_cursor(&audit)).await)
-        .filter(|it| !it.is_empty())
-    {
-        audit.extend(page);
+    let (mut entries, mut before, all) = (Vec::new(), None, AuditFilter::default());
+    while let Some((page, next)) = faults.record(
+        "the audit log",
+        audit::search(&service.client, service.history.as_deref(), &all, before).await,
+    ) {
+        entries.extend(page);
+        before = next;
+        if next.is_none() {
+            break;
+        }
     }
-    archive.add("audit.json", &serde_json::to_vec_pretty(&audit)?)?;
+    archive.add("audit.json", &serde_json::to_vec_pretty(&entries)?)?;
     if let Some(secret) = data.and_then(|data| fs::read(data.join(SECRET_FILE)).ok()) {
         archive.add(SECRET, &secret)?;
     }
@@ -104,7 +108,7 @@ pub(super) async fn save(
         "{} contains {} documents and {} members.",
         file.display(),
         contents.documents.len(),
-        team.0.len()
+        team.accounts.len()
     );
     Ok(())
 }
@@ -128,7 +132,7 @@ async fn save_objects(
     let expected: BTreeSet<String> =
         faults.record("the list of objects", read_inventory().await).into_iter().flatten().collect();
     // The trash comes first, because a trash entry is written after the history that it refers to.
-    for folder in [trash::FOLDER, DOCUMENTS, REVOKED] {
+    for folder in [trash::FOLDER, DOCUMENTS, REVOKED, audit::FOLDER] {
         for name in faults.record("the object store", store.list(folder).await).unwrap_or_default() {
             let name = format!("{folder}/{name}");
             let Some(bytes) = faults.record(&name, store.get(&name).await).flatten() else { continue };
@@ -161,10 +165,6 @@ async fn save_objects(
         }
     }
     Ok(())
-}
-
-fn audit_cursor(audit: &[AuditEntry]) -> Option<LogId> {
-    audit.last()?.id.parse().ok()
 }
 
 /// Finds the documents in all workspaces, including documents that have never been saved.

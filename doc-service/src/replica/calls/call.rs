@@ -37,6 +37,8 @@ pub struct CallOptions {
     pub author: Author,
     /// The token's [holder](crate::auth::Claims::user_key).
     pub holder: Option<String>,
+    /// The user whose share of the work permits the call uses.
+    pub budget: Option<crate::auth::Holder>,
     /// Locale for parsing and formatting numbers and dates.
     pub locale: Locale,
     /// The call only runs if the document is at one of these revisions. `None` allows any revision.
@@ -179,7 +181,9 @@ impl ApiCall {
     /// Fails if the [locale] is unknown.
     pub fn new(claims: &Claims, locale_name: Option<&str>, task: ApiTask) -> Result<ApiCall, Problem> {
         let (author, holder, locale) = (claims.author(), claims.user_key(), locale(locale_name)?);
-        Ok(ApiCall { task, options: CallOptions { author, holder, locale, ..CallOptions::default() } })
+        let options =
+            CallOptions { author, holder, budget: claims.holder(), locale, ..CallOptions::default() };
+        Ok(ApiCall { task, options })
     }
 
     /// Creates a call for commands received in a message rather than an HTTP request.
@@ -357,6 +361,9 @@ impl From<CatalogError> for Problem {
             CatalogError::Unknown(_) => (StatusCode::NOT_FOUND, "no_document"),
             CatalogError::Exists(_) => (StatusCode::CONFLICT, "exists"),
             CatalogError::Refused(_) => (StatusCode::BAD_REQUEST, "invalid"),
+            CatalogError::Forbidden(_) => (StatusCode::FORBIDDEN, "folder_access"),
+            CatalogError::Conflict(_) => (StatusCode::CONFLICT, "conflict"),
+            CatalogError::OverBudget(..) => (StatusCode::PAYLOAD_TOO_LARGE, "over_budget"),
             CatalogError::Damaged(_) => (StatusCode::INTERNAL_SERVER_ERROR, "damaged"),
             CatalogError::Cluster(ref error) if error.is_corruption() => {
                 (StatusCode::INTERNAL_SERVER_ERROR, "damaged")
@@ -396,7 +403,7 @@ impl From<CloseReason> for Problem {
             CloseReason::ReadOnly | CloseReason::Elsewhere(_) => {
                 Problem::new(StatusCode::FORBIDDEN, "forbidden", reason)
             }
-            CloseReason::TooBig(..) => Problem::too_large(reason),
+            CloseReason::TooBig(..) | CloseReason::OverBudget(_) => Problem::too_large(reason),
             CloseReason::Refused(_) => Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "refused", reason),
             CloseReason::Damaged(_) => Problem::corrupt(reason),
             _ => Problem::busy(reason),

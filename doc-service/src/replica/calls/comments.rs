@@ -1,10 +1,12 @@
 //! Reads and updates comments for API clients and for the desktop and web apps.
 
+use std::collections::BTreeMap;
+
 use axum::http::StatusCode;
 use rustidocs_document::DocumentKind;
 use rustidocs_document::users::Author;
 use rustidocs_document::users::collaborator::Collaborator;
-use rustidocs_document::users::member::MemberState;
+use rustidocs_document::users::member::{InboxKind, MemberState};
 use rustidocs_editor::comments::{
     CommentAction, CommentAnchor, CommentCommand, CommentError, CommentLocation, Commenter, Thread,
     ThreadList, ThreadState, ThreadUpdate, find_mentions,
@@ -18,10 +20,12 @@ use shared::names::DocumentId;
 use super::call::{ApiTask, Body, CallOptions, Idempotency, ReadOp, WriteOp};
 use super::{ApiCall, Problem, commands};
 use crate::auth::authorizer::role_for_listed_document;
+use crate::auth::members::Account;
 use crate::auth::{AccessRole, Claims};
 use crate::replica::Replicas;
+use crate::service::Event;
 use crate::store::catalog::Meta;
-use crate::store::comments::{Comments, Threads, random_id};
+use crate::store::comments::{Comments, Threads, random_id, space_used_by};
 
 /// A document's comments, accessed by a user whose role has been checked.
 #[derive(Debug, Clone, Copy)]
@@ -70,7 +74,7 @@ impl CommentContext<'_> {
         }
         self.withhold_deleted_quotes(&mut threads).await?;
         let meta = service.info(self.id).await?;
-        let seen = threads.into_iter().map(|thread| thread.for_viewer(&user, owner(&meta)));
+        let seen = threads.into_iter().map(|thread| thread.for_viewer(&user, meta.sharing.owner()));
         Ok(ThreadList { revision, threads: Some(seen.collect()) })
     }
 
@@ -89,7 +93,8 @@ impl CommentContext<'_> {
         let mentions = self.mentions(&meta, action.text().unwrap_or_default()).await?;
         let by = Commenter { mentions, ..self.commenter(name.as_deref(), key.as_deref()) };
         // On a retry, the quoted text may no longer exist.
-        if !comments.was_executed(&digest).await? {
+        let is_new = !comments.was_executed(&digest).await?;
+        if is_new {
             self.resolve_anchor(&meta, &mut action).await?;
             if let CommentAction::Accept { anchor, suggestion, .. } = &action {
                 if (anchor.is_none() || suggestion.is_none()) && !comments.remembers_all_ids().await? {
@@ -104,13 +109,55 @@ impl CommentContext<'_> {
             }
         }
         let change = |threads: &mut Threads| {
+            let before = space_used_by(threads, &by.author);
             let changed = action.apply(&id, threads.remove(&thread), &by)?;
             threads.extend(changed.map(|changed| (thread.clone(), changed)));
+            for ((old, _), (new, limit)) in before.into_iter().zip(space_used_by(threads, &by.author)) {
+                if new > old.max(limit) {
+                    return Err(Problem::too_large(format!(
+                        "you have used your {} KiB for comments in this document: delete some comments first",
+                        limit >> 10
+                    )));
+                }
+            }
             Ok::<(), Problem>(())
         };
         let mut changed = comments.update(&meta, (&id, &digest), change).await?.remove(&thread);
+        if let Some(thread) = changed.as_ref().filter(|_| is_new) {
+            self.notify(&meta, &action, &by, thread).await;
+        }
         self.withhold_deleted_quotes(changed.as_mut_slice()).await?;
-        Ok(ThreadUpdate { thread: changed.map(|it| it.for_viewer(&by, owner(&meta))) })
+        Ok(ThreadUpdate { thread: changed.map(|it| it.for_viewer(&by, meta.sharing.owner())) })
+    }
+
+    /// Notifies the members who are mentioned, and those in the thread if this is a reply.
+    async fn notify(self, meta: &Meta, action: &CommentAction, by: &Commenter, thread: &Thread) {
+        let (service, is_reply) = (self.replicas.service(), matches!(action, CommentAction::Reply { .. }));
+        if !service.auth.supports_links() || by.mentions.is_empty() && !is_reply {
+            return;
+        }
+        let Ok(team) = service.auth.members.team().await else {
+            return tracing::warn!("failed to notify members of a comment");
+        };
+        let (mut kinds, mut recipients) = (BTreeMap::new(), Vec::new());
+        for comment in thread.comments.iter().filter(|_| is_reply) {
+            kinds.extend(
+                comment.mentions.iter().chain([&comment.author]).map(|it| (&it.id, InboxKind::Reply)),
+            );
+        }
+        kinds.extend(by.mentions.iter().map(|it| (&it.id, InboxKind::Mention)));
+        for (id, kind) in kinds {
+            let Some(Account { member, .. }) = id.as_ref().and_then(|id| team.accounts.get(id)) else {
+                continue;
+            };
+            let claims = Claims::unrestricted().with_member(member);
+            recipients
+                .extend(role_for_listed_document(&claims, meta, &team.folders).map(|_| (member, kind, None)));
+        }
+        let (guest_name, text) = (by.author.name.as_deref(), action.text().unwrap_or_default());
+        let event =
+            Event { claims: self.claims, guest_name, document: Some(self.id), title: &meta.title, text };
+        service.notify(event, recipients).await;
     }
 
     /// Removes deleted content from the anchors, unless the user can also read it in the history.
@@ -172,10 +219,11 @@ impl CommentContext<'_> {
             return Ok(Vec::new());
         }
         let team = self.replicas.service().auth.members.team().await?;
-        let members = team.0.values().map(|it| &it.member).filter(|it| it.state != MemberState::Removed);
+        let members =
+            team.accounts.values().map(|it| &it.member).filter(|it| it.state != MemberState::Removed);
         let claims = members.map(|member| Claims::unrestricted().with_member(member));
         let (readers, others): (Vec<_>, Vec<_>) =
-            claims.partition(|it| role_for_listed_document(it, meta).is_some());
+            claims.partition(|it| role_for_listed_document(it, meta, &team.folders).is_some());
         // Match all names, so `@Ana Souza` does not notify Ana when Ana Souza has no access.
         let everybody: Vec<Author> = readers.iter().chain(&others).map(Claims::author).collect();
         let may_read = |person: &Author| everybody[..readers.len()].contains(person);
@@ -198,10 +246,6 @@ impl CommentContext<'_> {
             _ => Err(Problem::corrupt("the response is not valid JSON")),
         }
     }
-}
-
-fn owner(meta: &Meta) -> Option<&str> {
-    meta.sharing.as_ref().map(|sharing| sharing.owner.as_str())
 }
 
 impl From<CommentError> for Problem {

@@ -75,18 +75,15 @@ pub async fn download(
         && let Some(replica) = registry.get(id)
         && let Some(revision) = service.directory.revision(id).await
     {
-        let options = CallOptions {
-            holder: claims.user_key(),
-            if_match: Some(vec![revision]),
-            ..CallOptions::default()
-        };
+        let options =
+            CallOptions { budget: claims.holder(), if_match: Some(vec![revision]), ..CallOptions::default() };
         match from_replica(service, &replica, &options, ReadOp::Content(vec![format], sheet.clone())).await {
             Err(problem) if problem.status == StatusCode::PRECONDITION_FAILED => {}
             result => return Ok(result?.0.body),
         }
     }
     let permit = if format == Format::Text { &service.text_exports } else { &service.exports }
-        .acquire(claims.user_key())
+        .acquire(claims.holder())
         .await?;
     let exported = service.export(id, move |document| {
         // The thread stays busy even if the client has stopped waiting.
@@ -125,7 +122,7 @@ pub(super) async fn from_replica(
     read: ReadOp,
 ) -> Result<(CallResponse, Option<ReadMark>), Problem> {
     let is_slow = matches!(&read, ReadOp::Content(formats, _) if !matches!(formats[..], [Format::Text | Format::Markdown, ..]));
-    let permit = if is_slow { Some(service.exports.acquire(options.holder.clone()).await?) } else { None };
+    let permit = if is_slow { Some(service.exports.acquire(options.budget.clone()).await?) } else { None };
     let (context, if_match) = (options.input_context(), options.if_match.clone());
     let captured = replica.inspect(move |content| {
         let revision = content.document().revision().map_err(Problem::corrupt)?;

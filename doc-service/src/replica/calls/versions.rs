@@ -1,8 +1,8 @@
 //! Names and reads versions, and restores documents from the trash. Callers must check permissions.
 
 use axum::http::StatusCode;
-use rustidocs_document::DocumentOptions;
 use rustidocs_document::history::schema::TrashedDocument;
+use rustidocs_document::{DocumentKind, DocumentOptions};
 use rustidocs_runtime::client::Command;
 use rustidocs_runtime::client::document::{CatchUp, DocumentClient, LogId};
 use rustidocs_runtime::time::now_ms;
@@ -90,7 +90,13 @@ pub async fn create(
         // Edits that were in flight when the document was deleted may have created a new log.
         service.client.call(Command::new("DEL").key(meta.id.log_key()).idempotent()).await?;
     }
-    whole.create(&service.catalog, meta, position).await
+    whole.create(&service.catalog, meta, position).await?;
+    if let Some(history) = service.history.as_ref().filter(|_| kind == DocumentKind::Text)
+        && let Err(error) = history.count_images(meta).await
+    {
+        tracing::warn!(%error, "failed to count a document's images");
+    }
+    Ok(())
 }
 
 /// Restores a document from the trash, with its versions and comments but not its links.
@@ -111,6 +117,7 @@ pub async fn undelete(
     let (position, document) =
         (content.position, load::encode(&service.memory, meta.options(), content).await?);
     drop(turn);
+    let _space = service.reserve_storage(&meta, 2 * document.update.len()).await?;
     match create(service, &meta, document, position).await {
         Err(CatalogError::Exists(id)) => {
             let message = format!("another document now uses the id {id}: delete that document first");

@@ -89,7 +89,7 @@ impl ApiWriter {
         write: WriteOp,
     ) -> Result<CallResponse, Problem> {
         let context = options.input_context();
-        let CallOptions { mut author, holder, if_match, idempotency, .. } = options;
+        let CallOptions { mut author, holder, budget, if_match, idempotency, .. } = options;
         let name = author.name.take().or(author.id.clone()).unwrap_or(NAMELESS.to_owned());
         author.name = Some(name.clone());
         let user = EditorUser { context, bounds: CommandLimits::Shared, ..EditorUser::writer(&name) };
@@ -98,7 +98,7 @@ impl ApiWriter {
             write,
             WriteOp::Content(Format::Csv | Format::Tsv | Format::Xlsx, ..) | WriteOp::Restore(_)
         );
-        let _permit = if is_slow { Some(service.exports.acquire(holder.clone()).await?) } else { None };
+        let _permit = if is_slow { Some(service.exports.acquire(budget).await?) } else { None };
         let receipts = idempotency
             .as_ref()
             .map(|it| Receipts::new(&service.client, &self.id, holder.as_deref(), &it.key));

@@ -44,6 +44,11 @@ impl InitialContent {
         }
     }
 
+    /// Returns the size that the document will have in the cluster, in bytes.
+    pub fn stored_bytes(&self) -> usize {
+        self.state.len() + self.readable.as_ref().map_or(0, String::len)
+    }
+
     /// Creates the document in one transaction, and returns once it is saved. Its log continues after
     /// `position`.
     ///
@@ -58,6 +63,7 @@ impl InitialContent {
         commands.extend(
             self.readable.iter().flat_map(|text| snapshot::write(id, meta.kind, text, position, true)),
         );
+        commands.push(Command::new("HSET").key(id.meta_key()).arg("bytes").arg(self.state.len().to_string()));
         let log = DocumentClient::new(client, id);
         // Readers skip log entries up to `position`, which may be ahead of this node's clock.
         commands.extend((position > LogId::START).then(|| log.log_command_at(position, &[0, 0])));

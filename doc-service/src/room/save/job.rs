@@ -61,6 +61,8 @@ pub struct SaveJob {
     pub options: DocumentOptions,
     /// The document's estimated memory usage, in bytes.
     pub weight: usize,
+    /// The encoded size of the document's state and log, in bytes.
+    pub stored_bytes: usize,
     /// The name that this service uses when it holds the save lease.
     pub holder: String,
     /// Id of the last log entry covered by the state that the room most recently wrote or merged.
@@ -441,6 +443,7 @@ impl SaveJob {
             listed => listed?,
         }
         let note = Command::new("HSET").key(self.id.meta_key()).arg("modified").arg(now.to_string());
+        let note = note.arg("bytes").arg(self.stored_bytes.to_string());
         let Some(last) = entries.iter().rfind(|entry| is_edit(&entry.update)) else { return Ok(note) };
         Ok(note
             .arg("changed_by")

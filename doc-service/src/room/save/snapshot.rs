@@ -133,7 +133,7 @@ pub fn write(
     let note = Command::new("HSET").key(id.meta_key()).arg(DIGEST_FIELD).arg(digest(readable.as_bytes()));
     let mut commands = vec![
         Command::new("SET").key(id.snapshot_key()).arg(readable),
-        note.arg(SHOWS_FIELD).arg(shows.to_string()),
+        note.arg(SHOWS_FIELD).arg(shows.to_string()).arg("snapshot_bytes").arg(readable.len().to_string()),
     ];
     // The old text must remain available if another client overwrites it.
     commands.extend(match (kind, is_state) {

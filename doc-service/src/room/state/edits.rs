@@ -173,7 +173,10 @@ impl Room {
         let reason = if self.document.is_broken() {
             CloseReason::reloading()
         } else {
-            match self.size.admit(growth, inserts.is_empty(), now) {
+            let is_guest = self.participants.get_mut(from).is_some_and(|it| it.authorship.is_guest());
+            let only_deletes = inserts.is_empty();
+            let budget = if only_deletes { Ok(()) } else { self.size.check_budget(growth, is_guest, now) };
+            match budget.and_then(|()| self.size.admit(growth, only_deletes, now)) {
                 // A client with no new edits can stay connected even if the document is full.
                 Err(reason) if !echo::is_already_applied(&self.document, &edit.update) => reason,
                 _ => return false,

@@ -38,6 +38,8 @@ pub enum CloseReason {
     Deleted,
     /// 4413: the data exceeds this many bytes.
     TooBig(&'static str, usize),
+    /// 4402: the edit would exceed a budget. Contains the resource.
+    OverBudget(&'static str),
     /// 4415: the client sent a text frame, but the protocol has only binary frames.
     NotBinary,
     /// 4422: the document's data in the cluster is unreadable. Contains the reason.
@@ -75,6 +77,7 @@ impl CloseReason {
             CloseReason::BadAddress(_) => 4404,
             CloseReason::Deleted => 4410,
             CloseReason::TooBig(..) => 4413,
+            CloseReason::OverBudget(_) => 4402,
             CloseReason::NotBinary => 4415,
             CloseReason::Damaged(_) => 4422,
         }
@@ -111,6 +114,9 @@ impl fmt::Display for CloseReason {
             }
             CloseReason::TooBig(what, bytes_max) => {
                 write!(f, "{what} is too large: the limit is {} MiB", bytes_max >> 20)
+            }
+            CloseReason::OverBudget(what) => {
+                write!(f, "the owner's {what} budget is used up: ask an administrator to raise it")
             }
             CloseReason::NotBinary => f.write_str("y-websocket messages must be sent as binary frames"),
         }

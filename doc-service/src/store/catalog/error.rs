@@ -18,6 +18,15 @@ pub enum CatalogError {
     /// The request is invalid. Contains the reason.
     #[error("{0}")]
     Refused(String),
+    /// The caller lacks a permission. Contains the reason.
+    #[error("{0}")]
+    Forbidden(String),
+    /// The request conflicts with other documents or folders. Contains the reason.
+    #[error("{0}")]
+    Conflict(String),
+    /// The owner's budget for this resource, given in MiB, would be exceeded.
+    #[error("this would exceed the owner's {0} budget of {1} MiB: ask an administrator to raise it")]
+    OverBudget(&'static str, u32),
     /// The document's data in the cluster is unreadable.
     #[error("the document is corrupt: {0}")]
     Damaged(String),
@@ -28,7 +37,7 @@ pub enum CatalogError {
     #[error("{0}")]
     Search(String),
     /// The document exceeds the per-document memory limit, given in bytes.
-    #[error("the document needs about {} MiB of memory: start the service with a larger --memory", .0 >> 20)]
+    #[error("the document needs about {} MiB of memory: start the service with a larger --memory, or raise the member's budget", .0 >> 20)]
     TooBig(usize),
     /// The request to the cluster failed.
     #[error("cluster error: {0}")]

@@ -13,11 +13,11 @@ use std::sync::Arc;
 pub use error::CatalogError;
 use rustidocs_document::DocumentKind;
 pub use rustidocs_document::catalog::{Meta, MetaLookup, SCHEMA, Search, Sharing};
-use rustidocs_runtime::client::{Client, Command};
+use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::rng;
 use rustidocs_runtime::time::now_ms;
 use shared::limits::{DOCUMENT_TITLE_BYTES_MAX, DOCUMENTS_LISTED_MAX, FOLDER_BYTES_MAX, WORKSPACE_BYTES_MAX};
-use shared::names::{DEFAULT_WORKSPACE, DocumentId, workspace_key};
+use shared::names::{DEFAULT_WORKSPACE, DocumentId, QUARANTINED_FIELD, workspace_key};
 use shared::resp::Value;
 
 use crate::auth::scope;
@@ -34,6 +34,9 @@ const ID_LENGTH: usize = 16;
 
 /// Key that exists for a while after `recover` has given up some documents.
 pub const DATA_LOSS_KEY: &str = "docs:{default}:data-loss";
+
+/// Key that exists once all documents have explicit permissions.
+const UPGRADED_KEY: &str = "docs:explicit-permissions";
 
 /// The catalog of documents in a cluster. Validates each request against the limits.
 #[derive(Debug, Clone)]
@@ -133,7 +136,8 @@ impl Catalog {
         {
             return Ok(meta);
         }
-        Ok(Meta { sharing: is_restricted.then(Sharing::default), ..Meta::default_for(id, now_ms()) })
+        let sharing = if is_restricted { Sharing::default() } else { Sharing::open() };
+        Ok(Meta { sharing, ..Meta::default_for(id, now_ms()) })
     }
 
     /// Creates metadata for an implicitly created text document, unless the metadata already exists.
@@ -199,48 +203,63 @@ impl Catalog {
         self.set(meta.clone(), &[("title", &meta.title)]).await
     }
 
-    /// Moves a document to a folder. An empty name means no folder.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the document is missing, the name is invalid, or a cluster request fails.
-    pub async fn move_to_folder(&self, mut meta: Meta, name: &str) -> Result<Meta, CatalogError> {
-        meta.folder = normalize_folder(name)?;
-        self.set(meta.clone(), &[("folder", &meta.folder)]).await
-    }
-
-    /// Sets who has access to a document, optionally starting a new [sharing version](Meta::sharing_version).
+    /// Stores the folder and the permissions in `new`, and returns the result. Fields that are the same in
+    /// `old` are not written, so that concurrent changes to them survive.
     ///
     /// # Errors
     ///
     /// Fails if the document is missing or a cluster request fails.
-    pub async fn share(
-        &self,
-        meta: Meta,
-        sharing: Sharing,
-        version: Option<u64>,
-    ) -> Result<Meta, CatalogError> {
-        let (json, number) = (sharing.to_json(), version.map(|version| version.to_string()));
-        let mut fields = vec![("sharing", json.as_str())];
-        fields.extend(number.as_deref().map(|number| ("sharing_version", number)));
-        let sharing_version = version.unwrap_or(meta.sharing_version);
-        self.set(Meta { sharing: Some(sharing), sharing_version, ..meta }, &fields).await
+    pub async fn set_access(&self, old: &Meta, new: Meta) -> Result<Meta, CatalogError> {
+        let fields = |meta: &Meta| {
+            [
+                ("folder", meta.folder.clone()),
+                ("sharing", meta.sharing.to_json()),
+                ("sharing_version", meta.sharing_version.to_string()),
+                ("shared_folders", meta.shared_folders.join(" ")),
+                (QUARANTINED_FIELD, u8::from(meta.quarantined).to_string()),
+            ]
+        };
+        let (before, after) = (fields(old), fields(&new));
+        // A new version of the settings must be complete.
+        let is_new_version = old.sharing_version != new.sharing_version;
+        let changed = after.iter().filter(|it| !before.contains(it) || is_new_version && it.0 == "sharing");
+        self.set(new, &changed.map(|(name, value)| (*name, value.as_str())).collect::<Vec<_>>()).await
     }
 
-    /// Gives a removed member's documents a new owner.
+    /// Stores explicit permissions and sizes for the documents that earlier versions created. Does nothing if
+    /// a service has already done so.
     ///
     /// # Errors
     ///
-    /// Fails if a cluster request fails. Some documents may already have been transferred.
-    pub async fn transfer_ownership(&self, from: &str, to: &str) -> Result<(), CatalogError> {
-        for ids in self.documents.ids(DEFAULT_WORKSPACE, 0, usize::MAX).await?.chunks(DOCUMENTS_LISTED_MAX) {
-            for meta in self.documents.find_existing(ids).await? {
-                let Some(mut sharing) = meta.sharing.clone().filter(|it| it.owner == from) else { continue };
-                sharing.people.remove(to);
-                self.share(meta, Sharing { owner: to.to_owned(), ..sharing }, None).await?;
-            }
+    /// Fails if a cluster request fails. Call it again later.
+    pub async fn upgrade_documents(&self) -> Result<(), CatalogError> {
+        if !self.client.call(Command::new("GET").key(UPGRADED_KEY)).await?.is_null() {
+            return Ok(());
         }
-        Ok(())
+        for id in self
+            .client
+            .scan("doc:{*}:meta")
+            .all()
+            .await?
+            .iter()
+            .filter_map(|it| DocumentId::from_meta_key(it))
+        {
+            let version = Command::new("HGET").key(id.meta_key()).arg("sharing_version");
+            let mut commands = Vec::new();
+            let add = |name, value: String| Command::new("HSETNX").key(id.meta_key()).arg(name).arg(value);
+            match self.client.call(version).await {
+                Ok(Value::Null) => commands.push(add("sharing", Sharing::open().to_json())),
+                Ok(_) | Err(ClientError::Server(_)) => continue,
+                Err(error) => return Err(error.into()),
+            }
+            commands.push(add("sharing_version", "0".into()));
+            for (name, key) in [("bytes", id.state_key()), ("snapshot_bytes", id.snapshot_key())] {
+                let length = self.client.call(Command::new("STRLEN").key(key)).await.ok();
+                commands.extend(length.and_then(|it| it.as_int()).map(|it| add(name, it.to_string())));
+            }
+            self.documents.update(&id, commands).await?;
+        }
+        Ok(self.client.call(Command::new("SET").key(UPGRADED_KEY).arg("1").idempotent()).await.map(drop)?)
     }
 
     /// Every metadata change gets a new timestamp, which is how other services detect it.
@@ -340,13 +359,17 @@ fn validate_title(title: String) -> Result<String, CatalogError> {
 }
 
 /// Normalizes a folder name by trimming its segments and dropping empty ones.
-fn normalize_folder(name: &str) -> Result<String, CatalogError> {
+///
+/// # Errors
+///
+/// Fails if the name is too long or contains control characters.
+pub fn normalize_folder(name: &str) -> Result<String, CatalogError> {
     if name.len() > FOLDER_BYTES_MAX || name.contains(char::is_control) {
         return Err(CatalogError::Refused(format!(
             "the folder name must be a single line of at most {FOLDER_BYTES_MAX} bytes"
         )));
     }
-    Ok(name.split('/').map(str::trim).filter(|part| !part.is_empty()).collect::<Vec<_>>().join("/"))
+    Ok(rustidocs_document::catalog::normalize_folder(name))
 }
 
 /// Validates a list request's page size.

@@ -2,8 +2,10 @@
 //! include them, and permanent deletion removes them.
 
 use bytes::Bytes;
+use rustidocs_catalog::Catalog;
 use rustidocs_document::catalog::Meta;
 use rustidocs_markdown::{DocumentImage, PICTURES_MAX};
+use rustidocs_runtime::time::now_ms;
 
 use super::{HistoryStore, history_dir};
 use crate::store::catalog::CatalogError;
@@ -31,7 +33,30 @@ impl HistoryStore {
         if names.len() >= PICTURES_MAX && !names.contains(&picture.name) {
             return Err(CatalogError::rejected(format!("a document can have at most {PICTURES_MAX} images")));
         }
-        self.store.put(&object_name(meta, &picture.name), bytes).await
+        self.store.put(&object_name(meta, &picture.name), bytes).await?;
+        self.count_images(meta).await
+    }
+
+    /// Records the size of a document's images, which counts toward its owner's storage budget.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the cluster or the store is unavailable.
+    pub async fn count_images(&self, meta: &Meta) -> Result<(), CatalogError> {
+        if meta.sharing.owner().is_none() {
+            return Ok(());
+        }
+        let objects = self.store.list_with_sizes(&history_dir(meta.id.as_str(), meta.created)).await?;
+        let bytes: u64 = objects.iter().filter(|(name, _)| name.starts_with(PREFIX)).map(|it| it.1).sum();
+        // The new timestamp makes the metadata caches read the document again.
+        let (catalog, now) = (Catalog::new(self.client.clone()), now_ms().max(meta.modified + 1));
+        if catalog
+            .set(&meta.id, &[("image_bytes", &bytes.to_string()), ("modified", &now.to_string())])
+            .await?
+        {
+            catalog.upsert_listing(&meta.id, &meta.workspace, now).await?;
+        }
+        Ok(())
     }
 
     /// Returns an image's bytes, or `None` if the document has no image with this name.
@@ -56,7 +81,8 @@ impl HistoryStore {
             return Ok(());
         }
         self.schedule_erase().await?;
-        self.store.delete(&object_name(meta, name)).await
+        self.store.delete(&object_name(meta, name)).await?;
+        self.count_images(meta).await
     }
 
     /// Copies images to another document if the source text still references them. Removed images are

@@ -32,10 +32,20 @@ const KEPT_MS: u64 = TRASH_DAYS * 24 * 3_600_000;
 ///
 /// Fails if the id is corrupt.
 pub fn restored_meta(trashed: &TrashedDocument, now_ms: u64) -> Result<Meta, CatalogError> {
-    let TrashedDocument { id, kind, title, workspace, folder, sharing, created, keep_deleted, .. } =
-        trashed.clone();
+    let TrashedDocument {
+        id,
+        kind,
+        title,
+        workspace,
+        folder,
+        sharing,
+        shared_folders,
+        created,
+        keep_deleted,
+        ..
+    } = trashed.clone();
     let unknown = Meta::default_for(&id.parse().map_err(corruption_error)?, now_ms);
-    Ok(Meta { kind, title, workspace, folder, sharing, created, keep_deleted, ..unknown })
+    Ok(Meta { kind, title, workspace, folder, sharing, shared_folders, created, keep_deleted, ..unknown })
 }
 
 fn object_name(trashed: &TrashedDocument) -> String {
@@ -52,7 +62,11 @@ impl HistoryStore {
     pub async fn put_in_trash(&self, meta: &Meta, by: Author, now_ms: u64) -> Result<(), CatalogError> {
         let timeline = self.timeline(meta).await?;
         self.put_all(&timeline.folder, &timeline.recent).await?;
-        let Meta { id, kind, title, workspace, folder, sharing, created, keep_deleted, .. } = meta.clone();
+        let Meta { id, kind, title, workspace, folder, created, keep_deleted, .. } = meta.clone();
+        let (sharing, shared_folders) = match meta.quarantined {
+            true => Default::default(),
+            false => (meta.sharing.clone(), meta.shared_folders.clone()),
+        };
         let (id, version) = (id.to_string(), timeline.end.to_string());
         // If the wall clock is behind, the entry would expire as soon as the clock is corrected.
         let deleted = now_ms.max(self.trash_clock().await?.unwrap_or(0));
@@ -63,6 +77,7 @@ impl HistoryStore {
             workspace,
             folder,
             sharing,
+            shared_folders,
             created,
             deleted,
             by,
@@ -171,7 +186,7 @@ impl HistoryStore {
     }
 
     /// Returns `None` before the first sweep, or if the key is corrupt.
-    async fn trash_clock(&self) -> Result<Option<u64>, CatalogError> {
+    pub(in crate::store) async fn trash_clock(&self) -> Result<Option<u64>, CatalogError> {
         match self.client.call(Command::new("GET").key(CLOCK_KEY)).await {
             Err(error) if error.is_corruption() => Ok(None),
             time => Ok(time?.as_str().and_then(|time| time.parse().ok())),

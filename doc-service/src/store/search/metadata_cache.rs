@@ -42,6 +42,15 @@ pub(super) struct MetadataCache {
 }
 
 impl MetadataCache {
+    pub(super) fn find(&self, id: &DocumentId) -> Option<&Meta> {
+        self.by_id.get(id).map(|it| &it.meta)
+    }
+
+    /// Makes the next refresh a full comparison.
+    pub(super) fn expire(&mut self) {
+        self.whole_at_ms = 0;
+    }
+
     /// Refreshes the cache. Returns all documents, most recently modified first.
     pub(super) async fn refresh(
         &mut self,

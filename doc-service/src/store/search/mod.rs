@@ -12,7 +12,7 @@ mod full_text;
 pub mod marks;
 mod metadata_cache;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
 use full_text::WorkspaceIndex;
@@ -21,29 +21,33 @@ use marks::DocumentMark;
 use metadata_cache::MetadataCache;
 use rustidocs_catalog::Catalog;
 use rustidocs_document::catalog::search::normalize;
-use rustidocs_document::catalog::{DocumentListView, DocumentSummary};
+use rustidocs_document::catalog::{DocumentListView, DocumentSummary, is_in_folder};
 use rustidocs_runtime::client::Client;
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, Instant, timeout};
 use shared::limits::{DOCUMENTS_LISTED_MAX, SEARCH_BYTES_MAX, SEARCH_EXCERPTS_MAX, WORKSPACES_KEPT_MAX};
-use shared::names::DocumentId;
+use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 use tokio::sync::Mutex;
 
-use crate::auth::Claims;
 use crate::auth::authorizer::role_for_listed_document;
 use crate::auth::claims::TokenScope;
-use crate::auth::revocations::Revocations;
+use crate::auth::folders::Folders;
+use crate::auth::scope::root_document;
+use crate::auth::{AccessRole, Auth, Claims};
 use crate::store::catalog::{CatalogError, Meta, Search};
 use crate::store::comments;
 
 /// How long a search waits for the index.
 const INDEX_DEADLINE: Duration = Duration::from_secs(25);
 
+/// Stored bytes that every document counts as in addition to its content.
+const DOCUMENT_OVERHEAD_BYTES: u64 = 2_048;
+
 /// Handles document listing and search.
 #[derive(Debug)]
 pub struct DocumentFinder {
     client: Client,
-    revocations: Arc<Revocations>,
+    auth: Arc<Auth>,
     workspaces: parking_lot::Mutex<HashMap<String, (Arc<Workspace>, Instant)>>,
 }
 
@@ -72,8 +76,8 @@ struct Workspace {
 
 impl DocumentFinder {
     /// Creates a finder with an empty cache.
-    pub fn new(client: Client, revocations: Arc<Revocations>) -> DocumentFinder {
-        DocumentFinder { client, revocations, workspaces: parking_lot::Mutex::default() }
+    pub fn new(client: Client, auth: Arc<Auth>) -> DocumentFinder {
+        DocumentFinder { client, auth, workspaces: parking_lot::Mutex::default() }
     }
 
     /// Lists the documents that a user can read, most recently modified first.
@@ -125,9 +129,11 @@ impl DocumentFinder {
             let missing = (wanted.offset - skipped).saturating_add(wanted.limit - listed.len());
             let some;
             (some, rest) = rest.split_at(missing.min(DOCUMENTS_LISTED_MAX).min(rest.len()));
-            for meta in catalog.find_existing(some).await? {
-                let meta = self.revocations.restrict(meta);
-                match role_for_listed_document(claims, &meta).filter(|_| wanted.matches(claims, &meta)) {
+            let metas = catalog.find_existing(some).await?;
+            let folders = self.folders(claims, folder_ids(metas.iter())).await?;
+            for meta in metas {
+                let meta = self.auth.revocations.restrict(meta);
+                match wanted.role_if_listed(claims, &meta, &folders) {
                     Some(_) if skipped < wanted.offset => skipped += 1,
                     Some(role) => listed.push(DocumentSummary {
                         role,
@@ -155,6 +161,56 @@ impl DocumentFinder {
         Ok(known.iter().filter(|it| it.meta.damaged).map(|it| it.meta.id.clone()).collect())
     }
 
+    /// Returns the current metadata of the documents in a workspace that match a filter. The filter must only
+    /// depend on fields whose changes update the document list.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a cluster request fails.
+    pub async fn documents(
+        &self,
+        workspace: &str,
+        is_wanted: impl Fn(&Meta) -> bool,
+    ) -> Result<Vec<Meta>, CatalogError> {
+        let known = self.workspace(workspace).mirror.lock().await.refresh(&self.client, workspace).await?;
+        let ids: Vec<_> =
+            known.iter().filter(|it| is_wanted(&it.meta)).map(|it| it.meta.id.clone()).collect();
+        let mut metas = Vec::new();
+        for ids in ids.chunks(DOCUMENTS_LISTED_MAX) {
+            metas.extend(Catalog::new(self.client.clone()).find_existing(ids).await?);
+        }
+        metas.retain(|meta| !meta.damaged && is_wanted(meta));
+        Ok(metas.into_iter().map(|meta| self.auth.revocations.restrict(meta)).collect())
+    }
+
+    /// Returns the stored bytes by owner. Unless the count `is_exact`, it includes recently deleted
+    /// documents.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a cluster request fails.
+    pub async fn storage_by_owner(&self, is_exact: bool) -> Result<HashMap<String, u64>, CatalogError> {
+        let workspace = self.workspace(DEFAULT_WORKSPACE);
+        let mut mirror = workspace.mirror.lock().await;
+        if is_exact {
+            mirror.expire();
+        }
+        let known = mirror.refresh(&self.client, DEFAULT_WORKSPACE).await?;
+        let mut sizes = HashMap::<&str, u64>::new();
+        for meta in known.iter().map(|it| &it.meta) {
+            let root = mirror.find(&root_document(&meta.id)).unwrap_or(meta);
+            let size = sizes.entry(&root.sharing.owner).or_default();
+            *size = size.saturating_add(meta.stored_bytes).saturating_add(DOCUMENT_OVERHEAD_BYTES);
+        }
+        Ok(sizes.into_iter().map(|(owner, size)| (owner.to_owned(), size)).collect())
+    }
+
+    /// Reads the shared folders that can give the caller access to these documents.
+    async fn folders(&self, claims: &Claims, mut ids: BTreeSet<&String>) -> Result<Folders, CatalogError> {
+        ids.retain(|_| claims.scope != TokenScope::Everything || claims.member().is_some());
+        Ok(self.auth.members.folders(ids).await?)
+    }
+
     async fn candidates(
         &self,
         claims: &Claims,
@@ -176,12 +232,12 @@ impl DocumentFinder {
             in_content =
                 timeout(INDEX_DEADLINE, found).await.map_err(late)?.map_err(full_text::search_error)??;
         }
+        let ids = folder_ids(known.iter().map(|it| &it.meta));
+        let folders = self.folders(claims, ids).await?;
         let search = Search::new(query);
         let found =
             known.iter().filter(|it| in_content.contains(&it.number) || search.matches_normalized(&it.title));
-        let found = found.filter(|it| {
-            role_for_listed_document(claims, &it.meta).is_some() && wanted.matches(claims, &it.meta)
-        });
+        let found = found.filter(|it| wanted.role_if_listed(claims, &it.meta, &folders).is_some());
         Ok(found.map(|it| it.meta.id.clone()).collect())
     }
 
@@ -198,15 +254,20 @@ impl DocumentFinder {
     }
 }
 
+fn folder_ids<'m>(metas: impl Iterator<Item = &'m Meta>) -> BTreeSet<&'m String> {
+    metas.flat_map(|meta| &meta.shared_folders).collect()
+}
+
 impl SearchCriteria {
-    fn matches(&self, claims: &Claims, meta: &Meta) -> bool {
-        let is_in = |folder: &String| {
-            meta.folder.strip_prefix(folder).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+    /// Returns the caller's role for a document that belongs in the results.
+    fn role_if_listed(&self, claims: &Claims, meta: &Meta, folders: &Folders) -> Option<AccessRole> {
+        let is_shared_with = |me: &str| {
+            let inherited = meta.shared_folders.iter().filter_map(|id| Some(&folders.0.get(id)?.sharing));
+            meta.sharing.owner != me && inherited.chain([&meta.sharing]).any(|it| it.people.contains_key(me))
         };
-        let names =
-            |me: &str| meta.sharing.as_ref().is_some_and(|it| it.owner != me && it.people.contains_key(me));
-        (meta.workspace == self.workspace || meta.damaged)
-            && self.folder.as_ref().is_none_or(is_in)
-            && (self.view != DocumentListView::Shared || claims.member().is_some_and(names))
+        let matches = (meta.workspace == self.workspace || meta.damaged)
+            && self.folder.as_ref().is_none_or(|folder| is_in_folder(&meta.folder, folder))
+            && (self.view != DocumentListView::Shared || claims.member().is_some_and(is_shared_with));
+        role_for_listed_document(claims, meta, folders).filter(|_| matches)
     }
 }

@@ -29,6 +29,7 @@ async fn save(client: &Client, document: &mut Document, meanwhile: impl Future<O
         history: None,
         doubts_log: false,
         weight: 0,
+        stored_bytes: 0,
         holder: "one of two".into(),
         covers: LogId::START,
         position: LogId::START,

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use rustidocs_runtime::testing::{Cluster, Service, TestDir, binary, ports, wait};
 use serde_json::{Value, json};
+use shared::slot::Slot;
 
 use crate::support::fixture::ServiceFixture;
 use crate::support::team::{TestUser, new_object_store, start_fixture};
@@ -294,4 +295,43 @@ fn corrupt_document_is_reported_at_startup_and_can_be_restored() {
     assert!(is_done, "{printed}");
     service.start();
     assert_eq!(user.read("plan"), "the words of plan");
+}
+
+#[test]
+fn repaired_documents_are_for_administrators_until_one_confirms_them() {
+    let folder = TestDir::new("quarantine");
+    let (data, keys) = (folder.path().to_str().unwrap(), write_keys(folder.path()));
+    let mut service = Service::start_standalone(folder.path(), ports::free_port(), &[&keys[0], &keys[1]]);
+    let (root, range) = (TestUser::admin(&service), |id: &str| Slot::for_key(id.as_bytes()).range());
+    let ben = root.add_member("Ben", "write");
+    let mut ids = (0..).map(|number| format!("plan-{number}")).filter(|id| range(id) == range("plan"));
+    let (first, second) = (ids.next().unwrap(), ids.next().unwrap());
+    for id in ["plan", &first, &second, "notes"] {
+        root.request("POST /documents", json!({ "kind": "text", "id": id }));
+    }
+    let guest = root.create_link(&first, json!({ "role": "read" }));
+    root.append("plan", "the words of plan");
+    service.terminate();
+    // A single flipped bit would be corrected without any loss.
+    flip_bit(&folder.path().join("cluster"), b"the words of plan");
+    flip_bit(&folder.path().join("cluster"), b"words of plan");
+    assert!(run(binary::NODE, &["repair", data]).1.contains("Lost: "));
+
+    let readable = || {
+        [ben.role(&first), guest.role(&first), ben.role(&second), ben.role("notes")].map(|it| !it.is_null())
+    };
+    for _ in 0..2 {
+        service.start();
+        assert_eq!(readable(), [false, false, false, true]);
+        service.kill();
+    }
+    service.start();
+    assert_eq!(ben.list_field("/documents", "documents", "id"), ["notes"]);
+    assert_eq!(root.list_field(&format!("/links/{first}"), "links", "id"), [guest.id.as_str()]);
+    let mut meta = root.get(&format!("/documents/{first}?format=info"));
+    assert_eq!(meta["quarantined"], true);
+    root.request(&format!("PUT /sharing/{first}"), meta["sharing"].take());
+    assert_eq!(readable(), [true, true, false, true]);
+    root.request("DELETE /quarantine", NULL);
+    assert_eq!(readable(), [true; 4]);
 }

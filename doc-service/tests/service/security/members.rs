@@ -125,13 +125,25 @@ fn member_cannot_take_the_name_of_another() {
 }
 
 #[test]
-fn browser_asks_before_switching_accounts_and_manages_sessions() {
+fn browser_manages_accounts_folders_and_access_requests() {
     let (stage, root) = start_fixture(&[]);
     let [(_, ana), (_, eve)] = ["Ana", "Eve"].map(|name| root.invite(name, "admin"));
     let mut browser = Yjs::run(&["accounts.mjs", &stage.address()]);
     let token = root.add_member("Mal", "write").token;
     assert_eq!(browser.call("switch", json!({ "ana": ana, "eve": eve, "token": token })), json!([]));
     assert_eq!(browser.call("manageMember", json!({})), json!([]));
+
+    let ben = root.add_member("Ben", "write");
+    let id = root.create_text("Pay", "text");
+    root.request(&format!("PUT /sharing/{id}"), json!({ "owner": "" }));
+    assert_eq!(browser.call("shareFolder", json!({})), json!([]));
+    assert_eq!(ben.list_field("/documents?folder=Archive/Work", "documents", "role"), ["write"; 2]);
+    let (_, cleo) = root.invite("Cleo", "write");
+    assert_eq!(browser.call("requestAccess", json!({ "cleo": cleo, "id": id })), json!([]));
+    let members = root.get("/members")["members"].take();
+    let budget =
+        |name: &str| &members.as_array().unwrap().iter().find(|it| it["name"] == name).unwrap()["budget"];
+    assert_eq!([&budget("Mal")["storage_mib"], &budget("Ben")["storage_mib"]], [64, 512]);
 }
 
 #[test]

@@ -1,5 +1,5 @@
-//! Checks random sequences of sharing, removal, trash and data loss against a model of who may read what. To
-//! repeat a run, set `RUSTIDOCS_SEED`.
+//! Checks random sequences of sharing, folders, removal, suspension, trash and data loss against a model of
+//! who may read what. To repeat a run, set `RUSTIDOCS_SEED`.
 
 use std::collections::BTreeSet;
 
@@ -18,6 +18,8 @@ struct Document {
     owner: usize,
     people: BTreeSet<usize>,
     is_shared_with_all: bool,
+    /// The index of the shared folder that the document is in.
+    folder: Option<usize>,
     is_trashed: bool,
     /// Each guest, and whether their link is still valid.
     guests: Vec<(TestUser, bool)>,
@@ -58,15 +60,26 @@ fn nobody_can_read_more_than_was_intended() {
     let (mut rng, (mut stage, root)) = (Rng::from_seed(seed), start_fixture(&[]));
     let mut pick = |count: usize| rng.below(count as u64) as usize;
     let members = ["Ana", "Ben", "Cleo", "Dan"].map(|name| root.add_member(name, "write"));
-    let (mut removed, team) = (BTreeSet::new(), read_hash(&stage.cluster, "docs:members"));
+    let keeper = root.add_member("Keeper", "write");
+    // The second folder is inside the first.
+    let (mut paths, mut readers) = (["A".to_owned(), "A/B".to_owned()], [BTreeSet::new(), BTreeSet::new()]);
+    let share_folder = |path: &str, readers: &BTreeSet<usize>| {
+        let people: Value = readers.iter().map(|at| (&members[*at].id, "read")).collect();
+        root.request(&format!("PUT /folders/{path}"), json!({ "owner": keeper.id, "people": people }));
+    };
+    paths.iter().for_each(|path| share_folder(path, &BTreeSet::new()));
+    let (mut removed, mut suspended) = (BTreeSet::new(), BTreeSet::new());
+    // After the member list is rolled back, members and folders may also grant too little access.
+    let (mut past_teams, mut is_team_rolled_back) = (Vec::new(), false);
     let mut documents = [0, 1].map(|owner| Document {
         id: members[owner].create_text("Plan", "text"),
         owner,
         ..Document::default()
     });
 
-    for step in 0..cases(30, 400) {
-        let (document, action) = (&mut documents[pick(2)], pick(20));
+    for step in 0..cases(45, 600) {
+        let (document, action) = (&mut documents[pick(2)], pick(30));
+        past_teams.push(read_hash(&stage.cluster, "docs:members"));
         let id = document.id.clone();
         if !document.is_trashed {
             document.past.push(keys(&id).map(|key| read_hash(&stage.cluster, &key)));
@@ -79,7 +92,8 @@ fn nobody_can_read_more_than_was_intended() {
             }
             0..6 => {
                 (document.owner, document.is_shared_with_all) = (pick(4), pick(4) == 0);
-                (document.people, document.is_rolled_back) = ((0..pick(3)).map(|_| pick(4)).collect(), false);
+                document.people = (0..pick(3)).map(|_| pick(4)).collect();
+                document.is_rolled_back &= document.folder.is_some();
                 let people: Value = document.people.iter().map(|at| (&members[*at].id, "read")).collect();
                 let workspace = document.is_shared_with_all.then_some("read");
                 let sharing =
@@ -114,7 +128,33 @@ fn nobody_can_read_more_than_was_intended() {
                     root.request(&format!("DELETE /members/{}", members[member].id), NULL);
                 }
             }
-            18 => roll_back(&stage.cluster, "docs:members", &team),
+            18 if step > cases(25, 0) && pick(cases(1, 20)) == 0 => {
+                past_teams.truncate(1 + pick(past_teams.len()));
+                roll_back(&stage.cluster, "docs:members", past_teams.last().unwrap());
+                is_team_rolled_back = true;
+            }
+            20..24 if !document.is_trashed && !is_team_rolled_back => {
+                document.folder = [None, Some(0), Some(1)][pick(3)];
+                let folder = document.folder.map_or("", |at| &paths[at]);
+                root.request(&format!("PATCH /documents/{id}"), json!({ "folder": folder }));
+            }
+            24..28 if !is_team_rolled_back => {
+                let at = pick(2);
+                readers[at] = (0..pick(3)).map(|_| pick(4)).collect();
+                share_folder(&paths[at], &readers[at]);
+            }
+            28 if !is_team_rolled_back && documents.iter().all(|it| !it.is_trashed && !it.is_rolled_back) => {
+                root.request(&format!("PATCH /folders/{}", paths[0]), json!({ "path": format!("R{step}") }));
+                paths = [format!("R{step}"), format!("R{step}/B")];
+            }
+            29 => {
+                let member = pick(4);
+                let suspends = suspended.insert(member) || !suspended.remove(&member);
+                root.try_request(
+                    &format!("PATCH /members/{}", members[member].id),
+                    json!({ "suspended": suspends }),
+                );
+            }
             19 if pick(3) == 0 => {
                 stage.service.kill();
                 stage.service.start();
@@ -127,10 +167,13 @@ fn nobody_can_read_more_than_was_intended() {
             for (at, member) in members.iter().enumerate() {
                 let is_shared =
                     at == document.owner || document.is_shared_with_all || document.people.contains(&at);
-                let may_read = is_shared && !document.is_trashed && !removed.contains(&at);
+                let inherits =
+                    document.folder.is_some_and(|last| readers[..=last].iter().any(|it| it.contains(&at)));
+                let is_member = !removed.contains(&at) && !suspended.contains(&at);
+                let may_read = (is_shared || inherits) && is_member && !document.is_trashed;
                 for reads in [can_read(member, &document.id), lists[at].contains(&document.id)] {
                     assert!(
-                        reads == may_read || may_read && document.is_rolled_back,
+                        reads == may_read || may_read && (document.is_rolled_back || is_team_rolled_back),
                         "member {at} reads {}: {reads}",
                         document.id
                     );

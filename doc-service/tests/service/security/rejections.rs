@@ -227,6 +227,12 @@ fn insufficient_role_cases([ben, rita]: &[TestUser; 2]) -> Vec<RejectionCase> {
         (format!("POST {other}/invitations"), &null),
         (format!("PATCH {own}"), &json!({ "suspended": false })),
         (format!("GET {other}/sessions"), &null),
+        (format!("GET {other}/usage"), &null),
+        (format!("PATCH {other}"), &json!({ "email": "ben@example.org" })),
+        (
+            format!("PATCH {own}"),
+            &json!({ "budget": { "jobs": 9, "requests_per_second": 9, "memory_mib": 9, "storage_mib": 9 } }),
+        ),
         (format!("DELETE {other}/sessions/1"), &null),
     ] {
         add(&request, body, &[(&ben.token, 403, "admin role"), (&owner, 403, elsewhere)]);
@@ -235,7 +241,30 @@ fn insufficient_role_cases([ben, rita]: &[TestUser; 2]) -> Vec<RejectionCase> {
     add("GET /trash/gone", &null, &[(&owner, 404, "your trash")]);
     add("GET /trash", &null, &[]);
     add("GET /members", &null, &[(&owner, 403, elsewhere)]);
-    add("GET /audit", &null, &[(&ben.token, 403, elsewhere), (&owner, 403, elsewhere)]);
+    for request in ["GET /audit", "GET /audit/export", "DELETE /quarantine"] {
+        add(request, &null, &[(&ben.token, 403, elsewhere), (&owner, 403, elsewhere)]);
+    }
+    add(
+        "GET /folders",
+        &null,
+        &[(&owner, 403, elsewhere), (&grants("workspace", "team", "admin"), 403, elsewhere)],
+    );
+    for (request, body) in [
+        ("PUT /folders/a", &mine),
+        ("PATCH /folders/a", &json!({ "path": "b" })),
+        ("DELETE /folders/a", &null),
+    ] {
+        add(request, body, &[(&rita.token, 403, "write role"), (&owner, 403, elsewhere)]);
+    }
+    add("DELETE /folders/a", &null, &[(&ben.token, 403, "only the owner")]);
+    for (request, body) in [
+        ("GET /inbox", &null),
+        ("DELETE /inbox/x", &null),
+        ("POST /inbox/x/grant", &null),
+        ("POST /requests/plan", &json!({ "role": "read" })),
+    ] {
+        add(request, body, &[(&root, 403, elsewhere), (&owner, 403, elsewhere)]);
+    }
     add("PUT /sharing/notes", &mine, &[(&ben.token, 403, "admin role"), (&owner, 403, elsewhere)]);
     add("PUT /sharing/notes", &json!({ "owner": "x" }), &[(&root, 400, "not found")]);
     add("DELETE /session", &null, &[(&root, 409, "not a session")]);

@@ -61,6 +61,16 @@ impl TestUser {
         )
     }
 
+    /// Sends a request and returns its status.
+    pub(crate) fn status(&self, request: &str, body: Value) -> u16 {
+        self.try_request(request, body).status
+    }
+
+    /// Returns this user's role for a document, or `null`.
+    pub(crate) fn role(&self, id: &str) -> Value {
+        self.try_request(&format!("GET /access?document={id}"), Value::Null).json()["role"].clone()
+    }
+
     /// Sends a request that must succeed. Returns the response body as JSON, falling back to plain text.
     #[track_caller]
     pub(crate) fn request(&self, request: &str, body: Value) -> Value {

@@ -11,8 +11,8 @@ import { h } from '../ui/dom'
 import type { MenuItem } from '../ui/menu'
 
 /** Creates a document. Without an id, the service picks one. */
-export async function create(kind: DocumentInfo['kind'], title: string, id?: string): Promise<DocumentInfo> {
-  return await request<DocumentInfo>('POST', '/documents', { body: { kind, title, id } })
+export async function create(kind: DocumentInfo['kind'], title: string, id?: string, folder?: string): Promise<DocumentInfo> {
+  return await request<DocumentInfo>('POST', '/documents', { body: { kind, title, id, folder } })
 }
 
 /** Renames a document. */

@@ -12,8 +12,9 @@ import { roleCanWrite, type Session, session } from '../session'
 import { openShareDialog } from '../share/dialog'
 import { getStored, HAS_SHEET_EDITS, setStored } from '../storage'
 import { signInPrompt } from '../team/account'
+import { requestAccessButton } from '../team/inbox'
 import { askForName } from '../team/name'
-import { tokenFor } from '../tokens'
+import { hasSession, tokenFor } from '../tokens'
 import { openDialog } from '../ui/dialog'
 import { type Child, fill, h } from '../ui/dom'
 import { icon } from '../ui/icons'
@@ -257,7 +258,8 @@ function titleField(info: DocumentInfo, me: Session, keyboard: Keyboard): HTMLIn
 }
 
 function showFailure(main: HTMLElement, id: string, error: RequestError, role: AccessRole): void {
-  const again = h('button', { type: 'button', class: 'primary', onclick: () => location.reload() }, messages.tryAgain)
+  const canRequest = error.status === 403 && hasSession()
+  const again = h('button', { type: 'button', class: canRequest ? '' : 'primary', onclick: () => location.reload() }, messages.tryAgain)
   if (error.status !== 404 || !roleCanWrite(role)) {
     return fill(
       main,
@@ -267,6 +269,7 @@ function showFailure(main: HTMLElement, id: string, error: RequestError, role: A
         h('h1', {}, messages.notOpened),
         h('p', {}, error.message),
         error.status === 401 && signInPrompt(),
+        canRequest && requestAccessButton(id),
         again,
       ),
     )

@@ -9,13 +9,15 @@ import { sheetEdits } from '../database'
 import { create } from '../document/actions'
 import { NEW } from '../document/page'
 import { openFile, openFolder } from '../files'
-import type { Access, AccessRole, DocumentList, DocumentSummary } from '../generated/http'
+import type { Access, AccessRole, DocumentList, DocumentSummary, SharedFolder } from '../generated/http'
 import { messages } from '../messages'
 import { copiedIds, deleteCopy, deleteInaccessible, LIST, loadCopy, saveCopy } from '../offline/copies'
 import { reachable } from '../reachability'
 import { roleCanWrite } from '../session'
+import { readFolders, renameFolder, sharedFolderAt, shareFolder } from '../share/folders'
 import { getStored, HAS_EDITS, HAS_SHEET_EDITS, setStored } from '../storage'
 import { accountItems, signInPrompt } from '../team/account'
+import { openInbox, readInbox } from '../team/inbox'
 import { askForName } from '../team/name'
 import { sharedDocumentIds, tokenFor, useToken } from '../tokens'
 import { openDialog } from '../ui/dialog'
@@ -80,6 +82,17 @@ class List {
   private readonly views = h('nav', { class: 'views', 'aria-label': messages.view, hidden: true })
   private readonly folders = h('datalist', { id: 'folders' })
   private readonly account = h('div', { class: 'account' })
+  private readonly folderActions = h('div', { class: 'choices folder-actions', hidden: true })
+  private readonly inbox = h(
+    'button',
+    { type: 'button', onclick: () => openInbox(this.showFolder, this.refresh) },
+    messages.team.inbox.title,
+  )
+  /** The inbox as last read. The shared folders are read again when it changes. */
+  private inboxItems = ''
+  private shared: SharedFolder[] = []
+  /** Identifies the buttons that `views` contains. */
+  private shownFolders = ''
   /** Query fragment for the selected view or folder. Empty for all documents. */
   private view = ''
   private readonly known = new Map<string, Row>()
@@ -116,6 +129,7 @@ class List {
         this.trouble,
         h('div', { class: 'list-head' }, h('h1', {}, messages.documents), this.making),
         this.views,
+        this.folderActions,
         this.folders,
         this.note,
         this.rows,
@@ -153,6 +167,8 @@ class List {
       this.making.hidden = !roleCanWrite(this.role)
       this.show()
       this.saveCopy(this.recent.documents)
+      // The documents are more important, and the next change retries this.
+      void this.readTeamNews().catch(() => {})
       // Retry a failed search, and keep a view up to date.
       if ((this.found?.query !== this.query || this.searchText === '') && this.searchTimer === undefined) this.scheduleSearch()
     } catch (error) {
@@ -160,6 +176,50 @@ class List {
     } finally {
       this.isReading = false
     }
+  }
+
+  private async readTeamNews(): Promise<void> {
+    if (this.rights?.team !== true) return
+    const items = this.rights.member == null ? [] : await readInbox()
+    const { title, titleWith } = messages.team.inbox
+    notify(this.inbox, items.length > 0 ? titleWith(items.length) : title)
+    this.inbox.classList.toggle('has-items', items.length > 0)
+    if (this.inboxItems === JSON.stringify(items)) return
+    this.shared = await readFolders()
+    this.inboxItems = JSON.stringify(items)
+    this.show()
+  }
+
+  /** The selected folder, if any. */
+  private get folder(): string | undefined {
+    return new URLSearchParams(this.view).get('folder') ?? undefined
+  }
+
+  private readonly showFolder = (folder: string): void => {
+    this.view = `&folder=${encodeURIComponent(folder)}`
+    this.inboxItems = ''
+    void this.refresh()
+  }
+
+  private showFolderActions(): void {
+    const { folder, rights } = this
+    const role = folder === undefined ? undefined : (sharedFolderAt(this.shared, folder)?.role ?? 'admin')
+    this.folderActions.hidden = role === undefined || !roleCanWrite(role) || !roleCanWrite(this.role)
+    if (folder === undefined || this.folderActions.dataset.for === role + folder) return
+    this.folderActions.dataset.for = role + folder
+    const share = (): void => shareFolder(folder, rights?.member ?? undefined, () => this.showFolder(folder))
+    fill(
+      this.folderActions,
+      rights?.member != null &&
+        role === 'admin' &&
+        h('button', { type: 'button', onclick: share }, icon('share'), messages.finding.shareFolder),
+      h(
+        'button',
+        { type: 'button', onclick: () => renameFolder(folder, this.showFolder) },
+        icon('write'),
+        messages.finding.renameFolder,
+      ),
+    )
   }
 
   private saveCopy(documents: DocumentSummary[]): void {
@@ -212,6 +272,7 @@ class List {
     const items = groupItems([trash], admins, accountItems(rights))
     fill(
       this.account,
+      rights.member != null && this.inbox,
       h('span', { class: 'quiet' }, rights.name),
       menuButton(team.menu, () => items),
     )
@@ -221,8 +282,12 @@ class List {
   private showViews(documents: DocumentSummary[]): void {
     const ancestorFolders = (folder: string): string[] =>
       folder.split('/').map((_, at, parts) => parts.slice(0, at + 1).join('/'))
-    const folders = [...new Set(documents.flatMap(({ folder }) => (folder === undefined ? [] : ancestorFolders(folder))))].sort()
-    if (this.views.hidden || folders.join('\n') !== [...this.folders.options].map(({ value }) => value).join('\n')) {
+    const paths = [...documents.flatMap(({ folder }) => folder ?? []), ...this.shared.map(({ path }) => path)]
+    const folders = [...new Set(paths.flatMap(ancestorFolders))].sort()
+    const labels = folders.map(folder => (sharedFolderAt(this.shared, folder) ? messages.finding.sharedFolder(folder) : folder))
+    this.showFolderActions()
+    if (this.views.hidden || labels.join('\n') !== this.shownFolders) {
+      this.shownFolders = labels.join('\n')
       const button = (value: string, label: string, isFolder = false): HTMLElement => {
         const onclick = (): void => {
           this.view = value
@@ -234,7 +299,7 @@ class List {
       fill(
         this.views,
         ...Object.entries(messages.finding.views).map(([view, label]) => button(view === 'all' ? '' : `&view=${view}`, label)),
-        ...folders.map(folder => button(`&folder=${encodeURIComponent(folder)}`, folder, true)),
+        ...folders.map((folder, at) => button(`&folder=${encodeURIComponent(folder)}`, labels[at]!, true)),
       )
       this.views.hidden = false
     }
@@ -384,7 +449,7 @@ class List {
     this.trouble.hidden = true
     await deleteCopy(LIST)
     void deleteInaccessible()
-    this.rows.hidden = this.views.hidden = this.making.hidden = this.older.hidden = true
+    this.rows.hidden = this.views.hidden = this.folderActions.hidden = this.making.hidden = this.older.hidden = true
     this.note.hidden = false
     fill(this.account)
     const invited = (await Promise.all(sharedDocumentIds().slice(-INVITED_MAX).map(linkTo))).filter(link => link !== null)
@@ -404,7 +469,7 @@ class List {
 
   private createDocument(kind: DocumentInfo['kind']): void {
     const title = kind === 'text' ? messages.untitledText : messages.untitledSheet
-    void create(kind, title)
+    void create(kind, title, undefined, this.folder)
       .then(({ id }) => {
         setStored(NEW, id, 'sessionStorage')
         location.assign(pagePath(id))

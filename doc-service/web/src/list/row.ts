@@ -6,6 +6,7 @@ import { changes, confirmDelete, copyMenuItem, downloads, rename } from '../docu
 import type { DocumentSummary } from '../generated/http'
 import { messages } from '../messages'
 import { roleCanWrite } from '../session'
+import { normalizeFolder, readFolders, sharedFolderAt } from '../share/folders'
 import { openDialog, promptText } from '../ui/dialog'
 import { h, notify, setAttribute } from '../ui/dom'
 import { icon } from '../ui/icons'
@@ -59,7 +60,10 @@ export class Row {
       this.facts,
       info.damaged
         ? messages.finding.damaged
-        : (info.excerpt ?? [isKept && messages.kept.available, info.folder, by].filter(Boolean).join(' · ')),
+        : (info.excerpt ??
+            [info.quarantined && messages.finding.quarantined, isKept && messages.kept.available, info.folder, by]
+              .filter(Boolean)
+              .join(' · ')),
     )
     setAttribute(this.star, 'aria-label', messages.finding.star(info.title))
     setAttribute(this.star, 'aria-pressed', info.starred === true ? 'true' : 'false')
@@ -79,9 +83,17 @@ export class Row {
   private promptMove(): void {
     const { move, folder, folderHint } = messages.finding
     const name = h('input', { type: 'text', value: this.info.folder, list: 'folders', autocomplete: 'off', autofocus: true })
-    const run = async (): Promise<void> => {
+    const moveIt = async (): Promise<void> => {
       await request('PATCH', documentPath(this.info.id), { body: { folder: name.value.trim() } })
       await this.onChange()
+    }
+    const run = async (): Promise<void> => {
+      const shared = sharedFolderAt(await readFolders(), normalizeFolder(name.value))
+      if (shared === undefined || this.info.shared_folders?.includes(shared.id)) return await moveIt()
+      openDialog(messages.finding.moveQuestion(shared.path), [h('p', {}, messages.finding.inheritHint)], {
+        label: move,
+        run: moveIt,
+      })
     }
     openDialog(move, [h('label', { class: 'field' }, folder, name), h('p', { class: 'hint' }, folderHint)], { label: move, run })
   }

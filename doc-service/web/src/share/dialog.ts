@@ -1,16 +1,18 @@
 // The share dialog. It shows either the document's URL, or the existing share links and a form for creating a
 // link with a role and an expiry.
 
-import { encodePathId, pagePath, ROOT } from '../address'
+import { documentPath, encodePathId, pagePath, ROOT } from '../address'
 import { type DocumentInfo, request } from '../api'
-import type { Access, CreateLinkResponse, LinkList, ShareLink } from '../generated/http'
+import type { Access, CreateLinkResponse, LinkList, ShareLink, Sharing } from '../generated/http'
 import { messages } from '../messages'
+import { requestAccessButton } from '../team/inbox'
 import { tokenFor } from '../tokens'
 import { copyField, openDialog } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
 import { icon } from '../ui/icons'
 import { entry, RequestRunner } from '../ui/panel'
 import { formatDay } from '../ui/time'
+import { readFolders } from './folders'
 import { userList } from './members'
 
 /** Opens the dialog. */
@@ -19,25 +21,49 @@ export function openShareDialog(info: DocumentInfo, access: Access): void {
   const address = copyField(messages.address, location.origin + pagePath(info.id), messages.copyLink)
   if (access.links) {
     const attempts = new RequestRunner()
-    const people = access.team === true && userList(info.id, access.member ?? undefined, attempts)
+    const [document, path] = [info.id, `/sharing/${encodeURIComponent(info.id)}`]
+    const [quarantine, inherited] = [h('div'), h('div')]
+    const confirm = async (): Promise<void> => {
+      await request('PUT', path, { body: await read(), document })
+      await read()
+    }
+    const read = async (): Promise<Sharing> => {
+      const now = await request<DocumentInfo>('GET', `${documentPath(document)}?format=info`, { document })
+      const ids = now.shared_folders ?? []
+      const folders = ids.length > 0 ? (await readFolders()).filter(({ id }) => ids.includes(id)) : []
+      fill(inherited, ...folders.map(folder => h('p', { class: 'hint' }, messages.team.inherited(folder.path))))
+      if (folders.length < ids.length) inherited.append(h('p', { class: 'hint' }, messages.team.inheritedUnknown))
+      const review = [
+        h('p', { class: 'error' }, messages.team.quarantineHint),
+        attempts.button(messages.team.confirmAccess, confirm),
+      ]
+      fill(quarantine, ...(now.quarantined === true ? review : []))
+      return now.sharing
+    }
+    const people = access.team === true && userList({ read, path, document }, access.member ?? undefined, attempts)
+    const links = new Links(info)
     openDialog(title, [
+      quarantine,
       people,
+      inherited,
       attempts.error,
       address,
       h('p', { class: 'hint' }, messages.plainLinkHint),
-      info.kind === 'sheet' && h('p', { class: 'hint' }, messages.team.sharesHidden),
+      links.hiddenWarning,
       info.keep_deleted === true && h('p', { class: 'hint' }, messages.team.sharesDeleted),
-      new Links(info).element,
+      links.element,
     ])
     return
   }
+  const canRequest = access.member != null && ['read', 'comment'].includes(access.role)
   const hint = tokenFor(info.id) === null ? messages.openToAll : messages.onlyAdminsShare
-  openDialog(title, [address, h('p', { class: 'hint' }, hint)])
+  openDialog(title, [address, h('p', { class: 'hint' }, hint), canRequest && requestAccessButton(info.id)])
 }
 
 /** The form for a new link, and the list of all links. */
 class Links {
   readonly element: HTMLElement
+  readonly hiddenWarning = h('p', { class: 'hint warning', hidden: true }, messages.team.sharesHidden)
   private readonly path: string
   private readonly made = h('div', { role: 'status' })
   private readonly list = h('ul', { class: 'entries links', 'aria-label': messages.links })
@@ -94,7 +120,8 @@ class Links {
   }
 
   private async read(): Promise<void> {
-    const { links } = await request<LinkList>('GET', this.path, { document: this.info.id })
+    const { links, has_hidden } = await request<LinkList>('GET', this.path, { document: this.info.id })
+    this.hiddenWarning.hidden = !has_hidden
     fill(this.list, ...links.map(link => this.row(link)))
   }
 

@@ -1,7 +1,6 @@
-// The members who have access to a document.
+// The members who have access to a document or a folder.
 
-import { documentPath } from '../address'
-import { type DocumentInfo, request } from '../api'
+import { request, WAIT_MS } from '../api'
 import type { AccessRole, Sharing } from '../generated/http'
 import { messages } from '../messages'
 import { readMembers } from '../team/members'
@@ -18,14 +17,27 @@ const RIGHTS: [Permission, string][] = [
   ['owner', words.owns],
 ]
 
-/** Returns the member list. If the document has no owner, `self` becomes the owner. */
-export function userList(document: string, self: string | undefined, attempts: RequestRunner): HTMLElement {
+/** A document or a folder. */
+interface Subject {
+  /** Fetches the current settings. */
+  read: () => Promise<Sharing>
+  /** The path for changing them. */
+  path: string
+  document?: string
+}
+
+/** Returns the member list. If there is no owner yet, `self` becomes the owner. */
+export function userList(
+  { path, document, ...subject }: Subject,
+  self: string | undefined,
+  attempts: RequestRunner,
+): HTMLElement {
   const list = h('ul', { class: 'entries permissions', 'aria-label': words.members })
   // Another user may have changed the sharing settings while the dialog was open.
   const current = async (): Promise<Required<Sharing> | undefined> => {
-    const { sharing } = await request<DocumentInfo>('GET', `${documentPath(document)}?format=info`, { document })
-    if (sharing) return { workspace: null, people: {}, ...sharing, owner: sharing.owner || (self ?? '') }
-    return self === undefined ? undefined : { owner: self, workspace: 'write', people: {} }
+    const sharing = await subject.read()
+    const owner = sharing.owner || self
+    return owner === undefined ? undefined : { workspace: null, people: {}, ...sharing, owner }
   }
   const grant =
     (member: string | null) =>
@@ -39,7 +51,7 @@ export function userList(document: string, self: string | undefined, attempts: R
         body.people[body.owner] = 'admin'
         body.owner = member
       }
-      await request('PUT', `/sharing/${encodeURIComponent(document)}`, { body, document })
+      await request('PUT', path, { body, document, wait: WAIT_MS.work })
       await read()
     }
   const read = async (): Promise<void> => {

@@ -5,7 +5,7 @@ import { LIST_PATH, ROOT } from '../address'
 import { type RequestError, request } from '../api'
 import { discard, unsent } from '../comments/unsent'
 import { deleteEdits, hasEdits } from '../database'
-import type { Access, IssuedCredential, MemberSession, SessionList, SignInMethods } from '../generated/http'
+import type { Access, IssuedCredential, MemberList, MemberSession, SessionList, SignInMethods } from '../generated/http'
 import { messages } from '../messages'
 import { deleteCopies } from '../offline/copies'
 import { claimsOf, clearTokens, hasSession } from '../tokens'
@@ -66,12 +66,22 @@ async function clearLocalData(): Promise<void> {
   unsent().forEach(discard)
 }
 
-/** Returns a container that gets a sign-in button if the service has an identity provider. */
+/** Returns a container that gets the service's sign-in methods, if it has any besides invitations. */
 export function signInPrompt(): HTMLElement {
-  const place = h('div')
+  const place = h('div', { class: 'choices' })
+  const sendLink = async (email: string): Promise<void> => {
+    await request('POST', '/session/link', { body: { email }, token: null })
+    fill(place, h('p', { role: 'status' }, words.mailLinkSent))
+  }
+  const askForEmail = (): void => promptText(words.signIn, words.email, '', words.mailLink, sendLink)
   const onclick = (): void => location.assign(`${ROOT}/oidc?next=${encodeURIComponent(location.pathname.slice(ROOT.length))}`)
   void request<SignInMethods>('GET', '/session', { token: null }).then(
-    ({ oidc }) => fill(place, oidc && h('button', { type: 'button', class: 'primary', onclick }, words.signIn)),
+    ({ oidc, mail }) =>
+      fill(
+        place,
+        oidc && h('button', { type: 'button', class: 'primary', onclick }, words.signIn),
+        mail && h('button', { type: 'button', class: oidc ? '' : 'primary', onclick: askForEmail }, words.mailLink),
+      ),
     // The page already reports the outage.
     () => {},
   )
@@ -116,6 +126,21 @@ export function accountItems({ member, name }: Access): MenuItem[] {
     openDialog(words.anotherDevice, [h('p', {}, words.anotherDeviceHint), place, attempts.error])
     void attempts.run(async () => fill(place, ...(await invitationFor(member))))
   }
+  const changeEmail = async (): Promise<void> => {
+    const list = await request<MemberList>('GET', '/members').catch(() => undefined)
+    const save = (email: string): Promise<void> => request('PATCH', `/members/${member}`, { body: { email } })
+    promptText(
+      words.yourEmail,
+      words.email,
+      list?.members.find(({ id }) => id === member)?.email ?? '',
+      messages.history.save,
+      save,
+    )
+  }
+  const lockoutWarning = async (): Promise<HTMLElement | false> => {
+    const list = await request<SessionList>('GET', `/members/${member}/sessions`).catch(() => undefined)
+    return list?.can_sign_in === false && list.sessions.length === 1 && h('p', { class: 'error' }, words.lastSession)
+  }
   const run = async (): Promise<void> => {
     await request('DELETE', '/session').catch((error: RequestError) => {
       if (error.status !== 401) throw error
@@ -125,12 +150,14 @@ export function accountItems({ member, name }: Access): MenuItem[] {
   }
   return [
     { label: messages.yourName, run: () => promptText(messages.yourName, words.name, name ?? '', messages.useName, rename) },
+    { label: words.yourEmail, run: changeEmail },
     { label: words.anotherDevice, run: addDevice },
     { label: words.sessions, run: () => openSessions(member, name ?? '') },
     {
       label: words.signOut,
       run: async () => {
-        openDialog(words.signOut, [h('p', {}, words.signOutHint), await unsavedWarning()], { label: words.signOut, run })
+        const warnings = await Promise.all([lockoutWarning(), unsavedWarning()])
+        openDialog(words.signOut, [h('p', {}, words.signOutHint), ...warnings], { label: words.signOut, run })
       },
     },
   ]

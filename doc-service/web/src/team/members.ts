@@ -1,7 +1,8 @@
 // Admin dialogs for team members and the audit log.
 
-import { request } from '../api'
-import type { AccessRole, AuditList, MemberList, TeamMember } from '../generated/http'
+import { request, requestFile, WAIT_MS } from '../api'
+import { save } from '../files'
+import type { AccessRole, AuditList, Budget, BudgetUsage, DocumentList, MemberList, TeamMember } from '../generated/http'
 import { nameOf } from '../history/author'
 import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
@@ -22,10 +23,11 @@ export function openMembers(self?: string): void {
   const attempts = new RequestRunner()
   const [list, made] = [h('ul', { class: 'entries', 'aria-label': words.members }), h('div', { role: 'status' })]
   const read = async (): Promise<void> => fill(list, ...(await readMembers()).filter(({ state }) => state !== 'removed').map(row))
-  const row = ({ id, name, email, role, state, suspended }: TeamMember): HTMLElement => {
+  const row = ({ id, name, email, role, state, suspended, budget }: TeamMember): HTMLElement => {
     const path = `/members/${id}`
     const facts = [email, suspended ? words.suspended : words.states[state]].filter(Boolean).join(' · ')
-    if (id === self) return entry(name, facts, h('span', { class: 'quiet' }, words.roles[role]))
+    const limits = attempts.button(words.budget.title, () => openBudget(path, name, budget, read), words.budget.titleOf(name))
+    if (id === self) return entry(name, facts, h('span', { class: 'quiet' }, words.roles[role]), limits)
     const run = async (): Promise<void> => {
       await request('DELETE', path)
       await attempts.run(read)
@@ -46,6 +48,7 @@ export function openMembers(self?: string): void {
       state !== 'program' && attempts.button(words.inviteAgain, invite, `${words.inviteAgain}: ${name}`),
       state === 'active' && attempts.button(words.sessions, () => openSessions(id, name), words.sessionsOf(name)),
       attempts.choice(`${words.role}: ${name}`, ROLES, role, role => request('PATCH', path, { body: { role } })),
+      limits,
       attempts.button(toggle, suspend, `${toggle}: ${name}`),
       attempts.button(words.remove, confirmAction, `${words.remove}: ${name}`),
     )
@@ -61,7 +64,6 @@ export function openMembers(self?: string): void {
   }
   const invite = attempts.button(words.invite, add(false))
   invite.className = 'primary'
-  const withLabel = (label: string, control: HTMLElement): HTMLElement => h('label', { class: 'field' }, label, control)
   openDialog(words.members, [
     h('div', { class: 'inviting' }, withLabel(words.name, name), withLabel(words.email, email), withLabel(words.role, role)),
     h('div', { class: 'choices' }, invite, attempts.button(words.addProgram, add(true))),
@@ -73,23 +75,71 @@ export function openMembers(self?: string): void {
   void attempts.run(read)
 }
 
+const withLabel = (label: string, control: HTMLElement): HTMLElement => h('label', { class: 'field' }, label, control)
+
+/** Shows and changes the budget of the member at `path`. */
+async function openBudget(path: string, name: string, budget: Budget, done: () => Promise<void>): Promise<void> {
+  const usage = await request<BudgetUsage>('GET', `${path}/usage`, { wait: WAIT_MS.work })
+  const mib = (bytes: number): number => Math.ceil(bytes / 2 ** 20)
+  const parts = Object.keys(words.budget.fields) as (keyof Budget)[]
+  const inputs = parts.map(part => [part, h('input', { type: 'number', min: 1, required: true, value: budget[part] })] as const)
+  const run = async (): Promise<void> => {
+    const budget = Object.fromEntries(inputs.map(([part, input]) => [part, input.valueAsNumber]))
+    await request('PATCH', path, { body: { budget } })
+    await done()
+  }
+  const fields = h('div', { class: 'inviting' }, ...inputs.map(([part, input]) => withLabel(words.budget.fields[part], input)))
+  const hint = h('p', { class: 'hint' }, words.budget.hint(mib(usage.memory_bytes), mib(usage.storage_bytes)))
+  openDialog(words.budget.titleOf(name), [fields, hint], { label: messages.history.save, run })
+}
+
 /** Opens the audit log. */
 export function openAudit(): void {
   const attempts = new RequestRunner()
   const list = h('ul', { class: 'entries', 'aria-label': words.audit })
-  let query = ''
-  const read = async (): Promise<void> => {
-    const { entries, more } = await request<AuditList>('GET', `/audit${query}`)
-    for (const { id, time, action, by, from, document, detail } of entries) {
-      list.append(
-        entry(`${nameOf(by)} ${words.actions[action]}`, [formatMinute(time), from, detail, document].filter(Boolean).join(' · ')),
-      )
-      query = `?before=${id}`
-    }
-    older.hidden = !more
+  const filter = (all: string): HTMLSelectElement =>
+    h('select', { onchange: () => void attempts.run(() => read(null)) }, h('option', { value: '' }, all))
+  const [user, document] = [filter(words.allUsers), filter(words.allDocuments)]
+  const query = (before: string | null): string => {
+    const parts = Object.entries({ user: user.value, document: document.value, before: before ?? '' })
+    return new URLSearchParams(parts.filter(([, value]) => value !== '')).toString()
   }
-  const older = attempts.button(messages.history.older, read)
+  const offer = (select: HTMLSelectElement, value: string | null | undefined, label: string): void => {
+    if (value != null && ![...select.options].some(it => it.value === value)) select.append(h('option', { value }, label))
+  }
+  let next: string | null = null
+  const read = async (before: string | null): Promise<void> => {
+    const asked = query(before)
+    const page = await request<AuditList>('GET', `/audit?${asked}`, { wait: WAIT_MS.work })
+    if (asked !== query(before)) return
+    if (before === null) fill(list, page.entries.length === 0 && !page.more && entry(words.noActivity, ''))
+    for (const { time, action, by, from, document: id, detail, repeats } of page.entries) {
+      const facts = [formatMinute(time), from, detail, id, repeats != null && words.repeats(repeats)]
+      list.append(entry(`${nameOf(by)} ${words.actions[action]}`, facts.filter(Boolean).join(' · ')))
+      // Share links and deleted documents are only known from the log.
+      offer(user, by.link ?? by.id, nameOf(by))
+      offer(document, id, id ?? '')
+    }
+    next = page.next ?? null
+    older.hidden = next === null
+  }
+  const older = attempts.button(messages.history.older, () => read(next))
   older.hidden = true
-  openDialog(words.audit, [list, attempts.error, older]).className = 'medium'
-  void attempts.run(read)
+  const download = attempts.button(words.exportAudit, async () =>
+    save((await requestFile(`/audit/export?${query(null)}`, '')).content, 'audit-log.csv'),
+  )
+  const filters = h(
+    'div',
+    { class: 'inviting' },
+    withLabel(words.auditUser, user),
+    withLabel(words.auditDocument, document),
+    download,
+  )
+  openDialog(words.audit, [filters, list, attempts.error, older]).className = 'medium'
+  void attempts.run(async () => {
+    const [members, listed] = await Promise.allSettled([readMembers(), request<DocumentList>('GET', '/documents')])
+    if (members.status === 'fulfilled') for (const { id, name } of members.value) offer(user, id, name)
+    if (listed.status === 'fulfilled') for (const { id, title } of listed.value.documents) offer(document, id, title)
+    await read(null)
+  })
 }

@@ -1,7 +1,7 @@
 //! Document metadata: the `doc:{ID}:meta` hash.
 
 use serde::{Deserialize, Serialize};
-use shared::names::{DEFAULT_WORKSPACE, DocumentId};
+use shared::names::{DEFAULT_WORKSPACE, DocumentId, QUARANTINED_FIELD};
 use shared::resp::Value;
 use utoipa::ToSchema;
 
@@ -39,9 +39,20 @@ pub struct Meta {
     /// Name of the last user to edit the document, if known.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub changed_by: String,
-    /// The owner and access list. Without an owner, the whole workspace has access.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub sharing: Option<Sharing>,
+    /// The owner and access list.
+    #[serde(default = "Sharing::open")]
+    #[schema(required = true)]
+    pub sharing: Sharing,
+    /// The ids of the shared folders whose settings the document inherits.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub shared_folders: Vec<String>,
+    /// True if a repair may have lost changes to the permissions. Members and share links have no access
+    /// until an administrator confirms the sharing settings.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub quarantined: bool,
+    /// The approximate size of the content and images, in bytes.
+    #[serde(skip)]
+    pub stored_bytes: u64,
     /// A random number that changes whenever a user loses access. It identifies settings that a repair or a
     /// restore has rolled back.
     #[serde(default, skip_serializing_if = "is_zero")]
@@ -94,7 +105,10 @@ impl Meta {
             keep_deleted: false,
             folder: String::new(),
             changed_by: String::new(),
-            sharing: None,
+            sharing: Sharing::open(),
+            shared_folders: Vec::new(),
+            quarantined: false,
+            stored_bytes: 0,
             sharing_version: 0,
             damaged: false,
         }
@@ -107,16 +121,23 @@ impl Meta {
 }
 
 impl MetaLookup {
-    /// Parses an `HGETALL` reply. Missing or invalid fields get their defaults.
+    /// Parses an `HGETALL` reply. Missing or invalid fields get their defaults, and missing sharing settings
+    /// grant no access.
     pub fn read(id: &DocumentId, answer: Value) -> MetaLookup {
         let fields = answer.into_pairs().unwrap_or_default();
         if fields.is_empty() {
             return MetaLookup::Nothing;
         }
-        if matches!(&fields[..], [(name, _)] if name.as_str() == Some(LAST_FIELD)) {
+        let has = |field: &str| fields.iter().any(|(name, _)| name.as_str() == Some(field));
+        if has(LAST_FIELD) && fields.len() == 1 + usize::from(has(QUARANTINED_FIELD)) {
             return MetaLookup::Deleted;
         }
-        let mut meta = Meta { created: 0, modified: 0, ..Meta::default_for(id, 0) };
+        let mut meta = Meta::default_for(id, 0);
+        // Earlier versions stored neither field for a document that was open to the workspace. Services add
+        // both on upgrade, but those versions may still be running.
+        if !has("created") || has("sharing_version") {
+            meta.sharing = Sharing::default();
+        }
         for (name, value) in &fields {
             let (Some(name), Some(value)) = (name.as_str(), value.as_str()) else { continue };
             match name {
@@ -131,11 +152,37 @@ impl MetaLookup {
                 "folder" => meta.folder = value.to_owned(),
                 "changed_by" => meta.changed_by = value.to_owned(),
                 // An unparsable value grants no access.
-                "sharing" => meta.sharing = Some(serde_json::from_str(value).unwrap_or_default()),
+                "sharing" => meta.sharing = serde_json::from_str(value).unwrap_or_default(),
+                "shared_folders" => meta.shared_folders = value.split_whitespace().map(From::from).collect(),
+                QUARANTINED_FIELD => meta.quarantined = value == "1",
+                "bytes" | "snapshot_bytes" | "image_bytes" => {
+                    meta.stored_bytes = meta.stored_bytes.saturating_add(value.parse().unwrap_or(0));
+                }
                 "sharing_version" => meta.sharing_version = value.parse().unwrap_or(0),
                 _ => {}
             }
         }
         MetaLookup::Document(meta)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn sharing_of(fields: &[&'static str]) -> Sharing {
+        let hash = Value::Array(fields.iter().map(|it| Value::Bulk((*it).into())).collect());
+        match MetaLookup::read(&"plan".parse().unwrap(), hash) {
+            MetaLookup::Document(meta) => meta.sharing,
+            other => panic!("{other:?}"),
+        }
+    }
+
+    #[test]
+    fn only_complete_records_of_earlier_versions_are_open_without_sharing_settings() {
+        assert_eq!(sharing_of(&["created", "1"]), Sharing::open());
+        assert_eq!(sharing_of(&["modified", "1"]), Sharing::default());
+        assert_eq!(sharing_of(&["created", "1", "sharing_version", "0"]), Sharing::default());
+        assert_eq!(sharing_of(&["created", "1", "sharing", "{"]), Sharing::default());
     }
 }

@@ -13,4 +13,4 @@ pub mod sharing;
 pub use listed::{DocumentListView, DocumentSummary};
 pub use meta::{Meta, MetaLookup, SCHEMA};
 pub use search::Search;
-pub use sharing::Sharing;
+pub use sharing::{SharedFolder, Sharing, is_in_folder, normalize_folder};

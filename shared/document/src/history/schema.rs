@@ -141,7 +141,11 @@ pub struct TrashedDocument {
     /// The folder that contained the document.
     pub folder: String,
     /// The document's owner and the users who had access to it.
-    pub sharing: Option<Sharing>,
+    #[serde(default = "Sharing::open")]
+    pub sharing: Sharing,
+    /// The ids of the shared folders that the document was in.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub shared_folders: Vec<String>,
     /// Creation time, in Unix milliseconds.
     pub created: u64,
     /// Deletion time, in Unix milliseconds.

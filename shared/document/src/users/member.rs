@@ -1,6 +1,7 @@
-//! Team members and the audit log, as returned by the service (`docs/using/sharing.md`).
+//! Team members, their inboxes and the audit log, as returned by the service (`docs/using/sharing.md`).
 
 use serde::{Deserialize, Serialize};
+use shared::limits::PERSON_FILES_HELD_MAX;
 use utoipa::ToSchema;
 
 use super::{AccessRole, Author};
@@ -12,7 +13,7 @@ pub struct TeamMember {
     pub id: String,
     /// Display name.
     pub name: String,
-    /// The user's email address at the identity provider.
+    /// The user's email address, for signing in and for notifications.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub email: Option<String>,
     /// The member's role. An `admin` has full access, while other roles only apply to the documents that the
@@ -25,6 +26,87 @@ pub struct TeamMember {
     /// True if the member and their share links have no access until an administrator reinstates them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub suspended: bool,
+    /// The resources that the member can use.
+    #[serde(default)]
+    #[schema(required = true)]
+    pub budget: Budget,
+}
+
+/// Limits for a member, together with the share links that they created. Each service enforces them
+/// separately.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Budget {
+    /// Concurrent uploads. The limits on exports and calculations are proportional to this.
+    pub jobs: u32,
+    /// HTTP requests and new WebSockets per second, on average.
+    pub requests_per_second: u32,
+    /// Memory for the open documents that the member owns, in MiB.
+    pub memory_mib: u32,
+    /// Content and images of the documents that the member owns, in MiB.
+    pub storage_mib: u32,
+}
+
+impl Budget {
+    /// The budget of a new member.
+    pub const DEFAULT: Budget = Budget {
+        jobs: PERSON_FILES_HELD_MAX as u32,
+        requests_per_second: 200,
+        memory_mib: 256,
+        storage_mib: 512,
+    };
+}
+
+impl Default for Budget {
+    fn default() -> Budget {
+        Budget::DEFAULT
+    }
+}
+
+/// The part of a member's [`Budget`] that is in use.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct BudgetUsage {
+    /// Memory on the service that handled the request, in bytes.
+    pub memory_bytes: u64,
+    /// Stored bytes.
+    pub storage_bytes: u64,
+}
+
+/// A notification in a member's inbox.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct InboxItem {
+    /// Item id. A later event of the same kind, user, subject and role replaces the item.
+    pub id: String,
+    /// The time of the event, in Unix milliseconds. For `session_ending`, the end of the session.
+    pub time: u64,
+    /// What happened.
+    pub kind: InboxKind,
+    /// The user who caused the event.
+    pub by: Author,
+    /// The document's title, or the folder's path.
+    pub title: String,
+    /// The document id. Absent for a folder.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub document: Option<String>,
+    /// The role that was granted or requested.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub role: Option<AccessRole>,
+}
+
+/// The type of an [`InboxItem`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum InboxKind {
+    /// A comment mentions the member.
+    Mention,
+    /// A thread that the member took part in has a reply.
+    Reply,
+    /// A document or a folder was shared with the member.
+    Share,
+    /// Another member asks for access to a document.
+    AccessRequest,
+    /// The member's last session ends soon, and they cannot sign in again without an invitation.
+    SessionEnding,
 }
 
 impl TeamMember {
@@ -80,6 +162,9 @@ pub struct AuditEntry {
     pub document: Option<String>,
     /// The document title or member name, plus further details.
     pub detail: String,
+    /// If present, this entry stands for this many repeats of the action, and describes the last one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub repeats: Option<u64>,
 }
 
 /// The type of an audit log entry.
@@ -99,4 +184,9 @@ pub enum AuditAction {
     Deleted,
     Restored,
     DeletedForever,
+    Opened,
+    Moved,
+    RequestedAccess,
+    AddedWebhook,
+    RemovedWebhook,
 }

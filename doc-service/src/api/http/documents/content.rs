@@ -272,6 +272,9 @@ async fn dispatch(
     }
     let role = if parts.method.is_safe() && is_content { AccessRole::Read } else { AccessRole::Write };
     service.auth.require_role(&claims, &id, role).await?;
+    if parts.method.is_safe() {
+        service.auth.audit.record_opening(&claims, &id, "API").await;
+    }
     let asked = excerpts::WorkbookRequest { replicas, claims: &claims, id: &id, parts: &parts };
     match resource {
         Resource::Excerpt(range) => {
@@ -315,7 +318,7 @@ async fn dispatch(
             header_str(&parts.headers, CONTENT_LENGTH.as_str())?.and_then(|length| length.parse().ok());
         if length.is_none_or(|length: usize| length > HTTP_BODY_BYTES_MAX) {
             // Large queued bodies could exhaust memory.
-            _place = Some(service.files.acquire(claims.user_key()).await);
+            _place = Some(service.files.acquire(claims.holder()).await);
         }
         let too_long =
             |_| HttpError::too_large(format!("the request body is truncated or exceeds {bytes_max} bytes"));

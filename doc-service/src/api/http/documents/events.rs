@@ -25,7 +25,6 @@ use crate::api::http::HttpError;
 use crate::api::http::caller::bearer_token;
 use crate::api::http::websocket::{accept, reject_socket};
 use crate::api::sockets::incoming::InboundLimiter;
-use crate::api::sockets::rate::RateLimiter;
 use crate::api::sockets::socket::{self, authorize, close_gracefully, read_error_reason};
 use crate::auth::{AccessRole, Authorization};
 use crate::replica::Replicas;
@@ -33,6 +32,7 @@ use crate::replica::calls::{ApiCall, Problem};
 use crate::replica::events::EventFollower;
 use crate::replica::events::event::{Event, event_id};
 use crate::runtime::outbox::CloseReason;
+use crate::runtime::rate::RateLimiter;
 
 /// Idle time before a comment or ping is sent. Proxies close connections that stay idle.
 const KEEP_ALIVE: Duration = Duration::from_secs(15);

@@ -156,7 +156,7 @@ async fn render(
     let (service, locale) = (replicas.service(), locale.filter(|name| Locale::try_from_name(name).is_some()));
     let meta = service.info(id).await?;
     // Concurrent exports with all their images could exhaust memory.
-    let _place = service.files.acquire(claims.user_key()).await;
+    let _place = service.files.acquire(claims.holder()).await;
     let mut text = TextExport::new(&meta.title, source);
     let embeds;
     (embeds, text) = run_with_permit(service, claims, move || Ok((text.embeds(), text))).await?;

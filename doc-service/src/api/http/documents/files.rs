@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 use shared::protocol::state_vector::FIRST_RESERVED_CLIENT;
 use utoipa::{IntoParams, ToSchema};
 
-use super::text_files;
+use super::text_files::{self, import_weight_max};
 use super::upload::{Binary, receive};
 use crate::api::http::query::Switch;
 use crate::api::http::{Caller, HttpError};
@@ -152,7 +152,7 @@ pub async fn import(
     }
     let turn = service.acquire_work_permit(&claims).await?;
     let options = ImportOptions { locale: import.locale, text: Some(form) };
-    let weight_max = service.memory.document_limit();
+    let weight_max = import_weight_max(&service, &claims);
     let read = move || {
         let _turn = turn;
         let ImportedSpreadsheet { updates, losses } =
@@ -175,8 +175,10 @@ pub async fn import(
     };
     // Finish creating the document even if the client disconnects.
     let meta = Meta { sharing: service.auth.initial_sharing(&claims).await?, ..Catalog::build_meta(new)? };
-    let made =
-        task::spawn(async move { sheet.create(&service.catalog, &meta, LogId::START).await.map(|()| meta) });
+    let made = task::spawn(async move {
+        let _space = service.reserve_storage(&meta, sheet.stored_bytes()).await?;
+        sheet.create(&service.catalog, &meta, LogId::START).await.map(|()| meta)
+    });
     let meta = made.await.map_err(HttpError::unavailable)??;
     Ok((StatusCode::CREATED, Json(json!(ImportedDocument { meta, not_kept: losses, others: Vec::new() }))))
 }

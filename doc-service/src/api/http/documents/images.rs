@@ -47,7 +47,7 @@ pub(crate) async fn add(
     body: Body,
 ) -> Result<Response, HttpError> {
     // Large concurrent uploads could exhaust memory.
-    let _place = service.files.acquire(claims.user_key()).await;
+    let _place = service.files.acquire(claims.holder()).await;
     let bytes =
         to_bytes(body, PICTURE_BYTES_MAX).await.map_err(|_| HttpError::too_large(InvalidImage::TooLarge))?;
     // Access may have been revoked during the upload.
@@ -60,6 +60,7 @@ pub(crate) async fn add(
     if meta.kind != DocumentKind::Text {
         return Err(HttpError::bad_request("images are only supported in text documents"));
     }
+    let _space = service.reserve_storage(&meta, bytes.len()).await?;
     image_store(service)?.add_image(&meta, &picture, bytes).await?;
     let address = Embed::Picture(picture.name).url();
     Ok((StatusCode::CREATED, Json(ImageUploadResponse { address })).into_response())
@@ -77,7 +78,7 @@ pub(crate) async fn read(
 ) -> Result<Response, HttpError> {
     let mut bytes = image_store(service)?.image(&service.info(id).await?, name).await?;
     if bytes.is_some() && service.auth.role(claims, id).await? < AccessRole::Write {
-        let (permit, name) = (service.text_exports.acquire(claims.user_key()).await?, name.to_owned());
+        let (permit, name) = (service.text_exports.acquire(claims.holder()).await?, name.to_owned());
         let is_in_use = service.export(id, move |EncodedDocument { kind, update, .. }| {
             let _permit = permit;
             // The name is usually stored in one piece, either in the text or in a rich-text attribute.

@@ -23,14 +23,15 @@ use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use rustidocs_document::catalog::{DocumentListView, DocumentSummary};
+use rustidocs_document::users::member::AuditAction;
 use serde::{Deserialize, Serialize};
 use shared::names::DocumentId;
 use utoipa::{IntoParams, ToSchema};
 
 use super::{Caller, EmptyQuery, HttpError};
-use crate::auth::AccessRole;
 use crate::auth::authorizer::ListScope;
-use crate::service::Service;
+use crate::auth::{AccessDenied, AccessRole};
+use crate::service::{Service, cannot_change_access};
 use crate::store::catalog::{self, Catalog, CatalogError, Meta, NewDocument, Search};
 use crate::store::search::SearchCriteria;
 
@@ -104,6 +105,9 @@ pub async fn create(
     let Json(mut new) = body?;
     new.workspace = service.auth.authorize_create(&claims, new.id.as_deref(), new.workspace).await?;
     let meta = Meta { sharing: service.auth.initial_sharing(&claims).await?, ..Catalog::build_meta(new)? };
+    let folder = meta.folder.clone();
+    let meta = service.in_folder(&claims, meta, &folder).await?;
+    service.reserve_storage(&meta, 0).await?;
     Ok((StatusCode::CREATED, Json(service.create(meta).await?)))
 }
 
@@ -152,7 +156,8 @@ pub async fn list(
     Ok(Json(DocumentList { documents, role, may_create }))
 }
 
-/// Renames a document or moves it to a folder.
+/// Renames a document or moves it to a folder. Moving it into or out of a shared folder requires the `admin`
+/// role.
 ///
 /// # Errors
 ///
@@ -168,7 +173,10 @@ pub async fn rename(
     body: Result<Json<Rename>, JsonRejection>,
 ) -> Result<Json<Meta>, HttpError> {
     let (id, Json(Rename { title, folder })) = (document_id(id)?, body?);
-    service.auth.require_role(&claims, &id, AccessRole::Write).await?;
+    let role = service.auth.role(&claims, &id).await?;
+    if role < AccessRole::Write {
+        return Err(AccessDenied::Role(AccessRole::Write).into());
+    }
     if title.is_none() && folder.is_none() {
         return Err(HttpError::bad_request("the request body must include a title or a folder"));
     }
@@ -180,11 +188,21 @@ pub async fn rename(
         ..NewDocument::default()
     })?;
     let mut meta = service.info(&id).await?;
+    if let Some(folder) = folder {
+        let moved = service.in_folder(&claims, meta.clone(), &folder).await?;
+        let known = service.auth.members.folders(meta.shared_folders.iter().collect()).await?;
+        if known.0.keys().eq(&moved.shared_folders) {
+            meta = service.catalog.set_access(&meta, moved).await?;
+        } else if role == AccessRole::Admin {
+            meta = service.set_access(&meta, moved).await?;
+            let detail = format!("{} → {}/", meta.title, meta.folder);
+            service.auth.audit.record(&claims, AuditAction::Moved, Some(&id), detail).await;
+        } else {
+            return Err(cannot_change_access(&meta.title).into());
+        }
+    }
     if let Some(title) = title {
         meta = service.catalog.rename(meta, title).await?;
-    }
-    if let Some(folder) = folder {
-        meta = service.catalog.move_to_folder(meta, &folder).await?;
     }
     Ok(Json(meta))
 }

@@ -106,8 +106,13 @@ pub async fn copy(
     let Meta { kind, title, workspace, folder, keep_deleted, .. } = original.clone();
     let workspace = service.auth.authorize_create(&claims, None, Some(workspace)).await?;
     let (kind, title) = (kind.as_str().to_owned(), new.title.or(Some(title)));
-    let new = NewDocument { kind, id: None, title, workspace, folder: Some(folder), keep_deleted };
-    let meta = Meta { sharing: service.auth.initial_sharing(&claims).await?, ..Catalog::build_meta(new)? };
+    let new = NewDocument { kind, id: None, title, workspace, folder: Some(folder.clone()), keep_deleted };
+    let mut meta =
+        Meta { sharing: service.auth.initial_sharing(&claims).await?, ..Catalog::build_meta(new)? };
+    if !original.shared_folders.is_empty() {
+        meta = service.in_folder(&claims, meta, &folder).await?;
+    }
+    let space = service.reserve_storage(&meta, original.stored_bytes.max(1) as usize).await?;
     let with_source = |content: EncodedDocument| {
         let update = without_deleted(content.kind, content.update, Redaction::Deletion)?;
         let content = EncodedDocument { update, ..content };
@@ -125,7 +130,7 @@ pub async fn copy(
     service.auth.audit.record(&claims, AuditAction::Exported, Some(&id), format!("copy {}", meta.id)).await;
     // Finish creating the document even if the client disconnects.
     let made = task::spawn(async move {
-        let _turn = turn;
+        let _held = (turn, space);
         versions::create(&service, &meta, content, LogId::START).await.map(|()| meta)
     });
     Ok((StatusCode::CREATED, Json(made.await.map_err(HttpError::unavailable)??)))

@@ -24,6 +24,7 @@ use crate::auth::{AccessRole, Claims};
 use crate::replica::calls::Problem;
 use crate::room::save::initial_content::InitialContent;
 use crate::service::Service;
+use crate::store::budgets::mib;
 use crate::store::catalog::{Catalog, CatalogError, Meta, NewDocument};
 
 /// Query parameters for `POST /pastes/{ID}`.
@@ -73,6 +74,7 @@ pub(crate) async fn paste(
     let read = read(&service, &claims, move || process::read_clipboard(&html)).await?;
     let mut markdown = None;
     if let Some(note) = read.notes.first() {
+        let _space = service.reserve_storage(&meta, image_bytes(note, &read)).await?;
         store_images(&service, &meta, note, &read).await?;
         markdown = Some(pad_for_paste(&note.text, &before, &after));
     }
@@ -118,14 +120,21 @@ pub(crate) async fn create(
         };
         metas.push(Meta { sharing: sharing.clone(), ..Catalog::build_meta(new)? });
     }
+    // A text is stored twice, as the state and as the readable snapshot.
+    let texts = read.notes.iter().map(|note| 2 * note.text.len() + image_bytes(note, &read));
+    let bytes = texts.sum();
+    let space = match metas.first() {
+        Some(meta) => service.reserve_storage(meta, bytes).await?,
+        None => None,
+    };
     let texts: Vec<String> = read.notes.iter_mut().map(|note| std::mem::take(&mut note.text)).collect();
-    let weight_max = service.memory.document_limit();
+    let weight_max = import_weight_max(service, claims);
     let encode = move || texts.into_iter().map(|text| encode_text_document(&text, weight_max)).collect();
     let wholes: Vec<InitialContent> = run_with_permit(service, claims, encode).await?;
     let (service, claims) = (Arc::clone(service), claims.clone());
     // Finish creating the documents even if the client disconnects.
     let made = task::spawn(async move {
-        let mut count = 0;
+        let (_space, mut count) = (space, 0);
         let all = async {
             for ((whole, meta), note) in wholes.into_iter().zip(&metas).zip(&read.notes) {
                 whole.create(&service.catalog, meta, LogId::START).await?;
@@ -144,6 +153,16 @@ pub(crate) async fn create(
         outcome.map(|()| metas)
     });
     Ok(made.await.map_err(HttpError::unavailable)??)
+}
+
+/// Returns the most memory that a document imported by this caller can need, in bytes.
+pub(super) fn import_weight_max(service: &Service, claims: &Claims) -> usize {
+    let budget = claims.budget.as_ref().map_or(usize::MAX, |(_, budget)| mib(budget.memory_mib));
+    service.memory.document_limit().min(budget)
+}
+
+fn image_bytes(note: &Note, read: &Notes) -> usize {
+    note.pictures.iter().filter_map(|name| read.pictures.get(name)).map(|(_, bytes)| bytes.len()).sum()
 }
 
 async fn store_images(service: &Service, meta: &Meta, note: &Note, read: &Notes) -> Result<(), CatalogError> {

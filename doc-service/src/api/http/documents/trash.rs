@@ -16,6 +16,8 @@ use utoipa::ToSchema;
 
 use super::{DocumentPath, document_id};
 use crate::api::http::{Caller, EmptyQuery, HttpError};
+use crate::auth::claims::TokenScope;
+use crate::auth::folders::Folders;
 use crate::auth::{AccessRole, Claims};
 use crate::replica::calls::versions::{history, undelete};
 use crate::service::Service;
@@ -62,7 +64,8 @@ pub async fn status(
 ) -> Result<Json<TrashStatus>, HttpError> {
     let _permit = service.acquire_work_permit(&claims).await?;
     let trashed = last_deleted(&service, &claims, &document_id(id)?, AccessRole::Read).await?;
-    let can_restore = role(&service, &claims, &trashed) == Some(AccessRole::Admin);
+    let folders = service.auth.members.folders(trashed.shared_folders.iter().collect()).await?;
+    let can_restore = role(&service, &claims, &trashed, &folders) == Some(AccessRole::Admin);
     Ok(Json(TrashStatus { title: trashed.title, can_restore }))
 }
 
@@ -117,11 +120,20 @@ async fn find(
     id: Option<&DocumentId>,
     needed: AccessRole,
 ) -> Result<Vec<TrashedDocument>, HttpError> {
-    Ok(history(service)?.list_trash(id, |it| role(service, claims, it) >= Some(needed)).await?)
+    let folders = match claims.scope {
+        TokenScope::Workspace(_) => service.auth.members.team().await?.folders,
+        _ => Folders::default(),
+    };
+    Ok(history(service)?.list_trash(id, |it| role(service, claims, it, &folders) >= Some(needed)).await?)
 }
 
-fn role(service: &Service, claims: &Claims, trashed: &TrashedDocument) -> Option<AccessRole> {
-    service.auth.role_for_deleted_document(claims, &restored_meta(trashed, 0).ok()?)
+fn role(
+    service: &Service,
+    claims: &Claims,
+    trashed: &TrashedDocument,
+    folders: &Folders,
+) -> Option<AccessRole> {
+    service.auth.role_for_deleted_document(claims, &restored_meta(trashed, 0).ok()?, folders)
 }
 
 async fn last_deleted(

@@ -29,7 +29,7 @@ pub(crate) async fn receive(
     claims: &Claims,
     request: Request,
 ) -> Result<(PoolPermit, Bytes), HttpError> {
-    let place = timeout(PLACE_DEADLINE, service.files.acquire(claims.user_key())).await;
+    let place = timeout(PLACE_DEADLINE, service.files.acquire(claims.holder())).await;
     let place = place.map_err(|_| CatalogError::Busy)?;
     let file = timeout(ARRIVAL_DEADLINE, Bytes::from_request(request, &()))
         .await

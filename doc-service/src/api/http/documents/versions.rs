@@ -211,7 +211,7 @@ pub(crate) async fn revert(
     let Revert { author, since } = read_json(parts, body).await?;
     let after = since.checked_sub(1).map_or(LogId::START, |ms| LogId { ms, sequence: u64::MAX });
     // Two concurrent reverts would both restore the deleted content.
-    let _only = replicas.service().reverts.acquire(Some(id.to_string())).await;
+    let _only = replicas.service().reverts.acquire(Some(id.to_string().into())).await;
     let update = changes::revert(replicas.service(), claims, id, author.clone(), after).await?;
     let undone = RevertedEdits { after: (after.ms, after.sequence), by: Some(author) };
     roll_back(replicas, claims, id, (WriteOp::Revert(update), undone), parts).await

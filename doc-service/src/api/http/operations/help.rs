@@ -76,14 +76,24 @@ Permissions, if authentication is enabled (Authorization: Bearer TOKEN, or ?toke
   PATCH  /links/ID?link=LINK                          {\"role\": \"write\"}
   DELETE /links/ID?link=LINK                          revoke the link and disconnect its users
   PUT    /sharing/ID                                  {\"owner\": \"MEMBER\", \"workspace\": \"read\", \"people\": {\"MEMBER\": \"write\"}}
+  GET    /folders                                     shared folders
+  PUT    /folders/PATH                                share, as in /sharing; DELETE stops sharing
+  PATCH  /folders/PATH                                rename or move: {\"path\": \"…\"}
+  POST   /requests/ID                                 ask the owner for access: {\"role\": \"write\"}
+  GET    /inbox                                       DELETE /inbox/ITEM dismisses an item
+  POST   /inbox/ITEM/grant                            grant an access request
+  DELETE /quarantine                                  confirm access to all repaired documents
   GET    /members                                     users and API clients (docs/using/sharing.md)
   POST   /members                                     {\"name\": \"Ben\", \"role\": \"write\"}, with \"email\" or \"program\": true
   PATCH  /members/MEMBER                              {\"name\": \"…\", \"role\": \"…\", \"suspended\": true}
   DELETE /members/MEMBER                              also revokes their sessions and links; ?new_owner=MEMBER
+  GET    /members/MEMBER/usage                        memory and storage; PATCH sets their \"budget\"
   GET    /members/MEMBER/sessions                     DELETE …/sessions/SESSION ends one
   POST   /members/MEMBER/invitations                  to sign in on another device
   POST   /session                                     {\"invitation\": \"TOKEN\"}; DELETE signs out
-  GET    /audit                                       newest first; ?before=ID
+  POST   /session/link                                {\"email\": \"…\"}: sends a sign-in link
+  GET    /audit                                       newest first; ?before=ID&user=MEMBER&document=ID
+  GET    /audit/export                                the same as CSV
 
   GET    /healthz                                     whether edits can be saved, and any problems
   GET    /metrics                                     Prometheus metrics

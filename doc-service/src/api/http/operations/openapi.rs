@@ -14,7 +14,7 @@ use crate::api::http::documents::{
     self, comments, conflicts, content, events, excerpts, files, images, roots, shortcuts, trash, versions,
 };
 use crate::api::http::error::PROBLEM_TYPE;
-use crate::api::http::team::{access, links, members, session};
+use crate::api::http::team::{access, audit, inbox, links, members, session, sharing};
 use crate::replica::calls::call::ProblemDetails;
 
 #[derive(OpenApi)]
@@ -32,8 +32,11 @@ use crate::replica::calls::call::ProblemDetails;
         versions::list, versions::name, versions::read, versions::changes, versions::restore, versions::revert,
         comments::list, comments::change,
         shortcuts::star, shortcuts::unstar, shortcuts::opened, shortcuts::copy,
-        members::list, members::add, members::change, members::remove, members::invite, members::share, members::audit,
-        session::ways, session::sign_in, session::sign_out, session::list, session::end,
+        members::list, members::add, members::change, members::remove, members::invite, members::usage,
+        sharing::share, sharing::release_all, audit::list, audit::export,
+        sharing::list_folders, sharing::share_folder, sharing::rename_folder, sharing::unshare_folder,
+        inbox::list, inbox::dismiss, inbox::grant, inbox::request_access,
+        session::ways, session::sign_in, session::sign_out, session::list, session::end, session::send_link,
         trash::list, trash::status, trash::restore, trash::purge,
         files::import, crate::api::http::documents::text_files::paste, roots::list, roots::remove,
         access::access, links::list, links::make, links::change, links::revoke,

@@ -7,6 +7,7 @@ use axum::Json;
 use axum::extract::rejection::{JsonRejection, PathRejection};
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use rustidocs_document::users::member::AuditAction;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -54,7 +55,13 @@ pub async fn add(
 ) -> Result<(StatusCode, Json<Webhook>), HttpError> {
     service.auth.require_global_role(&claims, AccessRole::Admin)?;
     match service.catalog.webhooks.add(body?.0, claims.member().map(str::to_owned)).await {
-        Ok(webhook) => Ok((StatusCode::CREATED, Json(webhook))),
+        Ok(webhook) => {
+            // The rest of the URL may contain a secret.
+            let host = url::Url::parse(&webhook.url).map(|url| url.origin().ascii_serialization());
+            let detail = format!("{} to {}", webhook.id, host.unwrap_or_default());
+            service.auth.audit.record(&claims, AuditAction::AddedWebhook, None, detail).await;
+            Ok((StatusCode::CREATED, Json(webhook)))
+        }
         Err(WebhookError::Invalid(field, why)) => {
             Err(Problem::invalid(why).with_pointer(&format!("/{field}")).into())
         }
@@ -78,8 +85,10 @@ pub async fn remove(
     id: Result<Path<String>, PathRejection>,
 ) -> Result<StatusCode, HttpError> {
     service.auth.require_global_role(&claims, AccessRole::Admin)?;
-    match service.catalog.webhooks.remove(&id?).await.map_err(Problem::from)? {
-        true => Ok(StatusCode::NO_CONTENT),
-        false => Err(HttpError::not_found("webhook not found")),
+    let Path(id) = id?;
+    if !service.catalog.webhooks.remove(&id).await.map_err(Problem::from)? {
+        return Err(HttpError::not_found("webhook not found"));
     }
+    service.auth.audit.record(&claims, AuditAction::RemovedWebhook, None, id).await;
+    Ok(StatusCode::NO_CONTENT)
 }

@@ -6,7 +6,10 @@ use axum::Json;
 use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
+use rustidocs_document::DocumentKind;
 use rustidocs_document::users::member::AuditAction;
+use rustidocs_runtime::time::{Duration, timeout};
+use rustidocs_sheet::{Sheet, Workbook};
 use serde::{Deserialize, Serialize};
 use shared::limits::{DOCUMENT_LINKS_MAX, PERSON_BYTES_MAX};
 use shared::names::DocumentId;
@@ -19,6 +22,10 @@ use crate::auth::claims::{TokenScope, is_valid_user};
 use crate::auth::links::ShareLink;
 use crate::auth::{AccessDenied, AccessRole, Claims, Identity, address, lifetime};
 use crate::service::Service;
+use crate::store::export::ExportError;
+
+/// Timeout for searching a spreadsheet for hidden content.
+const HIDDEN_CHECK_DEADLINE: Duration = Duration::from_secs(1);
 
 /// Body of `POST /links/{ID}`.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -55,6 +62,8 @@ pub struct LinkQuery {
 #[derive(Debug, Serialize, ToSchema)]
 pub struct LinkList {
     links: Vec<ShareLink>,
+    /// True for a spreadsheet with hidden sheets, rows or columns, which all its readers can access.
+    has_hidden: bool,
 }
 
 /// A newly created link.
@@ -87,10 +96,23 @@ pub async fn list(
         match service.auth.link_role(&id, &link.id).await {
             // The link's creator no longer has access.
             Err(AccessDenied::Token(_)) => _ = service.auth.links.remove(&id, &link.id).await?,
+            // An administrator must see the links to confirm access to a quarantined document.
+            Err(AccessDenied::Elsewhere) => links.push(link),
             role => links.push(ShareLink { role: role?, ..link }),
         }
     }
-    Ok(Json(LinkList { links }))
+    let is_sheet = service.options(&id).await.is_ok_and(|it| it.kind == DocumentKind::Sheet);
+    let hides = async {
+        let permit = service.text_exports.acquire(claims.holder()).await?;
+        let hides = service.export(&id, move |document| {
+            let (_permit, workbook) = (permit, Workbook::from_state(&document.update));
+            Ok(workbook.map_err(|_| ExportError::Damaged)?.sheets().iter().any(Sheet::hides_content))
+        });
+        hides.await
+    };
+    // If in doubt, warn.
+    let has_hidden = is_sheet && !matches!(timeout(HIDDEN_CHECK_DEADLINE, hides).await, Ok(Ok(false)));
+    Ok(Json(LinkList { links, has_hidden }))
 }
 
 /// Creates a link. Returns 201 with the link and its URL, which contains the token.

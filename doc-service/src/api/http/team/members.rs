@@ -1,24 +1,24 @@
-//! `/members`, `/sharing/{ID}` and `/audit`: team members, their document access, and their activity.
+//! `/members`: the team's users and API clients.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use axum::Json;
 use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
-use rustidocs_document::users::member::{AuditAction, AuditEntry, MemberState, TeamMember};
+use rustidocs_document::users::member::{AuditAction, Budget, BudgetUsage, MemberState, TeamMember};
 use serde::{Deserialize, Serialize};
-use shared::limits::{AUDIT_LISTED_MAX, DOCUMENT_PEOPLE_MAX, INVITATION_DAYS, PERSON_BYTES_MAX};
-use shared::names::DEFAULT_WORKSPACE;
+use shared::limits::{INVITATION_DAYS, PERSON_BYTES_MAX};
 use utoipa::{IntoParams, ToSchema};
 
-use crate::api::http::documents::{DocumentPath, document_id};
 use crate::api::http::{Caller, EmptyQuery, HttpError};
 use crate::auth::claims::is_valid_user;
 use crate::auth::members::{MemberCredential, MemberError, Team};
 use crate::auth::{AccessDenied, AccessRole, Claims, address};
+use crate::runtime::announce::PermissionChange;
 use crate::service::Service;
-use crate::store::catalog::{Meta, Sharing};
+use crate::store::catalog::Meta;
 
 type Id = Result<Path<String>, PathRejection>;
 
@@ -43,7 +43,7 @@ pub struct MemberList {
 pub struct CreateMemberRequest {
     #[schema(example = "Ben")]
     name: String,
-    /// The email address that the user signs in with at the identity provider.
+    /// The user's email address, for signing in and for notifications.
     email: Option<String>,
     role: AccessRole,
     /// True for an API client, which gets a token instead of an invitation.
@@ -59,6 +59,9 @@ pub struct MemberChange {
     role: Option<AccessRole>,
     /// True to suspend the member, false to reinstate them.
     suspended: Option<bool>,
+    /// The caller's own email address. With an identity provider, it cannot be changed.
+    email: Option<String>,
+    budget: Option<Budget>,
 }
 
 /// Query parameters for `DELETE /members/{ID}`.
@@ -82,24 +85,6 @@ pub struct IssuedCredential {
     token: Option<String>,
 }
 
-/// Query parameters for `GET /audit`.
-#[derive(Debug, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
-#[into_params(parameter_in = Query)]
-pub struct AuditQuery {
-    /// The last entry id in the previous response. Only older entries are listed.
-    before: Option<String>,
-}
-
-/// One page of the audit log.
-#[derive(Debug, Serialize, ToSchema)]
-pub struct AuditList {
-    /// The entries, newest first.
-    entries: Vec<AuditEntry>,
-    /// True if there may be older entries.
-    more: bool,
-}
-
 /// Lists the team's users and API clients.
 ///
 /// # Errors
@@ -114,11 +99,13 @@ pub async fn list(
 ) -> Result<Json<MemberList>, HttpError> {
     require_member(&service, &claims)?;
     let told = |member: TeamMember| TeamMember {
-        email: member.email.filter(|_| claims.role == AccessRole::Admin),
+        email: member
+            .email
+            .filter(|_| claims.role == AccessRole::Admin || claims.member() == Some(&member.id)),
         ..member
     };
     let mut members: Vec<_> =
-        service.auth.members.team().await?.0.into_values().map(|it| told(it.member)).collect();
+        service.auth.members.team().await?.accounts.into_values().map(|it| told(it.member)).collect();
     members.sort_by_key(|member| member.name.to_lowercase());
     Ok(Json(MemberList { members }))
 }
@@ -139,7 +126,7 @@ pub async fn add(
     require_admin_or_self(&service, &claims, None)?;
     let Json(CreateMemberRequest { name, email, role, program }) = body?;
     check_name(&name)?;
-    if email.as_ref().is_some_and(|email| program || !is_valid_user(email) || !email.contains('@')) {
+    if email.as_ref().is_some_and(|email| program || !is_email(email)) {
         return Err(HttpError::bad_request(
             "the email must be a valid address, such as ben@example.org, and cannot be set for an API client",
         ));
@@ -184,7 +171,8 @@ pub async fn invite(
     .await
 }
 
-/// Changes a member's name or role, or suspends or reinstates them. Users can change their own name.
+/// Changes a member's name, role or budget, or suspends or reinstates them. Users can change their own name
+/// and email address.
 ///
 /// # Errors
 ///
@@ -202,44 +190,75 @@ pub async fn change(
 ) -> Result<Json<TeamMember>, HttpError> {
     let Path(id) = id?;
     require_admin_or_self(&service, &claims, Some(&id))?;
-    let Json(MemberChange { name, role, suspended }) = body?;
+    let Json(MemberChange { name, role, suspended, email, budget }) = body?;
     name.as_deref().map_or(Ok(()), check_name)?;
     if role.is_some() || suspended.is_some() {
         require_admin_not_self(&service, &claims, &id)?;
+    }
+    if let Some(Budget { jobs, requests_per_second, memory_mib, storage_mib }) = budget {
+        require_admin_or_self(&service, &claims, None)?;
+        if [jobs, requests_per_second, memory_mib, storage_mib].contains(&0) {
+            return Err(HttpError::bad_request("each part of a budget must be at least 1"));
+        }
+    }
+    let email = email.map(|email| email.trim().to_lowercase());
+    if email.as_ref().is_some_and(|email| !is_email(email)) {
+        return Err(HttpError::bad_request("the email must be a valid address, such as ben@example.org"));
     }
     let change = |team: &mut Team| {
         if let Some(name) = &name {
             team.check_name(name, &id, claims.role == AccessRole::Admin)?;
         }
-        let member = &mut team.account(&id)?.member;
-        let old = member.name.clone();
-        (member.name, member.role) =
-            (name.as_deref().unwrap_or(&old).trim().to_owned(), role.unwrap_or(member.role));
-        member.suspended = suspended.unwrap_or(member.suspended);
-        Ok((old, member.clone()))
+        email.iter().try_for_each(|email| team.check_email(email, &id))?;
+        let account = team.account(&id)?;
+        // Whoever sets the address can sign in, so it must be the member and not an administrator who has
+        // recovered the account.
+        let session = claims.pass.as_ref().and_then(|pass| account.passes.get(pass));
+        let is_own =
+            session.is_some_and(|it| it.sponsors.is_empty()) && account.member.state == MemberState::Active;
+        if email.is_some() && (!is_own || service.oidc.is_some()) {
+            return Err(MemberError::Conflict(
+                "only the member can change their address, and not with single sign-on or after an \
+                 administrator has recovered the account"
+                    .into(),
+            ));
+        }
+        let old = account.member.clone();
+        account.set_access(role.unwrap_or(old.role), suspended.unwrap_or(old.suspended));
+        account.member.name = name.as_deref().unwrap_or(&old.name).trim().to_owned();
+        account.member.email = email.clone().or(old.email.clone());
+        account.member.budget = budget.unwrap_or(old.budget);
+        account.passes.retain(|_, pass| !pass.is_mailed || email.is_none());
+        Ok((old, account.member.clone()))
     };
     let (old, member) = service.auth.members.update(change).await?;
-    service.auth.broadcast_permission_change(None).await;
-    let status = suspended.map_or("", |suspended| if suspended { ", suspended" } else { ", reinstated" });
-    let renamed = if old == member.name { String::new() } else { format!("{old} → ") };
-    service
-        .auth
-        .audit
-        .record(
-            &claims,
-            AuditAction::ChangedMember,
-            None,
-            format!("{renamed}{} ({}{status})", member.name, member.role),
-        )
-        .await;
-    if member.role != AccessRole::Admin || member.suspended {
+    // Repeating a request must complete it, even if it changes nothing.
+    if role.is_some() || suspended.is_some() || budget.is_some() {
+        service.auth.broadcast_permission_change(PermissionChange::All).await;
+    }
+    if old != member {
+        service.auth.audit.record(&claims, AuditAction::ChangedMember, None, describe(&old, &member)).await;
+    }
+    if (role.is_some() || suspended.is_some()) && (member.role != AccessRole::Admin || member.suspended) {
         service.catalog.webhooks.remove_added_by(&id).await?;
     }
     Ok(Json(member))
 }
 
+fn describe(old: &TeamMember, new: &TeamMember) -> String {
+    let renamed = if old.name == new.name { String::new() } else { format!("{} → ", old.name) };
+    let mut details = vec![new.role.to_string()];
+    if old.suspended != new.suspended {
+        details.push(if new.suspended { "suspended" } else { "reinstated" }.to_owned());
+    }
+    details.extend(new.email.clone().filter(|_| old.email != new.email));
+    details.extend((old.budget != new.budget).then(|| serde_json::json!(new.budget).to_string()));
+    format!("{renamed}{} ({})", new.name, details.join(", "))
+}
+
 /// Permanently removes a member. Their sessions and share links are revoked, including any that are in use.
-/// Their webhooks are removed, and their documents get a new owner. Repeat the request if it fails.
+/// Their webhooks are removed, and their documents and folders get a new owner. Repeat the request if it
+/// fails.
 ///
 /// # Errors
 ///
@@ -258,9 +277,12 @@ pub async fn remove(
     require_admin_not_self(&service, &claims, &id)?;
     let new_owner = query?.0.new_owner.or_else(|| claims.member().map(str::to_owned));
     let remove = |team: &mut Team| {
-        let account = team.0.get_mut(&id).ok_or(MemberError::Unknown)?;
+        let account = team.accounts.get_mut(&id).ok_or(MemberError::Unknown)?;
         account.remove();
         let name = account.member.name.clone();
+        for sharing in team.folders.0.values_mut().map(|it| &mut it.sharing).filter(|it| it.owner == id) {
+            new_owner.iter().for_each(|owner| sharing.transfer_to(owner));
+        }
         match new_owner.as_ref().map(|owner| team.account(owner)).transpose() {
             Ok(Some(owner)) => Ok(format!("{name} (new owner: {})", owner.member.name)),
             Ok(None) => Ok(name),
@@ -268,85 +290,35 @@ pub async fn remove(
         }
     };
     let detail = service.auth.members.update(remove).await?;
-    service.auth.broadcast_permission_change(None).await;
+    service.auth.broadcast_permission_change(PermissionChange::All).await;
     service.auth.audit.record(&claims, AuditAction::RemovedMember, None, detail).await;
     service.catalog.webhooks.remove_added_by(&id).await?;
     if let Some(new_owner) = new_owner {
-        service.catalog.transfer_ownership(&id, &new_owner).await?;
+        let transfer = |meta: &mut Meta| meta.sharing.transfer_to(&new_owner);
+        service.change_documents(|meta| meta.sharing.owner == id, transfer).await?;
     }
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Sets a document's owner and which members can access it. Anyone who loses access is disconnected.
+/// Returns how much of their budget a member uses.
 ///
 /// # Errors
 ///
-/// Fails if the caller does not have permission to share the document, or the request names a user who is not
-/// a member.
-#[utoipa::path(put, path = "/sharing/{id}", tag = "rights", params(DocumentPath), request_body = Sharing,
-    responses((status = 200, description = "The sharing settings were updated.", body = Meta)))]
-pub async fn share(
+/// Fails if the caller is neither that member nor an administrator.
+#[utoipa::path(get, path = "/members/{id}/usage", tag = "rights", params(MemberPath),
+    responses((status = 200, description = "The member's usage.", body = BudgetUsage)))]
+pub async fn usage(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
     _: EmptyQuery,
     id: Id,
-    body: Result<Json<Sharing>, JsonRejection>,
-) -> Result<Json<Meta>, HttpError> {
-    let id = document_id(id)?;
-    service.auth.require_role(&claims, &id, AccessRole::Admin).await?;
-    require_member(&service, &claims)?;
-    let (Json(mut sharing), meta, team) =
-        (body?, service.info(&id).await?, service.auth.members.team().await?);
-    if meta.workspace != DEFAULT_WORKSPACE {
-        return Err(HttpError::conflict(
-            "only documents in the default workspace can be shared with members",
-        ));
-    }
-    if sharing.people.len() > DOCUMENT_PEOPLE_MAX {
-        return Err(HttpError::bad_request(format!(
-            "a document can be shared with at most {DOCUMENT_PEOPLE_MAX} people"
-        )));
-    }
-    if meta
-        .sharing
-        .as_ref()
-        .is_some_and(|old| old.owner != sharing.owner && claims.member() != Some(&old.owner))
-    {
-        service.auth.require_global_role(&claims, AccessRole::Admin)?;
-    }
-    sharing.people.remove(&sharing.owner);
-    let name = |id: &String| match team.0.get(id) {
-        Some(account) => Ok(&account.member.name),
-        None => Err(HttpError::bad_request(format!("member {id:?} not found"))),
-    };
-    let mut detail = format!("{}: {} (owner)", meta.title, name(&sharing.owner)?);
-    detail.extend(sharing.workspace.map(|role| format!(", all members ({role})")));
-    for (id, role) in &sharing.people {
-        detail += &format!(", {} ({role})", name(id)?);
-    }
-    let meta = service.share(meta, sharing).await?;
-    service.auth.audit.record(&claims, AuditAction::Shared, Some(&id), detail).await;
-    Ok(Json(meta))
-}
-
-/// Lists sign-ins, failed sign-ins, shares, exports, deletions and restores.
-///
-/// # Errors
-///
-/// Fails if the caller is not a global administrator.
-#[utoipa::path(get, path = "/audit", tag = "rights", params(AuditQuery),
-    responses((status = 200, description = "The audit log entries.", body = AuditList)))]
-pub async fn audit(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
-    query: Result<Query<AuditQuery>, QueryRejection>,
-) -> Result<Json<AuditList>, HttpError> {
-    service.auth.require_global_role(&claims, AccessRole::Admin)?;
-    let before = query?.0.before.map(|id| id.parse().ok().filter(|id| *id > Default::default()));
-    let before =
-        before.map(|id| id.ok_or_else(|| HttpError::bad_request("`before` must be an audit log entry id")));
-    let entries = service.auth.audit.entries(before.transpose()?).await?;
-    Ok(Json(AuditList { more: entries.len() == AUDIT_LISTED_MAX, entries }))
+) -> Result<Json<BudgetUsage>, HttpError> {
+    let Path(id) = id?;
+    require_admin_or_self(&service, &claims, Some(&id))?;
+    service.auth.members.team().await?.account(&id)?;
+    let storage_bytes = service.count_storage(&id, true).await?;
+    let memory_bytes = service.memory.owners.get(&id).memory.load(Ordering::Relaxed) as u64;
+    Ok(Json(BudgetUsage { memory_bytes, storage_bytes }))
 }
 
 /// Creates an invitation, which depends on the same administrators as the creator's session.
@@ -359,7 +331,7 @@ fn invitation(
     let mut pass = MemberCredential::valid_for_days(INVITATION_DAYS, true);
     if let Some((id, session)) = by.member().zip(by.pass.as_ref()) {
         // The session may have ended since the request was authenticated.
-        let account = team.0.get(id).ok_or(MemberError::Unknown)?;
+        let account = team.accounts.get(id).ok_or(MemberError::Unknown)?;
         let session = account.passes.get(session).ok_or(MemberError::Unknown)?;
         (pass.by, pass.sponsors) = (Some(id.to_owned()), session.sponsors.clone());
         // Only the identity provider can confirm that the user still has an account there.
@@ -389,7 +361,7 @@ async fn issue_credential(
     ))
 }
 
-fn require_member(service: &Service, claims: &Claims) -> Result<(), HttpError> {
+pub(super) fn require_member(service: &Service, claims: &Claims) -> Result<(), HttpError> {
     match (service.auth.can_view_team(claims), service.auth.supports_links()) {
         (true, _) => Ok(()),
         (false, true) => Err(AccessDenied::Elsewhere.into()),
@@ -421,6 +393,10 @@ fn require_admin_not_self(service: &Service, claims: &Claims, member: &str) -> R
     } else {
         Ok(())
     }
+}
+
+fn is_email(text: &str) -> bool {
+    is_valid_user(text) && text.contains('@')
 }
 
 fn check_name(name: &str) -> Result<(), HttpError> {

@@ -1,9 +1,13 @@
 //! Routes for users and permissions.
 //!
-//! - [`access`]: the caller's permissions. [`links`]: share links.
-//! - [`members`]: members, sharing and the audit log. [`session`]: signing in and out.
+//! - [`access`]: the caller's permissions. [`links`]: share links. [`sharing`]: documents and folders.
+//! - [`members`]: the team. [`session`]: signing in and out.
+//! - [`inbox`]: notifications and access requests. [`audit`]: the audit log.
 
 pub mod access;
+pub mod audit;
+pub mod inbox;
 pub mod links;
 pub mod members;
 pub mod session;
+pub mod sharing;

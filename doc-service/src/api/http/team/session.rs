@@ -12,17 +12,20 @@ use axum::http::{HeaderMap, HeaderName, StatusCode};
 use axum::response::{AppendHeaders, IntoResponse, Response};
 use rustidocs_document::users::member::{AuditAction, MemberSession, TeamMember};
 use rustidocs_oidc::Transport;
+use rustidocs_runtime::task;
+use rustidocs_runtime::time::{Duration, timeout};
 use serde::{Deserialize, Serialize};
-use shared::limits::SESSION_DAYS;
+use shared::limits::{SESSION_DAYS, SIGN_IN_LINK_MINUTES};
 use utoipa::ToSchema;
 
 use super::members::{MemberPath, require_admin_or_self};
 use crate::api::http::caller::{ClientAddress, SESSION_COOKIE, cookie};
 use crate::api::http::operations::help::substitute_urls;
 use crate::api::http::{Caller, EmptyQuery, HttpError};
-use crate::auth::Claims;
-use crate::auth::members::Team;
+use crate::auth::members::{MemberError, Team};
 use crate::auth::sign_in::transport;
+use crate::auth::{Claims, PoolPermit, address};
+use crate::runtime::announce::PermissionChange;
 use crate::service::Service;
 
 /// Cookie that signals to the web app that a session exists. Contains no secret.
@@ -34,11 +37,24 @@ const ATTEMPT_COOKIE: &str = "rustidocs_attempt";
 /// Time allowed for signing in at the identity provider, in seconds.
 const ATTEMPT_S: u64 = 15 * 60;
 
+/// Timeout for acquiring a sign-in permit.
+const PERMIT_DEADLINE: Duration = Duration::from_secs(15);
+
 /// Sign-in methods other than invitations.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct SignInMethods {
     /// True if `/oidc` redirects to an identity provider.
     oidc: bool,
+    /// True if `/session/link` sends sign-in links by email.
+    mail: bool,
+}
+
+/// Body of `POST /session/link`.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SignInLinkRequest {
+    #[schema(example = "ben@example.org")]
+    email: String,
 }
 
 /// Body of `POST /session`.
@@ -62,6 +78,8 @@ pub struct NewSession {
 #[derive(Debug, Serialize, ToSchema)]
 pub struct SessionList {
     sessions: Vec<MemberSession>,
+    /// True if the member can sign in again without an invitation.
+    can_sign_in: bool,
 }
 
 /// Query parameters for `/oidc`. Providers may add others.
@@ -78,7 +96,51 @@ pub struct OidcQuery {
 #[utoipa::path(get, path = "/session", tag = "rights", operation_id = "sign_in_ways", security(()),
     responses((status = 200, description = "The available sign-in methods.", body = SignInMethods)))]
 pub async fn ways(State(service): State<Arc<Service>>, _: EmptyQuery) -> Json<SignInMethods> {
-    Json(SignInMethods { oidc: service.oidc.is_some() })
+    Json(SignInMethods { oidc: service.oidc.is_some(), mail: service.mail.is_some() })
+}
+
+/// Sends a sign-in link to a member's email address. The response is the same for any other address.
+///
+/// # Errors
+///
+/// Fails if no SMTP server is configured, or the cluster is unavailable.
+#[utoipa::path(post, path = "/session/link", tag = "rights", security(()), request_body = SignInLinkRequest,
+    responses((status = 204, description = "A link is being sent if the address belongs to a member.")))]
+pub async fn send_link(
+    State(service): State<Arc<Service>>,
+    ClientAddress(from): ClientAddress,
+    _: EmptyQuery,
+    body: Result<Json<SignInLinkRequest>, JsonRejection>,
+) -> Result<StatusCode, HttpError> {
+    if service.mail.is_none() {
+        return Err(HttpError::conflict("this service cannot send email: start it with --smtp"));
+    }
+    let email = body?.email.trim().to_lowercase();
+    let permit = sign_in_permit(&service, &from).await.map_err(HttpError::unavailable)?;
+    // The response time must not reveal whether the address is known, either.
+    task::spawn(async move {
+        let issue = |team: &mut Team| {
+            let account = team.with_email(&email).filter(|it| service.can_sign_in_by_mail(it));
+            let id = account.ok_or(MemberError::Unknown)?.member.id.clone();
+            Ok(team.account(&id)?.sign_in_link())
+        };
+        let (_permit, issued) = (permit, service.auth.members.update(issue).await);
+        let (mail, token) = (service.mail.as_ref()?, service.auth.sign_credential(&issued.ok()?)?);
+        let body = format!(
+            "Open this link to sign in, or paste it into the desktop app:\n\n{}\n\nIt works once, and expires \
+             within {SIGN_IN_LINK_MINUTES} minutes. If you did not request it, ignore this email.\n",
+            mail.url(&address::invitation(&token))
+        );
+        mail.send("sign-in", &email, "Sign in to RustiDocs", body);
+        Some(())
+    });
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Waits in line for a sign-in permit. One address can hold only some of them.
+async fn sign_in_permit(service: &Service, from: &str) -> Result<PoolPermit, &'static str> {
+    let permit = service.sign_ins.acquire(Some(from.to_owned().into()));
+    timeout(PERMIT_DEADLINE, permit).await.map_err(|_| "too many sign-ins are in progress")
 }
 
 /// Exchanges an invitation for a session.
@@ -146,7 +208,8 @@ pub async fn list(
 ) -> Result<Json<SessionList>, HttpError> {
     let Path(id) = id?;
     require_admin_or_self(&service, &claims, Some(&id))?;
-    let passes = std::mem::take(&mut service.auth.members.team().await?.account(&id)?.passes);
+    let account = service.auth.members.team().await?.account(&id)?.clone();
+    let (can_sign_in, passes) = (service.can_sign_in(&account), account.passes);
     let sessions =
         passes.into_iter().filter(|(_, it)| !it.is_invitation && it.is_valid()).filter_map(|(id, it)| {
             Some(MemberSession {
@@ -158,7 +221,7 @@ pub async fn list(
         });
     let mut sessions: Vec<_> = sessions.collect();
     sessions.sort_by_key(|session| Reverse(session.expires));
-    Ok(Json(SessionList { sessions }))
+    Ok(Json(SessionList { sessions, can_sign_in }))
 }
 
 /// Ends one of a member's sessions, including its open connections. Succeeds if it has already ended.
@@ -194,7 +257,7 @@ async fn end_session(
         Ok(account.member.name.clone())
     };
     let name = service.auth.members.update(end).await?;
-    service.auth.broadcast_permission_change(None).await;
+    service.auth.broadcast_permission_change(PermissionChange::Sessions(id.to_owned())).await;
     let detail = if by.member() == Some(id) { String::new() } else { name };
     service.auth.audit.record(by, AuditAction::SignedOut, None, detail).await;
     Ok(StatusCode::NO_CONTENT)
@@ -207,13 +270,13 @@ pub async fn oidc(
     headers: HeaderMap,
     query: Result<Query<OidcQuery>, QueryRejection>,
 ) -> Response {
-    let Some((settings, places)) = &service.oidc else {
+    let Some(settings) = &service.oidc else {
         return HttpError::not_found("no identity provider is configured").into_response();
     };
     let root = substitute_urls("{HTTP}", &headers, service.is_encrypted);
     let (provider, redirect) = (&settings.provider, format!("{root}/oidc"));
     let step = async {
-        let _place = places.try_acquire().map_err(|_| "too many sign-ins are in progress")?;
+        let _permit = sign_in_permit(&service, &from).await?;
         let Query(OidcQuery { next, code, state, error }) = query.map_err(|bad| bad.body_text())?;
         if error.is_some() {
             return Err("the identity provider denied the request".to_owned());

@@ -18,7 +18,6 @@ use tokio::sync::{mpsc, oneshot, watch};
 use super::message;
 use crate::api::sockets::connection::{ConnectionState, Output};
 use crate::api::sockets::incoming::InboundLimiter;
-use crate::api::sockets::rate::RateLimiter;
 use crate::api::sockets::redactor::Redactor;
 use crate::api::sockets::socket::{
     self, StopReason, access_message, execute, notify_access_changes, split_message,
@@ -29,6 +28,7 @@ use crate::room::registry::Membership;
 use crate::room::request::{NOTHING, StatelessMessage};
 use crate::room::{RoomQuery, RoomRequest, ValidatedEdit};
 use crate::runtime::outbox::{CloseReason, Extras, Outbox, OutboxFrame, WriterAction};
+use crate::runtime::rate::RateLimiter;
 use crate::service::Service;
 
 /// Delay before retrying a document that cannot be opened yet.

@@ -28,11 +28,11 @@ use tokio::sync::{mpsc, oneshot};
 use self::document::{ClientMessage, Document, SocketMessage};
 use super::connection::{ConnectionState, Output, TICK_EVERY};
 use super::incoming::InboundLimiter;
-use super::rate::RateLimiter;
 use super::socket::{close_gracefully, read_error_reason};
 use crate::auth::Permissions;
 use crate::runtime::metrics::Metrics;
 use crate::runtime::outbox::CloseReason;
+use crate::runtime::rate::RateLimiter;
 use crate::service::Service;
 
 /// Maximum key size in bytes. A key consists of a document id and a session id, and is included in every

@@ -1,8 +1,35 @@
 //! Per-client rate limiting with a token bucket. A client that exceeds the limit is throttled rather than
 //! disconnected.
 
+use std::collections::HashMap;
+
+use parking_lot::Mutex;
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::{CLIENT_MESSAGES_BURST_MAX, CLIENT_MESSAGES_PER_SECOND_MAX};
+
+/// Number of buckets above which [`KeyedRateLimiter`] removes the full ones.
+const BUCKETS_SWEPT_FROM: usize = 10_000;
+
+/// One token bucket per key.
+#[derive(Debug, Default)]
+pub struct KeyedRateLimiter(Mutex<HashMap<String, RateLimiter>>);
+
+impl KeyedRateLimiter {
+    /// Consumes a token and returns the time to wait for it. Returns `None`, and consumes nothing, if that
+    /// would exceed `wait_max`.
+    pub fn take(&self, key: &str, per_second: f64, burst: f64, wait_max: Duration) -> Option<Duration> {
+        let (now, mut buckets) = (Instant::now(), self.0.lock());
+        if buckets.len() >= BUCKETS_SWEPT_FROM && !buckets.contains_key(key) {
+            buckets.retain(|_, it| it.tokens + (now - it.filled_at).as_secs_f64() * it.per_second < it.burst);
+        }
+        let full = RateLimiter { per_second, burst, tokens: burst, filled_at: now };
+        let bucket = buckets.entry(key.to_owned()).or_insert(full);
+        (bucket.per_second, bucket.burst) = (per_second, burst);
+        let wait = Some(bucket.take(now).unwrap_or_default()).filter(|wait| *wait <= wait_max);
+        bucket.tokens += f64::from(wait.is_none());
+        wait
+    }
+}
 
 /// A token bucket that tracks how many messages the client can currently send. It refills over time.
 #[derive(Debug)]

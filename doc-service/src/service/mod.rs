@@ -1,34 +1,39 @@
 //! Shared state and document operations used by all endpoints (WebSocket, HTTP, and the control channel).
+//!
+//! - `sharing`: changes who has access to documents and folders. `inbox`: notifies members.
+//! - `upkeep`: background work for revocations, budgets and the audit log.
 
-use std::convert::Infallible;
+mod inbox;
+mod sharing;
+mod upkeep;
+
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use bytes::Bytes;
+pub use inbox::Event;
 use rustidocs_document::cluster::{Problem, ProblemKind};
 use rustidocs_document::users::member::AuditAction;
 use rustidocs_document::{DocumentKind, DocumentOptions};
 use rustidocs_runtime::client::{Client, ClientError, Command};
-use rustidocs_runtime::time::{Duration, Instant, now_ms, sleep, timeout_at};
+use rustidocs_runtime::time::{Instant, now_ms};
 use rustidocs_runtime::{rng, task};
 use shared::limits::{FILES_HELD_MAX, PERSON_FILES_HELD_MAX, SIGN_INS_MAX};
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
-use tokio::sync::Semaphore;
+pub use sharing::cannot_change_access;
 
-use crate::auth::members::MemberError;
 use crate::auth::quota::Quotas;
 use crate::auth::revocations::sharing_id;
 use crate::auth::sign_in::OidcSettings;
-use crate::auth::{AccessRole, Auth, Claims, Keys, PermitPool, PoolPermit};
+use crate::auth::{Auth, Claims, Keys, PermitPool, PoolPermit};
 use crate::config::ServerSettings;
 use crate::room::Context;
 use crate::room::registry::RoomRegistry;
 use crate::room::save::external_write;
 use crate::room::save::load::{self, EncodedDocument};
 use crate::runtime::announce;
-use crate::runtime::fetch::Failure;
 use crate::runtime::health::Health;
 use crate::runtime::log::UnauthenticatedLog;
+use crate::runtime::mail::Mailer;
 use crate::runtime::metrics::Metrics;
 use crate::runtime::notifications::Notifications;
 use crate::runtime::ticker::TickOrigin;
@@ -36,17 +41,10 @@ use crate::store::catalog::{self, Catalog, CatalogError, Meta, MetaLookup, Shari
 use crate::store::comments::Comments;
 use crate::store::export::{ExportError, ExportLimiter, LiveWorkbooks};
 use crate::store::history::HistoryStore;
-use crate::store::history::erasure::REVOKED;
 use crate::store::history::store::Store;
 use crate::store::memory::MemoryBudget;
 use crate::store::redaction::RedactedStates;
 use crate::store::search::DocumentFinder;
-
-/// Interval for loading the revocations that other services have recorded.
-const REVOCATIONS_LOAD_INTERVAL: Duration = Duration::from_secs(60);
-
-/// Delay before retrying a failed synchronization of revocations.
-const REVOCATIONS_RETRY_DELAY: Duration = Duration::from_secs(2);
 
 /// State that all endpoints share.
 #[derive(Debug)]
@@ -59,8 +57,12 @@ pub struct Service {
     pub history: Option<Arc<HistoryStore>>,
     /// Authorization.
     pub auth: Arc<Auth>,
-    /// The identity provider, and permits for pending requests to it.
-    pub oidc: Option<(OidcSettings, Semaphore)>,
+    /// The identity provider.
+    pub oidc: Option<OidcSettings>,
+    /// Permits for sign-in requests, by client address.
+    pub sign_ins: PermitPool,
+    /// Outgoing email, if an SMTP server is configured.
+    pub mail: Option<Mailer>,
     /// Change notifications that the apps subscribe to.
     pub notifications: Notifications,
     /// Per-user limits on notification sockets. These sockets do not count as document connections.
@@ -127,10 +129,12 @@ impl Service {
         let auth = Arc::new(Auth::new(client.clone(), keys, settings.auth.allowed_origins.clone()));
         Service {
             health: Health::new(client.clone()),
-            oidc: settings.auth.oidc.clone().map(|oidc| (oidc, Semaphore::new(SIGN_INS_MAX))),
+            oidc: settings.auth.oidc.clone(),
+            sign_ins: PermitPool::new(SIGN_INS_MAX, SIGN_INS_MAX / 2),
+            mail: settings.auth.mail.clone().map(Mailer::new),
             notifications: Notifications::default(),
             watcher_quotas: Arc::default(),
-            finder: DocumentFinder::new(client.clone(), auth.revocations.clone()),
+            finder: DocumentFinder::new(client.clone(), auth.clone()),
             beat,
             catalog,
             history,
@@ -157,7 +161,7 @@ impl Service {
     ///
     /// Returns [`CatalogError::Busy`] if the queue is full or the wait times out.
     pub async fn acquire_work_permit(&self, claims: &Claims) -> Result<PoolPermit, CatalogError> {
-        self.exports.acquire(claims.user_key()).await
+        self.exports.acquire(claims.holder()).await
     }
 
     /// Processes the current document on another thread.
@@ -235,7 +239,8 @@ impl Service {
         }
         let links = self.auth.links.list(id).await.unwrap_or_default();
         self.catalog.delete(&meta).await?;
-        let sharing = meta.sharing.as_ref().map(|_| sharing_id(&meta));
+        let is_open = meta.sharing == Sharing::open() && meta.shared_folders.is_empty();
+        let sharing = (!is_open).then(|| sharing_id(&meta));
         self.auth.revocations.add(links.into_iter().map(|link| link.id).chain(sharing).collect()).await;
         self.directory.close_deleted(id).await;
         announce::document_deleted(&self.client, id).await;
@@ -255,73 +260,6 @@ impl Service {
             self.directory.reload(&meta.id).await;
         }
         Ok(meta)
-    }
-
-    /// Sets who has access to a document, and disconnects anyone who loses access.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the document is missing or a cluster request fails.
-    pub async fn share(&self, meta: Meta, sharing: Sharing) -> Result<Meta, CatalogError> {
-        let everyone = Sharing { workspace: Some(AccessRole::Write), ..Sharing::default() };
-        let revokes = sharing.is_stricter_than(meta.sharing.as_ref().unwrap_or(&everyone))
-            || self.auth.revocations.is_outdated(&meta);
-        let revoked = Vec::from_iter(revokes.then(|| sharing_id(&meta)));
-        let meta = self.catalog.share(meta, sharing, revokes.then(catalog::new_sharing_version)).await?;
-        self.auth.revocations.add(revoked).await;
-        self.auth.broadcast_permission_change(Some(&meta.id)).await;
-        Ok(meta)
-    }
-
-    /// Loads all recorded revocations, and reapplies any to the member list that the cluster has lost.
-    ///
-    /// # Errors
-    ///
-    /// Fails if a request to the object store or the cluster fails.
-    pub async fn load_revocations(&self) -> Result<(), Failure> {
-        // Pending revocations are read first, because they move to the store.
-        let pending = self.auth.revocations.load_pending().await;
-        if let Some(history) = &self.history {
-            self.auth.revocations.remember(history.store.list(REVOKED).await?);
-        }
-        match self.auth.members.update(|_| Ok(())).await {
-            // Documents can be restored while the member list is corrupt.
-            Err(MemberError::Cluster(error)) if error.is_corruption() => {}
-            updated => updated?,
-        }
-        Ok(pending?)
-    }
-
-    /// Writes new revocations to the object store, retrying until that succeeds, and periodically loads those
-    /// of other services.
-    pub async fn sync_revocations(&self) -> Infallible {
-        if !self.auth.supports_links() {
-            return std::future::pending().await;
-        }
-        let (revocations, mut load_at) = (&self.auth.revocations, Instant::now());
-        loop {
-            let synced = async {
-                for id in revocations.pending() {
-                    if let Some(history) = &self.history {
-                        history.store.put(&format!("{REVOKED}/{id}"), Bytes::new()).await?;
-                    }
-                    revocations.mark_stored(&id).await;
-                }
-                if Instant::now() >= load_at {
-                    self.load_revocations().await?;
-                    load_at = Instant::now() + REVOCATIONS_LOAD_INTERVAL;
-                    revocations.added.notify_one();
-                }
-                Ok::<_, Failure>(())
-            };
-            match synced.await.map_err(|error| error.to_string()) {
-                Ok(()) => _ = timeout_at(load_at, revocations.added.notified()).await,
-                Err(error) => {
-                    tracing::debug!(error, "failed to synchronize revocations with the object store");
-                    sleep(REVOCATIONS_RETRY_DELAY).await;
-                }
-            }
-        }
     }
 
     /// Describes the corrupt slots among these problems, if any, and lists the affected documents in the

@@ -1,0 +1,35 @@
+//! Keeps the sidebar's inbox count and shared folders up to date.
+
+use relm4::prelude::*;
+use rustidocs_document::catalog::SharedFolder;
+use rustidocs_document::users::Access;
+use rustidocs_document::users::member::InboxItem;
+
+use super::{App, AppMsg};
+use crate::session::changes::ChangeTopic;
+
+impl App {
+    /// Watches for changes until the session ends.
+    pub(super) fn watch_inbox(&self, sender: &ComponentSender<App>) {
+        self.window.sidebar.show_team_news(None, Vec::new());
+        let Some(api) = self.session.as_ref().filter(|_| self.server.has_token()).map(|it| it.api()) else {
+            return;
+        };
+        let to = sender.input_sender().clone();
+        relm4::spawn_local(async move {
+            let (mut changes, mut known) = (api.watch(ChangeTopic::List).await, None);
+            while changes.recv().await.is_some() {
+                if known.is_none() && matches!(api.get("/access").await, Ok(Access { member: None, .. })) {
+                    return;
+                }
+                let items = api.fetch_field::<Vec<InboxItem>>("/inbox", "items").await.ok();
+                if let Some(items) = items.filter(|items| known.as_ref() != Some(items))
+                    && let Ok(folders) = api.fetch_field::<Vec<SharedFolder>>("/folders", "folders").await
+                {
+                    to.emit(AppMsg::TeamNews(items.len(), folders.into_iter().map(|it| it.path).collect()));
+                    known = Some(items);
+                }
+            }
+        });
+    }
+}

@@ -1,0 +1,174 @@
+//! `/inbox` and `/requests/{ID}`: a member's notifications, and requests for access.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::rejection::{JsonRejection, PathRejection};
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use rustidocs_catalog::notifications::ChangeTopic;
+use rustidocs_document::users::Author;
+use rustidocs_document::users::member::{AuditAction, InboxItem, InboxKind};
+use serde::{Deserialize, Serialize};
+use shared::names::DEFAULT_WORKSPACE;
+use utoipa::ToSchema;
+
+use super::sharing::share_document;
+use crate::api::http::documents::{DocumentPath, document_id};
+use crate::api::http::{Caller, EmptyQuery, HttpError};
+use crate::auth::authorizer::{now_secs, role_for_listed_document};
+use crate::auth::{AccessDenied, AccessRole, Claims};
+use crate::service::{Event, Service};
+use crate::store::catalog::{MetaLookup, Sharing};
+use crate::store::inbox::Inbox;
+
+/// How long before their last session ends a member is warned, in seconds.
+const SESSION_WARNING_S: u64 = 14 * 24 * 3_600;
+
+type Id = Result<Path<String>, PathRejection>;
+
+/// A member's notifications.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct InboxList {
+    /// The items, newest first.
+    items: Vec<InboxItem>,
+}
+
+/// Body of `POST /requests/{ID}`.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct AccessRequest {
+    /// `read`, `comment` or `write`.
+    role: AccessRole,
+}
+
+/// Lists the caller's mentions, replies, shares and access requests.
+///
+/// # Errors
+///
+/// Fails if the caller is not a member.
+#[utoipa::path(get, path = "/inbox", tag = "rights", operation_id = "list_inbox",
+    responses((status = 200, description = "The notifications.", body = InboxList)))]
+pub async fn list(
+    State(service): State<Arc<Service>>,
+    Caller(claims): Caller,
+    _: EmptyQuery,
+) -> Result<Json<InboxList>, HttpError> {
+    let (member, soon) = (member(&claims)?, now_secs() + SESSION_WARNING_S);
+    let mut items = Inbox::of(&service.client, member).items().await?;
+    if let Some(end) = claims.expires.filter(|end| *end < soon) {
+        let account = service.auth.members.team().await?.account(member)?.clone();
+        let has_later = account.passes.values().any(|it| !it.is_invitation && it.expires >= Some(soon));
+        if !has_later && !service.can_sign_in(&account) {
+            let (id, by, title, document, role) =
+                ("session".into(), Author::default(), String::new(), None, None);
+            let kind = InboxKind::SessionEnding;
+            items.insert(0, InboxItem { id, time: end * 1_000, kind, by, title, document, role });
+        }
+    }
+    Ok(Json(InboxList { items }))
+}
+
+/// Removes a notification. Succeeds if it has already been removed.
+///
+/// # Errors
+///
+/// Fails if the caller is not a member.
+#[utoipa::path(delete, path = "/inbox/{item}", tag = "rights", operation_id = "dismiss_inbox_item",
+    params(("item" = String, Path, description = "The item id.")),
+    responses((status = 204, description = "The item was removed.")))]
+pub async fn dismiss(
+    State(service): State<Arc<Service>>,
+    Caller(claims): Caller,
+    _: EmptyQuery,
+    item: Id,
+) -> Result<StatusCode, HttpError> {
+    Inbox::of(&service.client, member(&claims)?).remove(&item?).await?;
+    ChangeTopic::List(DEFAULT_WORKSPACE).publish(&service.client);
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Grants an access request in the caller's inbox, and removes it.
+///
+/// # Errors
+///
+/// Fails if there is no such request, or the caller can no longer share the document.
+#[utoipa::path(post, path = "/inbox/{item}/grant", tag = "rights", operation_id = "grant_access_request",
+    params(("item" = String, Path, description = "The item id.")),
+    responses((status = 204, description = "The member has access.")))]
+pub async fn grant(
+    State(service): State<Arc<Service>>,
+    Caller(claims): Caller,
+    _: EmptyQuery,
+    item: Id,
+) -> Result<StatusCode, HttpError> {
+    let (Path(item), inbox) = (item?, Inbox::of(&service.client, member(&claims)?));
+    let request =
+        inbox.items().await?.into_iter().find(|it| it.id == item && it.kind == InboxKind::AccessRequest);
+    let Some(InboxItem {
+        by: Author { id: Some(user), .. }, document: Some(id), role: Some(role), time, ..
+    }) = request
+    else {
+        return Err(HttpError::not_found("access request not found"));
+    };
+    let id = id.parse().map_err(HttpError::bad_request)?;
+    service.auth.require_role(&claims, &id, AccessRole::Admin).await?;
+    let meta = service.info(&id).await?;
+    if meta.created > time || meta.quarantined {
+        return Err(HttpError::conflict("the document has changed since the request: share it directly"));
+    }
+    let add = |mut sharing: Sharing| {
+        let known = sharing.people.entry(user).or_insert(role);
+        *known = role.max(*known);
+        Ok(sharing)
+    };
+    share_document(&service, &claims, &id, add).await?;
+    inbox.remove(&item).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Asks a document's owner for access, or the administrators if the owner cannot grant it. The response is
+/// the same if the document does not exist.
+///
+/// # Errors
+///
+/// Fails if the caller is not a member.
+#[utoipa::path(post, path = "/requests/{id}", tag = "rights", params(DocumentPath), request_body = AccessRequest,
+    responses((status = 204, description = "The request was sent if the document exists.")))]
+pub async fn request_access(
+    State(service): State<Arc<Service>>,
+    Caller(claims): Caller,
+    _: EmptyQuery,
+    id: Id,
+    body: Result<Json<AccessRequest>, JsonRejection>,
+) -> Result<StatusCode, HttpError> {
+    member(&claims)?;
+    let (id, role) = (document_id(id)?, Some(body?.role.min(claims.role).min(AccessRole::Write)));
+    let team = service.auth.members.team().await?;
+    if let MetaLookup::Document(meta) = service.catalog.find(&id).await?
+        && let meta = service.auth.revocations.restrict(meta)
+        && meta.workspace == DEFAULT_WORKSPACE
+        && role_for_listed_document(&claims, &meta, &team.folders) < role
+    {
+        let mut recipients = Vec::new();
+        for member in team.accounts.values().map(|it| &it.member).filter(|it| it.has_access()) {
+            let own =
+                role_for_listed_document(&Claims::unrestricted().with_member(member), &meta, &team.folders);
+            recipients.extend((own == Some(AccessRole::Admin)).then_some((
+                member,
+                InboxKind::AccessRequest,
+                role,
+            )));
+        }
+        let owner = recipients.iter().find(|(member, ..)| member.id == meta.sharing.owner).copied();
+        let event =
+            Event { claims: &claims, guest_name: None, document: Some(&id), title: &meta.title, text: "" };
+        service.notify(event, owner.map_or(recipients, |owner| vec![owner])).await;
+        service.auth.audit.record(&claims, AuditAction::RequestedAccess, Some(&id), &meta.title).await;
+    }
+    Ok(StatusCode::NO_CONTENT)
+}
+
+fn member(claims: &Claims) -> Result<&str, AccessDenied> {
+    claims.member().ok_or(AccessDenied::Elsewhere)
+}

@@ -1,0 +1,262 @@
+//! `/sharing/{ID}`, `/folders` and `/quarantine`: which members can access documents and folders.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::rejection::{JsonRejection, PathRejection};
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use rustidocs_document::catalog::SharedFolder;
+use rustidocs_document::users::member::{AuditAction, InboxKind};
+use serde::{Deserialize, Serialize};
+use shared::limits::DOCUMENT_PEOPLE_MAX;
+use shared::names::{DEFAULT_WORKSPACE, DocumentId};
+use utoipa::{IntoParams, ToSchema};
+
+use super::members::require_member;
+use crate::api::http::documents::{DocumentPath, document_id};
+use crate::api::http::{Caller, EmptyQuery, HttpError};
+use crate::auth::authorizer::ListScope;
+use crate::auth::members::Team;
+use crate::auth::{AccessDenied, AccessRole, Claims};
+use crate::service::{Event, Service};
+use crate::store::catalog::{Meta, Sharing, normalize_folder};
+
+type Id = Result<Path<String>, PathRejection>;
+
+/// The folder path parameter.
+#[derive(Debug, IntoParams)]
+#[into_params(parameter_in = Path)]
+pub struct FolderPath {
+    /// The folder, such as `Projects/2026`.
+    #[param(example = "Projects")]
+    pub path: String,
+}
+
+/// The shared folders that the caller has access to.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct FolderList {
+    folders: Vec<SharedFolder>,
+}
+
+/// Body of `PATCH /folders/{PATH}`.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct FolderChange {
+    /// The new path.
+    #[schema(example = "Archive/Projects")]
+    path: String,
+}
+
+/// Sets a document's owner and which members can access it. Anyone who loses access is disconnected. This
+/// also releases the document from quarantine.
+///
+/// # Errors
+///
+/// Fails if the caller does not have permission to share the document, or the request names a user who is not
+/// a member.
+#[utoipa::path(put, path = "/sharing/{id}", tag = "rights", params(DocumentPath), request_body = Sharing,
+    responses((status = 200, description = "The sharing settings were updated.", body = Meta)))]
+pub async fn share(
+    State(service): State<Arc<Service>>,
+    Caller(claims): Caller,
+    _: EmptyQuery,
+    id: Id,
+    body: Result<Json<Sharing>, JsonRejection>,
+) -> Result<Json<Meta>, HttpError> {
+    let id = document_id(id)?;
+    share_document(&service, &claims, &id, |_| Ok(body?.0)).await.map(Json)
+}
+
+/// Replaces a document's sharing settings with the result of `change`, if the caller can share it.
+pub(super) async fn share_document(
+    service: &Service,
+    claims: &Claims,
+    id: &DocumentId,
+    change: impl FnOnce(Sharing) -> Result<Sharing, HttpError>,
+) -> Result<Meta, HttpError> {
+    service.auth.require_role(claims, id, AccessRole::Admin).await?;
+    require_member(service, claims)?;
+    let (old, team) = (service.info(id).await?, service.auth.members.team().await?);
+    let mut sharing = change(old.sharing.clone())?;
+    if old.workspace != DEFAULT_WORKSPACE {
+        return Err(HttpError::conflict(
+            "only documents in the default workspace can be shared with members",
+        ));
+    }
+    let has_new_owner = old.sharing.owner != sharing.owner;
+    if has_new_owner && claims.member() != Some(&old.sharing.owner) {
+        service.auth.require_global_role(claims, AccessRole::Admin)?;
+    }
+    let detail = validate(&team, &old.title, &mut sharing, !has_new_owner)?;
+    let new = Meta { sharing, quarantined: false, ..old.clone() };
+    if has_new_owner && !claims.is_global_admin() {
+        service.reserve_storage(&new, old.stored_bytes as usize).await?;
+    }
+    let new = service.set_access(&old, new).await?;
+    service.auth.audit.record(claims, AuditAction::Shared, Some(id), detail).await;
+    let event = Event { claims, guest_name: None, document: Some(id), title: &new.title, text: "" };
+    notify_new_members(service, &team, event, &old.sharing, &new.sharing).await;
+    Ok(new)
+}
+
+/// Releases all documents in the default workspace from quarantine, with the permissions that they have now.
+///
+/// # Errors
+///
+/// Fails if the caller is not a global administrator, or the cluster is unavailable.
+#[utoipa::path(delete, path = "/quarantine", tag = "rights", operation_id = "release_quarantine",
+    responses((status = 204, description = "No document is quarantined any more.")))]
+pub async fn release_all(
+    State(service): State<Arc<Service>>,
+    Caller(claims): Caller,
+    _: EmptyQuery,
+) -> Result<StatusCode, HttpError> {
+    service.auth.require_global_role(&claims, AccessRole::Admin)?;
+    service.release_quarantine().await?;
+    service.auth.audit.record(&claims, AuditAction::Shared, None, "all quarantined documents").await;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Lists the shared folders that the caller has access to. Other folders only exist as the `folder` of
+/// documents.
+///
+/// # Errors
+///
+/// Fails if the caller has no access to the document list, or the cluster is unavailable.
+#[utoipa::path(get, path = "/folders", tag = "rights", operation_id = "list_folders",
+    responses((status = 200, description = "The list of shared folders.", body = FolderList)))]
+pub async fn list_folders(
+    State(service): State<Arc<Service>>,
+    Caller(claims): Caller,
+    _: EmptyQuery,
+) -> Result<Json<FolderList>, HttpError> {
+    require_default_workspace(&service, &claims).await?;
+    let all = service.auth.members.team().await?.folders;
+    let visible = all.0.iter().filter_map(|(id, folder)| {
+        let (role, path) = (all.role(&claims, &folder.path)?, folder.path.clone());
+        Some(SharedFolder { id: id.clone(), path, sharing: folder.sharing.clone(), role })
+    });
+    let mut folders: Vec<_> = visible.collect();
+    folders.sort_by(|one, other| one.path.cmp(&other.path));
+    Ok(Json(FolderList { folders }))
+}
+
+/// Shares a folder. Its documents and subfolders inherit these settings in addition to their own.
+///
+/// # Errors
+///
+/// Fails if permission is denied, other members use the folder's name, or the request names a user who is not
+/// a member.
+#[utoipa::path(put, path = "/folders/{path}", tag = "rights", params(FolderPath), request_body = Sharing,
+    responses((status = 204, description = "The sharing settings were updated.")))]
+pub async fn share_folder(
+    State(service): State<Arc<Service>>,
+    Caller(claims): Caller,
+    _: EmptyQuery,
+    path: Id,
+    body: Result<Json<Sharing>, JsonRejection>,
+) -> Result<StatusCode, HttpError> {
+    require_member(&service, &claims)?;
+    let (path, Json(mut sharing)) = (authorize_folder(&service, &claims, path).await?, body?);
+    let team = service.auth.members.team().await?;
+    let detail = validate(&team, &format!("{path}/"), &mut sharing, false)?;
+    let old = service.share_folder(&claims, &path, &sharing).await?;
+    service.auth.audit.record(&claims, AuditAction::Shared, None, detail).await;
+    let event = Event { claims: &claims, guest_name: None, document: None, title: &path, text: "" };
+    notify_new_members(&service, &team, event, &old, &sharing).await;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Renames a folder or moves it into another one, with the documents in it that the caller can edit.
+///
+/// # Errors
+///
+/// Fails if permission is denied, or another shared folder has the new name.
+#[utoipa::path(patch, path = "/folders/{path}", tag = "documents", params(FolderPath), request_body = FolderChange,
+    responses((status = 204, description = "The folder was renamed.")))]
+pub async fn rename_folder(
+    State(service): State<Arc<Service>>,
+    Caller(claims): Caller,
+    _: EmptyQuery,
+    path: Id,
+    body: Result<Json<FolderChange>, JsonRejection>,
+) -> Result<StatusCode, HttpError> {
+    let (from, to) = (authorize_folder(&service, &claims, path).await?, folder_name(&body?.path)?);
+    if from != to {
+        service.rename_folder(&claims, &from, &to).await?;
+        service.auth.audit.record(&claims, AuditAction::Moved, None, format!("{from}/ → {to}/")).await;
+    }
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Stops sharing a folder. Its documents stay in it, with their own permissions.
+///
+/// # Errors
+///
+/// Fails if the caller cannot manage the folder.
+#[utoipa::path(delete, path = "/folders/{path}", tag = "rights", params(FolderPath),
+    responses((status = 204, description = "The folder is no longer shared.")))]
+pub async fn unshare_folder(
+    State(service): State<Arc<Service>>,
+    Caller(claims): Caller,
+    _: EmptyQuery,
+    path: Id,
+) -> Result<StatusCode, HttpError> {
+    require_member(&service, &claims)?;
+    let path = authorize_folder(&service, &claims, path).await?;
+    service.unshare_folder(&claims, &path).await?;
+    service.auth.audit.record(&claims, AuditAction::Shared, None, format!("{path}/: nobody")).await;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+async fn require_default_workspace(service: &Service, claims: &Claims) -> Result<(), HttpError> {
+    match service.auth.list_scope(claims, Some(DEFAULT_WORKSPACE.to_owned())).await? {
+        ListScope::Workspace(_) => Ok(()),
+        ListScope::Document(_) => Err(AccessDenied::Elsewhere.into()),
+    }
+}
+
+/// Checks that the caller can change folders at all, and returns the path.
+async fn authorize_folder(service: &Service, claims: &Claims, path: Id) -> Result<String, HttpError> {
+    service.auth.authorize_create(claims, None, Some(DEFAULT_WORKSPACE.to_owned())).await?;
+    folder_name(&path?)
+}
+
+fn folder_name(path: &str) -> Result<String, HttpError> {
+    let name = Some(normalize_folder(path)?).filter(|name| !name.is_empty());
+    name.ok_or_else(|| HttpError::bad_request("the folder name cannot be empty"))
+}
+
+/// Checks that all users are members, and describes the settings for the audit log.
+fn validate(team: &Team, title: &str, sharing: &mut Sharing, keeps_owner: bool) -> Result<String, HttpError> {
+    if sharing.people.len() > DOCUMENT_PEOPLE_MAX {
+        return Err(HttpError::bad_request(format!(
+            "a document or folder can be shared with at most {DOCUMENT_PEOPLE_MAX} people"
+        )));
+    }
+    sharing.people.remove(&sharing.owner);
+    let name = |id: &String| match team.accounts.get(id) {
+        Some(account) => Ok(account.member.name.as_str()),
+        None => Err(HttpError::bad_request(format!("member {id:?} not found"))),
+    };
+    let owner = if keeps_owner && sharing.owner.is_empty() { "nobody" } else { name(&sharing.owner)? };
+    let mut detail = format!("{title}: {owner} (owner)");
+    detail.extend(sharing.workspace.map(|role| format!(", all members ({role})")));
+    for (id, role) in &sharing.people {
+        detail += &format!(", {} ({role})", name(id)?);
+    }
+    Ok(detail)
+}
+
+/// Notifies the members who are named in the new settings and have gained a higher role.
+async fn notify_new_members(service: &Service, team: &Team, event: Event<'_>, old: &Sharing, new: &Sharing) {
+    let mut recipients = Vec::new();
+    for id in new.people.keys().chain([&new.owner]) {
+        let role = new.role_of(Some(id));
+        if let Some(account) = team.accounts.get(id).filter(|_| role > old.role_of(Some(id))) {
+            recipients.push((&account.member, InboxKind::Share, role));
+        }
+    }
+    service.notify(event, recipients).await;
+}

@@ -1,0 +1,37 @@
+//! The audit log as evidence.
+
+use rustidocs_runtime::testing::wait;
+use serde_json::{Value, json};
+
+use crate::support::http::send;
+use crate::support::team::start_fixture;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reader_cannot_flood_the_log_which_can_be_filtered_and_exported() {
+    let (stage, root) = start_fixture(&[]);
+    let ana = root.add_member("Ana", "write");
+    let (id, other) = (ana.create_text("=Pay", "text"), ana.create_text("Other", "text"));
+    let guest = ana.create_link(&id, json!({ "role": "read" }));
+    let _tabs = (guest.open(&id).await, ana.open(&other).await);
+    root.request("POST /webhooks", json!({ "url": "http://127.0.0.1:1/secret" }));
+    for number in 0..100 {
+        let (bearer, from) = (format!("Bearer {}", guest.token), format!("10.0.0.{number}"));
+        let headers = [("authorization", &bearer[..]), ("x-forwarded-for", &from)];
+        assert_eq!(
+            send(&stage.address(), "GET", &format!("/documents/{id}?format=text"), &headers, None).status,
+            200
+        );
+    }
+    let actions = |query: &str| root.list_field(&format!("/audit?{query}"), "entries", "action");
+    wait::until("the opening is recorded", || actions(&format!("document={other}")) == ["opened"]);
+    let by_guest = actions(&format!("user={}&document={id}", guest.id));
+    assert_eq!((by_guest.len(), by_guest.last()), (21, Some(&json!("opened"))));
+    assert!(actions("").contains(&json!("added_webhook")));
+
+    let csv = root.try_request("GET /audit/export", Value::Null).body;
+    assert!(
+        csv.contains(r#""exported","80","#) && csv.contains("\"'=Pay") && !csv.contains("secret"),
+        "{csv}"
+    );
+    assert_eq!(csv.lines().filter(|line| line.starts_with('"')).count(), actions("").len());
+}

@@ -1,0 +1,64 @@
+// The inbox, and requests for access.
+
+import { pagePath } from '../address'
+import { request } from '../api'
+import type { InboxItem, InboxList } from '../generated/http'
+import { nameOf } from '../history/author'
+import { messages } from '../messages'
+import { openDialog } from '../ui/dialog'
+import { fill, h } from '../ui/dom'
+import { entry, RequestRunner } from '../ui/panel'
+import { formatMinute } from '../ui/time'
+
+const words = messages.team.inbox
+
+/** Fetches the member's notifications. */
+export const readInbox = async (): Promise<InboxItem[]> => (await request<InboxList>('GET', '/inbox')).items
+
+/** Opens the inbox. `onChange` is called after an item has been removed. */
+export function openInbox(openFolder: (path: string) => void, onChange: () => void): void {
+  const [attempts, list] = [new RequestRunner(), h('ul', { class: 'entries', 'aria-label': words.title })]
+  const row = ({ id, time, kind, by, title, document, role }: InboxItem): HTMLElement => {
+    const summary = words.kinds[kind](by.link != null && by.name != null ? words.guest(by.name) : nameOf(by), title)
+    const finish = async (method: string, path = ''): Promise<void> => {
+      await request(method, `/inbox/${id}${path}`)
+      onChange()
+      await read()
+    }
+    const open = async (): Promise<void> => {
+      await finish('DELETE')
+      if (document != null) return location.assign(pagePath(document))
+      dialog.close()
+      openFolder(title)
+    }
+    const button = (label: string, run: () => Promise<void>): HTMLElement => attempts.button(label, run, `${label}: ${summary}`)
+    const facts = [formatMinute(time), role != null && messages.roles[role]].filter(Boolean).join(' · ')
+    if (kind === 'session_ending') return entry(summary, facts)
+    return entry(
+      summary,
+      facts,
+      kind === 'access_request' ? button(words.grant, () => finish('POST', '/grant')) : button(words.open, open),
+      button(words.dismiss, () => finish('DELETE')),
+    )
+  }
+  const read = async (): Promise<void> => {
+    const items = await readInbox()
+    fill(list, ...items.map(row), items.length === 0 && entry(words.empty, ''))
+  }
+  const dialog = openDialog(words.title, [list, attempts.error])
+  dialog.className = 'medium'
+  void attempts.run(read)
+}
+
+/** Returns a button that asks a document's owner for permission to edit it. */
+export function requestAccessButton(document: string): HTMLElement {
+  const [attempts, place] = [new RequestRunner(), h('div', { role: 'status' })]
+  const ask = async (): Promise<void> => {
+    await request('POST', `/requests/${encodeURIComponent(document)}`, { body: { role: 'write' }, token: null })
+    fill(place, h('p', { class: 'hint' }, messages.team.requestSent))
+  }
+  const button = attempts.button(messages.team.requestAccess, ask)
+  button.className = 'primary'
+  fill(place, button, attempts.error)
+  return place
+}
