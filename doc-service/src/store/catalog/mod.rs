@@ -128,6 +128,7 @@ impl Catalog {
         ] {
             is_restricted |= match self.client.call(sign.idempotent()).await {
                 Err(error) if error.is_corruption() => true,
+                Err(ClientError::Server(error)) if error.code() == "WRONGTYPE" => true,
                 found => !matches!(found?, Value::Null | Value::Int(0)),
             };
         }

@@ -68,7 +68,7 @@ async fn text_events_are_delivered_across_instances() {
     let anas = token(json!({ "document": "notes", "role": "write", "name": "Ana", "sub": "ana" }));
     ask("POST", "/documents", json!({ "kind": "text", "id": "notes" }));
     ask("POST", "/documents/notes/edits", json!([{ "do": "append", "text": "🙂 tea" }]));
-    let link = ask("POST", "/links/notes", json!({ "role": "read" })).json();
+    let link = ask("POST", "/links/notes", json!({ "role": "write" })).json();
     let path = format!("notes/events?token={}", link["address"].as_str().unwrap().split_once('#').unwrap().1);
     let content = |text| json!({ "type": "content", "author": null, "text": text });
     let by_ana =
@@ -90,6 +90,9 @@ async fn text_events_are_delivered_across_instances() {
         content("tea!"),
         "an ID from another service should return the full content"
     );
+    let reader = format!("notes/events?token={}", token(json!({ "document": "notes", "role": "read" })));
+    let resumed = Events::open(&other, &reader, &last).next().0;
+    assert_eq!(resumed, content("tea!"), "past events can contain deleted text");
 
     ask("DELETE", &format!("/links/notes?link={}", link["id"].as_str().unwrap()), json!({}));
     assert_eq!(events.next().0["status"], 401);
