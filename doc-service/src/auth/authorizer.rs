@@ -38,6 +38,10 @@ const BURST_S: f64 = 20.0;
 const GUEST_DELAY_MAX: Duration = Duration::from_secs(1);
 const MEMBER_DELAY_MAX: Duration = Duration::from_secs(4);
 
+/// Number of times that a member can change their email address at once, and per second after that.
+const EMAIL_CHANGES_BURST: f64 = 5.0;
+const EMAIL_CHANGES_PER_SECOND: f64 = 1.0 / 3_600.0;
+
 /// Makes authorization decisions.
 #[derive(Debug)]
 pub struct Auth {
@@ -57,6 +61,7 @@ pub struct Auth {
     client: Client,
     catalog: Catalog,
     request_rates: KeyedRateLimiter,
+    email_changes: KeyedRateLimiter,
     changes: broadcast::Sender<PermissionChange>,
 }
 
@@ -114,6 +119,7 @@ impl Auth {
             client,
             catalog,
             request_rates: KeyedRateLimiter::default(),
+            email_changes: KeyedRateLimiter::default(),
             changes,
         }
     }
@@ -166,12 +172,25 @@ impl Auth {
         Ok(())
     }
 
+    /// Counts a change of a member's email address. Without a limit, they could have mail sent to anyone.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`AccessDenied::RateLimited`] after too many changes.
+    pub fn throttle_email_change(&self, member: &str) -> Result<(), AccessDenied> {
+        let delay =
+            self.email_changes.take(member, EMAIL_CHANGES_PER_SECOND, EMAIL_CHANGES_BURST, Duration::ZERO);
+        delay.map(drop).ok_or(AccessDenied::RateLimited)
+    }
+
     /// Returns up-to-date permissions for a member's token. The permissions of other tokens never change.
     async fn current_claims(&self, claims: &Claims) -> Result<Claims, AccessDenied> {
         let Some(pass) = &claims.pass else { return Ok(claims.clone()) };
         match self.members.find(claims.member().unwrap_or_default(), pass).await? {
             Some((_, Some(pass))) if pass.is_invitation => Err(TokenValidationError::Invitation.into()),
-            Some((member, Some(_))) => Ok(claims.clone().with_member(&member)),
+            Some((member, Some(pass))) => {
+                Ok(Claims { sponsors: pass.sponsors, ..claims.clone() }.with_member(&member))
+            }
             _ => Err(TokenValidationError::SignedOut.into()),
         }
     }
@@ -268,6 +287,11 @@ impl Auth {
                 return Err(TokenValidationError::Expired.into());
             }
             role = role.min(link.role);
+            for sponsor in &link.sponsors {
+                let admin =
+                    self.members.find(sponsor, "").await?.filter(|(it, _)| it.role == AccessRole::Admin);
+                admin.ok_or(TokenValidationError::Revoked)?;
+            }
             match (link.by_link, link.by_member) {
                 (Some(maker), _) => id = maker,
                 (None, None) => return Ok((role, (id, Budget::DEFAULT))),

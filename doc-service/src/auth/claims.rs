@@ -5,6 +5,8 @@
 //! A workspace token covers the documents listed in that workspace. It can create documents, but the service
 //! assigns their ids.
 
+use std::collections::BTreeSet;
+
 pub use rustidocs_document::users::AccessRole;
 use rustidocs_document::users::Author;
 use rustidocs_document::users::member::{Budget, TeamMember};
@@ -46,6 +48,8 @@ pub struct Claims {
     pub link: Option<String>,
     /// Id of the member session or invitation that the token belongs to.
     pub pass: Option<String>,
+    /// The administrators who may be using the member's session, because they recovered the account.
+    pub sponsors: BTreeSet<String>,
     /// The client's address, for the audit log.
     pub from: String,
     /// The budget that the caller uses, and the id of its holder. A share link uses its creator's budget.
@@ -94,9 +98,9 @@ pub enum TokenValidationError {
 impl Claims {
     /// Returns the permissions granted to everyone when tokens are not required.
     pub fn unrestricted() -> Claims {
-        let (identity, expires, link, pass, from, budget) = Default::default();
+        let (identity, expires, link, pass, sponsors, from, budget) = Default::default();
         let (scope, role) = (TokenScope::Everything, AccessRole::Admin);
-        Claims { scope, role, identity, expires, link, pass, from, budget }
+        Claims { scope, role, identity, expires, link, pass, sponsors, from, budget }
     }
 
     /// Returns these claims with a member's current name and permissions.
@@ -149,7 +153,7 @@ impl Claims {
         }
         let pass = string_claim(raw_claims, "rustidocs_pass", "rustidocs_pass must be a string")?;
         let identity = Some(Identity { name, id });
-        let claims = Claims { scope, role, identity, expires, link, pass, from: String::new(), budget: None };
+        let claims = Claims { scope, role, identity, expires, link, pass, ..Claims::unrestricted() };
         if claims.is_expired(now_s) { Err(TokenValidationError::Expired) } else { Ok(claims) }
     }
 

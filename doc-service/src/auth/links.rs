@@ -4,16 +4,17 @@
 //! document therefore invalidates the link everywhere. Tokens are not stored in the hash and cannot be
 //! derived from it.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
-use rustidocs_runtime::rng;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use shared::limits::DOCUMENT_LINKS_MAX;
 use shared::names::DocumentId;
 
 use super::claims::{AccessRole, Claims};
+use super::members::new_id;
 use super::revocations::Revocations;
 
 /// A link to a document.
@@ -33,12 +34,23 @@ pub struct ShareLink {
     /// The member who created the link. The link never grants more access than that member has.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub by_member: Option<String>,
+    /// The administrators who had recovered the creator's account. The link works only while they are
+    /// administrators.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub sponsors: BTreeSet<String>,
     /// The parent link that was used to create this link. A link never grants more access than its parent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub by_link: Option<String>,
+    /// Changes whenever the role is lowered, which revokes the old version.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub version: String,
 }
 
 impl ShareLink {
+    fn version_id(&self) -> String {
+        format!("{}-{}", self.id, self.version)
+    }
+
     /// Returns true if the link has expired at this time, given in Unix seconds.
     pub fn is_expired(&self, now_s: u64) -> bool {
         self.expires.is_some_and(|expires| expires <= now_s)
@@ -52,6 +64,7 @@ impl ShareLink {
         ShareLink {
             expires,
             by_member: maker.member().map(str::to_owned),
+            sponsors: maker.sponsors.clone(),
             by_link: maker.link.clone(),
             ..self
         }
@@ -82,7 +95,7 @@ impl Links {
         let fields = self.client.call(get).await?.into_pairs().unwrap_or_default();
         let mut links: Vec<ShareLink> =
             fields.iter().filter_map(|(id, link)| read(id.as_str()?, link.as_bytes()?)).collect();
-        links.retain(|link| !self.revocations.contains(&link.id));
+        links.retain(|link| !self.is_revoked(link));
         links.sort_by(|one, other| (one.created, &one.id).cmp(&(other.created, &other.id)));
         Ok(links)
     }
@@ -94,7 +107,11 @@ impl Links {
     /// Returns [`ClientError`] if the cluster is unreachable or rejects the command.
     pub async fn find(&self, document: &DocumentId, id: &str) -> Result<Option<ShareLink>, ClientError> {
         let found = self.client.call(Command::new("HGET").key(document.links_key()).arg(id)).await?;
-        Ok(found.as_bytes().and_then(|link| read(id, link)).filter(|_| !self.revocations.contains(id)))
+        Ok(found.as_bytes().and_then(|link| read(id, link)).filter(|link| !self.is_revoked(link)))
+    }
+
+    fn is_revoked(&self, link: &ShareLink) -> bool {
+        self.revocations.contains(&link.id) || self.revocations.contains(&link.version_id())
     }
 
     /// Adds a link with a new id, or returns `None` if the document already has too many links. `link.id` is
@@ -114,7 +131,7 @@ impl Links {
             let Some(oldest) = expired.min_by_key(|old| old.expires) else { return Ok(None) };
             self.remove(document, &oldest.id).await?;
         }
-        let link = ShareLink { id: format!("{:016x}", rng::random_u64()), ..link };
+        let link = ShareLink { id: new_id(), ..link };
         self.client.call(store_command(&document.links_key(), &link)).await?;
         Ok(Some(link))
     }
@@ -135,15 +152,24 @@ impl Links {
         let keys = [document.links_key()];
         let [key] = &keys;
         loop {
-            let mut link = None;
+            let (mut link, mut revoked) = (None, Vec::new());
             let get = Command::new("HGET").key(key).arg(id);
             let changed = self.client.watched_transaction(&keys, vec![get], |replies| {
                 let found = replies.first().and_then(|found| read(id, found.as_bytes()?))?;
-                let found = if role > found.role { found.with_creator(by) } else { found };
+                let mut found = Some(found).filter(|link| !self.is_revoked(link))?;
+                if role > found.role {
+                    found = found.with_creator(by);
+                } else if role < found.role {
+                    revoked.push(found.version_id());
+                    found.version = new_id();
+                }
                 Some(vec![store_command(key, link.insert(ShareLink { role, ..found }))])
             });
             match changed.await? {
-                WatchOutcome::Done(_) => return Ok(link),
+                WatchOutcome::Done(_) => {
+                    self.revocations.add(revoked).await;
+                    return Ok(link);
+                }
                 WatchOutcome::NotWanted => return Ok(None),
                 WatchOutcome::Changed => {}
             }

@@ -48,8 +48,9 @@ pub struct MemberCredential {
     /// The member who created the invitation. An invitation for another user becomes invalid once its creator
     /// is no longer an administrator.
     pub by: Option<String>,
-    /// The administrators who let the holder into an account that was already in use. Any of them could be
-    /// the holder, so the credential is revoked once one of them is no longer an administrator.
+    /// The administrators who let the holder into an account that they did not create, or that was already in
+    /// use. Any of them could be the holder, so the credential is revoked once one of them is no longer an
+    /// administrator.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub sponsors: BTreeSet<String>,
     /// For an invitation, the latest expiry of the resulting session, in Unix seconds.
@@ -73,7 +74,11 @@ pub struct Account {
     /// The identity provider that assigned `subject`. Earlier versions did not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub issuer: Option<String>,
-    /// Changes whenever the member's role is lowered or they are suspended, which revokes the old version.
+    /// The administrator who created the account.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub added_by: Option<String>,
+    /// Changes whenever the member's role is lowered, they are suspended or their email address is replaced,
+    /// which revokes the old version.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub version: String,
     /// Credentials by id.
@@ -214,7 +219,8 @@ impl Members {
 }
 
 impl Team {
-    /// Reapplies revocations. A member whose lowered role or suspension was lost is suspended.
+    /// Reapplies revocations. A member whose account is outdated is suspended, and loses an email address
+    /// that they may have replaced.
     pub fn revoke(&mut self, revoked: &Revocations) {
         self.folders.revoke(revoked);
         for (id, account) in &mut self.accounts {
@@ -223,6 +229,8 @@ impl Team {
                 account.remove();
             } else if revoked.contains(&account.version_id()) {
                 (account.member.suspended, account.version) = (true, new_id());
+                let can_replace = account.subject.is_none() && account.member.state == MemberState::Active;
+                account.member.email.take_if(|_| can_replace);
             }
         }
     }
@@ -295,8 +303,11 @@ impl Team {
     ///
     /// # Errors
     ///
-    /// Fails if the name is taken.
+    /// Fails if the name is taken, or contains characters that could make it look like another.
     pub fn check_name(&self, name: &str, own_id: &str, can_reuse: bool) -> Result<(), MemberError> {
+        if name.contains(is_deceptive) {
+            return Err(MemberError::Conflict("a name cannot contain invisible characters".into()));
+        }
         let letters = |name: &str| normalize(name).replace(|it: char| !it.is_alphanumeric(), "");
         let (wanted, members) = (letters(name), self.accounts.values().map(|account| &account.member));
         let (own, mut others): (Vec<_>, Vec<_>) =
@@ -361,6 +372,7 @@ impl Team {
             member,
             subject: None,
             issuer: None,
+            added_by: None,
             version: String::new(),
             passes: BTreeMap::new(),
         }))
@@ -379,6 +391,14 @@ impl Account {
             self.version = new_id();
         }
         (self.member.role, self.member.suspended) = (role, suspended);
+    }
+
+    /// Sets the member's lowercase email address, and revokes the links that were sent to the previous one.
+    pub fn set_email(&mut self, email: &str) {
+        if self.member.email.replace(email.to_owned()).is_some_and(|old| old != email) {
+            self.version = new_id();
+            self.passes.retain(|_, pass| !pass.is_mailed);
+        }
     }
 
     fn version_id(&self) -> String {
@@ -416,11 +436,9 @@ impl Account {
             invitation.ok_or(MemberError::Unknown)?;
         if by.as_ref() != Some(&self.member.id) {
             self.passes.clear();
-            sponsors.extend(by);
-        }
-        // A new member does not depend on the administrator who invited them.
-        if self.member.state == MemberState::Invited {
-            sponsors.clear();
+            // A new member does not depend on the administrator who created their account.
+            let is_from_creator = self.member.state == MemberState::Invited && by == self.added_by;
+            sponsors.extend(by.filter(|_| !is_from_creator));
         }
         let session = MemberCredential::session(from);
         let expires = session.expires.into_iter().chain(session_limit).min();
@@ -453,6 +471,12 @@ impl MemberCredential {
     pub fn is_valid(&self) -> bool {
         self.expires.is_none_or(|expires| expires > now_secs())
     }
+}
+
+/// Returns true for the invisible letters (Hangul fillers) and the characters that reorder text.
+fn is_deceptive(letter: char) -> bool {
+    matches!(letter, '\u{115f}' | '\u{1160}' | '\u{3164}' | '\u{ffa0}')
+        || matches!(letter, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
 /// Generates an id. Ids do not need to be secret, because tokens are signed.

@@ -20,22 +20,22 @@ use super::{Context, Room};
 use crate::auth::scope::root_document;
 use crate::room::save::{external_write, load};
 use crate::runtime::outbox::CloseReason;
-use crate::store::catalog::{MetaLookup, Sharing};
+use crate::store::catalog::MetaLookup;
 
 impl Actor {
     /// Opens a document. Subscribes before reading the state and log, so no update is missed in between.
     pub(super) async fn open(context: Arc<Context>, id: DocumentId) -> Result<Actor, RoomExit> {
-        let (options, mut sharing) =
+        let (options, mut holder) =
             match external_write::ingest(&context.catalog, &context.memory, &id).await? {
-                MetaLookup::Document(meta) => (meta.options(), meta.sharing),
-                MetaLookup::Nothing => (DocumentKind::Text.into(), Sharing::open()),
+                MetaLookup::Document(meta) => (meta.options(), meta.budget_holder().map(str::to_owned)),
+                MetaLookup::Nothing => (DocumentKind::Text.into(), None),
                 MetaLookup::Deleted => return Err(RoomExit::Closed(CloseReason::Deleted)),
             };
         let (kind, root) = (options.kind, root_document(&id));
         if root != id
             && let MetaLookup::Document(parent) = context.catalog.find(&root).await?
         {
-            sharing = parent.sharing;
+            holder = parent.budget_holder().map(str::to_owned);
         }
         let OpenedDocument { document_client, subscription, content } =
             DocumentClient::open(&context.client, &id)
@@ -43,7 +43,8 @@ impl Actor {
                 .map_err(|error| RoomExit::cluster_unavailable(&error))?;
         let (position, covers) = (content.position, log_position(&content));
         let weighed = load::measure(&context.memory, content).await?;
-        let size = DocumentSize::new(context.memory.reserve_for(sharing.owner()), weighed.state, weighed.log);
+        let size =
+            DocumentSize::new(context.memory.reserve_for(holder.as_deref()), weighed.state, weighed.log);
         let (size, weight, now) = (size.map_err(RoomExit::Closed)?, weighed.weight(), Instant::now());
         let mut saving = SaveCoordinator::new(&context, covers);
         if weighed.log.bytes > 0 {

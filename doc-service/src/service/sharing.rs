@@ -165,12 +165,13 @@ impl Service {
             for meta in &documents {
                 let role = role_for_listed_document(claims, meta, &old);
                 let mut new = Meta { folder: renamed(&meta.folder)?, ..meta.clone() };
-                if folders.containing(&meta.folder) != folders.containing(&new.folder) {
+                let has_new_parents = folders.containing(&meta.folder) != folders.containing(&new.folder);
+                if has_new_parents {
                     new.shared_folders.retain(|id| moving.iter().any(|(moved, _)| *moved == id));
                     new.shared_folders.extend(folders.inherited_at(claims, &new.folder));
                 }
                 match role {
-                    Some(AccessRole::Write) if new.shared_folders != meta.shared_folders => {
+                    Some(AccessRole::Write) if has_new_parents => {
                         return Err(cannot_change_access(&meta.title));
                     }
                     Some(AccessRole::Write | AccessRole::Admin) => changes.push((meta.clone(), new)),

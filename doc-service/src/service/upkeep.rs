@@ -56,7 +56,7 @@ impl Service {
         meta: &Meta,
         bytes: usize,
     ) -> Result<Option<StorageReservation>, CatalogError> {
-        let Some(owner) = meta.sharing.owner() else { return Ok(None) };
+        let Some(owner) = meta.budget_holder() else { return Ok(None) };
         let usage = self.memory.owners.get(owner);
         if let Some((member, _)) = self.auth.members.find(owner, "").await? {
             *usage.budget.lock() = member.budget;

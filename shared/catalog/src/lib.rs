@@ -322,6 +322,7 @@ pub fn set_missing_fields(meta: &Meta) -> Vec<Command> {
         ("keep_deleted", if meta.keep_deleted { "1".to_owned() } else { String::new() }),
         ("folder", meta.folder.clone()),
         ("changed_by", meta.changed_by.clone()),
+        ("charged_to", meta.charged_to.clone()),
         ("shared_folders", meta.shared_folders.join(" ")),
         (QUARANTINED_FIELD, if meta.quarantined { "1".to_owned() } else { String::new() }),
     ];

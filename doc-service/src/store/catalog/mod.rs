@@ -216,6 +216,7 @@ impl Catalog {
                 ("folder", meta.folder.clone()),
                 ("sharing", meta.sharing.to_json()),
                 ("sharing_version", meta.sharing_version.to_string()),
+                ("charged_to", meta.charged_to.clone()),
                 ("shared_folders", meta.shared_folders.join(" ")),
                 (QUARANTINED_FIELD, u8::from(meta.quarantined).to_string()),
             ]

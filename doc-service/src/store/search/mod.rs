@@ -199,7 +199,7 @@ impl DocumentFinder {
         let mut sizes = HashMap::<&str, u64>::new();
         for meta in known.iter().map(|it| &it.meta) {
             let root = mirror.find(&root_document(&meta.id)).unwrap_or(meta);
-            let size = sizes.entry(&root.sharing.owner).or_default();
+            let size = sizes.entry(root.budget_holder().unwrap_or_default()).or_default();
             *size = size.saturating_add(meta.stored_bytes).saturating_add(DOCUMENT_OVERHEAD_BYTES);
         }
         Ok(sizes.into_iter().map(|(owner, size)| (owner.to_owned(), size)).collect())

@@ -10,7 +10,7 @@
 mod delivery;
 mod queue;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::sync::Arc;
 
@@ -29,6 +29,7 @@ use tokio::sync::Notify;
 use url::Url;
 use utoipa::ToSchema;
 
+use crate::auth::Claims;
 use crate::runtime::announce;
 
 /// Key of the hash that maps webhook ids to JSON.
@@ -55,6 +56,9 @@ pub struct Webhook {
     /// The member who added the webhook. It is removed when they are no longer an administrator.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub by_member: Option<String>,
+    /// The administrators who had recovered that member's account. The same rule applies to them.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub sponsors: BTreeSet<String>,
 }
 
 /// Request to add a webhook.
@@ -131,7 +135,7 @@ impl Webhooks {
     pub async fn add(
         &self,
         CreateWebhookRequest { url, events }: CreateWebhookRequest,
-        by_member: Option<String>,
+        by: &Claims,
     ) -> Result<Webhook, WebhookError> {
         let url = validate_url(&url).map_err(|why| WebhookError::Invalid("url", why))?;
         let mut events = events.unwrap_or(vec![EventType::Created, EventType::Changed, EventType::Deleted]);
@@ -150,7 +154,8 @@ impl Webhooks {
         rng::fill(&mut key);
         let (id, secret) =
             (format!("{:016x}", rng::random_u64()), format!("{SECRET_PREFIX}{}", STANDARD.encode(key)));
-        let webhook = Webhook { id, url: url.into(), events, secret, by_member };
+        let (by_member, sponsors) = (by.member().map(str::to_owned), by.sponsors.clone());
+        let webhook = Webhook { id, url: url.into(), events, secret, by_member, sponsors };
         let json = serde_json::to_vec(&webhook).unwrap_or_default();
         self.client.call(Command::new("HSET").key(KEY).arg(&webhook.id).arg(json).idempotent()).await?;
         self.announce().await;
@@ -185,13 +190,14 @@ impl Webhooks {
         DeliveryQueue::new(&self.client, id).clear().await.map(|()| true)
     }
 
-    /// Removes the webhooks that a member added.
+    /// Removes the webhooks that a member added, including through an account that they recovered.
     ///
     /// # Errors
     ///
     /// Fails if the cluster is unavailable.
     pub async fn remove_added_by(&self, member: &str) -> Result<(), ClientError> {
-        for webhook in self.read().await?.iter().filter(|it| it.by_member.as_deref() == Some(member)) {
+        let is_theirs = |it: &&Webhook| it.by_member.iter().chain(&it.sponsors).any(|id| id == member);
+        for webhook in self.read().await?.iter().filter(is_theirs) {
             self.remove(&webhook.id).await?;
         }
         Ok(())

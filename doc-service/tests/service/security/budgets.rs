@@ -98,6 +98,20 @@ async fn imports_and_edits_stay_within_the_owners_storage_and_memory() {
     assert_eq!(ben.read(&id), "text and more");
 }
 
+#[test]
+fn document_that_is_given_away_uses_the_givers_budget_until_it_is_accepted() {
+    let (_stage, root) = start_fixture(&[]);
+    let [eve, ben, rita] = [("Eve", "write"), ("Ben", "write"), ("Rita", "read")]
+        .map(|(name, role)| root.add_member(name, role));
+    let share = format!("PUT /sharing/{}", eve.create_text("Plan", "text"));
+    let pays = |user: &TestUser| user.get(&format!("/members/{}/usage", user.id))["storage_bytes"] != 0;
+    let give = |to: &TestUser| eve.status(&share, json!({ "owner": to.id, "people": { &eve.id: "admin" } }));
+    assert_eq!([&rita, &ben, &ben].map(give), [409, 200, 200]);
+    assert_eq!([&eve, &ben].map(pays), [true, false]);
+    ben.request(&share, json!({ "owner": ben.id }));
+    assert_eq!([&eve, &ben].map(pays), [false, true]);
+}
+
 fn commands_processed(cluster: &Cluster) -> u64 {
     let count = |node| {
         let info = cluster.node(node).connect().call(&["INFO", "stats"]);

@@ -61,6 +61,13 @@ fn folder_name_alone_never_shares_a_document() {
     assert_eq!(eve.status("PATCH /folders/Bait", json!({ "path": "Private" })), 409);
     assert_eq!(eve.status("PATCH /folders/Private", json!({ "path": "Bait/Loot" })), 403);
 
+    let guest = eve.create_link(&create_in(&eve, "Drafts"), json!({ "role": "write" }));
+    let draft = guest.list_field("/documents", "documents", "id").remove(0);
+    assert_eq!(
+        guest.status(&format!("PATCH /documents/{}", draft.as_str().unwrap()), json!({ "folder": "Bait" })),
+        403
+    );
+
     ana.request(&format!("DELETE /documents/{diary}"), NULL);
     eve.request("PUT /folders/Private", json!({ "owner": eve.id }));
     ana.request(&format!("POST /trash/{diary}/restore"), NULL);
@@ -68,6 +75,8 @@ fn folder_name_alone_never_shares_a_document() {
     for admin in [&eve, &root] {
         admin.request("PUT /folders/Private", json!({ "owner": eve.id, "workspace": "read" }));
     }
+    eve.request("PUT /folders/Private", json!({ "owner": eve.id, "workspace": "write" }));
+    ana.request(&format!("PATCH /documents/{later}"), json!({ "title": "Diary", "folder": "Private" }));
     assert_eq!([eve.role(&diary), eve.role(&later), ana.role(&bait)], [NULL, NULL, json!("write")]);
 }
 

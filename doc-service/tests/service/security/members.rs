@@ -104,8 +104,17 @@ fn administrator_cannot_stay_in_another_account_after_removal() {
             .contains(&json!("account recovery by an administrator"))
     );
     let (second_device, as_ben) = (as_ana.sign_in_as(&ana.id), as_ana.sign_in_as(&ben.id));
+    root.invite("Dora", "admin");
+    let members = root.get("/members")["members"].take();
+    let dora = members.as_array().unwrap().iter().find(|it| it["name"] == "Dora").unwrap();
+    let as_dora = eve.sign_in_as(dora["id"].as_str().unwrap());
+    let id = root.create_text("Plan", "text");
+    let guest = as_ana.create_link(&id, json!({ "role": "write" }));
+    as_ana.request("POST /webhooks", json!({ "url": "http://127.0.0.1:1/" }));
+    assert_eq!(guest.role(&id), "write");
     root.request(&format!("DELETE /members/{}", eve.id), NULL);
-    assert_eq!([&as_ana, &second_device, &as_ben, &carl].map(status), [401, 401, 401, 200]);
+    assert_eq!([&as_ana, &second_device, &as_ben, &as_dora, &carl].map(status), [401, 401, 401, 401, 200]);
+    assert_eq!([guest.role(&id), root.get("/webhooks")["webhooks"].take()], [NULL, json!([])]);
 }
 
 #[test]
@@ -115,8 +124,17 @@ fn member_cannot_take_the_name_of_another() {
     let rename =
         |name: &str| eve.try_request(&format!("PATCH /members/{}", eve.id), json!({ "name": name })).status;
     assert_eq!(
-        ["Ana Souza", "ana  sóuza.", "Ana\u{200b} Souza", "EVE", "Ana S."].map(rename),
-        [409, 409, 409, 200, 200]
+        [
+            "Ana Souza",
+            "ana  sóuza.",
+            "Ana\u{200b} Souza",
+            "Ana Souza\u{3164}",
+            "\u{202e}azuoS anA",
+            "EVE",
+            "Ana S."
+        ]
+        .map(rename),
+        [409, 409, 409, 409, 409, 200, 200]
     );
     assert_eq!(root.try_request("POST /members", json!({ "name": "Ana Souza", "role": "read" })).status, 409);
     root.request(&format!("DELETE /members/{}", ana.id), NULL);

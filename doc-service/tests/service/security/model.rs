@@ -207,3 +207,35 @@ async fn document_that_loses_its_metadata_is_only_for_administrators() {
         assert_eq!([can_read(&ana, id), can_read(&ben, id)], [true, !is_private], "{id}");
     }
 }
+
+#[test]
+fn lowered_roles_do_not_return_after_a_rollback() {
+    let (stage, root) = start_fixture(&[]);
+    let (ana, id) = (root.add_member("Ana", "admin"), root.create_text("Plan", "text"));
+    let guest = root.create_link(&id, json!({ "role": "write" }));
+    let past =
+        ["docs:members".to_owned(), keys(&id)[1].clone()].map(|key| (read_hash(&stage.cluster, &key), key));
+    root.request(&format!("PATCH /members/{}", ana.id), json!({ "role": "read" }));
+    root.request(&format!("PATCH /links/{id}?link={}", guest.id), json!({ "role": "read" }));
+    assert_eq!([ana.role(&id), guest.role(&id)], ["read"; 2]);
+    past.iter().for_each(|(fields, key)| roll_back(&stage.cluster, key, fields));
+    assert_eq!([ana.role(&id), guest.role(&id)], [NULL; 2]);
+    root.request(&format!("PATCH /members/{}", ana.id), json!({ "role": "read", "suspended": false }));
+    assert_eq!(ana.role(&id), "read");
+}
+
+#[test]
+fn replaced_email_address_does_not_return_after_a_rollback() {
+    let (stage, root) = start_fixture(&[]);
+    let ana = root.add_member("Ana", "write");
+    let set = |email: &str| ana.status(&format!("PATCH /members/{}", ana.id), json!({ "email": email }));
+    assert_eq!(["Ana <ana@old.example>", "ana@old.example"].map(set), [400, 200]);
+    let past = read_hash(&stage.cluster, "docs:members");
+    assert_eq!(
+        ["a@x.example", "b@x.example", "c@x.example", "d@x.example", "e@x.example"].map(set),
+        [200, 200, 200, 200, 429]
+    );
+    roll_back(&stage.cluster, "docs:members", &past);
+    let reinstated = root.request(&format!("PATCH /members/{}", ana.id), json!({ "suspended": false }));
+    assert_eq!(reinstated["email"], NULL);
+}

@@ -43,6 +43,10 @@ pub struct Meta {
     #[serde(default = "Sharing::open")]
     #[schema(required = true)]
     pub sharing: Sharing,
+    /// The member who gave the document away. It counts toward their budget until the owner changes its
+    /// sharing settings. Empty if it counts toward the owner's.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub charged_to: String,
     /// The ids of the shared folders whose settings the document inherits.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub shared_folders: Vec<String>,
@@ -106,12 +110,18 @@ impl Meta {
             folder: String::new(),
             changed_by: String::new(),
             sharing: Sharing::open(),
+            charged_to: String::new(),
             shared_folders: Vec::new(),
             quarantined: false,
             stored_bytes: 0,
             sharing_version: 0,
             damaged: false,
         }
+    }
+
+    /// The member whose budget the document uses, if any.
+    pub fn budget_holder(&self) -> Option<&str> {
+        if self.charged_to.is_empty() { self.sharing.owner() } else { Some(&self.charged_to) }
     }
 
     /// The options for loading the document.
@@ -153,6 +163,7 @@ impl MetaLookup {
                 "changed_by" => meta.changed_by = value.to_owned(),
                 // An unparsable value grants no access.
                 "sharing" => meta.sharing = serde_json::from_str(value).unwrap_or_default(),
+                "charged_to" => meta.charged_to = value.to_owned(),
                 "shared_folders" => meta.shared_folders = value.split_whitespace().map(From::from).collect(),
                 QUARANTINED_FIELD => meta.quarantined = value == "1",
                 "bytes" | "snapshot_bytes" | "image_bytes" => {

@@ -32,7 +32,7 @@ use super::{Caller, EmptyQuery, HttpError};
 use crate::auth::authorizer::ListScope;
 use crate::auth::{AccessDenied, AccessRole};
 use crate::service::{Service, cannot_change_access};
-use crate::store::catalog::{self, Catalog, CatalogError, Meta, NewDocument, Search};
+use crate::store::catalog::{self, Catalog, CatalogError, Meta, NewDocument, Search, normalize_folder};
 use crate::store::search::SearchCriteria;
 
 /// The document path parameter.
@@ -188,10 +188,17 @@ pub async fn rename(
         ..NewDocument::default()
     })?;
     let mut meta = service.info(&id).await?;
-    if let Some(folder) = folder {
+    if let Some(folder) = folder.map(|it| normalize_folder(&it)).transpose()?.filter(|it| *it != meta.folder)
+    {
         let moved = service.in_folder(&claims, meta.clone(), &folder).await?;
         let known = service.auth.members.folders(meta.shared_folders.iter().collect()).await?;
-        if known.0.keys().eq(&moved.shared_folders) {
+        let mut keeps_access = known.0.keys().eq(&moved.shared_folders);
+        // The document would inherit later, when its owner next changes the folder's settings.
+        if keeps_access && role < AccessRole::Admin && service.auth.supports_links() {
+            let folders = service.auth.members.team().await?.folders;
+            keeps_access = folders.containing(&meta.folder) == folders.containing(&moved.folder);
+        }
+        if keeps_access {
             meta = service.catalog.set_access(&meta, moved).await?;
         } else if role == AccessRole::Admin {
             meta = service.set_access(&meta, moved).await?;

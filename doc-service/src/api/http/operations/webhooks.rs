@@ -54,7 +54,7 @@ pub async fn add(
     body: Result<Json<CreateWebhookRequest>, JsonRejection>,
 ) -> Result<(StatusCode, Json<Webhook>), HttpError> {
     service.auth.require_global_role(&claims, AccessRole::Admin)?;
-    match service.catalog.webhooks.add(body?.0, claims.member().map(str::to_owned)).await {
+    match service.catalog.webhooks.add(body?.0, &claims).await {
         Ok(webhook) => {
             // The rest of the URL may contain a secret.
             let host = url::Url::parse(&webhook.url).map(|url| url.origin().ascii_serialization());

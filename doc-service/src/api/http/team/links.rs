@@ -143,8 +143,9 @@ pub async fn make(
     let expires = expires.map(|seconds| created + seconds);
     // The document must exist, because links are deleted with it.
     let title = service.info(&id).await?.title;
-    let link = ShareLink { id: String::new(), role, name, created, expires, by_member: None, by_link: None }
-        .with_creator(&claims);
+    let (link_id, by_member, sponsors, by_link, version) = Default::default();
+    let link = ShareLink { id: link_id, role, name, created, expires, by_member, sponsors, by_link, version };
+    let link = link.with_creator(&claims);
     let link = service.auth.links.add(&id, link).await.map_err(HttpError::unavailable)?;
     let link = link.ok_or_else(|| {
         HttpError::conflict(format!(

@@ -137,7 +137,9 @@ pub async fn add(
             true => (MemberState::Program, MemberCredential::default()),
             false => (MemberState::Invited, invitation(&service, team, &claims, None)?),
         };
-        Ok(team.add(name.trim(), email.as_deref(), role, state)?.issue(pass))
+        let account = team.add(name.trim(), email.as_deref(), role, state)?;
+        account.added_by = claims.member().map(str::to_owned);
+        Ok(account.issue(pass))
     })
     .await
 }
@@ -205,6 +207,9 @@ pub async fn change(
     if email.as_ref().is_some_and(|email| !is_email(email)) {
         return Err(HttpError::bad_request("the email must be a valid address, such as ben@example.org"));
     }
+    if email.is_some() && claims.member() == Some(&id) {
+        service.auth.throttle_email_change(&id)?;
+    }
     let change = |team: &mut Team| {
         if let Some(name) = &name {
             team.check_name(name, &id, claims.role == AccessRole::Admin)?;
@@ -226,9 +231,8 @@ pub async fn change(
         let old = account.member.clone();
         account.set_access(role.unwrap_or(old.role), suspended.unwrap_or(old.suspended));
         account.member.name = name.as_deref().unwrap_or(&old.name).trim().to_owned();
-        account.member.email = email.clone().or(old.email.clone());
+        email.iter().for_each(|email| account.set_email(email));
         account.member.budget = budget.unwrap_or(old.budget);
-        account.passes.retain(|_, pass| !pass.is_mailed || email.is_none());
         Ok((old, account.member.clone()))
     };
     let (old, member) = service.auth.members.update(change).await?;
@@ -294,8 +298,13 @@ pub async fn remove(
     service.auth.audit.record(&claims, AuditAction::RemovedMember, None, detail).await;
     service.catalog.webhooks.remove_added_by(&id).await?;
     if let Some(new_owner) = new_owner {
-        let transfer = |meta: &mut Meta| meta.sharing.transfer_to(&new_owner);
-        service.change_documents(|meta| meta.sharing.owner == id, transfer).await?;
+        let transfer = |meta: &mut Meta| {
+            meta.charged_to.clear();
+            if meta.sharing.owner == id {
+                meta.sharing.transfer_to(&new_owner);
+            }
+        };
+        service.change_documents(|meta| meta.sharing.owner == id || meta.charged_to == id, transfer).await?;
     }
     Ok(StatusCode::NO_CONTENT)
 }
@@ -396,7 +405,7 @@ fn require_admin_not_self(service: &Service, claims: &Claims, member: &str) -> R
 }
 
 fn is_email(text: &str) -> bool {
-    is_valid_user(text) && text.contains('@')
+    is_valid_user(text) && text.parse::<lettre::Address>().is_ok()
 }
 
 fn check_name(name: &str) -> Result<(), HttpError> {

@@ -89,10 +89,18 @@ pub(super) async fn share_document(
         service.auth.require_global_role(claims, AccessRole::Admin)?;
     }
     let detail = validate(&team, &old.title, &mut sharing, !has_new_owner)?;
-    let new = Meta { sharing, quarantined: false, ..old.clone() };
-    if has_new_owner && !claims.is_global_admin() {
-        service.reserve_storage(&new, old.stored_bytes as usize).await?;
+    let is_editor = |id| team.accounts.get(id).is_some_and(|it| it.member.role >= AccessRole::Write);
+    if has_new_owner && !is_editor(&sharing.owner) {
+        return Err(HttpError::conflict("only an editor or an administrator can own a document"));
     }
+    // A member must not be able to spend another's budget by giving them a document.
+    let charged_to = match (has_new_owner, claims.member() == Some(&old.sharing.owner)) {
+        (true, _) if claims.is_global_admin() => None,
+        (false, true) => None,
+        _ => old.budget_holder().filter(|holder| *holder != sharing.owner),
+    };
+    let charged_to = charged_to.unwrap_or_default().to_owned();
+    let new = Meta { sharing, charged_to, quarantined: false, ..old.clone() };
     let new = service.set_access(&old, new).await?;
     service.auth.audit.record(claims, AuditAction::Shared, Some(id), detail).await;
     let event = Event { claims, guest_name: None, document: Some(id), title: &new.title, text: "" };
