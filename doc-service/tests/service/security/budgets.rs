@@ -166,16 +166,20 @@ fn strangers_cannot_block_sign_ins() {
     let issuer = format!("http://{}", provider.local_addr().unwrap());
     let (stage, _) = start_fixture(&["--oidc-issuer", &issuer, "--oidc-client-id", "docs"]);
     let address = stage.address();
-    let sign_in = |from: &str| send(&address, "GET", "/oidc", &[("x-forwarded-for", from)], None).body;
-    thread::scope(|scope| {
-        let strangers: Vec<_> = (0..48).map(|_| scope.spawn(|| sign_in("10.0.0.1"))).collect();
-        let mut held: Vec<_> = provider.incoming().take(16).collect();
-        let member = scope.spawn(|| sign_in("10.0.0.2"));
-        held.extend(provider.incoming().take(1));
-        drop(held);
-        provider.incoming().take(32).for_each(drop);
-        for thread in strangers.into_iter().chain([member]) {
-            assert!(!thread.join().unwrap().contains("too many"));
-        }
-    });
+    let sign_in = |from: &str| {
+        let mut socket = TcpStream::connect(&address).unwrap();
+        let head = format!("GET /oidc HTTP/1.1\r\nhost: {address}\r\nx-forwarded-for: {from}\r\n");
+        socket.write_all(format!("{head}connection: close\r\n\r\n").as_bytes()).unwrap();
+        socket
+    };
+    let _strangers: Vec<_> = (0..48).map(|_| sign_in("10.0.0.1")).collect();
+    let mut held: Vec<_> = provider.incoming().take(16).collect();
+    // After this round trip, the service has seen the strangers' requests.
+    send(&address, "GET", "/session", &[], None);
+    let member = sign_in("10.0.0.2");
+    send(&address, "GET", "/session", &[], None);
+    held.extend(provider.incoming().take(1));
+    drop((held, provider));
+    let response = std::io::read_to_string(member).unwrap();
+    assert!(response.contains("Sign-in failed") && !response.contains("too many"), "{response}");
 }
