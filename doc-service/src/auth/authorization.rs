@@ -77,6 +77,13 @@ impl Authorization {
         &self.claims
     }
 
+    /// Counts a request on this connection against the caller's budget, and waits until there is room for it.
+    pub async fn throttle(&self) {
+        while self.auth.throttle(&self.claims).await.is_err() {
+            sleep(AGAIN).await;
+        }
+    }
+
     /// The current permissions.
     pub fn permissions(&self) -> Permissions {
         Permissions { write: *self.role.borrow() >= AccessRole::Write }

@@ -353,7 +353,7 @@ impl Team {
         role: AccessRole,
         state: MemberState,
     ) -> Result<&mut Account, MemberError> {
-        let email = email.map(str::to_lowercase);
+        let email = email.map(str::to_ascii_lowercase);
         if self.accounts.len() >= MEMBERS_MAX {
             return Err(MemberError::Conflict(format!("a team can have at most {MEMBERS_MAX} members")));
         }

@@ -148,7 +148,7 @@ impl AuthSettings {
             domains: flags
                 .oidc_domain
                 .iter()
-                .map(|domain| domain.trim_start_matches('@').to_lowercase())
+                .map(|domain| domain.trim_start_matches('@').to_ascii_lowercase())
                 .collect(),
         });
         if let Some(Provider { issuer, .. }) = oidc.as_ref().map(|oidc| &oidc.provider) {

@@ -166,7 +166,8 @@ fn find_or_create_member(
     person: &OidcUser,
     domains: &[String],
 ) -> Result<String, MemberError> {
-    let email = person.email.as_ref().map(|email| email.to_lowercase());
+    // Unicode case folding would make different addresses equal.
+    let email = person.email.as_ref().map(|email| email.to_ascii_lowercase());
     let has_email = |it: &Account| email.is_some() && it.member.email == email;
     let has_subject = |it: &Account| it.subject.as_ref() == Some(&person.subject);
     let is_linked = |it: &Account| it.issuer.as_ref() == Some(&person.issuer);
@@ -267,6 +268,8 @@ mod tests {
         {
             assert_eq!(sign_in(&mut team, subject, email), None, "{email}");
         }
+        team.add("Åsa", Some("åsa@else.example"), AccessRole::Admin, MemberState::Invited).unwrap();
+        assert_eq!(sign_in(&mut team, "6", "Åsa@else.example"), None);
         let ben = sign_in(&mut team, "5", "ben@team.example").unwrap();
         team.account(&ben).unwrap().remove();
         assert_eq!(sign_in(&mut team, "5", "ben@team.example"), None);

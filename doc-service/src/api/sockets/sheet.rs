@@ -122,6 +122,7 @@ async fn read(
                     if took >= COSTLY {
                         // Leave most of the processing time to other clients.
                         sleep(took * PAUSE_FACTOR).await;
+                        authorization.throttle().await;
                     }
                 }
                 Err(error) => viewer.reject(error).await,

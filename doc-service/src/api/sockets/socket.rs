@@ -238,7 +238,7 @@ async fn read(
                 false
             }
         };
-        match execute(outputs.drain(..), &mut connection, member, outbox).await {
+        match execute(outputs.drain(..), &mut connection, member, outbox, authorization).await {
             Ok(()) => {}
             Err(StopReason::Close(reason)) => return Some(reason),
             // The room's final message is in the outbox, and the writer will send it.
@@ -278,12 +278,14 @@ pub(super) async fn execute(
     connection: &mut ConnectionState,
     member: &Membership,
     outbox: &Outbox,
+    authorization: &Authorization,
 ) -> Result<(), StopReason> {
     let there = |is_there: bool| if is_there { Ok(()) } else { Err(StopReason::RoomGone) };
     for output in outputs {
         match output {
             Output::Room(request) => there(member.request(request).await)?,
             Output::Ask(question) => {
+                authorization.throttle().await;
                 let took = query_room(member, question, outbox).await.ok_or(StopReason::RoomGone)?;
                 connection.on_query_done(took, Instant::now());
             }

@@ -39,13 +39,25 @@ pub fn restored_meta(trashed: &TrashedDocument, now_ms: u64) -> Result<Meta, Cat
         workspace,
         folder,
         sharing,
+        charged_to,
         shared_folders,
         created,
         keep_deleted,
         ..
     } = trashed.clone();
     let unknown = Meta::default_for(&id.parse().map_err(corruption_error)?, now_ms);
-    Ok(Meta { kind, title, workspace, folder, sharing, shared_folders, created, keep_deleted, ..unknown })
+    Ok(Meta {
+        kind,
+        title,
+        workspace,
+        folder,
+        sharing,
+        charged_to,
+        shared_folders,
+        created,
+        keep_deleted,
+        ..unknown
+    })
 }
 
 fn object_name(trashed: &TrashedDocument) -> String {
@@ -62,7 +74,7 @@ impl HistoryStore {
     pub async fn put_in_trash(&self, meta: &Meta, by: Author, now_ms: u64) -> Result<(), CatalogError> {
         let timeline = self.timeline(meta).await?;
         self.put_all(&timeline.folder, &timeline.recent).await?;
-        let Meta { id, kind, title, workspace, folder, created, keep_deleted, .. } = meta.clone();
+        let Meta { id, kind, title, workspace, folder, charged_to, created, keep_deleted, .. } = meta.clone();
         let (sharing, shared_folders) = match meta.quarantined {
             true => Default::default(),
             false => (meta.sharing.clone(), meta.shared_folders.clone()),
@@ -77,6 +89,7 @@ impl HistoryStore {
             workspace,
             folder,
             sharing,
+            charged_to,
             shared_folders,
             created,
             deleted,

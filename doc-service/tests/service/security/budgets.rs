@@ -3,6 +3,7 @@
 use std::io::Write;
 use std::net::{TcpListener, TcpStream};
 use std::thread;
+use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use rustidocs_runtime::testing::{Cluster, wait};
@@ -98,15 +99,34 @@ async fn imports_and_edits_stay_within_the_owners_storage_and_memory() {
     assert_eq!(ben.read(&id), "text and more");
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn sync_requests_on_a_websocket_use_the_request_budget() {
+    let (_stage, root) = start_fixture(&[]);
+    let eve = root.add_member("Eve", "write");
+    let id = eve.create_text("Plan", "text");
+    let guest = eve.create_link(&id, json!({ "role": "read" }));
+    set_budget(&root, &eve, "requests_per_second", 1);
+    let start = Instant::now();
+    let mut tab = guest.open(&id).await;
+    // The first 20 requests are a burst.
+    for _ in 0..20 {
+        tab.sync().await;
+    }
+    assert!(start.elapsed() >= Duration::from_millis(1_500), "{:?}", start.elapsed());
+}
+
 #[test]
 fn document_that_is_given_away_uses_the_givers_budget_until_it_is_accepted() {
     let (_stage, root) = start_fixture(&[]);
     let [eve, ben, rita] = [("Eve", "write"), ("Ben", "write"), ("Rita", "read")]
         .map(|(name, role)| root.add_member(name, role));
-    let share = format!("PUT /sharing/{}", eve.create_text("Plan", "text"));
+    let id = eve.create_text("Plan", "text");
+    let share = format!("PUT /sharing/{id}");
     let pays = |user: &TestUser| user.get(&format!("/members/{}/usage", user.id))["storage_bytes"] != 0;
     let give = |to: &TestUser| eve.status(&share, json!({ "owner": to.id, "people": { &eve.id: "admin" } }));
     assert_eq!([&rita, &ben, &ben].map(give), [409, 200, 200]);
+    eve.request(&format!("DELETE /documents/{id}"), NULL);
+    eve.request(&format!("POST /trash/{id}/restore"), NULL);
     assert_eq!([&eve, &ben].map(pays), [true, false]);
     ben.request(&share, json!({ "owner": ben.id }));
     assert_eq!([&eve, &ben].map(pays), [false, true]);

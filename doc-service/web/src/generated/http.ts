@@ -205,7 +205,7 @@ export type ThreadState = "open" | "resolved" | "accepted" | "rejected"
 export type ThreadUpdate = { thread?: Thread | null }
 export type TrashList = { documents: Array<TrashedDocument> }
 export type TrashStatus = { can_restore: boolean, title: string }
-export type TrashedDocument = { by: Author, created: number, deleted: number, folder: string, id: string, keep_deleted: boolean, kind: DocumentKind, shared_folders?: Array<string>, sharing?: Sharing, title: string, version: string, workspace: string }
+export type TrashedDocument = { by: Author, charged_to?: string, created: number, deleted: number, folder: string, id: string, keep_deleted: boolean, kind: DocumentKind, shared_folders?: Array<string>, sharing?: Sharing, title: string, version: string, workspace: string }
 export type TypedCondition = { values: Array<string> }
   | { except: Array<string> }
   | { contains: string }

@@ -143,6 +143,9 @@ pub struct TrashedDocument {
     /// The document's owner and the users who had access to it.
     #[serde(default = "Sharing::open")]
     pub sharing: Sharing,
+    /// The member whose budget the document used, if not the owner.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub charged_to: String,
     /// The ids of the shared folders that the document was in.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub shared_folders: Vec<String>,

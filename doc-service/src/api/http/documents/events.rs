@@ -240,6 +240,7 @@ async fn read(
             Err(_) => return Err(CloseReason::Idle),
             Ok(None | Some(Ok(Message::Close(_)))) => return Ok(()),
             Ok(Some(Ok(Message::Text(text)))) => {
+                authorization.throttle().await;
                 follower.notify(handle_message(replicas, authorization, &text).await)
             }
             Ok(Some(Ok(Message::Binary(_)))) => {

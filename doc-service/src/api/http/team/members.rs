@@ -203,7 +203,7 @@ pub async fn change(
             return Err(HttpError::bad_request("each part of a budget must be at least 1"));
         }
     }
-    let email = email.map(|email| email.trim().to_lowercase());
+    let email = email.map(|email| email.trim().to_ascii_lowercase());
     if email.as_ref().is_some_and(|email| !is_email(email)) {
         return Err(HttpError::bad_request("the email must be a valid address, such as ben@example.org"));
     }

@@ -115,7 +115,7 @@ pub async fn send_link(
     if service.mail.is_none() {
         return Err(HttpError::conflict("this service cannot send email: start it with --smtp"));
     }
-    let email = body?.email.trim().to_lowercase();
+    let email = body?.email.trim().to_ascii_lowercase();
     let permit = sign_in_permit(&service, &from).await.map_err(HttpError::unavailable)?;
     // The response time must not reveal whether the address is known, either.
     task::spawn(async move {

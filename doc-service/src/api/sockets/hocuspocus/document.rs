@@ -267,7 +267,7 @@ impl Document {
                 matches!(output, Output::Room(RoomRequest::Edit(_)) | Output::Cut { is_answer: false, .. })
             };
             self.sent += outputs.iter().filter(is_edit).count() as u64;
-            match execute(outputs.into_iter(), connection, member, outbox).await {
+            match execute(outputs.into_iter(), connection, member, outbox, authorization).await {
                 // A read-only client can keep its local edits, but they are never acknowledged as saved.
                 Ok(()) | Err(StopReason::Close(CloseReason::ReadOnly)) => {}
                 Err(StopReason::Close(reason)) => return Err(Some(reason)),
