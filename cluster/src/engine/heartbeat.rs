@@ -2,6 +2,7 @@
 //! nodes.
 
 use rustidocs_runtime::rng::Rng;
+use shared::limits::LEAVING_PRIORITY;
 use shared::node_id::NodeId;
 
 use super::engine::Engine;
@@ -33,7 +34,10 @@ impl Engine {
             lease_ms: self.requested_lease_ms(),
             overruled: false,
             terms: ShardTerms::new(),
-            priority: self.settings.replica_priority,
+            priority: match self.settings.replica_priority {
+                priority if self.settings.replica_no_failover && priority != LEAVING_PRIORITY => 0,
+                priority => priority,
+            },
             // Only send an announced IP. Otherwise the peer should use the IP it observes.
             address: Address { ip: self.settings.announce_ip, ..known },
             hostname: me.hostname.clone(),

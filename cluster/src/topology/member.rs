@@ -38,7 +38,7 @@ pub struct Member {
     pub serving: bool,
     /// The time at which the node started reporting that it is not serving, if applicable.
     pub idle_since: Option<MonotonicTime>,
-    /// The last `replica-priority` that the node reported. Applies only to replicas.
+    /// The last `replica-priority` that the node reported, or 0 if it never fails over automatically.
     pub priority: u32,
     /// The node's last reported replication offset (the end of its log).
     pub offset: u64,

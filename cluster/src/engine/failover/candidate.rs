@@ -35,6 +35,11 @@ pub(super) struct Candidacy {
     votes: BTreeMap<NodeId, Vote>,
 }
 
+/// True for a reachable replica that reports being able and willing to become primary.
+fn can_take_over(member: &Member) -> bool {
+    member.primary.is_some() && member.is_reachable() && member.serving && member.priority > 0
+}
+
 impl Engine {
     /// Returns the member whose slots this node would take over, or `None` if no election is needed. An
     /// election is needed when the primary has failed or reports that it is not serving.
@@ -46,7 +51,10 @@ impl Engine {
             // become primary again.
             let resigned = self.topology.primary_state.as_ref().is_some_and(|state| state.resigned);
             let waited = now.since(self.failover.resigned_at) > VOTE_TIMEOUTS * timeout;
-            return (me.primary.is_none() && resigned && waited).then_some(me);
+            // If this node was restored from an old copy, the writes that it lacks may have been saved.
+            let mut ahead = self.failover.replicas_ahead.iter().filter_map(|id| self.topology.member(*id));
+            let has_better = ahead.any(can_take_over);
+            return (me.primary.is_none() && resigned && waited && !has_better).then_some(me);
         };
         let failed = matches!(primary.health, Health::Failed { .. });
         let idle = primary.idle_since.is_some_and(|since| now.since(since) > timeout);
@@ -154,6 +162,11 @@ impl Engine {
             // quorum with either shard's primary.
             self.failover.candidate_at = Some(now.after(rng.below(self.settings.node_timeout_ms)));
         }
+        if self.should_yield(now) {
+            tracing::info!("withdrawing so that another shard can finish its election first");
+            let pause = self.settings.node_timeout_ms + rng.below(self.settings.node_timeout_ms / 2 + 1);
+            (self.failover.candidacy, self.failover.candidate_at) = (None, Some(now.after(pause)));
+        }
         if let Some(candidacy) = &mut self.failover.candidacy {
             if now.since(candidacy.asked) >= ASK_AGAIN_MS {
                 candidacy.asked = now;
@@ -172,6 +185,22 @@ impl Engine {
         }
     }
 
+    /// True if this election is stuck and may be blocking another shard's, which needs the vote of this
+    /// shard's primary. Random pauses are not enough, because all of a shard's candidates must pause at the
+    /// same time. If both primaries can vote, the shard with the lower id goes first.
+    fn should_yield(&self, now: MonotonicTime) -> bool {
+        let is_stuck = |it: &&Candidacy| now.since(it.since) > self.settings.node_timeout_ms / 2;
+        let Some(candidacy) = self.failover.candidacy.as_ref().filter(is_stuck) else { return false };
+        let mut others = candidacy.votes.values().flat_map(|vote| &vote.others);
+        self.topology.my_primary().is_none_or(Member::is_reachable)
+            && others.any(|(id, shard)| {
+                self.topology.primary_of(*id).is_some_and(|primary| {
+                    shard.votes.values().any(|epoch| *epoch > primary.term)
+                        && (*id < self.my_shard() || !primary.is_reachable())
+                })
+            })
+    }
+
     /// Returns when this node should start an election. Replicas with longer logs start first, with ties
     /// going to the lower priority number.
     fn election_start_time(&self, now: MonotonicTime, rng: &mut Rng) -> MonotonicTime {
@@ -179,10 +208,7 @@ impl Engine {
         let recorded = self.topology.shard(me.shard).and_then(|shard| shard.recorded.as_ref());
         let electable = |member: &&Member| {
             member.shard == me.shard
-                && member.primary.is_some()
-                && member.is_reachable()
-                && member.serving
-                && member.priority > 0
+                && can_take_over(member)
                 && recorded.is_some_and(|recorded| recorded.copies.iter().any(|copy| copy.node == member.id))
         };
         let mine = (u64::MAX - self.failover.log.offset, self.settings.replica_priority, me.id);
@@ -309,6 +335,7 @@ impl Engine {
         self.failover.owns_log = slots.is_none();
         self.failover.recorded_by.clear();
         self.failover.absent.clear();
+        self.failover.replicas_ahead.clear();
         self.mark_changed();
         if slots.is_some() {
             self.push_effect(Effect::Promote);

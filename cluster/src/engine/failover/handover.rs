@@ -150,7 +150,12 @@ impl Engine {
             state.term == log_term
                 && (state.committed.copies.contains(&copy) || state.required_replicas(me).contains(&copy))
         };
-        if self.is_active_primary() && self.topology.primary_state.as_ref().is_some_and(counts) {
+        let Some(state) = self.topology.primary_state.as_ref().filter(|state| counts(state)) else { return };
+        // Waiting for a replica that the voters might not accept would leave the shard without a primary.
+        if state.pending.iter().chain([&state.committed]).all(|set| set.copies.contains(&copy)) {
+            self.failover.replicas_ahead.insert(copy.node);
+        }
+        if self.is_active_primary() {
             tracing::warn!(replica = %copy.node, "a replica is ahead of this primary; stepping down");
             self.resign(now);
         }

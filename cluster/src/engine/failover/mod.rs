@@ -129,6 +129,8 @@ pub(crate) struct Failover {
     /// The target replica and the deadline for the handover in progress, if any.
     handing: Option<(NodeId, MonotonicTime)>,
     resigned_at: MonotonicTime,
+    /// The in-sync replicas that have writes from this primary's term that the primary itself has lost.
+    replicas_ahead: BTreeSet<NodeId>,
     /// True if this process is shutting down, in which case it never takes over.
     is_stopping: bool,
     /// Primaries that have no replicas, mapped to the time at which they became orphaned.
@@ -161,6 +163,7 @@ impl Failover {
             manual: None,
             handing: None,
             resigned_at: MonotonicTime::default(),
+            replicas_ahead: BTreeSet::new(),
             is_stopping: false,
             orphans: BTreeMap::new(),
         }

@@ -108,6 +108,37 @@ fn newer_replica_takes_over_when_primary_is_rolled_back() {
 }
 
 #[test]
+fn rolled_back_primary_waits_for_its_replica_to_be_elected() {
+    let mut shards = Shards::new(1, 3);
+    shards.write_until_saved(0, 6);
+    let shard = shards.shard(0);
+    shards.network.blocked.extend([(3, 1), (1, 3)]);
+    shards.roll_back(0, 4);
+    shards.run(8 * TIMEOUT_MS);
+    shards.network.blocked.clear();
+    assert!(shards.run_until(20_000, Shards::all_in_sync), "{}", shards.dump_state());
+    assert_eq!((shards.primary(shard), shards.log(0).len()), (Some(3), 6));
+}
+
+/// Each election needs the vote of the primary that the other election is about to replace.
+#[test]
+fn concurrent_elections_with_several_candidates_take_turns() {
+    let mut shards = Shards::new(2, 0);
+    for primary in [0, 1] {
+        shards.write_until_saved(primary, 5);
+    }
+    shards.break_disk(0);
+    shards.break_disk(1);
+    let links = [(3, 1), (6, 1), (4, 0), (7, 0)];
+    shards.network.blocked.extend(links.into_iter().flat_map(|(one, other)| [(one, other), (other, one)]));
+    shards.run(3 * TIMEOUT_MS);
+    shards.network.blocked.clear();
+    let is_replaced = |shards: &Shards, old| shards.primary(shards.shard(old)).is_some_and(|new| new != old);
+    let is_done = shards.run_until(4 * TIMEOUT_MS, |shards| is_replaced(shards, 0) && is_replaced(shards, 1));
+    assert!(is_done, "{}", shards.dump_state());
+}
+
+#[test]
 fn replica_that_lost_its_data_is_not_elected() {
     let mut shards = Shards::new(1, 4);
     shards.write_until_saved(0, 5);
