@@ -259,7 +259,11 @@ function titleField(info: DocumentInfo, me: Session, keyboard: Keyboard): HTMLIn
 
 function showFailure(main: HTMLElement, id: string, error: RequestError, role: AccessRole): void {
   const canRequest = error.status === 403 && hasSession()
-  const again = h('button', { type: 'button', class: canRequest ? '' : 'primary', onclick: () => location.reload() }, messages.tryAgain)
+  const again = h(
+    'button',
+    { type: 'button', class: canRequest ? '' : 'primary', onclick: () => location.reload() },
+    messages.tryAgain,
+  )
   if (error.status !== 404 || !roleCanWrite(role)) {
     return fill(
       main,
