@@ -20,7 +20,7 @@ use super::Claims;
 /// The stream for changes, and the stream for folded actions.
 pub const STREAMS: [&str; 2] = ["docs:audit", "docs:audit:failures"];
 
-/// How long repeats of an action are folded, in milliseconds.
+/// Time window in which repeated actions are combined into one entry, in milliseconds.
 const FOLD_MS: u64 = 10 * 60_000;
 
 /// Number of entries with different addresses or details that are recorded before those are folded, too.

@@ -17,7 +17,7 @@ use tokio::sync::Notify;
 
 const KEY: &str = "docs:revocations";
 
-/// How long a request waits for the set, whose shard may be down. The write then continues in the background.
+/// Timeout for queuing a revocation in the cluster. After that, the write continues in the background.
 const WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// The revocations that this service knows of.

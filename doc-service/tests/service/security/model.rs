@@ -11,7 +11,7 @@ use crate::support::team::{TestUser, start_fixture};
 
 const NULL: Value = Value::Null;
 
-/// What the users intended for one document. Members are identified by their index.
+/// The expected permissions of one document. Members are identified by their index.
 #[derive(Default)]
 struct Document {
     id: String,

@@ -21,7 +21,7 @@ const KEY_MARK: char = '\0';
 /// Maximum length of a path. Values that are nested more deeply are withheld.
 const PATH_LEN_MAX: usize = 8;
 
-/// What replaces a withheld value.
+/// The replacement for a withheld value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Redaction {
     /// A placeholder, for a reader's replica of the same document.

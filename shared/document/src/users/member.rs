@@ -79,7 +79,7 @@ pub struct InboxItem {
     pub id: String,
     /// The time of the event, in Unix milliseconds. For `session_ending`, the end of the session.
     pub time: u64,
-    /// What happened.
+    /// The type of event.
     pub kind: InboxKind,
     /// The user who caused the event.
     pub by: Author,

@@ -22,7 +22,7 @@ use crate::service::{Event, Service};
 use crate::store::catalog::{MetaLookup, Sharing};
 use crate::store::inbox::Inbox;
 
-/// How long before their last session ends a member is warned, in seconds.
+/// Advance notice before a member's last session expires, in seconds.
 const SESSION_WARNING_S: u64 = 14 * 24 * 3_600;
 
 type Id = Result<Path<String>, PathRejection>;

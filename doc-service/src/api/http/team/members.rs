@@ -216,8 +216,8 @@ pub async fn change(
         }
         email.iter().try_for_each(|email| team.check_email(email, &id))?;
         let account = team.account(&id)?;
-        // Whoever sets the address can sign in, so it must be the member and not an administrator who has
-        // recovered the account.
+        // The address can be used to sign in, so an administrator who has recovered the account must not be
+        // able to change it.
         let session = claims.pass.as_ref().and_then(|pass| account.passes.get(pass));
         let is_own =
             session.is_some_and(|it| it.sponsors.is_empty()) && account.member.state == MemberState::Active;
