@@ -129,13 +129,14 @@ impl AccessRequest<'_> {
             return None;
         }
         let args = self.args;
-        let removes = |at: usize| {
-            args.get(at).is_some_and(|pattern| !selector.allows_pattern(pattern, Access::WRITE)).then_some(at)
+        let pattern = |at: usize, access| {
+            args.get(at).is_some_and(|pattern| !selector.allows_pattern(pattern, access)).then_some(at)
         };
         match self.facts.name {
-            "invalidate|start" => return removes(2),
+            "invalidate|start" => return pattern(2, Access::WRITE),
+            "tagdigests" => return pattern(2, Access::READ),
             // This command's key argument is only used to identify a slot.
-            "delmatch" => return removes(3),
+            "delmatch" => return pattern(3, Access::WRITE),
             // This command's key argument is actually a cursor.
             "clusterscan" => return None,
             _ => {}

@@ -169,6 +169,7 @@ fn acl_rules_cannot_be_bypassed_with_patterns_or_other_databases() {
          INVALIDATE START * → -NOPERM
          INVALIDATE START min* → -NOPERM
          DELMATCH mine:1 0 * → -NOPERM
+         TAGDIGESTS 0 * → -NOPERM
          INVALIDATE START mine:?* → $
          SELECT 1 → -NOPERM No permissions to access database
          MOVE mine:2 1 → -NOPERM

@@ -5,7 +5,7 @@
 //! - [`config`]: CONFIG; [`catalog`]: COMMAND; [`acl`], `users`: ACL; [`info`]: INFO.
 //! - [`introspection`]: TIME, MODULE, LOLWUT, DEBUG; [`command_log`]: SLOWLOG, COMMANDLOG; [`latency`]:
 //!   LATENCY.
-//! - [`invalidate`]: INVALIDATE; [`hot_keys`]: HOTKEYS.
+//! - [`invalidate`]: INVALIDATE; [`hot_keys`]: HOTKEYS; `tag_digests`: TAGDIGESTS.
 //! - [`disk`]: SAVE and similar commands, SHUTDOWN; [`memory`]: MEMORY.
 //! - [`replication`]: REPLICAOF, ROLE, WAIT, WAITAOF, REPLSYNC; [`snapshot`]: REPLCONF, SYNC.
 
@@ -22,6 +22,7 @@ pub mod latency;
 pub mod memory;
 pub mod replication;
 pub mod snapshot;
+mod tag_digests;
 mod users;
 
 use super::cluster::migrations::slotsync;
@@ -67,6 +68,7 @@ pub const COMMANDS: &[CommandEntry] = &[
     CommandGroup::Generic.session_row("waitaof", 4, BLOCKING, "7.2.0", "Waits for nodes to persist the connection's writes.", replication::waitaof),
     SERVER.session_row("replicaof", 3, ADMIN | LOCKS, "5.0.0", "Makes the node a replica or a primary.", replication::replicaof),
     SERVER.session_row("slaveof", 3, ADMIN | LOCKS, "1.0.0", "Makes the node a replica or a primary (deprecated; use REPLICAOF).", replication::replicaof),
+    SERVER.session_row("tagdigests", 3, READ | NO_MULTI, "7.0.0", "Returns a digest of the keys of each hash tag.", tag_digests::tagdigests),
     SERVER.session_row("replsync", -2, ADMIN | NO_MULTI, "7.0.0", "Starts the replication stream (internal).", replication::replsync),
     SERVER.session_row("replconf", -1, ADMIN, "3.0.0", "Configures the next SYNC.", snapshot::replconf),
     SERVER.session_row("sync", 1, ADMIN | NO_MULTI, "1.0.0", "Sends all data as an RDB file.", snapshot::sync),
