@@ -36,7 +36,9 @@ fn main() -> ExitCode {
             let ran = admin::run(task).inspect_err(|why| eprintln!("rustidocs-server: {why}"));
             return if ran.is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE };
         }
-        Some(CliTask::Backup { file, storage }) => Some((backup::BackupTask::Backup(file), storage)),
+        Some(CliTask::Backup { file, since, storage }) => {
+            Some((backup::BackupTask::Backup(file, since), storage))
+        }
         Some(CliTask::Restore { file, document, storage }) => {
             Some((backup::BackupTask::Restore(file, document), storage))
         }

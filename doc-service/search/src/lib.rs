@@ -1,137 +1,265 @@
-//! An in-memory full-text index (`docs/decisions/search-in-memory.md`). It does not store the original text,
-//! and it identifies documents by number. The caller is responsible for case and accent folding.
+//! An index of documents by tag and by word, on disk or in memory (`docs/decisions/search-index.md`). It does
+//! not store the original text. The caller is responsible for case and accent folding.
+//!
+//! # Layout
+//!
+//! - `files`: verifies and cleans up the directory. `query`: filters and ranks. `words`: splits text.
 //!
 //! # Examples
 //!
 //! A search returns the documents that contain all query words, in any order. Words match by prefix.
 //!
 //! ```
-//! let index = rustidocs_search::WordIndex::new()?;
-//! index.update(&[(1, "tea and cake".into()), (2, "coffee and cake".into())])?;
-//! assert_eq!(Vec::from_iter(index.find("cak, tea")?), [1]);
+//! use rustidocs_search::{Entry, SearchIndex};
+//!
+//! let mut index = SearchIndex::open(None, 1_000)?;
+//! index.set("menu", Some(Entry { text: "tea and cake".into(), ..Entry::default() }))?;
+//! index.commit()?;
+//! assert_eq!(index.find(&[], "cak, tea", 10)?, ["menu"]);
 //! # Ok::<(), rustidocs_search::Error>(())
 //! ```
 
-use std::collections::HashSet;
-use std::ops::Bound;
+mod files;
+mod query;
+mod words;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::path::{Path, PathBuf};
 
 pub use tantivy::TantivyError as Error;
-use tantivy::collector::DocSetCollector;
-use tantivy::indexer::IndexWriterOptions;
-use tantivy::query::{BooleanQuery, Query, RangeQuery};
-use tantivy::schema::{FAST, Field, INDEXED, STRING, Schema};
-use tantivy::{Index, IndexReader, IndexWriter, ReloadPolicy, TantivyDocument, Term};
+use tantivy::columnar::Column;
+use tantivy::indexer::{IndexWriterOptions, LogMergePolicy};
+use tantivy::schema::{FAST, Field, IndexRecordOption, STORED, Schema, TextFieldIndexing, TextOptions};
+use tantivy::store::StoreReader;
+use tantivy::{Index, IndexWriter, Result, SegmentReader, TantivyDocument, Term};
+pub use words::words;
 
-const NUMBER: &str = "number";
+/// The text fields, in schema order. The fields of [`Attributes`] follow them.
+const ID: Field = Field::from_field_id(0);
+const TAG: Field = Field::from_field_id(1);
+const TITLE: Field = Field::from_field_id(2);
+const TEXT: Field = Field::from_field_id(3);
+const ATTRIBUTES: [&str; 5] = ["time", "created", "version", "payer", "bytes"];
 
-/// Words are truncated to this length, in bytes.
-const WORD_BYTES_MAX: usize = 48;
+/// The number and text size of uncommitted entries at which the index [is full](SearchIndex::is_full).
+const PENDING_ENTRIES_MAX: usize = 4_096;
+const PENDING_BYTES_MAX: usize = 48 * 1024 * 1024;
 
-/// A full-text index of multiple documents. Its methods block and can be slow.
-pub struct WordIndex {
-    index: Index,
-    reader: IndexReader,
-    number: Field,
-    word: Field,
+/// The numbers that are stored with a document.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Attributes {
+    /// The modification time. Among equally relevant documents, the latest comes first.
+    pub time: u64,
+    /// The creation time. If it changes, the previous document with this id counts as deleted.
+    pub created: u64,
+    /// Identifies the indexed version.
+    pub version: u64,
+    /// Identifies the user whose budget the document counts toward.
+    pub payer: u64,
+    /// The document's size.
+    pub bytes: u64,
 }
 
-impl WordIndex {
-    /// Creates an empty index.
+/// A document to index.
+#[derive(Debug, Default)]
+pub struct Entry {
+    /// The numbers to store.
+    pub attributes: Attributes,
+    /// Exact values to filter by.
+    pub tags: Vec<String>,
+    /// The title. Any part of a word matches.
+    pub title: String,
+    /// The content. The start of a word matches.
+    pub text: String,
+}
+
+/// An index. Its methods block and can be slow. After an error, drop it and open it again.
+pub struct SearchIndex {
+    /// A line of the caller's own data, which is stored with each commit. Empty in a new index.
+    pub checkpoint: String,
+    stored_checkpoint: String,
+    index: Index,
+    /// The directory and its lock.
+    directory: Option<(PathBuf, File)>,
+    segments: Vec<Segment>,
+    merged_entries_max: usize,
+    /// Uncommitted entries. Filters include them, so listing documents does not wait for the disk.
+    pending: BTreeMap<String, Entry>,
+    pending_bytes: usize,
+    /// The ids whose committed entries are outdated.
+    replaced: Vec<Term>,
+    /// The segments whose files still hold some version of a deleted document.
+    to_erase: BTreeSet<String>,
+}
+
+struct Segment {
+    reader: SegmentReader,
+    ids: StoreReader,
+    /// One column for each of [`ATTRIBUTES`].
+    columns: Vec<Column<u64>>,
+    /// The entries that were replaced or removed since the last commit.
+    hidden: BTreeSet<u32>,
+}
+
+impl SearchIndex {
+    /// Opens the index in a directory, or creates one in memory. A damaged index is replaced with an empty
+    /// one. Segments with more than `merged_entries_max` entries do not grow further, which limits the cost
+    /// of [erasing](Self::erase) a document.
     ///
     /// # Errors
     ///
-    /// Returns any error from the underlying search library.
-    pub fn new() -> Result<WordIndex, Error> {
-        let mut schema = Schema::builder();
-        let (number, word) =
-            (schema.add_u64_field(NUMBER, INDEXED | FAST), schema.add_text_field("word", STRING));
-        let index = Index::builder().schema(schema.build()).create_in_ram()?;
-        let reader = index.reader_builder().reload_policy(ReloadPolicy::Manual).try_into()?;
-        Ok(WordIndex { index, reader, number, word })
+    /// Fails if the directory is not writable or is in use.
+    pub fn open(path: Option<&Path>, merged_entries_max: usize) -> Result<SearchIndex> {
+        let directory = path.map(|path| files::lock(path).map(|lock| (path.to_owned(), lock))).transpose()?;
+        let index = files::open(path)?;
+        index.tokenizers().register("words", words::WordTokenizer);
+        let payload = index.load_metas()?.payload.unwrap_or_default();
+        let mut lines = payload.lines().map(str::to_owned);
+        let checkpoint = lines.next().unwrap_or_default();
+        Ok(SearchIndex {
+            stored_checkpoint: checkpoint.clone(),
+            checkpoint,
+            to_erase: lines.collect(),
+            segments: read_segments(&index)?,
+            index,
+            directory,
+            merged_entries_max,
+            pending: BTreeMap::new(),
+            pending_bytes: 0,
+            replaced: Vec::new(),
+        })
     }
 
-    /// Replaces the text of the given documents. An empty string removes a document.
+    /// Removes all documents and their files.
     ///
     /// # Errors
     ///
-    /// Fails if a thread cannot be spawned or another update is running.
-    pub fn update(&self, texts: &[(u64, String)]) -> Result<(), Error> {
-        // A writer owns threads and a large buffer, so it is not cached.
-        let options = IndexWriterOptions::builder().num_worker_threads(1).num_merge_threads(1).build();
-        let mut writer: IndexWriter = self.index.writer_with_options(options)?;
-        for (number, text) in texts {
-            writer.delete_term(Term::from_field_u64(self.number, *number));
-            let mut document = TantivyDocument::new();
-            document.add_u64(self.number, *number);
-            words(text)
-                .collect::<HashSet<_>>()
-                .into_iter()
-                .for_each(|word| document.add_text(self.word, word));
-            if !text.is_empty() {
-                writer.add_document(document)?;
+    /// Fails if the directory is not writable.
+    pub fn clear(mut self) -> Result<SearchIndex> {
+        self.directory.iter().try_for_each(|(path, _)| std::fs::remove_dir_all(path))?;
+        let path = self.directory.take().map(|(path, _)| path);
+        SearchIndex::open(path.as_deref(), self.merged_entries_max)
+    }
+
+    /// Adds, replaces or removes a document. Its words become searchable with the next commit.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index cannot be read.
+    pub fn set(&mut self, id: &str, entry: Option<Entry>) -> Result<()> {
+        let term = Term::from_field_text(ID, id);
+        for segment in &mut self.segments {
+            for number in segment.postings(&term)? {
+                if entry.as_ref().map(|it| it.attributes.created) != Some(segment.attributes(number).created)
+                {
+                    self.to_erase.insert(segment.reader.segment_id().uuid_string());
+                }
+                if segment.is_live(number) {
+                    segment.hidden.insert(number);
+                    self.replaced.push(term.clone());
+                }
             }
         }
-        writer.commit()?;
-        writer.wait_merging_threads()?;
-        self.reader.reload()
+        self.pending_bytes += entry.as_ref().map_or(0, |it| it.text.len());
+        self.pending.remove(id);
+        self.pending.extend(entry.map(|entry| (id.to_owned(), entry)));
+        Ok(())
     }
 
-    /// Returns the documents that have a prefix match for every query word.
+    /// Returns true if the caller must commit before adding more entries.
+    pub fn is_full(&self) -> bool {
+        self.pending.len() >= PENDING_ENTRIES_MAX || self.pending_bytes >= PENDING_BYTES_MAX
+    }
+
+    /// Stores all changes and the checkpoint atomically.
     ///
     /// # Errors
     ///
-    /// Returns any error from the underlying search library.
-    pub fn find(&self, query: &str) -> Result<HashSet<u64>, Error> {
-        let starting = |word: &str| -> Box<dyn Query> {
-            let bound = |text: &str| Bound::Included(Term::from_field_text(self.word, text));
-            Box::new(RangeQuery::new(bound(word), bound(&format!("{word}{}", char::MAX))))
+    /// Fails if a file cannot be written or a thread cannot be spawned.
+    pub fn commit(&mut self) -> Result<()> {
+        if self.pending.is_empty() && self.replaced.is_empty() && self.checkpoint == self.stored_checkpoint {
+            return Ok(());
+        }
+        self.stored_checkpoint.clone_from(&self.checkpoint);
+        let (mut writer, mut policy) = (self.writer()?, LogMergePolicy::default());
+        policy.set_max_docs_before_merge(self.merged_entries_max);
+        policy.set_min_layer_size(64);
+        writer.set_merge_policy(Box::new(policy));
+        self.replaced.drain(..).for_each(|term| _ = writer.delete_term(term));
+        for (id, Entry { attributes, tags, title, text }) in std::mem::take(&mut self.pending) {
+            let Attributes { time, created, version, payer, bytes } = attributes;
+            let mut document = TantivyDocument::new();
+            document.add_text(ID, id);
+            tags.iter().for_each(|tag| document.add_text(TAG, tag));
+            words::suffixes(&title).for_each(|suffix| document.add_text(TITLE, suffix));
+            [title, text].iter().for_each(|text| document.add_text(TEXT, text));
+            for (field, number) in (TEXT.field_id() + 1..).zip([time, created, version, payer, bytes]) {
+                document.add_u64(Field::from_field_id(field), number);
+            }
+            writer.add_document(document)?;
+        }
+        self.pending_bytes = 0;
+        let mut commit = writer.prepare_commit()?;
+        commit.set_payload(&self.to_erase.iter().fold(self.checkpoint.clone(), |all, id| all + "\n" + id));
+        commit.commit()?;
+        self.reload(writer)
+    }
+
+    /// Commits, and rewrites one segment that still holds a deleted document. Returns false if there is none.
+    ///
+    /// # Errors
+    ///
+    /// Returns the same errors as [`Self::commit`].
+    pub fn erase(&mut self) -> Result<bool> {
+        self.commit()?;
+        let mut ids = self.segments.iter().map(|it| it.reader.segment_id());
+        let Some(id) = ids.find(|id| self.to_erase.contains(&id.uuid_string())) else {
+            self.to_erase.clear();
+            return Ok(false);
         };
-        let searcher = self.reader.searcher();
-        let found = searcher
-            .search(&BooleanQuery::intersection(words(query).map(starting).collect()), &DocSetCollector)?;
-        let numbers = searcher.segment_readers().iter().map(|segment| segment.fast_fields().u64(NUMBER));
-        let numbers = numbers.collect::<Result<Vec<_>, _>>()?;
-        Ok(found
-            .into_iter()
-            .filter_map(|at| numbers.get(at.segment_ord as usize)?.first(at.doc_id))
-            .collect())
+        let mut writer = self.writer()?;
+        writer.set_merge_policy(Box::new(tantivy::indexer::NoMergePolicy));
+        writer.merge(&[id]).wait()?;
+        self.reload(writer).map(|()| true)
+    }
+
+    /// A writer owns threads and a large buffer, so it is not cached.
+    fn writer(&self) -> Result<IndexWriter> {
+        let options = IndexWriterOptions::builder().num_merge_threads(1);
+        let memory = (2 * self.pending_bytes).clamp(16 << 20, 2 * PENDING_BYTES_MAX);
+        self.index.writer_with_options(options.memory_budget_per_thread(memory).build())
+    }
+
+    fn reload(&mut self, writer: IndexWriter) -> Result<()> {
+        writer.wait_merging_threads()?;
+        self.segments = read_segments(&self.index)?;
+        self.directory.iter().try_for_each(|(path, _)| files::remove_unused(&self.index, path).map(drop))
     }
 }
 
-/// Splits text into words. Text in writing systems that do not use spaces is split into overlapping bigrams.
-pub fn words(text: &str) -> impl Iterator<Item = &str> {
-    let is_unspaced =
-        |letter: char| matches!(letter, '\u{e00}'..='\u{109f}' | '\u{2e80}'..='\u{d7ff}' | '\u{20000}'..);
-    text.split(|letter: char| !letter.is_alphanumeric()).flat_map(move |run| {
-        let mut was_unspaced = true;
-        run.char_indices().filter_map(move |(at, letter)| {
-            let begins = std::mem::replace(&mut was_unspaced, is_unspaced(letter)) || is_unspaced(letter);
-            let rest = begins.then(|| &run[at..])?;
-            let alike = rest.chars().take_while(|next| is_unspaced(*next) == is_unspaced(letter));
-            let len = alike
-                .take(if is_unspaced(letter) { 2 } else { WORD_BYTES_MAX })
-                .map(char::len_utf8)
-                .sum::<usize>();
-            Some(&rest[..rest.floor_char_boundary(len.min(WORD_BYTES_MAX))])
-        })
-    })
+fn schema() -> Schema {
+    let exact = TextFieldIndexing::default().set_tokenizer("raw").set_fieldnorms(false);
+    let words = TextFieldIndexing::default().set_tokenizer("words");
+    let [exact, words] = [exact, words.set_index_option(IndexRecordOption::WithFreqs)]
+        .map(|indexing| TextOptions::default().set_indexing_options(indexing));
+    let mut schema = Schema::builder();
+    schema.add_text_field("id", exact.clone() | STORED);
+    schema.add_text_field("tag", exact.clone());
+    schema.add_text_field("title", exact);
+    schema.add_text_field("text", words);
+    ATTRIBUTES.iter().for_each(|name| _ = schema.add_u64_field(name, FAST));
+    schema.build()
+}
+
+fn read_segments(index: &Index) -> Result<Vec<Segment>> {
+    let read = |segment| {
+        let reader = SegmentReader::open(segment)?;
+        let columns = ATTRIBUTES.iter().map(|name| reader.fast_fields().u64(name)).collect::<Result<_>>()?;
+        Ok(Segment { ids: reader.get_store_reader(1)?, reader, columns, hidden: BTreeSet::new() })
+    };
+    index.searchable_segments()?.iter().map(read).collect()
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn search_index_reflects_updated_text() {
-        let index = WordIndex::new().unwrap();
-        index
-            .update(&[(1, "old words".into()), (2, "明日東京でPDF".into()), (3, "京都と東北".into())])
-            .unwrap();
-        index.update(&[(1, "new words".into())]).unwrap();
-        for (query, wanted) in
-            [("old", None), ("words new", Some(1)), ("東京 PDF", Some(2)), ("都", Some(3)), ("", None)]
-        {
-            assert_eq!(index.find(query).unwrap(), wanted.into_iter().collect(), "{query}");
-        }
-    }
-}
+mod tests;

@@ -38,6 +38,10 @@ pub struct ServerFlags {
     #[arg(long, env = "RUSTIDOCS_JOIN", value_name = "INVITATION", requires = "data")]
     #[arg(hide_env_values = true, allow_hyphen_values = true)]
     pub join: Option<String>,
+    /// Directory for this service's search index. Default: the `index` subdirectory of --data. With
+    /// --cluster, the default is to rebuild the index in memory after each start
+    #[arg(long, env = "RUSTIDOCS_INDEX", value_name = "DIR")]
+    pub index: Option<PathBuf>,
     /// Snapshot interval for changed documents, such as 500ms, 3s or 1m
     #[arg(long, env = "RUSTIDOCS_SAVE_EVERY", value_name = "TIME", default_value = "3s")]
     pub save_every: String,
@@ -108,6 +112,9 @@ pub enum CliTask {
     Backup {
         /// The archive, such as backup.zip
         file: PathBuf,
+        /// Store only what has changed since this archive, which must stay in the same directory
+        #[arg(long, value_name = "ARCHIVE")]
+        since: Option<PathBuf>,
         /// The same storage flags that the service takes.
         #[command(flatten)]
         storage: StorageFlags,

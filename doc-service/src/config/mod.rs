@@ -9,5 +9,6 @@ pub use crate::auth::settings::{AuthFlags, AuthSettings, SECRET_FILE};
 pub use flags::{AdminTask, CliTask, EndpointFlags, ServerFlags, StorageFlags};
 pub(crate) use settings::replace_file;
 pub use settings::{
-    CertificateFiles, MACHINE_FOLDER, MachineSettings, OBJECTS_FOLDER, ServerSettings, object_store_for,
+    CertificateFiles, INDEX_FOLDER, MACHINE_FOLDER, MachineSettings, OBJECTS_FOLDER, ServerSettings,
+    object_store_for,
 };

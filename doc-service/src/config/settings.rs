@@ -24,6 +24,8 @@ pub struct ServerSettings {
     pub tls: Option<CertificateFiles>,
     /// The data directory, if the service runs its own node.
     pub data: Option<PathBuf>,
+    /// The directory for the search index. If `None`, the index is in memory.
+    pub index: Option<PathBuf>,
     /// Multi-machine settings for the data directory.
     pub machine: MachineSettings,
     /// The object store for versions and the trash. If `None`, both features are disabled.
@@ -64,6 +66,9 @@ pub struct CertificateFiles {
 /// The object store's subdirectory in the data directory.
 pub const OBJECTS_FOLDER: &str = "objects";
 
+/// The search index's subdirectory in the data directory.
+pub const INDEX_FOLDER: &str = "index";
+
 /// The subdirectory of the data directory where a machine persists its flags.
 pub const MACHINE_FOLDER: &str = "machine";
 
@@ -93,6 +98,7 @@ impl ServerSettings {
             listen,
             tls,
             objects: objects.or_else(|| data.as_deref().map(object_store_for)),
+            index: flags.index.or_else(|| data.as_ref().map(|data| data.join(INDEX_FOLDER))),
             data,
             machine: MachineSettings { name: flags.machine, invitation },
             cluster,

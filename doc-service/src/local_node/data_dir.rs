@@ -7,7 +7,7 @@ use rustidocs_runtime::fs;
 
 use super::{FOLDER, settings};
 use crate::auth::first_link::FIRST_LINK_FILE;
-use crate::config::{MACHINE_FOLDER, OBJECTS_FOLDER, SECRET_FILE};
+use crate::config::{INDEX_FOLDER, MACHINE_FOLDER, OBJECTS_FOLDER, SECRET_FILE};
 
 /// Temporary file used to probe for disk space.
 const PROBE: &str = "room.probe";
@@ -20,8 +20,19 @@ const PROBE_BYTES: usize = 1024 * 1024;
 /// that contains unrelated files, such as a home directory, is left unchanged.
 pub(super) fn prepare(data: &Path) -> io::Result<()> {
     fs::create_private_dir(&data.join(FOLDER))?;
-    let (ours, mut is_ours) =
-        ([FOLDER, MACHINE_FOLDER, settings::FILE, SECRET_FILE, FIRST_LINK_FILE, OBJECTS_FOLDER, PROBE], true);
+    let (ours, mut is_ours) = (
+        [
+            FOLDER,
+            MACHINE_FOLDER,
+            settings::FILE,
+            SECRET_FILE,
+            FIRST_LINK_FILE,
+            OBJECTS_FOLDER,
+            INDEX_FOLDER,
+            PROBE,
+        ],
+        true,
+    );
     for entry in fs::read_dir(data)? {
         let entry = entry?;
         if ours.iter().any(|name| entry.file_name() == *name) {

@@ -134,7 +134,7 @@ impl Service {
             mail: settings.auth.mail.clone().map(Mailer::new),
             notifications: Notifications::default(),
             watcher_quotas: Arc::default(),
-            finder: DocumentFinder::new(client.clone(), auth.clone()),
+            finder: DocumentFinder::new(client.clone(), auth.clone(), settings.index.clone()),
             beat,
             catalog,
             history,
@@ -239,6 +239,7 @@ impl Service {
         }
         let links = self.auth.links.list(id).await.unwrap_or_default();
         self.catalog.delete(&meta).await?;
+        self.finder.erase_deleted();
         let is_open = meta.sharing == Sharing::open() && meta.shared_folders.is_empty();
         let sharing = (!is_open).then(|| sharing_id(&meta));
         self.auth.revocations.add(links.into_iter().map(|link| link.id).chain(sharing).collect()).await;

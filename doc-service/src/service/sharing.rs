@@ -14,6 +14,7 @@ use crate::auth::revocations::sharing_id;
 use crate::auth::{AccessRole, Claims};
 use crate::runtime::announce::PermissionChange;
 use crate::store::catalog::{CatalogError, Meta, Sharing, new_sharing_version, normalize_folder};
+use crate::store::search::Tag;
 
 /// Number of a folder's documents that are updated concurrently.
 const BATCH_DOCUMENTS: usize = 64;
@@ -30,14 +31,14 @@ impl Service {
         Ok(meta)
     }
 
-    /// Applies `change` to each matching document in the default workspace.
+    /// Applies `change` to each document in the default workspace that a member owns or pays for.
     ///
     /// # Errors
     ///
     /// Fails if a cluster request fails. Some documents may already have been changed.
-    pub async fn change_documents(
+    pub async fn change_documents_of(
         &self,
-        is_wanted: impl Fn(&Meta) -> bool,
+        member: &str,
         change: impl Fn(&mut Meta),
     ) -> Result<(), CatalogError> {
         let changed = |old: Meta| {
@@ -45,7 +46,8 @@ impl Service {
             change(&mut new);
             (old, new)
         };
-        let documents = self.finder.documents(DEFAULT_WORKSPACE, is_wanted).await?;
+        let is_wanted = |meta: &Meta| meta.sharing.owner == member || meta.charged_to == member;
+        let documents = self.finder.documents(&[Tag::Owner(member), Tag::Payer(member)], is_wanted).await?;
         self.store_all(documents.into_iter().map(changed).collect()).await
     }
 
@@ -55,12 +57,10 @@ impl Service {
     ///
     /// Fails if a cluster request fails. Some documents may already have been released.
     pub async fn release_quarantine(&self) -> Result<(), CatalogError> {
-        // The cache does not notice the flag, because a repair does not update the document list.
-        let mut changes = Vec::new();
-        for meta in self.finder.documents(DEFAULT_WORKSPACE, |_| true).await? {
-            changes.extend(meta.quarantined.then(|| (meta.clone(), Meta { quarantined: false, ..meta })));
-        }
-        self.store_all(changes).await
+        // This reads all documents, because a repair sets the flag without updating the document list.
+        let documents = self.finder.documents(&[], |meta| meta.quarantined).await?.into_iter();
+        self.store_all(documents.map(|meta| (meta.clone(), Meta { quarantined: false, ..meta })).collect())
+            .await
     }
 
     /// Returns a document as it would be in this folder, with the permissions that it would inherit.
@@ -192,7 +192,7 @@ impl Service {
     }
 
     async fn documents_in(&self, path: &str) -> Result<Vec<Meta>, CatalogError> {
-        self.finder.documents(DEFAULT_WORKSPACE, |meta| is_in_folder(&meta.folder, path)).await
+        self.finder.documents(&[Tag::Folder(path)], |meta| is_in_folder(&meta.folder, path)).await
     }
 
     async fn change_folders<T>(

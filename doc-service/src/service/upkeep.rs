@@ -41,6 +41,7 @@ impl Service {
             never = self.sync_revocations() => never,
             never = self.track_budgets() => never,
             never = self.maintain_audit_log() => never,
+            never = self.finder.run() => never,
             never = mail => never,
         }
     }
@@ -64,11 +65,8 @@ impl Service {
         // Reserve first, so that concurrent requests see each other.
         let reservation = usage.reserve_storage(bytes as u64);
         // For an empty document, the periodic count is good enough.
-        if bytes > 0 {
-            self.count_storage(owner, false).await?;
-        }
-        if usage.is_storage_exceeded() {
-            self.count_storage(owner, true).await?;
+        if bytes > 0 || usage.is_storage_exceeded() {
+            self.count_storage(owner).await?;
         }
         match usage.is_storage_exceeded() {
             true => Err(CatalogError::OverBudget("storage", usage.budget.lock().storage_mib)),
@@ -81,8 +79,8 @@ impl Service {
     /// # Errors
     ///
     /// Fails if a cluster request fails.
-    pub async fn count_storage(&self, owner: &str, is_exact: bool) -> Result<u64, CatalogError> {
-        let stored = self.finder.storage_by_owner(is_exact).await?.get(owner).copied().unwrap_or(0);
+    pub async fn count_storage(&self, owner: &str) -> Result<u64, CatalogError> {
+        let stored = self.finder.stored_bytes(&[owner.to_owned()]).await?.pop().unwrap_or(0);
         self.memory.owners.get(owner).stored.store(stored, Ordering::Relaxed);
         Ok(stored)
     }
@@ -108,10 +106,8 @@ impl Service {
                 let members = self.load_budgets().await?;
                 is_upgraded = is_upgraded || self.catalog.upgrade_documents().await.is_ok();
                 if !members.is_empty() {
-                    let sizes = self.finder.storage_by_owner(false).await?;
-                    for id in members {
-                        let stored = sizes.get(&id).copied().unwrap_or(0);
-                        self.memory.owners.get(&id).stored.store(stored, Ordering::Relaxed);
+                    for (id, stored) in members.iter().zip(self.finder.stored_bytes(&members).await?) {
+                        self.memory.owners.get(id).stored.store(stored, Ordering::Relaxed);
                     }
                 }
                 Ok::<_, CatalogError>(())

@@ -43,6 +43,7 @@ fn settings(world: &World) -> ServerSettings {
         tls: None,
         listen: ([0, 0, 0, 0], SERVICE_PORT).into(),
         data: None,
+        index: None,
         machine: Default::default(),
         cluster: cluster(world),
         save_every: SAVE_EVERY,

@@ -3,16 +3,19 @@
 //! | name | content |
 //! |---|---|
 //! | `backup.json` | its version and time, the members, and each document with its links |
-//! | `documents/N/state.yjs` | a document, as one Yjs v1 update |
+//! | `documents/N/state.yjs` | a document, as one Yjs v1 update, unless it is identical to a file in `objects` |
 //! | `documents/N/comments.json` | its threads, if any |
 //! | `documents/N/TITLE.md`, `.xlsx` | a human-readable copy |
 //! | `objects/…` | the object store: versions and the trash |
+//! | `chain.json` | the earlier archives, and which of them holds each document and object |
 //! | `audit.json`, `secret` | the human-readable audit log; the data directory's secret |
 //!
 //! # Layout
 //!
 //! - `save`: writes an archive. `restore`: restores data from an archive.
+//! - `chain`: links an incremental backup to the earlier ones.
 
+mod chain;
 mod restore;
 mod save;
 
@@ -36,14 +39,14 @@ const CONTENTS: &str = "backup.json";
 const OBJECTS: &str = "objects/";
 const SECRET: &str = "secret";
 
-/// Archive format version.
-const VERSION: u32 = 1;
+/// Archive format version. Version 1 has no chain.
+const VERSION: u32 = 2;
 
 /// A backup or restore operation.
 #[derive(Debug)]
 pub enum BackupTask {
-    /// Writes a backup to the given file.
-    Backup(PathBuf),
+    /// Writes a backup to the given file, optionally with only the changes since another backup.
+    Backup(PathBuf, Option<PathBuf>),
     /// Restores either the whole archive or a single document from it.
     Restore(PathBuf, Option<DocumentId>),
 }
@@ -67,6 +70,9 @@ struct ArchivedDocument {
     /// The path of the document's comment threads in the archive.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     comments: Option<String>,
+    /// The position of its archive in the chain.
+    #[serde(skip)]
+    archive: usize,
 }
 
 /// Counts the items that failed. A failure does not stop the remaining items from being processed.
@@ -81,7 +87,7 @@ impl BackupTask {
     /// Fails if the directory to back up has no documents, or the archive to restore is missing.
     pub fn check_data_dir(&self, data: &Path) -> Result<(), Failure> {
         let needed = match self {
-            BackupTask::Backup(_) => &data.join("cluster"),
+            BackupTask::Backup(..) => &data.join("cluster"),
             BackupTask::Restore(file, _) => file,
         };
         Ok(fs::metadata(needed).map(drop).map_err(|error| format!("{}: {error}", needed.display()))?)
@@ -109,13 +115,15 @@ impl BackupTask {
             (None, None) => println!("Skipping version history and trash because --objects is not set."),
         }
         match self {
-            BackupTask::Backup(file) => save::save(service, file, data, &mut faults).await?,
+            BackupTask::Backup(file, since) => {
+                save::save(service, file, since.as_deref(), data, &mut faults).await?
+            }
             BackupTask::Restore(file, only) => {
                 restore::restore(service, file, only.as_ref(), data, &mut faults).await?
             }
         }
         if faults.0 == 0 {
-            if let BackupTask::Backup(_) = self {
+            if let BackupTask::Backup(..) = self {
                 let note = Command::new("SET").key(LAST_BACKUP_KEY).arg(now_ms().to_string());
                 // The backup is complete even if this step fails, for example because the cluster's disk is
                 // full.

@@ -3,7 +3,7 @@
 //! items.
 
 use std::collections::BTreeSet;
-use std::io::Read;
+use std::io::{BufReader, Read};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -17,6 +17,7 @@ use shared::limits::HISTORY_READ_BYTES_MAX;
 use shared::names::DocumentId;
 use zip::ZipArchive;
 
+use super::chain::{CHAIN, Chain};
 use super::{ArchivedDocument, CONTENTS, ErrorCount, Manifest, OBJECTS, SECRET, VERSION};
 use crate::auth::members::Team;
 use crate::auth::{Claims, Identity, links};
@@ -34,10 +35,17 @@ use crate::store::history::versions::{Marker, RevertedEdits};
 
 struct Restorer {
     replicas: Replicas,
-    zip: ZipArchive<File>,
+    /// The archives, oldest first.
+    archives: Vec<OpenArchive>,
     claims: Claims,
     /// The backup time in Unix milliseconds, and its version name.
     time: (u64, String),
+}
+
+struct OpenArchive {
+    zip: ZipArchive<File>,
+    /// The objects to restore from this archive.
+    objects: Vec<String>,
 }
 
 pub(super) async fn restore(
@@ -47,17 +55,7 @@ pub(super) async fn restore(
     data: Option<&Path>,
     faults: &mut ErrorCount,
 ) -> Result<(), Failure> {
-    let open = || {
-        let mut zip = ZipArchive::new(File::open(file)?)?;
-        Ok::<(Manifest, _), Failure>((serde_json::from_slice(&read(&mut zip, CONTENTS)?)?, zip))
-    };
-    let (mut contents, zip) =
-        open().map_err(|why| format!("{} is not a readable backup: {why}", file.display()))?;
-    if contents.version != VERSION {
-        return Err(
-            format!("backup format version {} requires a newer rustidocs-server", contents.version).into()
-        );
-    }
+    let (mut contents, archives) = open_chain(file)?;
     contents.documents.retain(|it| only.is_none_or(|only| *only == it.meta.id));
     if let Some(only) = only.filter(|_| contents.documents.is_empty()) {
         return Err(format!("document {only} not found in the backup").into());
@@ -67,7 +65,7 @@ pub(super) async fn restore(
     let identity = Some(Identity { name: Some("Backup".to_owned()), id: None });
     let claims = Claims { identity, from: "command line".to_owned(), ..Claims::unrestricted() };
     let (replicas, time) = (Replicas::new(service.clone()), (contents.time, format!("Backup from {made}")));
-    let mut restoring = Restorer { replicas, zip, claims, time };
+    let mut restoring = Restorer { replicas, archives, claims, time };
     if let Some(history) = &service.history {
         history.store.check_marker().await?;
     }
@@ -97,6 +95,44 @@ pub(super) async fn restore(
     service.auth.wait_saved().await;
     println!("Restored {count} documents to their state at {made}.");
     Ok(())
+}
+
+/// Opens an archive and the earlier ones that it depends on. The manifest lists the documents from all.
+fn open_chain(file: &Path) -> Result<(Manifest, Vec<OpenArchive>), Failure> {
+    let open =
+        |file: &Path| open(file).map_err(|why| format!("{} is not a readable backup: {why}", file.display()));
+    let ((mut contents, chain, last), mut archives) = (open(file)?, Vec::new());
+    chain.check_earlier(file)?;
+    for (at, (name, _)) in chain.earlier.iter().enumerate() {
+        let (Manifest { mut documents, .. }, then, mut archive) = open(&file.with_file_name(name))?;
+        let is_here = |item: Option<&(u64, usize)>| item.is_some_and(|(_, held_by)| *held_by == at);
+        documents.retain(|it| is_here(chain.documents.get(it.meta.id.as_str())));
+        let folders: BTreeSet<_> =
+            documents.iter().map(|it| history::history_dir(it.meta.id.as_str(), it.meta.created)).collect();
+        archive.objects.retain(|name| match then.objects.contains_key(name) {
+            true => is_here(chain.objects.get(name)),
+            // History that was still in the cluster belongs to its document.
+            false => name.rsplit_once('/').is_some_and(|(folder, _)| folders.contains(folder)),
+        });
+        contents.documents.extend(documents);
+        archives.push(archive);
+    }
+    archives.push(last);
+    Ok((contents, archives))
+}
+
+fn open(file: &Path) -> Result<(Manifest, Chain, OpenArchive), Failure> {
+    let mut zip = ZipArchive::new(File::open(file)?)?;
+    let mut contents: Manifest = serde_json::from_reader(BufReader::new(zip.by_name(CONTENTS)?))?;
+    let chain = match contents.version {
+        1 => Chain::default(),
+        VERSION => serde_json::from_reader(BufReader::new(zip.by_name(CHAIN)?))?,
+        other => return Err(format!("format version {other} requires a newer rustidocs-server").into()),
+    };
+    contents.documents.iter_mut().for_each(|it| it.archive = chain.earlier.len());
+    let objects =
+        zip.file_names().flatten().filter_map(|it| Some(it.strip_prefix(OBJECTS)?.to_owned())).collect();
+    Ok((contents, chain, OpenArchive { zip, objects }))
 }
 
 impl Restorer {
@@ -132,7 +168,9 @@ impl Restorer {
     }
 
     fn restore_secret(&mut self, file: &Path) -> Result<(), Failure> {
-        let Ok(archived) = read(&mut self.zip, SECRET) else { return Ok(()) };
+        let Some(Ok(archived)) = self.archives.last_mut().map(|it| read(&mut it.zip, SECRET)) else {
+            return Ok(());
+        };
         match fs::read(file) {
             Ok(known) if known == archived => {}
             Ok(_) => println!(
@@ -147,9 +185,10 @@ impl Restorer {
     /// case, the content is restored into the new document, which keeps its own history.
     async fn restore_document(
         &mut self,
-        ArchivedDocument { meta, links, state, comments }: &ArchivedDocument,
+        ArchivedDocument { meta, links, state, comments, archive }: &ArchivedDocument,
     ) -> Result<bool, Failure> {
-        let (update, service, id) = (read(&mut self.zip, state)?, self.replicas.service(), &meta.id);
+        let zip = &mut self.archives.get_mut(*archive).ok_or("its archive is missing")?.zip;
+        let (update, service, id) = (read(zip, state)?, self.replicas.service(), &meta.id);
         let (found, mut marker) =
             (service.catalog.find(id).await?, Marker { author: self.claims.author(), ..Marker::default() });
         let (mut is_same, revocations) = (true, &service.auth.revocations);
@@ -226,7 +265,7 @@ impl Restorer {
             }
         }
         if let Some(name) = comments {
-            let json = read(&mut self.zip, name)?;
+            let json = read(zip, name)?;
             Comments::for_document(&service.client, id).import(&service.info(id).await?, &json).await?;
         }
         versions::create_version(
@@ -241,15 +280,11 @@ impl Restorer {
     /// Restores objects in the selected directories that are missing or corrupt in the store.
     async fn restore_objects(&mut self, is_wanted: impl Fn(&str) -> bool) -> Result<(), Failure> {
         let Some(history) = self.replicas.service().history.clone() else { return Ok(()) };
-        let names: Vec<String> = self
-            .zip
-            .file_names()
-            .flatten()
-            .filter_map(|it| Some(it.strip_prefix(OBJECTS)?.to_owned()))
-            .collect();
-        for name in names.iter().filter(|it| it.rsplit_once('/').is_some_and(|(it, _)| is_wanted(it))) {
-            if !matches!(history.store.get(name).await, Ok(Some(_))) {
-                history.store.put(name, read(&mut self.zip, &format!("{OBJECTS}{name}"))?).await?;
+        for OpenArchive { zip, objects } in self.archives.iter_mut().rev() {
+            for name in objects.iter().filter(|it| it.rsplit_once('/').is_some_and(|(it, _)| is_wanted(it))) {
+                if !matches!(history.store.get(name).await, Ok(Some(_))) {
+                    history.store.put(name, read(zip, &format!("{OBJECTS}{name}"))?).await?;
+                }
             }
         }
         Ok(())

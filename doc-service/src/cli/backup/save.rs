@@ -1,44 +1,68 @@
 //! Writes a backup archive. Each document is saved as a consistent snapshot, so users can keep editing during
 //! the backup.
 
-use std::collections::BTreeSet;
-use std::io::Write;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{BufWriter, Seek};
 use std::path::{Path, PathBuf};
 
+use bytes::Bytes;
+use futures_util::future::join_all;
 use rustidocs_catalog::Catalog;
 use rustidocs_document::DocumentKind;
 use rustidocs_document::history::schema::TrashedDocument;
 use rustidocs_files::Format;
 use rustidocs_runtime::client::Command;
-use rustidocs_runtime::client::document::LogId;
+use rustidocs_runtime::client::document::{CatchUp, DocumentClient, LogId};
 use rustidocs_runtime::fs::{self, File};
+use rustidocs_runtime::rng;
 use rustidocs_runtime::time::now_ms;
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
+use shared::slot::Slot;
 use zip::ZipWriter;
-use zip::write::SimpleFileOptions;
+use zip::write::{PreparedZipFile, SimpleFileOptions};
 
+use super::chain::{self, CHAIN, Chain, UNKNOWN};
 use super::{ArchivedDocument, CONTENTS, ErrorCount, Manifest, OBJECTS, SECRET, VERSION};
-use crate::auth::Claims;
 use crate::config::SECRET_FILE;
 use crate::replica::calls::call::Body;
 use crate::replica::calls::reads;
+use crate::room::save::{external_write, load};
 use crate::runtime::fetch::Failure;
 use crate::service::Service;
 use crate::store::audit::{self, AuditFilter};
-use crate::store::catalog::CatalogError;
+use crate::store::catalog::{CatalogError, MetaLookup};
 use crate::store::comments::Comments;
 use crate::store::history::archive::{HistoryProgress, PROGRESS_FIELD};
 use crate::store::history::erasure::REVOKED;
-use crate::store::history::{DOCUMENTS, HistoryStore, history_dir, last_missing, trash};
+use crate::store::history::{DOCUMENTS, HistoryStore, digest, history_dir, last_missing, trash};
+use crate::store::memory::run_or_offload;
 
 /// Maximum title length in a file name, in characters.
 const NAME_CHARS_MAX: usize = 60;
 
 const MISSING: &str = "it is missing from the object store: restore it from an earlier backup";
 
-struct Archive {
-    zip: ZipWriter<File>,
+/// Number of documents that are read concurrently.
+const DOCUMENTS_AT_ONCE: usize = 16;
+
+struct Archive<'s> {
+    service: &'s Service,
+    faults: &'s mut ErrorCount,
+    zip: ZipWriter<BufWriter<File>>,
     names: BTreeSet<String>,
+    chain: Chain,
+    documents: Vec<ArchivedDocument>,
+    histories: Vec<ExpectedHistory>,
+}
+
+/// A document as read from the cluster.
+struct StoredDocument {
+    archived: ArchivedDocument,
+    content: CatchUp,
+    threads: Option<Vec<u8>>,
+    /// The parts of its history that are not in the object store yet, and the end of that history.
+    objects: Vec<(String, Bytes)>,
+    history_end: Option<LogId>,
 }
 
 /// A history that the archive must contain. See [`last_missing`] for `end` and `archived`.
@@ -56,37 +80,34 @@ struct ExpectedHistory {
 pub(super) async fn save(
     service: &Service,
     file: &Path,
+    since: Option<&Path>,
     data: Option<&Path>,
     faults: &mut ErrorCount,
 ) -> Result<(), Failure> {
+    let read = |path| Chain::ending_with(path).map_err(|why| format!("--since {}: {why}", path.display()));
+    let previous = since.map(read).transpose()?.unwrap_or_default();
+    previous.check_earlier(file)?;
     let unfinished = PathBuf::from(format!("{}.part", file.display()));
     let created = File::create(&unfinished).map_err(|error| format!("{}: {error}", file.display()))?;
-    let (mut archive, time) = (Archive { zip: ZipWriter::new(created), names: BTreeSet::new() }, now_ms());
-    let (mut documents, mut histories) = (Vec::new(), Vec::new());
-    for (number, id) in all_document_ids(service, faults).await?.iter().enumerate() {
-        let read = match document(service, id, number + 1, &mut histories).await {
-            // Deleted concurrently.
-            Err(CatalogError::Unknown(_)) => continue,
-            read => read,
-        };
-        if let Some((archived, files)) = faults.record(format_args!("document {id}"), read) {
-            files.iter().try_for_each(|(name, bytes)| archive.add(name, bytes))?;
-            documents.push(archived);
-        }
-    }
+    let (time, zip) = (now_ms(), ZipWriter::new(BufWriter::new(created)));
+    let (names, documents, histories) = Default::default();
+    let chain =
+        Chain { time, earlier: previous.earlier, documents: previous.documents, objects: BTreeMap::new() };
+    let mut archive = Archive { service, faults, zip, names, chain, documents, histories };
+    archive.add_changed_documents().await?;
     // Back up objects after the documents, because parts of a document's history may move from the cluster to
     // the object store in the meantime.
     if let Some(history) = &service.history {
-        save_objects(history, &mut archive, histories, faults).await?;
+        save_objects(history, &mut archive, previous.objects).await?;
     }
     let (mut entries, mut before, all) = (Vec::new(), None, AuditFilter::default());
-    while let Some((page, next)) = faults.record(
+    while let Some((page, next)) = archive.faults.record(
         "the audit log",
         audit::search(&service.client, service.history.as_deref(), &all, before).await,
     ) {
         entries.extend(page);
         before = next;
-        if next.is_none() {
+        if next.is_none_or(|next| next.ms < previous.time) {
             break;
         }
     }
@@ -94,10 +115,13 @@ pub(super) async fn save(
     if let Some(secret) = data.and_then(|data| fs::read(data.join(SECRET_FILE)).ok()) {
         archive.add(SECRET, &secret)?;
     }
-    let team = faults.record("the member list", service.auth.members.team().await).unwrap_or_default();
+    let team =
+        archive.faults.record("the member list", service.auth.members.team().await).unwrap_or_default();
+    let documents = std::mem::take(&mut archive.documents);
     let contents = Manifest { version: VERSION, time, members: team.fields(), documents };
-    archive.add(CONTENTS, &serde_json::to_vec_pretty(&contents)?)?;
-    archive.zip.finish()?.sync_all()?;
+    archive.add(CONTENTS, &serde_json::to_vec(&contents)?)?;
+    let unchanged = archive.chain.documents.len() - contents.documents.len();
+    archive.finish()?;
     if faults.0 > 0 && fs::metadata(file).is_ok() {
         println!("Kept the existing {}. The incomplete backup is {}.", file.display(), unfinished.display());
         return Ok(());
@@ -110,19 +134,21 @@ pub(super) async fn save(
         contents.documents.len(),
         team.accounts.len()
     );
+    if since.is_some() {
+        println!("{unchanged} unchanged documents are in the earlier backups.");
+    }
     Ok(())
 }
 
-/// Adds the object store, and verifies that the archive has every part of these histories and of the
-/// trash, and every image.
+/// Adds the objects that differ from the `previous` ones. Verifies that the backup has every part of the
+/// expected histories and of the trash, and every image.
 async fn save_objects(
     history: &HistoryStore,
-    archive: &mut Archive,
-    mut histories: Vec<ExpectedHistory>,
-    faults: &mut ErrorCount,
+    archive: &mut Archive<'_>,
+    mut previous: BTreeMap<String, (u64, usize)>,
 ) -> Result<(), Failure> {
     let store = &history.store;
-    let Some(marked_ms) = faults.record("the object store", store.check_marker().await) else {
+    let Some(marked_ms) = archive.faults.record("the object store", store.check_marker().await) else {
         return Ok(());
     };
     let read_inventory = async || match store.inventory() {
@@ -130,28 +156,52 @@ async fn save_objects(
         None => Ok(Vec::new()),
     };
     let expected: BTreeSet<String> =
-        faults.record("the list of objects", read_inventory().await).into_iter().flatten().collect();
+        archive.faults.record("the list of objects", read_inventory().await).into_iter().flatten().collect();
     // The trash comes first, because a trash entry is written after the history that it refers to.
     for folder in [trash::FOLDER, DOCUMENTS, REVOKED, audit::FOLDER] {
-        for name in faults.record("the object store", store.list(folder).await).unwrap_or_default() {
-            let name = format!("{folder}/{name}");
-            let Some(bytes) = faults.record(&name, store.get(&name).await).flatten() else { continue };
+        let listed = archive.faults.record("the object store", store.list_with_details(folder).await);
+        for (name, size, time) in listed.unwrap_or_default() {
+            let (name, digest) = (format!("{folder}/{name}"), time ^ size.rotate_left(40));
+            if let Some(held) = previous.remove(&name).filter(|(known, _)| *known == digest) {
+                archive.names.insert(format!("{OBJECTS}{name}"));
+                archive.chain.objects.insert(name.clone(), held);
+                if folder != trash::FOLDER {
+                    continue;
+                }
+            }
+            let Some(bytes) = archive.faults.record(&name, store.get(&name).await).flatten() else {
+                continue;
+            };
             archive.add(&format!("{OBJECTS}{name}"), &bytes)?;
+            archive.chain.objects.entry(name.clone()).or_insert((digest, archive.chain.earlier.len()));
             if folder == trash::FOLDER
                 && let Ok(TrashedDocument { id, created, version, .. }) = serde_json::from_slice(&bytes)
                 && let Ok(end) = version.parse()
             {
-                histories.push(ExpectedHistory { id, created, end, archived: None, trash_entry: Some(name) });
+                archive.histories.push(ExpectedHistory {
+                    id,
+                    created,
+                    end,
+                    archived: None,
+                    trash_entry: Some(name),
+                });
             }
         }
     }
+    // If an unchanged document has lost an object, its history must be verified again.
+    let lost: BTreeSet<_> = previous.keys().filter_map(|name| name.split(['/', '-']).nth(1)).collect();
+    let Chain { earlier, documents, .. } = &archive.chain;
+    let unchanged = documents.iter().filter(|(_, (_, at))| !lost.is_empty() && *at < earlier.len());
+    let affected = unchanged.filter(|(id, _)| lost.contains(&*digest(id))).flat_map(|(id, _)| id.parse());
+    archive.add_documents(affected.collect()).await?;
     // Objects that were added or deleted during the backup are not on both lists.
-    for name in faults.record("the list of objects", read_inventory().await).unwrap_or_default() {
+    for name in archive.faults.record("the list of objects", read_inventory().await).unwrap_or_default() {
         if expected.contains(&name) && !archive.names.contains(&format!("{OBJECTS}{name}")) {
-            faults.record(&name, Err::<(), _>(MISSING));
+            archive.faults.record(&name, Err::<(), _>(MISSING));
         }
     }
-    for ExpectedHistory { id, created, end, archived, trash_entry } in histories {
+    for ExpectedHistory { id, created, end, archived, trash_entry } in std::mem::take(&mut archive.histories)
+    {
         let folder = format!("{OBJECTS}{}/", history_dir(&id, created));
         let names = archive.names.range(folder.clone()..).map_while(|name| name.strip_prefix(&folder));
         // Writing the marker accepts all earlier losses. Otherwise, no backup could ever succeed again.
@@ -161,68 +211,135 @@ async fn save_objects(
             None => false,
         };
         if is_incomplete && !is_purged {
-            faults.record(format_args!("part of the history of document {id}"), Err::<(), _>(MISSING));
+            archive
+                .faults
+                .record(format_args!("part of the history of document {id}"), Err::<(), _>(MISSING));
         }
     }
     Ok(())
 }
 
-/// Finds the documents in all workspaces, including documents that have never been saved.
-async fn all_document_ids(
-    service: &Service,
-    faults: &mut ErrorCount,
-) -> Result<BTreeSet<DocumentId>, Failure> {
-    // The scan may miss a document whose slot is migrating, so also read the catalog.
-    let listed = Catalog::new(service.client.clone()).ids(DEFAULT_WORKSPACE, 0, usize::MAX).await;
-    let keys = faults
-        .record("all documents outside the default workspace", service.client.scan("doc:{*}*").all().await);
-    let id =
-        |key: &[u8]| std::str::from_utf8(key).ok()?.strip_prefix("doc:{")?.split_once('}')?.0.parse().ok();
-    let scanned: Vec<DocumentId> = keys.iter().flatten().filter_map(|key| id(key)).collect();
-    Ok(scanned.into_iter().chain(listed?).collect())
+/// Finds the documents in all workspaces, including those that have never been saved, and their digests.
+async fn all_documents(service: &Service, faults: &mut ErrorCount) -> Result<BTreeMap<String, u64>, Failure> {
+    // A scan may miss a document whose slot is migrating, so also read the catalog.
+    let listed = Catalog::new(service.client.clone()).ids(DEFAULT_WORKSPACE, 0, usize::MAX).await?;
+    let mut found = match chain::digests(&service.client, &Slot::all().map(Slot::number).collect()).await {
+        Ok(digests) => digests,
+        Err(why) => {
+            println!("Reading all documents, because the cluster cannot report what has changed: {why}");
+            let keys = service.client.scan("doc:{*}*").all().await;
+            let keys = faults.record("all documents outside the default workspace", keys);
+            let id =
+                |key| Some(str::from_utf8(key).ok()?.strip_prefix("doc:{")?.split_once('}')?.0.to_owned());
+            keys.iter().flatten().filter_map(|key| Some((id(key)?, UNKNOWN))).collect()
+        }
+    };
+    listed.iter().for_each(|id| _ = found.entry(id.to_string()).or_insert(UNKNOWN));
+    Ok(found)
 }
 
-/// Returns a document along with the files to add to the archive, and adds its history to `histories`.
-async fn document(
-    service: &Service,
-    id: &DocumentId,
-    number: usize,
-    histories: &mut Vec<ExpectedHistory>,
-) -> Result<(ArchivedDocument, Vec<(String, Vec<u8>)>), CatalogError> {
-    let (meta, content) = (service.info(id).await?, service.export(id, Ok).await?);
-    let (state, links) = (format!("documents/{number}/state.yjs"), service.auth.links.list(id).await?);
-    let mut files = vec![(state.clone(), content.update.to_vec())];
+async fn read_document(service: &Service, id: &DocumentId) -> Result<StoredDocument, CatalogError> {
+    let meta = match external_write::ingest(&service.catalog, &service.memory, id).await? {
+        MetaLookup::Document(meta) => meta,
+        _ => service.info(id).await?,
+    };
+    let progress = service.client.call(Command::new("HGET").key(id.meta_key()).arg(PROGRESS_FIELD)).await?;
+    let content = DocumentClient::new(&service.client, id).load().await?;
+    // This does not use the object store, so the content is backed up even if the store is unavailable.
+    let objects = match &service.history {
+        Some(history) => history.pending_objects(&meta, content.clone()).await?,
+        None => Vec::new(),
+    };
     let threads = Comments::for_document(&service.client, id).export().await?;
-    let comments = threads.is_some().then(|| format!("documents/{number}/comments.json"));
-    files.extend(comments.clone().zip(threads));
-    if let Some(history) = &service.history {
-        let progress =
-            service.client.call(Command::new("HGET").key(id.meta_key()).arg(PROGRESS_FIELD)).await?;
-        // This does not use the object store, so the content is backed up even if the store is unavailable.
-        let (objects, end) = history.pending_objects(&meta).await?;
-        files.extend(objects.into_iter().map(|(name, it)| (format!("{OBJECTS}{name}"), it.to_vec())));
-        let (id, archived) = (id.to_string(), progress.as_str().and_then(HistoryProgress::end));
-        histories.push(ExpectedHistory { id, created: meta.created, end, archived, trash_entry: None });
-    }
-    let (format, ending) =
-        if meta.kind == DocumentKind::Sheet { (Format::Xlsx, "xlsx") } else { (Format::Markdown, "md") };
-    let plain =
-        |letter: char| if letter.is_alphanumeric() || " -_,()".contains(letter) { letter } else { '_' };
-    let name: String = meta.title.chars().take(NAME_CHARS_MAX).map(plain).collect();
-    match reads::export(service, &Claims::unrestricted(), content, vec![format], None).await {
-        Ok(Body::Content(_, bytes, _)) => files.push((format!("documents/{number}/{name}.{ending}"), bytes)),
-        Ok(_) => {}
-        Err(why) => println!("Could not export a readable copy of document {id}: {why}"),
-    }
-    Ok((ArchivedDocument { meta, links, state, comments }, files))
+    let links = service.auth.links.list(id).await?;
+    let archived = ArchivedDocument { meta, links, state: String::new(), comments: None, archive: 0 };
+    let history_end = progress.as_str().and_then(HistoryProgress::end);
+    Ok(StoredDocument { archived, content, threads, objects, history_end })
 }
 
-impl Archive {
-    fn add(&mut self, name: &str, bytes: &[u8]) -> Result<(), Failure> {
-        if self.names.insert(name.to_owned()) {
-            self.zip.start_file(name, SimpleFileOptions::default().unix_permissions(0o600))?;
-            self.zip.write_all(bytes)?;
+impl Archive<'_> {
+    async fn add_changed_documents(&mut self) -> Result<(), Failure> {
+        let (before, held) = (all_documents(self.service, self.faults).await?, &self.chain.documents);
+        let is_same = |id, digest| digest != UNKNOWN && held.get(id).is_some_and(|it| it.0 == digest);
+        let changed = before.iter().filter(|(id, digest)| !is_same(*id, **digest)).map(|(id, _)| id);
+        // A document only counts as deleted once its own node says so.
+        let missing = held.keys().filter(|id| !before.contains_key(*id));
+        self.add_documents(changed.chain(missing).flat_map(|id| id.parse()).collect()).await?;
+        // A digest only describes what was archived if the document did not change in the meantime.
+        let slots = self.documents.iter().map(|it| it.meta.id.slot().number()).collect();
+        let after = chain::digests(&self.service.client, &slots).await.unwrap_or_default();
+        for id in self.documents.iter().map(|it| it.meta.id.as_str()) {
+            if let Some(digest) = before.get(id).filter(|digest| after.get(id) == Some(digest)) {
+                self.chain.documents.insert(id.to_owned(), (*digest, self.chain.earlier.len()));
+            }
         }
         Ok(())
+    }
+
+    async fn add_documents(&mut self, ids: Vec<DocumentId>) -> Result<(), Failure> {
+        for ids in ids.chunks(DOCUMENTS_AT_ONCE) {
+            let read = join_all(ids.iter().map(|id| read_document(self.service, id))).await;
+            for (id, read) in ids.iter().zip(read) {
+                self.chain.documents.remove(id.as_str());
+                if !matches!(read, Err(CatalogError::Unknown(_)))
+                    && let Some(document) = self.faults.record(format_args!("document {id}"), read)
+                {
+                    self.add_document(document).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn add_document(&mut self, stored: StoredDocument) -> Result<(), Failure> {
+        let StoredDocument { archived, content, threads, objects, history_end } = stored;
+        let (meta, id, end) = (&archived.meta, archived.meta.id.to_string(), content.position);
+        let content = load::encode(&self.service.memory, meta.options(), content).await;
+        let Some(content) = self.faults.record(format_args!("document {id}"), content) else { return Ok(()) };
+        let folder = format!("documents/{}", self.documents.len() + 1);
+        objects.iter().try_for_each(|(name, bytes)| self.add(&format!("{OBJECTS}{name}"), bytes))?;
+        let state = match objects.iter().find(|(_, bytes)| *bytes == content.update) {
+            Some((name, _)) if !self.chain.objects.contains_key(name) => format!("{OBJECTS}{name}"),
+            _ => format!("{folder}/state.yjs"),
+        };
+        self.add(&state, &content.update)?;
+        let comments = threads.is_some().then(|| format!("{folder}/comments.json"));
+        comments.iter().zip(threads).try_for_each(|(name, json)| self.add(name, &json))?;
+        let (format, ending) =
+            if meta.kind == DocumentKind::Sheet { (Format::Xlsx, "xlsx") } else { (Format::Markdown, "md") };
+        let plain =
+            |letter: char| if letter.is_alphanumeric() || " -_,()".contains(letter) { letter } else { '_' };
+        let name: String = meta.title.chars().take(NAME_CHARS_MAX).map(plain).collect();
+        let weight = if format == Format::Xlsx { usize::MAX } else { content.weight };
+        let exported = run_or_offload(weight, move || reads::export_encoded(&content, &[format], None)).await;
+        match exported.unwrap_or_else(|error| Err(error.into())) {
+            Ok(Body::Content(_, bytes, _)) => self.add(&format!("{folder}/{name}.{ending}"), &bytes)?,
+            Ok(_) => {}
+            Err(why) => println!("Could not export a readable copy of document {id}: {why}"),
+        }
+        self.chain.documents.insert(id.clone(), (UNKNOWN, self.chain.earlier.len()));
+        let created = meta.created;
+        self.histories.push(ExpectedHistory { id, created, end, archived: history_end, trash_entry: None });
+        self.documents.push(ArchivedDocument { state, comments, ..archived });
+        Ok(())
+    }
+
+    fn add(&mut self, name: &str, bytes: &[u8]) -> Result<(), Failure> {
+        if self.names.insert(name.to_owned()) {
+            let options = SimpleFileOptions::default().unix_permissions(0o600).compression_level(Some(1));
+            self.zip.add_prepared_file(PreparedZipFile::from_data(name, options, bytes)?)?;
+        }
+        Ok(())
+    }
+
+    /// Only an archive without errors can be the basis of another backup.
+    fn finish(mut self) -> Result<(), Failure> {
+        let writer = self.zip.get_ref().ok_or("the archive is closed")?;
+        let offset = writer.get_ref().stream_position()? + writer.buffer().len() as u64;
+        self.add(CHAIN, &serde_json::to_vec(&self.chain)?)?;
+        if self.faults.0 == 0 {
+            self.zip.set_comment(chain::comment(rng::random_u64(), offset))?;
+        }
+        Ok(self.zip.finish()?.into_inner().map_err(|error| error.into_error())?.sync_all()?)
     }
 }

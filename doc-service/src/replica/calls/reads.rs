@@ -170,7 +170,7 @@ fn capture(
     Ok(CapturedRead::Workbook(Box::new(state), read))
 }
 
-fn export_encoded(
+pub(crate) fn export_encoded(
     EncodedDocument { kind, update, .. }: &EncodedDocument,
     acceptable: &[Format],
     sheet: Option<&str>,

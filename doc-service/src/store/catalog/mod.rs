@@ -312,7 +312,18 @@ pub async fn delete_subdocuments(
     let catalog = rustidocs_catalog::Catalog::new(client.clone());
     // A subdocument that is created by its first edit is listed in the default workspace.
     for workspace in BTreeSet::from([DEFAULT_WORKSPACE, &parent.workspace]) {
-        let mut ids = catalog.ids(workspace, 0, usize::MAX).await?;
+        // The node filters the list in steps, which is much cheaper than transferring it.
+        let prefix: String = parent.id.as_str().chars().flat_map(|letter| ['\\', letter]).collect();
+        let (mut ids, mut cursor) = (Vec::<DocumentId>::new(), Some("0".to_owned()));
+        while let Some(from) = cursor {
+            let scan = Command::new("ZSCAN").key(workspace_key(workspace)).arg(from).idempotent();
+            let page =
+                client.call(scan.arg("MATCH").arg(format!("{prefix}/*")).arg("COUNT").int(10_000)).await?;
+            let Some([next, found]) = page.elements() else { break };
+            let found = found.elements().unwrap_or_default().iter().step_by(2);
+            ids.extend(found.filter_map(|id| id.as_str()?.parse().ok()));
+            cursor = next.as_str().filter(|next| *next != "0").map(str::to_owned);
+        }
         ids.retain(|id| *id != parent.id && scope::belongs_to(id, &parent.id));
         for meta in catalog.find_existing(&ids).await? {
             if let Some(history) = history {

@@ -46,9 +46,9 @@ impl HistoryStore {
         if meta.sharing.owner().is_none() {
             return Ok(());
         }
-        let objects = self.store.list_with_sizes(&history_dir(meta.id.as_str(), meta.created)).await?;
-        let bytes: u64 = objects.iter().filter(|(name, _)| name.starts_with(PREFIX)).map(|it| it.1).sum();
-        // The new timestamp makes the metadata caches read the document again.
+        let objects = self.store.list_with_details(&history_dir(meta.id.as_str(), meta.created)).await?;
+        let bytes: u64 = objects.iter().filter(|it| it.0.starts_with(PREFIX)).map(|it| it.1).sum();
+        // The new timestamp makes the indexes read the document again.
         let (catalog, now) = (Catalog::new(self.client.clone()), now_ms().max(meta.modified + 1));
         if catalog
             .set(&meta.id, &[("image_bytes", &bytes.to_string()), ("modified", &now.to_string())])

@@ -71,7 +71,7 @@ impl HistoryStore {
 }
 
 /// Returns a short digest of a document id, because the id itself may be too long for a file name.
-fn digest(id: &str) -> String {
+pub(crate) fn digest(id: &str) -> String {
     format!("{:x}", Sha1::digest(id))
 }
 

@@ -233,16 +233,25 @@ impl Store {
     ///
     /// Fails if the store is unavailable.
     pub async fn list(&self, folder: &str) -> Result<Vec<String>, CatalogError> {
-        Ok(self.list_with_sizes(folder).await?.into_iter().map(|(name, _)| name).collect())
+        Ok(self.list_with_details(folder).await?.into_iter().map(|(name, ..)| name).collect())
     }
 
-    /// Like [`Store::list`], but also returns each object's compressed size in bytes.
-    pub(super) async fn list_with_sizes(&self, folder: &str) -> Result<Vec<(String, u64)>, CatalogError> {
+    /// Like [`Store::list`], but also returns each object's compressed size in bytes and its modification
+    /// time in Unix microseconds.
+    pub(crate) async fn list_with_details(
+        &self,
+        folder: &str,
+    ) -> Result<Vec<(String, u64, u64)>, CatalogError> {
         let list = async {
             let (mut found, mut names) = (self.objects.list(Some(&folder.into())), Vec::new());
             while let Some(object) = with_deadline(found.try_next()).await? {
+                let time = object.last_modified.timestamp_micros() as u64;
                 names.extend(
-                    object.location.as_ref().get(folder.len() + 1..).map(|it| (it.to_owned(), object.size)),
+                    object
+                        .location
+                        .as_ref()
+                        .get(folder.len() + 1..)
+                        .map(|it| (it.to_owned(), object.size, time)),
                 );
             }
             names.sort_unstable();

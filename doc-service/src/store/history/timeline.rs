@@ -42,24 +42,33 @@ impl HistoryStore {
     /// Fails if the cluster or the store is unavailable.
     pub async fn timeline(&self, meta: &Meta) -> Result<Timeline<'_>, CatalogError> {
         // Read the storage locations in the order that entries move through them, so that no entry is missed.
-        let (recent, end) = self.recent_parts(meta).await?;
+        let content = DocumentClient::new(&self.client, &meta.id).load().await?;
+        let (recent, end) = self.recent_parts(meta, content).await?;
         self.build_timeline(history_dir(meta.id.as_str(), meta.created), recent, end).await
     }
 
     /// Returns the parts that have not been uploaded yet, with the object names that they will be stored
-    /// under. Also returns the position of the last entry.
+    /// under. `content` is the document's state and log.
     ///
     /// # Errors
     ///
     /// Fails if the cluster is unavailable.
-    pub async fn pending_objects(&self, meta: &Meta) -> Result<(Vec<(String, Bytes)>, LogId), CatalogError> {
-        let (folder, (parts, end)) =
-            (history_dir(meta.id.as_str(), meta.created), self.recent_parts(meta).await?);
-        Ok((parts.into_iter().map(|(part, bytes)| (format!("{folder}/{part}"), bytes)).collect(), end))
+    pub async fn pending_objects(
+        &self,
+        meta: &Meta,
+        content: CatchUp,
+    ) -> Result<Vec<(String, Bytes)>, CatalogError> {
+        let (folder, (parts, _)) =
+            (history_dir(meta.id.as_str(), meta.created), self.recent_parts(meta, content).await?);
+        Ok(parts.into_iter().map(|(part, bytes)| (format!("{folder}/{part}"), bytes)).collect())
     }
 
-    async fn recent_parts(&self, meta: &Meta) -> Result<(HistoryParts, LogId), CatalogError> {
-        let CatchUp { state, entries, position } = DocumentClient::new(&self.client, &meta.id).load().await?;
+    async fn recent_parts(
+        &self,
+        meta: &Meta,
+        content: CatchUp,
+    ) -> Result<(HistoryParts, LogId), CatalogError> {
+        let CatchUp { state, entries, position } = content;
         let (_, mut recent) = self.pending_parts(&meta.id).await?;
         let from = state.as_ref().map_or(LogId::START, |state| state.covers);
         recent.extend(state.map(|state| (HistoryPart::State(from), state.update)));

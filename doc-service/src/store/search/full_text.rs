@@ -1,87 +1,23 @@
-//! A workspace's full-text index, built from the readable snapshots on first search.
+//! Reads the searchable text of a document, and builds excerpts from it.
 
-use std::collections::{HashMap, HashSet};
 use std::fmt;
-use std::sync::Arc;
 
-use futures_util::future::try_join_all;
 use rustidocs_document::DocumentKind;
 use rustidocs_document::catalog::DocumentSummary;
 use rustidocs_document::catalog::search::normalize;
 use rustidocs_markdown::{is_markdown, plain_text};
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::task;
-use rustidocs_search::{WordIndex, words};
+use rustidocs_search::words;
 use rustidocs_sheet::exchange::csv::unescape_formula;
 use shared::limits::SEARCH_TEXT_BYTES_MAX;
 use shared::names::DocumentId;
 
-use super::metadata_cache::CachedDocument;
 use crate::store::catalog::CatalogError;
-
-/// Number of documents read concurrently.
-const AT_ONCE: usize = 32;
-
-/// Indexing batch size, in bytes.
-const BATCH_BYTES: usize = 32 * 1024 * 1024;
 
 /// The number of characters to show before the match in a search snippet, and the total length of the
 /// snippet.
 const EXCERPT_CHARS: (usize, usize) = (40, 140);
-
-#[derive(Default)]
-pub(super) struct WorkspaceIndex {
-    index: Option<Arc<WordIndex>>,
-    /// The timestamp of each indexed document, keyed by its number in the index.
-    indexed: HashMap<u64, u64>,
-}
-
-impl WorkspaceIndex {
-    /// Updates the index. Returns the numbers of the documents that match all query words.
-    pub(super) async fn find(
-        &mut self,
-        client: &Client,
-        known: &[Arc<CachedDocument>],
-        query: String,
-    ) -> Result<HashSet<u64>, CatalogError> {
-        let index =
-            self.index.take().map_or_else(|| WordIndex::new().map(Arc::new), Ok).map_err(search_error)?;
-        self.index = Some(index.clone());
-        let is_stale = |it: &&Arc<CachedDocument>| {
-            !it.meta.damaged && self.indexed.get(&it.number) != Some(&it.meta.modified)
-        };
-        let stale: Vec<_> = known.iter().filter(is_stale).collect();
-        let numbers: HashSet<u64> = known.iter().map(|it| it.number).collect();
-        let gone = self.indexed.extract_if(|number, _| !numbers.contains(number));
-        let mut texts: Vec<_> = gone.map(|(number, _)| (number, String::new())).collect();
-        let mut chunks = stale.chunks(AT_ONCE).peekable();
-        while chunks.peek().is_some() || !texts.is_empty() {
-            let (mut bytes, mut times) = (0, Vec::new());
-            while let Some(chunk) = chunks.next_if(|_| bytes < BATCH_BYTES) {
-                for (it, text) in
-                    chunk.iter().zip(try_join_all(chunk.iter().map(|it| text(client, &it.meta.id))).await?)
-                {
-                    bytes += text.len();
-                    texts.push((it.number, format!("{}\n{text}", it.meta.title)));
-                    times.push((it.number, it.meta.modified));
-                }
-            }
-            let (index, texts) = (index.clone(), std::mem::take(&mut texts));
-            let update = move || {
-                index.update(&texts.into_iter().map(|(it, text)| (it, normalize(&text))).collect::<Vec<_>>())
-            };
-            task::spawn_blocking(update).await.map_err(search_error)?.map_err(search_error)?;
-            self.indexed.extend(times);
-        }
-        task::spawn_blocking(move || index.find(&query)).await.map_err(search_error)?.map_err(search_error)
-    }
-}
-
-impl fmt::Debug for WorkspaceIndex {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Words").field("documents", &self.indexed.len()).finish()
-    }
-}
 
 pub(super) fn search_error(why: impl fmt::Display) -> CatalogError {
     CatalogError::Search(format!("search failed: {why}"))
@@ -93,7 +29,10 @@ pub(super) async fn add_excerpt(
     listed: &mut DocumentSummary,
     query: &str,
 ) -> Result<(), CatalogError> {
-    let (text, query) = (text(client, &listed.meta.id).await?, query.to_owned());
+    let (text, query) = match text(client, &listed.meta.id).await {
+        Err(error) if error.is_corruption() => return Ok(()),
+        text => (text?, query.to_owned()),
+    };
     let readable: fn(&str) -> String = match listed.meta.kind {
         DocumentKind::Sheet => csv_to_text,
         DocumentKind::Text if is_markdown(&listed.meta.title) => plain_text,
@@ -124,7 +63,7 @@ fn csv_to_text(csv: &str) -> String {
     text + unescape_formula(&cell)
 }
 
-async fn text(client: &Client, id: &DocumentId) -> Result<String, ClientError> {
+pub(super) async fn text(client: &Client, id: &DocumentId) -> Result<String, ClientError> {
     match client
         .call(Command::new("GETRANGE").key(id.snapshot_key()).int(0).int(SEARCH_TEXT_BYTES_MAX as i64 - 1))
         .await

@@ -1,53 +1,61 @@
 //! A user's view of the document list, filtered by permissions, folders, stars and search terms.
 //!
-//! The in-memory data is only used to select candidates. Each result is then read from the cluster and
+//! The indexes are only used to select candidates. Each result is then read from the cluster and
 //! checked against the user's permissions.
 //!
 //! # Layout
 //!
-//! - `metadata_cache`: workspace metadata. `full_text`: the search index and excerpts.
+//! - `mirror`: keeps an index up to date. `tags`: what it filters by. `full_text`: text and excerpts.
 //! - [`marks`]: a user's starred and recent documents.
 
 mod full_text;
 pub mod marks;
-mod metadata_cache;
+mod mirror;
+mod tags;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
+use std::convert::Infallible;
+use std::path::PathBuf;
 use std::sync::Arc;
 
-use full_text::WorkspaceIndex;
 use futures_util::future::try_join_all;
 use marks::DocumentMark;
-use metadata_cache::MetadataCache;
+use mirror::Mirror;
 use rustidocs_catalog::Catalog;
 use rustidocs_document::catalog::search::normalize;
 use rustidocs_document::catalog::{DocumentListView, DocumentSummary, is_in_folder};
 use rustidocs_runtime::client::Client;
-use rustidocs_runtime::task;
-use rustidocs_runtime::time::{Duration, Instant, timeout};
+use rustidocs_runtime::fs;
+use rustidocs_runtime::time::{Duration, Instant, sleep, timeout};
+use rustidocs_search::SearchIndex;
 use shared::limits::{DOCUMENTS_LISTED_MAX, SEARCH_BYTES_MAX, SEARCH_EXCERPTS_MAX, WORKSPACES_KEPT_MAX};
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
-use tokio::sync::Mutex;
+pub use tags::Tag;
+use tokio::sync::Notify;
 
 use crate::auth::authorizer::role_for_listed_document;
 use crate::auth::claims::TokenScope;
 use crate::auth::folders::Folders;
-use crate::auth::scope::root_document;
 use crate::auth::{AccessRole, Auth, Claims};
-use crate::store::catalog::{CatalogError, Meta, Search};
+use crate::store::catalog::{CatalogError, Meta};
 use crate::store::comments;
 
-/// How long a search waits for the index.
-const INDEX_DEADLINE: Duration = Duration::from_secs(25);
+/// Maximum and minimum interval for writing the indexes to disk and erasing deleted documents from them.
+const UPKEEP_INTERVAL: Duration = Duration::from_secs(60);
+const UPKEEP_PAUSE: Duration = Duration::from_secs(1);
 
-/// Stored bytes that every document counts as in addition to its content.
-const DOCUMENT_OVERHEAD_BYTES: u64 = 2_048;
+/// The subdirectories of the two indexes.
+const LIST_INDEX: &str = "list-index";
+const TEXT_INDEX: &str = "text-index";
 
 /// Handles document listing and search.
 #[derive(Debug)]
 pub struct DocumentFinder {
     client: Client,
     auth: Arc<Auth>,
+    /// Where the indexes of the default workspace are stored. All others are in memory.
+    directory: Option<PathBuf>,
+    deleted: Notify,
     workspaces: parking_lot::Mutex<HashMap<String, (Arc<Workspace>, Instant)>>,
 }
 
@@ -68,19 +76,51 @@ pub struct SearchCriteria {
     pub limit: usize,
 }
 
-#[derive(Debug, Default)]
+/// Lists have their own small index, so that they do not wait for text to be indexed or verified.
+#[derive(Debug)]
 struct Workspace {
-    mirror: Mutex<MetadataCache>,
-    words: Arc<Mutex<WorkspaceIndex>>,
+    list: Mirror,
+    text: Mirror,
 }
 
 impl DocumentFinder {
-    /// Creates a finder with an empty cache.
-    pub fn new(client: Client, auth: Arc<Auth>) -> DocumentFinder {
-        DocumentFinder { client, auth, workspaces: parking_lot::Mutex::default() }
+    /// Creates a finder. Without a directory, it keeps its indexes in memory.
+    pub fn new(client: Client, auth: Arc<Auth>, directory: Option<PathBuf>) -> DocumentFinder {
+        DocumentFinder {
+            client,
+            auth,
+            directory,
+            deleted: Notify::new(),
+            workspaces: parking_lot::Mutex::default(),
+        }
     }
 
-    /// Lists the documents that a user can read, most recently modified first.
+    /// Updates the indexes on disk, and erases deleted documents from them, until the future is dropped.
+    pub async fn run(&self) -> Infallible {
+        let Some(directory) = &self.directory else { return std::future::pending().await };
+        let workspace = self.workspace(DEFAULT_WORKSPACE);
+        loop {
+            sleep(UPKEEP_PAUSE).await;
+            for (name, mirror) in [(LIST_INDEX, &workspace.list), (TEXT_INDEX, &workspace.text)] {
+                let mut has_work = fs::metadata(directory.join(name)).is_ok();
+                while has_work {
+                    let erased = mirror.with_current(SearchIndex::erase).await;
+                    has_work = erased
+                        .inspect_err(|error| tracing::warn!(%error, "postponed the upkeep of {name}"))
+                        .unwrap_or(false);
+                }
+            }
+            let _ = timeout(UPKEEP_INTERVAL, self.deleted.notified()).await;
+        }
+    }
+
+    /// Starts erasing deleted documents from the index files now, instead of within a minute.
+    pub fn erase_deleted(&self) {
+        self.deleted.notify_one();
+    }
+
+    /// Lists the documents that a user can read: the most relevant first if there are search terms, and
+    /// otherwise the most recently modified.
     ///
     /// # Errors
     ///
@@ -98,13 +138,14 @@ impl DocumentFinder {
         }
         let stars = DocumentMark::Star.list(&self.client, claims).await?;
         let is_plain = wanted.folder.is_none() && query.is_empty();
-        let (ids, mut skipped) = match wanted.view {
+        let (mut count, mut has_more) = (wanted.offset.saturating_add(wanted.limit), false);
+        let (mut ids, mut skipped) = match wanted.view {
             DocumentListView::All if is_plain && claims.scope == TokenScope::Everything => {
-                let last = wanted.offset.saturating_add(wanted.limit).saturating_sub(1);
-                (catalog.ids(&wanted.workspace, wanted.offset, last).await?, wanted.offset)
+                (catalog.ids(&wanted.workspace, wanted.offset, count.saturating_sub(1)).await?, wanted.offset)
             }
             DocumentListView::All | DocumentListView::Shared => {
-                (self.candidates(claims, wanted, &query).await?, 0)
+                has_more = true;
+                (Vec::new(), 0)
             }
             DocumentListView::Starred | DocumentListView::Recent | DocumentListView::Comments => {
                 let mut ids = match (wanted.view, claims.author().id) {
@@ -116,20 +157,24 @@ impl DocumentFinder {
                     _ => DocumentMark::Opened.list(&self.client, claims).await?,
                 };
                 if !query.is_empty() {
-                    let found: HashSet<_> =
-                        self.candidates(claims, wanted, &query).await?.into_iter().collect();
-                    ids.retain(|id| found.contains(id));
+                    let among = vec![ids.iter().map(|id| Tag::Id(id.as_str()).name()).collect()];
+                    ids = parse_ids(&self.candidates(claims, wanted, among, usize::MAX).await?);
                 }
                 (ids, 0)
             }
         };
         let (stars, mut listed): (HashSet<_>, _) = (stars.into_iter().collect(), Vec::new());
-        let mut rest = &ids[..];
-        while !rest.is_empty() && listed.len() < wanted.limit {
+        let mut seen = HashSet::new();
+        while (has_more || !ids.is_empty()) && listed.len() < wanted.limit {
+            // More candidates are needed if some were rejected.
+            if ids.is_empty() {
+                let found = self.candidates(claims, wanted, Vec::new(), count).await?;
+                (ids, has_more, count) = (parse_ids(&found), found.len() == count, count.saturating_mul(4));
+                ids.retain(|id| seen.insert(id.clone()));
+            }
             let missing = (wanted.offset - skipped).saturating_add(wanted.limit - listed.len());
-            let some;
-            (some, rest) = rest.split_at(missing.min(DOCUMENTS_LISTED_MAX).min(rest.len()));
-            let metas = catalog.find_existing(some).await?;
+            let some: Vec<_> = ids.drain(..missing.min(DOCUMENTS_LISTED_MAX).min(ids.len())).collect();
+            let metas = catalog.find_existing(&some).await?;
             let folders = self.folders(claims, folder_ids(metas.iter())).await?;
             for meta in metas {
                 let meta = self.auth.revocations.restrict(meta);
@@ -157,52 +202,50 @@ impl DocumentFinder {
     ///
     /// Fails if a cluster request fails or the document list itself is corrupt.
     pub async fn unreadable_documents(&self, workspace: &str) -> Result<Vec<DocumentId>, CatalogError> {
-        let known = self.workspace(workspace).mirror.lock().await.refresh(&self.client, workspace).await?;
-        Ok(known.iter().filter(|it| it.meta.damaged).map(|it| it.meta.id.clone()).collect())
+        let catalog = Catalog::new(self.client.clone());
+        let mut ids = catalog.ids(workspace, 0, usize::MAX).await?;
+        // A damaged file affects whole slots, so one document of each slot is enough.
+        let (mut slots, mut damaged) = (HashSet::new(), HashSet::new());
+        let samples: Vec<_> = ids.iter().filter(|id| slots.insert(id.slot())).cloned().collect();
+        for samples in samples.chunks(DOCUMENTS_LISTED_MAX) {
+            let metas = catalog.find_existing(samples).await?;
+            damaged.extend(metas.iter().filter(|meta| meta.damaged).map(|meta| meta.id.slot()));
+        }
+        ids.retain(|id| damaged.contains(&id.slot()));
+        Ok(ids)
     }
 
-    /// Returns the current metadata of the documents in a workspace that match a filter. The filter must only
-    /// depend on fields whose changes update the document list.
+    /// Returns the current metadata of the matching documents in the default workspace. If tags are given,
+    /// only the documents that have one of them are read.
     ///
     /// # Errors
     ///
     /// Fails if a cluster request fails.
     pub async fn documents(
         &self,
-        workspace: &str,
+        tags: &[Tag<'_>],
         is_wanted: impl Fn(&Meta) -> bool,
     ) -> Result<Vec<Meta>, CatalogError> {
-        let known = self.workspace(workspace).mirror.lock().await.refresh(&self.client, workspace).await?;
-        let ids: Vec<_> =
-            known.iter().filter(|it| is_wanted(&it.meta)).map(|it| it.meta.id.clone()).collect();
+        let filter = Vec::from_iter((!tags.is_empty()).then(|| tags.iter().map(|tag| tag.name()).collect()));
+        let find = move |index: &mut SearchIndex| index.find(&filter, "", usize::MAX);
+        let ids = parse_ids(&self.workspace(DEFAULT_WORKSPACE).list.with_current(find).await?);
         let mut metas = Vec::new();
         for ids in ids.chunks(DOCUMENTS_LISTED_MAX) {
-            metas.extend(Catalog::new(self.client.clone()).find_existing(ids).await?);
+            let found = Catalog::new(self.client.clone()).find_existing(ids).await?;
+            metas.extend(found.into_iter().filter(|meta| !meta.damaged && is_wanted(meta)));
         }
-        metas.retain(|meta| !meta.damaged && is_wanted(meta));
         Ok(metas.into_iter().map(|meta| self.auth.revocations.restrict(meta)).collect())
     }
 
-    /// Returns the stored bytes by owner. Unless the count `is_exact`, it includes recently deleted
-    /// documents.
+    /// Returns the stored bytes that count toward the budget of each of these members.
     ///
     /// # Errors
     ///
     /// Fails if a cluster request fails.
-    pub async fn storage_by_owner(&self, is_exact: bool) -> Result<HashMap<String, u64>, CatalogError> {
-        let workspace = self.workspace(DEFAULT_WORKSPACE);
-        let mut mirror = workspace.mirror.lock().await;
-        if is_exact {
-            mirror.expire();
-        }
-        let known = mirror.refresh(&self.client, DEFAULT_WORKSPACE).await?;
-        let mut sizes = HashMap::<&str, u64>::new();
-        for meta in known.iter().map(|it| &it.meta) {
-            let root = mirror.find(&root_document(&meta.id)).unwrap_or(meta);
-            let size = sizes.entry(root.budget_holder().unwrap_or_default()).or_default();
-            *size = size.saturating_add(meta.stored_bytes).saturating_add(DOCUMENT_OVERHEAD_BYTES);
-        }
-        Ok(sizes.into_iter().map(|(owner, size)| (owner.to_owned(), size)).collect())
+    pub async fn stored_bytes(&self, members: &[String]) -> Result<Vec<u64>, CatalogError> {
+        let filters: Vec<_> = members.iter().map(|id| [vec![Tag::Payer(id).name()]]).collect();
+        let sum = move |index: &mut SearchIndex| filters.iter().map(|it| index.total_bytes(it)).collect();
+        self.workspace(DEFAULT_WORKSPACE).list.with_current(sum).await
     }
 
     /// Reads the shared folders that can give the caller access to these documents.
@@ -215,43 +258,62 @@ impl DocumentFinder {
         &self,
         claims: &Claims,
         wanted: &SearchCriteria,
-        query: &str,
-    ) -> Result<Vec<DocumentId>, CatalogError> {
-        let workspace = self.workspace(&wanted.workspace);
-        let known = workspace.mirror.lock().await.refresh(&self.client, &wanted.workspace).await?;
-        let mut in_content = HashSet::new();
-        if !query.is_empty() {
-            let (client, known, query) = (self.client.clone(), known.clone(), query.to_owned());
-            let found = async {
-                let mut words = workspace.words.clone().lock_owned().await;
-                // Indexing continues even if the caller stops waiting.
-                task::spawn(async move { words.find(&client, &known, query).await }).await
-            };
-            let late =
-                |_| CatalogError::Search("documents are still being indexed: try again shortly".into());
-            in_content =
-                timeout(INDEX_DEADLINE, found).await.map_err(late)?.map_err(full_text::search_error)??;
+        mut filter: Vec<Vec<String>>,
+        limit: usize,
+    ) -> Result<Vec<String>, CatalogError> {
+        let (workspace, query) = (self.workspace(&wanted.workspace), normalize(wanted.search.trim()));
+        let mirror = if query.is_empty() { &workspace.list } else { &workspace.text };
+        let (member, only_shared) = (claims.member(), wanted.view == DocumentListView::Shared);
+        filter.extend(wanted.folder.iter().map(|path| vec![Tag::Folder(path).name()]));
+        if only_shared || claims.scope != TokenScope::Everything && claims.role != AccessRole::Admin {
+            let ids = mirror.with_current(|index| index.tags(tags::SHARED_FOLDER)).await?;
+            let mut folders = self.folders(claims, ids.iter().collect()).await?.0;
+            let mut access = Vec::from_iter(member.map(Tag::SharedWith));
+            if only_shared {
+                folders.retain(|_, it| member.is_some_and(|id| it.sharing.people.contains_key(id)));
+            } else {
+                folders.retain(|_, it| it.sharing.role_of(member).is_some());
+                access.extend(member.map(Tag::Owner).into_iter().chain([Tag::Everyone]));
+            }
+            access.extend(folders.keys().map(|id| Tag::SharedFolder(id)));
+            filter.push(access.into_iter().map(Tag::name).collect());
         }
-        let ids = folder_ids(known.iter().map(|it| &it.meta));
-        let folders = self.folders(claims, ids).await?;
-        let search = Search::new(query);
-        let found =
-            known.iter().filter(|it| in_content.contains(&it.number) || search.matches_normalized(&it.title));
-        let found = found.filter(|it| wanted.role_if_listed(claims, &it.meta, &folders).is_some());
-        Ok(found.map(|it| it.meta.id.clone()).collect())
+        let find = move |index: &mut SearchIndex| {
+            if !query.is_empty() {
+                index.commit()?;
+            }
+            index.find(&filter, &query, limit)
+        };
+        mirror.with_current(find).await
     }
 
     fn workspace(&self, name: &str) -> Arc<Workspace> {
         let mut workspaces = self.workspaces.lock();
         if !workspaces.contains_key(name) && workspaces.len() >= WORKSPACES_KEPT_MAX {
-            let oldest = workspaces.values().map(|(_, used_at)| *used_at).min();
-            workspaces.retain(|_, (_, used_at)| Some(*used_at) != oldest);
+            // The default workspace holds the lock on its directory.
+            let others = workspaces.iter().filter(|(name, _)| *name != DEFAULT_WORKSPACE);
+            let oldest = others.map(|(name, (_, used_at))| (*used_at, name.clone())).min();
+            oldest.and_then(|(_, name)| workspaces.remove(&name));
         }
-        let (workspace, used_at) =
-            workspaces.entry(name.to_owned()).or_insert((Arc::default(), Instant::now()));
+        let (workspace, used_at) = workspaces.entry(name.to_owned()).or_insert_with(|| {
+            let directory = self.directory.as_ref().filter(|_| name == DEFAULT_WORKSPACE);
+            let [list, text] = [LIST_INDEX, TEXT_INDEX].map(|index| {
+                Mirror::new(
+                    self.client.clone(),
+                    name,
+                    directory.map(|it| it.join(index)),
+                    index == TEXT_INDEX,
+                )
+            });
+            (Arc::new(Workspace { list, text }), Instant::now())
+        });
         *used_at = Instant::now();
         workspace.clone()
     }
+}
+
+fn parse_ids(ids: &[String]) -> Vec<DocumentId> {
+    ids.iter().filter_map(|id| id.parse().ok()).collect()
 }
 
 fn folder_ids<'m>(metas: impl Iterator<Item = &'m Meta>) -> BTreeSet<&'m String> {

@@ -1,8 +1,9 @@
 //! Tests search, list views, folders and copying documents.
 
-use rustidocs_runtime::testing::wait;
+use rustidocs_runtime::testing::{TestDir, wait};
 use serde_json::{Value, json};
 
+use crate::support::fixture::ServiceFixture;
 use crate::support::team::{TestUser, start_fixture};
 
 const NULL: Value = Value::Null;
@@ -37,6 +38,62 @@ fn search_ignores_word_order_and_respects_permissions() {
     stage.service.kill();
     stage.service.start();
     assert_eq!(titles(&ana, "search=menu"), ["Minutes"]);
+}
+
+/// Runs a command directly on the cluster.
+fn call(stage: &ServiceFixture, command: &str) {
+    let words: Vec<_> = command.split(' ').collect();
+    assert!(stage.cluster.node(stage.cluster.owner_of(words[1])).connect().call(&words).as_error().is_none());
+}
+
+fn store_document(stage: &ServiceFixture, id: &str, time: u64, text: &str) {
+    call(stage, &format!("HSET doc:{{{id}}}:meta created 1 modified {time}"));
+    call(stage, &format!("SET doc:{{{id}}} {text}"));
+    call(stage, &format!("ZADD docs:{{default}} {time} {id}"));
+}
+
+#[test]
+fn index_on_disk_catches_up_after_a_restart_and_is_only_used_with_its_cluster() {
+    let directory = TestDir::new("index");
+    let options = ["--index", directory.path().to_str().unwrap()];
+    let is_on_disk = |id: &str| {
+        let files = std::fs::read_dir(directory.path().join("text-index")).unwrap().flatten();
+        files.flat_map(|it| std::fs::read(it.path())).any(|it| String::from_utf8_lossy(&it).contains(id))
+    };
+    let (mut stage, root) = start_fixture(&options);
+    // The list must be long enough to be compared in parts.
+    let others: String = (1..600).map(|time| format!(" {time} other-{time}")).collect();
+    call(&stage, &format!("ZADD docs:{{default}}{others}"));
+    for (id, time) in [("kept", 300), ("edited", 200), ("doomed", 100)] {
+        store_document(&stage, id, time, "tea");
+    }
+    assert_eq!(titles(&root, "search=tea"), ["kept", "edited", "doomed"]);
+    assert!(is_on_disk("doomed"));
+
+    stage.service.kill();
+    call(&stage, "DEL doc:{doomed} doc:{doomed}:meta");
+    call(&stage, "ZREM docs:{default} doomed");
+    store_document(&stage, "edited", rustidocs_runtime::time::now_ms(), "cake");
+    call(&stage, "SET doc:{kept} unread");
+    stage.service.start();
+    wait::until("the document is erased without a search", || !is_on_disk("doomed"));
+    assert_eq!(titles(&root, "search=cake"), ["edited"]);
+    assert_eq!(titles(&root, "search=tea"), ["kept"], "unchanged documents should not be read again");
+
+    stage.service.kill();
+    let (other, root) = start_fixture(&options);
+    store_document(&other, "kept", 300, "milk");
+    assert_eq!(titles(&root, "search=milk"), ["kept"]);
+    assert!(!is_on_disk("edited"));
+}
+
+#[test]
+fn pages_are_filled_when_candidates_are_rejected() {
+    let (stage, root) = start_fixture(&[]);
+    let ana = root.add_member("Ana", "write");
+    (1..=4).for_each(|time| store_document(&stage, &format!("plan-{time}"), time, "tea"));
+    call(&stage, "HSET doc:{plan-4}:meta quarantined 1");
+    assert_eq!(titles(&ana, "offset=1&limit=1"), ["plan-2"]);
 }
 
 #[test]

@@ -93,6 +93,61 @@ fn backup_taken_under_load_can_be_restored() {
 }
 
 #[test]
+fn incremental_backups_hold_every_kind_of_change_and_nothing_else() {
+    let (mut old, root) = start_fixture(&[]);
+    let [full, second, third] =
+        ["1.zip", "2.zip", "3.zip"].map(|name| old.cluster.dir().path().join(name).display().to_string());
+    let ana = root.add_member("Ana", "write");
+    let [same, edited, discussed, shared, linked, overwritten, gone, trashed] =
+        ["Same", "Edited", "Discussed", "Shared", "Linked", "Overwritten", "Gone", "Trashed"]
+            .map(|title| ana.create_text(title, "one"));
+    let named = ana.name_version(&same, "First");
+    ana.append(&same, " two");
+    [&gone, &trashed].iter().for_each(|id| _ = ana.request(&format!("DELETE /documents/{id}"), NULL));
+    old.service.terminate();
+    // Keys that expire during the test would count as changes.
+    let mut wire = old.cluster.node(old.cluster.owner_of(&same)).connect();
+    for key in wire.call(&["KEYS", "doc:*"]).elements().unwrap() {
+        wire.call(&["PERSIST", key.as_str().unwrap()]);
+    }
+    run_subcommand(&old, &["backup", &full]);
+
+    old.service.start();
+    let comments = format!("/documents/{discussed}/comments");
+    ana.append(&edited, " two");
+    ana.request(&format!("POST {comments}"), json!({ "do": "add", "find": "one", "text": "Why?" }));
+    ana.request(&format!("PUT /sharing/{shared}"), json!({ "owner": ana.id, "workspace": "read" }));
+    let (guest, brief) = (ana.create_link(&linked, json!({ "role": "read" })), ana.create_text("Brief", "x"));
+    let key = format!("doc:{{{overwritten}}}");
+    old.cluster.node(old.cluster.owner_of(&key)).connect().call(&["SET", &key, "two"]);
+    run_subcommand(&old, &["backup", &second, "--since", &full]);
+    assert!(!String::from_utf8_lossy(&read_from_archive(&second, "backup.json")).contains(&same));
+    ana.request(&format!("DELETE /documents/{brief}"), NULL);
+    ana.request(&format!("DELETE /trash/{gone}"), NULL);
+    run_subcommand(&old, &["backup", &third, "--since", &second]);
+
+    let (new, _) = start_fixture(&[]);
+    run_subcommand(&new, &["restore", &third]);
+    let ana = ana.with_service(&new.service);
+    assert_eq!([&same, &edited, &overwritten].map(|id| ana.read(id)), ["one two", "one two", "two"]);
+    assert_eq!(ana.get(&format!("{named}?as=text")), "one");
+    assert_eq!(ana.list_field(&comments, "threads", "id").len(), 1);
+    assert_eq!(ana.get(&format!("/documents/{shared}?format=info"))["sharing"]["workspace"], "read");
+    assert_eq!(guest.with_service(&new.service).read(&linked), "one");
+    assert_eq!(ana.list_field("/trash", "documents", "title"), ["Brief", "Trashed"]);
+    ana.request(&format!("POST /trash/{trashed}/restore"), NULL);
+    assert_eq!(ana.read(&trashed), "one");
+
+    let assert_fails = |words: &[&str], why| {
+        let (is_done, printed) = run(binary::SERVER, &[words, &["--cluster", &new.cluster.url()]].concat());
+        assert!(!is_done && printed.contains(why), "{printed}");
+    };
+    assert_fails(&["backup", &full, "--since", &third], "cannot replace 1.zip");
+    std::fs::copy(&second, &full).unwrap();
+    assert_fails(&["restore", &third], "1.zip is missing or was replaced");
+}
+
+#[test]
 fn data_directory_remembers_its_object_store() {
     let (folder, elsewhere) = (TestDir::new("remember"), TestDir::new("objects"));
     let (data, file) = (folder.path().to_str().unwrap(), folder.path().join("all.zip").display().to_string());
@@ -143,6 +198,8 @@ fn incomplete_backup_fails_and_keeps_the_previous_archive() {
     std::fs::rename(format!("{objects}/moved"), format!("{objects}/trash")).unwrap();
     std::fs::remove_dir_all(format!("{objects}/documents")).unwrap();
     assert_fails(&["--objects", &objects], &format!("part of the history of document {gone}"));
+    let next = ["backup", &format!("{file}.2"), "--since", &file, "--cluster", &url, "--objects", &objects];
+    assert!(!run(binary::SERVER, &next).0, "an incremental backup should also notice the loss");
 
     let marker = std::fs::read_dir(format!("{objects}/ids")).unwrap().next().unwrap().unwrap();
     std::fs::write(marker.path(), "").unwrap();

@@ -63,7 +63,7 @@ pub struct DocumentListQuery {
     /// The workspace, if not the default one.
     workspace: Option<String>,
     /// Search terms, in any order. All terms must appear in the title or match the start of a word in the
-    /// document.
+    /// document. The most relevant results come first.
     #[serde(default)]
     #[param(max_length = 256)]
     search: String,

@@ -304,7 +304,7 @@ pub async fn remove(
                 meta.sharing.transfer_to(&new_owner);
             }
         };
-        service.change_documents(|meta| meta.sharing.owner == id || meta.charged_to == id, transfer).await?;
+        service.change_documents_of(&id, transfer).await?;
     }
     Ok(StatusCode::NO_CONTENT)
 }
@@ -325,7 +325,7 @@ pub async fn usage(
     let Path(id) = id?;
     require_admin_or_self(&service, &claims, Some(&id))?;
     service.auth.members.team().await?.account(&id)?;
-    let storage_bytes = service.count_storage(&id, true).await?;
+    let storage_bytes = service.count_storage(&id).await?;
     let memory_bytes = service.memory.owners.get(&id).memory.load(Ordering::Relaxed) as u64;
     Ok(Json(BudgetUsage { memory_bytes, storage_bytes }))
 }

@@ -1,0 +1,337 @@
+//! Keeps an index in sync with a workspace's document list (`docs/decisions/search-index.md`).
+//!
+//! Every change updates the document's timestamp in the list, so only the entries since the last checkpoint
+//! are compared. Older entries are counted, and a difference is located by bisection.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use futures_util::future::try_join_all;
+use rustidocs_catalog::Catalog;
+use rustidocs_document::catalog::search::normalize;
+use rustidocs_runtime::client::{Client, ClientError, Command};
+use rustidocs_runtime::time::{Duration, Instant, now_ms, timeout};
+use rustidocs_runtime::{rng, task};
+use rustidocs_search::{Attributes, Entry, Error, SearchIndex};
+use sha1::{Digest, Sha1};
+use shared::names::{DocumentId, workspace_key};
+use shared::resp::Value;
+use tokio::sync::Mutex;
+
+use super::full_text::{search_error, text};
+use super::tags::{self, Tag};
+use crate::auth::scope::root_document;
+use crate::store::catalog::{CatalogError, Meta};
+use crate::store::memory::run_or_offload;
+
+/// How long a request waits for the index.
+const INDEX_DEADLINE: Duration = Duration::from_secs(25);
+
+/// How far before the checkpoint changes are expected, because of slow saves and clock differences.
+const OVERLAP_MS: u64 = 60_000;
+
+/// A time after all timestamps, which a sorted set can represent exactly.
+const END_MS: u64 = 1 << 52;
+
+/// Number of list entries that are compared at once, and number of texts that are read concurrently.
+const PAGE_ENTRIES: usize = 512;
+const TEXTS_AT_ONCE: usize = 32;
+
+/// Minimum interval between checks of one page for changes that did not update the list, such as a repair.
+const AUDIT_INTERVAL: Duration = Duration::from_secs(15);
+
+/// Segments with more entries are not merged. Entries with text take much longer to rewrite.
+const MERGED_TEXTS_MAX: usize = 4_000;
+const MERGED_ENTRIES_MAX: usize = 20_000;
+
+/// Stored bytes that every document counts as in addition to its content.
+const DOCUMENT_OVERHEAD_BYTES: u64 = 2_048;
+
+/// The bit of a version that marks an unfinished save: a save updates the list before the document.
+const UNFINISHED: u64 = 1;
+
+/// An index of one workspace, opened on first use.
+#[derive(Clone)]
+pub(super) struct Mirror(Arc<Mutex<State>>);
+
+struct State {
+    client: Client,
+    /// The key of the document list.
+    key: String,
+    directory: Option<PathBuf>,
+    has_text: bool,
+    index: Option<SearchIndex>,
+    /// The index has all changes up to this time, in Unix milliseconds.
+    checkpoint_ms: u64,
+    /// When the next audit is due, and the list position at which it starts.
+    audit: (Instant, u64),
+}
+
+impl Mirror {
+    pub(super) fn new(client: Client, workspace: &str, directory: Option<PathBuf>, has_text: bool) -> Mirror {
+        let (key, audit) = (workspace_key(workspace), (Instant::now() + AUDIT_INTERVAL, rng::random_u64()));
+        let state = State { client, key, directory, has_text, index: None, checkpoint_ms: 0, audit };
+        Mirror(Arc::new(Mutex::new(state)))
+    }
+
+    /// Updates the index, and then uses it on another thread.
+    pub(super) async fn with_current<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&mut SearchIndex) -> Result<T, Error> + Send + 'static,
+    ) -> Result<T, CatalogError> {
+        let done = async {
+            let mut state = self.0.clone().lock_owned().await;
+            // Indexing continues even if the caller stops waiting.
+            let updating = task::spawn(async move {
+                state.update().await?;
+                state.offload(work).await
+            });
+            updating.await.map_err(search_error)?
+        };
+        let late = |_| CatalogError::Search("documents are still being indexed: try again shortly".into());
+        timeout(INDEX_DEADLINE, done).await.map_err(late)?
+    }
+}
+
+impl std::fmt::Debug for Mirror {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Mirror")
+    }
+}
+
+impl State {
+    async fn update(&mut self) -> Result<(), CatalogError> {
+        let (now, is_opening) = (now_ms(), self.index.is_none());
+        if is_opening {
+            self.open().await?;
+        }
+        self.verify_checkpoint(now).await?;
+        let since = self.checkpoint_ms.min(now).saturating_sub(OVERLAP_MS);
+        let recent = self.compare(since..END_MS, true).await?;
+        if self.compare(0..since, false).await? > 0 {
+            // Meanwhile, an old document may have been modified before it was indexed.
+            self.compare(since..END_MS, true).await?;
+        }
+        let (is_audit_due, mut suspects) = (!is_opening && Instant::now() >= self.audit.0, Vec::new());
+        if is_opening || is_audit_due {
+            suspects = self.offload(|it| it.find(&[vec![Tag::Damaged.name()]], "", usize::MAX)).await?;
+        }
+        if is_audit_due {
+            let count = self.client.call(self.command("ZCARD")).await?.as_int().unwrap_or(0) as u64;
+            let page = self.audit.1 % count.div_ceil(PAGE_ENTRIES as u64).max(1);
+            let [first, end] = [page, page + 1].map(|page| page as i64 * PAGE_ENTRIES as i64);
+            suspects.extend(self.listed(self.command("ZRANGE").int(first).int(end - 1)).await?.into_keys());
+            self.audit = (Instant::now() + AUDIT_INTERVAL, page + 1);
+        }
+        self.refresh(suspects, &BTreeMap::new()).await?;
+        if recent > 0 && now.abs_diff(self.checkpoint_ms) >= OVERLAP_MS {
+            self.set_checkpoint(now).await?;
+        }
+        Ok(())
+    }
+
+    async fn open(&mut self) -> Result<(), CatalogError> {
+        let directory = self.directory.clone();
+        let entries_max = if self.has_text { MERGED_TEXTS_MAX } else { MERGED_ENTRIES_MAX };
+        let opening = task::spawn_blocking(move || {
+            SearchIndex::open(directory.as_deref(), entries_max).or_else(|error| {
+                tracing::error!(?directory, %error, "failed to open the index; keeping it in memory");
+                SearchIndex::open(None, entries_max)
+            })
+        });
+        self.index = Some(opening.await.map_err(search_error)?.map_err(search_error)?);
+        let stored = self.index()?.checkpoint.split_once(' ').and_then(|(_, time)| time.parse().ok());
+        self.checkpoint_ms = stored.unwrap_or(0);
+        Ok(())
+    }
+
+    /// Checks the index against the cluster's copy of its checkpoint. Another cluster does not have one, and
+    /// a cluster that was rolled back has an earlier one.
+    async fn verify_checkpoint(&mut self, now: u64) -> Result<(), CatalogError> {
+        let read = Command::new("HGET").key(format!("{}:indexes", self.key));
+        if let Some((id, _)) = self.index()?.checkpoint.clone().split_once(' ') {
+            let known = self.client.call(read.arg(id)).await?.as_str().and_then(|time| time.parse().ok());
+            self.checkpoint_ms = self.checkpoint_ms.min(known.unwrap_or(0));
+        }
+        if self.checkpoint_ms == 0 {
+            if let Some(index) = self.index.take_if(|it| it.count_between(&(0..END_MS)) > 0) {
+                tracing::warn!("the index does not belong to this cluster; rebuilding it");
+                let cleared = task::spawn_blocking(|| index.clear()).await;
+                self.index = Some(cleared.map_err(search_error)?.map_err(search_error)?);
+            }
+            self.index()?.checkpoint.clear();
+            self.set_checkpoint(now).await?;
+        }
+        Ok(())
+    }
+
+    async fn set_checkpoint(&mut self, time_ms: u64) -> Result<(), CatalogError> {
+        self.checkpoint_ms = time_ms;
+        let id = self.index()?.checkpoint.split_once(' ').map(|(id, _)| id.to_owned());
+        let id = id.unwrap_or_else(|| format!("{:016x}", rng::random_u64()));
+        let write = Command::new("HSET").key(format!("{}:indexes", self.key)).arg(&id).int(time_ms as i64);
+        // Documents must be listed even if the cluster rejects writes.
+        if self.directory.is_some() && self.client.call(write).await.is_ok() {
+            self.index()?.checkpoint = format!("{id} {time_ms}");
+        }
+        Ok(())
+    }
+
+    /// Updates the entries in a time range. Unless `is_thorough`, parts with the right number of entries are
+    /// skipped. Returns the number of list entries that were read.
+    async fn compare(&mut self, times: Range<u64>, is_thorough: bool) -> Result<usize, CatalogError> {
+        let (mut ranges, mut compared) = (vec![times], 0);
+        while let Some(times) = ranges.pop() {
+            let [count, read] = ["ZCOUNT", "ZRANGEBYSCORE"]
+                .map(|name| self.command(name).int(times.start as i64).arg(format!("({}", times.end)));
+            let count = self.client.call(count).await?.as_int().unwrap_or(0) as usize;
+            if (!is_thorough || count == 0) && count == self.index()?.count_between(&times) {
+                continue;
+            }
+            let middle = times.start.midpoint(times.end.min(now_ms()));
+            if count > PAGE_ENTRIES && middle > times.start {
+                ranges.extend([middle..times.end, times.start..middle]);
+                continue;
+            }
+            let mut listed = self.listed(read).await?;
+            compared += listed.len();
+            let mut changed = Vec::new();
+            for (id, indexed) in self.offload(move |index| index.between(&times)).await? {
+                match listed.get(&id) {
+                    Some(time) if *time == indexed.time && indexed.version & UNFINISHED == 0 => {
+                        _ = listed.remove(&id)
+                    }
+                    Some(_) => {}
+                    None => changed.push(id),
+                }
+            }
+            changed.extend(listed.keys().cloned());
+            self.refresh(changed, &listed).await?;
+        }
+        Ok(compared)
+    }
+
+    /// Reads documents from the cluster, and indexes those that differ. `listed` has known timestamps.
+    async fn refresh(
+        &mut self,
+        mut ids: Vec<String>,
+        listed: &BTreeMap<String, u64>,
+    ) -> Result<(), CatalogError> {
+        let at_once = if self.has_text { TEXTS_AT_ONCE } else { PAGE_ENTRIES };
+        while !ids.is_empty() {
+            let batch = ids.split_off(ids.len().saturating_sub(at_once));
+            let entries = try_join_all(batch.iter().map(|id| self.read(id, listed.get(id).copied()))).await?;
+            let (mut changes, mut roots, payer) = (Vec::new(), Vec::new(), |it: Attributes| it.payer);
+            for (id, entry) in batch.into_iter().zip(entries) {
+                let old = self.index()?.attributes(&id).map_err(search_error)?;
+                let new = entry.as_ref().map(|it| it.attributes);
+                roots.extend(
+                    (!self.has_text && old.map(payer) != new.map(payer)).then(|| Tag::Root(&id).name()),
+                );
+                changes.extend((old != new).then_some((id, entry)));
+            }
+            if self.has_text {
+                let reads = changes.iter_mut().map(|(id, entry)| self.add_text(id, entry.as_mut()));
+                try_join_all(reads).await?;
+            }
+            let store = move |index: &mut SearchIndex| {
+                changes.into_iter().try_for_each(|(id, entry)| index.set(&id, entry))?;
+                if index.is_full() {
+                    index.commit()?;
+                }
+                // Subdocuments count toward the same budget as their root.
+                if roots.is_empty() {
+                    Ok(roots)
+                } else {
+                    index.find(&[vec![Tag::Subdocument.name()], roots], "", usize::MAX)
+                }
+            };
+            ids.extend(self.offload(store).await?);
+        }
+        Ok(())
+    }
+
+    /// Returns a document's entry without the text, or `None` if the document is not in the list.
+    async fn read(&self, id: &str, time: Option<u64>) -> Result<Option<Entry>, ClientError> {
+        let time = match time {
+            None => parse_time(&self.client.call(self.command("ZSCORE").arg(id)).await?),
+            known => known,
+        };
+        let Some(time) = time else { return Ok(None) };
+        let Some(meta) = self.find(id.parse().ok()).await? else {
+            // The index needs an entry for everything in the list, so that the counts agree.
+            let attributes = Attributes { time, version: UNFINISHED, ..Attributes::default() };
+            return Ok(Some(Entry { attributes, ..Entry::default() }));
+        };
+        let root = self.find(Some(root_document(&meta.id)).filter(|root| *root != meta.id)).await?;
+        let payer = root.as_ref().unwrap_or(&meta).budget_holder().unwrap_or_default();
+        let version =
+            hash(&serde_json::to_vec(&meta).unwrap_or_default()) << 1 | u64::from(meta.modified < time);
+        let bytes = meta.stored_bytes.saturating_add(DOCUMENT_OVERHEAD_BYTES);
+        let attributes =
+            Attributes { time, created: meta.created, version, payer: hash(payer.as_bytes()), bytes };
+        let title = if self.has_text { normalize(&meta.title) } else { String::new() };
+        Ok(Some(Entry { attributes, tags: tags::for_document(&meta, payer), title, text: String::new() }))
+    }
+
+    async fn add_text(&self, id: &str, entry: Option<&mut Entry>) -> Result<(), CatalogError> {
+        let Some((id, entry)) = id.parse::<DocumentId>().ok().zip(entry) else { return Ok(()) };
+        entry.tags.push(Tag::Id(id.as_str()).name());
+        match text(&self.client, &id).await {
+            Ok(text) => entry.text = run_or_offload(text.len(), move || normalize(&text)).await?,
+            Err(error) if error.is_corruption() && entry.attributes.created == 0 => {}
+            Err(error) if error.is_corruption() => {
+                entry.tags.push(Tag::Damaged.name());
+                entry.attributes.version = 0;
+            }
+            Err(error) => return Err(error.into()),
+        }
+        Ok(())
+    }
+
+    async fn find(&self, id: Option<DocumentId>) -> Result<Option<Meta>, ClientError> {
+        Ok(Catalog::new(self.client.clone()).find_existing(id.as_slice()).await?.pop())
+    }
+
+    /// Reads ids and timestamps, which are pairs in RESP3 and a flat list in RESP2.
+    async fn listed(&self, range: Command) -> Result<BTreeMap<String, u64>, ClientError> {
+        let reply = self.client.call(range.arg("WITHSCORES")).await?;
+        let items = reply.elements().unwrap_or_default().iter();
+        let flat: Vec<_> = items.flat_map(|it| it.elements().unwrap_or(std::slice::from_ref(it))).collect();
+        Ok(flat
+            .chunks(2)
+            .filter_map(|it| Some((it[0].as_str()?.to_owned(), parse_time(it.get(1)?)?)))
+            .collect())
+    }
+
+    fn command(&self, name: &str) -> Command {
+        Command::new(name).key(&self.key).idempotent()
+    }
+
+    fn index(&mut self) -> Result<&mut SearchIndex, CatalogError> {
+        self.index.as_mut().ok_or_else(|| search_error("the index is closed"))
+    }
+
+    /// Uses the index on another thread. A failure closes it, so that its files are verified again.
+    async fn offload<T: Send + 'static>(
+        &mut self,
+        work: impl FnOnce(&mut SearchIndex) -> Result<T, Error> + Send + 'static,
+    ) -> Result<T, CatalogError> {
+        let mut index = self.index.take().ok_or_else(|| search_error("the index is closed"))?;
+        let done = task::spawn_blocking(move || work(&mut index).map(|result| (index, result))).await;
+        let (index, result) = done.map_err(search_error)?.map_err(search_error)?;
+        self.index = Some(index);
+        Ok(result)
+    }
+}
+
+fn parse_time(score: &Value) -> Option<u64> {
+    let time = if let Value::Double(time) = score { *time } else { score.as_str()?.parse().ok()? };
+    (0.0..END_MS as f64).contains(&time).then_some(time as u64)
+}
+
+fn hash(bytes: &[u8]) -> u64 {
+    Sha1::digest(bytes).iter().fold(0, |hash, byte| hash << 8 | u64::from(*byte))
+}
