@@ -11,6 +11,7 @@
 //! - [`encryption`]: a node's TLS overhead.
 //! - [`service`]: compares our document service with Hocuspocus.
 //! - [`sheets`]: the service's resource usage with one large spreadsheet and with many spreadsheets.
+//! - [`storage`]: memory, lists, search and backups with many documents.
 //! - [`documents`]: keystroke latency and the service's edit throughput.
 //! - [`desktop`]: spreadsheet frame times, and opening a large document.
 //! - [`failover`]: failover after a primary is killed, and the cost of QUORUM.
@@ -35,6 +36,7 @@ mod report;
 mod server;
 mod service;
 mod sheets;
+mod storage;
 
 pub(crate) use server::free_port;
 
@@ -44,12 +46,13 @@ use crate::repository::root;
 use crate::setup;
 
 /// All benchmarks, in run order.
-const PARTS: [&str; 11] = [
+const PARTS: [&str; 12] = [
     "node",
     "encryption",
     "documents",
     "service",
     "sheets",
+    "storage",
     "window",
     "failover",
     "losses",
@@ -82,7 +85,7 @@ pub(crate) fn bench(arguments: &[String]) -> TaskResult {
         build.arg("--examples");
     } else if parts.iter().all(|part| ["node", "encryption", "jobs"].contains(part)) {
         build.args(["-p", "cluster"]);
-    } else if parts == ["sheets"] {
+    } else if parts == ["sheets"] || parts == ["storage"] {
         build.args(["-p", "cluster", "-p", "doc-service"]);
     } else {
         build.args(["--example", "load", "-p", "cluster", "-p", "doc-service"]);
@@ -96,6 +99,7 @@ pub(crate) fn bench(arguments: &[String]) -> TaskResult {
             "documents" => documents::measure()?,
             "service" => service::measure(rounds)?,
             "sheets" => sheets::measure()?,
+            "storage" => storage::measure()?,
             "failover" => failover::measure()?,
             "losses" => losses::measure()?,
             "jobs" => jobs::measure(rounds)?,
