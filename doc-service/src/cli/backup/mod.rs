@@ -3,7 +3,7 @@
 //! | name | content |
 //! |---|---|
 //! | `backup.json` | its version and time, the members, and each document with its links |
-//! | `documents/N/state.yjs` | a document, as one Yjs v1 update, unless it is identical to a file in `objects` |
+//! | `documents/N/state.yjs` | a document, as one Yjs v1 update, unless `objects` has the same file |
 //! | `documents/N/comments.json` | its threads, if any |
 //! | `documents/N/TITLE.md`, `.xlsx` | a human-readable copy |
 //! | `objects/…` | the object store: versions and the trash |

@@ -43,7 +43,7 @@ const TEXTS_AT_ONCE: usize = 32;
 const AUDIT_INTERVAL: Duration = Duration::from_secs(15);
 
 /// Segments with more entries are not merged. Entries with text take much longer to rewrite.
-const MERGED_TEXTS_MAX: usize = 4_000;
+const MERGED_TEXTS_MAX: usize = 1_000;
 const MERGED_ENTRIES_MAX: usize = 20_000;
 
 /// Stored bytes that every document counts as in addition to its content.
