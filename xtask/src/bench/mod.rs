@@ -95,7 +95,7 @@ pub(crate) fn bench(arguments: &[String]) -> TaskResult {
             "encryption" => encryption::measure(rounds)?,
             "documents" => documents::measure()?,
             "service" => service::measure(rounds)?,
-            "sheets" => sheets::measure()?,
+            "sheets" => sheets::measure(rounds)?,
             "failover" => failover::measure()?,
             "losses" => losses::measure()?,
             "jobs" => jobs::measure(rounds)?,

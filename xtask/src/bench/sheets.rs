@@ -3,7 +3,7 @@
 
 use std::process::{Command, Stdio};
 
-use super::report::{Goal, ReportRow, ReportSection, json_metric};
+use super::report::{Goal, ReportRow, ReportSection, json_metric, median};
 use crate::repository::{profile_dir, root};
 
 const HOW: &str = "`rustidocs-server --data` imports a CSV file with 50,000 rows and 7 columns. CPU time \
@@ -11,12 +11,49 @@ const HOW: &str = "`rustidocs-server --data` imports a CSV file with 50,000 rows
                    client then appends 300 rows, one at a time. A second service holds 2,000 spreadsheets \
                    with one formula each, and a browser client opens every one. This benchmark runs once.";
 
-/// Runs this benchmark and returns its table.
-pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
+const FORMULAS_HOW: &str = "An xlsx file has 10,000 rows with 3 constants and 9 formulas each. Headless \
+                            LibreOffice starts, loads and recalculates it, and writes CSV. A running service \
+                            imports and calculates it, and stores the document and its CSV snapshot. A \
+                            browser client then opens it. CPU time includes the node and all helper processes.";
+
+/// Runs a script from `xtask/sheets` and returns its output.
+fn run_script(name: &str, rounds: usize) -> Result<String, String> {
     let mut python = Command::new("python3");
-    python.arg(root().join("xtask/sheets/measure.py")).arg(profile_dir("release").join("rustidocs-server"));
+    python.arg("-B").arg(root().join("xtask/sheets").join(name));
+    python.arg(profile_dir("release").join("rustidocs-server")).arg(rounds.to_string());
     let output = python.stderr(Stdio::inherit()).output().map_err(|error| format!("python3: {error}"))?;
-    let json = String::from_utf8_lossy(&output.stdout);
+    output
+        .status
+        .success()
+        .then(|| String::from_utf8_lossy(&output.stdout).into())
+        .ok_or(format!("{name} failed"))
+}
+
+/// Compares opening a workbook with LibreOffice.
+fn formulas(rounds: usize) -> Result<ReportSection, String> {
+    let json = run_script("formulas.py", rounds)?;
+    let times = |name| json.lines().map(|line| json_metric(line, name)).collect::<Result<Vec<_>, _>>();
+    let row = |what: &str, name| {
+        let (ours, peer) = (times(name)?, times("libreoffice")?);
+        let figure = median(ours.iter().zip(&peer).map(|(ours, peer)| ours / peer).collect());
+        let [ours, peer] = [ours, peer].map(|times| format!("{:.2} s", median(times)));
+        Ok::<_, String>(ReportRow { what: what.into(), ours, peer, figure, goal: Goal::AtMost(0.5) })
+    };
+    let rows = vec![
+        row("import and calculate: CPU time", "import")?,
+        row("import, calculate and show: CPU time", "show")?,
+    ];
+    Ok(ReportSection {
+        title: "Opening 90,000 formulas".into(),
+        peer: "LibreOffice",
+        how: FORMULAS_HOW.into(),
+        rows,
+    })
+}
+
+/// Runs this benchmark and returns its tables.
+pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
+    let json = run_script("measure.py", 1)?;
     let row = |what: &str, name, unit, goal| {
         let figure = json_metric(&json, name)?;
         Ok::<_, String>(ReportRow {
@@ -46,10 +83,11 @@ pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
             Goal::AtMost(694.0),
         )?,
     ];
-    Ok(vec![ReportSection {
+    let scale = ReportSection {
         title: "Spreadsheets at scale".into(),
         peer: "an empty sheet",
         how: HOW.into(),
         rows,
-    }])
+    };
+    Ok(vec![scale, formulas(rounds)?])
 }
