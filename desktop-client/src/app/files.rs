@@ -167,6 +167,9 @@ async fn print(
     let make = move || {
         let values = file::calculate_values(&content.workbook).map_err(error_message)?;
         let sheet = content.workbook.sheet_by_name(&content.sheet).ok_or_else(String::new)?;
+        let values = values
+            .with_formats(&content.workbook, sheet, 0..usize::MAX)
+            .map_err(|error| error.to_string())?;
         values.paginate(&content.workbook, sheet).map_err(|_| {
             tr("Too many pages. To print part of the sheet, create a range named “Print_Area”.").to_owned()
         })

@@ -65,13 +65,16 @@ pub enum ExportError {
     #[error("the document is corrupt")]
     Damaged,
     /// The formulas were not calculated in time.
-    #[error("formula calculation timed out")]
+    #[error("formulas are still being calculated: try again in a moment")]
     NotComputed,
 }
 
 impl From<ExportError> for CatalogError {
     fn from(error: ExportError) -> CatalogError {
-        CatalogError::Damaged(error.to_string())
+        match error {
+            ExportError::Damaged => CatalogError::Damaged(error.to_string()),
+            ExportError::NotComputed => CatalogError::Busy,
+        }
     }
 }
 
@@ -226,6 +229,11 @@ mod tests {
     use futures_util::FutureExt;
 
     use super::*;
+
+    #[test]
+    fn unfinished_calculation_is_not_reported_as_corruption() {
+        assert!(matches!(ExportError::NotComputed.into(), CatalogError::Busy));
+    }
 
     #[tokio::test]
     async fn exports_are_rejected_when_queue_is_full() {

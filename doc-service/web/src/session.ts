@@ -29,6 +29,8 @@ export interface Status {
   people: User[]
   /** A short document summary, such as the word count. */
   summary: string
+  /** The state of a spreadsheet's calculation, or an empty string. */
+  calculation?: string
 }
 
 /** Passed to `open` in `text/` and `sheet/`. */

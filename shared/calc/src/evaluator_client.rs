@@ -7,7 +7,6 @@
 //! [`process`](super::process)). The evaluator then finds the offending formula and sets its value to
 //! [`LIMIT_ERROR`]. If no single formula is responsible, all formulas show this error.
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -17,12 +16,13 @@ use rustidocs_sheet::{Cell, Workbook, WorkbookChange};
 use shared::limits::{CALCULATION_SECONDS_MAX, FORMULAS_OVER_LIMIT_MAX};
 
 use super::STACK_BYTES;
-use super::evaluator::{CalcBatch, CalcOutcome, ComputedCell, Evaluator};
+use super::evaluator::{CalcBatch, CalcOutcome, ComputedCell};
+use super::imported_values::ImportedValues;
 use super::input::{CellInput, InputValue, WorkbookInput};
 use super::limits::{self, CellCoords, ExcludedFormulas};
-use super::pool::PoolClient;
+use super::pool::{EngineExited, RunningEngine};
 use super::process::{Canceller, Program};
-use super::rule_formulas::{self, RuleFormulas};
+use super::rule_formulas::{RuleEvaluator, VisibleCells};
 use super::value::{CalcValue, LIMIT_ERROR, Values};
 use super::work_queue::{CalcWorkItem, Edits, Slot, WorkQueue};
 
@@ -45,8 +45,25 @@ pub struct EvaluatorClient {
     shared: Arc<Shared>,
     /// Number of workbooks and edits submitted so far.
     handed: u64,
-    /// The conditional formatting formulas of the most recently submitted workbook.
-    rules: RuleFormulas,
+    /// The number of conditional formatting requests so far.
+    format_requests: u64,
+    /// The cells of the latest such request, and the generation of its values.
+    formatted: (VisibleCells, u64),
+    /// True if the workbook has changed since that request.
+    is_edited: bool,
+}
+
+/// The calculation state shown to users.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Serialize, ts_rs::TS)]
+#[serde(rename_all = "snake_case")]
+pub enum CalcStatus {
+    /// Everything is up to date.
+    #[default]
+    Done,
+    /// Values or conditional formats are being calculated.
+    Running,
+    /// The values are up to date, but a conditional format exceeded a limit.
+    FormatsSkipped,
 }
 
 /// A snapshot of the formula values as of a given change. The calculation may still be in progress.
@@ -63,6 +80,10 @@ struct Shared {
     canceller: Canceller,
     /// The thread holds this lock as long as it runs.
     worker: Mutex<Worker>,
+    /// Conditional formats have their own thread and engine, so that they never delay values.
+    rules: Mutex<RuleEvaluator>,
+    rules_canceller: Canceller,
+    on_values: Box<dyn Fn() + Send + Sync>,
 }
 
 #[derive(Default)]
@@ -70,6 +91,8 @@ struct LatestValues {
     values: Arc<Values>,
     /// The number of workbook loads and edits that are reflected in these values.
     generation: u64,
+    /// The number of the latest conditional formatting request that is reflected in these values.
+    format_request: u64,
     /// Set when the evaluator is dropped. The canceled calculation's result is meaningless.
     is_cancelled: bool,
 }
@@ -80,17 +103,20 @@ struct Inbox {
     /// True if the worker discarded the last workbook because it had no formulas.
     is_forgotten: bool,
     has_thread: bool,
+    /// The next conditional formatting request and its number. A newer request replaces it.
+    formats: Option<(u64, Workbook, Arc<Values>, VisibleCells)>,
+    has_format_thread: bool,
     ends: bool,
 }
 
 impl EvaluatorClient {
-    /// Starts an evaluator. It calls `on_values` on its own thread whenever there are new values, so
+    /// Starts an evaluator. It calls `on_values` on its own thread whenever a calculation ends, so
     /// `on_values` should only wake another thread.
     ///
     /// # Errors
     ///
     /// Fails if the thread cannot be spawned.
-    pub fn spawn(on_values: impl Fn() + Send + 'static) -> std::io::Result<EvaluatorClient> {
+    pub fn spawn(on_values: impl Fn() + Send + Sync + 'static) -> std::io::Result<EvaluatorClient> {
         EvaluatorClient::spawn_with(Program::current(), on_values)
     }
 
@@ -102,7 +128,7 @@ impl EvaluatorClient {
     /// Fails if the thread cannot be spawned.
     pub fn spawn_with(
         program: Option<Program>,
-        on_values: impl Fn() + Send + 'static,
+        on_values: impl Fn() + Send + Sync + 'static,
     ) -> std::io::Result<EvaluatorClient> {
         let shared = Arc::new(Shared {
             inbox: Mutex::default(),
@@ -110,12 +136,11 @@ impl EvaluatorClient {
             latest: Mutex::default(),
             computed: Condvar::new(),
             canceller: Canceller::default(),
+            rules: Mutex::new(RuleEvaluator::new(program.clone())),
+            rules_canceller: Canceller::default(),
+            on_values: Box::new(on_values),
             worker: Mutex::new(Worker {
-                on_values: Box::new(on_values),
-                engine: program.map_or_else(
-                    || RunningEngine::Here(None),
-                    |it| RunningEngine::Elsewhere(PoolClient::new(it)),
-                ),
+                engine: RunningEngine::new(program),
                 workbook: Arc::default(),
                 formulas: 0,
                 has_new_formulas: false,
@@ -123,7 +148,13 @@ impl EvaluatorClient {
             }),
         });
         shared.wake(&mut shared.inbox.lock())?;
-        Ok(EvaluatorClient { shared, handed: 0, rules: Vec::new() })
+        Ok(EvaluatorClient {
+            shared,
+            handed: 0,
+            format_requests: 0,
+            formatted: Default::default(),
+            is_edited: false,
+        })
     }
 
     /// Queues work. If the worker thread cannot be started, this is retried on the next change.
@@ -136,7 +167,7 @@ impl EvaluatorClient {
 
     /// Submits a full workbook.
     pub fn load(&mut self, workbook: &Workbook) {
-        self.rules = rule_formulas::collect(workbook);
+        self.is_edited = true;
         let workbook = workbook.clone();
         self.handed += 1;
         let mut inbox = self.shared.inbox.lock();
@@ -150,12 +181,10 @@ impl EvaluatorClient {
             if let WorkbookChange::Cells(_, keys) = change { keys.len() } else { 0 }
         };
         let is_long = changes.iter().map(cells).sum::<usize>() > EDITED_CELLS_MAX;
-        if is_long
-            || changes.iter().any(WorkbookChange::moves_cells)
-            || rule_formulas::collect(workbook) != self.rules
-        {
+        if is_long || changes.iter().any(WorkbookChange::moves_cells) {
             return self.load(workbook);
         }
+        self.is_edited = true;
         let mut edits = Edits::new();
         for change in changes {
             if let WorkbookChange::Cells(id, keys) = change
@@ -178,6 +207,44 @@ impl EvaluatorClient {
         }
         self.handed += 1;
         self.submit(&mut inbox, CalcWorkItem { edits, ..CalcWorkItem::default() });
+    }
+
+    /// Requests the conditional formats of the visible cells, unless they are up to date. Call this after
+    /// edits, scrolling and new values. Returns a number for [`has_formats`](Self::has_formats), or `None` if
+    /// the request must be repeated later.
+    pub fn request_formats(&mut self, workbook: &Workbook, visible: VisibleCells) -> Option<u64> {
+        let (is_computed, values) = (self.has_computed(self.handed), self.values());
+        let is_outdated = self.formatted.1 != values.generation || self.is_edited && is_computed;
+        if visible == self.formatted.0 && (!is_outdated || visible == VisibleCells::default()) {
+            return Some(self.format_requests);
+        }
+        if !is_computed && values.sheets.is_empty() {
+            return None;
+        }
+        let (mut inbox, shared) = (self.shared.inbox.lock(), self.shared.clone());
+        if !inbox.has_format_thread {
+            let thread = std::thread::Builder::new().name("formats".to_owned()).stack_size(STACK_BYTES);
+            thread.spawn(move || shared.evaluate_formats()).ok()?;
+            inbox.has_format_thread = true;
+        }
+        self.format_requests += 1;
+        (self.formatted, self.is_edited) = ((visible.clone(), values.generation), false);
+        inbox.formats = Some((self.format_requests, workbook.clone(), values, visible));
+        Some(self.format_requests)
+    }
+
+    /// Returns true if the latest values include the conditional formats of this request or a later one.
+    pub fn has_formats(&self, request: u64) -> bool {
+        self.shared.latest.lock().format_request >= request
+    }
+
+    /// Returns the calculation state.
+    pub fn status(&self) -> CalcStatus {
+        match self.has_computed(self.handed) && self.has_formats(self.format_requests) {
+            false => CalcStatus::Running,
+            true if self.values().rules.is_incomplete => CalcStatus::FormatsSkipped,
+            true => CalcStatus::Done,
+        }
     }
 
     /// Requests values that reflect exactly the changes submitted so far. Later changes wait for that
@@ -233,10 +300,32 @@ impl Drop for EvaluatorClient {
         self.shared.inbox.lock().ends = true;
         self.shared.arrived.notify_one();
         self.shared.canceller.cancel();
+        self.shared.rules_canceller.cancel();
     }
 }
 
 impl Shared {
+    /// Handles conditional formatting requests until there are none left.
+    fn evaluate_formats(&self) {
+        loop {
+            let mut inbox = self.inbox.lock();
+            let Some((request, workbook, values, visible)) = inbox.formats.take().filter(|_| !inbox.ends)
+            else {
+                inbox.has_format_thread = false;
+                return;
+            };
+            drop(inbox);
+            let rules = self.rules.lock().evaluate(&workbook, &values, &visible, &self.rules_canceller);
+            let mut latest = self.latest.lock();
+            latest.format_request = request;
+            if *latest.values.rules != rules {
+                Arc::make_mut(&mut latest.values).rules = Arc::new(rules);
+            }
+            drop(latest);
+            (self.on_values)();
+        }
+    }
+
     fn wake(self: &Arc<Shared>, inbox: &mut Inbox) -> std::io::Result<()> {
         if !inbox.has_thread {
             let shared = self.clone();
@@ -250,7 +339,6 @@ impl Shared {
 }
 
 struct Worker {
-    on_values: Box<dyn Fn() + Send>,
     engine: RunningEngine,
     /// The current workbook. It is sent in full whenever a new engine starts.
     workbook: Arc<WorkbookInput>,
@@ -259,27 +347,6 @@ struct Worker {
     /// True if formulas were added after the engine loaded its workbook.
     has_new_formulas: bool,
     over_limit: ExcludedFormulas,
-}
-
-/// The engine has exited or cannot be started.
-struct EngineExited;
-
-/// The running engine: on this thread, or in another process.
-enum RunningEngine {
-    /// An engine on this thread. It is `None` until there is a formula to evaluate, and after the engine has
-    /// failed.
-    Here(Option<Box<Evaluator>>),
-    Elsewhere(PoolClient),
-}
-
-impl RunningEngine {
-    /// Frees the engine's workbook.
-    fn unload(&mut self) {
-        match self {
-            RunningEngine::Here(evaluator) => *evaluator = None,
-            RunningEngine::Elsewhere(pool) => pool.kill_process(),
-        }
-    }
 }
 
 impl Worker {
@@ -295,11 +362,10 @@ impl Worker {
             drop(inbox);
             let generation = work.generation;
             let values = if work.has_changes() { self.compute(shared, work.load, work.edits) } else { None };
-            let is_new = values.is_some();
             let mut latest = shared.latest.lock();
             latest.generation = generation;
             let before = values.map(|mut values| {
-                values.generation = generation;
+                (values.generation, values.rules) = (generation, latest.values.rules.clone());
                 std::mem::replace(&mut latest.values, Arc::new(values))
             });
             if let Some(slot) = work.checkpoint.upgrade().filter(|_| !latest.is_cancelled) {
@@ -308,9 +374,7 @@ impl Worker {
             drop(latest);
             drop(before);
             shared.computed.notify_all();
-            if is_new {
-                (self.on_values)();
-            }
+            (shared.on_values)();
         }
     }
 
@@ -334,9 +398,7 @@ impl Worker {
             if edits.is_empty() && !has_formulas(&workbook) && self.discard_workbook(shared) {
                 return Some(Values::default());
             }
-            let mut input = WorkbookInput::from_workbook(&workbook);
-            input.sheets.extend(rule_formulas::sheets(&workbook));
-            self.workbook = Arc::new(input);
+            self.workbook = Arc::new(WorkbookInput::from_workbook(&workbook));
             self.formulas = self.workbook.formulas().count();
         }
         let workbook = Arc::make_mut(&mut self.workbook);
@@ -365,7 +427,12 @@ impl Worker {
             self.discard_workbook(shared);
             return Some(Values::default());
         }
-        match self.evaluate_within_limits(shared, (!is_new).then_some(changed)) {
+        let outcome = if is_new {
+            self.evaluate_new_workbook(shared)
+        } else {
+            self.evaluate_within_limits(shared, Some(changed))
+        };
+        match outcome {
             Ok(CalcOutcome { values, is_partial: false }) => {
                 Some(self.index_by_cell(Values::default(), values))
             }
@@ -388,6 +455,19 @@ impl Worker {
                 Some(self.index_by_cell(Values::default(), self.workbook.formulas().map(error)))
             }
         }
+    }
+
+    /// Evaluates a workbook that the engine has not loaded, unless an import has just done so.
+    fn evaluate_new_workbook(&mut self, shared: &Shared) -> Result<CalcOutcome, EngineExited> {
+        let mut is_loaded = false;
+        let outcome = ImportedValues::get_or_compute(&self.workbook.clone(), || {
+            is_loaded = true;
+            self.evaluate_within_limits(shared, None)
+        });
+        if !is_loaded {
+            self.engine.unload();
+        }
+        outcome
     }
 
     /// Evaluates the workbook, excluding formulas that crash the engine.
@@ -462,17 +542,7 @@ impl Worker {
                 }
             }
         };
-        match &mut self.engine {
-            RunningEngine::Here(evaluator) => {
-                let batch = batch(evaluator.is_some());
-                let computed =
-                    catch_unwind(AssertUnwindSafe(|| evaluator.get_or_insert_default().compute(batch)));
-                computed.map_err(|_| EngineExited)?.map_err(|_| EngineExited)
-            }
-            RunningEngine::Elsewhere(pool) => pool
-                .with_process(|process, is_own| shared.canceller.compute(process, &batch(is_own)))
-                .map_err(|_| EngineExited),
-        }
+        self.engine.compute(&shared.canceller, batch)
     }
 
     fn index_by_cell(&self, mut values: Values, computed: impl IntoIterator<Item = ComputedCell>) -> Values {
@@ -486,8 +556,8 @@ impl Worker {
     }
 }
 
-/// Returns whether a workbook has any formula, in a cell or in a conditional format.
+/// Returns whether any cell of a workbook has a formula.
 pub fn has_formulas(workbook: &Workbook) -> bool {
     let mut cells = workbook.sheets().iter().flat_map(|sheet| sheet.cells());
-    cells.any(|(_, cell)| matches!(cell, Cell::Formula(_))) || !rule_formulas::collect(workbook).is_empty()
+    cells.any(|(_, cell)| matches!(cell, Cell::Formula(_)))
 }

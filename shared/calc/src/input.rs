@@ -7,6 +7,7 @@ use rustidocs_sheet::{Cell, CellKey, Order, Sheet, SheetId, Workbook, formula};
 use shared::limits::{FORMULA_NESTING_MAX, SHEET_NAMES_MAX};
 
 use super::subtotals::SkippedRows;
+use super::value::CalcValue;
 
 /// Name of the engine's last sheet, which holds metadata. It has one row for each of the other sheets, with
 /// that sheet's used row count, name and internal name. It also stores the defined names and their formulas.
@@ -79,6 +80,14 @@ pub struct SheetInput {
 impl WorkbookInput {
     /// Builds the input from the current workbook.
     pub fn from_workbook(workbook: &Workbook) -> WorkbookInput {
+        let mut input = WorkbookInput::without_cells(workbook);
+        for (into, sheet) in input.sheets.iter_mut().zip(workbook.sheets()) {
+            into.cells = SheetInput::cells(workbook, sheet);
+        }
+        input
+    }
+
+    pub(super) fn without_cells(workbook: &Workbook) -> WorkbookInput {
         let names = workbook.stored_names().map(|(name, stored)| {
             let table = format!("={name}[]");
             let shown = to_engine_syntax(
@@ -97,7 +106,7 @@ impl WorkbookInput {
             (column, cells)
         }));
         WorkbookInput {
-            sheets: workbook.sheets().iter().map(|sheet| SheetInput::from_sheet(workbook, sheet)).collect(),
+            sheets: workbook.sheets().iter().map(SheetInput::without_cells).collect(),
             names: names.filter(|(_, formula)| is_within_limits(formula)).collect(),
             iterates: workbook.is_iteration_enabled(),
         }
@@ -118,15 +127,19 @@ impl SheetInput {
         Some(CellKey { row: self.rows.at(row)?, col: self.cols.at(col)? })
     }
 
-    fn from_sheet(workbook: &Workbook, sheet: &Sheet) -> SheetInput {
+    pub(super) fn cells(workbook: &Workbook, sheet: &Sheet) -> BTreeMap<(u32, u32), InputValue> {
         let cells = sheet.cells().filter_map(|(key, cell)| {
             let (row, col) = sheet.position(key)?;
             Some(((row as u32, col as u32), InputValue::from_cell(workbook, sheet, row, cell)))
         });
+        cells.collect()
+    }
+
+    pub(super) fn without_cells(sheet: &Sheet) -> SheetInput {
         SheetInput {
             id: sheet.id().clone(),
             name: sheet.name().into(),
-            cells: cells.collect(),
+            cells: BTreeMap::new(),
             skipped: SkippedRows::from_sheet(sheet),
             rows: sheet.rows().order().clone(),
             cols: sheet.cols().order().clone(),
@@ -160,6 +173,17 @@ impl InputValue {
                 InputValue::formula(to_engine_syntax(stored, workbook, Some(sheet.id()), Some(row)))
             }
         }
+    }
+
+    /// Converts a calculated value. Returns `None` for an empty cell.
+    pub(super) fn constant(value: CalcValue) -> Option<InputValue> {
+        Some(match value {
+            CalcValue::Nothing => return None,
+            CalcValue::Number(number) => InputValue::Number(number),
+            CalcValue::Text(text) => InputValue::Text(text.into()),
+            CalcValue::Bool(value) => InputValue::Bool(value),
+            CalcValue::Error(error) => InputValue::Formula(format!("={error}").into()),
+        })
     }
 
     /// Builds the input from a formula in engine syntax.

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use ironcalc_base::Model;
 use ironcalc_base::cell::CellValue;
 use ironcalc_base::expressions::parser::Node;
+use ironcalc_base::expressions::parser::static_analysis::StaticResult;
 use ironcalc_base::expressions::token::Error;
 use ironcalc_base::expressions::types::CellReferenceRC;
 use ironcalc_base::types::{Cell, FormulaValue, Row, SpillValue};
@@ -16,7 +17,9 @@ use rustidocs_sheet::formula::scan::{FormulaToken, scan};
 use super::dependency_graph::{Address, DependencyGraph};
 use super::input::{ABOUT_SHEETS, ANSWERS, CellInput, InputValue, PROBE, WorkbookInput, engine_name};
 use super::partial_recalculation::{PartialRecalculation, cell, is_spill_blocked};
-use super::rewrite::{Rewriter, formulas_with_cancellation_error, has_droppable_parentheses};
+use super::rewrite::{
+    AGGREGATES_COLUMN, Rewriter, formulas_with_cancellation_error, has_droppable_parentheses,
+};
 use super::stepwise::{self, StepwiseEvaluation};
 use super::subtotals::{SkippedRows, exclude_skipped_rows};
 use super::value::{CalcValue, LIMIT_ERROR};
@@ -37,6 +40,8 @@ pub struct IronCalc {
     /// A template cell and the original AST for each formula, keyed by sheet and [`relative_form`].
     copies: HashMap<(u32, Vec<u8>), (Cell, Arc<Node>)>,
     reads: DependencyGraph,
+    /// Formulas that are added to `reads` on the next edit. Imports and exports never need the graph.
+    unrecorded: Vec<(Arc<Node>, Address)>,
     /// For each sheet, the rows that `SUBTOTAL` ignores.
     skipped: Vec<SkippedRows>,
     /// True if circular references are calculated iteratively until they converge.
@@ -77,6 +82,7 @@ impl IronCalc {
             formulas: Vec::new(),
             copies: HashMap::new(),
             reads: DependencyGraph::default(),
+            unrecorded: Vec::new(),
             skipped: Vec::new(),
             iterates: false,
             has_limits: false,
@@ -91,6 +97,7 @@ impl IronCalc {
         &mut self,
         edits: &[(usize, CellInput)],
     ) -> Option<Vec<(usize, usize, usize)>> {
+        std::mem::take(&mut self.unrecorded).iter().for_each(|(formula, at)| self.reads.add(formula, *at));
         if self.is_tangled || self.iterates {
             return None;
         }
@@ -110,6 +117,7 @@ impl IronCalc {
     /// values. The workbook must be reloaded afterward.
     pub fn evaluate_in_isolation(&mut self, sheet: usize, row: usize, col: usize) {
         if self.steps.is_none() {
+            self.store_aggregates();
             self.count_used_rows();
         }
         let steps = self.steps.get_or_insert_with(|| StepwiseEvaluation::enter(&mut self.model));
@@ -171,6 +179,18 @@ impl IronCalc {
         more
     }
 
+    /// Writes new aggregates to the metadata sheet. That sheet has no formula strings, so the engine evaluates
+    /// its cells only on demand.
+    fn store_aggregates(&mut self) {
+        let last = self.model.parsed_formulas.last_mut().zip(self.model.workbook.worksheets.last_mut());
+        let Some((formulas, sheet)) = last else { return };
+        for (formula, f) in self.rewriter.aggregates.iter().zip(0..).skip(formulas.len()) {
+            formulas.push((formula.clone(), StaticResult::Scalar));
+            let cell = Cell::CellFormula { f, s: 0, v: FormulaValue::Unevaluated };
+            sheet.sheet_data.set_cell(f + 1, AGGREGATES_COLUMN, cell);
+        }
+    }
+
     /// Passes hidden rows to the engine, but only if a formula needs them, because the engine scans the
     /// entire list for each cell.
     fn hide_rows(&mut self) {
@@ -216,7 +236,7 @@ impl IronCalc {
         if let Some((original, typed)) =
             copy.as_ref().and_then(|copy| self.copies.get(copy)).filter(|_| is_free)
         {
-            self.reads.add(typed, (sheet, row, col));
+            self.unrecorded.push((typed.clone(), (sheet, row, col)));
             self.model.workbook.worksheet_mut(sheet)?.sheet_data.set_cell(row, col, original.clone());
             return Ok(());
         }
@@ -240,8 +260,8 @@ impl IronCalc {
         }
         let known = &mut self.formulas[place];
         while let Some((formula, _)) = formulas.get_mut(known.len()) {
-            let typed = self.rewriter.with_names_resolved(formula);
-            *formula = typed.clone();
+            let typed = self.rewriter.with_names_resolved(formula, false);
+            *formula = self.rewriter.with_names_resolved(formula, !self.iterates);
             known.push(SharedFormula {
                 spills: self.rewriter.rewrite(formula),
                 is_random: is_random(),
@@ -250,7 +270,7 @@ impl IronCalc {
         }
         let (is_single, known) = (matches!(cell, Cell::CellFormula { .. }), known.get(index));
         match known {
-            Some(known) => self.reads.add(&known.typed, (sheet, row, col)),
+            Some(known) => self.unrecorded.push((known.typed.clone(), (sheet, row, col))),
             None => self.reads.add_global_dependency(),
         }
         if known.is_some_and(|known| known.spills) && is_single {
@@ -339,6 +359,7 @@ impl Engine for IronCalc {
         if self.rewriter.reads_used_rows() {
             self.count_used_rows();
         }
+        self.store_aggregates();
         self.hide_rows();
         let answers = self.model.workbook.worksheets.len().saturating_sub(3) as u32;
         for _ in 0..EVALUATIONS_MAX {

@@ -28,7 +28,7 @@
 //! - `rule_formulas`: formula-based conditional formats. `limits`: finds the formula that exceeds a limit.
 //! - [`input`]: the engine's input, in which cells and references are identified by position. [`subtotals`]:
 //!   the rows that `SUBTOTAL` ignores.
-//! - [`value`]: cell values.
+//! - [`value`]: cell values. `imported_values`: reuses the values that an import has calculated.
 //! - [`evaluator`]: an engine and its workbook. Limits the result size.
 //! - [`process`]: runs an evaluator in a separate process, with memory and time limits. [`wire`]: the
 //!   messages exchanged with that process.
@@ -40,6 +40,7 @@ mod dependency_graph;
 pub mod evaluator;
 pub mod evaluator_client;
 mod formatter;
+mod imported_values;
 pub mod input;
 pub mod ironcalc;
 mod limits;
@@ -55,9 +56,11 @@ pub mod view;
 pub mod wire;
 mod work_queue;
 
-pub use evaluator_client::{Checkpoint, EvaluatorClient, full_calculation_count, has_formulas};
+pub use evaluator_client::{CalcStatus, Checkpoint, EvaluatorClient, full_calculation_count, has_formulas};
+pub use imported_values::ImportedValues;
 pub use input::{CellInput, InputValue, WorkbookInput};
 pub use process::{Program, serve_if_requested};
+pub use rule_formulas::VisibleCells;
 pub use value::{CalcValue, Values};
 pub use view::rendered::RenderedCell;
 
@@ -101,5 +104,7 @@ pub struct EngineError(pub String);
 mod cases;
 #[cfg(test)]
 mod dependents_tests;
+#[cfg(test)]
+mod rules_tests;
 #[cfg(test)]
 mod tests;

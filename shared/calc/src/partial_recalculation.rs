@@ -44,7 +44,8 @@ impl PartialRecalculation {
         if read.iter().map(CellRange::len).fold(0, usize::saturating_add) > CELLS_MAX {
             return None;
         }
-        let mut sheets = vec![SheetData::new(); model.workbook.worksheets.len()];
+        // The metadata sheet, which comes last, stays in place.
+        let mut sheets = vec![SheetData::new(); model.workbook.worksheets.len() - 1];
         let (texts, mut results) = (model.workbook.shared_strings.len(), Vec::new());
         for at in read.into_iter().flat_map(CellRange::cells).chain(formulas.iter().copied()) {
             let Some(cell) = cell(model, at).map(Cow::into_owned) else { continue };

@@ -7,13 +7,15 @@
 
 use std::collections::VecDeque;
 use std::io::Result;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex};
 use shared::limits::{ENGINES_KEPT_MAX, ENGINES_MAX};
 
-use super::process::{EngineProcess, Program};
+use super::evaluator::{CalcBatch, CalcOutcome, Evaluator};
+use super::process::{Canceller, EngineProcess, Program};
 
 /// How long a workbook waits for a busy process before an extra process is started. Workbooks opened at the
 /// same time share a few processes, and slow formulas in one workbook never delay another for longer than
@@ -43,6 +45,50 @@ pub(crate) struct PoolClient {
 
 /// A guard that marks a process as busy until it is dropped.
 struct BusyGuard;
+
+/// The engine has exited or cannot be started.
+pub(crate) struct EngineExited;
+
+/// The running engine: on this thread, or in another process.
+pub(crate) enum RunningEngine {
+    /// An engine on this thread. It is `None` until there is a formula to evaluate, and after the engine has
+    /// failed.
+    Here(Option<Box<Evaluator>>),
+    Elsewhere(PoolClient),
+}
+
+impl RunningEngine {
+    pub(crate) fn new(program: Option<Program>) -> RunningEngine {
+        program.map_or(RunningEngine::Here(None), |it| RunningEngine::Elsewhere(PoolClient::new(it)))
+    }
+
+    /// Frees the engine's workbook.
+    pub(crate) fn unload(&mut self) {
+        match self {
+            RunningEngine::Here(evaluator) => *evaluator = None,
+            RunningEngine::Elsewhere(pool) => pool.kill_process(),
+        }
+    }
+
+    /// Computes a batch. The argument of `batch` is true if the engine still has the previous workbook.
+    pub(crate) fn compute(
+        &mut self,
+        canceller: &Canceller,
+        batch: impl FnOnce(bool) -> CalcBatch,
+    ) -> std::result::Result<CalcOutcome, EngineExited> {
+        match self {
+            RunningEngine::Here(evaluator) => {
+                let batch = batch(evaluator.is_some());
+                let computed =
+                    catch_unwind(AssertUnwindSafe(|| evaluator.get_or_insert_default().compute(batch)));
+                computed.map_err(|_| EngineExited)?.map_err(|_| EngineExited)
+            }
+            RunningEngine::Elsewhere(pool) => pool
+                .with_process(|process, is_own| canceller.compute(process, &batch(is_own)))
+                .map_err(|_| EngineExited),
+        }
+    }
+}
 
 impl PoolClient {
     pub(crate) fn new(program: Program) -> PoolClient {

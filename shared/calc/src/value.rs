@@ -1,13 +1,14 @@
 //! Cell values.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 
 use foldhash::fast::FixedState;
 use rustidocs_sheet::exchange::plain::{self, NumberOrigin};
 use rustidocs_sheet::grid::cell_map::CellMap;
 use rustidocs_sheet::{Cell, CellKey, Locale, Sheet, SheetId, format};
 
-use super::rule_formulas;
+use super::rule_formulas::RuleValues;
 
 /// The error for a formula that needs too much memory or time, or a value that is too long.
 pub const LIMIT_ERROR: &str = "#LIMIT!";
@@ -71,6 +72,8 @@ pub struct Values {
     pub(super) sheets: HashMap<SheetId, CellMap<CalcValue>, FixedState>,
     /// The number of workbook loads and edits that are reflected in these values.
     pub(super) generation: u64,
+    /// The results of conditional formatting formulas, for visible cells only.
+    pub(super) rules: Arc<RuleValues>,
 }
 
 impl Values {
@@ -93,9 +96,8 @@ impl Values {
     /// Returns true if the formatting of unchanged cells may have changed since `before`, because conditional
     /// formats depend on other cells.
     pub fn needs_restyle(&self, before: &Values, sheet: &Sheet) -> bool {
-        let is_changed = |id: &str| !self.changed_since(before, id).is_empty();
-        sheet.has_cross_cell_rules() && is_changed(sheet.id())
-            || sheet.rules().iter().any(|rule| is_changed(&rule_formulas::id(sheet.id(), &rule.id)))
+        sheet.has_cross_cell_rules() && !self.changed_since(before, sheet.id()).is_empty()
+            || self.rules.sheets.get(sheet.id()) != before.rules.sheets.get(sheet.id())
     }
 
     /// Returns a cell's value. A formula not yet computed counts as empty.

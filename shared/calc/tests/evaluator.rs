@@ -5,10 +5,11 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use rustidocs_calc::value::LIMIT_ERROR;
-use rustidocs_calc::{EvaluatorClient, Program};
+use rustidocs_calc::{CalcStatus, EvaluatorClient, Program, VisibleCells};
 use rustidocs_runtime::testing::binary::{SERVER, workspace_binary};
 use rustidocs_runtime::testing::wait;
-use rustidocs_sheet::{Position, SheetDocument};
+use rustidocs_sheet::style::rules::{Rule, Test};
+use rustidocs_sheet::{CellRange, Position, SheetDocument, Style};
 use shared::limits::ENGINES_KEPT_MAX;
 
 const LONG: Duration = Duration::from_secs(60);
@@ -191,4 +192,33 @@ fn checkpoint_values_are_unaffected_by_later_edits() {
     let doubled =
         checkpoints.map(|it| it.wait(LONG).unwrap().display_text(sheet, sheet.key_at(0, 1).unwrap()));
     assert_eq!(doubled, ["2", "4", "6"]);
+}
+
+#[test]
+fn rule_over_the_limit_affects_neither_values_nor_other_rules() {
+    let mut fixture = Fixture::with_program(limited_program());
+    for formula in ["=SUM(EXPAND(1,1000000,16000,0))", "=A1=3"] {
+        let bold = Style { bold: true, ..Style::default() };
+        let rule = Rule::from_input(Test::Formula, &[formula], bold, &Default::default()).unwrap();
+        fixture.document.add_rule(&fixture.sheet, CellRange::default(), &rule).unwrap();
+    }
+    fixture.fill_column(0, &["=1+2".to_owned()]);
+    assert_eq!(fixture.displayed(0, 0), "3");
+    let (workbook, mut visible) = (fixture.document.workbook(), VisibleCells::default());
+    let sheet = &workbook.sheets()[0];
+    visible.add(sheet, 0..1, 0..1);
+    fixture.evaluator.request_formats(workbook, visible);
+    wait::until("the rule is skipped", || fixture.evaluator.status() == CalcStatus::FormatsSkipped);
+    let cell = fixture.evaluator.values().render(sheet, sheet.key_at(0, 0).unwrap()).unwrap();
+    assert_eq!((&*cell.text, cell.bold), ("3", true));
+}
+
+#[test]
+fn aggregate_in_a_name_runs_once_and_only_on_demand() {
+    let mut fixture = Fixture::with_program(limited_program());
+    fixture.document.define_named_formula("Last", "=MATCH(0.5,A1:A1900,-1)").unwrap();
+    fixture.document.define_named_formula("Huge", "=SUM(EXPAND(1,1000000,16000,0))").unwrap();
+    fixture.fill_column(0, &Vec::from_iter((1..=1900).rev().map(|number| number.to_string())));
+    fixture.fill_column(1, &vec!["=IF(ROW()>0,Last-ROW(),Huge)".to_owned(); 2100]);
+    assert_eq!(fixture.displayed(99, 1), "1800");
 }

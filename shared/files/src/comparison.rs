@@ -10,7 +10,9 @@ use std::thread;
 
 use rustidocs_calc::evaluator::ComputedCell;
 use rustidocs_calc::ironcalc::IronCalc;
-use rustidocs_calc::{CalcValue, Engine, InputValue, STACK_BYTES, WorkbookInput};
+use rustidocs_calc::{
+    CalcValue, Engine, ImportedValues, InputValue, STACK_BYTES, WorkbookInput, has_formulas, wire,
+};
 use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedWorkbook};
 use rustidocs_sheet::formula::functions::{FunctionTrait, calls_function_with_trait};
 use rustidocs_sheet::formula::scan::{FormulaToken, scan};
@@ -42,6 +44,8 @@ pub(super) struct Comparison {
     has_circle: bool,
     /// True if the calculation timed out.
     has_failed: bool,
+    /// The calculated values, for opening the document.
+    pub(super) values: ImportedValues,
 }
 
 /// The reason why a value differs.
@@ -64,11 +68,24 @@ pub(super) fn compare(
     edit: &mut SheetEdit,
 ) -> Comparison {
     let mut found = Comparison::default();
+    if !has_formulas(document.workbook()) {
+        return found;
+    }
+    let input = Arc::new(WorkbookInput::from_workbook(document.workbook()));
+    let cells = book.sheets.iter().flat_map(|sheet| &sheet.cells).flat_map(|cell| &cell.formula);
+    let mut formulas = cells.chain(book.names.iter().map(|(_, formula)| formula));
+    let is_constant =
+        !formulas.clone().any(|formula| calls_function_with_trait(formula, FunctionTrait::Changing));
+    // Two users who import the same file must not get the same random numbers.
+    if is_constant || !formulas.any(|formula| calls_function_with_trait(formula, FunctionTrait::Random)) {
+        found.values = ImportedValues::new(&input);
+    }
     if !book.has_cached_values() {
         return found;
     }
-    let mut input = WorkbookInput::from_workbook(document.workbook());
-    let is_changing = |formula: &str| calls_function_with_trait(formula, FunctionTrait::Changing);
+    let mut input = Arc::unwrap_or_clone(input);
+    let is_changing =
+        |formula: &str| !is_constant && calls_function_with_trait(formula, FunctionTrait::Changing);
     let changing = NameSet::matching(book, is_changing);
     let mut theirs: HashMap<(usize, Position), (&CellInput, CellRange)> = HashMap::new();
     let mut spilled: HashMap<(usize, Position), &CellInput> = HashMap::new();
@@ -90,6 +107,9 @@ pub(super) fn compare(
     let Some(outcome) = compute(&input, FILE_COMPARISON_SECONDS_MAX) else {
         return Comparison { has_failed: true, ..found };
     };
+    if is_constant {
+        found.values.values = wire::encode_values(&outcome);
+    }
     let key = |cell: &ComputedCell| (cell.sheet, Position { row: cell.row, col: cell.col });
     let other = |value: &CellInput, cell: &ComputedCell| {
         if matches_cached_value(value, &cell.value, input.iterates) { None } else { format_value(value) }

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use rustidocs_calc::{EvaluatorClient, Values};
-use rustidocs_sheet::{SheetDocument, Workbook};
+use rustidocs_document::update::entries;
+use rustidocs_sheet::Workbook;
+use rustidocs_sheet::document::genesis::genesis;
 use shared::limits::VALUES_WAIT_SECONDS_MAX;
 
 use super::export::{ExportedFile, export};
@@ -26,12 +28,10 @@ pub fn convert(
 ) -> Result<(ExportedFile, Losses), FileError> {
     let ImportedSpreadsheet { updates, losses } = process::read(file, options, CLIENT)?;
     let damaged = |error: &dyn std::error::Error| FileError::Damaged(error.to_string());
-    let mut document = SheetDocument::new(CLIENT + 1).map_err(|bad| damaged(&bad))?;
-    let updates: Vec<&[u8]> = updates.iter().map(Vec::as_slice).collect();
-    for applied in document.apply(&updates).1 {
-        applied.map_err(|bad| damaged(&bad))?;
-    }
-    let exported = export(document.workbook(), &*calculate_values(document.workbook())?, format, sheet)?;
+    let state = entries::join([&genesis()].into_iter().chain(&updates).map(Vec::as_slice))
+        .map_err(|bad| damaged(&bad))?;
+    let workbook = Workbook::from_state(&state).map_err(|bad| damaged(&bad))?;
+    let exported = export(&workbook, &*calculate_values(&workbook)?, format, sheet)?;
     Ok((exported, losses))
 }
 

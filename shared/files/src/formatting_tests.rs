@@ -28,6 +28,8 @@ pub(super) fn rendered(document: &SheetDocument, name: &str) -> RenderedCell {
     let (sheet, at) = (&document.workbook().sheets()[0], at(name));
     calculate_values(document.workbook())
         .unwrap()
+        .with_formats(document.workbook(), sheet, at.row..at.row + 1)
+        .unwrap()
         .render(sheet, sheet.key_at(at.row, at.col).unwrap())
         .unwrap()
 }

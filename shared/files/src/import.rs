@@ -2,6 +2,7 @@
 
 use std::time::Instant;
 
+use rustidocs_calc::ImportedValues;
 use rustidocs_sheet::exchange::imported_workbook::ImportedWorkbook;
 use rustidocs_sheet::{EditError, Locale, SheetDocument};
 use serde::{Deserialize, Serialize};
@@ -50,6 +51,17 @@ pub fn import(
     options: &ImportOptions,
     client: ClientId,
 ) -> Result<ImportedSpreadsheet, FileError> {
+    let (imported, values) = import_with_values(file, options, client)?;
+    values.remember();
+    Ok(imported)
+}
+
+/// Like [`import`], but returns the formula values so that they can be sent to another process.
+pub(super) fn import_with_values(
+    file: &[u8],
+    options: &ImportOptions,
+    client: ClientId,
+) -> Result<(ImportedSpreadsheet, ImportedValues), FileError> {
     let locale = Locale::from_name(&options.locale);
     let (kind, began) = (detect_kind(file)?, Instant::now());
     let (mut book, mut losses) = match kind {
@@ -101,7 +113,7 @@ pub fn import(
     losses.add(LossKind::ConditionalFormats, not_taken.rules);
     losses.add(LossKind::InputRules, not_taken.lists);
     losses.add(LossKind::Filters, not_taken.filters);
-    Ok(ImportedSpreadsheet { updates, losses })
+    Ok((ImportedSpreadsheet { updates, losses }, comparison.values))
 }
 
 /// A supported file type.

@@ -1,6 +1,7 @@
 //! Reads files in a separate process with memory and time limits. This protects the caller from parser bugs
 //! and from files that decompress to many times their size.
 
+use rustidocs_calc::ImportedValues;
 use rustidocs_calc::process::{EngineProcess, Program, serve_if_flag_set};
 use serde::{Deserialize, Serialize};
 use shared::limits::{FILE_BYTES_MAX, FILE_MEMORY_BYTES_MAX, FILE_SECONDS_MAX};
@@ -8,7 +9,7 @@ use shared::protocol::lib0::{Lib0Error, Lib0Reader, write_byte_string, write_num
 use shared::protocol::state_vector::ClientId;
 
 use super::FileError;
-use super::import::{ImportOptions, ImportedSpreadsheet, import};
+use super::import::{ImportOptions, ImportedSpreadsheet, import, import_with_values};
 use super::losses::Losses;
 use super::prose::{self, Notes};
 
@@ -143,14 +144,16 @@ fn handle_request(request: &[u8]) -> Result<Vec<u8>, Lib0Error> {
 fn handle_sheet_request(mut reader: Lib0Reader<'_>) -> Result<Vec<u8>, Lib0Error> {
     let client = reader.number()?;
     let options = serde_json::from_slice(reader.byte_string()?).unwrap_or_default();
-    let (head, updates) = match import(reader.byte_string()?, &options, client) {
-        Ok(ImportedSpreadsheet { updates, losses }) => (ResponseHeader(Ok(losses)), updates),
-        Err(error) => (ResponseHeader(Err(error)), Vec::new()),
+    let (head, updates, values) = match import_with_values(reader.byte_string()?, &options, client) {
+        Ok((ImportedSpreadsheet { updates, losses }, values)) => {
+            (ResponseHeader(Ok(losses)), updates, values)
+        }
+        Err(error) => (ResponseHeader(Err(error)), Vec::new(), ImportedValues::default()),
     };
     let mut out = Vec::new();
     write_byte_string(&mut out, &serde_json::to_vec(&head).unwrap_or_default());
     write_number(&mut out, updates.len() as u64);
-    updates.iter().for_each(|update| write_byte_string(&mut out, update));
+    updates.iter().chain([&values.input, &values.values]).for_each(|part| write_byte_string(&mut out, part));
     Ok(out)
 }
 
@@ -161,5 +164,7 @@ fn decode_import_response(answer: &[u8]) -> Result<Result<ImportedSpreadsheet, F
     };
     let updates = (0..reader.count(1)?).map(|_| Ok(reader.byte_string()?.to_vec()));
     let updates = updates.collect::<Result<_, Lib0Error>>()?;
+    ImportedValues { input: reader.byte_string()?.to_vec(), values: reader.byte_string()?.to_vec() }
+        .remember();
     Ok(head.map(|losses| ImportedSpreadsheet { updates, losses }))
 }

@@ -1,9 +1,12 @@
 //! Tests that Excel workbooks open with the same values as in Excel.
 
-use rustidocs_calc::CalcValue;
+use rustidocs_calc::{CalcValue, EvaluatorClient, Program};
+use rustidocs_runtime::testing::wait;
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
-use rustidocs_sheet::{CellRange, Position, SheetDocument};
+use rustidocs_sheet::style::rules::{Rule, Test};
+use rustidocs_sheet::{CellRange, Position, SheetDocument, Style};
 
+use super::formatting_tests::rendered;
 use super::losses::LossKind;
 use super::tests::{at, document, file, range, xlsx_round_trip};
 use super::{Format, Losses};
@@ -292,4 +295,49 @@ fn failing_formula_falls_back_to_cached_value() {
     assert_eq!(formula_losses(&losses), [2, 0, 0, 0]);
     assert_eq!(input_and_value(&document, "C1"), ("=B1+1".to_owned(), CalcValue::Number(44197.0)));
     assert!(notes(&document).contains("=INT(A1)") && notes(&document).contains("=[1]Other!A1"));
+}
+
+/// Returns a cell's text from an evaluator that cannot start an engine.
+fn text_without_engine(document: &SheetDocument, cell: &str) -> String {
+    let mut evaluator =
+        EvaluatorClient::spawn_with(Some(Program::new("/nonexistent".into())), || {}).unwrap();
+    evaluator.load(document.workbook());
+    let sheet = &document.workbook().sheets()[0];
+    evaluator
+        .wait(wait::TIMEOUT)
+        .unwrap()
+        .display_text(sheet, sheet.key_at(at(cell).row, at(cell).col).unwrap())
+}
+
+#[test]
+fn loan_template_shows_the_imported_values_and_its_formats() {
+    for rules in [1, 5] {
+        let mut loan = SheetDocument::new(7).unwrap();
+        let rows: String = (1..=720).rev().map(|number| format!("{number}\t").repeat(10) + "\n").collect();
+        loan.paste_text(FIRST_SHEET, range("A1", "A1"), &rows).unwrap();
+        loan.enter_inputs(FIRST_SHEET, &[(at("L1"), "=1+2"), (at("A720"), "0")]).unwrap();
+        loan.define_named_formula("Last", "=MATCH(0.5,A1:A720,-1)").unwrap();
+        for number in 0..rules {
+            let (formula, bold) = (format!("=ROW()>Last+{number}"), Style { bold: true, ..Style::default() });
+            let rule = Rule::from_input(Test::Formula, &[&formula], bold, &Default::default()).unwrap();
+            loan.add_rule(FIRST_SHEET, range("A1", "J720"), &rule).unwrap();
+        }
+        let (imported, _) = document(&file(&loan, Format::Xlsx).bytes);
+        assert_eq!(text_without_engine(&imported, "L1"), "3");
+        assert_eq!(["J719", "J720"].map(|cell| rendered(&imported, cell).bold), [false, true]);
+    }
+}
+
+#[test]
+fn imported_values_are_reused_only_if_they_are_current() {
+    for (formula, expected) in
+        [("=A1*2", ["8", "8"]), ("=SIGN(TODAY())", ["#LIMIT!", "1"]), ("=RAND()", ["#LIMIT!"; 2])]
+    {
+        let (mut imported, _) = document(&xlsx(&[("S", &format!("A1 4 | A2 {formula} → 7"))], ""));
+        let first = text_without_engine(&imported, "A2");
+        super::calculate_values(imported.workbook()).unwrap();
+        assert_eq!([first, text_without_engine(&imported, "A2")], expected, "{formula}");
+        imported.enter_input(FIRST_SHEET, at("A1"), "5").unwrap();
+        assert_eq!(text_without_engine(&imported, "A2"), "#LIMIT!");
+    }
 }

@@ -24,6 +24,7 @@ use rustidocs_editor::comments::CellAnchor;
 use rustidocs_sheet::conflict::SeenToken;
 use rustidocs_sheet::{CellKey, PersonalFilters, Sheet, SheetId, Workbook, WorkbookChange};
 
+use super::busy_indicator::CalculationIndicator;
 use super::cell_editor::CellEditor;
 use super::conflict_bar::ConflictBar;
 use super::filter_bar::FilterBar;
@@ -83,6 +84,7 @@ pub(super) struct SheetWidgets {
     pub(super) help: FunctionHelp,
     pub(super) filter: FilterBar,
     pub(super) conflicts: ConflictBar,
+    pub(super) calculation: CalculationIndicator,
     /// The text in the formula bar and in the cell editor.
     pub(super) text: gtk::EntryBuffer,
 }
@@ -102,6 +104,7 @@ impl SheetWidgets {
             help: FunctionHelp::default(),
             filter: FilterBar::new(),
             conflicts: ConflictBar::new(),
+            calculation: CalculationIndicator::new(),
             text,
         }
     }
@@ -235,8 +238,9 @@ impl Binding {
 
     /// Shows newly calculated formula values.
     pub(super) fn show_computed_values(self: &Rc<Self>) {
-        if let Some(evaluator) = &*self.evaluator.borrow() {
-            self.values.replace(evaluator.values());
+        let values = self.latest_values();
+        if Arc::ptr_eq(&self.values.replace(values.clone()), &values) {
+            return self.request_formats();
         }
         self.clear_matches();
         self.load_cells(true);

@@ -37,7 +37,12 @@ pub struct ChartSummary {
 }
 
 /// Returns the rows of an embedded range, and whether the range was truncated.
-pub(super) fn rows(sheet: &Sheet, values: &Values, range: CellRange) -> (Vec<Vec<ExcerptCell>>, bool) {
+pub(super) fn rows(
+    workbook: &Workbook,
+    sheet: &Sheet,
+    values: &Values,
+    range: CellRange,
+) -> Result<(Vec<Vec<ExcerptCell>>, bool), Problem> {
     let seen = |axis: Axis, first: usize, last: usize, most: usize| {
         let lines = sheet.dimension(axis);
         let mut seen = (first..=last).filter(|at| lines.at(*at).is_some_and(|line| lines.is_visible(line)));
@@ -45,6 +50,8 @@ pub(super) fn rows(sheet: &Sheet, values: &Values, range: CellRange) -> (Vec<Vec
     };
     let (rows, has_more_rows) = seen(Axis::Row, range.first_row, range.last_row, ROWS_MAX);
     let (cols, has_more_cols) = seen(Axis::Col, range.first_col, range.last_col, COLUMNS_MAX);
+    let shown = range.first_row..rows.last().map_or(0, |last| last + 1);
+    let values = values.with_formats(workbook, sheet, shown).map_err(Problem::busy)?;
     let cell = |row, col| {
         let rendered = values.render(sheet, sheet.key_at(row, col)?)?;
         let mut text = rendered.text;
@@ -54,7 +61,7 @@ pub(super) fn rows(sheet: &Sheet, values: &Values, range: CellRange) -> (Vec<Vec
         Some(ExcerptCell { text, align: rendered.align, bold: rendered.bold })
     };
     let row = |row: &usize| cols.iter().map(|col| cell(*row, *col).unwrap_or_default()).collect();
-    (rows.iter().map(row).collect(), has_more_rows || has_more_cols)
+    Ok((rows.iter().map(row).collect(), has_more_rows || has_more_cols))
 }
 
 /// Lists the charts of the workbook with this id.

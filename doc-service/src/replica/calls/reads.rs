@@ -242,7 +242,7 @@ fn read_workbook(state: &WorkbookState, read: ReadOp) -> Result<Body, Problem> {
         ReadOp::Excerpt(address) => {
             let ((sheet, range), values) = (resolve_range(workbook, &address)?, state.values()?);
             let range = clamp_to_used_range(range, values.used_extent(sheet));
-            let (rows, is_cut) = excerpts::rows(sheet, &values, range);
+            let (rows, is_cut) = excerpts::rows(workbook, sheet, &values, range)?;
             json!(Excerpt { range: name(sheet, range), rows, is_cut })
         }
         ReadOp::Conflicts => {

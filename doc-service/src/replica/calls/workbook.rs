@@ -23,7 +23,7 @@ use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
 use super::schemas::{CommandResult, CommandResults, ReplaceResult};
 use super::scratch::PendingEdit;
 use super::{Problem, commands};
-use crate::store::export::COMPUTE_DEADLINE;
+use crate::store::export::{COMPUTE_DEADLINE, ExportError};
 
 /// Maximum number of changes queued for the evaluator. Above this limit, the whole workbook is sent instead.
 const UNCOMPUTED_MAX: usize = 256;
@@ -194,7 +194,7 @@ impl ScratchWorkbook {
             none => none.insert(EvaluatorClient::spawn(|| {}).map_err(Problem::busy)?),
         };
         evaluator.apply_changes(self.document.workbook(), &std::mem::take(&mut self.uncomputed));
-        evaluator.wait(COMPUTE_DEADLINE).ok_or_else(|| Problem::busy("formula calculation timed out"))
+        evaluator.wait(COMPUTE_DEADLINE).ok_or_else(|| ExportError::NotComputed.into())
     }
 }
 

@@ -54,6 +54,8 @@ struct PendingRequest {
     /// The generation of the last change before the request. Waiting for later changes as well would starve
     /// the request while other users are typing.
     generation: u64,
+    /// The conditional formatting request that a print command waits for.
+    formats: Option<u64>,
     since: Instant,
 }
 
@@ -76,6 +78,7 @@ impl BrowserScheduler {
                     request,
                     reply,
                     generation,
+                    formats: None,
                     since: Instant::now(),
                 });
             }
@@ -90,8 +93,10 @@ impl BrowserScheduler {
 
     /// Runs the first request that is not waiting for formula values. Returns false if there is none.
     pub(crate) fn run_next(&mut self, session: &mut SheetSession) -> bool {
-        let is_ready =
-            |it: &PendingRequest| !it.request.request.needs_values() || session.has_computed(it.generation);
+        let is_ready = |it: &PendingRequest| match it.request.request.printed_sheet() {
+            Some(_) => it.formats.is_some_and(|request| session.has_formats(request)),
+            None => !it.request.request.needs_values() || session.has_computed(it.generation),
+        };
         let is_due =
             |it: &PendingRequest| is_ready(it) || it.since.elapsed().as_secs() >= VALUES_WAIT_SECONDS_MAX;
         let Some(index) = self.pending.iter().position(is_due) else { return false };
@@ -106,7 +111,7 @@ impl BrowserScheduler {
     }
 
     /// Sends view updates. If the time budget runs out, the remaining web clients are updated by the next
-    /// tick.
+    /// tick. Then requests the conditional formats that the web clients need.
     pub(crate) fn send_updates(&mut self, session: &mut SheetSession) {
         let first = Instant::now();
         let mut free = session.ready_clients(first);
@@ -122,6 +127,12 @@ impl BrowserScheduler {
             if now - first >= RENDER_BUDGET {
                 break;
             }
+        }
+        let computed: Vec<bool> = self.pending.iter().map(|it| session.has_computed(it.generation)).collect();
+        let formats =
+            session.request_formats(self.pending.iter().filter_map(|it| it.request.request.printed_sheet()));
+        for (pending, is_computed) in self.pending.iter_mut().zip(computed) {
+            pending.formats = pending.formats.or(formats.filter(|_| is_computed));
         }
     }
 

@@ -163,6 +163,12 @@ impl SequencedRequest {
 }
 
 impl BrowserRequest {
+    /// Returns the sheet to print, if this is a print command.
+    pub(crate) fn printed_sheet(&self) -> Option<&str> {
+        let BrowserRequest::Command(command) = self else { return None };
+        matches!(command.operation, rustidocs_editor::Operation::Print).then_some(&command.sheet)
+    }
+
     /// Returns true if the result depends on formula values.
     pub(crate) fn needs_values(&self) -> bool {
         match self {

@@ -2,9 +2,9 @@
 
 use std::ops::Range;
 
-use rustidocs_calc::Values;
 use rustidocs_calc::view::toolbar::ToolbarState;
 use rustidocs_calc::view::validation::DropdownList;
+use rustidocs_calc::{CalcStatus, Values};
 use rustidocs_editor::EditorUser;
 use rustidocs_editor::user::SelectedCells;
 use rustidocs_sheet::conflict::Conflicts;
@@ -312,6 +312,8 @@ pub struct ActionProgress {
     pub redo: bool,
     /// False while the cluster cannot be reached.
     pub online: bool,
+    /// The calculation state. Short calculations are not reported.
+    pub calculation: CalcStatus,
 }
 
 /// A rejection reason.

@@ -423,3 +423,34 @@ async fn edits_during_cluster_outage_are_saved_later() {
     ben.wait_saved().await;
     wait_for_snapshot(&stage.cluster, "budget", "before\nmeanwhile\ntoo\n");
 }
+
+#[tokio::test]
+async fn conditional_formats_follow_scrolling_and_are_printed() {
+    let stage = setup();
+    let mut ana = Browser::open(&stage.address(), "budget", "Ana").await;
+    ana.type_into("A200", "=1+2").await;
+    let (cells, style) = (range("A1", "A200"), json!({ "g": "#abcdef" }));
+    ana.perform(
+        json!({ "do": "add_rule", "range": cells, "test": "formula", "values": ["=A1=3"], "style": style }),
+    )
+    .await;
+    ana.perform(json!({ "do": "print" })).await;
+    assert!(ana.latest["copied"]["pages"].to_string().contains("#abcdef"), "{:?}", ana.notes);
+    ana.send_json(json!({ "do": "look", "sheet": "s0", "rows": [190, 210], "cols": [0, 9] })).await;
+    ana.wait("A200 is filled", |ana| ana.latest["view"]["cells"][0]["fill"] == "#abcdef").await;
+}
+
+#[tokio::test]
+async fn slow_rule_is_reported_and_does_not_delay_values() {
+    let stage = setup();
+    let mut ana = Browser::open(&stage.address(), "budget", "Ana").await;
+    let (cells, slow) = (range("A1", "A1"), "=MAP(SEQUENCE(100000),LAMBDA(x,SUM(SEQUENCE(100000))))");
+    ana.perform(
+        json!({ "do": "add_rule", "range": cells, "test": "formula", "values": [slow], "style": {} }),
+    )
+    .await;
+    ana.wait("the calculation is reported", |ana| ana.latest["calculation"] == "running").await;
+    ana.type_into("A1", "=1+2").await;
+    ana.wait_for_text("A1", "3").await;
+    assert_eq!(ana.latest["calculation"], "running");
+}

@@ -49,6 +49,7 @@ export class StatusLine {
   private readonly saving = new SaveTracker()
   private readonly label = h('span', { class: 'saving-words' })
   private readonly icon = h('span', { class: 'saving-icon' })
+  private readonly calculation = h('span', { class: 'calculation', 'aria-live': 'polite' })
   private readonly summary = h('span', { class: 'summary' })
   /**
    * Announces only important changes, so that screen readers do not read out "Saving" at every pause in
@@ -60,7 +61,7 @@ export class StatusLine {
   private shownIcon: IconName | null = null
 
   constructor() {
-    this.element = h('footer', { class: 'status-line' }, this.icon, this.label, this.summary, this.spoken)
+    this.element = h('footer', { class: 'status-line' }, this.icon, this.label, this.calculation, this.summary, this.spoken)
     this.show()
   }
 
@@ -82,6 +83,7 @@ export class StatusLine {
     if (this.shownIcon !== name) fill(this.icon, icon(name))
     this.shownIcon = name
     this.element.dataset.connection = this.status.connection
+    notify(this.calculation, this.status.connection === 'online' ? (this.status.calculation ?? '') : '')
     notify(this.summary, this.status.summary)
     const trouble = banner(this.status)
     this.banner.hidden = trouble === ''

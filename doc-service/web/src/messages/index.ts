@@ -281,6 +281,7 @@ export const messages = {
     printHint: (keys: string) =>
       tr('To print this spreadsheet, press {keys} or choose “Print” from the document menu.', { keys }),
     functions: tr('Functions'),
+    calculation: { done: '', running: tr('Calculating…'), formats_skipped: tr('Some conditional formats are too slow to show') },
     summary: (sum: string, average: string, count: number) =>
       tr('Sum {sum} · Average {average} · Count {count}', { sum, average, count }),
     /** Formula errors, as in the desktop app. */

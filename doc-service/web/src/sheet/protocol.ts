@@ -1,6 +1,6 @@
 // Generated from the Rust types by `doc-service/src/replica/view/typescript_test.rs`. Do not edit.
 
-export type ActionProgress = { done: number, saved: number, write: boolean, undo: boolean, redo: boolean, online: boolean, };
+export type ActionProgress = { done: number, saved: number, write: boolean, undo: boolean, redo: boolean, online: boolean, calculation: CalcStatus, };
 
 export type ActiveCellContent = { sheet: string, cell: [string, string], at: [number, number], text: string, note?: string, choices?: ValidationView, };
 
@@ -21,6 +21,8 @@ export type BorderLine = "thin" | "medium" | "thick" | "dashed" | "dotted" | "do
 export type BorderSides = "all" | "outer" | "inner" | "top" | "right" | "bottom" | "left";
 
 export type Borders = { t?: Border, r?: Border, b?: Border, l?: Border, };
+
+export type CalcStatus = "done" | "running" | "formats_skipped";
 
 export type CellNote = { at: [number, number], text: string, };
 

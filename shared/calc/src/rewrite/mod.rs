@@ -52,6 +52,7 @@ mod whole_columns;
 pub(super) use self::cancellation::formulas_with_cancellation_error;
 use self::children::for_each_child;
 pub(super) use self::groups::has_droppable_parentheses;
+pub(super) use self::names::AGGREGATES_COLUMN;
 pub(super) use self::shape::function_name;
 
 /// Rewrites parsed formulas.
@@ -78,6 +79,10 @@ pub(super) struct Rewriter {
     reads_used_rows: bool,
     /// Each defined name's parsed formula, keyed by lowercase name. `None` for a function.
     names: HashMap<String, Option<Node>>,
+    /// The names used so far, with their aggregates replaced by references to the metadata sheet.
+    cached_names: HashMap<String, Node>,
+    /// The rewritten formulas of those cells, by row.
+    pub(super) aggregates: Vec<Arc<Node>>,
 }
 
 /// The engine would evaluate a formula incorrectly, and there is no known workaround.
@@ -104,6 +109,8 @@ impl Rewriter {
             reads_hidden_rows: false,
             reads_used_rows: false,
             names: HashMap::new(),
+            cached_names: HashMap::new(),
+            aggregates: Vec::new(),
         }
     }
 

@@ -9,7 +9,6 @@ use rustidocs_sheet::style::{blend, rgb};
 use rustidocs_sheet::{CellKey, CellRange, Position, Sheet, Style};
 
 use super::rendered::DataBar;
-use crate::rule_formulas;
 use crate::value::{CalcValue, Values};
 
 /// Returns a key that is identical for equal values. `None` for empty cells and errors.
@@ -42,11 +41,8 @@ impl Values {
             match (rule.test, value) {
                 (Test::Formula, _) => {
                     // A formula that is the same in all columns is computed only in the first one.
-                    let id = rule_formulas::id(sheet.id(), &stored.id);
-                    let first = || self.formula_value(&id, sheet.key_at(row, stored.range.first_col)?);
-                    self.formula_value(&id, key)
-                        .or_else(|| first().filter(|_| stored.is_column_independent()))
-                        == Some(&CalcValue::Bool(true))
+                    let col = if stored.is_column_independent() { stored.range.first_col } else { col };
+                    self.rule_result(sheet, stored, row, col) == Some(&CalcValue::Bool(true))
                 }
                 (Test::Scale | Test::Bar, value) => matches!(value, CalcValue::Number(_)),
                 (Test::Empty, CalcValue::Nothing) => true,
@@ -79,13 +75,13 @@ impl Values {
         (style, bar)
     }
 
+    fn rule_result(&self, sheet: &Sheet, stored: &StoredRule, row: usize, col: usize) -> Option<&CalcValue> {
+        self.rules.sheets.get(sheet.id())?.get(&(stored.id.clone(), sheet.key_at(row, col)?))
+    }
+
     /// Returns the formula value for a color scale or data bar.
     fn rule_formula_value(&self, sheet: &Sheet, stored: &StoredRule) -> Option<f64> {
-        let key = stored
-            .rule
-            .formula()
-            .and_then(|_| sheet.key_at(stored.range.first_row, stored.range.first_col))?;
-        match self.formula_value(&rule_formulas::id(sheet.id(), &stored.id), key)? {
+        match self.rule_result(sheet, stored, stored.range.first_row, stored.range.first_col)? {
             CalcValue::Number(number) => Some(*number),
             _ => None,
         }

@@ -6,6 +6,7 @@
 use std::ops::Range;
 use std::rc::Rc;
 
+use rustidocs_calc::VisibleCells;
 use rustidocs_sheet::{CellKey, CellRange, Dimension, Sheet, SheetId, WorkbookChange};
 
 use crate::sheet::axis::Axis;
@@ -30,6 +31,8 @@ pub(crate) struct LoadedRegion {
     cols: Range<usize>,
     /// Number of frozen rows and columns, whose cells are also loaded.
     frozen: Position,
+    /// The cells that need conditional formats.
+    visible: VisibleCells,
 }
 
 impl LoadedRegion {
@@ -38,6 +41,7 @@ impl LoadedRegion {
             rows: rows.start.saturating_sub(MARGIN_ROWS)..rows.end + MARGIN_ROWS,
             cols: cols.start.saturating_sub(MARGIN_COLS)..cols.end + MARGIN_COLS,
             frozen,
+            visible: VisibleCells::default(),
         }
     }
 
@@ -104,6 +108,7 @@ impl Binding {
             self.load_cells(true);
         } else {
             self.refresh_cells(&cells);
+            self.request_formats();
             if self.parts.grid.read(|model| model.marks.filter.is_some()) {
                 self.show_decorations();
             }
@@ -213,6 +218,7 @@ impl Binding {
         if !anew && before.covers(&rows, &cols) {
             return;
         }
+        let mut visible = VisibleCells::default();
         let filled = LoadedRegion::around(rows, cols, self.parts.grid.read(|model| model.marks.frozen));
         let values = self.values.borrow();
         let merges = self.with_sheet(|_, sheet| sheet.merged_ranges().clone()).unwrap_or_default();
@@ -229,20 +235,35 @@ impl Binding {
             let outside = merges.overlapping(filled.range()).map(|range| (range.first_row, range.first_col));
             let outside =
                 outside.filter(|(row, col)| !filled.contains(*row, *col) || rows.binary_search(row).is_err());
+            let outside: Vec<_> = outside.collect();
+            outside.iter().for_each(|&(row, col)| visible.add(sheet, row..row + 1, col..col + 1));
+            for &row in &rows {
+                visible.add(sheet, row..row + 1, 0..filled.frozen.col);
+                visible.add(sheet, row..row + 1, start..end);
+            }
             rows.iter()
                 .flat_map(|row| cols.clone().map(move |col| Position { row: *row, col }))
                 .filter(|at| !before.contains(at.row, at.col))
-                .chain(outside.map(|(row, col)| Position { row, col }))
+                .chain(outside.into_iter().map(|(row, col)| Position { row, col }))
                 .filter_map(|at| Some((at, values.render(sheet, sheet.key_at(at.row, at.col)?)?.into())))
                 .collect()
         });
         drop(values);
-        self.filled.replace(filled.clone());
+        self.filled.replace(LoadedRegion { visible, ..filled.clone() });
+        self.request_formats();
         self.parts.grid.update(|model| {
             model.cells.retain(|at, _| before.contains(at.row, at.col) && filled.contains(at.row, at.col));
             model.cells.extend(cells.unwrap_or_default());
             model.merges = merges;
         });
+    }
+
+    /// Requests the conditional formats of the loaded cells, and updates the calculation indicator.
+    pub(crate) fn request_formats(&self) {
+        if let Some(evaluator) = &mut *self.evaluator.borrow_mut() {
+            evaluator.request_formats(self.replica.borrow().workbook(), self.filled.borrow().visible.clone());
+            self.parts.calculation.show(evaluator.status());
+        }
     }
 
     /// Refreshes any of these cells that are loaded in the grid.

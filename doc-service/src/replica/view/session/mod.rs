@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use rustidocs_calc::{EvaluatorClient, Values};
+use rustidocs_calc::{CalcStatus, EvaluatorClient, Values};
 use rustidocs_document::users::AccessRole;
 use rustidocs_document::users::Author;
 use rustidocs_document::users::collaborator::Collaborator;
@@ -49,6 +49,9 @@ const FRAME_PAUSE_FACTOR: u32 = 4;
 /// Maximum age of `NOW()` and `TODAY()` in API reads.
 const CLOCK_AGE_MAX: Duration = Duration::from_secs(60);
 
+/// How long a calculation runs before it is reported to web clients.
+const REPORT_CALCULATION_AFTER: Duration = Duration::from_millis(300);
+
 /// A spreadsheet and its web clients.
 pub struct SheetSession {
     document: SheetDocument,
@@ -58,6 +61,9 @@ pub struct SheetSession {
     /// The evaluator's generation, and when it was first seen.
     calculated: Option<(u64, Instant)>,
     values: Arc<Values>,
+    /// The calculation state that web clients show.
+    status: CalcStatus,
+    calculating_since: Option<Instant>,
     /// Number of used rows and columns per sheet, where known.
     used: BTreeMap<SheetId, Position>,
     clients: BTreeMap<SheetClientId, SheetClient>,
@@ -89,6 +95,8 @@ impl SheetSession {
             calculated: None,
             on_values,
             values: Arc::default(),
+            status: CalcStatus::Done,
+            calculating_since: None,
             used: BTreeMap::new(),
             clients: BTreeMap::new(),
             joined: 0,
@@ -228,6 +236,12 @@ impl SheetSession {
     pub fn tick(&mut self, now: Instant) {
         self.summaries.tick();
         self.calculated_at(now);
+        let status = self.evaluator.as_ref().map(EvaluatorClient::status).unwrap_or_default();
+        self.calculating_since =
+            (status == CalcStatus::Running).then(|| self.calculating_since.unwrap_or(now));
+        if self.calculating_since.is_none_or(|since| now - since >= REPORT_CALCULATION_AFTER) {
+            self.status = status;
+        }
     }
 
     /// Recalculates the workbook if its `NOW()` or `TODAY()` values are out of date, since a replica can stay

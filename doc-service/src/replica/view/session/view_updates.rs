@@ -1,6 +1,8 @@
 //! Builds a web client's next view update.
 
+use rustidocs_calc::VisibleCells;
 use rustidocs_document::users::AccessRole;
+use rustidocs_editor::reference::SheetScope;
 use rustidocs_sheet::conflict::Conflicts;
 use rustidocs_sheet::{Position, Sheet, SheetProperties};
 
@@ -14,6 +16,29 @@ use super::{SheetClientId, SheetSession};
 use crate::replica::presence::UserPresence;
 
 impl SheetSession {
+    /// Requests the conditional formats of all viewports, and of the sheets that are waiting to be printed.
+    /// Returns the request's number.
+    pub(crate) fn request_formats<'s>(&mut self, printed: impl Iterator<Item = &'s str>) -> Option<u64> {
+        let (workbook, mut visible) = (self.document.workbook(), VisibleCells::default());
+        for scope in printed.filter_map(|sheet| SheetScope::new(workbook, sheet).ok()) {
+            visible.add(scope.sheet, 0..usize::MAX, 0..usize::MAX);
+        }
+        for client in self.clients.values() {
+            let (Some(sheet), view) = (workbook.sheet(&client.sheet), &client.view) else { continue };
+            for rows in [0..view.frozen.row, view.rows.clone()] {
+                visible.add(sheet, rows.clone(), 0..view.frozen.col);
+                visible.add(sheet, rows, view.cols.clone());
+            }
+            view.outside.iter().for_each(|at| visible.add(sheet, at.row..at.row + 1, at.col..at.col + 1));
+        }
+        self.evaluator.as_mut()?.request_formats(workbook, visible)
+    }
+
+    /// Returns true if the conditional formats of a request have been calculated.
+    pub(crate) fn has_formats(&self, request: u64) -> bool {
+        self.evaluator.as_ref().is_some_and(|evaluator| evaluator.has_formats(request))
+    }
+
     /// The next message for a web client. `None` if nothing has changed.
     pub(super) fn view_update(&mut self, id: SheetClientId) -> Option<ViewUpdate> {
         let client = self.clients.get_mut(&id)?;
@@ -26,6 +51,7 @@ impl SheetSession {
             undo,
             redo,
             online: self.online,
+            calculation: self.status,
         };
         if client.told != Some(progress) {
             client.told = Some(progress);

@@ -248,7 +248,8 @@ export class SheetConnection {
       this.journal.discard(this.unsaved.flatMap(({ n, entry }) => (n <= saved ? (entry ?? []) : [])))
       this.unsaved = this.unsaved.filter(({ n }) => n > saved)
       this.isOnline = update.online !== false
-      this.session.report({ connection: this.isOnline ? 'online' : 'offline', reason: '' })
+      const calculation = messages.grid.calculation[update.calculation ?? 'done']
+      this.session.report({ connection: this.isOnline ? 'online' : 'offline', reason: '', calculation })
       this.report()
     }
     this.on.update(update)
