@@ -179,7 +179,7 @@ impl IronCalc {
         more
     }
 
-    /// Writes new aggregates to the metadata sheet. That sheet has no formula strings, so the engine evaluates
+    /// Writes new aggregates to the metadata sheet. It has no formula strings, so the engine evaluates
     /// its cells only on demand.
     fn store_aggregates(&mut self) {
         let last = self.model.parsed_formulas.last_mut().zip(self.model.workbook.worksheets.last_mut());

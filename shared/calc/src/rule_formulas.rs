@@ -14,7 +14,7 @@ use rustidocs_sheet::formula::shift;
 use rustidocs_sheet::formula::stored::qualify_with_sheet;
 use rustidocs_sheet::grid::address::AddressPart;
 use rustidocs_sheet::style::rules::{RuleFormula, StoredRule};
-use rustidocs_sheet::{CellKey, CellRange, Sheet, SheetId, Workbook};
+use rustidocs_sheet::{CellRange, Sheet, SheetId, Workbook};
 use shared::limits::RULE_FORMULAS_MAX;
 
 use super::STACK_BYTES;
@@ -22,7 +22,7 @@ use super::evaluator::CalcBatch;
 use super::input::{InputValue, SheetInput, WorkbookInput, parse_sheet_index, to_engine_syntax};
 use super::pool::RunningEngine;
 use super::process::{Canceller, Program};
-use super::value::{CalcValue, Values};
+use super::value::{CalcValue, RuleValues, Values};
 
 /// CPU time limit for evaluating the visible rules.
 const RULES_SECONDS_MAX: u64 = 5;
@@ -58,15 +58,6 @@ impl VisibleCells {
         });
         parts.filter(|part| part.first_row <= part.last_row && part.first_col <= part.last_col)
     }
-}
-
-/// The results of rule formulas.
-#[derive(Debug, Default, PartialEq)]
-pub(super) struct RuleValues {
-    /// The results other than FALSE, by sheet, rule id and cell.
-    pub(super) sheets: BTreeMap<SheetId, BTreeMap<(Arc<str>, CellKey), CalcValue>>,
-    /// True if a rule was skipped because of a limit.
-    pub(super) is_incomplete: bool,
 }
 
 /// A rule that covers visible cells.

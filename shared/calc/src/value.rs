@@ -1,14 +1,12 @@
 //! Cell values.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use foldhash::fast::FixedState;
 use rustidocs_sheet::exchange::plain::{self, NumberOrigin};
 use rustidocs_sheet::grid::cell_map::CellMap;
 use rustidocs_sheet::{Cell, CellKey, Locale, Sheet, SheetId, format};
-
-use super::rule_formulas::RuleValues;
 
 /// The error for a formula that needs too much memory or time, or a value that is too long.
 pub const LIMIT_ERROR: &str = "#LIMIT!";
@@ -74,6 +72,15 @@ pub struct Values {
     pub(super) generation: u64,
     /// The results of conditional formatting formulas, for visible cells only.
     pub(super) rules: Arc<RuleValues>,
+}
+
+/// The results of rule formulas.
+#[derive(Debug, Default, PartialEq)]
+pub(super) struct RuleValues {
+    /// The results other than FALSE, by sheet, rule id and cell.
+    pub(super) sheets: BTreeMap<SheetId, BTreeMap<(Arc<str>, CellKey), CalcValue>>,
+    /// True if a rule was skipped because of a limit.
+    pub(super) is_incomplete: bool,
 }
 
 impl Values {
