@@ -83,5 +83,6 @@ impl Clock {
             Some(lfu) => lfu.after_access(entry.clock(), self.now_ms, rng),
         };
         entry.set_clock(clock);
+        entry.mark_used();
     }
 }

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use shared::slot::Slot;
 
+use crate::keyspace::cold::Unreadable;
 use crate::topology::Address;
 
 /// An error reply. `Display` returns the text after the `-`.
@@ -56,6 +57,9 @@ pub enum CommandError {
     /// Writes are rejected after a failed log write or fsync.
     #[error("MISCONF Errors writing to the AOF file: {0}")]
     Misconfigured(String),
+    /// A cold value is damaged.
+    #[error("DAMAGED {0}")]
+    Unreadable(#[from] Unreadable),
     /// The node is still loading its dataset.
     #[error("LOADING Redis is loading the dataset in memory")]
     Loading,
@@ -109,6 +113,11 @@ impl CommandError {
             CommandError::Text(text) => text.starts_with("TRYAGAIN") || text.starts_with("CLUSTERDOWN"),
             _ => false,
         }
+    }
+
+    /// Replaces [`CommandError::WrongType`] with a command's own result for a key of the wrong type.
+    pub(crate) fn if_wrong_type<T>(self, result: Result<T, CommandError>) -> Result<T, CommandError> {
+        if self == CommandError::WrongType { result } else { Err(self) }
     }
 
     /// Returns the error code (the first word), which clients parse and INFO counts.

@@ -1,5 +1,6 @@
 //! A command's view of the part of the keyspace that it has locked.
 
+mod cold;
 mod databases;
 mod removal;
 
@@ -177,10 +178,14 @@ impl<'c> KeyContext<'c> {
     ///
     /// # Errors
     ///
-    /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
+    /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value, or
+    /// [`CommandError::Unreadable`], which must not be treated as a missing value.
     #[inline]
     pub fn string(&mut self, key: &[u8]) -> Result<Option<&[u8]>, CommandError> {
         let Some((slot, position)) = self.look_up(key, true) else { return Ok(None) };
+        if self.is_cold((slot, position)) {
+            return self.read_cold((slot, position), key, false).map(Some);
+        }
         match self.partitions.partition(slot.partition()).at(slot, position) {
             None => Ok(None),
             Some(KeyEntry::Str(string)) => Ok(Some(string.value_with_buffer(&mut self.effects.decompressed))),
@@ -197,7 +202,7 @@ impl<'c> KeyContext<'c> {
         match self.entry(key) {
             None => Ok(None),
             Some(KeyEntry::Str(string)) => Ok(Some(string.value_len())),
-            Some(KeyEntry::Object(_)) => Err(CommandError::WrongType),
+            Some(entry) => entry.as_cold().map(|cold| Some(cold.len)).ok_or(CommandError::WrongType),
         }
     }
 
@@ -225,7 +230,8 @@ impl<'c> KeyContext<'c> {
         let partition = self.partitions.partition(slot.partition());
         let old = match found.and_then(|position| partition.at(slot, position)) {
             None => None,
-            Some(entry) => Some(entry.as_string().ok_or(CommandError::WrongType)?),
+            Some(KeyEntry::Str(string)) => Some(string.value()),
+            Some(entry) => Some(entry.as_cold().ok_or(CommandError::WrongType)?.read()?.into()),
         };
         let new = new(old.as_deref())?;
         self.put_string(slot, found, key, new.as_ref(), KeyExpiry::Keep);
@@ -288,6 +294,9 @@ impl<'c> KeyContext<'c> {
         change: impl FnOnce(&mut [u8]) -> (R, bool),
     ) -> Result<R, CommandError> {
         let found = self.locate(key, true);
+        if let Some(found) = found.filter(|found| self.is_cold(*found)) {
+            self.read_cold(found, key, true)?;
+        }
         let (len, mut grows) = (ranges.clone().map(|range| range.end).max().unwrap_or(0), found.is_none());
         let (slot, position) = match found {
             Some(found) => found,
@@ -402,6 +411,9 @@ impl<'c> KeyContext<'c> {
         let slot = self.slot_of(&key);
         let partition = self.partitions.partition(slot.partition());
         let old = partition.find(slot, &key).and_then(|position| partition.remove(slot, position));
+        if old.is_some() {
+            entry.mark_used();
+        }
         partition.insert(slot, entry);
         if let Some(old) = old {
             self.effects.discard(old);

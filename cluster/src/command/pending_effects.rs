@@ -98,7 +98,7 @@ pub struct PendingEffects {
     pub(crate) touched: TouchedKeys,
     /// Keyspace events to publish once everything is logged.
     pub(crate) keyspace_events: KeyspaceEvents,
-    /// The decompressed contents of the most recently read compressed string.
+    /// The contents of the most recently read compressed or cold string.
     pub(crate) decompressed: Vec<u8>,
     /// RNG for RANDOMKEY and LFU.
     pub(crate) rng: Rng,

@@ -44,7 +44,11 @@ fn record_values(locks: &mut dyn Partitions, effects: &mut PendingEffects) {
     for (slot, key) in changed.iter() {
         let partition = locks.partition(slot.partition());
         match partition.find(slot, key).and_then(|position| partition.at(slot, position)) {
-            Some(entry) => dump::write_restore(entry, &mut effects.payload),
+            Some(entry) => dump::write_restore(entry, &mut effects.payload).unwrap_or_else(|error| {
+                // A value that was just written is never cold. Continuing would leave a gap in the log.
+                tracing::error!(%error, "cannot log a write; exiting");
+                std::process::abort()
+            }),
             None => effects.encode(&[b"DEL", key]),
         }
         effects.end_part(slot);

@@ -98,7 +98,7 @@ impl<'n> Import<'n> {
         }
         if node.log.store().is_some() {
             self.effects.start(false);
-            dump::write_restore(&entry, &mut self.effects.payload);
+            dump::write_restore(&entry, &mut self.effects.payload).map_err(|error| error.to_string())?;
             let appended = node.log.append(slot, &self.effects.payload).map_err(|error| error.to_string())?;
             self.effects.record_append(appended);
         }

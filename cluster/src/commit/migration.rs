@@ -221,7 +221,7 @@ impl<'s> InFlightKeys<'s> {
     /// Starts transferring the given keys, skipping any that do not exist.
     ///
     /// # Errors
-    /// Fails if any of the keys is already in transit.
+    /// Fails if any of the keys is already in transit, or its value is damaged.
     pub fn begin(node: &'s Node, keys: &[&[u8]], now_ms: u64) -> Result<InFlightKeys<'s>, CommandError> {
         let mut keys_in_transit = InFlightKeys { node, effects: PendingEffects::default(), keys: Vec::new() };
         for &key in keys {
@@ -239,7 +239,7 @@ impl<'s> InFlightKeys<'s> {
                 crate::keyspace::entry::NEVER => 0,
                 at => (at - now_ms).max(1),
             };
-            let (key, dump) = (Box::from(key), rdb::dump(entry));
+            let (key, dump) = (Box::from(key), rdb::dump(entry)?);
             partition.in_transit.push(Box::clone(&key));
             keys_in_transit.keys.push(InFlightKey { key, dump, ttl_ms });
         }
@@ -268,7 +268,7 @@ impl<'s> InFlightKeys<'s> {
         if let (true, Some(position)) = (arrived, position) {
             if self.node.replication.is_replica() {
                 outcome = Err(CommandError::ReadOnly);
-            } else if partition.at(slot, position).is_some_and(|entry| rdb::dump(entry) == dump) {
+            } else if partition.at(slot, position).is_some_and(|entry| rdb::dump(entry) == Ok(dump)) {
                 partition.remove(slot, position);
                 super::removal::report_removal(
                     self.node,

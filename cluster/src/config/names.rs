@@ -167,6 +167,7 @@ pub static ROWS: &[SettingSpec] = &[
     SettingSpec("cluster-slot-migration-log-max-len", Int(0, I32), "1000", Live, Tuning(FIXED_MIGRATION)),
     SettingSpec("cluster-slot-migration-write-pause-timeout", Int(0, I32), "10000", Live, Tuning(FIXED_MIGRATION)),
     SettingSpec("cluster-slot-stats-enabled", Bool, "no", Live, Idle("CLUSTER SLOT-STATS only reports key counts; use HOTKEYS to find hot keys")),
+    SettingSpec("cold-values-threshold", Memory(i64::MAX as u64), "67108864", Live, Works),
     SettingSpec("commandlog-large-reply-max-len", Int(0, I32), "128", Live, Works),
     SettingSpec("commandlog-large-request-max-len", Int(0, I32), "128", Live, Works),
     SettingSpec("commandlog-reply-larger-than", Int(-1, i64::MAX), "1048576", Live, Works),

@@ -203,6 +203,8 @@ pub struct Config {
     pub maxmemory_policy: EvictionPolicy,
     /// Minimum string size for compression, in bytes; [`usize::MAX`] if disabled.
     pub compress_from_bytes: usize,
+    /// Dataset size in bytes above which unused large strings move to disk; 0 means never.
+    pub cold_values_threshold: usize,
     /// Keys sampled per eviction.
     pub maxmemory_samples: usize,
     /// LFU log factor. Higher values make the counter grow more slowly.
@@ -399,6 +401,7 @@ impl Config {
             compress_from_bytes: Some(size("compression-threshold"))
                 .filter(|bytes| *bytes > 0)
                 .unwrap_or(usize::MAX),
+            cold_values_threshold: size("cold-values-threshold"),
             maxmemory_samples: size("maxmemory-samples").clamp(1, 64),
             lfu_log_factor: number("lfu-log-factor") as u32,
             lfu_decay_min: number("lfu-decay-time") as u32,

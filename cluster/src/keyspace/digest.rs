@@ -3,8 +3,8 @@
 //! A digest covers everything that is visible to clients or affects later writes: key, expiry and value. It
 //! is independent of the encoding, the order of hash fields or set members, and the access clock.
 //!
-//! We use a custom hash function so that nodes built with different library versions compute the same
-//! digests. It is not resistant to collision attacks.
+//! We use fully specified hash functions so that nodes built with different library versions compute the same
+//! digests. They are not resistant to collision attacks.
 
 use super::entry::{KeyEntry, NEVER};
 use super::value::stream::StreamId;
@@ -26,11 +26,16 @@ pub fn value_digest(entry: &KeyEntry) -> u64 {
     content_digest(entry, mixer)
 }
 
+/// Returns the XXH3 hash of a string. A cold value keeps it in memory, so digests never access the disk.
+pub(super) fn string_digest(value: &[u8]) -> u64 {
+    twox_hash::XxHash3_64::oneshot(value)
+}
+
 fn content_digest(entry: &KeyEntry, mut mixer: DigestHasher) -> u64 {
     match entry {
         KeyEntry::Str(string) => {
             mixer.write_word(0);
-            mixer.write_bytes(&string.value());
+            mixer.write_word(string_digest(&string.value()));
         }
         KeyEntry::Object(object) => {
             mixer.write_word(u64::from(object.value.tag()));
@@ -71,6 +76,7 @@ fn mix_value(value: &Value, mixer: &mut DigestHasher) {
             mixer.write_bytes(entry.member);
             mixer.write_word(entry.score.to_bits());
         }),
+        Value::Cold(cold) => mixer.write_word(cold.checksum),
         Value::Stream(stream) => self::mix_stream(stream, mixer),
     }
 }
@@ -198,7 +204,7 @@ mod tests {
     /// Checks that an entry has the same digest after dump and restore.
     fn assert_round_trips(entry: &KeyEntry) {
         let mut bytes = Vec::new();
-        dump(entry, &mut bytes);
+        dump(entry, &mut bytes).unwrap();
         let back = restore(entry.key(), &bytes, entry.expiry(), 7).unwrap();
         assert_eq!(digest(&back), digest(entry), "{}", entry.type_name());
     }

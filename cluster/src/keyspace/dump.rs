@@ -5,14 +5,15 @@
 
 use shared::resp::write;
 
+use super::cold::Unreadable;
 use super::entry::{KeyEntry, NEVER};
 use super::value::Value;
 
 /// Type tag for strings.
-const STRING: u8 = 0;
+pub(super) const STRING: u8 = 0;
 
 /// Serializes an entry's value and appends it to the output buffer.
-pub fn dump(entry: &KeyEntry, out: &mut Vec<u8>) {
+pub(crate) fn dump(entry: &KeyEntry, out: &mut Vec<u8>) -> Result<(), Unreadable> {
     match entry {
         KeyEntry::Str(string) => {
             out.push(STRING);
@@ -20,9 +21,10 @@ pub fn dump(entry: &KeyEntry, out: &mut Vec<u8>) {
         }
         KeyEntry::Object(object) => {
             out.push(object.value.tag());
-            object.value.encode(out);
+            object.value.encode(out)?;
         }
     }
+    Ok(())
 }
 
 /// Creates an entry from a dump.
@@ -40,7 +42,7 @@ pub fn restore(key: &[u8], dumped: &[u8], deadline: u64, clock: u32) -> Result<K
 
 /// Appends the command that restores an entry. This is either `SET key value`, plus `PXAT deadline` if the
 /// key has an expiry, or `RESTORE key deadline dump REPLACE ABSTTL`, where a deadline of 0 means no expiry.
-pub fn write_restore(entry: &KeyEntry, out: &mut Vec<u8>) {
+pub(crate) fn write_restore(entry: &KeyEntry, out: &mut Vec<u8>) -> Result<(), Unreadable> {
     if let KeyEntry::Str(string) = entry {
         let expires = entry.expiry() != NEVER;
         write::array(out, if expires { 5 } else { 3 });
@@ -51,11 +53,12 @@ pub fn write_restore(entry: &KeyEntry, out: &mut Vec<u8>) {
             write::bulk(out, b"PXAT");
             write::bulk(out, entry.expiry().to_string().as_bytes());
         }
-        return;
+        return Ok(());
     }
     let mut dumped = Vec::new();
-    dump(entry, &mut dumped);
+    dump(entry, &mut dumped)?;
     write_restore_from_dump(entry.key(), entry.expiry(), dumped, out);
+    Ok(())
 }
 
 /// Appends the command that restores a key from a dump. Pass [`NEVER`] for no expiry.

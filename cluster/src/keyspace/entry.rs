@@ -5,9 +5,11 @@
 //! in Redis.
 
 use std::borrow::Cow;
+use std::sync::Arc;
 
 use prefetch_index::prefetch_index;
 
+use super::cold::ColdString;
 use super::compression;
 use super::value::heap::allocation_size;
 use super::value::{Collection, Hash, Value};
@@ -30,13 +32,13 @@ pub enum KeyExpiry {
 /// A key with its value.
 #[derive(Clone)]
 pub enum KeyEntry {
-    /// A string.
+    /// A string in memory.
     Str(StrEntry),
-    /// Any other type.
+    /// Any other type, or a cold string.
     Object(Box<Object>),
 }
 
-/// A key whose value is not a string.
+/// A key whose value is not a string in memory.
 #[derive(Clone)]
 pub struct Object {
     key: Box<[u8]>,
@@ -158,7 +160,21 @@ impl KeyEntry {
         }
     }
 
-    /// Returns the value if it is a string.
+    /// Keeps a large string in memory for now.
+    #[inline]
+    pub fn mark_used(&mut self) {
+        if let KeyEntry::Str(entry) = self {
+            entry.0[0] |= USED;
+        }
+    }
+
+    /// Returns the value if it is a string on disk.
+    #[inline]
+    pub fn as_cold(&self) -> Option<&Arc<ColdString>> {
+        if let Some(Value::Cold(cold)) = self.as_object() { Some(cold) } else { None }
+    }
+
+    /// Returns the value if it is a string in memory.
     #[inline]
     pub fn as_string(&self) -> Option<Cow<'_, [u8]>> {
         match self {
@@ -176,12 +192,13 @@ impl KeyEntry {
             && entry.raw_value().len() >= from_bytes
             && let Some(compressed) = compression::compress(entry.raw_value())
         {
+            let used = entry.0[0] & USED;
             entry.replace(&compressed, entry.expiry());
-            entry.0[0] |= COMPRESSED;
+            entry.0[0] |= COMPRESSED | used;
         }
     }
 
-    /// Returns the entry's value, or `None` if the value is a string.
+    /// Returns the entry's value, or `None` if the value is a string in memory.
     pub fn as_object(&self) -> Option<&Value> {
         match self {
             KeyEntry::Str(_) => None,
@@ -250,6 +267,8 @@ const LONG_KEY: u8 = 2;
 /// The value was edited in place, e.g. by APPEND. OBJECT ENCODING then reports `raw` regardless of length.
 const EDITED: u8 = 4;
 const COMPRESSED: u8 = 8;
+/// The value was accessed or overwritten since [`StrEntry::take_used`] was last called.
+const USED: u8 = 16;
 const HEADER_BYTES: usize = 4;
 
 impl StrEntry {
@@ -281,7 +300,7 @@ impl StrEntry {
     /// Returns a copy with a different key and expiry.
     pub fn with_key_and_expiry(&self, key: &[u8], deadline: u64) -> StrEntry {
         let mut entry = StrEntry::new(key, self.raw_value(), deadline, self.clock());
-        entry.0[0] |= self.0[0] & (EDITED | COMPRESSED);
+        entry.0[0] |= self.0[0] & (EDITED | COMPRESSED | USED);
         entry
     }
 
@@ -294,6 +313,13 @@ impl StrEntry {
     /// True if the value was changed in place since it was set.
     pub fn is_edited(&self) -> bool {
         self.0[0] & EDITED != 0
+    }
+
+    /// Returns true if the value was used since the last call.
+    pub(super) fn take_used(&mut self) -> bool {
+        let flags = self.0[0];
+        self.0[0] &= !USED;
+        flags & USED != 0
     }
 
     #[inline]

@@ -5,7 +5,7 @@
 //! - [`partition`]: the data behind one lock; [`locks`]: the locks held by a command.
 //! - [`slot_table`]: the keys of one slot; [`cache_line_table`]: a hash table made of cache lines.
 //! - [`entry`]: a key and its value; [`dump`]: serialization; [`digest`]: entry digests; [`clock`]: access
-//!   clocks; `compression`: compression of large strings.
+//!   clocks; `compression`: compression of large strings; [`cold`]: large strings on disk.
 //! - [`database`]: numbered databases as key prefixes; [`database_sizes`]: their key counts;
 //!   `database_ops`: database-wide operations.
 //! - [`globals`]: values not associated with any slot.
@@ -20,6 +20,7 @@
 pub mod blocked;
 pub mod cache_line_table;
 pub mod clock;
+pub mod cold;
 mod compression;
 pub mod database;
 mod database_ops;
@@ -89,6 +90,8 @@ const NEAR_KEYS_MAX: usize = 8_192;
 pub struct Keyspace {
     /// Values not associated with any slot.
     pub globals: globals::Globals,
+    /// Values that are kept on disk.
+    pub cold: cold::ColdValues,
     cells: Box<[Cell]>,
     /// The lock that enforces lock ordering. Operations that lock several partitions in ascending order
     /// acquire it in shared mode, and scripts acquire it in exclusive mode.
@@ -112,6 +115,7 @@ impl Keyspace {
         let cells = (0..PARTITIONS).map(cell).collect();
         Keyspace {
             globals: globals::Globals::default(),
+            cold: cold::ColdValues::default(),
             cells,
             order: RwLock::new(()),
             hasher,

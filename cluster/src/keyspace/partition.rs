@@ -1,20 +1,21 @@
 //! A partition: the tables and related state for 64 adjacent slots, protected by a single lock.
 
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+mod stats;
 
-use parking_lot::Mutex;
 use shared::limits::{PARTITIONS, SLOTS};
 use shared::slot::Slot;
 
+pub use self::stats::PartitionStats;
 use super::KeyHasher;
 use super::blocked::BlockedClients;
+use super::cold::{self, COLD_VALUE_BYTES, SpillQueue};
 use super::database::Database;
 use super::database_sizes::{self, DatabaseSizes, Size};
 use super::entry::{KeyEntry, KeyExpiry, NEVER};
 use super::expiring_hashes::ExpiringHashes;
 use super::sieve::{Sieve, Ticket, UNVISITED};
 use super::slot_table::{EntryPosition, SlotTable};
-use super::tracking::{NO_CLIENT, TrackedSize, TrackingTable};
+use super::tracking::{NO_CLIENT, TrackingTable};
 use super::watch::WatchedKeys;
 use super::wheel::{ExpiringKey, TimingWheel};
 
@@ -37,6 +38,7 @@ pub struct Partition {
     expiring_hashes: ExpiringHashes,
     /// The eviction queue for `allkeys-sieve`. Each key appears in it at least once.
     sieve: Option<Box<Sieve>>,
+    pub(super) spill_queue: SpillQueue,
     /// Number of lookup hits.
     pub hits: u64,
     /// Number of lookup misses.
@@ -81,6 +83,7 @@ impl Partition {
             wheel: TimingWheel::new(now_ms),
             expiring_hashes: ExpiringHashes::default(),
             sieve: None,
+            spill_queue: SpillQueue::default(),
             hits: 0,
             misses: 0,
             expired: 0,
@@ -216,7 +219,7 @@ impl Partition {
     }
 
     /// Replaces the value at the given position with a string. The entry is updated in place if its size does
-    /// not change. Returns the old entry if it was not a string.
+    /// not change. Returns the old entry unless it was a string in memory.
     #[inline]
     pub fn put_string(
         &mut self,
@@ -238,6 +241,10 @@ impl Partition {
                 replaced = Some(std::mem::replace(entry, KeyEntry::string(key, value, new, clock)));
                 self.blocked.on_value_removed(key);
             }
+        }
+        if COLD_VALUE_BYTES.contains(&value.len()) {
+            entry.mark_used();
+            self.spill_queue.add(Ticket::new(slot, self.hasher.hash(key)));
         }
         let now = entry.memory();
         self.memory = self.memory - memory + now;
@@ -327,6 +334,9 @@ impl Partition {
         let hash = self.hash(entry.key());
         let hasher = self.hasher;
         let deadline = entry.expiry();
+        if matches!(&entry, KeyEntry::Str(string) if cold::can_spill(string)) {
+            self.spill_queue.add(Ticket::new(slot, hash));
+        }
         self.table_mut(slot).insert(hash, entry, hasher);
         if deadline != NEVER {
             self.schedule_expiry(slot, hash, deadline);
@@ -485,113 +495,4 @@ impl Partition {
 /// Returns true if a timer wheel entry matches the key's current expiry time.
 fn matches_expiry(entry: &KeyEntry, key: &ExpiringKey) -> bool {
     entry.expiry() != NEVER && ExpiringKey::new(key.hash, key.slot_index(), entry.expiry()) == *key
-}
-
-/// Partition statistics as of the last unlock, readable without the lock.
-#[derive(Default)]
-pub struct PartitionStats {
-    keys: AtomicUsize,
-    memory: AtomicUsize,
-    volatile: AtomicUsize,
-    hits: AtomicU64,
-    misses: AtomicU64,
-    expired: AtomicU64,
-    expired_fields: AtomicU64,
-    /// The result of [`Partition::sieve_len`]. Updated on unlock, but only if the partition has a SIEVE
-    /// queue.
-    sieve: [AtomicUsize; 2],
-    /// Sizes of all databases except the first. Updated together with `keys` and `volatile`.
-    others: Mutex<Vec<(Database, Size)>>,
-    /// The number of tracked keys and tracked reads (see [`TrackedSize`]).
-    tracked: [AtomicUsize; 2],
-}
-
-impl PartitionStats {
-    /// Publishes the statistics. Only the lock holder calls this, so plain stores suffice.
-    #[inline]
-    pub(super) fn publish(&self, partition: &mut Partition) {
-        if let Some(size) = partition.tracked.flush() {
-            self.tracked[0].store(size.keys, Ordering::Relaxed);
-            self.tracked[1].store(size.reads, Ordering::Relaxed);
-        }
-        let _others = partition.sizes.changed.then(|| {
-            partition.sizes.changed = false;
-            let mut others = self.others.lock();
-            others.clone_from(&partition.sizes.others);
-            others
-        });
-        self.keys.store(partition.keys, Ordering::Relaxed);
-        self.memory.store(partition.memory, Ordering::Relaxed);
-        self.volatile.store(partition.volatile, Ordering::Relaxed);
-        self.hits.store(partition.hits, Ordering::Relaxed);
-        self.misses.store(partition.misses, Ordering::Relaxed);
-        self.expired.store(partition.expired, Ordering::Relaxed);
-        if partition.expired_fields > 0 {
-            self.expired_fields.store(partition.expired_fields, Ordering::Relaxed);
-        }
-        if partition.sieve.is_some() {
-            self.publish_sieve(partition);
-        }
-    }
-
-    pub(super) fn publish_sieve(&self, partition: &Partition) {
-        let (all, ahead) = partition.sieve_len();
-        self.sieve[0].store(all, Ordering::Relaxed);
-        self.sieve[1].store(ahead, Ordering::Relaxed);
-    }
-
-    /// Returns the length of the SIEVE queue and the number of items left to scan in the current pass.
-    pub fn sieve_len(&self) -> (usize, usize) {
-        (self.sieve[0].load(Ordering::Relaxed), self.sieve[1].load(Ordering::Relaxed))
-    }
-
-    /// Returns the number of keys.
-    pub fn key_count(&self) -> usize {
-        self.keys.load(Ordering::Relaxed)
-    }
-
-    /// Returns the number of keys with an expiry.
-    pub fn volatile_key_count(&self) -> usize {
-        self.volatile.load(Ordering::Relaxed)
-    }
-
-    /// Returns the size of the tracking table.
-    pub fn tracking_table_size(&self) -> TrackedSize {
-        TrackedSize {
-            keys: self.tracked[0].load(Ordering::Relaxed),
-            reads: self.tracked[1].load(Ordering::Relaxed),
-        }
-    }
-
-    /// Returns the sizes of non-empty databases.
-    pub fn database_sizes(&self) -> Vec<(Database, Size)> {
-        let others = self.others.lock();
-        let total = Size { keys: self.key_count(), volatile: self.volatile_key_count() };
-        database_sizes::all(total, &others).collect()
-    }
-
-    /// Returns the number of lookup hits.
-    pub fn hits(&self) -> u64 {
-        self.hits.load(Ordering::Relaxed)
-    }
-
-    /// Returns the number of lookup misses.
-    pub fn misses(&self) -> u64 {
-        self.misses.load(Ordering::Relaxed)
-    }
-
-    /// Returns the number of expired keys removed.
-    pub fn expired(&self) -> u64 {
-        self.expired.load(Ordering::Relaxed)
-    }
-
-    /// Returns the number of expired hash fields removed.
-    pub fn expired_fields(&self) -> u64 {
-        self.expired_fields.load(Ordering::Relaxed)
-    }
-
-    /// Returns the total entry size in bytes.
-    pub fn memory(&self) -> usize {
-        self.memory.load(Ordering::Relaxed)
-    }
 }

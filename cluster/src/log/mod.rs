@@ -10,12 +10,12 @@ pub mod snapshot_file;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 
 use parking_lot::{Mutex, MutexGuard};
-use persistence::{AppendOutcome, Fsync, Generation, RewritePolicy, Store};
+use persistence::{AppendOutcome, Fsync, Generation, Replay, RewritePolicy, Store};
 use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::limits::RANGES;
 use shared::slot::Slot;
 
-use self::replay::{KeyspaceReplay, write_base_entry};
+use self::replay::push_base_entry;
 use self::snapshot_file::SnapshotStatus;
 use crate::command::CommandError;
 use crate::config::Config;
@@ -57,7 +57,7 @@ impl Log {
     pub fn open(
         config: &Config,
         damaged: Vec<usize>,
-        replay: &KeyspaceReplay<'_>,
+        replay: &impl Replay,
     ) -> Result<Log, persistence::Error> {
         let mut log = Log {
             store: None,
@@ -260,17 +260,20 @@ impl Log {
 
     fn rewrite(&self, store: &Store, keyspace: &Keyspace, range: usize) {
         let result = store.rewrite(range, |slot, dump| {
-            let _intake = self.lock_ingest(range);
+            let intake = self.lock_ingest(range);
             let partition = keyspace.lock_in_background(slot.partition());
-            let _globals = keyspace.globals.lock_for_slot(slot);
+            let globals_lock = keyspace.globals.lock_for_slot(slot);
             let mut entries = dump.begin();
             if let Some(globals) = keyspace.globals.entry(slot) {
                 entries.push(|buffer| buffer.extend_from_slice(&globals));
             }
+            let mut cold = Vec::new();
             partition
                 .table(slot)
-                .iter()
-                .for_each(|entry| entries.push(|buffer| write_base_entry(entry, buffer)));
+                .iter_in_memory(&mut cold)
+                .for_each(|entry| push_base_entry(entry, &mut entries));
+            drop((globals_lock, partition, intake));
+            cold.iter().for_each(|entry| push_base_entry(entry, &mut entries));
         });
         match result {
             Ok(report) => {

@@ -16,7 +16,7 @@
 use std::cell::RefCell;
 use std::ops::Range;
 
-use persistence::Replay;
+use persistence::{Replay, SlotEntries};
 use shared::limits::BULK_BYTES_MAX;
 use shared::resp::Protocol;
 use shared::resp::request::{DecodedRequest, RequestLimits, decode_with_limits};
@@ -24,7 +24,8 @@ use shared::slot::Slot;
 
 use crate::command::key_context::KeyContext;
 use crate::command::pending_effects::PendingEffects;
-use crate::command::{Args, Clock, Reply, table};
+use crate::command::{Args, Clock, CommandError, Reply, table};
+use crate::keyspace::cold::Unreadable;
 use crate::keyspace::database::{Database, PREFIX_BYTES};
 use crate::keyspace::entry::KeyEntry;
 use crate::keyspace::globals::{self, Global};
@@ -40,11 +41,23 @@ thread_local! {
 }
 
 /// Appends an entry in base file format.
-pub fn write_base_entry(entry: &KeyEntry, out: &mut Vec<u8>) {
+pub(crate) fn write_base_entry(entry: &KeyEntry, out: &mut Vec<u8>) -> Result<(), Unreadable> {
     out.extend_from_slice(&entry.expiry().to_le_bytes());
     out.extend_from_slice(&(entry.key().len() as u32).to_le_bytes());
     out.extend_from_slice(entry.key());
-    dump::dump(entry, out);
+    dump::dump(entry, out)
+}
+
+/// Adds an entry to a base file. A damaged value makes the whole file fail, so the old files are kept. For a
+/// cold value, this blocks on disk I/O.
+pub(crate) fn push_base_entry(entry: &KeyEntry, entries: &mut SlotEntries<'_>) {
+    let mut written = Ok(());
+    entries.push(|buffer| written = write_base_entry(entry, buffer));
+    if written.is_err() {
+        entries.fail();
+    } else if entry.as_cold().is_some() {
+        entries.flush_if_full();
+    }
 }
 
 /// Splits a base file entry into its expiry, key and serialized value.
@@ -172,6 +185,10 @@ impl KeyspaceReplay<'_> {
         // Commands should never fail after making changes. If one did, it was still logged, and it fails the
         // same way on replay.
         if let Err(error) = context.run(command.handler, args, &mut Reply::new(out, Protocol::Resp2)) {
+            if let CommandError::Unreadable(error) = error {
+                // The command originally succeeded, so skipping it would leave the wrong data.
+                return Err(error.to_string());
+            }
             tracing::warn!(%slot, command = name, %error, "cannot replay a logged effect");
         }
         if !effects.keyspace_events.is_empty() {

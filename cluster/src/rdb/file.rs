@@ -5,6 +5,7 @@ use super::error::Error;
 use super::libraries::{self, LIBRARY};
 use super::value;
 use super::version::{HEADER_BYTES, Version, checksum};
+use crate::keyspace::cold::Unreadable;
 use crate::keyspace::database::Database;
 use crate::keyspace::entry::{KeyEntry, NEVER};
 
@@ -180,7 +181,11 @@ impl SnapshotWriter {
     }
 
     /// Adds a key. Keys from different databases can be added in any order.
-    pub fn add(&mut self, entry: &KeyEntry) {
+    ///
+    /// # Errors
+    ///
+    /// Fails if the value is cold and damaged.
+    pub fn add(&mut self, entry: &KeyEntry) -> Result<(), Unreadable> {
         let ((database, name), (kind, version)) =
             (Database::split(entry.key()), value::type_and_version(entry));
         if version == Version::VALKEY {
@@ -196,7 +201,7 @@ impl SnapshotWriter {
         }
         self.bytes.push(kind);
         put_string(&mut self.bytes, name);
-        value::write(entry, &mut self.bytes);
+        value::write(entry, &mut self.bytes)
     }
 
     /// Returns the first key that Redis cannot read, so that it can be reported. Such a key would cause Redis

@@ -29,8 +29,8 @@ pub fn check_input(bytes: &[u8]) -> usize {
 }
 
 fn assert_round_trips(entry: &KeyEntry) {
-    let (payload, mut in_log) = (dump(entry), Vec::new());
-    logged::dump(entry, &mut in_log);
-    assert_eq!(logged::restore(b"k", &in_log, NEVER, 0).map(|entry| dump(&entry)), Ok(payload.clone()));
-    assert_eq!(restore(b"k", &payload, NEVER, 0).map(|entry| dump(&entry)), Ok(payload));
+    let (payload, mut in_log) = (dump(entry).unwrap_or_default(), Vec::new());
+    assert_eq!(logged::dump(entry, &mut in_log), Ok(()));
+    assert_eq!(logged::restore(b"k", &in_log, NEVER, 0).map(|entry| dump(&entry)), Ok(Ok(payload.clone())));
+    assert_eq!(restore(b"k", &payload, NEVER, 0).map(|entry| dump(&entry)), Ok(Ok(payload)));
 }

@@ -26,14 +26,19 @@ pub use self::error::Error;
 
 use self::encoding::RdbInput;
 use self::version::Version;
+use crate::keyspace::cold::Unreadable;
 use crate::keyspace::entry::KeyEntry;
 
 /// Returns an entry's DUMP payload: type, value, version and checksum.
-pub fn dump(entry: &KeyEntry) -> Vec<u8> {
+///
+/// # Errors
+///
+/// Fails if the value is cold and damaged.
+pub fn dump(entry: &KeyEntry) -> Result<Vec<u8>, Unreadable> {
     let (kind, version) = value::type_and_version(entry);
     let mut payload = vec![kind];
-    value::write(entry, &mut payload);
-    version.append_footer(payload)
+    value::write(entry, &mut payload)?;
+    Ok(version.append_footer(payload))
 }
 
 /// Returns true if the bytes contain a known RDB version at the position expected in a DUMP payload. The data

@@ -7,6 +7,7 @@ use super::error::Error;
 use super::packed::{Elements, PackedFormat};
 use super::stream::{self, StreamLayout};
 use super::version::Version;
+use crate::keyspace::cold::Unreadable;
 use crate::keyspace::dump;
 use crate::keyspace::entry::{KeyEntry, NEVER};
 use crate::keyspace::value::list::ListEnd;
@@ -46,7 +47,7 @@ const TWICE: Error = Error::Damaged("a value has a duplicate element");
 /// Returns an entry's RDB type and the version required to read it.
 pub(super) fn type_and_version(entry: &KeyEntry) -> (u8, Version) {
     let kind = match entry.as_object() {
-        None => STRING,
+        None | Some(Value::Cold(_)) => STRING,
         Some(Value::Hash(hash)) if has_expiring_fields(hash) => {
             return (VALKEY_EXPIRING_HASH, Version::VALKEY);
         }
@@ -65,7 +66,7 @@ fn has_expiring_fields(hash: &Hash) -> bool {
 }
 
 /// Appends an entry's value, using the type returned by [`type_and_version`].
-pub(super) fn write(entry: &KeyEntry, out: &mut Vec<u8>) {
+pub(super) fn write(entry: &KeyEntry, out: &mut Vec<u8>) -> Result<(), Unreadable> {
     match entry.as_object() {
         None => put_string(out, &entry.as_string().unwrap_or_default()),
         Some(Value::Hash(hash)) => {
@@ -96,7 +97,9 @@ pub(super) fn write(entry: &KeyEntry, out: &mut Vec<u8>) {
             }
         }
         Some(Value::Stream(stream)) => stream::write(stream, out),
+        Some(Value::Cold(cold)) => put_string(out, &cold.read()?),
     }
+    Ok(())
 }
 
 /// Reads a value of the given type. Returns `None` for empty collections, which occur in old files.
@@ -118,8 +121,10 @@ pub(super) fn read(
     // The value is logged as a single request argument.
     if entry.memory() > BULK_BYTES_MAX / 16 {
         let mut logged = Vec::new();
-        dump::dump(&entry, &mut logged);
-        if logged.len() + 2 > BULK_BYTES_MAX || key.len() > BULK_BYTES_MAX {
+        if dump::dump(&entry, &mut logged).is_err()
+            || logged.len() + 2 > BULK_BYTES_MAX
+            || key.len() > BULK_BYTES_MAX
+        {
             return Err(too_large_error());
         }
     }

@@ -1,31 +1,48 @@
 //! Wire encoding of a slot's entries. Each is in base file format with a four-byte little-endian length
 //! prefix.
 
+use std::io;
+
 use persistence::Store;
+use rustidocs_runtime::task;
 use shared::slot::Slot;
 
 use crate::keyspace::Keyspace;
+use crate::keyspace::entry::KeyEntry;
 use crate::log::replay::write_base_entry;
 
 /// Returns a slot's entries and the log offset that they correspond to. If `for_replica` is true, also
 /// includes the global values stored with the slot.
-pub(crate) fn dump_slot(keyspace: &Keyspace, store: &Store, slot: Slot, for_replica: bool) -> (u64, Vec<u8>) {
-    let mut entries = Vec::new();
-    let partition = keyspace.lock(slot.partition());
-    let _globals = keyspace.globals.lock_for_slot(slot);
-    let cut = store.cutoff_offset(slot);
-    if for_replica && let Some(globals) = keyspace.globals.entry(slot) {
-        entries.extend_from_slice(&(globals.len() as u32).to_le_bytes());
-        entries.extend_from_slice(&globals);
+pub(crate) async fn dump_slot(
+    keyspace: &Keyspace,
+    store: &Store,
+    slot: Slot,
+    for_replica: bool,
+) -> io::Result<(u64, Vec<u8>)> {
+    let (mut entries, mut cold) = (Vec::new(), Vec::new());
+    let cut = {
+        let partition = keyspace.lock(slot.partition());
+        let _globals = keyspace.globals.lock_for_slot(slot);
+        if for_replica && let Some(globals) = keyspace.globals.entry(slot) {
+            entries.extend_from_slice(&(globals.len() as u32).to_le_bytes());
+            entries.extend_from_slice(&globals);
+        }
+        entries = partition.table(slot).iter_in_memory(&mut cold).try_fold(entries, append)?;
+        store.cutoff_offset(slot)
+    };
+    if !cold.is_empty() {
+        entries = task::spawn_blocking(move || cold.iter().try_fold(entries, append)).await??;
     }
-    for entry in partition.table(slot).iter() {
-        let at = entries.len();
-        entries.extend_from_slice(&[0; 4]);
-        write_base_entry(entry, &mut entries);
-        let len = (entries.len() - at - 4) as u32;
-        entries[at..at + 4].copy_from_slice(&len.to_le_bytes());
-    }
-    (cut, entries)
+    Ok((cut, entries))
+}
+
+fn append(mut entries: Vec<u8>, entry: &KeyEntry) -> io::Result<Vec<u8>> {
+    let at = entries.len();
+    entries.extend_from_slice(&[0; 4]);
+    write_base_entry(entry, &mut entries).map_err(io::Error::other)?;
+    let len = (entries.len() - at - 4) as u32;
+    entries[at..at + 4].copy_from_slice(&len.to_le_bytes());
+    Ok(entries)
 }
 
 /// Splits entries into one or more chunks with a target size of `about` bytes. This is needed because frames

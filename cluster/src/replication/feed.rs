@@ -280,7 +280,7 @@ impl<'f> Feed<'f> {
                     &mut budget,
                 ) {
                     Some(cut) => PrimaryFrame::Same { slot, cut }.encode(&mut self.output),
-                    None => self.queue_slot_entries(slot),
+                    None => self.queue_slot_entries(slot).await?,
                 }
                 let rests = budget.should_yield();
                 if rests || self.output.len() >= WRITE_BYTES {
@@ -325,11 +325,12 @@ impl<'f> Feed<'f> {
     }
 
     /// Queues a slot's entries.
-    fn queue_slot_entries(&mut self, slot: Slot) {
-        let (cut, entries) = entries::dump_slot(&self.node.keyspace, self.store, slot, true);
+    async fn queue_slot_entries(&mut self, slot: Slot) -> io::Result<()> {
+        let (cut, entries) = entries::dump_slot(&self.node.keyspace, self.store, slot, true).await?;
         for entries in entries::chunks(&entries, WRITE_BYTES) {
             PrimaryFrame::Slot { slot, cut, entries }.encode(&mut self.output);
         }
+        Ok(())
     }
 
     /// Queues the shard's slots if they have changed.

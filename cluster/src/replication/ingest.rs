@@ -24,7 +24,7 @@ use super::frame::{FRAME_BYTES_MAX, PrimaryFrame, SyncMode};
 use crate::command::Clock;
 use crate::keyspace::PartitionLocks;
 use crate::keyspace::globals::{self, Global};
-use crate::log::replay::{KeyspaceReplay, write_base_entry};
+use crate::log::replay::{KeyspaceReplay, push_base_entry};
 use crate::node::Node;
 
 /// The reason a frame was rejected.
@@ -391,10 +391,10 @@ impl<'i> Ingester<'i> {
         if let Some(globals) = self.node.keyspace.globals.entry(slot) {
             taker.push(|buffer| buffer.extend_from_slice(&globals));
         }
-        for entry in partition.table(slot).iter() {
-            taker.push(|buffer| write_base_entry(entry, buffer));
-        }
+        let mut cold = Vec::new();
+        partition.table(slot).iter_in_memory(&mut cold).for_each(|entry| push_base_entry(entry, &mut taker));
         drop(partition);
+        cold.iter().for_each(|entry| push_base_entry(entry, &mut taker));
         sync.receive.end_slot(slot)?;
         Ok(())
     }

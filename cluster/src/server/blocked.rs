@@ -2,12 +2,14 @@
 
 use std::net::SocketAddr;
 use std::pin::Pin;
+use std::sync::Arc;
 
 use rustidocs_runtime::time::Instant;
 use shared::slot::Slot;
 
 use super::scripting::slow::SlowScriptGuard;
 use crate::commit::KeyWait;
+use crate::keyspace::cold::ColdString;
 use crate::proxy::dedicated_request::DedicatedRequest;
 use crate::replication::feed::ReplicaState;
 use crate::slot_migration::import::Offer;
@@ -25,6 +27,8 @@ pub enum BlockReason {
     ReplicaLink(Box<ReplicaState>),
     /// Waiting for another node to reply on a dedicated connection.
     Dedicated(Box<DedicatedRequest>),
+    /// Waiting for values to be read from disk. The request runs afterward.
+    ColdValues(Vec<Arc<ColdString>>),
     /// Waiting for CLIENT PAUSE to end. The request runs afterward.
     ClientPause(Instant),
     /// Waiting until another client's slow script finishes or the deadline passes. The request runs
@@ -45,7 +49,11 @@ impl BlockReason {
     pub(super) fn retries_request(&self) -> bool {
         matches!(
             self,
-            Self::ClientPause(_) | Self::SlotTransfer(..) | Self::SlowScript(_) | Self::OwnThread(_)
+            Self::ClientPause(_)
+                | Self::SlotTransfer(..)
+                | Self::SlowScript(_)
+                | Self::OwnThread(_)
+                | Self::ColdValues(_)
         )
     }
 }

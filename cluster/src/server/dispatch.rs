@@ -193,7 +193,7 @@ impl<'b> RequestBatch<'b> {
         if self.forwarded.is_some() && self.must_wait_for_forwarded(&args) {
             return RequestOutcome::Later;
         }
-        let asked = session.flags.asking;
+        let (asked, mut loaded) = (session.flags.asking, session.loaded.take());
         let mut reply = Reply::new(output, session.protocol);
         let allowed = match self.blocked_by_script_until(&args, session) {
             Ok(Some(until)) => return RequestOutcome::Blocked(BlockReason::SlowScript(until)),
@@ -227,10 +227,16 @@ impl<'b> RequestBatch<'b> {
             Ok((found, route)) => match self.paused_until(found, &args, session) {
                 Some(_) if session.never_blocks() => Err(forwarded_session::WOULD_WAIT),
                 Some(until) => return RequestOutcome::Blocked(BlockReason::ClientPause(until)),
-                None => match self.execute(found, &route, args, session, effects, &mut reply) {
-                    Err(error) => self.forward(&args, error, session, effects, &mut reply),
-                    ran => ran,
-                },
+                None => {
+                    if let Some(on) = self.load_cold_values((found.spec, &args, &route), session, &mut loaded)
+                    {
+                        return RequestOutcome::Blocked(on);
+                    }
+                    match self.execute(found, &route, args, session, effects, &mut reply) {
+                        Err(error) => self.forward(&args, error, session, effects, &mut reply),
+                        ran => ran,
+                    }
+                }
             },
         };
         if let Err(CommandError::InTransfer(slot)) = result

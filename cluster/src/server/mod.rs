@@ -5,7 +5,7 @@
 //! - [`listener`]: accepts connections. [`housekeeping`]: background tasks.
 //! - [`connection`]: the read, execute, write loop. `dispatch`: a single request. `forwarding`: requests for
 //!   other nodes. `prefetch`: prefetches memory for upcoming requests. `timing`: command timing. [`blocked`]:
-//!   events that block a client. `pause`: the commands blocked by CLIENT PAUSE.
+//!   events that block a client. `pause`: the commands blocked by CLIENT PAUSE. `cold`: loads cold values.
 //! - `barrier`: decides when a reply can be sent. `scratch`: buffers shared by a worker's connections.
 //! - `http`: the HTTP port. `invalidation`: deletes keys by pattern. `local_client`: the in-process client
 //!   that these two modules use to run commands.
@@ -16,6 +16,7 @@
 pub mod access;
 mod barrier;
 pub mod blocked;
+mod cold;
 pub mod command;
 pub mod connection;
 mod dispatch;

@@ -17,6 +17,7 @@ use crate::command::OwnedRequest;
 use crate::commit::route::ClientFlags;
 use crate::config::Consistency;
 use crate::keyspace::Keyspace;
+use crate::keyspace::cold::Loaded;
 use crate::keyspace::database::Database;
 use crate::keyspace::watch::WatchFlag;
 use crate::node::Node;
@@ -80,6 +81,8 @@ pub struct Session {
     pub database: Database,
     /// Set while a slow script is being started on a dedicated thread.
     pub slow_script: Option<SlowScriptGuard>,
+    /// The cold values that were read for the next request.
+    pub(super) loaded: Option<Vec<Loaded>>,
     /// CLIENT NO-TOUCH: reads do not count as key accesses.
     pub no_touch: bool,
     /// REPLCONF options.
@@ -191,6 +194,7 @@ impl Session {
             forwarded_together_max: PROXY_BATCH_REQUESTS_MAX,
             database: Database::FIRST,
             slow_script: None,
+            loaded: None,
             no_touch: false,
             snapshot: SnapshotOptions::default(),
             tracking: None,

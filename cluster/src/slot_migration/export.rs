@@ -234,7 +234,7 @@ impl Export<'_> {
     /// Sends the slots' entries, interleaved with new writes.
     async fn snapshot(&mut self) -> Result<(), ExportError> {
         for slot in self.job.slots.iter() {
-            let (cut, entries) = entries::dump_slot(&self.node.keyspace, self.store, slot, false);
+            let (cut, entries) = entries::dump_slot(&self.node.keyspace, self.store, slot, false).await?;
             self.cuts[slot.index()] = cut;
             let mut first = true;
             for entries in entries::chunks(&entries, WRITE_BYTES) {

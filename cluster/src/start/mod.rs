@@ -5,6 +5,7 @@
 //! - [`effects`]: applies the cluster engine's state changes to the node.
 //! - [`redis_files`]: imports Redis and Valkey data files.
 //! - `quarantine`: flags the documents in repaired slot ranges.
+//! - `cold`: moves cold values to disk.
 //! - [`clock`]: keeps the node on the time that most machines agree on.
 //! - [`disk_recovery`]: restarts a node once its disk is writable again.
 //! - [`local`]: runs an automatically configured cluster in a single process.
@@ -12,6 +13,7 @@
 //!   the primary role over to a replica on shutdown.
 
 mod clock;
+mod cold;
 pub mod daemon;
 pub mod disk_recovery;
 mod effects;
@@ -222,6 +224,11 @@ impl RunningNode {
         let rewriter = Arc::clone(&node);
         let rewriting = async move { rewriter.log.run_rewriter(&rewriter.keyspace).await };
         node.workers.spawn_dedicated("log-rewriter", rewriting).map_err(NodeError::Worker)?;
+        if node.log.store().is_some() {
+            node.workers
+                .spawn_dedicated("cold-values", cold::run(Arc::clone(&node)))
+                .map_err(NodeError::Worker)?;
+        }
         let link = replication::link::run(Arc::clone(&node));
         node.workers.spawn_dedicated("replica-link", link).map_err(NodeError::Worker)?;
         if node.bus.is_some() {
@@ -273,10 +280,14 @@ fn load(
     pubsub: &PubSub,
     damaged: Vec<usize>,
 ) -> Result<(Keyspace, Log), persistence::Error> {
-    let keyspace = Keyspace::new(rng::random_u64(), time::now_ms());
+    let mut keyspace = Keyspace::new(rng::random_u64(), time::now_ms());
+    if config.appendonly {
+        keyspace.enable_cold_values(damage::log_dir(config));
+    }
     // Replayed writes are not new changes, so they do not trigger notifications.
     let clock = Clock { notify: Classes::default(), ..Clock::at(time::now_ms(), config) };
-    let log = Log::open(config, damaged, &KeyspaceReplay { keyspace: &keyspace, pubsub, clock })?;
+    let replay = KeyspaceReplay { keyspace: &keyspace, pubsub, clock };
+    let log = Log::open(config, damaged, &cold::SpillingReplay { replay, config, bytes: 0.into() })?;
     Ok((keyspace, log))
 }
 

@@ -136,4 +136,19 @@ impl SlotEntries<'_> {
         self.base.push(self.slot.number(), encode);
         self.base.entries += 1;
     }
+
+    /// Marks the slot as incomplete, so that the base file is discarded.
+    pub fn fail(&mut self) {
+        self.base.bad = Some(self.slot.number());
+    }
+
+    /// Writes the buffer if it is large enough. Blocks on disk I/O, so the slot should no longer be locked.
+    pub fn flush_if_full(&mut self) {
+        if self.base.records.len() >= RECORD_BYTES_TARGET
+            && let Err(error) = self.base.flush()
+        {
+            tracing::warn!(%error, "cannot write a base file");
+            self.fail();
+        }
+    }
 }

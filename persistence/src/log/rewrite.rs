@@ -57,7 +57,7 @@ pub struct SlotDump<'a> {
 }
 
 impl<'a> SlotDump<'a> {
-    /// Starts the dump. The caller must hold the slot's write lock until every entry has been pushed, so that
+    /// Starts the dump. The caller must hold the slot's write lock until every entry has been copied, so that
     /// the entries reflect exactly the mutations appended so far.
     pub fn begin(self) -> SlotEntries<'a> {
         let cut = self.pending.lock().end();

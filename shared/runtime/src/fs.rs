@@ -1,13 +1,13 @@
 //! Files and directories. All functions block, so only call them where blocking is allowed.
 
-use std::io::{self, Write};
+use std::io::{self, IoSliceMut, Write};
 use std::num::NonZeroU64;
 use std::ops::Range;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 
 use rustix::fs::{Advice, FallocateFlags, fadvise, fallocate};
-use rustix::io::Errno;
+use rustix::io::{Errno, ReadWriteFlags, preadv2};
 
 pub use std::fs::{
     DirEntry, File, Metadata, OpenOptions, ReadDir, TryLockError, create_dir, create_dir_all, metadata, read,
@@ -68,6 +68,26 @@ pub fn reserve(file: &File, bytes: Range<u64>) -> io::Result<()> {
         Err(Errno::OPNOTSUPP) => Ok(()),
         reserved => Ok(reserved?),
     }
+}
+
+/// Replaces a byte range with zeros, and frees its disk space if the file system supports that.
+///
+/// # Errors
+///
+/// Fails if the disk is full or faulty.
+pub fn erase(file: &File, bytes: Range<u64>) -> io::Result<()> {
+    const ZEROS: &[u8] = &[0; 4096];
+    let (flags, end) = (FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE, bytes.end);
+    let overwrite = |at| file.write_all_at(&ZEROS[..ZEROS.len().min((end - at) as usize)], at);
+    match fallocate(file, flags, bytes.start, end - bytes.start) {
+        Err(Errno::OPNOTSUPP) => bytes.step_by(ZEROS.len()).try_for_each(overwrite),
+        erased => Ok(erased?),
+    }
+}
+
+/// Fills a buffer from the page cache. Returns false instead of waiting for the disk.
+pub fn read_cached(file: &File, buffer: &mut [u8], offset: u64) -> bool {
+    Ok(buffer.len()) == preadv2(file, &mut [IoSliceMut::new(buffer)], offset, ReadWriteFlags::NOWAIT)
 }
 
 /// Starts asynchronous writeback of a byte range, so a later fsync has less to do.

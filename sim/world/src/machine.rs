@@ -4,6 +4,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use cluster::bus::Bus;
@@ -113,6 +114,7 @@ fn settings() -> Result<RawSettings, String> {
         ("dir", DATA),
         ("io-threads", "2"),
         ("appendonly", "yes"),
+        ("cold-values-threshold", "1"),
         ("protected-mode", "no"),
         ("cluster-enabled", "yes"),
         ("cluster-databases", "2"),
@@ -157,6 +159,11 @@ async fn watch(world: &World, machine: &NodeMachine, node: &Node) {
     while !*stopping.borrow() {
         sleep(LOOK).await;
         compared.observe(world, &machine.name, node);
+        let cold = &node.keyspace.cold.stats;
+        world.count_by("cold reads", cold.reads.swap(0, Ordering::Relaxed));
+        if cold.errors.swap(0, Ordering::Relaxed) > 0 {
+            world.report_failure(format!("{} lost a cold value", machine.name));
+        }
         if std::mem::take(&mut machine.backup.borrow_mut().is_due)
             && let Err(error) = machine.backup.borrow_mut().take(Path::new(DATA))
         {

@@ -167,10 +167,8 @@ impl<'a> Query<'a> {
             set.iter().map(|member| member.to_vec()).collect()
         };
         let weights = all.iter().map(|element| match self.by {
-            Some(pattern) => {
-                resolve_pattern(context, Database::split(key).0, pattern, element).map(Cow::Owned)
-            }
-            None => Some(Cow::Borrowed(&element[..])),
+            Some(pattern) => resolve_pattern(context, Database::split(key).0, pattern, element),
+            None => Ok(Some(Cow::Borrowed(&element[..]))),
         });
         let weights = collect_within_limit(weights)?.into_iter();
         let directed = |order: Ordering| if self.descending { order.reverse() } else { order };
@@ -217,8 +215,8 @@ fn run(context: &mut KeyContext<'_>, args: &Args<'_>, may_store: bool, reply: &m
     }
     let pairs = elements.iter().flat_map(|element| query.gets.iter().map(move |pattern| (*pattern, element)));
     let values = pairs.map(|(pattern, element)| match pattern {
-        ITSELF => Some(Cow::Borrowed(&element[..])),
-        _ => resolve_pattern(context, Database::split(key).0, pattern, element).map(Cow::Owned),
+        ITSELF => Ok(Some(Cow::Borrowed(&element[..]))),
+        _ => resolve_pattern(context, Database::split(key).0, pattern, element),
     });
     let values = collect_within_limit(values)?;
     let Some(destination) = query.store else {
@@ -233,10 +231,11 @@ fn run(context: &mut KeyContext<'_>, args: &Args<'_>, may_store: bool, reply: &m
 }
 
 /// Collects values, failing if they exceed [`VALUES_BYTES_MAX`].
-fn collect_within_limit<'a>(values: impl Iterator<Item = Value<'a>>) -> Result<Vec<Value<'a>>> {
+fn collect_within_limit<'a>(values: impl Iterator<Item = Result<Value<'a>>>) -> Result<Vec<Value<'a>>> {
     const TOO_LARGE: &str = "ERR the weights or the result of SORT would exceed 1 GiB";
     let mut bytes = 0;
     let counted = values.map(|value| {
+        let value = value?;
         bytes += size_of::<Value<'_>>() + value.as_deref().map_or(0, <[u8]>::len);
         if bytes > VALUES_BYTES_MAX { Err(CommandError::from_static(TOO_LARGE)) } else { Ok(value) }
     });
@@ -268,17 +267,17 @@ fn resolve_pattern(
     database: Database,
     pattern: &[u8],
     element: &[u8],
-) -> Option<Vec<u8>> {
-    let star = pattern.iter().position(|byte| *byte == b'*')?;
+) -> Result<Option<Cow<'static, [u8]>>> {
+    let Some(star) = pattern.iter().position(|byte| *byte == b'*') else { return Ok(None) };
     let (before, after) = (&pattern[..star], &pattern[star + 1..]);
     let arrow = after.windows(2).position(|two| two == b"->").filter(|at| at + 2 < after.len());
     let name = [before, element, &after[..arrow.unwrap_or(after.len())]].concat();
     let key = database.stored_key(&name);
     let value = match arrow {
-        Some(at) => context.find::<Hash>(&key).ok()??.get(&after[at + 2..]),
-        None => context.string(&key).ok()?,
+        Some(at) => context.find::<Hash>(&key).map(|hash| hash?.get(&after[at + 2..])),
+        None => context.string(&key),
     };
-    value.map(<[u8]>::to_vec)
+    Ok(value.or_else(|error| error.if_wrong_type(Ok(None)))?.map(|value| value.to_vec().into()))
 }
 
 /// Parses a numeric sort key. An empty string is treated as 0.

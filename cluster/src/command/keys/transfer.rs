@@ -50,6 +50,8 @@ fn rename_key(context: &mut KeyContext<'_>, args: &Args<'_>, replace: bool) -> R
     if !replace && context.exists(to) {
         return Ok(false);
     }
+    // A rename across slots logs the value, and must not fail after the key has moved.
+    context.move_to_memory(from)?;
     context.rename(from, to);
     context.signal_ready(to);
     Ok(true)
@@ -84,7 +86,7 @@ pub fn copy(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
         return Ok(());
     };
     let mut bytes = Vec::new();
-    dump::dump(entry, &mut bytes);
+    dump::dump(entry, &mut bytes)?;
     let deadline = entry.expiry();
     context.set_lookup_counting(false);
     if !replace && context.exists(to) {
@@ -108,9 +110,9 @@ pub(super) fn is_cross_database(args: &Args<'_>) -> bool {
 ///
 /// # Errors
 ///
-/// Never fails.
+/// Fails if the value is cold and damaged.
 pub fn dump(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let bytes = context.entry(args.at(1)).map(rdb::dump);
+    let bytes = context.entry(args.at(1)).map(rdb::dump).transpose()?;
     reply.bulk_or_null(bytes.as_deref());
     Ok(())
 }
@@ -165,7 +167,7 @@ pub fn restore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
     let (entry, logged) = if now != 0 && rdb::looks_like_payload(args.at(3)) {
         let entry = rdb::restore(key, args.at(3), deadline, clock).map_err(restore_error)?;
         let mut logged = Vec::new();
-        dump::dump(&entry, &mut logged);
+        dump::dump(&entry, &mut logged)?;
         (entry, Cow::Owned(dump::with_checksum(logged)))
     } else {
         let bytes = dump::verify_checksum(args.at(3))

@@ -95,9 +95,9 @@ pub fn delex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
     let key = args.at(1);
     let holds = match args.len() {
         2 => true,
-        4 => {
-            Condition::parse(&args, 2).ok_or(INVALID)?.is_met(context.string(key).map_err(|_| NO_STRING)?)?
-        }
+        4 => Condition::parse(&args, 2)
+            .ok_or(INVALID)?
+            .is_met(context.string(key).or_else(|error| error.if_wrong_type(Err(NO_STRING)))?)?,
         _ => return Err(CommandError::Arity("delex".into())),
     };
     reply.flag(holds && remove(context, key));

@@ -19,9 +19,17 @@ struct CommonRun {
 ///
 /// Fails if either value is not a string, the options are invalid, or the strings are too long to compare.
 pub fn lcs(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let not_strings = |_| CommandError::from_static("ERR The specified keys must contain string values");
-    let a = context.string(args.at(1)).map_err(not_strings)?.unwrap_or_default().to_vec();
-    let b = context.string(args.at(2)).map_err(not_strings)?.unwrap_or_default();
+    const NOT_STRINGS: CommandError =
+        CommandError::from_static("ERR The specified keys must contain string values");
+    let a = context
+        .string(args.at(1))
+        .or_else(|error| error.if_wrong_type(Err(NOT_STRINGS)))?
+        .unwrap_or_default()
+        .to_vec();
+    let b = context
+        .string(args.at(2))
+        .or_else(|error| error.if_wrong_type(Err(NOT_STRINGS)))?
+        .unwrap_or_default();
     let (mut len_only, mut index, mut with_len, mut min) = (false, false, false, 0);
     let mut at = 3;
     while at < args.len() {

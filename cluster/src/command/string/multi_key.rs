@@ -13,11 +13,11 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 ///
 /// # Errors
 ///
-/// Never fails.
+/// Fails if a cold value is damaged.
 pub fn mget(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply.array(args.len() - 1);
     for key in args.from(1) {
-        reply.bulk_or_null(context.string(key).ok().flatten());
+        reply.bulk_or_null(context.string(key).or_else(|error| error.if_wrong_type(Ok(None)))?);
     }
     Ok(())
 }

@@ -139,6 +139,7 @@ fn may_change_encoding(entry: &KeyEntry) -> bool {
             Value::Hash(hash) => hash.is_packed(),
             Value::Set(set) => set.is_packed(),
             Value::SortedSet(set) => set.is_packed(),
+            Value::Cold(_) => true,
             // Only the layout of their nodes can change.
             Value::List(_) | Value::Stream(_) => false,
         },

@@ -32,6 +32,9 @@ pub use sorted_set::SortedSet;
 pub use stream::Stream;
 
 use std::borrow::{Borrow, BorrowMut};
+use std::sync::Arc;
+
+use super::cold::{ColdString, Unreadable};
 
 /// The keyspace's interface to a value type.
 pub trait Collection: Default + Into<Value> {
@@ -51,21 +54,23 @@ pub trait Collection: Default + Into<Value> {
 /// - whether the key is kept when its value is empty
 macro_rules! types {
     ($($(#[$doc:meta])* $type:ident in $holder:ty, $tag:literal, $name:literal, $stays_empty:literal;)*) => {
-        /// A non-string value.
+        /// Any value other than a string in memory.
         #[derive(Debug, Clone)]
         pub enum Value {
             $($(#[$doc])* $type($holder),)*
+            /// A string on disk.
+            Cold(Arc<ColdString>),
         }
 
         impl Value {
             /// Returns the name reported by TYPE.
             pub fn type_name(&self) -> &'static str {
-                match self { $(Value::$type(_) => $name,)* }
+                match self { $(Value::$type(_) => $name,)* Value::Cold(_) => "string" }
             }
 
             /// Returns the type's dump tag.
             pub fn tag(&self) -> u8 {
-                match self { $(Value::$type(_) => $tag,)* }
+                match self { $(Value::$type(_) => $tag,)* Value::Cold(_) => super::dump::STRING }
             }
 
             /// Decodes a value of the type identified by `tag`.
@@ -85,22 +90,26 @@ macro_rules! types {
             /// Returns true if the value is empty and its key must be removed. This is never true for a
             /// stream.
             pub fn is_empty(&self) -> bool {
-                match self { $(Value::$type(value) => !$stays_empty && value.is_empty(),)* }
+                match self { $(Value::$type(value) => !$stays_empty && value.is_empty(),)* Value::Cold(_) => false }
             }
 
             /// Returns the memory usage in bytes, excluding the enum itself. O(1).
             pub fn memory_bytes(&self) -> usize {
-                match self { $(Value::$type(value) => heap::boxed_allocation_size::<$type, $holder>() + value.memory_bytes(),)* }
+                match self {
+                    $(Value::$type(value) => heap::boxed_allocation_size::<$type, $holder>() + value.memory_bytes(),)*
+                    Value::Cold(_) => heap::allocation_size(size_of::<([usize; 2], ColdString)>()),
+                }
             }
 
             /// Returns the OBJECT ENCODING name.
             pub fn encoding(&self) -> &'static str {
-                match self { $(Value::$type(value) => value.encoding(),)* }
+                match self { $(Value::$type(value) => value.encoding(),)* Value::Cold(_) => "raw" }
             }
 
             /// Appends the encoded value for base files, DUMP and COPY. The inverse of [`Value::decode`].
-            pub fn encode(&self, out: &mut Vec<u8>) {
-                match self { $(Value::$type(value) => value.encode(out),)* }
+            pub(super) fn encode(&self, out: &mut Vec<u8>) -> Result<(), Unreadable> {
+                match self { $(Value::$type(value) => value.encode(out),)* Value::Cold(cold) => out.extend(cold.read()?) }
+                Ok(())
             }
         }
 
@@ -147,7 +156,7 @@ mod tests {
         hash.set(b"f", b"v");
         let value = Value::from(hash);
         let mut bytes = vec![];
-        value.encode(&mut bytes);
+        value.encode(&mut bytes).unwrap();
         let back = Value::decode(value.tag(), &bytes).unwrap();
         assert_eq!((back.type_name(), back.encoding()), ("hash", "listpack"));
         assert!(Value::decode(99, &bytes).is_err());
@@ -159,7 +168,7 @@ mod tests {
             [Value::from(Hash::new()), List::new().into(), Set::new().into(), SortedSet::new().into()]
         {
             let mut bytes = vec![];
-            empty.encode(&mut bytes);
+            empty.encode(&mut bytes).unwrap();
             assert!(Value::decode(empty.tag(), &bytes).is_err(), "{}", empty.type_name());
         }
         let mut bytes = vec![];

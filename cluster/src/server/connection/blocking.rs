@@ -8,6 +8,7 @@ use std::sync::atomic::Ordering;
 use std::task::{Poll, ready};
 
 use persistence::AppendOutcome;
+use rustidocs_runtime::task;
 use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::resp::write;
 use tokio::sync::oneshot;
@@ -31,6 +32,9 @@ use crate::server::session::ReplyMode;
 use crate::slot_migration;
 use crate::slot_migration::import::{self, Offer};
 use crate::topology::view::Ownership;
+
+/// Timeout for reading a request's cold values, in milliseconds.
+const COLD_READ_MS_MAX: u64 = 60_000;
 
 /// Runs a task to completion, unless the client is killed first.
 async fn run_unless_killed<T>(client: &ClientInfo, task: impl Future<Output = T>) -> Option<T> {
@@ -93,6 +97,17 @@ impl Connection {
             BlockReason::Reply(reply) => {
                 let reply = self.drive_until(reply).await?;
                 self.reply(&reply);
+                Ok(())
+            }
+            BlockReason::ColdValues(values) => {
+                let load = task::spawn_blocking(move || values.iter().map(|cold| cold.load()).collect());
+                // The socket is not read meanwhile: the requests must run even if the client has disconnected.
+                let Ok(Ok(loaded)) = time::timeout(Duration::from_millis(COLD_READ_MS_MAX), load).await
+                else {
+                    tracing::warn!("the disk is stalled; closing a client that requested a cold value");
+                    return Err(CloseReason::Gone);
+                };
+                self.session.loaded = Some(loaded);
                 Ok(())
             }
             BlockReason::Dedicated(request) => self.run_dedicated(*request).await,

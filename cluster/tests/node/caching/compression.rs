@@ -9,13 +9,13 @@ use crate::support::server::TestServer;
 const ON: [&str; 4] = ["--compression-threshold", "200", "--appendonly", "yes"];
 
 /// Commands that read or change strings. `K` is a key, `V` a value.
-const COMMANDS: &str = "SET K V|SET K V|SET K V GET|SET K V KEEPTTL|SET K V EXAT 4000000000|MSET K V K V|GET K\
+pub(super) const COMMANDS: &str = "SET K V|SET K V|SET K V GET|SET K V KEEPTTL|SET K V EXAT 4000000000|MSET K V K V|GET K\
     |MGET K K|GETDEL K|GETSET K V|STRLEN K|APPEND K V|GETRANGE K 150 250|SETRANGE K 190 xyz|SETRANGE K 2000 x\
     |SETBIT K 9 1|GETBIT K 1601|BITCOUNT K|BITPOS K 0|BITOP XOR K K K|BITFIELD K INCRBY u8 1600 1|INCR K\
     |LCS K K LEN|DIGEST K|SET K V IFEQ V|DELIFEQ K V|DUMP K|COPY K K REPLACE|RENAME K K|PERSIST K\
     |EXPIREAT K 4000000000|OBJECT ENCODING K|DEBUG DIGEST";
 
-fn memory_usage(client: &mut RawClient, key: &str) -> usize {
+pub(super) fn memory_usage(client: &mut RawClient, key: &str) -> usize {
     client.cmd(&format!("MEMORY USAGE {key}"))[1..].parse().unwrap()
 }
 

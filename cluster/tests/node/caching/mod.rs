@@ -1,5 +1,6 @@
 //! The node as a cache: expiry, eviction and client-side caching.
 
+mod cold_values;
 mod compression;
 mod eviction;
 mod expiry;

@@ -51,6 +51,7 @@ const SHOWN: &[(&str, &str)] = &[
     ("cluster-proxy", "tests/node/clustering/proxy.rs"),
     ("cluster-replica-no-failover", "src/engine/failover/candidate.rs"),
     ("cluster-require-full-coverage", "tests/node/clustering/failure_detection.rs"),
+    ("cold-values-threshold", "tests/node/caching/cold_values.rs"),
     ("commandlog-large-reply-max-len", "tests/node/operations/latency.rs"),
     ("commandlog-large-request-max-len", "tests/node/operations/latency.rs"),
     ("commandlog-reply-larger-than", "tests/node/operations/latency.rs"),

@@ -416,8 +416,11 @@ impl FileExt for File {
 
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<usize> {
         let host = live_host()?;
-        if self.orphan.lock().is_some() {
-            // Reads from an unlinked file stop at the length it had when it was unlinked.
+        if let Some(contents) = &mut *self.orphan.lock() {
+            // Other handles to an unlinked file do not see this write.
+            let end = offset as usize + bytes.len();
+            contents.resize(contents.len().max(end), 0);
+            contents[offset as usize..end].copy_from_slice(bytes);
             return Ok(bytes.len());
         }
         // A full disk only accepts bytes that fit in the file's existing blocks. The next write fails.
@@ -504,6 +507,21 @@ impl Seek for File {
 /// Fails if the simulated disk is full or broken, or the process was killed.
 pub fn reserve(_file: &File, _bytes: Range<u64>) -> io::Result<()> {
     writable_host().map(drop)
+}
+
+/// Replaces a byte range with zeros.
+///
+/// # Errors
+///
+/// Fails if the simulated disk is full or broken, or the process was killed.
+pub fn erase(file: &File, bytes: Range<u64>) -> io::Result<()> {
+    writable_host()?;
+    file.write_all_at(&vec![0; (bytes.end - bytes.start) as usize], bytes.start)
+}
+
+/// Fills a buffer from the page cache. Reads at odd offsets simulate a cache miss, and return false.
+pub fn read_cached(file: &File, buffer: &mut [u8], offset: u64) -> bool {
+    offset.is_multiple_of(2) && file.read_exact_at(buffer, offset).is_ok()
 }
 
 /// No-op: the simulated disk ignores writeback hints.

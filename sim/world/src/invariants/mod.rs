@@ -36,4 +36,7 @@ pub(crate) async fn check(world: &Rc<World>) {
     saved::check(world).await;
     globals::check(world).await;
     prefix::check(world).await;
+    if world.counts.borrow().get("cold reads").is_none_or(|reads| *reads == 0) {
+        world.report_failure("no command read a cold value".to_owned());
+    }
 }

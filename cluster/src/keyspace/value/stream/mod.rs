@@ -303,7 +303,9 @@ impl Stream {
         if let Some(block) = self.blocks.remove(at) {
             self.block_bytes -= block.memory_bytes();
         }
-        if self.blocks.capacity() > 16 && self.blocks.len() < self.blocks.capacity() / 4 {
+        if self.blocks.is_empty()
+            || self.blocks.capacity() > 16 && self.blocks.len() < self.blocks.capacity() / 4
+        {
             self.blocks.shrink_to(self.blocks.len() * 2);
         }
     }

@@ -162,6 +162,9 @@ fn memory(node: &Node) -> Vec<(String, String)> {
     };
     let functions = node.keyspace.globals.get(Global::Functions);
     lines.extend(lines! {
+        "cold_values_bytes" => node.keyspace.cold.stats.bytes.load(Ordering::Relaxed),
+        "cold_values_reads" => node.keyspace.cold.stats.reads.load(Ordering::Relaxed),
+        "cold_values_errors" => node.keyspace.cold.stats.errors.load(Ordering::Relaxed),
         "number_of_cached_scripts" => scripts,
         "number_of_libraries" => libraries::split(&functions).count(),
         "evicted_scripts" => node.scripts.evicted.load(Ordering::Relaxed),

@@ -8,6 +8,7 @@ use shared::slot::Slot;
 
 use crate::command::{Args, CommandError, Reply};
 use crate::config::validated::DebugAccess;
+use crate::keyspace::cold::Spill;
 use crate::keyspace::digest::value_digest;
 use crate::server::blocked::BlockReason;
 use crate::server::command::SessionContext;
@@ -30,6 +31,7 @@ const DEBUG: &[Subcommand] = &[
     Subcommand { name: "digest-value", arity: -3, handler: digest_value, help: &["DIGEST-VALUE <key> [<key> ...]", "    Show a digest of each <key>'s value, for comparison across nodes."] },
     Subcommand { name: "protocol", arity: 3, handler: protocol, help: &["PROTOCOL <type>", "    Reply with a sample value of the given RESP3 type, for testing clients."] },
     Subcommand { name: "set-disable-deny-scripts", arity: 3, handler: allow_script_debug, help: &["SET-DISABLE-DENY-SCRIPTS <0|1>", "    If set to 1, allow scripts to call DEBUG PROTOCOL."] },
+    Subcommand { name: "spill", arity: 2, handler: spill, help: &["SPILL", "    Move all large strings to disk now."] },
     Subcommand { name: "object", arity: 3, handler: object, help: &["OBJECT <key>", "    Show low level info about the <key>."] },
 ];
 
@@ -194,6 +196,12 @@ fn digest_value(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
     Ok(())
 }
 
+fn spill(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    context.node.keyspace.spill(0, Spill::All);
+    reply.ok();
+    Ok(())
+}
+
 fn object(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let key = &*context.session.database.stored_key(args.at(2));
     let slot = Slot::for_key(key);
@@ -201,7 +209,7 @@ fn object(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_
     let entry = partition.find(slot, key).and_then(|position| partition.at(slot, position));
     let entry = entry.ok_or(CommandError::NoSuchKey)?;
     let mut dumped = Vec::new();
-    crate::keyspace::dump::dump(entry, &mut dumped);
+    crate::keyspace::dump::dump(entry, &mut dumped)?;
     reply.simple(&format!(
         "Value at:0x0 refcount:1 encoding:{} serializedlength:{} lru:{} lru_seconds_idle:{}",
         crate::command::keys::object::encoding(entry),

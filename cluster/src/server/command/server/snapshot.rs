@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use rustidocs_runtime::time;
+use rustidocs_runtime::{task, time};
 use shared::slot::Slot;
 
 use crate::command::{Args, CommandError, Reply};
@@ -58,7 +58,8 @@ pub fn sync(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) ->
         ));
     }
     context.block_on(BlockReason::Reply(Box::pin(async move {
-        match snapshot(&node, wish.functions_only) {
+        let built = task::spawn_blocking(move || snapshot(&node, wish.functions_only)).await;
+        match built.unwrap_or(Err(CommandError::from_static("ERR the snapshot was interrupted"))) {
             Ok(mut bytes) => {
                 bytes.splice(..0, format!("${}\r\n", bytes.len()).into_bytes());
                 bytes
@@ -82,13 +83,16 @@ pub(super) fn snapshot(node: &Node, functions_only: bool) -> Result<Vec<u8>, Com
     }
     let mut writer =
         SnapshotWriter::new(time::now_ms() / 1_000, &node.keyspace.globals.get(Global::Functions));
+    let mut cold = Vec::new();
     for (index, partition) in locked.into_iter().enumerate() {
         // The old owner still has all keys for a slot being imported.
         let is_here = |slot: &Slot| !node.slot_migrations.is_importing(*slot);
         for slot in partition.slots_in_use(index).into_iter().filter(is_here) {
-            partition.table(slot).iter().for_each(|entry| writer.add(entry));
+            partition.table(slot).iter_in_memory(&mut cold).try_for_each(|entry| writer.add(entry))?;
         }
     }
+    drop(locks);
+    cold.iter().try_for_each(|entry| writer.add(entry))?;
     if let Some(key) = writer.first_valkey_only_key() {
         tracing::warn!(
             key,

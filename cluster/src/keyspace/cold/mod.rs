@@ -1,0 +1,163 @@
+//! Cold values: large strings that are kept on disk while they are not in use. The log remains the only
+//! durable copy. See `docs/decisions/cold-values.md`.
+//!
+//! # Layout
+//!
+//! - `file`: stores and verifies the values. This module decides which ones to *spill*, or move to disk.
+
+mod file;
+
+use std::collections::{BTreeSet, VecDeque};
+use std::io;
+use std::ops::RangeInclusive;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
+
+use rustidocs_runtime::SIMULATED;
+use rustidocs_runtime::time::{Duration, Instant};
+use shared::limits::PARTITIONS;
+use shared::slot::Slot;
+
+use self::file::ColdFile;
+pub use self::file::{ColdStats, ColdString, Loaded, Unreadable};
+use super::entry::{KeyEntry, StrEntry};
+use super::sieve::Ticket;
+use super::value::Value;
+use super::{Keyspace, PartitionStats};
+
+/// Sizes of the strings that are spilled, in bytes. Copying a larger one would hold its lock for too long.
+pub const COLD_VALUE_BYTES: RangeInclusive<usize> = (if SIMULATED { 1 } else { 2 * 1024 })..=32 * 1024 * 1024;
+
+/// A value that is used at least this often stays in memory, in milliseconds.
+const HOT_MS: u64 = if SIMULATED { 20 } else { 5_000 };
+
+/// Selects the large strings to spill.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Spill {
+    /// Those that have not been used since they were created or last checked.
+    Unused,
+    /// All of them.
+    All,
+}
+
+/// A node's cold values.
+#[derive(Default)]
+pub struct ColdValues {
+    dir: PathBuf,
+    /// Created on first use.
+    file: OnceLock<Arc<ColdFile>>,
+    is_failing: AtomicBool,
+    /// Counters for INFO.
+    pub stats: Arc<ColdStats>,
+}
+
+impl ColdValues {
+    fn write(&self, value: &[u8]) -> io::Result<ColdString> {
+        if let Some(file) = self.file.get() {
+            return file.write(value);
+        }
+        let created = ColdFile::create(&self.dir, Arc::clone(&self.stats))?;
+        self.file.get_or_init(|| created).write(value)
+    }
+}
+
+/// A partition's large strings that are in memory. A removed key stays listed until its next check.
+#[derive(Default)]
+pub(super) struct SpillQueue {
+    is_enabled: bool,
+    /// The keys in the order of their next check. New keys have no time, and come first.
+    checks: VecDeque<(Option<Instant>, Ticket)>,
+    listed: BTreeSet<Ticket>,
+}
+
+impl SpillQueue {
+    pub(super) fn add(&mut self, ticket: Ticket) {
+        if self.is_enabled && self.listed.insert(ticket) {
+            self.checks.push_front((None, ticket));
+        }
+    }
+}
+
+impl Keyspace {
+    /// Allows values to be spilled to a file in `dir`. The keyspace must still be empty.
+    pub fn enable_cold_values(&mut self, dir: PathBuf) {
+        self.cold.dir = dir;
+        self.cells.iter_mut().for_each(|cell| cell.lock.get_mut().spill_queue.is_enabled = true);
+    }
+
+    /// Returns a key's value if it is cold.
+    #[inline]
+    pub fn find_cold(&self, slot: Slot, key: &[u8]) -> Option<Arc<ColdString>> {
+        let partition = self.lock(slot.partition());
+        partition.at(slot, partition.find(slot, key)?)?.as_cold().cloned()
+    }
+
+    /// Erases removed values from the disk, and spills strings if the entries use more than `threshold` bytes
+    /// of memory. Returns true if any were spilled. Blocks on disk I/O, but never while holding a lock.
+    pub fn spill(&self, threshold: usize, which: Spill) -> bool {
+        self.cold.file.get().inspect(|file| file.reclaim());
+        let mut may_spill = self.stats().map(PartitionStats::memory).sum::<usize>() > threshold;
+        let (now, mut has_spilled) = (Instant::now(), false);
+        for index in 0..PARTITIONS {
+            let listed = self.lock_in_background(index).spill_queue.checks.len();
+            for _ in 0..listed {
+                let mut partition = self.lock_in_background(index);
+                let checks = &mut partition.spill_queue.checks;
+                let due = checks.pop_front_if(|(at, _)| *at <= Some(now) || may_spill && which == Spill::All);
+                let Some((_, ticket)) = due else { break };
+                let position = partition.table(ticket.slot).find_hash(ticket.hash(), self.hasher).next();
+                let copy = match position.and_then(|position| partition.at_mut(ticket.slot, position)) {
+                    Some(KeyEntry::Str(string)) if can_spill(string) => {
+                        if string.take_used() && which == Spill::Unused || !may_spill {
+                            let next = now + Duration::from_millis(HOT_MS);
+                            partition.spill_queue.checks.push_back((Some(next), ticket));
+                            continue;
+                        }
+                        Some(string.clone())
+                    }
+                    _ => None,
+                };
+                partition.spill_queue.listed.remove(&ticket);
+                drop(partition);
+                if let Some(copy) = copy {
+                    may_spill = self.spill_string(ticket, &copy);
+                    has_spilled |= may_spill;
+                }
+            }
+        }
+        has_spilled
+    }
+
+    /// Writes a copy of a string to disk, and replaces the original unless it has changed in the meantime.
+    /// Returns false if the write fails.
+    fn spill_string(&self, ticket: Ticket, copy: &StrEntry) -> bool {
+        let (slot, key, value) = (ticket.slot, copy.key(), copy.value());
+        let written = self.cold.write(&value);
+        if let (false, Err(error)) =
+            (self.cold.is_failing.swap(written.is_err(), Ordering::Relaxed), &written)
+        {
+            tracing::warn!(%error, "cannot move cold values to disk; keeping them in memory");
+        }
+        let mut partition = self.lock_in_background(slot.partition());
+        let Ok(cold) = written else {
+            partition.spill_queue.add(ticket);
+            return false;
+        };
+        if let Some(position) = partition.find(slot, key) {
+            partition.modify(slot, position, |entry| {
+                if matches!(entry, KeyEntry::Str(string) if can_spill(string) && string.value() == value) {
+                    *entry =
+                        KeyEntry::object(key, Value::Cold(Arc::new(cold)), entry.expiry(), entry.clock());
+                }
+            });
+        }
+        true
+    }
+}
+
+/// Strings that are edited in place, such as bitmaps, stay in memory: commands access only small parts of them.
+#[inline]
+pub(super) fn can_spill(string: &StrEntry) -> bool {
+    COLD_VALUE_BYTES.contains(&string.value_len()) && !string.is_edited()
+}

@@ -1,0 +1,162 @@
+//! `cold-values-threshold`: unused large strings move to disk, and clients cannot tell the difference.
+
+use std::fs;
+use std::os::unix::fs::FileExt;
+use std::path::PathBuf;
+
+use rustidocs_runtime::rng::Rng;
+use rustidocs_runtime::testing::wait;
+
+use super::compression::{COMMANDS, memory_usage};
+use crate::support::raw::RawClient;
+use crate::support::server::TestServer;
+
+fn start(options: &[&str]) -> TestServer {
+    TestServer::start(&[&["--appendonly", "yes", "--enable-debug-command", "yes"], options].concat())
+}
+
+fn set_cold(client: &mut RawClient, key: &str, value: &str) {
+    client.call_all(&[&["SET", key, value][..], &["DEBUG", "SPILL"]]);
+    assert!(is_cold(client, key));
+}
+
+fn is_cold(client: &mut RawClient, key: &str) -> bool {
+    memory_usage(client, key) < 300
+}
+
+/// Returns a path to the node's unlinked file.
+fn cold_file(server: &TestServer) -> PathBuf {
+    let open = fs::read_dir(format!("/proc/{}/fd", server.node.process().unwrap().id())).unwrap();
+    let is_it =
+        |path: &PathBuf| fs::read_link(path).is_ok_and(|it| it.to_string_lossy().contains("cold-values-"));
+    open.map(|entry| entry.unwrap().path()).find(is_it).unwrap()
+}
+
+/// Rewrites the log, and returns true if that succeeded.
+fn rewrite(server: &TestServer) -> bool {
+    server.connect().cmd("BGREWRITEAOF");
+    wait::until("the rewrite ends", || server.info_number("persistence", "aof_rewrite_in_progress") == 0);
+    server.info("persistence", "aof_last_bgrewrite_status") == "ok"
+}
+
+fn restart(server: &mut TestServer) -> RawClient {
+    server.node.terminate();
+    server.node.start();
+    server.connect()
+}
+
+#[test]
+fn cold_values_do_not_change_replies_to_random_commands() {
+    const MORE: &str = "TYPE K|LPUSH K x|EXPIRETIME K|DEBUG DIGEST-VALUE K|MOVE K 1|SWAPDB 0 1|PFCOUNT K\
+        |SORT list BY k* ALPHA GET k*|RPUSH list 0 1 2|MULTI;GET K;APPEND K x;RENAME K K;EXEC\
+        |EVAL return(redis.call('get',KEYS[1])) 1 K|EVAL return(redis.call('append',ARGV[1],'x')) 0 K";
+    let seed = rustidocs_runtime::rng::random_u64();
+    println!("seed {seed}");
+    let mut rng = Rng::from_seed(seed);
+    // LCS takes too long with large strings.
+    let commands: Vec<_> =
+        COMMANDS.split('|').chain(MORE.split('|')).filter(|it| !it.starts_with("LCS")).collect();
+    let mut requests: Vec<Vec<String>> = Vec::new();
+    for command in commands.iter().cycle().take(6 * commands.len()) {
+        for line in format!("SET K V;DEBUG SPILL;{command}").split(';') {
+            let word = |word: &str| match word {
+                "K" => format!("k{}", rng.below(3)),
+                "V" => ["abc", "wxyz", "def"][rng.below(3) as usize].repeat(700),
+                word => word.to_owned(),
+            };
+            requests.push(line.split(' ').map(word).collect());
+        }
+    }
+    let mut servers = [start(&["--compression-threshold", "2500"]), start(&["--appendonly", "no"])];
+    let [with, without] = servers.each_ref().map(|server| server.connect().call_all(&requests));
+    for ((request, with), without) in requests.iter().zip(with).zip(without) {
+        assert_eq!(with, without, "{request:?}");
+    }
+    assert!(servers[0].info_number("memory", "cold_values_reads") > 20);
+    let all = "DEBUG DIGEST-VALUE k0 k1 k2";
+    assert_eq!(restart(&mut servers[0]).cmd(all), servers[1].connect().cmd(all));
+}
+
+#[test]
+fn unused_value_moves_to_disk_and_returns_when_read_repeatedly() {
+    let server = start(&["--cold-values-threshold", "1"]);
+    // A value of this size is always read by another thread.
+    let (mut client, value) = (server.connect(), "x".repeat(300_000));
+    client.call(&["SET", "key", &value]);
+    wait::until("the value is cold", || is_cold(&mut client, "key"));
+    let replies = client.call_all(&[&["MULTI"][..], &["GET", "key"], &["EXEC"], &["PING"]]);
+    assert!(replies[2].items[0].text == value.as_bytes() && replies[3].text == b"PONG");
+    assert!(is_cold(&mut client, "key"), "one read should not make a value hot");
+    assert!(client.call_all(&[["GET", "key"]; 4]).iter().all(|reply| reply.text == value.as_bytes()));
+    client.call(&["SET", "{key}:unused", &value]);
+    wait::until("the other value is cold", || {
+        client.cmd("TOUCH key") == ":1" && is_cold(&mut client, "{key}:unused")
+    });
+    assert!(!is_cold(&mut client, "key"));
+}
+
+#[test]
+fn cold_values_reach_base_files_snapshots_and_replicas() {
+    let mut server = start(&[]);
+    let (mut client, value) = (server.connect(), "flight ".repeat(100_000));
+    // Together, these exceed the buffer of a base file.
+    ["{a}1", "{a}2", "{a}3"].iter().for_each(|key| set_cold(&mut client, key, &value));
+    assert!(rewrite(&server));
+    assert_eq!(client.cmd("SAVE"), "+OK");
+    assert!(fs::metadata(server.node.dir().join("dump.rdb")).unwrap().len() > 3 * value.len() as u64);
+    let replica = start(&["--replicaof", "127.0.0.1", &server.node.port().to_string()]);
+    let has_all = |mut client: RawClient| {
+        let values = client.call(&["MGET", "{a}1", "{a}2", "{a}3"]).items;
+        values.iter().filter(|it| it.text == value.as_bytes()).count() == 3
+    };
+    wait::until("the replica has the values", || has_all(replica.connect()));
+    assert!(has_all(restart(&mut server)));
+}
+
+#[test]
+fn damaged_value_is_an_error_until_a_restart_restores_it() {
+    let mut server = start(&[]);
+    let replica = start(&["--replicaof", "127.0.0.1", &server.node.port().to_string()]);
+    let (mut client, value) = (server.connect(), "x".repeat(3_000));
+    let damage = |server: &TestServer| {
+        fs::File::options().write(true).open(cold_file(server)).unwrap().write_all_at(b"y", 9).unwrap();
+    };
+    set_cold(&mut client, "k1", &value);
+    client.cmd("RPUSH list 1");
+    damage(&server);
+    let commands = "GET k1|MGET k0 k1|APPEND k1 x|INCR k1|DUMP k1|COPY k1 k2|RENAME k1 k2|GETDEL k1|LCS k1 k2|SAVE\
+        |SET k1 x GET|DELEX k1 IFNE x|SORT list GET k*|EVAL return(redis.call('get','k1')) 0|MIGRATE ::1 1 k1 0 9";
+    for command in commands.split('|') {
+        let reply = client.cmd(command);
+        assert!(reply.starts_with("-DAMAGED"), "{command}: {reply}");
+    }
+    assert!(!rewrite(&server), "the intact copy in the log must not be replaced");
+    let mut client = restart(&mut server);
+    assert!(client.call(&["GET", "k1"]).text == value.as_bytes());
+
+    client.cmd("SET k2 x");
+    wait::until("the replica has caught up", || replica.connect().cmd("EXISTS k1 k2") == ":2");
+    replica.connect().cmd("DEBUG SPILL");
+    damage(&replica);
+    client.cmd("COPY k1 k3");
+    wait::until("the replica stops instead of skipping the write", || {
+        replica.info("persistence", "aof_last_write_status") == "err"
+    });
+}
+
+#[test]
+fn removed_values_are_erased_and_their_space_is_reused() {
+    let server = start(&[]);
+    let (mut client, secret) = (server.connect(), "s".repeat(3_000));
+    set_cold(&mut client, "kept", &"k".repeat(3_000));
+    let contents = || fs::read(cold_file(&server)).unwrap();
+    for removal in ["DEL key", "SET key short", "PEXPIRE key 1", "FLUSHALL"] {
+        assert!(client.call(&["GET", "kept"]).text == [b'k'; 3_000]);
+        set_cold(&mut client, "key", &secret);
+        assert!(contents().contains(&b's'));
+        client.cmd(removal);
+        wait::until("the value is erased", || !contents().contains(&b's'));
+    }
+    assert!(contents().len() < 4 * secret.len());
+    assert_eq!(server.info_number("memory", "cold_values_bytes"), 0);
+}
