@@ -1,5 +1,6 @@
 //! Shared state of a running store.
 
+use std::cell::Cell;
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 
 use parking_lot::Mutex;
@@ -16,6 +17,29 @@ use crate::poison::Poison;
 use crate::range::Range;
 use crate::signal::{Signal, Urgency};
 use crate::store_id::StoreId;
+
+thread_local! {
+    /// The latest generation that this thread has appended to, while it has an [`AppendBatch`].
+    static BATCHED: Cell<Option<Generation>> = const { Cell::new(None) };
+}
+
+/// Delays waking the writer for this thread's appends until it is dropped. If the batch ends by requesting a
+/// sync, the syncer writes it, and the writer is not woken at all.
+#[derive(Debug)]
+pub struct AppendBatch<'c>(&'c Core);
+
+impl Drop for AppendBatch<'_> {
+    fn drop(&mut self) {
+        let (core, generation) = (self.0, BATCHED.take().unwrap_or_default());
+        // A slow fsync must not delay the write.
+        let syncs_next = || {
+            core.wanted_durable.load(Ordering::SeqCst) >= generation.0 && !core.syncing.load(Ordering::SeqCst)
+        };
+        if core.written.reached() < generation && !syncs_next() {
+            core.writer_signal.raise_after_lock(Urgency::Soon);
+        }
+    }
+}
 
 /// Shared state of a running store.
 #[derive(Debug)]
@@ -75,7 +99,16 @@ impl Core {
     /// Notifies the writer of an append.
     #[inline]
     pub(crate) fn notify_append(&self, appended: AppendOutcome) {
-        self.writer_signal.raise_after_lock(if appended.backpressure { Urgency::Now } else { Urgency::Soon });
+        match BATCHED.get() {
+            _ if appended.backpressure => self.writer_signal.raise_after_lock(Urgency::Now),
+            Some(latest) => BATCHED.set(Some(latest.max(appended.generation))),
+            None => self.writer_signal.raise_after_lock(Urgency::Soon),
+        }
+    }
+
+    pub(crate) fn begin_batch(&self) -> AppendBatch<'_> {
+        BATCHED.set(BATCHED.get().or(Some(Generation::NONE)));
+        AppendBatch(self)
     }
 
     /// Marks this generation as written. `behind` means a log needs OS writeback.

@@ -26,7 +26,7 @@ use crate::range::{Range, RangeStatus};
 use crate::receive::RangeReceiver;
 use crate::recovery::{self, RecoveredRange, RecoveryReport, Replay};
 use crate::signal::{Signal, Urgency};
-use crate::state::Core;
+use crate::state::{AppendBatch, Core};
 use crate::store_id::StoreId;
 use crate::sync::Syncer;
 use crate::threads::Threads;
@@ -160,6 +160,11 @@ impl Store {
         let Ok(appended) = appended else { return Err(self.poison_on_bad_item(slot)) };
         core.notify_append(appended);
         Ok(appended)
+    }
+
+    /// Starts a batch of appends. Until it is dropped, the thread must not await or append to another store.
+    pub fn begin_batch(&self) -> AppendBatch<'_> {
+        self.owner.core.begin_batch()
     }
 
     /// Poisons the store. The keyspace has already changed but the change was not logged, so no later write

@@ -265,6 +265,26 @@ mod tests {
     use crate::{Config, Store};
 
     #[test]
+    fn batch_wakes_the_writer_unless_the_syncer_is_about_to_write() {
+        let folder = TestDir::new("batch");
+        let (store, _) = Store::open(&Config::new(folder.path()), &()).unwrap();
+        let ((mut writer, _syncer), core) = (store.drivers().unwrap(), store.core());
+        for (requests_sync, is_syncing, wakes) in
+            [(false, false, true), (true, false, false), (true, true, true)]
+        {
+            core.syncing.store(is_syncing, Ordering::SeqCst);
+            let batch = store.begin_batch();
+            let appended = store.append(Slot::for_key(b"key"), |bytes| bytes.push(1)).unwrap();
+            if requests_sync {
+                store.request_sync(appended.generation);
+            }
+            drop(batch);
+            assert_eq!(core.writer_signal.wait(Urgency::Soon, Some(Instant::now())), wakes);
+            writer.step().unwrap();
+        }
+    }
+
+    #[test]
     fn write_is_deferred_until_the_current_fsync_completes() {
         let folder = TestDir::new("sync");
         let (store, _) = Store::open(&Config::new(folder.path()), &()).unwrap();

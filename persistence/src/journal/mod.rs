@@ -28,9 +28,13 @@ use format::{FIRST_RECORD, JournalChunk, PAGE_BYTES};
 const LENGTH_MIN: usize = if cfg!(feature = "sim") { 32 * 1024 } else { JOURNAL_BYTES_MIN };
 const LENGTH_MAX: usize = if cfg!(feature = "sim") { 4 * LENGTH_MIN } else { JOURNAL_BYTES_MAX };
 
-/// Number of zero bytes to write and sync at a time. Working in chunks lets more urgent fsyncs run in
+/// Number of zero bytes to sync at a time. Working in chunks lets more urgent fsyncs run in
 /// between.
 const ZEROS_BYTES: usize = 1024 * 1024;
+
+/// Number of zero bytes per write. Linux caches a file in units as large as the writes that created them, and
+/// processes a whole unit on every commit.
+const ZEROS_WRITE_BYTES: usize = 16 * 1024;
 
 /// The journal of a running store.
 #[derive(Debug)]
@@ -77,10 +81,12 @@ impl Journal {
         let mut options = OpenOptions::new();
         let file =
             options.write(true).create(true).truncate(true).open(&path).io_context("cannot create", &path)?;
-        let zeros = vec![0; length.min(ZEROS_BYTES)];
+        let zeros = vec![0; ZEROS_WRITE_BYTES];
         for at in (0..length).step_by(zeros.len()) {
             file.write_all_at(&zeros, at as u64).io_context("cannot write", &path)?;
-            disk::sync_all(&file, &path)?;
+            if (at + zeros.len()).is_multiple_of(ZEROS_BYTES) || at + zeros.len() >= length {
+                disk::sync_all(&file, &path)?;
+            }
         }
         let mut journal = Journal {
             layout: layout.clone(),
