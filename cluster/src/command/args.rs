@@ -122,6 +122,9 @@ pub struct OwnedRequest {
 impl OwnedRequest {
     /// Copies these arguments into one RESP array.
     pub fn copy(args: &Args<'_>) -> OwnedRequest {
+        if args.raw.as_ptr() == args.buffer.as_ptr() && !args.raw.is_empty() {
+            return OwnedRequest { bytes: args.raw.into(), words: args.words.into() };
+        }
         OwnedRequest::from_words(args.from(0))
     }
 

@@ -17,7 +17,7 @@ static GROUPS: &[&[KeysCommand]] = &[
     super::hyperloglog::COMMANDS,
 ];
 
-/// Maximum name length in bytes. A request's name is lowercased into a buffer of this size.
+/// Maximum name length in bytes.
 const NAME_BYTES_MAX: usize = 24;
 
 static TABLE: LazyLock<NameTable<&KeysCommand>> =
@@ -66,16 +66,14 @@ impl<T> NameTable<T> {
     /// Looks up a row by name, ignoring case.
     #[inline]
     pub fn find(&self, name: &[u8]) -> Option<&T> {
-        let mut lower = [0; NAME_BYTES_MAX];
-        let lower = lower.get_mut(..name.len())?;
-        for (low, byte) in lower.iter_mut().zip(name) {
-            *low = byte.to_ascii_lowercase();
+        if name.len() > NAME_BYTES_MAX {
+            return None;
         }
-        let mut bucket = hash(lower) & (self.buckets.len() - 1);
+        let mut bucket = hash(name) & (self.buckets.len() - 1);
         loop {
             let index = usize::from(*self.buckets.get(bucket)?).checked_sub(1)?;
-            let (name, row) = self.rows.get(index)?;
-            if name.as_bytes() == lower {
+            let (known, row) = self.rows.get(index)?;
+            if known.as_bytes().eq_ignore_ascii_case(name) {
                 return Some(row);
             }
             bucket = (bucket + 1) & (self.buckets.len() - 1);
@@ -88,11 +86,11 @@ impl<T> NameTable<T> {
     }
 }
 
-/// Hashes a name with FNV-1a, which is fast for short strings.
+/// Hashes a name with FNV-1a, which is fast for short strings. Ignores case.
 #[inline]
 fn hash(name: &[u8]) -> usize {
     let hash = name.iter().fold(0xcbf2_9ce4_8422_2325_u64, |hash, &byte| {
-        (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
+        (hash ^ u64::from(byte | 0x20)).wrapping_mul(0x0100_0000_01b3)
     });
     (hash ^ (hash >> 32)) as usize
 }

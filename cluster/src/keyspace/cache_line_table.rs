@@ -134,13 +134,11 @@ impl CacheLineTable {
         }
     }
 
-    /// Prefetches the entry with this hash, if there is one.
+    /// Prefetches the entry with this hash, if there is one. Returns true if it may be a cold value.
     #[inline]
-    pub fn prefetch_entry(&self, hash: u64) {
-        self.find(hash, |entry| {
-            entry.prefetch();
-            true
-        });
+    pub fn prefetch_entry(&self, hash: u64) -> bool {
+        let entry = self.find(hash, |_| true).and_then(|position| self.get(position));
+        matches!(entry.inspect(|entry| entry.prefetch()), Some(KeyEntry::Object(_)))
     }
 
     /// Returns the entry at a position.

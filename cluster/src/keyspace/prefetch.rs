@@ -5,22 +5,21 @@ use shared::slot::Slot;
 use super::Keyspace;
 
 impl Keyspace {
-    /// Prefetches the cache line that holds a key's bucket. Returns the arguments for
-    /// [`Keyspace::prefetch_entry`].
+    /// Prefetches the buckets of the keys with these slots and hashes, and then their entries. Returns a bit
+    /// for each key, which is set if the key does not appear to have a cold value.
     #[inline]
-    pub fn prefetch_line(&self, key: &[u8]) -> (Slot, u64) {
-        let (slot, hash) = (Slot::for_key(key), self.hasher.hash(key));
-        if let Some(partition) = self.cells[slot.partition()].lock.try_lock() {
-            partition.table(slot).prefetch_line(hash);
+    pub fn prefetch<const N: usize>(&self, keys: [Option<(Slot, u64)>; N]) -> u32 {
+        // Take all locks first. An atomic operation between two cache misses prevents them from overlapping.
+        let locked = keys.map(|key| self.cells[key?.0.partition()].lock.try_lock().zip(key));
+        for (partition, (slot, hash)) in locked.iter().flatten() {
+            partition.table(*slot).prefetch_line(*hash);
         }
-        (slot, hash)
-    }
-
-    /// Prefetches the entry with this hash, if there is one.
-    #[inline]
-    pub fn prefetch_entry(&self, slot: Slot, hash: u64) {
-        if let Some(partition) = self.cells[slot.partition()].lock.try_lock() {
-            partition.table(slot).prefetch_entry(hash);
+        let mut not_cold = 0;
+        for (index, key) in locked.iter().enumerate() {
+            if let Some((partition, (slot, hash))) = key {
+                not_cold |= u32::from(!partition.table(*slot).prefetch_entry(*hash)) << index;
+            }
         }
+        not_cold
     }
 }

@@ -95,10 +95,10 @@ impl SlotTable {
         self.table(hash).prefetch_line(hash);
     }
 
-    /// Prefetches the entry with this hash, if there is one.
+    /// Prefetches the entry with this hash, if there is one. Returns true if it may be a cold value.
     #[inline]
-    pub fn prefetch_entry(&self, hash: u64) {
-        self.table(hash).prefetch_entry(hash);
+    pub fn prefetch_entry(&self, hash: u64) -> bool {
+        self.table(hash).prefetch_entry(hash)
     }
 
     /// Returns the table for keys with this hash.

@@ -7,15 +7,13 @@
 //!   with the primary.
 //! - [`migrations`]: slot migrations. [`migration_job`]: one migration, as reported by `CLUSTER
 //!   GETSLOTMIGRATIONS`.
-//! - [`clients`]: the client registry. [`workers`]: the worker threads that serve clients. [`busy_poll`]:
-//!   busy polling for worker threads.
+//! - [`clients`]: the client registry. [`workers`]: the worker threads that serve clients.
 //! - [`invalidations`]: key deletion by pattern. [`hot_keys`]: the most accessed keys.
 //! - [`scripts`]: the Lua script cache and slow script tracking.
 //! - [`stats`]: INFO counters. [`traffic`]: connection counters. [`histogram`], [`latency`]: durations.
 //! - [`monitors`]: clients in MONITOR mode. [`command_log`]: recent slow and large commands. [`redaction`]:
 //!   removes passwords from MONITOR output and command logs.
 
-pub mod busy_poll;
 pub mod clients;
 pub mod command_log;
 pub mod digests;

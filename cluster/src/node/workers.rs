@@ -10,8 +10,6 @@ use parking_lot::Mutex;
 use rustidocs_runtime::task::{self, Handle, Thread};
 use tokio::sync::watch;
 
-use super::busy_poll;
-
 /// Maximum number of workers. Adding more did not improve performance, and each worker needs its own buffers.
 const WORKERS_MAX: usize = 128;
 
@@ -39,9 +37,6 @@ impl Workers {
             Workers { handles: Vec::new(), next: AtomicUsize::new(0), stopping, threads: Mutex::default() };
         for number in 0..count {
             let handle = workers.start_dedicated(&format!("worker-{number}"))?;
-            if !rustidocs_runtime::SIMULATED {
-                handle.spawn(busy_poll::run());
-            }
             workers.handles.push(handle);
         }
         Ok(workers)

@@ -11,7 +11,7 @@ use super::blocked::BlockReason;
 use super::command::transaction::selected_database;
 use super::dispatch::RequestBatch;
 use super::session::Session;
-use crate::command::{Args, CommandGroup, CommandSpec};
+use crate::command::{Args, CommandGroup, CommandSpec, KeySpec};
 use crate::commit::route::Route;
 use crate::keyspace::cold::{ColdString, Loaded};
 use crate::keyspace::database::Database;
@@ -32,8 +32,10 @@ impl RequestBatch<'_> {
         loaded: &mut Option<Vec<Loaded>>,
     ) -> Option<BlockReason> {
         let keyspace = &self.node.keyspace;
+        let has_one_key = matches!(spec.keys, KeySpec::Span { first: 1, last: 1, .. });
         // A slow script has its own thread, and would start over if it waited here.
         if keyspace.cold.stats.bytes.load(Ordering::Relaxed) == 0
+            || has_one_key && session.database == Database::FIRST && !self.prefetch.may_be_cold()
             || loaded.is_some()
             || session.slow_script.is_some()
         {

@@ -33,8 +33,8 @@ use super::blocked::BlockReason;
 use super::dispatch::{BatchOutcome, DispatchResult, RequestBatch};
 use super::scratch::{READ_BYTES, SCRATCH, Scratch};
 use super::session::Session;
+use crate::node::Node;
 use crate::node::stats::Counter;
-use crate::node::{Node, busy_poll};
 use crate::pubsub::outbox::OutboxPoll;
 
 /// Number of bytes of push messages to send per write.
@@ -268,7 +268,6 @@ impl Connection {
                 }
                 suspend
             };
-            busy_poll::mark_busy();
             if !scratch.output.is_empty() || suspend.outcome.forwarded.is_some() {
                 self.hold_until_sent(suspend.outcome.unsent);
             }
@@ -329,6 +328,7 @@ impl Connection {
     /// bytes. Returns the number of bytes consumed and the event that the last request is blocked on.
     fn run_requests(&mut self, input: &[u8], scratch: &mut Scratch) -> (usize, Suspension) {
         access::refresh(&self.node, &mut self.session);
+        let _appends = self.node.log.store().map(persistence::Store::begin_batch);
         let mut batch = RequestBatch::new(&self.node, time::now_ms());
         self.session.client.input_bytes.store(input.len(), Ordering::Relaxed);
         // This lets CONFIG SET apply to clients that stay connected for months.

@@ -86,7 +86,7 @@ pub(super) struct RequestBatch<'b> {
     has_room: bool,
     /// True if the current request is the last one received.
     last: bool,
-    prefetch: Prefetch,
+    pub(super) prefetch: Prefetch,
     /// Requests to forward to other nodes.
     pub(super) forwarded: Option<Box<ForwardBatch>>,
     /// True if a slow script was running when the batch started, which blocks most requests.

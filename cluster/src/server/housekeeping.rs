@@ -86,7 +86,7 @@ async fn expire_keys(node: Arc<Node>, worker: usize, mut has_sieve: bool) {
     loop {
         time::sleep(Duration::from_millis(EXPIRE_EVERY_MS)).await;
         node.keyspace.update_size();
-        let (config, mut busy) = (node.config(), Duration::ZERO);
+        let (config, now_ms, mut busy) = (node.config(), time::now_ms(), Duration::ZERO);
         let sieve = config.maxmemory_policy.by == EvictionCriterion::Sieve;
         let had_sieve = std::mem::replace(&mut has_sieve, sieve);
         for index in (worker..PARTITIONS).step_by(node.workers.len()) {
@@ -103,8 +103,7 @@ async fn expire_keys(node: Arc<Node>, worker: usize, mut has_sieve: bool) {
                 && !node.keyspace.expires_lazily.load(Ordering::Relaxed)
             {
                 let began = Instant::now();
-                let more =
-                    commit::remove_expired(&node, &mut effects, index, time::now_ms(), EXPIRE_KEYS_MAX);
+                let more = commit::remove_expired(&node, &mut effects, index, now_ms, EXPIRE_KEYS_MAX);
                 let took = began.elapsed();
                 busy += took;
                 node.latency.record("expire-cycle", took, &config);

@@ -29,9 +29,17 @@ const BOUNDS: RequestLimits =
 pub(super) struct Prefetch {
     /// Number of pending requests whose keys are being prefetched.
     left: usize,
+    /// The result of [`Keyspace::prefetch`], starting with the current request.
+    not_cold: u32,
 }
 
 impl Prefetch {
+    /// Returns false if the current request's first key does not appear to be cold in database 0.
+    #[inline]
+    pub(super) fn may_be_cold(&self) -> bool {
+        self.not_cold & 1 == 0
+    }
+
     /// Called before each request, with the request's length. `input` starts at that request.
     #[inline]
     pub(super) fn before_request(
@@ -42,28 +50,27 @@ impl Prefetch {
     ) {
         if self.left > 1 {
             self.left -= 1;
+            self.not_cold >>= 1;
         } else {
             let pays = bytes < input.len() && keyspace.is_large();
-            self.left = if pays { prefetch(keyspace, input, words) } else { 0 };
+            *self = if pays { prefetch(keyspace, input, words) } else { Prefetch::default() };
         }
     }
 }
 
-/// Prefetches memory for the first requests in `input` and returns the number of requests covered.
-fn prefetch(keyspace: &Keyspace, input: &[u8], words: &mut Vec<Range<usize>>) -> usize {
+/// Prefetches memory for the first requests in `input`.
+fn prefetch(keyspace: &Keyspace, input: &[u8], words: &mut Vec<Range<usize>>) -> Prefetch {
     let mut hashes: [Option<(Slot, u64)>; GROUP] = [None; GROUP];
     let (mut count, mut rest) = (0, input);
     for hash in &mut hashes {
         let Ok(DecodedRequest::Request { consumed }) = decode_with_limits(&BOUNDS, rest, words) else {
             break;
         };
-        *hash = first_key(&Args::new(rest, words, &[])).map(|key| keyspace.prefetch_line(key));
+        *hash = first_key(&Args::new(rest, words, &[]))
+            .map(|key| (Slot::for_key(key), keyspace.hasher().hash(key)));
         (count, rest) = (count + 1, &rest[consumed..]);
     }
-    for (slot, hash) in hashes.into_iter().flatten() {
-        keyspace.prefetch_entry(slot, hash);
-    }
-    count
+    Prefetch { left: count, not_cold: keyspace.prefetch(hashes) }
 }
 
 /// A request's first key.
@@ -109,7 +116,7 @@ mod tests {
     #[test]
     fn prefetching_stops_at_a_malformed_request() {
         let (keyspace, mut words) = (Keyspace::new(1, 0), Vec::new());
-        let mut count = |behind: &[u8]| prefetch(&keyspace, behind, &mut words);
+        let mut count = |behind: &[u8]| prefetch(&keyspace, behind, &mut words).left;
         assert_eq!(count(b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n*2\r\n$3\r\nGE"), 1);
         assert_eq!(count(b"*1\r\n$4\r\nPING\r\n*1\r\n$5\r\nNOSUC\r\n*0\r\nGET k\r\n"), 3);
         assert_eq!(count(b"*9\r\n$4\r\nMGET\r\n"), 0);

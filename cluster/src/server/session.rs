@@ -140,6 +140,9 @@ pub struct Watch {
 impl Watch {
     /// Unwatches all keys.
     pub fn clear(&mut self, node: &Arc<Node>) {
+        if self.keys.is_empty() && self.remote.is_none() {
+            return self.flag.store(false, Ordering::Release);
+        }
         let Watch { flag, keys, .. } = std::mem::take(self);
         let must_wait = !keys.is_empty() && node.scripts.has_slow_script();
         let unwatch = move |keyspace: &Keyspace| {

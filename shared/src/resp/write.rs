@@ -155,9 +155,12 @@ fn line<B: BufMut>(out: &mut B, kind: u8, text: &[u8]) {
 
 #[inline]
 fn header<B: BufMut>(out: &mut B, kind: u8, count: usize) {
-    if count < 10 {
-        out.put_slice(&[kind, b'0' + count as u8, b'\r', b'\n']);
-        return;
+    let digit = |place: usize| b'0' + (count / place % 10) as u8;
+    match count {
+        0..10 => return out.put_slice(&[kind, digit(1), b'\r', b'\n']),
+        10..100 => return out.put_slice(&[kind, digit(10), digit(1), b'\r', b'\n']),
+        100..1_000 => return out.put_slice(&[kind, digit(100), digit(10), digit(1), b'\r', b'\n']),
+        _ => {}
     }
     out.put_u8(kind);
     decimal(out, i64::try_from(count).unwrap_or(i64::MAX));

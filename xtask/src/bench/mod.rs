@@ -77,7 +77,7 @@ pub(crate) fn bench(arguments: &[String]) -> TaskResult {
     let parts = if parts.is_empty() { PARTS.to_vec() } else { parts };
     setup::install_system_packages(setup::Purpose::Test)?;
     let mut build = cargo_command();
-    build.args(["build", "--release", "--bins"]).current_dir(root());
+    build.args(["build", "--release", "--bins", "--example", "floor"]).current_dir(root());
     if parts.contains(&"window") {
         build.arg("--examples");
     } else if parts.iter().all(|part| ["node", "encryption", "jobs"].contains(part)) {

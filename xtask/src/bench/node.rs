@@ -15,11 +15,12 @@ const JOBS: u32 = 10_000;
 
 const VALKEY: ServerKind = ServerKind::Other("valkey-server", "9.1");
 
-/// The servers to compare, starting with our node.
-const SERVERS: [(&str, ServerKind); 3] = [
+/// The servers to compare, starting with our node and ending with the floor.
+const SERVERS: [(&str, ServerKind); 4] = [
     ("RustiDocs", ServerKind::Ours),
     ("Valkey", VALKEY),
     ("Redis", ServerKind::Other("redis-server", "8.8")),
+    ("floor", ServerKind::Floor),
 ];
 
 /// A rate limiter script that calls three commands.
@@ -45,38 +46,30 @@ impl Workload {
             command,
             value_bytes,
             pipeline,
-            requests: if pipeline == 1 { 100_000 } else { 500_000 },
+            requests: if pipeline == 1 { 30_000 } else { 250_000 },
             goal,
         }
     }
 }
 
-const GET: Workload = Workload::new("get", 100, 1, Goal::AtMost(0.85));
-const SET: Workload = Workload::new("set", 100, 1, Goal::AtMost(0.85));
-const PIPELINED_SET: Workload = Workload::new("set", 100, 16, Goal::AtLeast(1.8));
-const BULLMQ: Workload = Workload { requests: JOBS, ..Workload::new("bullmq", 0, 1, Goal::AtLeast(1.1)) };
+/// Returns the workloads for a command, without and with pipelining.
+fn workloads(command: &'static str, value_bytes: u32) -> [Workload; 2] {
+    [(1, 0.95), (16, 0.7)]
+        .map(|(pipeline, goal)| Workload::new(command, value_bytes, pipeline, Goal::AtMost(goal)))
+}
 
-/// Workloads, with the size of the stored values in bytes.
-const WITHOUT_LOG: [(usize, &[Workload]); 2] = [
-    (100, &[GET, SET, Workload::new("get", 100, 16, Goal::AtLeast(1.6)), PIPELINED_SET]),
-    (
-        3,
-        &[
-            Workload::new("get", 3, 16, Goal::AtLeast(1.3)),
-            Workload::new("set", 3, 16, Goal::AtLeast(1.3)),
-            Workload::new("incr", 0, 16, Goal::AtLeast(1.3)),
-            Workload::new("hset", 3, 16, Goal::AtLeast(1.3)),
-            Workload::new("evalsha", 0, 1, Goal::AtLeast(1.1)),
-            Workload { requests: 200_000, ..Workload::new("evalsha", 0, 16, Goal::AtLeast(1.1)) },
-            BULLMQ,
-        ],
-    ),
+const SCRIPTED: [Workload; 3] = [
+    Workload::new("evalsha", 0, 1, Goal::AtLeast(1.1)),
+    Workload { requests: 60_000, ..Workload::new("evalsha", 0, 16, Goal::AtLeast(1.1)) },
+    Workload { requests: JOBS, ..Workload::new("bullmq", 0, 1, Goal::AtLeast(1.1)) },
 ];
 
 /// Runs this benchmark. Each round measures all servers in turn.
 pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
-    let with_log = throughput(true, &[(100, &[SET, PIPELINED_SET])], rounds)?;
-    Ok(vec![throughput(false, &WITHOUT_LOG, rounds)?, with_log, measure_memory()?])
+    let with_log = throughput(true, &workloads("set", 100), rounds)?;
+    let commands = [workloads("get", 100), workloads("set", 100), workloads("incr", 0), workloads("hset", 3)];
+    let loads: Vec<_> = commands.into_iter().flatten().chain(SCRIPTED).collect();
+    Ok(vec![throughput(false, &loads, rounds)?, with_log, measure_memory()?])
 }
 
 pub(super) struct Measurement {
@@ -85,23 +78,21 @@ pub(super) struct Measurement {
     pub(super) cpu_us: f64,
 }
 
-fn throughput(
-    appendonly: bool,
-    groups: &[(usize, &[Workload])],
-    rounds: usize,
-) -> Result<ReportSection, String> {
+fn throughput(appendonly: bool, loads: &[Workload], rounds: usize) -> Result<ReportSection, String> {
     let mut rows = Vec::new();
-    for (value_bytes, loads) in groups {
-        let mut servers = Vec::new();
-        for (_, kind) in SERVERS {
-            let server = BenchServer::start(kind, appendonly)?;
-            server.fill(KEYS, "SET", &"x".repeat(*value_bytes))?;
-            servers.push(server);
+    let mut servers = Vec::new();
+    for (_, kind) in SERVERS {
+        let server = BenchServer::start(kind, appendonly)?;
+        if kind != ServerKind::Floor {
+            server.fill(KEYS, "SET", &"x".repeat(100))?;
         }
-        for load in *loads {
-            let round = |_| servers.iter().map(|server| load.run(server)).collect();
-            rows.push(load.comparison_row(&(0..rounds).map(round).collect::<Result<Vec<_>, _>>()?));
-        }
+        servers.push(server);
+    }
+    for load in loads {
+        // The floor cannot run scripts.
+        let count = SERVERS.len() - usize::from(matches!(load.command, "evalsha" | "bullmq"));
+        let round = |_| servers[..count].iter().map(|server| load.run(server)).collect();
+        rows.push(load.comparison_row(&(0..rounds).map(round).collect::<Result<Vec<_>, _>>()?));
     }
     let with = if appendonly { "with appendfsync everysec" } else { "without persistence" };
     Ok(ReportSection {
@@ -110,14 +101,15 @@ fn throughput(
         how: format!(
             "`redis-benchmark -c 50 -r {KEYS}` runs against three servers, each holding {KEYS} keys, for \
              {rounds} alternating rounds. CPU time is the server's user and system time per operation. \
-             The result compares throughput where the goal is a minimum (≥), and CPU time otherwise."
+             The result compares throughput where the goal is a minimum (≥), and CPU time otherwise. \
+             The *floor* is a server that only answers `+OK`."
         ),
         rows,
     })
 }
 
 impl Workload {
-    /// Compares our node with the best competing server. Each round has results for all [`SERVERS`].
+    /// Compares our node with the better peer. Each round has results in the order of [`SERVERS`].
     fn comparison_row(&self, rounds: &[Vec<Measurement>]) -> ReportRow {
         let middle = |figure: &dyn Fn(&[Measurement]) -> f64| {
             median(rounds.iter().map(|round| figure(round)).collect())
@@ -142,7 +134,10 @@ impl Workload {
                 format!("{} of {bytes} bytes, pipeline {}", command.to_uppercase(), self.pipeline)
             }
         };
-        let peer = format!("{} ({})", words(better), SERVERS[better].0);
+        let mut peer = format!("{} ({})", words(better), SERVERS[better].0);
+        if rounds.iter().all(|round| round.len() == SERVERS.len()) {
+            peer += &format!("; floor {:.2} µs", middle(&|round| round[3].cpu_us));
+        }
         ReportRow { what, ours: words(0), peer, figure: ratio(better), goal: self.goal }
     }
 

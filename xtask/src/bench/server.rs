@@ -18,6 +18,8 @@ const START_DEADLINE: Duration = Duration::from_secs(20);
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum ServerKind {
     Ours,
+    /// A server that only answers `+OK`.
+    Floor,
     /// Debian's redis-server.
     Redis,
     /// A server installed from conda-forge, identified by its package name and version.
@@ -48,6 +50,7 @@ impl BenchServer {
         fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
         let program = match kind {
             ServerKind::Ours => profile_dir("release").join("rustidocs-node"),
+            ServerKind::Floor => profile_dir("release").join("examples/floor"),
             ServerKind::Redis => PathBuf::from("redis-server"),
             ServerKind::Other(package, version) => install_from_conda_forge(package, version)?.join(package),
         };

@@ -216,10 +216,11 @@ fn log_xadd(context: &mut KeyContext<'_>, args: Args<'_>, options: &Options, add
         context.add_event(args.at(1), KeyspaceEvent::TRIMMED);
     }
     let mut text = [0; StreamId::TEXT_BYTES_MAX];
-    let len = added.len.to_string();
+    let len;
     let mut words: Vec<&[u8]> = Vec::with_capacity(args.len() + 3);
     words.extend([&b"XADD"[..], args.at(1)]);
     if added.trimmed > 0 {
+        len = added.len.to_string();
         words.extend([&b"MAXLEN"[..], b"=", len.as_bytes()]);
     }
     words.push(added.id.format_into(&mut text));
