@@ -138,7 +138,7 @@ fn damaged_value_is_an_error_until_a_restart_restores_it() {
     wait::until("the replica has caught up", || replica.connect().cmd("EXISTS k1 k2") == ":2");
     replica.connect().cmd("DEBUG SPILL");
     damage(&replica);
-    client.cmd("COPY k1 k3");
+    client.cmd("APPEND k1 x");
     wait::until("the replica stops instead of skipping the write", || {
         replica.info("persistence", "aof_last_write_status") == "err"
     });
