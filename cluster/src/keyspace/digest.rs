@@ -6,6 +6,7 @@
 //! We use fully specified hash functions so that nodes built with different library versions compute the same
 //! digests. They are not resistant to collision attacks.
 
+use super::cold::string_digest;
 use super::entry::{KeyEntry, NEVER};
 use super::value::stream::StreamId;
 use super::value::{Stream, Value};
@@ -24,11 +25,6 @@ pub fn value_digest(entry: &KeyEntry) -> u64 {
     let mut mixer = DigestHasher::new();
     mixer.write_word(u64::from(entry.expiry() == NEVER));
     content_digest(entry, mixer)
-}
-
-/// Returns the XXH3 hash of a string. A cold value keeps it in memory, so digests never access the disk.
-pub(super) fn string_digest(value: &[u8]) -> u64 {
-    twox_hash::XxHash3_64::oneshot(value)
 }
 
 fn content_digest(entry: &KeyEntry, mut mixer: DigestHasher) -> u64 {

@@ -10,7 +10,7 @@ use super::entry::{KeyEntry, NEVER};
 use super::value::Value;
 
 /// Type tag for strings.
-pub(super) const STRING: u8 = 0;
+const STRING: u8 = 0;
 
 /// Serializes an entry's value and appends it to the output buffer.
 pub(crate) fn dump(entry: &KeyEntry, out: &mut Vec<u8>) -> Result<(), Unreadable> {

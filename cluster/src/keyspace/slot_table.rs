@@ -156,7 +156,7 @@ impl SlotTable {
         (0..self.leaf_count()).filter_map(|leaf| self.leaf(leaf)).flat_map(CacheLineTable::iter)
     }
 
-    /// Returns the entries whose values are in memory. Copies the others to `cold`, so that the caller can read
+    /// Returns the entries whose values are in memory. Copies the others to `cold`, so the caller can read
     /// them after releasing the lock.
     pub fn iter_in_memory(&self, cold: &mut Vec<KeyEntry>) -> impl Iterator<Item = &KeyEntry> {
         self.iter().filter(|entry| entry.as_cold().inspect(|_| cold.push((*entry).clone())).is_none())

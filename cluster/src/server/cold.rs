@@ -65,7 +65,7 @@ impl RequestBatch<'_> {
         if (1..=INLINE_BYTES_MAX).contains(&bytes) {
             *loaded = values.iter().map(|cold| cold.try_load()).collect();
         }
-        (bytes > 0 && loaded.is_none()).then(|| BlockReason::ColdValues(values))
+        (bytes > 0 && loaded.is_none()).then_some(BlockReason::ColdValues(values))
     }
 }
 

@@ -9,10 +9,10 @@ use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 use rustidocs_runtime::fs::{self, File, FileExt, OpenOptions};
-use rustidocs_runtime::rng;
+use rustidocs_runtime::{SIMULATED, rng};
 
-use super::HOT_MS;
-use crate::keyspace::digest::string_digest;
+/// A value that is used at least this often stays in memory, in milliseconds.
+pub(super) const HOT_MS: u64 = if SIMULATED { 20 } else { 5_000 };
 
 /// Disk space that is always left for the log, in bytes.
 const FREE_BYTES_MIN: u64 = 256 * 1024 * 1024;
@@ -89,6 +89,11 @@ impl ColdFile {
             }
         }
     }
+}
+
+/// Returns the XXH3 hash of a string. A cold value keeps it in memory, so digests never access the disk.
+pub fn string_digest(value: &[u8]) -> u64 {
+    twox_hash::XxHash3_64::oneshot(value)
 }
 
 /// Rounds a size up by at most an eighth, so that values of similar sizes can reuse each other's extents.

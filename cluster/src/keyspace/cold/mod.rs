@@ -19,8 +19,8 @@ use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::PARTITIONS;
 use shared::slot::Slot;
 
-use self::file::ColdFile;
-pub use self::file::{ColdStats, ColdString, Loaded, Unreadable};
+use self::file::{ColdFile, HOT_MS};
+pub use self::file::{ColdStats, ColdString, Loaded, Unreadable, string_digest};
 use super::entry::{KeyEntry, StrEntry};
 use super::sieve::Ticket;
 use super::value::Value;
@@ -28,9 +28,6 @@ use super::{Keyspace, PartitionStats};
 
 /// Sizes of the strings that are spilled, in bytes. Copying a larger one would hold its lock for too long.
 pub const COLD_VALUE_BYTES: RangeInclusive<usize> = (if SIMULATED { 1 } else { 2 * 1024 })..=32 * 1024 * 1024;
-
-/// A value that is used at least this often stays in memory, in milliseconds.
-const HOT_MS: u64 = if SIMULATED { 20 } else { 5_000 };
 
 /// Selects the large strings to spill.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -156,7 +153,7 @@ impl Keyspace {
     }
 }
 
-/// Strings that are edited in place, such as bitmaps, stay in memory: commands access only small parts of them.
+/// Strings that are edited in place, such as bitmaps, stay in memory: commands use only parts of them.
 #[inline]
 pub(super) fn can_spill(string: &StrEntry) -> bool {
     COLD_VALUE_BYTES.contains(&string.value_len()) && !string.is_edited()

@@ -70,7 +70,7 @@ macro_rules! types {
 
             /// Returns the type's dump tag.
             pub fn tag(&self) -> u8 {
-                match self { $(Value::$type(_) => $tag,)* Value::Cold(_) => super::dump::STRING }
+                match self { $(Value::$type(_) => $tag,)* Value::Cold(_) => 0 }
             }
 
             /// Decodes a value of the type identified by `tag`.

@@ -101,7 +101,7 @@ impl Connection {
             }
             BlockReason::ColdValues(values) => {
                 let load = task::spawn_blocking(move || values.iter().map(|cold| cold.load()).collect());
-                // The socket is not read meanwhile: the requests must run even if the client has disconnected.
+                // The socket is not read meanwhile: requests must run even if the client has disconnected.
                 let Ok(Ok(loaded)) = time::timeout(Duration::from_millis(COLD_READ_MS_MAX), load).await
                 else {
                     tracing::warn!("the disk is stalled; closing a client that requested a cold value");
