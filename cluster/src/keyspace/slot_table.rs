@@ -95,10 +95,10 @@ impl SlotTable {
         self.table(hash).prefetch_line(hash);
     }
 
-    /// Prefetches the entry with this hash, if there is one.
+    /// Prefetches the entry with this hash, if there is one. Returns true if it may be a cold value.
     #[inline]
-    pub fn prefetch_entry(&self, hash: u64) {
-        self.table(hash).prefetch_entry(hash);
+    pub fn prefetch_entry(&self, hash: u64) -> bool {
+        self.table(hash).prefetch_entry(hash)
     }
 
     /// Returns the table for keys with this hash.
@@ -154,6 +154,12 @@ impl SlotTable {
     /// Returns all entries, in no particular order.
     pub fn iter(&self) -> impl Iterator<Item = &KeyEntry> {
         (0..self.leaf_count()).filter_map(|leaf| self.leaf(leaf)).flat_map(CacheLineTable::iter)
+    }
+
+    /// Returns the entries whose values are in memory. Copies the others to `cold`, so the caller can read
+    /// them after releasing the lock.
+    pub fn iter_in_memory(&self, cold: &mut Vec<KeyEntry>) -> impl Iterator<Item = &KeyEntry> {
+        self.iter().filter(|entry| entry.as_cold().inspect(|_| cold.push((*entry).clone())).is_none())
     }
 
     /// Returns the entries of the leaf that contains `from`, in scan order and starting at that position.
