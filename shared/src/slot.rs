@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crc::{CRC_16_XMODEM, Crc, Table};
+use crc16::{State, XMODEM};
 
 use crate::limits::{PARTITIONS, RANGES, SLOTS, SLOTS_PER_RANGE};
 
@@ -79,8 +79,7 @@ impl fmt::Debug for Slot {
 /// CRC16 (XMODEM) of these bytes.
 #[inline]
 pub fn crc16(bytes: &[u8]) -> u16 {
-    static CRC: Crc<u16, Table<16>> = Crc::<u16, Table<16>>::new(&CRC_16_XMODEM);
-    CRC.checksum(bytes)
+    State::<XMODEM>::calculate(bytes)
 }
 
 /// Returns the part of a key that is hashed, which is the text between the first `{` and the next `}`. If the
