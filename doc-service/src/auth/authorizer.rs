@@ -217,6 +217,18 @@ impl Auth {
     /// Returns [`AccessDenied::Elsewhere`] if the token is not for this document, [`AccessDenied::Token`] if
     /// it is expired or revoked, or [`AccessDenied::Away`] if the cluster is unavailable.
     pub async fn role(&self, claims: &Claims, document: &DocumentId) -> Result<AccessRole, AccessDenied> {
+        let revocations = self.revocations.count();
+        let role = self.read_role(claims, document).await;
+        // Lowering a role revokes its old version, so a check that has just read that version finds no
+        // access at all.
+        let is_denied = matches!(role, Err(AccessDenied::Token(_) | AccessDenied::Elsewhere));
+        if is_denied && self.revocations.count() != revocations {
+            return self.read_role(claims, document).await;
+        }
+        role
+    }
+
+    async fn read_role(&self, claims: &Claims, document: &DocumentId) -> Result<AccessRole, AccessDenied> {
         if claims.is_expired(now_secs()) {
             return Err(TokenValidationError::Expired.into());
         }

@@ -43,6 +43,11 @@ impl Revocations {
         self.known.read().contains(id)
     }
 
+    /// Returns the number of known revocations, which only grows.
+    pub fn count(&self) -> usize {
+        self.known.read().len()
+    }
+
     /// Returns true if a document's sharing settings have been replaced by stricter ones, which were lost.
     pub fn is_outdated(&self, meta: &Meta) -> bool {
         self.contains(&sharing_id(meta))
