@@ -94,9 +94,9 @@ impl Component for SheetPage {
         root.append(replace.widget());
         let cells = overlay(&parts.grid, &parts.editor, &parts.help);
         let notice = BusyIndicator::opening();
-        let cells = notice.overlay_on(&cells);
-        cells.add_overlay(&parts.calculation.label);
-        root.append(&cells);
+        let indicators = notice.overlay_on(&cells);
+        indicators.add_overlay(&parts.calculation.label);
+        root.append(&indicators);
         schedule_busy_indicator(&sender);
         root.append(parts.conflicts.widget());
         root.append(parts.filter.widget());
