@@ -74,8 +74,8 @@ struct VisibleRule<'w> {
 /// The engine for one workbook's rules.
 pub(super) struct RuleEvaluator {
     engine: RunningEngine,
-    /// The rules that recently exceeded a limit, by sheet and rule id.
-    failed: BTreeMap<(SheetId, Arc<str>), Instant>,
+    /// The rules that recently exceeded a limit, by sheet and rule id, with the number of cells requested.
+    failed: BTreeMap<(SheetId, Arc<str>), (Instant, usize)>,
 }
 
 impl RuleEvaluator {
@@ -96,8 +96,17 @@ impl RuleEvaluator {
             sheet.rules().iter().filter_map(move |rule| VisibleRule::new(workbook, sheet, rule, visible))
         });
         let key = |rule: &VisibleRule<'_>| (rule.sheet.id().clone(), rule.id.clone());
-        self.failed.retain(|_, at| at.elapsed() < RETRY_AFTER);
-        let (skipped, rules): (Vec<_>, Vec<_>) = all.partition(|rule| self.failed.contains_key(&key(rule)));
+        self.failed.retain(|_, (at, _)| at.elapsed() < RETRY_AFTER);
+        let cells = |rule: &VisibleRule<'_>| -> usize {
+            rule.parts
+                .iter()
+                .map(|it| (it.last_row - it.first_row + 1) * (it.last_col - it.first_col + 1))
+                .sum()
+        };
+        // A rule that is too expensive for printing a whole sheet may still be cheap on screen.
+        let (skipped, rules): (Vec<_>, Vec<_>) = all.partition(|rule| {
+            self.failed.get(&key(rule)).is_some_and(|(_, failed)| 4 * cells(rule) > *failed)
+        });
         let mut found = RuleValues { is_incomplete: !skipped.is_empty(), ..RuleValues::default() };
         let mut run = |rules: &[VisibleRule<'_>]| {
             let load = Some(Arc::new(engine_input(workbook, values, rules)?));
@@ -118,7 +127,7 @@ impl RuleEvaluator {
             let began = Instant::now();
             for rule in rules.chunks(1) {
                 if rules.len() == 1 || began.elapsed() > SEARCH_TIMEOUT || run(rule).is_none() {
-                    self.failed.insert(key(&rule[0]), Instant::now());
+                    self.failed.insert(key(&rule[0]), (Instant::now(), cells(&rule[0])));
                     found.is_incomplete = true;
                 }
             }
