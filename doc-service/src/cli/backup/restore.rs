@@ -129,6 +129,9 @@ fn open(file: &Path) -> Result<(Manifest, Chain, OpenArchive), Failure> {
         VERSION => serde_json::from_reader(BufReader::new(zip.by_name(CHAIN)?))?,
         other => return Err(format!("format version {other} requires a newer rustidocs-server").into()),
     };
+    if contents.version == VERSION && zip.comment().is_empty() {
+        println!("Warning: {} is incomplete. An earlier backup may have the missing data.", file.display());
+    }
     contents.documents.iter_mut().for_each(|it| it.archive = chain.earlier.len());
     let objects =
         zip.file_names().flatten().filter_map(|it| Some(it.strip_prefix(OBJECTS)?.to_owned())).collect();
@@ -251,7 +254,11 @@ impl Restorer {
             // Keeping a valid version ensures that revoking it also applies to later restores.
             let is_revoked = revocations.is_outdated(meta);
             let sharing_version = if is_revoked { new_sharing_version() } else { meta.sharing_version };
-            let meta = Meta { sharing, shared_folders, sharing_version, ..meta.clone() };
+            let was_deleted = found == MetaLookup::Deleted || !in_trash.is_empty();
+            // The indexes only count old entries, so they could miss a document that returns with its old
+            // time.
+            let modified = if was_deleted { now_ms() } else { meta.modified };
+            let meta = Meta { sharing, shared_folders, sharing_version, modified, ..meta.clone() };
             let content =
                 EncodedDocument { kind: meta.kind, weight: Size::from_entry(&update).weight, update };
             // The object store may contain edits made after the backup. Leaving a gap in the history excludes
@@ -259,7 +266,6 @@ impl Restorer {
             versions::create(service, &meta, content, LogId { ms: now_ms().max(self.time.0), sequence: 0 })
                 .await?;
             // Deleting a document revoked its links.
-            let was_deleted = found == MetaLookup::Deleted || !in_trash.is_empty();
             for link in links.iter().filter(|link| !was_deleted && !revocations.contains(&link.id)) {
                 service.client.call(links::store_command(&id.links_key(), link)).await?;
             }

@@ -42,6 +42,9 @@ const TEXTS_AT_ONCE: usize = 32;
 /// Minimum interval between checks of one page for changes that did not update the list, such as a repair.
 const AUDIT_INTERVAL: Duration = Duration::from_secs(15);
 
+/// How long an index stays in memory after its directory has failed.
+const DISK_RETRY_AFTER: Duration = Duration::from_secs(300);
+
 /// Segments with more entries are not merged. Entries with text take much longer to rewrite.
 const MERGED_TEXTS_MAX: usize = 1_000;
 const MERGED_ENTRIES_MAX: usize = 20_000;
@@ -67,12 +70,26 @@ struct State {
     checkpoint_ms: u64,
     /// When the next audit is due, and the list position at which it starts.
     audit: (Instant, u64),
+    /// Number of times that the index was opened since its last complete update.
+    opens: u32,
+    /// Set while the index is in memory because its directory has failed.
+    retry_disk_at: Option<Instant>,
 }
 
 impl Mirror {
     pub(super) fn new(client: Client, workspace: &str, directory: Option<PathBuf>, has_text: bool) -> Mirror {
         let (key, audit) = (workspace_key(workspace), (Instant::now() + AUDIT_INTERVAL, rng::random_u64()));
-        let state = State { client, key, directory, has_text, index: None, checkpoint_ms: 0, audit };
+        let state = State {
+            client,
+            key,
+            directory,
+            has_text,
+            index: None,
+            checkpoint_ms: 0,
+            audit,
+            opens: 0,
+            retry_disk_at: None,
+        };
         Mirror(Arc::new(Mutex::new(state)))
     }
 
@@ -103,6 +120,9 @@ impl std::fmt::Debug for Mirror {
 
 impl State {
     async fn update(&mut self) -> Result<(), CatalogError> {
+        if self.retry_disk_at.take_if(|at| *at <= Instant::now()).is_some() {
+            (self.index, self.opens) = (None, 0);
+        }
         let (now, is_opening) = (now_ms(), self.index.is_none());
         if is_opening {
             self.open().await?;
@@ -126,6 +146,7 @@ impl State {
             self.audit = (Instant::now() + AUDIT_INTERVAL, page + 1);
         }
         self.refresh(suspects, &BTreeMap::new()).await?;
+        self.opens = 0;
         if recent > 0 && now.abs_diff(self.checkpoint_ms) >= OVERLAP_MS {
             self.set_checkpoint(now).await?;
         }
@@ -133,15 +154,22 @@ impl State {
     }
 
     async fn open(&mut self) -> Result<(), CatalogError> {
-        let directory = self.directory.clone();
+        // An index that opens but cannot be updated is probably on a full disk.
+        let directory = self.directory.clone().filter(|_| self.opens == 0);
+        self.opens += 1;
         let entries_max = if self.has_text { MERGED_TEXTS_MAX } else { MERGED_ENTRIES_MAX };
         let opening = task::spawn_blocking(move || {
-            SearchIndex::open(directory.as_deref(), entries_max).or_else(|error| {
-                tracing::error!(?directory, %error, "failed to open the index; keeping it in memory");
-                SearchIndex::open(None, entries_max)
-            })
+            SearchIndex::open(directory.as_deref(), entries_max)
+                .map(|index| (index, directory.is_some()))
+                .or_else(|error| {
+                    tracing::error!(?directory, %error, "failed to open the index; keeping it in memory");
+                    SearchIndex::open(None, entries_max).map(|index| (index, false))
+                })
         });
-        self.index = Some(opening.await.map_err(search_error)?.map_err(search_error)?);
+        let (index, is_on_disk) = opening.await.map_err(search_error)?.map_err(search_error)?;
+        self.index = Some(index);
+        self.retry_disk_at =
+            (self.directory.is_some() && !is_on_disk).then(|| Instant::now() + DISK_RETRY_AFTER);
         let stored = self.index()?.checkpoint.split_once(' ').and_then(|(_, time)| time.parse().ok());
         self.checkpoint_ms = stored.unwrap_or(0);
         Ok(())
@@ -173,7 +201,7 @@ impl State {
         let id = id.unwrap_or_else(|| format!("{:016x}", rng::random_u64()));
         let write = Command::new("HSET").key(format!("{}:indexes", self.key)).arg(&id).int(time_ms as i64);
         // Documents must be listed even if the cluster rejects writes.
-        if self.directory.is_some() && self.client.call(write).await.is_ok() {
+        if self.directory.is_some() && self.retry_disk_at.is_none() && self.client.call(write).await.is_ok() {
             self.index()?.checkpoint = format!("{id} {time_ms}");
         }
         Ok(())
