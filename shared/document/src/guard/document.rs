@@ -10,6 +10,7 @@ use yrs::{Doc, ReadTxn, TransactionMut};
 use super::engine::{self, EnginePanic};
 use super::pending::PendingUpdates;
 use super::structure::{RecordOutcome, RollbackState, Structure};
+use super::text_cache::TextCache;
 use crate::update::weight::BLOCK_BYTES;
 use crate::update::wrap::{unwrap, wrap};
 use crate::update::{MisplacedEditPolicy, PendingPolicy, Update, UpdateLimits, UpdateValidationError};
@@ -23,7 +24,7 @@ pub struct Document {
     kind: DocumentKind,
     client: ClientId,
     doc: Doc,
-    structure: Structure,
+    pub(super) structure: Structure,
     pending: PendingUpdates,
     broken: bool,
     impersonated: bool,
@@ -36,6 +37,8 @@ pub struct Document {
     /// Cached hash of all deletions, invalidated whenever they may have changed. Collecting the deletions
     /// takes time linear in the document size, and a client that only appends rows does not add any.
     deletions: OnceLock<u64>,
+    /// Dropped whenever it cannot follow an update.
+    pub(super) text_cache: Option<TextCache>,
 }
 
 /// Result of applying an update.
@@ -71,6 +74,7 @@ impl Document {
             wraps: false,
             edited: false,
             deletions: OnceLock::new(),
+            text_cache: None,
         }
     }
 
@@ -367,6 +371,7 @@ impl Document {
     /// Records a local change that was not made by [`Document::edit`], such as one by the undo manager.
     /// Returns the update to publish.
     pub(crate) fn record_local_change(&mut self, update: Vec<u8>) -> Result<Vec<u8>, EnginePanic> {
+        self.text_cache = None;
         let update = self.unwrap_update(update).inspect_err(|_| self.broken = true)?;
         let walked = Update::parse(&update, UpdateLimits::DOCUMENT).map_err(|_| EnginePanic);
         let entered = walked.and_then(|walked| {
@@ -505,10 +510,13 @@ impl Document {
             None => wrap(&walked, update, &before.exceptions),
         };
         match engine::decode(wrapped.as_deref().or(cleaned.as_deref()).unwrap_or(update)) {
-            Ok(Some(update)) => {
+            Ok(Some(changes)) => {
                 self.wraps |= wrapped.is_some();
                 self.deletions.take();
-                decoded.push(update);
+                self.text_cache.take_if(|cache| {
+                    cleaned.is_some() || cache.apply(&self.structure, &walked, update).is_none()
+                });
+                decoded.push(changes);
                 Ok(match (fit, cleaned) {
                     (RecordOutcome::New, Some(cleaned)) => ApplyOutcome::Cleaned(cleaned),
                     (RecordOutcome::New, None) => ApplyOutcome::New,

@@ -12,6 +12,7 @@
 //! - `structure`: the type and key of every known edit. Rejects inconsistent edits.
 //! - `order`: the order of edits within their lists. Rejects neighbors that cannot have been adjacent.
 //! - `lists`: the ordered lists of a document, regardless of how their types are used.
+//! - `text_cache`: the text of a heavily edited document, kept up to date edit by edit.
 //! - `pending`: updates with missing dependencies.
 //! - `engine`: calls yrs under `catch_unwind`.
 
@@ -22,6 +23,7 @@ mod order;
 mod pending;
 mod rebuild;
 mod structure;
+mod text_cache;
 
 pub use document::{ApplyOutcome, Document};
 pub use engine::{EnginePanic, LOCAL, new_doc};

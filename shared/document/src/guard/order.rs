@@ -172,6 +172,11 @@ impl Order {
         })
     }
 
+    /// Returns a key that sorts the edits of one list by position. It is valid until the next insertion.
+    pub(super) fn position(&self, id: Id) -> Option<(u64, u32)> {
+        self.neighbor(Some(id)).ok()?.map(|at| (self.span(at.span).label, at.clock))
+    }
+
     /// Removes a client's edits from this clock onward. `list` maps an edit to its list.
     pub(super) fn truncate(&mut self, client: ClientId, end: u32, list: impl Fn(Id) -> u64) {
         let Some(&author) = self.numbers.get(&client) else { return };

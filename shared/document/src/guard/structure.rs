@@ -194,6 +194,11 @@ impl Structure {
         self.order.runs(hash)
     }
 
+    /// Returns a key that sorts the edits in `content` by position, or `None` for any other edit.
+    pub(super) fn text_position(&self, id: Id) -> Option<(u64, u32)> {
+        self.order.position(id).filter(|_| self.containing_list(id).hash == self.text)
+    }
+
     /// Rolls back the last update.
     pub(super) fn remove(&mut self, before: &mut RollbackState) {
         for (client, runs, end) in before.clients.drain(..).rev() {

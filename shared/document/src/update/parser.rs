@@ -70,7 +70,7 @@ pub struct UpdateBlock<'a> {
     /// The block's byte range in the update.
     pub(super) bytes: Range<usize>,
     /// Byte offset of the block's content in the update.
-    pub(super) content_at: usize,
+    pub(crate) content_at: usize,
 }
 
 impl UpdateBlock<'_> {
