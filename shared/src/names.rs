@@ -5,6 +5,7 @@
 
 use std::fmt;
 use std::str::FromStr;
+use std::sync::Arc;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
@@ -34,7 +35,7 @@ pub fn workspace_key(workspace: &str) -> String {
 /// An id consists of 1 to [`DOCUMENT_ID_BYTES_MAX`] bytes of UTF-8, such as `notes`, `project/42/page` or
 /// `Meeting notes`. It cannot contain control characters or braces. Braces would change the hash tag.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct DocumentId(Box<str>);
+pub struct DocumentId(Arc<str>);
 
 /// The reason a string is not a valid document id.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -64,69 +65,69 @@ impl DocumentId {
     /// The document's sharded channel. Each payload is one y-protocols message. An edit may be followed by
     /// its author.
     pub fn channel(&self) -> String {
-        format!("doc:{{{self}}}")
+        self.key("")
     }
 
     /// Key of the readable snapshot. The value is a string that contains plain text, or CSV for a
     /// spreadsheet.
     pub fn snapshot_key(&self) -> String {
-        format!("doc:{{{self}}}")
+        self.key("")
     }
 
     /// Key of the document state. The value is a string that contains the id of the last included log entry
     /// and a single Yjs v1 update.
     pub fn state_key(&self) -> String {
-        format!("doc:{{{self}}}:state")
+        self.key(":state")
     }
 
     /// Key of the log, a stream of all edits since the snapshot. Field `u` is one Yjs v1 update, and `a` is
     /// its author.
     pub fn log_key(&self) -> String {
-        format!("doc:{{{self}}}:log")
+        self.key(":log")
     }
 
     /// Key of the metadata hash, which has the fields `kind`, `title`, `created`, `modified` and `schema`.
     pub fn meta_key(&self) -> String {
-        format!("doc:{{{self}}}:meta")
+        self.key(":meta")
     }
 
     /// Key that stores a copy of the readable snapshot as a string. It exists while a text document's
     /// snapshot is newer than its state.
     pub fn copy_key(&self) -> String {
-        format!("doc:{{{self}}}:copy")
+        self.key(":copy")
     }
 
     /// Key that stores the diffs between a text document's recent snapshots, newest first. The value is a
     /// list with a TTL.
     pub fn changes_key(&self) -> String {
-        format!("doc:{{{self}}}:changes")
+        self.key(":changes")
     }
 
     /// Returns the key for rejected text, which is text that a client wrote to [`DocumentId::snapshot_key`]
     /// but the service could not apply. The value is a string with a TTL.
     pub fn rejected_key(&self) -> String {
-        format!("doc:{{{self}}}:refused")
+        self.key(":refused")
     }
 
     /// Key of the hash that buffers history data until it is uploaded to the object store.
     pub fn history_key(&self) -> String {
-        format!("doc:{{{self}}}:history")
+        self.key(":history")
     }
 
     /// Key that stores the text most recently read by API clients, along with the changes that led up to it.
     /// The value is a string with a TTL.
     pub fn last_read_key(&self) -> String {
-        format!("doc:{{{self}}}:seen")
+        self.key(":seen")
     }
 
     /// Key of the lease held by the service that saves the document. The value is a string with a TTL.
     pub fn lease_key(&self) -> String {
-        format!("doc:{{{self}}}:lease")
+        self.key(":lease")
     }
 
     /// Key of the document's share links, a hash from link id to JSON.
     pub fn links_key(&self) -> String {
-        format!("doc:{{{self}}}:links")
+        self.key(":links")
     }
 
     /// The document's URL path in the web app. Slashes stay unescaped unless a browser would normalize the
@@ -157,6 +158,10 @@ impl DocumentId {
     pub fn from_channel(channel: &[u8]) -> Option<DocumentId> {
         let text = std::str::from_utf8(channel).ok()?;
         text.strip_prefix("doc:{")?.strip_suffix('}')?.parse().ok()
+    }
+
+    fn key(&self, suffix: &str) -> String {
+        ["doc:{", &self.0, "}", suffix].concat()
     }
 }
 

@@ -1,6 +1,7 @@
 //! Non-blocking socket reads and writes, for tasks that also do other work.
 
 use std::io;
+use std::task::Poll;
 
 use bytes::BytesMut;
 
@@ -45,6 +46,20 @@ pub fn read(stream: &TcpStream, input: &mut BytesMut) -> io::Result<bool> {
         Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(false),
         Err(error) => Err(error),
     }
+}
+
+/// Lets the tasks that are ready run first, so that their output can share a write. Unlike tokio's
+/// `yield_now`, this does not poll for I/O, which would cost a system call.
+pub async fn after_ready_tasks() {
+    let mut has_yielded = false;
+    std::future::poll_fn(|context| {
+        if std::mem::replace(&mut has_yielded, true) {
+            return Poll::Ready(());
+        }
+        context.waker().wake_by_ref();
+        Poll::Pending
+    })
+    .await;
 }
 
 #[cfg(test)]

@@ -74,7 +74,8 @@ impl BoundaryScanner {
             }
         }
         let end = self.at;
-        *self = BoundaryScanner::new();
+        self.at = 0;
+        self.due.push(1);
         Ok(BoundaryStatus::End(end))
     }
 }

@@ -1,8 +1,8 @@
 //! Decodes server replies.
 //!
 //! First, [`BoundaryScanner`] finds the end of the reply. It is non-recursive, limits nesting and size, and
-//! never rereads a byte. Then redis-protocol's `decode_range` parses the complete reply, and its ranges
-//! become slices of the read buffer.
+//! never rereads a byte. Then the complete reply is parsed into slices of the read buffer: directly if it only
+//! contains the most common types, and otherwise by redis-protocol's `decode_range`.
 
 use bytes::{Buf, Bytes, BytesMut};
 use redis_protocol::error::RedisProtocolError;
@@ -80,12 +80,8 @@ impl ReplyDecoder {
             return Ok(value);
         }
         let bytes = buf.split_to(end).freeze();
-        if let [b'$', rest @ ..] = &bytes[..]
-            && let Some(line) = rest.iter().position(|&byte| byte == b'\n')
-            && end >= line + 4
-        {
-            // The scan has verified that all parts are present: `$`, the length line, the payload and CRLF.
-            return Ok(Value::Bulk(bytes.slice(line + 2..end - 2)));
+        if let Some(value) = decode_common(&bytes, &mut 0) {
+            return Ok(value);
         }
         match self.protocol {
             Protocol::Resp2 => match resp2::decode::decode_range(&bytes).map_err(decode_error)? {
@@ -110,6 +106,32 @@ fn decode_short(reply: &[u8]) -> Option<Value> {
         }
         _ => None,
     }
+}
+
+/// Decodes the value at `at` and advances past it. Returns `None` if it contains an uncommon type. The scan
+/// has already verified the framing and limited the nesting.
+fn decode_common(reply: &Bytes, at: &mut usize) -> Option<Value> {
+    let rest = reply.get(*at..)?;
+    let line = rest.get(..rest.iter().position(|&byte| byte == b'\r')? + 2)?;
+    *at += line.len();
+    let [kind @ (b'$' | b'*' | b'>' | b'%'), digits @ .., _, _] = line else {
+        return if line == b"_\r\n" { Some(Value::Null) } else { decode_short(line) };
+    };
+    let count = str::from_utf8(digits).ok()?.parse().ok().filter(|count| *count <= rest.len())?;
+    if *kind == b'$' {
+        let payload = reply.get(*at..*at + count)?;
+        *at += count + 2;
+        return Some(Value::Bulk(reply.slice_ref(payload)));
+    }
+    if *kind == b'%' {
+        let pairs = (0..count).map(|_| Some((decode_common(reply, at)?, decode_common(reply, at)?)));
+        return pairs.collect::<Option<_>>().map(Value::Map);
+    }
+    let mut values = Vec::with_capacity(count);
+    for _ in 0..count {
+        values.push(decode_common(reply, at)?);
+    }
+    Some(if *kind == b'*' { Value::Array(values) } else { Value::Push(values) })
 }
 
 fn decode_error(error: RedisProtocolError) -> ProtocolError {

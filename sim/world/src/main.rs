@@ -90,7 +90,7 @@ struct Arguments {
 }
 
 /// Bugs that can be injected into the product.
-const PLANTS: [&str; 18] = [
+const PLANTS: [&str; 19] = [
     "answer-before-append",
     "skipped-fsync",
     "vote-not-persisted",
@@ -103,6 +103,7 @@ const PLANTS: [&str; 18] = [
     "empty-primary-wipes",
     "hand-over-loses-a-write",
     "fan-out-dropped",
+    "failed-batch-not-retried",
     "message-not-delivered",
     "blind-snapshot-overwrite",
     "typed-elsewhere",

@@ -44,7 +44,7 @@ impl Command {
     pub fn new(name: &str) -> Command {
         let mut command = Command {
             name: name.to_ascii_uppercase(),
-            body: BytesMut::with_capacity(64),
+            body: BytesMut::with_capacity(128),
             count: 0,
             route: Route::Any,
             idempotent: false,

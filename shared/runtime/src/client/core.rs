@@ -130,6 +130,18 @@ impl Payload {
         }
     }
 
+    /// Wraps an idempotent transaction that is already encoded, from MULTI to EXEC.
+    pub(crate) fn encoded_transaction(route: Route, bytes: Bytes, replies: usize) -> Payload {
+        Payload {
+            bytes,
+            replies,
+            shape: PayloadKind::Transaction,
+            route,
+            idempotent: true,
+            blocks: Duration::ZERO,
+        }
+    }
+
     /// Creates a payload of read-only commands, sent as one batch to the slot's owner.
     pub(crate) fn read_batch(route: Route, commands: &[Command]) -> Payload {
         let mut out = BytesMut::with_capacity(commands.iter().map(Command::request_bytes).sum());

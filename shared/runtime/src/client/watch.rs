@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, MutexGuard};
 
 use super::address::Address;
 use super::command::{Command, Route};
@@ -21,7 +21,7 @@ use shared::resp::Value;
 use shared::slot::Slot;
 
 /// Number of watched transactions on different slots that can run concurrently on one node.
-const LANES: usize = 8;
+const LANES: usize = 16;
 
 /// One lock per dedicated `WATCH` connection.
 #[derive(Debug, Default)]
@@ -60,10 +60,10 @@ impl Client {
             return Err(ClientError::CrossSlot);
         }
         let number = slot.index() % LANES;
-        let _turn = self.watches().turns[number].lock().await;
+        let turn = self.watches().turns[number].lock().await;
         let lane = Lane::Watch(number as u8);
         // A canceled earlier transaction may have left its watch behind. `UNWATCH` clears it.
-        let series = [vec![Command::new("UNWATCH"), watch], reads].concat();
+        let series = Vec::from_iter([Command::new("UNWATCH"), watch].into_iter().chain(reads));
         let read = self
             .core()
             .deliver(&Payload::read_batch(Route::Slot(slot), &series), &RecordingLane(lane))
@@ -72,7 +72,7 @@ impl Client {
             return Ok(WatchOutcome::NotWanted);
         };
         let payload = Payload::transaction(Route::Slot(slot), &commands);
-        execute(self.core(), &read.guard, lane, read.connection, &payload).await
+        execute(self.core(), &read.guard, lane, read.connection, &payload, turn).await
     }
 }
 
@@ -82,11 +82,13 @@ async fn execute(
     lane: Lane,
     connection: u64,
     payload: &Payload,
+    turn: MutexGuard<'_, ()>,
 ) -> Result<WatchOutcome, ClientError> {
     let mut request = payload.request(false, core.config.reply_deadline);
     request.only_on = Some(connection);
     let deadline = Instant::now() + core.config.call_deadline;
-    let mut values = match core.nodes.link(node, lane).send(request, deadline).await {
+    // The next transaction's `WATCH` can follow this `EXEC` in the same write.
+    let mut values = match core.nodes.link(node, lane).send_in_turn(request, deadline, turn).await {
         Ok(reply) => reply.values,
         // The connection was lost, and its `WATCH` state with it.
         Err(Failure::NotSent(_)) => return Ok(WatchOutcome::Changed),

@@ -53,6 +53,46 @@ fn edit_is_logged_broadcast_and_saved() {
 }
 
 #[test]
+fn edits_to_many_documents_share_a_write_and_fail_separately() {
+    let folder = TestDir::new("batch");
+    let node = TestNode::start_redis(folder.path(), &[]);
+    let mut wire = node.connect();
+    assert!(wire.call(&["SET", "doc:{7}:log", "not a stream"]).is_ok());
+    run(async {
+        let client = standalone_client(&node).await;
+        let documents =
+            Vec::from_iter((0..50).map(|n| DocumentClient::new(&client, &n.to_string().parse().unwrap())));
+        let edits = documents.iter().map(|document| async move {
+            let publish = |number| document.publish(format!("{} {number}", document.id()));
+            tokio::join!(biased; publish(1), document.publish_awareness(b"cursor"), publish(2))
+        });
+        let results = futures_util::future::join_all(edits).await;
+        let stats = wire.call(&["INFO", "stats"]);
+        let reads =
+            stats.as_str().unwrap().lines().find_map(|line| line.strip_prefix("total_reads_processed:"));
+        assert!(reads.unwrap().parse::<usize>().unwrap() < documents.len(), "{reads:?}");
+        for (number, (document, (first, cursor, second))) in documents.iter().zip(results).enumerate() {
+            cursor.unwrap();
+            wait_saved(document).await;
+            if number == 7 {
+                assert!(first.is_err() && second.is_err());
+                continue;
+            }
+            let logged = Vec::from_iter(
+                document.load().await.unwrap().entries.into_iter().map(|it| (it.id, it.update)),
+            );
+            assert_eq!(
+                logged,
+                [
+                    (first.unwrap(), format!("{number} 1").into()),
+                    (second.unwrap(), format!("{number} 2").into())
+                ]
+            );
+        }
+    });
+}
+
+#[test]
 fn readers_catch_up_after_the_log_is_trimmed() {
     let folder = TestDir::new("alone");
     let node = TestNode::start_redis(folder.path(), &[]);

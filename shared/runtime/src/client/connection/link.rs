@@ -70,7 +70,18 @@ impl<R: Replies> NodeLink<R> {
 
     /// Sends a request and waits for the result until `deadline`.
     pub async fn send(&self, request: LinkRequest, deadline: Instant) -> RequestResult<R> {
+        self.send_in_turn(request, deadline, ()).await
+    }
+
+    /// Like [`NodeLink::send`], but drops the lock guard `turn` as soon as the request is queued.
+    pub(crate) async fn send_in_turn<T>(
+        &self,
+        request: LinkRequest,
+        deadline: Instant,
+        turn: T,
+    ) -> RequestResult<R> {
         let answer = self.queue(request, deadline).await?;
+        drop(turn);
         let late = |_| Err(Failure::Unknown("timed out waiting for a response".to_owned()));
         timeout_at(deadline, answer).await.unwrap_or_else(late)
     }

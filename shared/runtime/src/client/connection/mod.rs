@@ -18,12 +18,14 @@ mod request;
 use std::io;
 
 use bytes::{Buf, BytesMut};
+use futures_util::FutureExt;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 pub(crate) use self::dialer::{Dialer, NodeConnector};
 pub use self::link::{Connector, NodeLink};
 pub use self::request::{Failure, LinkRequest, Replies, Reply, RequestResult};
 use crate::net::TcpStream;
+use crate::nonblocking::READ_BYTES;
 use crate::time::{Instant, timeout_at};
 use crate::tls::ClientTls;
 use shared::resp::{Protocol, ReplyDecoder, Value};
@@ -79,6 +81,19 @@ impl RespConnection {
     pub async fn read(&mut self, deadline: Instant) -> io::Result<Value> {
         let length = timeout_at(deadline, self.wait_for_reply()).await??;
         self.decoder.take(&mut self.input, length).map_err(io::Error::other)
+    }
+
+    /// Reads once without waiting. Returns true if any bytes arrived.
+    pub(crate) fn try_fill(&mut self) -> io::Result<bool> {
+        // Decoded replies share the buffer, so reserving usually allocates a new one.
+        if self.input.capacity() - self.input.len() < READ_BYTES / 4 {
+            self.input.reserve(READ_BYTES);
+        }
+        // Unlike `try_read`, this treats a short read as a drained socket, which saves a system call.
+        match tokio::task::unconstrained(self.stream.read_buf(&mut self.input)).now_or_never().transpose()? {
+            Some(0) => Err(io::Error::other("the server closed the connection")),
+            read => Ok(read.is_some()),
+        }
     }
 
     /// Returns the length of the first buffered reply, or `None` if it is incomplete. Skips pushes, which are

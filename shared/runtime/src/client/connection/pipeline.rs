@@ -157,7 +157,10 @@ impl<R: Replies> Pipeline<R> {
                     }
                 }
                 queued = requests.recv(), if room => match queued {
-                    Some(queued) => self.admit(queued),
+                    Some(queued) => {
+                        self.admit(queued);
+                        nonblocking::after_ready_tasks().await;
+                    }
                     None => open = false,
                 },
                 why = &mut gone => return Some(why),
@@ -202,8 +205,7 @@ impl<R: Replies> Pipeline<R> {
 
     /// Reads only once, so that a busy connection cannot starve the task's other work.
     fn read(&mut self) -> io::Result<()> {
-        let connection = &mut self.connection;
-        if !nonblocking::read(&connection.stream, &mut connection.input)? {
+        if !self.connection.try_fill()? {
             return Ok(());
         }
         self.received = Instant::now();
@@ -212,10 +214,10 @@ impl<R: Replies> Pipeline<R> {
         let is_given_up = |answer: &oneshot::Sender<RequestResult<R>>| answer.is_closed();
         let oldest = self.in_flight.front().and_then(|oldest| oldest.answer.as_ref());
         if !oldest.is_some_and(is_given_up) {
-            self.heard = Instant::now();
+            self.heard = self.received;
         }
         while let Some(length) = self.connection.find_reply()? {
-            self.heard = Instant::now();
+            self.heard = self.received;
             let Some(oldest) = self.in_flight.front_mut() else {
                 return Err(io::Error::other("received a reply with no pending request"));
             };

@@ -15,6 +15,7 @@ use std::sync::{Arc, Weak};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
+use super::batch::Batch;
 use super::publisher::Publishers;
 use super::segment::{Segments, UnsavedEdit};
 use crate::client::address::Address;
@@ -36,7 +37,8 @@ const WAIT: Duration = Duration::from_millis(500);
 /// Tracks the edits on one shard that are not yet *saved*.
 #[derive(Debug)]
 pub(super) struct ShardPublisher {
-    primary: Address,
+    pub(super) primary: Address,
+    pub(super) batch: Batch,
     state: Mutex<ShardState>,
     /// Notified when a segment's last in-flight edit completes.
     drained: Notify,
@@ -49,7 +51,7 @@ struct ShardState {
     running: bool,
 }
 
-/// An edit being published. It belongs to a segment until dropped.
+/// An edit or a batch of edits being published. It belongs to a segment until dropped.
 #[derive(Debug)]
 pub(crate) struct InFlightEdit {
     shard: Arc<ShardPublisher>,
@@ -58,7 +60,7 @@ pub(crate) struct InFlightEdit {
 
 impl ShardPublisher {
     pub(super) fn new(primary: Address) -> ShardPublisher {
-        ShardPublisher { primary, state: Mutex::default(), drained: Notify::new() }
+        ShardPublisher { primary, batch: Batch::default(), state: Mutex::default(), drained: Notify::new() }
     }
 
     /// Starts publishing an edit on the open segment's connection.
@@ -208,7 +210,7 @@ async fn has_replica(core: &Core, primary: &Address) -> Result<bool, String> {
 
 impl InFlightEdit {
     /// Records that the edit was published on this connection, so the segment's barrier covers it.
-    pub(super) fn mark_published(self, connection: u64, edit: UnsavedEdit, publishers: &Arc<Publishers>) {
+    pub(super) fn mark_published(&self, connection: u64, edit: UnsavedEdit, publishers: &Arc<Publishers>) {
         let mut state = self.shard.state.lock();
         state.segments.record_published(self.segment, connection, edit);
         let start = !std::mem::replace(&mut state.running, true);
@@ -235,7 +237,7 @@ async fn republish(publishers: Weak<Publishers>, edits: Vec<UnsavedEdit>) {
             // All handles to the document were dropped, so no one is waiting for the edit to be saved.
             let abandoned = again.unsaved.strong_count() == 0;
             let (false, Some(publishers)) = (abandoned, publishers.upgrade()) else { return };
-            match publishers.deliver(again).await {
+            match publishers.deliver(again, Instant::now() + publishers.core.config.call_deadline).await {
                 Ok(_) => {}
                 Err((error, back)) => {
                     tracing::warn!(document = %back.document, %error, "failed to republish an unsaved edit; will retry");

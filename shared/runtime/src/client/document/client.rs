@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
+use super::batch::OpenGuard;
 use super::log::{LogEntry, LogPage, UPDATE_FIELD};
 use super::log_id::LogId;
 use super::state::{HEADER_BYTES, StoredState};
@@ -23,6 +24,8 @@ pub struct DocumentClient {
     client: Client,
     id: DocumentId,
     unsaved: Arc<UnsavedTracker>,
+    /// Counts the document as open, which lets batches grow.
+    _open: Option<Arc<OpenGuard>>,
 }
 
 /// A newly opened document.
@@ -48,10 +51,19 @@ pub struct CatchUp {
     pub position: LogId,
 }
 
+impl CatchUp {
+    /// Parses the reply to [`DocumentClient::page_command`]. Returns `None` if it is invalid or more pages may
+    /// follow. The caller must check that the log has not been trimmed beyond `since`.
+    pub fn from_page(reply: Value, since: LogId) -> Option<CatchUp> {
+        let page = LogPage::from_reply(reply).ok().filter(|page| page.count < LOG_PAGE_ENTRIES)?;
+        Some(CatchUp { state: None, entries: page.entries, position: page.last.unwrap_or(since) })
+    }
+}
+
 impl DocumentClient {
     /// Creates a client for a document, without checking that it exists.
     pub fn new(client: &Client, id: &DocumentId) -> DocumentClient {
-        DocumentClient { client: client.clone(), id: id.clone(), unsaved: Arc::default() }
+        DocumentClient { client: client.clone(), id: id.clone(), unsaved: Arc::default(), _open: None }
     }
 
     /// Opens a document: subscribes to its channel, then reads its state and log. A new document has neither.
@@ -60,7 +72,8 @@ impl DocumentClient {
     ///
     /// Returns any error from [`Client::subscribe_sharded`] or [`Self::load`].
     pub async fn open(client: &Client, id: &DocumentId) -> Result<OpenedDocument, ClientError> {
-        let document_client = DocumentClient::new(client, id);
+        let open = Arc::new(client.publishers().open_documents.guard());
+        let document_client = DocumentClient { _open: Some(open), ..DocumentClient::new(client, id) };
         let subscription = client.subscribe_sharded(id.channel()).await?;
         let content = document_client.load().await?;
         Ok(OpenedDocument { document_client, subscription, content })
@@ -94,7 +107,8 @@ impl DocumentClient {
         self.client.publishers().publish(&self.id, update, author, &self.unsaved).await
     }
 
-    /// Publishes an awareness update on the channel without logging it.
+    /// Publishes an awareness update on the channel without logging it. It shares a batch with the edits, so
+    /// that a keystroke and its cursor movement arrive together.
     ///
     /// # Errors
     ///
@@ -110,13 +124,18 @@ impl DocumentClient {
     /// Returns [`ClientError::TooLong`] if the message exceeds [`MESSAGE_BYTES_MAX`] bytes, or any error from
     /// [`Client::call`].
     pub async fn publish_message(&self, message: &Message<'_>) -> Result<(), ClientError> {
+        // Other messages only join a batch if they could otherwise overtake an edit.
+        let is_batched = matches!(message, Message::Awareness(_)) || self.unsaved_edits() > 0;
         let message = message.encode();
         if message.len() > MESSAGE_BYTES_MAX {
             let (what, bytes, bytes_max) = ("the message", message.len(), MESSAGE_BYTES_MAX);
             return Err(ClientError::TooLong { what, bytes, bytes_max });
         }
         let command = Command::new("SPUBLISH").key(self.id.channel()).arg(message).idempotent();
-        self.client.call(command).await.map(drop)
+        if !(is_batched && self.client.publishers().try_batch_command(&self.id, &command).await) {
+            Box::pin(self.client.call(command)).await?;
+        }
+        Ok(())
     }
 
     /// Waits until every edit published before this call has either been *saved* or failed with an error. See
@@ -209,13 +228,18 @@ impl DocumentClient {
     /// Runs a command that reads the saved state, and fetches the log page after `position` in the same
     /// transaction.
     async fn fetch_page(&self, about_state: Command, position: LogId) -> Result<[Value; 2], ClientError> {
-        let page = Command::new("XRANGE").key(self.id.log_key()).arg(format!("({position}"));
-        let page = page.arg("+").arg("COUNT").int(LOG_PAGE_ENTRIES as i64);
+        let page = self.page_command(position);
         let replies = self.client.transaction(self.id.log_key(), vec![about_state, page]).await?;
         let unexpected =
             |replies: &[Value]| ClientError::unexpected_reply("EXEC", &Value::Array(replies.to_vec()));
         let [about_state, page] = <[Value; 2]>::try_from(replies).map_err(|replies| unexpected(&replies))?;
         Ok([about_state.into_result()?, page.into_result()?])
+    }
+
+    /// Builds the command that reads one page of the log after `position` ([`CatchUp::from_page`]).
+    pub fn page_command(&self, position: LogId) -> Command {
+        let page = Command::new("XRANGE").key(self.id.log_key()).arg(format!("({position}"));
+        page.arg("+").arg("COUNT").int(LOG_PAGE_ENTRIES as i64)
     }
 
     /// Builds the command that reads the state header ([`StoredState::decode_header`]). The reply is empty if
@@ -236,8 +260,8 @@ impl DocumentClient {
 }
 
 fn decode_state(answer: Value) -> Result<StoredState, ClientError> {
-    let unexpected = ClientError::unexpected_reply("GET", &answer);
-    StoredState::decode(&answer.into_bytes().ok_or(unexpected)?).map_err(invalid_state_error)
+    let Value::Bulk(bytes) = &answer else { return Err(ClientError::unexpected_reply("GET", &answer)) };
+    StoredState::decode(bytes).map_err(invalid_state_error)
 }
 
 fn invalid_state_error(error: super::state::StoredStateError) -> ClientError {

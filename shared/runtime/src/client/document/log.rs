@@ -45,20 +45,18 @@ pub(super) struct LogPage {
 impl LogPage {
     /// Parses an `XRANGE` reply.
     pub(super) fn from_reply(answer: Value) -> Result<LogPage, ClientError> {
-        let unexpected = ClientError::unexpected_reply("XRANGE", &answer);
-        let Some(values) = answer.into_elements() else { return Err(unexpected) };
+        let Value::Array(values) = answer else {
+            return Err(ClientError::unexpected_reply("XRANGE", &answer));
+        };
         let mut page = LogPage { entries: Vec::with_capacity(values.len()), count: values.len(), last: None };
         for value in values {
-            let mut parts = value.into_elements().unwrap_or_default().into_iter();
-            let id = parts.next().and_then(|id| id.as_str()?.parse().ok());
-            let fields = parts.next().and_then(Value::into_pairs);
-            let (Some(id), Some(fields)) = (id, fields) else { return Err(unexpected) };
-            page.last = Some(id);
-            let field = |name: &str| {
-                let (_, value) =
-                    fields.iter().find(|(field, _)| field.as_bytes() == Some(name.as_bytes()))?;
-                value.clone().into_bytes()
+            let parts = value.elements().unwrap_or_default();
+            let id = parts.first().and_then(|id| id.as_str()?.parse().ok());
+            let (Some(id), Some(fields @ (Value::Array(_) | Value::Map(_)))) = (id, parts.get(1)) else {
+                return Err(ClientError::unexpected_reply("XRANGE", &value));
             };
+            page.last = Some(id);
+            let field = |name: &str| fields.field(name)?.clone().into_bytes();
             if let Some(update) = field(UPDATE_FIELD) {
                 let author =
                     field(AUTHOR_FIELD).filter(|author| is_valid_author_suffix(author)).unwrap_or_default();

@@ -2,7 +2,7 @@
 //!
 //! [`DocumentClient::open`] subscribes to the channel before reading the state and log, so no edit is missed.
 //! An edit is one transaction in one round trip: `XADD` to the log and `SPUBLISH` of the same update. Edits
-//! to all documents share a pipeline. Barriers determine when edits are *saved*; each covers up to 20 ms of
+//! to all documents are sent in batches. Barriers determine when edits are *saved*; each covers up to 20 ms of
 //! edits.
 //!
 //! # Gaps
@@ -23,11 +23,12 @@
 //! - [`DocumentClient`]: opens a document, publishes edits and waits until they are saved.
 //! - [`log_id`], [`log`]: log positions and log entries.
 //! - [`state`]: the binary form of `doc:{ID}:state`.
-//! - `publisher`, `barrier`, `segment`: publish edits and determine when they are *saved*.
+//! - `publisher`, `batch`, `barrier`, `segment`: publish edits and determine when they are *saved*.
 //! - `write_probe`: a test write that checks whether edits can currently be saved.
 //! - `unsaved`: counts unsaved edits.
 
 mod barrier;
+mod batch;
 mod client;
 pub mod log;
 pub mod log_id;

@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 use parking_lot::Mutex;
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, oneshot};
 
 use super::barrier::{InFlightEdit, ShardPublisher};
+use super::batch::{BatchEntry, OpenDocuments};
 use super::log::{AUTHOR_FIELD, UPDATE_FIELD};
 use super::log_id::LogId;
 use super::segment::UnsavedEdit;
@@ -23,10 +24,13 @@ use crate::time::{Instant, timeout_at};
 use shared::limits::{MESSAGE_BYTES_MAX, UNSAVED_BYTES_MAX};
 use shared::names::DocumentId;
 use shared::protocol::message::{encode_with_author, is_valid_author_suffix};
-use shared::resp::Value;
+use shared::resp::{Value, write};
 
 /// Maximum overhead of a sync message, in bytes.
 const MESSAGE_HEADER_BYTES: usize = 12;
+
+/// Number of commands in an edit's transaction, including `MULTI` and `EXEC`.
+pub(super) const EDIT_COMMANDS: usize = 4;
 
 /// Tracks all edits a client is publishing.
 #[derive(Debug)]
@@ -36,22 +40,42 @@ pub(crate) struct Publishers {
     /// Number of edits that are in progress or were abandoned.
     not_saved: AtomicUsize,
     room: Arc<Semaphore>,
+    pub(super) open_documents: OpenDocuments,
 }
 
 impl LaneSelector for Publishers {
     type Guard = InFlightEdit;
 
     fn choose(&self, node: &Address) -> (Lane, InFlightEdit) {
-        let mut shards = self.shards.lock();
-        let shard = shards.entry(node.clone()).or_insert_with(|| Arc::new(ShardPublisher::new(node.clone())));
-        shard.begin_edit()
+        self.shard(node).begin_edit()
     }
 }
 
 impl Publishers {
     pub(crate) fn new(core: Arc<Core>) -> Publishers {
         let room = Arc::new(Semaphore::new(UNSAVED_BYTES_MAX));
-        Publishers { core, shards: Mutex::new(BTreeMap::new()), not_saved: AtomicUsize::new(0), room }
+        let (shards, not_saved, open_documents) = Default::default();
+        Publishers { core, shards, not_saved, room, open_documents }
+    }
+
+    fn shard(&self, node: &Address) -> Arc<ShardPublisher> {
+        let mut shards = self.shards.lock();
+        Arc::clone(shards.entry(node.clone()).or_insert_with(|| Arc::new(ShardPublisher::new(node.clone()))))
+    }
+
+    fn owner(&self, document: &DocumentId) -> Option<Arc<ShardPublisher>> {
+        Some(self.shard(self.core.topology.map().owner(document.slot())?))
+    }
+
+    /// Sends a command with the next batch for the document's shard. Returns true if it succeeded.
+    pub(super) async fn try_batch_command(
+        self: &Arc<Self>,
+        document: &DocumentId,
+        command: &Command,
+    ) -> bool {
+        let (Some(shard), (reply, result)) = (self.owner(document), oneshot::channel()) else { return false };
+        shard.add_to_batch(BatchEntry::Command(command.to_request(), reply), self);
+        result.await.is_ok()
     }
 
     /// Publishes an edit: one transaction with `XADD` to its log and `SPUBLISH` on its channel. Returns its
@@ -72,12 +96,16 @@ impl Publishers {
         let number_guard = SequenceGuard { unsaved, number };
         let deadline = Instant::now() + self.core.config.call_deadline;
         let share = u32::try_from(update.len().max(1)).unwrap_or(u32::MAX);
-        let Ok(Ok(room)) = timeout_at(deadline, Arc::clone(&self.room).acquire_many_owned(share)).await
-        else {
+        // The rare paths are boxed, because every edit in flight has a copy of this future.
+        let room = match Arc::clone(&self.room).try_acquire_many_owned(share) {
+            Ok(room) => Ok(Ok(room)),
+            Err(_) => Box::pin(timeout_at(deadline, Arc::clone(&self.room).acquire_many_owned(share))).await,
+        };
+        let Ok(Ok(room)) = room else {
             return Err(ClientError::Deadline("too many unsaved edits".to_owned()));
         };
         number_guard.disarm();
-        let edit = UnsavedEdit {
+        let mut edit = UnsavedEdit {
             document: document.clone(),
             update,
             author: if is_valid_author_suffix(&author) { author } else { Bytes::new() },
@@ -85,20 +113,33 @@ impl Publishers {
             number,
             _room: room,
         };
-        self.deliver(edit).await.map_err(|(error, _)| error)
+        if let Some(shard) = self.owner(document) {
+            let (reply, result) = oneshot::channel();
+            shard.add_to_batch(BatchEntry::Edit(edit, reply), self);
+            match result.await.map_err(|_| ClientError::Unknown("the client is shutting down".to_owned()))? {
+                Ok(id) => return Ok(id),
+                Err(returned) => edit = *returned,
+            }
+        }
+        Box::pin(self.deliver(edit, deadline)).await.map_err(|(error, _)| error)
     }
 
-    /// Delivers an edit and hands it to the receiving shard's barrier. On failure, returns the edit with the
-    /// error.
+    /// Delivers a single edit, with redirects and retries, and hands it to the receiving shard's barrier. On
+    /// failure, returns the edit with the error.
     pub(super) async fn deliver(
         self: &Arc<Self>,
         edit: UnsavedEdit,
+        deadline: Instant,
     ) -> Result<LogId, (ClientError, UnsavedEdit)> {
         // On a primary that evicts keys, any write could evict another document.
         if let Err(error) = self.core.capabilities.check(&self.core).await {
             return Err((error, edit));
         }
-        match self.core.deliver(&payload(&edit), &**self).await {
+        let mut bytes = BytesMut::new();
+        write_edit(&mut bytes, &edit);
+        let payload =
+            Payload::encoded_transaction(Route::Slot(edit.document.slot()), bytes.freeze(), EDIT_COMMANDS);
+        match self.core.deliver_until(&payload, &**self, deadline).await {
             Ok(delivered) => {
                 let id = log_id(&delivered.values);
                 match id {
@@ -129,21 +170,19 @@ impl Client {
     }
 }
 
-/// Builds an edit's transaction. It is idempotent, since a duplicate log entry has no effect.
-fn payload(edit: &UnsavedEdit) -> Payload {
-    let mut log =
-        Command::new("XADD").key(edit.document.log_key()).arg("*").arg(UPDATE_FIELD).arg(&edit.update);
-    if !edit.author.is_empty() {
-        log = log.arg(AUTHOR_FIELD).arg(&edit.author);
-    }
-    let send = Command::new("SPUBLISH")
-        .key(edit.document.channel())
-        .arg(encode_with_author(&edit.update, &edit.author));
-    let commands = [log.idempotent(), send.idempotent()];
-    Payload::transaction(Route::Slot(edit.document.slot()), &commands)
+/// Encodes an edit's transaction. It is idempotent, since a duplicate log entry has no effect.
+pub(super) fn write_edit(out: &mut BytesMut, UnsavedEdit { document, update, author, .. }: &UnsavedEdit) {
+    let (log, channel) = (document.log_key(), document.channel());
+    let add: [&[u8]; 7] =
+        [b"XADD", log.as_bytes(), b"*", UPDATE_FIELD.as_bytes(), update, AUTHOR_FIELD.as_bytes(), author];
+    write::request(out, &["MULTI"]);
+    write::request(out, if author.is_empty() { &add[..5] } else { &add[..] });
+    write::request(out, &[b"SPUBLISH", channel.as_bytes(), &encode_with_author(update, author)]);
+    write::request(out, &["EXEC"]);
 }
 
-fn log_id(values: &[Value]) -> Result<LogId, ClientError> {
+/// Reads the log position from the results of an edit's transaction.
+pub(super) fn log_id(values: &[Value]) -> Result<LogId, ClientError> {
     match values.first() {
         Some(Value::Error(error)) => Err(error.clone().into()),
         Some(value) => value

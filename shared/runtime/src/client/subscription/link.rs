@@ -1,6 +1,6 @@
 //! The subscription connection to one node.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::io;
 use std::sync::Arc;
 
@@ -112,7 +112,7 @@ struct SubscriberConnection {
     connection: RespConnection,
     returned: mpsc::Sender<Vec<Subscriber>>,
     output: Vec<u8>,
-    topics: BTreeMap<SubscriptionTopic, TopicState>,
+    topics: HashMap<SubscriptionTopic, TopicState>,
     /// Requests awaiting a reply, oldest first.
     asked: VecDeque<Request>,
     /// When data last arrived from the server.
@@ -154,7 +154,7 @@ impl SubscriberConnection {
             connection,
             returned,
             output: Vec::new(),
-            topics: BTreeMap::new(),
+            topics: HashMap::new(),
             asked: VecDeque::new(),
             heard: Instant::now(),
             pinged: false,
@@ -233,7 +233,7 @@ impl SubscriberConnection {
 
     /// Reads from the socket once. Returns the subscribers whose subscriptions were terminated by the server.
     fn read(&mut self) -> io::Result<Vec<Subscriber>> {
-        if !nonblocking::read(&self.connection.stream, &mut self.connection.input)? {
+        if !self.connection.try_fill()? {
             return Ok(Vec::new());
         }
         self.heard = Instant::now();
@@ -313,18 +313,17 @@ impl SubscriberConnection {
             Some(slot) => map.owner(slot).is_some_and(|owner| *owner != self.address),
             None => !here,
         };
-        let topics: Vec<SubscriptionTopic> =
-            self.topics.keys().filter(|topic| moved(topic)).cloned().collect();
+        let topics: BTreeSet<_> = self.topics.keys().filter(|topic| moved(topic)).cloned().collect();
         topics.into_iter().flat_map(|topic| self.release_topic(topic)).collect()
     }
 
     /// Removes subscribers whose reader was dropped, and unsubscribes from topics that have no readers left.
     fn remove_dropped(&mut self) {
-        let mut unread = Vec::new();
+        let mut unread = BTreeSet::new();
         for (topic, state) in &mut self.topics {
             state.subscribers.retain(|subscriber| !subscriber.queue.is_reader_closed());
             if state.subscribers.is_empty() {
-                unread.push(topic.clone());
+                unread.insert(topic.clone());
             }
         }
         for topic in unread {
@@ -364,7 +363,7 @@ impl SubscriberConnection {
 
     /// Removes and returns all subscribers.
     fn remove_all(&mut self) -> Vec<Subscriber> {
-        let topics: Vec<SubscriptionTopic> = self.topics.keys().cloned().collect();
+        let topics: BTreeSet<_> = self.topics.keys().cloned().collect();
         topics.iter().flat_map(|topic| self.remove(topic)).collect()
     }
 }

@@ -6,7 +6,7 @@ use shared::resp::write;
 use shared::slot::Slot;
 
 /// The kind of a subscription.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum SubscriptionKind {
     /// A named, cluster-wide channel.
     Plain,
@@ -17,7 +17,7 @@ pub(crate) enum SubscriptionKind {
 }
 
 /// A channel or pattern to subscribe to.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct SubscriptionTopic {
     pub(crate) kind: SubscriptionKind,
     /// The channel or the pattern.
