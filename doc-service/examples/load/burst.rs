@@ -1,4 +1,4 @@
-//! Benchmarks one reader and one author who sends characters as fast as the server echoes them.
+//! Benchmarks one reader and one author who sends characters as fast as the server relays them.
 
 use rustidocs_runtime::time::Instant;
 use serde_json::{Value, json};
@@ -9,7 +9,7 @@ use super::flood::generate_updates;
 use super::meter::Meter;
 
 /// Sends `count` characters, with at most `in_flight` outstanding at a time. A character is outstanding until
-/// both clients have received it. The clients must end up with the same document.
+/// the reader has received it. The clients must end up with the same document.
 pub(crate) async fn run(target: &TargetDocument, count: usize, in_flight: usize, meter: &Meter) -> Value {
     let (mut audience, mut senders) = ClientGroup::open(target, 2).await;
     let edits = generate_updates(count);

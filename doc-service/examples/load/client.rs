@@ -1,14 +1,19 @@
 //! A WebSocket client for raw Yjs updates. Speaks the y-websocket protocol or the Hocuspocus protocol, which
 //! prefixes each message with the document name.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use futures_util::stream::{SplitSink, SplitStream};
 use futures_util::{SinkExt, StreamExt};
+use parking_lot::Mutex;
 use rustidocs_runtime::net::TcpStream;
 use shared::protocol::lib0::{write_byte_string, write_number};
 use shared::protocol::{Message, StateVector};
 use tokio_tungstenite::tungstenite;
-use tokio_tungstenite::{WebSocketStream, client_async};
+use tokio_tungstenite::{WebSocketStream, client_async_with_config};
+
+use super::replica::ClientReplica;
 
 /// Hocuspocus message type that carries the client's token.
 const AUTH: u64 = 2;
@@ -35,6 +40,8 @@ pub(crate) struct TargetDocument {
 pub(crate) struct Sender {
     sink: SplitSink<WebSocketStream<TcpStream>, tungstenite::Message>,
     prefix: Vec<u8>,
+    /// The client's own replica, since servers need not echo its edits.
+    pub(crate) replica: Arc<Mutex<ClientReplica>>,
 }
 
 /// Receiving half of a connection.
@@ -78,8 +85,12 @@ impl TargetDocument {
         let (server, document) = (&self.server, &self.document);
         let socket = TcpStream::connect(server).await.expect("the server should be listening");
         socket.set_nodelay(true).expect("nodelay");
+        // tungstenite zeroes its read buffer before each read, and the default is 128 KiB.
+        let config = tungstenite::protocol::WebSocketConfig::default().read_buffer_size(4_096);
         let (socket, _) =
-            client_async(format!("ws://{server}/ws/{document}"), socket).await.expect("the handshake failed");
+            client_async_with_config(format!("ws://{server}/ws/{document}"), socket, Some(config))
+                .await
+                .expect("the handshake failed");
         let (sink, stream) = socket.split();
         let (mut prefix, mut token) = (Vec::new(), Vec::new());
         if self.protocol == Protocol::Hocuspocus {
@@ -89,7 +100,7 @@ impl TargetDocument {
             write_byte_string(&mut token, b"");
             write_byte_string(&mut token, HOCUSPOCUS);
         }
-        let mut sender = Sender { sink, prefix: prefix.clone() };
+        let mut sender = Sender { sink, prefix: prefix.clone(), replica: Arc::default() };
         if !token.is_empty() {
             sender.send_bytes(&token).await;
         }
@@ -105,6 +116,7 @@ impl Sender {
 
     /// Sends an edit.
     pub(crate) async fn edit(&mut self, update: &[u8]) {
+        self.replica.lock().add_local(update);
         self.send(&Message::Update(update)).await;
     }
 

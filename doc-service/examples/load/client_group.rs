@@ -44,7 +44,8 @@ impl ClientGroup {
         let mut senders = Vec::new();
         for _ in 0..clients {
             let (sender, receiver, document) = target.open().await;
-            let replica = Arc::new(Mutex::new(ClientReplica::from_updates(document)));
+            let replica = sender.replica.clone();
+            *replica.lock() = ClientReplica::from_updates(document);
             audience.listening.push(tokio::spawn(listen(
                 receiver,
                 replica.clone(),
@@ -62,16 +63,21 @@ impl ClientGroup {
         self.replicas[0].lock().doc()
     }
 
+    /// Counts the characters that have arrived since the last call, and records their latencies.
+    pub(crate) fn collect_arrivals(&mut self) {
+        for replica in &self.replicas {
+            let news = replica.lock().take_arrivals();
+            self.delivered += news.len();
+            self.latencies.record_arrivals(&news);
+        }
+    }
+
     /// Waits until every client has received this many characters.
     pub(crate) async fn wait_for(&mut self, letters: usize) {
         let expected = letters * self.replicas.len();
         let deadline = Instant::now() + ARRIVAL_MAX;
         while self.delivered < expected {
-            for replica in &self.replicas {
-                let news = replica.lock().take_arrivals();
-                self.delivered += news.len();
-                self.latencies.record_arrivals(&news);
-            }
+            self.collect_arrivals();
             // An update that arrives between the check and this wait leaves a notification pending.
             if self.delivered < expected && timeout_at(deadline, self.arrived.notified()).await.is_err() {
                 panic!("expected {expected} characters, but received only {}", self.delivered);
@@ -79,12 +85,17 @@ impl ClientGroup {
         }
     }
 
+    /// Stops receiving. A connection closes once its sender is dropped too.
+    pub(crate) fn disconnect(&mut self) {
+        assert!(!self.listening.iter().any(JoinHandle::is_finished), "a client lost its connection");
+        self.listening.drain(..).for_each(|task| task.abort());
+    }
+
     /// Asserts that all clients have the same text and that it has grown by the given number of characters. A
     /// newly connected client must receive the same text.
-    pub(crate) async fn assert_converged(self, characters: usize) {
-        assert!(!self.listening.iter().any(JoinHandle::is_finished), "a client lost its connection");
-        self.listening.iter().for_each(JoinHandle::abort);
+    pub(crate) async fn assert_converged(mut self, characters: usize) {
         let (_sender, _receiver, document) = self.target.open().await;
+        self.disconnect();
         let text = ClientReplica::from_updates(document).text();
         assert_eq!(
             text.chars().count(),

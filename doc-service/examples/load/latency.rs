@@ -17,7 +17,8 @@ pub(crate) type SendTimes = Arc<Mutex<Vec<Instant>>>;
 pub(crate) struct Latencies {
     /// Send times by Yjs client.
     sent: HashMap<u64, SendTimes>,
-    taken: Vec<Duration>,
+    /// Each character's send time and latency.
+    taken: Vec<(Instant, Duration)>,
 }
 
 impl Latencies {
@@ -29,14 +30,16 @@ impl Latencies {
     /// Records the latencies of received characters.
     pub(crate) fn record_arrivals(&mut self, news: &[ReceivedChar]) {
         for ReceivedChar { author, letter, at } in news {
-            let Some(author) = self.sent.get(author) else { continue };
-            self.taken.push(*at - author.lock()[*letter]);
+            let (Some(author), Some(at)) = (self.sent.get(author), at) else { continue };
+            let sent = author.lock()[*letter];
+            self.taken.push((sent, *at - sent));
         }
     }
 
-    /// Returns latency percentiles, in milliseconds.
-    pub(crate) fn summary(&mut self) -> Value {
-        let mut taken = std::mem::take(&mut self.taken);
+    /// Drains these lists. Returns percentiles, in milliseconds, for the characters sent after `since`.
+    pub(crate) fn summary<'a>(lists: impl Iterator<Item = &'a mut Latencies>, since: Instant) -> Value {
+        let taken = lists.flat_map(|list| list.taken.drain(..)).filter(|(sent, _)| *sent >= since);
+        let mut taken: Vec<_> = taken.map(|(_, latency)| latency).collect();
         taken.sort_unstable();
         let at = |percent: f64| {
             let index = ((taken.len() as f64 - 1.0).max(0.0) * percent / 100.0).round() as usize;

@@ -14,9 +14,11 @@
 //! $load --text 270000 --clients 1 --per-second 2 --seconds 18
 //! # Many documents with one typist each
 //! $load --documents 200 --clients 1 --per-second 2 --seconds 8
+//! # From 200 documents up, until p99 latency passes 100 ms
+//! $load --ramp 200 --documents 9000 --clients 2 --typists 1 --per-second 4 --seconds 3 --cursors 1
 //! # A room of 100, where 10 type
 //! $load --clients 100 --typists 10 --per-second 5 --seconds 8
-//! # Memory and processor time of idle documents of 2,000 letters. It needs a fresh server, and `ulimit -n`.
+//! # Memory and CPU time of idle documents of 2,000 letters. It needs a fresh server, and `ulimit -n`.
 //! $load --documents 1000 --idle 2000 --seconds 15
 //! # Cold open. The service needs `--idle-after 1s`.
 //! $load --open 270000 --times 5
@@ -65,6 +67,8 @@ struct Flags {
     typists: usize,
     seconds: u64,
     per_second: u32,
+    cursors: bool,
+    ramp: usize,
     flood: usize,
     burst: usize,
     in_flight: usize,
@@ -99,8 +103,12 @@ fn main() {
                 typists: flags.typists,
                 time,
                 per_second: flags.per_second,
+                cursors: flags.cursors,
                 pause: Duration::ZERO,
             };
+            if flags.ramp > 0 {
+                return typing::ramp(&targets, flags.ramp, plan).await;
+            }
             if !flags.text.is_empty() {
                 plan.pause = STORED_AFTER;
                 for target in &targets {
@@ -108,7 +116,7 @@ fn main() {
                 }
             }
             let readers = readers::start(target, flags.readers);
-            let mut result = typing::run(&targets, &plan, &flags.meter).await;
+            let mut result = typing::run(&targets, plan, &flags.meter).await;
             result["reads"] = readers.stop().into();
             result
         }
@@ -130,6 +138,8 @@ fn parse_flags() -> Flags {
         typists: usize::MAX,
         seconds: 10,
         per_second: 8,
+        cursors: false,
+        ramp: 0,
         flood: 0,
         burst: 0,
         in_flight: 100,
@@ -161,6 +171,8 @@ fn parse_flags() -> Flags {
             "--idle" => flags.idle = number() as usize,
             "--seconds" => flags.seconds = number(),
             "--per-second" => flags.per_second = number() as u32,
+            "--cursors" => flags.cursors = number() > 0,
+            "--ramp" => flags.ramp = number() as usize,
             "--flood" => flags.flood = number() as usize,
             "--burst" => flags.burst = number() as usize,
             "--in-flight" => flags.in_flight = number() as usize,

@@ -13,8 +13,8 @@ use yrs::{Doc, GetString, Transact, Update};
 pub(crate) struct ClientReplica {
     /// All updates, concatenated.
     bytes: Vec<u8>,
-    /// Each update's end offset in `bytes`, and its arrival time.
-    ends: Vec<(usize, Instant)>,
+    /// Each update's end offset in `bytes`, and its arrival time unless it is a local edit.
+    ends: Vec<(usize, Option<Instant>)>,
     /// Number of updates decoded so far.
     known: usize,
     /// Characters received per author, indexed by clock. They may arrive out of order.
@@ -26,7 +26,7 @@ pub(crate) struct ReceivedChar {
     pub(crate) author: u64,
     /// The character's Yjs clock.
     pub(crate) letter: usize,
-    pub(crate) at: Instant,
+    pub(crate) at: Option<Instant>,
 }
 
 impl ClientReplica {
@@ -41,7 +41,13 @@ impl ClientReplica {
     /// Adds a newly received update.
     pub(crate) fn receive(&mut self, update: &[u8]) {
         self.bytes.extend_from_slice(update);
-        self.ends.push((self.bytes.len(), Instant::now()));
+        self.ends.push((self.bytes.len(), Some(Instant::now())));
+    }
+
+    /// Adds an update that this client made.
+    pub(crate) fn add_local(&mut self, update: &[u8]) {
+        self.bytes.extend_from_slice(update);
+        self.ends.push((self.bytes.len(), None));
     }
 
     /// Returns the new characters received since the last call.
@@ -65,7 +71,7 @@ impl ClientReplica {
         news
     }
 
-    fn updates(&self) -> impl Iterator<Item = (&[u8], Instant)> {
+    fn updates(&self) -> impl Iterator<Item = (&[u8], Option<Instant>)> {
         let starts = std::iter::once(0).chain(self.ends.iter().map(|(end, _)| *end));
         starts.zip(&self.ends).map(|(start, (end, at))| (&self.bytes[start..*end], *at))
     }

@@ -112,7 +112,8 @@ impl Authorization {
         let mut failing_since = None;
         loop {
             let since = *failing_since.get_or_insert_with(Instant::now);
-            let role = self.auth.role(&self.claims, &self.document);
+            // Boxed, because every connection holds this future while it waits.
+            let role = Box::pin(self.auth.role(&self.claims, &self.document));
             let wait = match timeout(ANSWER_MAX.min(self.time_left()), role).await {
                 Ok(Ok(role)) => {
                     self.role.send_if_modified(|known| std::mem::replace(known, role) != role);

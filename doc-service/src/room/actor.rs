@@ -193,6 +193,7 @@ impl Actor {
         let mut out = Effects::default();
         match wake {
             Wake::Event(event) => self.receive(event, now, &mut out).await?,
+            Wake::Arrived(PublishOutcome::Edit(Ok(_))) if self.paced.is_empty() => return Ok(()),
             Wake::Arrived(PublishOutcome::Edit(Ok(_))) => {}
             Wake::Arrived(PublishOutcome::Edit(Err(error))) => {
                 return Err(RoomExit::cluster_unavailable(&error));
@@ -388,10 +389,10 @@ impl Actor {
                 self.publications.start_save_check(self.room.in_flight().last_publication());
             }
             if out.broken {
-                out = self.reload().await?;
+                out = Box::pin(self.reload()).await?;
                 self.reload_after = Instant::now() + RELOAD_PAUSE;
             } else if out.read_log {
-                out = self.read_log().await?;
+                out = Box::pin(self.read_log()).await?;
             } else {
                 return Ok(());
             }

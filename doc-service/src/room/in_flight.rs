@@ -24,8 +24,17 @@ pub struct InFlightEdits {
     /// The edits that have not been echoed yet, keyed by their encoded update. A room's edits are sent over
     /// two connections, so they may be reordered. An edit that is republished after being lost is echoed
     /// twice.
-    unseen: HashMap<Bytes, Instant>,
+    unseen: HashMap<Bytes, UnseenEdit>,
     unsaved: VecDeque<UnsavedEdit>,
+}
+
+/// An edit that has not been echoed yet.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct UnseenEdit {
+    /// When it was published.
+    pub at: Instant,
+    /// The client that sent exactly this update, and so does not need to receive it.
+    pub sender: Option<ParticipantId>,
 }
 
 /// An edit whose author is awaiting save confirmation.
@@ -44,9 +53,14 @@ pub struct UnsavedEdit {
 
 impl InFlightEdits {
     /// Records a newly published update.
-    pub fn publish(&mut self, update: Bytes, now: Instant) -> PublicationNumber {
+    pub fn publish(
+        &mut self,
+        update: Bytes,
+        sender: Option<ParticipantId>,
+        now: Instant,
+    ) -> PublicationNumber {
         self.published += 1;
-        self.unseen.insert(update, now);
+        self.unseen.insert(update, UnseenEdit { at: now, sender });
         self.published
     }
 
@@ -61,10 +75,10 @@ impl InFlightEdits {
         self.unsaved.push_back(UnsavedEdit { publication: self.published, author, saves, edits, at: now });
     }
 
-    /// If the update is an echo of an edit that this room has already applied and published, returns the time
-    /// since it was published.
-    pub fn mark_seen(&mut self, update: &[u8], now: Instant) -> Option<Duration> {
-        self.unseen.remove(update).map(|at| now.saturating_duration_since(at))
+    /// If the update is an echo of an edit that this room has already applied and published, returns that
+    /// edit.
+    pub fn mark_seen(&mut self, update: &[u8]) -> Option<UnseenEdit> {
+        self.unseen.remove(update)
     }
 
     /// Returns the state vector of the edits that have been relayed. Updates that have not been echoed yet
@@ -93,9 +107,9 @@ impl InFlightEdits {
     /// Removes and returns the updates that were not echoed in time, in publication order. The channel
     /// dropped these updates, but they are still in the log.
     pub fn take_lost(&mut self, now: Instant) -> Vec<Bytes> {
-        let is_lost = |_: &Bytes, at: &mut Instant| now.saturating_duration_since(*at) >= LOST_AFTER;
+        let is_lost = |_: &Bytes, edit: &mut UnseenEdit| now.saturating_duration_since(edit.at) >= LOST_AFTER;
         let mut lost: Vec<_> = self.unseen.extract_if(is_lost).collect();
-        lost.sort_by_key(|(_, at)| *at);
+        lost.sort_by_key(|(_, edit)| edit.at);
         lost.into_iter().map(|(update, _)| update).collect()
     }
 
@@ -134,25 +148,24 @@ mod tests {
     #[test]
     fn echoes_are_matched_to_pending_edits_in_any_order() {
         let (mut edits, now) = (InFlightEdits::default(), Instant::now());
-        edits.publish("a".into(), now);
-        edits.publish("b".into(), now);
-        edits.publish("c".into(), now);
-        let later = now + Duration::from_millis(3);
-        assert_eq!(edits.mark_seen(b"foreign", later), None);
-        assert_eq!(edits.mark_seen(b"b", later), Some(Duration::from_millis(3)));
-        assert_eq!(edits.mark_seen(b"a", later), Some(Duration::from_millis(3)));
-        assert_eq!(edits.mark_seen(b"a", later), None);
+        edits.publish("a".into(), None, now);
+        edits.publish("b".into(), None, now);
+        edits.publish("c".into(), None, now);
+        assert_eq!(edits.mark_seen(b"foreign"), None);
+        assert_eq!(edits.mark_seen(b"b"), Some(UnseenEdit { at: now, sender: None }));
+        assert_eq!(edits.mark_seen(b"a"), Some(UnseenEdit { at: now, sender: None }));
+        assert_eq!(edits.mark_seen(b"a"), None);
         assert_eq!(edits.take_lost(now + LOST_AFTER), [Bytes::from("c")]);
-        assert_eq!(edits.mark_seen(b"c", later), None);
+        assert_eq!(edits.mark_seen(b"c"), None);
     }
 
     #[test]
     fn barrier_applies_to_previously_published_edits() {
         let (mut edits, now) = (InFlightEdits::default(), Instant::now());
-        edits.publish("a".into(), now);
+        edits.publish("a".into(), None, now);
         edits.register_save_waiter(ParticipantId(1), StateVector::new(), 1, now);
         let barrier = edits.last_publication();
-        edits.publish("b".into(), now);
+        edits.publish("b".into(), None, now);
         edits.register_save_waiter(ParticipantId(2), StateVector::new(), 1, now);
         let told: Vec<_> = edits.mark_saved(barrier).map(|unsaved| unsaved.author).collect();
         assert_eq!(told, [ParticipantId(1)]);

@@ -20,7 +20,9 @@ pub async fn run(
     forget: impl FnOnce(),
 ) {
     context.metrics.rooms.inc();
-    let end = match Actor::open(context.clone(), id.clone()).await {
+    // Rare steps are boxed here and in the actor, because a task is as large as its largest step.
+    let opened = Box::pin(Actor::open(context.clone(), id.clone())).await.map(Box::new);
+    let end = match opened {
         Ok(mut actor) => actor.serve(&mut inbox).await,
         Err(end) => end,
     };

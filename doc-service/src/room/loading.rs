@@ -69,7 +69,8 @@ impl Actor {
         let state = Some(StoredState { covers: self.saving.covers, update });
         let content = CatchUp { state, entries: Vec::new(), position: self.position };
         let document =
-            merge(&self.context, &self.id, self.options, self.room.size().weight(), content).await?;
+            Box::pin(merge(&self.context, &self.id, self.options, self.room.size().weight(), content))
+                .await?;
         self.room.set_document(document);
         Ok(())
     }
@@ -88,7 +89,7 @@ impl Actor {
         if let Some(state) = content.state {
             self.room.merge_saved_state(&state.update, &mut out);
         }
-        self.room.read(&content.entries, Instant::now(), &mut out);
+        self.room.read(&content.entries, &mut out);
         self.position = content.position;
         Ok(out)
     }

@@ -58,11 +58,12 @@ use rustidocs_runtime::time::Duration;
 pub use state::{Effects, Room};
 
 use crate::runtime::metrics::Metrics;
-use crate::runtime::ticker::TickOrigin;
+use crate::runtime::notifications::ListChanges;
 use crate::store::catalog::Catalog;
 use crate::store::export::LiveWorkbooks;
 use crate::store::history::HistoryStore;
 use crate::store::memory::MemoryBudget;
+use save::ticker::SaveSchedule;
 
 /// State that all rooms share.
 #[derive(Debug)]
@@ -81,10 +82,10 @@ pub struct Context {
     pub metrics: Arc<Metrics>,
     /// The name that this service uses when it holds a save lease.
     pub holder: String,
-    /// Delay between a change and its snapshot.
-    pub save_every: Duration,
-    /// The origin of the shared timer that schedules saves.
-    pub beat: TickOrigin,
+    /// Assigns a time to each save.
+    pub schedule: Arc<SaveSchedule>,
+    /// Announces that saves have changed a document list.
+    pub list_changes: ListChanges,
     /// How long a document stays open without clients or edits.
     pub idle_after: Duration,
 }

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use rustidocs_runtime::time::{Duration, Instant};
+use shared::protocol::StateVector;
 use shared::protocol::message::split_author;
-use shared::protocol::{Message, StateVector};
 
 use super::authorship::Authorship;
 use crate::runtime::outbox::{CloseReason, Extras, Outbox};
@@ -16,6 +16,10 @@ const ASK_EVERY: Duration = Duration::from_secs(1);
 
 /// Liveness check timeout when another connection claims a client's identity.
 const ALIVE_ANSWER_MAX: Duration = Duration::from_secs(1);
+
+/// Maximum number of clients that a room writes to directly. Beyond that, writing would hold up the room for
+/// several milliseconds, so the clients' tasks do it in parallel.
+const DIRECT_CLIENTS_MAX: usize = 256;
 
 /// A connection's id within its room. Never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -81,6 +85,21 @@ impl Participant {
     /// Returns the number of the client's edits that were applied, up to the gap if there is one.
     pub fn applied_edits(&self) -> u64 {
         self.gap.as_ref().map_or(self.sent_edits, |gap| gap.edits_before)
+    }
+}
+
+/// A message for all of a room's clients.
+#[derive(Debug)]
+pub struct Broadcast {
+    /// The encoded message. An edit may be followed by its author.
+    pub message: Bytes,
+    /// The client that already has it, and only receives it on request.
+    pub sender: Option<ParticipantId>,
+}
+
+impl From<Bytes> for Broadcast {
+    fn from(message: Bytes) -> Broadcast {
+        Broadcast { message, sender: None }
     }
 }
 
@@ -197,14 +216,20 @@ impl Participants {
         self.members.is_empty()
     }
 
-    /// Queues messages for all clients. A client whose outbox is full is disconnected and leaves the room.
-    /// Author information is only sent to clients that requested it.
+    /// Sends messages to all clients.
     pub fn send_all(&self, messages: &[Bytes]) {
-        if messages.is_empty() {
+        self.broadcast(&Vec::from_iter(messages.iter().cloned().map(Broadcast::from)), None);
+    }
+
+    /// Sends edits and an awareness message in one write per client. A client whose outbox is full is
+    /// disconnected and leaves the room. Authors are only sent to clients that requested them.
+    pub fn broadcast(&self, edits: &[Broadcast], awareness: Option<&Broadcast>) {
+        if edits.is_empty() && awareness.is_none() {
             return;
         }
-        let plain: Vec<Bytes> = messages.iter().map(|it| it.slice(..split_author(it).0.len())).collect();
-        for participant in self.members.values() {
+        let plain_bytes: Vec<usize> = edits.iter().map(|it| split_author(&it.message).0.len()).collect();
+        let mut messages = Vec::with_capacity(edits.len() + 1);
+        for (id, Participant { outbox, .. }) in &self.members {
             #[cfg(feature = "sim")]
             if rustidocs_runtime::sim::is_bug_injected("fan-out-dropped")
                 && rustidocs_runtime::rng::random_u64().is_multiple_of(1_000)
@@ -212,8 +237,26 @@ impl Participants {
             {
                 continue;
             }
-            let takes_authors = participant.outbox.extras() == Extras::Authors;
-            participant.outbox.push(if takes_authors { messages } else { &plain });
+            let takes_authors = outbox.extras() == Extras::Authors;
+            let is_wanted =
+                |it: &Broadcast| it.sender != Some(*id) || takes_authors || outbox.extras() == Extras::Echo;
+            messages.clear();
+            for (edit, plain) in edits.iter().zip(&plain_bytes).filter(|(edit, _)| is_wanted(edit)) {
+                messages.push(if takes_authors {
+                    edit.message.clone()
+                } else {
+                    edit.message.slice(..*plain)
+                });
+            }
+            let edit_count = messages.len();
+            messages.extend(awareness.filter(|it| is_wanted(it)).map(|it| it.message.clone()));
+            if !(messages.is_empty() || self.len() <= DIRECT_CLIENTS_MAX && outbox.try_send(&messages)) {
+                let (edits, awareness) = messages.split_at(edit_count);
+                if !edits.is_empty() {
+                    outbox.push(edits);
+                }
+                awareness.iter().for_each(|message| outbox.push_awareness(message));
+            }
         }
     }
 
@@ -227,17 +270,11 @@ impl Participants {
         }
     }
 
-    /// Broadcasts an awareness update.
-    pub fn broadcast_awareness(&self, update: &Bytes) {
-        let message = Bytes::from(Message::Awareness(update).encode());
-        for participant in self.members.values() {
-            participant.outbox.push_awareness(&message);
-        }
-    }
-
-    /// Queues messages for one client, if present.
+    /// Sends messages to one client, if present.
     pub fn send(&self, id: ParticipantId, messages: &[Bytes]) {
-        if let Some(participant) = self.members.get(&id) {
+        if let Some(participant) = self.members.get(&id)
+            && !participant.outbox.try_send(messages)
+        {
             participant.outbox.push(messages);
         }
     }

@@ -199,6 +199,16 @@ impl RoomPresence {
         self.awareness.encode(clients)
     }
 
+    /// Returns the connection that sent the current states of all these clients, if there is one.
+    pub fn common_sender(&self, clients: &[ClientId]) -> Option<ParticipantId> {
+        let mut senders = clients.iter().map(|client| {
+            self.awareness.state(*client)?;
+            let owner = self.owners.get(client)?;
+            (self.awareness.clock(*client)? <= owner.clock).then_some(owner.connection)
+        });
+        senders.next()?.filter(|first| senders.all(|sender| sender == Some(*first)))
+    }
+
     fn decide(&mut self, from: ParticipantId, report: &AwarenessEntry<'_>, claims: bool) -> Decision {
         let is_here = self.awareness.state(report.client).is_some();
         let is_news = self.awareness.is_newer(report);

@@ -29,7 +29,7 @@ const PRESENCE_MAX: Duration = Duration::from_secs(5);
 
 /// All in-flight publications, as futures polled by the room's task.
 pub(super) struct Publications {
-    document_client: DocumentClient,
+    document_client: Arc<DocumentClient>,
     metrics: Arc<Metrics>,
     edits: FuturesUnordered<BoxFuture<'static, Result<LogId, ClientError>>>,
     edit_bytes: Arc<AtomicUsize>,
@@ -55,7 +55,7 @@ impl Publications {
         let (edits, presence) = (FuturesUnordered::new(), FuturesUnordered::new());
         let (edit_bytes, presence_bytes) = Default::default();
         Publications {
-            document_client,
+            document_client: Arc::new(document_client),
             metrics,
             edits,
             edit_bytes,

@@ -52,7 +52,7 @@ impl SaveCoordinator {
     pub(super) fn new(context: &Context, covers: LogId) -> SaveCoordinator {
         let (is_modified, was_modified, doubts_log, has_saved_last, running) = Default::default();
         SaveCoordinator {
-            ticker: Ticker::new(context.save_every, context.beat),
+            ticker: Ticker::new(context.schedule.clone()),
             covers,
             is_modified,
             was_modified,
@@ -121,16 +121,12 @@ impl Actor {
         let has_clients = !is_last && !self.room.participants().is_empty();
         let (room, asks) = mpsc::channel(1);
         let mut job = SaveJob {
-            client: self.context.client.clone(),
-            catalog: self.context.catalog.clone(),
-            live_workbooks: has_clients.then(|| self.context.live_workbooks.clone()),
-            history: self.context.history.clone(),
-            memory: self.context.memory.clone(),
+            context: self.context.clone(),
+            has_clients,
             id: self.id.clone(),
             options: self.options,
             weight: self.room.size().weight(),
             stored_bytes: self.room.size().stored_bytes(),
-            holder: self.context.holder.clone(),
             covers: self.saving.covers,
             position: self.position,
             state: if doubts_log || is_last {
@@ -174,7 +170,7 @@ impl Actor {
         // An aborted save is no longer waiting for the reply.
         match ask {
             SaveRequest::Merge(entries, reply) => {
-                self.room.read(&entries, now, out);
+                self.room.read(&entries, out);
                 let _ = reply.send(());
             }
             SaveRequest::MergeState(state, reply) => {
@@ -199,9 +195,13 @@ impl Actor {
         if let Some(running) = &mut self.saving.running {
             running.captured = self.room.size().log();
         }
-        let document = self.room.take_document();
-        let reading = move || (Capture::from_document(&document, with_state).ok(), document);
-        let (capture, document) = memory::run_or_offload(self.room.size().weight(), reading).await?;
+        if self.room.size().weight() <= memory::QUICK_BYTES_MAX {
+            return Ok(Capture::from_document(self.room.document_mut(), with_state).ok());
+        }
+        let mut document = self.room.take_document();
+        let reading = move || (Capture::from_document(&mut document, with_state).ok(), document);
+        let (capture, document) =
+            Box::pin(memory::run_or_offload(self.room.size().weight(), reading)).await?;
         self.room.set_document(document);
         Ok(capture)
     }

@@ -17,6 +17,10 @@ use crate::store::memory::Reservation;
 /// writing states proportional to the volume of edits, and ensures that the log loads faster than the state.
 const LOG_PARTS: usize = 4;
 
+/// Minimum log size for rewriting a state. Without it, a short document would be rewritten on every save. The
+/// simulation's runs are too short to reach that size.
+const LOG_BYTES_MIN: usize = if rustidocs_runtime::SIMULATED { 128 } else { 2 * 1024 };
+
 /// Deletions may exceed the memory limit by this fraction, so that users can still delete content from a full
 /// document.
 const SLACK_PARTS: usize = 8;
@@ -144,7 +148,7 @@ impl DocumentSize {
     pub fn state_requirement(&self) -> StateRequirement {
         if self.is_asked || self.log.weight >= self.reservation.memory().document_limit() / SLACK_PARTS {
             StateRequirement::Urgent
-        } else if self.log.bytes * LOG_PARTS > self.state.bytes {
+        } else if self.log.bytes > LOG_BYTES_MIN.max(self.state.bytes / LOG_PARTS) {
             StateRequirement::Wanted
         } else {
             StateRequirement::None
@@ -199,10 +203,12 @@ mod tests {
 
     #[test]
     fn state_is_rewritten_when_log_reaches_threshold() {
-        let mut long = document(size(1_000, 10_000));
-        long.add(size(250, 1_000));
-        assert_eq!(long.state_requirement(), StateRequirement::None);
-        long.add(size(1, 1_000));
-        assert_eq!(long.state_requirement(), StateRequirement::Wanted);
+        for (state, threshold) in [(100_000, 25_000), (10, LOG_BYTES_MIN)] {
+            let mut document = document(size(state, 10_000));
+            document.add(size(threshold, 1_000));
+            assert_eq!(document.state_requirement(), StateRequirement::None);
+            document.add(size(1, 1_000));
+            assert_eq!(document.state_requirement(), StateRequirement::Wanted);
+        }
     }
 }

@@ -1,7 +1,8 @@
 //! Delivers [change notifications](rustidocs_catalog::notifications) to the connections that watch them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
+use std::sync::Arc;
 
 use parking_lot::Mutex;
 use rustidocs_catalog::notifications::{CHANNEL, ChangeTopic};
@@ -58,5 +59,28 @@ impl Notifications {
     /// Notifies all watchers, in case notifications were missed.
     fn notify_all(&self) {
         self.0.lock().values().for_each(|watchers| watchers.send_replace(()));
+    }
+}
+
+/// Combines the notifications for saves that finish close together, since they are all identical.
+#[derive(Debug, Default)]
+pub struct ListChanges {
+    /// The workspaces with a notification pending.
+    pending: Arc<Mutex<BTreeSet<String>>>,
+}
+
+impl ListChanges {
+    const DELAY: Duration = Duration::from_millis(250);
+
+    /// Announces, after a short delay, that a workspace's document list has changed.
+    pub fn announce(&self, client: &Client, workspace: &str) {
+        if self.pending.lock().insert(workspace.to_owned()) {
+            let (pending, client, workspace) = (self.pending.clone(), client.clone(), workspace.to_owned());
+            rustidocs_runtime::task::spawn(async move {
+                sleep(Self::DELAY).await;
+                pending.lock().remove(&workspace);
+                ChangeTopic::List(&workspace).publish(&client);
+            });
+        }
     }
 }

@@ -1,7 +1,7 @@
 //! A shared tick for timers that do not need to be precise.
 //!
 //! A wakeup usually costs more than the work it triggers, and batched requests share system calls and round
-//! trips. Document and connection timers are therefore aligned to fire together.
+//! trips. Connection timers are therefore aligned to fire together.
 
 use rustidocs_runtime::time::{Duration, Instant, Interval, MissedTickBehavior, interval};
 
@@ -15,7 +15,7 @@ pub struct TickOrigin(pub Instant);
 
 impl TickOrigin {
     /// Returns the last tick that is at most `period` after `now`.
-    pub fn aligned_deadline(self, now: Instant, period: Duration) -> Instant {
+    fn aligned_deadline(self, now: Instant, period: Duration) -> Instant {
         let (due, step) = (now + period, (period / BEATS_PER_PERIOD).as_nanos().max(1));
         let late = due.saturating_duration_since(self.0).as_nanos() % step;
         due - Duration::from_nanos(u64::try_from(late).unwrap_or_default())

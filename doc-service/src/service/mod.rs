@@ -30,6 +30,7 @@ use crate::room::Context;
 use crate::room::registry::RoomRegistry;
 use crate::room::save::external_write;
 use crate::room::save::load::{self, EncodedDocument};
+use crate::room::save::ticker::SaveSchedule;
 use crate::runtime::announce;
 use crate::runtime::health::Health;
 use crate::runtime::log::UnauthenticatedLog;
@@ -117,12 +118,12 @@ impl Service {
             live_workbooks: live_workbooks.clone(),
             catalog: catalog.clone(),
             history: history.clone(),
-            beat,
             client: client.clone(),
             memory: memory.clone(),
             metrics: metrics.clone(),
             holder: format!("{:016x}", rng::random_u64()),
-            save_every: settings.save_every,
+            schedule: Arc::new(SaveSchedule::new(settings.save_every, beat.0)),
+            list_changes: Default::default(),
             idle_after: settings.idle_after,
         };
         let directory = Arc::new(RoomRegistry::new(context));

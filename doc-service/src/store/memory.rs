@@ -22,7 +22,7 @@ use crate::store::catalog::CatalogError;
 
 /// Maximum memory size, in bytes, for which work runs inline. Up to this size, running inline is faster than
 /// handing the work off to another thread.
-const QUICK_BYTES_MAX: usize = 128 * 1024;
+pub const QUICK_BYTES_MAX: usize = 128 * 1024;
 
 /// Granularity of memory reservations for temporary copies, in bytes. Smaller copies never wait for a
 /// reservation.

@@ -29,8 +29,11 @@ use crate::api::sockets::socket::{self, ProtocolExtensions, authorize};
 use crate::runtime::outbox::CloseReason;
 use crate::service::Service;
 
-/// Size of the read and write buffers, in bytes. Kept small, because every connection has both.
-const BUFFER_BYTES: usize = 16 * 1024;
+/// Size of the read buffer, in bytes. Every connection has one, and tungstenite zeroes it before each read.
+const READ_BUFFER_BYTES: usize = 512;
+
+/// Number of bytes to collect before writing.
+const WRITE_BUFFER_BYTES: usize = 16 * 1024;
 
 /// Query parameters.
 #[derive(Debug, Deserialize)]
@@ -42,6 +45,9 @@ pub struct JoinQuery {
     /// `access=1`: report the client's access to the document, initially and on every change.
     #[serde(default)]
     access: Switch,
+    /// `echo=1`: return the client's own edits once they have been published.
+    #[serde(default)]
+    echo: Switch,
     /// `pulse=1`: enables heartbeats.
     #[serde(default)]
     pulse: Switch,
@@ -71,6 +77,8 @@ pub async fn upgrade(
             "this endpoint requires a WebSocket connection from a y-websocket client",
         ));
     };
+    // Keeping the headers would keep the HTTP read buffer allocated for as long as the socket is open.
+    let token = bearer_token(&headers).map(str::to_owned);
     Ok(accept(upgrade, LONG_MESSAGE_BYTES_MAX, incoming, |socket, incoming| async move {
         let (id, query) = match asked {
             Ok(asked) => asked,
@@ -79,9 +87,10 @@ pub async fn upgrade(
         let wishes = ProtocolExtensions {
             saved: query.saved == Switch::On,
             access: query.access == Switch::On,
+            echo: query.echo == Switch::On,
             pulse: HeartbeatMode::from_flag(query.pulse == Switch::On),
         };
-        match authorize(&service, &incoming, bearer_token(&headers).or(query.token.as_deref()), id).await {
+        match Box::pin(authorize(&service, &incoming, token.or(query.token).as_deref(), id)).await {
             Ok(authorization) => socket::serve(socket, &incoming, service, authorization, wishes).await,
             Err(reason) => socket::reject(socket, &service, &reason).await,
         }
@@ -174,8 +183,8 @@ pub(super) fn accept<F: Future<Output = ()> + Send + 'static>(
     };
     upgrade
         .protocols([PROTOCOL])
-        .read_buffer_size(BUFFER_BYTES)
-        .write_buffer_size(BUFFER_BYTES)
+        .read_buffer_size(READ_BUFFER_BYTES)
+        .write_buffer_size(WRITE_BUFFER_BYTES)
         .max_message_size(bytes_max)
         .max_frame_size(bytes_max)
         .on_upgrade(serve)

@@ -121,6 +121,8 @@ impl ConnectionState {
             Err(Rejection::Client(reason)) => return out(Output::Close(reason)),
         }
         if let Some(time) = self.rate.take(now) {
+            // A client that always has input queued starves the timer, but still needs keepalives.
+            self.tick(now, out);
             out(Output::Wait(time));
         }
     }
@@ -405,6 +407,17 @@ mod tests {
         assert_eq!(reassured, [15, 30, 45]);
         seen.retain(|(_, output)| !matches!(output, Output::Send(_)));
         assert_eq!(seen, [(20, Output::Ping), (60, Output::Close(CloseReason::Idle))]);
+    }
+
+    #[test]
+    fn throttled_client_receives_keepalives_without_ticks() {
+        let (start, mut seen) = (Instant::now(), Vec::new());
+        let mut connection = ConnectionState::new(WRITER, None, start);
+        let edit = Message::Update(LETTER).encode().into();
+        while !matches!(seen.last(), Some(Output::Wait(_))) {
+            connection.on_binary(&edit, start + REASSURE_EVERY, &mut |output| seen.push(output));
+        }
+        assert!(seen.contains(&Output::Send(keepalive_message())));
     }
 
     #[test]

@@ -10,8 +10,8 @@
 use std::io;
 use std::net::IpAddr;
 use std::pin::Pin;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock, Weak};
 use std::task::{Context, Poll, ready};
 
 use futures_util::future::{BoxFuture, FutureExt};
@@ -24,6 +24,7 @@ use shared::limits::{
 use tokio::sync::watch;
 
 use super::admission::Ticket;
+use super::direct::SharedSocket;
 use crate::auth::{AccessRole, Authorization, Claims, Holder, PermitPool, PoolPermit};
 use crate::runtime::outbox::CloseReason;
 
@@ -56,6 +57,8 @@ pub(super) fn limit_violation(error: &io::Error) -> Option<CloseReason> {
 #[derive(Debug)]
 pub struct InboundLimiter {
     ticket: Ticket,
+    /// The connection's socket, which the WebSocket library does not expose.
+    pub(super) socket: OnceLock<Weak<Mutex<SharedSocket>>>,
     peer: IpAddr,
     /// The client address that a proxy reported for the last request.
     behind: Mutex<Option<IpAddr>>,
@@ -99,6 +102,7 @@ impl InboundLimiter {
         let (handled, stranger_until) = (AtomicU64::new(NO_MESSAGES), AtomicU64::new(u64::MAX));
         InboundLimiter {
             ticket,
+            socket: OnceLock::new(),
             peer,
             behind,
             places,

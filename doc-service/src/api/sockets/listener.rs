@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use axum::Router;
+use hyper::service::{Service, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use rustidocs_runtime::net::{TcpListener, TcpStream};
@@ -90,15 +91,17 @@ async fn serve_connection(
         Ok(socket) => socket,
         Err(error) => return tracing::debug!(%error, "TLS handshake with a client failed"),
     };
-    let router = router.layer(axum::Extension(incoming.clone()));
+    // A layer would copy every route for each connection.
+    let router = TowerToHyperService::new(router);
+    let service = service_fn(|mut request: hyper::Request<hyper::body::Incoming>| {
+        request.extensions_mut().insert(incoming.clone());
+        router.call(request)
+    });
     let served = hyper::server::conn::http1::Builder::new()
         .timer(TokioTimer::new())
         .header_read_timeout(HEAD_DEADLINE)
         .max_buf_size(HTTP_HEAD_BYTES_MAX)
-        .serve_connection(
-            TokioIo::new(LingeringSocket::new(socket, incoming.clone())),
-            TowerToHyperService::new(router),
-        )
+        .serve_connection(TokioIo::new(LingeringSocket::new(socket, incoming.clone())), service)
         .with_upgrades()
         .await;
     if let Err(error) = served {

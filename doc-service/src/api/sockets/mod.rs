@@ -2,6 +2,7 @@
 //!
 //! # Layout
 //!
+//! - `direct`: writes from a room straight to a socket.
 //! - [`listener`]: accepts sockets and serves HTTP with timeouts. [`incoming`]: limits incoming bytes.
 //!   `linger`: closes sockets. [`certificate`]: TLS.
 //! - [`admission`]: connection slots, and limits for unauthenticated clients.
@@ -15,6 +16,7 @@
 pub mod admission;
 pub mod certificate;
 pub mod connection;
+mod direct;
 pub mod heartbeat;
 pub mod hocuspocus;
 mod identity;

@@ -34,6 +34,11 @@ impl Redactor {
         Redactor { service, id, kind: None, shared: None, sent: None }
     }
 
+    /// Returns true if the document is known to need no redaction.
+    pub(super) fn is_unnecessary(&self) -> bool {
+        self.kind == Some(DocumentKind::Text)
+    }
+
     /// Replaces the updates in these frames with one redacted update. Only call this for a read-only client.
     pub(super) async fn redact(&mut self, frames: &mut VecDeque<OutboxFrame>) -> Result<(), CloseReason> {
         let unavailable = |error: CatalogError| CloseReason::ClusterAway(error.to_string());
@@ -41,7 +46,7 @@ impl Redactor {
         if self.kind.is_none() {
             self.kind = Some(self.service.options(&self.id).await.map_err(unavailable)?.kind);
         }
-        if self.kind == Some(DocumentKind::Text) {
+        if self.is_unnecessary() {
             return Ok(());
         }
         frames.retain(|frame| is_sync_reply(frame).is_none());

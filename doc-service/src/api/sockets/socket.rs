@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use axum::extract::ws::{CloseFrame, Message, WebSocket};
 use bytes::Bytes;
-use futures_util::stream::{FuturesUnordered, SplitSink, SplitStream};
+use futures_util::stream::{SplitSink, SplitStream};
 use futures_util::{SinkExt, StreamExt};
 use rustidocs_document::update::{UpdateChunks, UpdateLimits};
 use rustidocs_runtime::task;
@@ -19,6 +19,7 @@ use tokio::sync::watch;
 use tokio_tungstenite::tungstenite;
 
 use super::connection::{ConnectionState, Output, REASSURE_EVERY, TICK_EVERY, keepalive_message};
+use super::direct::{DirectWebSocket, finish_writes};
 use super::heartbeat::HeartbeatMode;
 use super::incoming::{self, InboundLimiter};
 use super::redactor::Redactor;
@@ -26,7 +27,7 @@ use crate::auth::{AccessRole, Authorization};
 use crate::room::chunked_edit::ChunkedEdit;
 use crate::room::registry::Membership;
 use crate::room::{RoomQuery, RoomRequest};
-use crate::runtime::outbox::{CloseReason, Outbox, OutboxFrame, WriterAction};
+use crate::runtime::outbox::{CloseReason, Extras, Outbox, OutboxFrame, WriterAction};
 use crate::service::Service;
 
 /// Timeout for the client's reply to a close frame.
@@ -43,6 +44,8 @@ pub struct ProtocolExtensions {
     pub saved: bool,
     /// `?access=1`: reports the client's access level on connect and whenever it changes.
     pub access: bool,
+    /// `?echo=1`: returns the client's own edits once they are *seen*.
+    pub echo: bool,
     /// `?pulse=1`: heartbeats.
     pub pulse: HeartbeatMode,
 }
@@ -80,13 +83,14 @@ pub async fn serve(
     if wishes.access && sink.send(Message::Binary(access_message(&authorization))).await.is_err() {
         return;
     }
-    let outbox = Outbox::with_counter(incoming.bytes_received());
+    let extras = if wishes.echo { Extras::Echo } else { Extras::None };
+    let outbox = Outbox::with_extras(extras, incoming.bytes_received());
     let id = authorization.document();
     let permit = match service.auth.quotas.acquire(authorization.claims(), None) {
         Ok(permit) => permit,
         Err(reason) => return close_gracefully(sink, stream, came_at, &reason).await,
     };
-    let joined = service.directory.join(id, outbox.clone(), wishes.saved);
+    let joined = Box::pin(service.directory.join(id, outbox.clone(), wishes.saved));
     let joined = wishes.pulse.run_with_heartbeats(&mut sink, pin!(joined)).await;
     let member = match joined {
         Ok(member) => member,
@@ -97,6 +101,8 @@ pub async fn serve(
     service.metrics.connections_total.inc();
     let mut client = ConnectedClient { service, outbox, member, stream, sink };
     let reason = client.run_until_closed(incoming, &authorization, changes, wishes.pulse).await;
+    // Stops direct writes, which must not outlast the client's access.
+    client.outbox.close(CloseReason::GoingAway);
     client.member.leave(Some(permit)).await;
     client.service.metrics.clients.dec();
     match reason {
@@ -134,18 +140,13 @@ impl ConnectedClient {
         pulse: HeartbeatMode,
     ) -> Option<CloseReason> {
         let ConnectedClient { service, outbox, member, stream, sink } = self;
-        let writing = write(service, authorization, outbox, sink, pulse);
-        // With many clients, this task is mostly woken to write. `FuturesUnordered` ensures that the reader
-        // is only polled when its own waker fires. This matters because each read attempt zeroes a whole
-        // buffer, even if no data has arrived.
-        let reading = read(service, incoming, outbox, member, stream, authorization);
-        let mut reading: FuturesUnordered<_> = [reading].into_iter().collect();
         tokio::select! {
             biased;
-            reason = writing => reason,
+            reason = write(service, incoming, authorization, outbox, sink, pulse) => reason,
+            () = finish_writes(incoming) => None,
             denied = authorization.wait_revoked() => Some(denied.into()),
             never = notify_access_changes(outbox, authorization, changes) => match never {},
-            reason = reading.next() => reason.flatten(),
+            reason = read(service, incoming, outbox, member, stream, authorization) => reason,
         }
     }
 
@@ -285,8 +286,9 @@ pub(super) async fn execute(
         match output {
             Output::Room(request) => there(member.request(request).await)?,
             Output::Ask(question) => {
-                authorization.throttle().await;
-                let took = query_room(member, question, outbox).await.ok_or(StopReason::RoomGone)?;
+                Box::pin(authorization.throttle()).await;
+                let took =
+                    Box::pin(query_room(member, question, outbox)).await.ok_or(StopReason::RoomGone)?;
                 connection.on_query_done(took, Instant::now());
             }
             Output::Cut { update, is_answer } => {
@@ -324,6 +326,7 @@ pub fn read_error_reason(error: axum::Error, bytes_max: usize) -> Option<CloseRe
 
 async fn write(
     service: &Arc<Service>,
+    incoming: &InboundLimiter,
     authorization: &Authorization,
     outbox: &Outbox,
     sink: &mut SplitSink<WebSocket, Message>,
@@ -331,12 +334,18 @@ async fn write(
 ) -> Option<CloseReason> {
     let mut redactor = Redactor::new(service.clone(), authorization.document().clone());
     loop {
+        outbox.allow_direct_writes(Arc::new(DirectWebSocket {
+            socket: incoming.socket.get().cloned().unwrap_or_default(),
+            role: (!redactor.is_unnecessary()).then(|| authorization.changes()),
+            metrics: service.metrics.clone(),
+        }));
         let mut frames = match pulse.run_with_heartbeats(sink, pin!(outbox.wait())).await {
             WriterAction::Close(reason) => return Some(reason),
             WriterAction::Frames(frames) => frames,
         };
         if !authorization.permissions().write
-            && let Err(reason) = pulse.run_with_heartbeats(sink, pin!(redactor.redact(&mut frames))).await
+            && let Err(reason) =
+                pulse.run_with_heartbeats(sink, Box::pin(redactor.redact(&mut frames)).as_mut()).await
         {
             return Some(reason);
         }

@@ -96,7 +96,7 @@ pub fn hunks(before: &str, after: &str) -> Vec<Hunk> {
     let head = before[..head].trim_end_matches(|letter: char| !letter.is_whitespace()).len();
     let tail = before[before.len() - tail..].trim_start_matches(|letter: char| !letter.is_whitespace()).len();
     let (mut old, mut new) = (&before[head..before.len() - tail], &after[head..after.len() - tail]);
-    if old.len() + new.len() > DIFF_BYTES_MAX {
+    if old.is_empty() || old.len() + new.len() > DIFF_BYTES_MAX {
         return replacement_hunk(head, old, new).into_iter().collect();
     }
     let (old_words, new_words) = (words(old), words(new));

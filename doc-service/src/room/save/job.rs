@@ -10,9 +10,9 @@ use rustidocs_catalog::set_missing_fields;
 use rustidocs_document::guard::EnginePanic;
 use rustidocs_document::update::Update;
 use rustidocs_document::users::Author;
-use rustidocs_document::{Document, DocumentKind, DocumentOptions, READ_ONLY_CLIENT, text};
+use rustidocs_document::{Document, DocumentKind, DocumentOptions, READ_ONLY_CLIENT};
 use rustidocs_runtime::client::document::{CatchUp, DocumentClient, LogEntry, LogId, StoredState};
-use rustidocs_runtime::client::{Client, ClientError, Command};
+use rustidocs_runtime::client::{ClientError, Command};
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, now_ms, sleep, timeout};
 use rustidocs_sheet::Workbook;
@@ -25,11 +25,11 @@ use super::changes::{self, SnapshotDiff};
 use super::load::{Size, is_edit};
 use super::snapshot::{self, StoredKeys};
 use super::{external_write, lease};
-use crate::store::catalog::{Catalog, CatalogError, Meta, MetaLookup};
-use crate::store::export::{ExportError, LiveWorkbooks, WorkbookState};
-use crate::store::history::HistoryStore;
+use crate::room::Context;
+use crate::store::catalog::{CatalogError, Meta, MetaLookup};
+use crate::store::export::{ExportError, WorkbookState};
 use crate::store::history::archive::TrimmedLog;
-use crate::store::memory::{self, MemoryBudget};
+use crate::store::memory;
 
 /// Maximum attempts per save. An attempt fails on a concurrent write.
 const TRIES: usize = 6;
@@ -44,17 +44,11 @@ const REPLICA_DEADLINE: Duration = Duration::from_secs(5);
 /// The inputs to a save.
 #[derive(Debug)]
 pub struct SaveJob {
-    /// The cluster client.
-    pub client: Client,
-    /// The list of documents.
-    pub catalog: Catalog,
-    /// The source of formula values. `None` if the room has no clients, because opening a replica would keep
+    /// State that all rooms share.
+    pub context: Arc<Context>,
+    /// True if the room has clients. Otherwise no replica is opened for formula values, because it would keep
     /// the room open.
-    pub live_workbooks: Option<Arc<LiveWorkbooks>>,
-    /// The history, if the service has an object store.
-    pub history: Option<Arc<HistoryStore>>,
-    /// The memory budget for document copies.
-    pub memory: Arc<MemoryBudget>,
+    pub has_clients: bool,
     /// The document id.
     pub id: DocumentId,
     /// The options that the room loaded the document with.
@@ -63,8 +57,6 @@ pub struct SaveJob {
     pub weight: usize,
     /// The encoded size of the document's state and log, in bytes.
     pub stored_bytes: usize,
-    /// The name that this service uses when it holds the save lease.
-    pub holder: String,
     /// Id of the last log entry covered by the state that the room most recently wrote or merged.
     pub covers: LogId,
     /// The room is guaranteed to have received all log entries up to this position.
@@ -135,14 +127,15 @@ struct EncodedState {
 }
 
 impl Capture {
-    /// Captures a document's content. The run time is proportional to the document's size in memory.
+    /// Captures a document's content. With the state, the run time is proportional to the document's size in
+    /// memory.
     ///
     /// # Errors
     ///
     /// Fails if the document is corrupt.
-    pub fn from_document(document: &Document, with_state: bool) -> Result<Capture, EnginePanic> {
+    pub fn from_document(document: &mut Document, with_state: bool) -> Result<Capture, EnginePanic> {
         let content = match document.kind() {
-            DocumentKind::Text => Content::Text(text::plain_text(document)?),
+            DocumentKind::Text => Content::Text(document.cached_plain_text()?),
             DocumentKind::Sheet => Content::Sheet(Box::new(Workbook::read(document)?)),
         };
         let encode = || {
@@ -208,9 +201,14 @@ impl SaveJob {
 
     async fn attempt(&mut self) -> Result<SaveOutcome, SaveAbort> {
         // Read the keys before the log, so that the room receives every edit that the keys reflect.
-        let (stored, lease) =
-            StoredKeys::read(&self.client, &self.id, lease::acquire(&self.id, &self.holder)).await?;
-        let has_lease = lease::is_held(&lease, &self.holder);
+        let log = DocumentClient::new(&self.context.client, &self.id);
+        let mut reads = lease::acquire(&self.id, &self.context.holder);
+        // Most saves only need the latest entries, which they read in the same round trip.
+        let reads_tail = self.state == StateRequirement::None && self.covers <= self.position;
+        reads.extend(reads_tail.then(|| log.page_command(self.position)));
+        let (stored, mut replies) = StoredKeys::read(&self.context.client, &self.id, reads).await?;
+        let tail = replies.pop_if(|_| reads_tail).and_then(|page| CatchUp::from_page(page, self.position));
+        let has_lease = lease::is_held(&replies, &self.context.holder);
         let found = stored.metadata();
         match &found {
             MetaLookup::Deleted => return Ok(SaveOutcome::Deleted),
@@ -218,12 +216,12 @@ impl SaveJob {
             _ => {}
         }
         if stored.has_external_write().await? {
-            external_write::ingest(&self.catalog, &self.memory, &self.id).await?;
+            Box::pin(external_write::ingest(&self.context.catalog, &self.context.memory, &self.id)).await?;
             return Err(SaveAbort::Again);
         }
         let with_state =
             self.state == StateRequirement::Urgent || (has_lease && self.state == StateRequirement::Wanted);
-        let mut trimmed = self.catch_up(&stored, with_state).await?;
+        let mut trimmed = self.catch_up(&log, &stored, tail, with_state).await?;
         if self.request(SaveRequest::HasUnlogged).await? {
             self.doubts_log = true;
         }
@@ -236,6 +234,7 @@ impl SaveJob {
             return Ok(SaveOutcome::ByAnother);
         }
         let permit = self
+            .context
             .memory
             .reserve_copy(if with_state || self.options.kind == DocumentKind::Sheet {
                 self.weight
@@ -248,7 +247,7 @@ impl SaveJob {
         let (mut commands, differs) = self.snapshot_commands(&stored, content, with_state).await?;
         let (mut size, mut is_upload_due) = (None, false);
         if let Some(state) = state {
-            if let Some(history) = &self.history {
+            if let Some(history) = &self.context.history {
                 let (keep, is_due) =
                     history.archive_commands(&self.id, &trimmed, self.position, &state.update);
                 commands.extend(keep);
@@ -267,7 +266,10 @@ impl SaveJob {
         let (meta, is_new) = match found {
             MetaLookup::Document(meta) if meta.created > 0 => (meta, false),
             // Create the metadata for an implicitly created document.
-            _ => (Meta { kind: self.options.kind, ..self.catalog.implicit_meta(&self.id).await? }, true),
+            _ => (
+                Meta { kind: self.options.kind, ..self.context.catalog.implicit_meta(&self.id).await? },
+                true,
+            ),
         };
         if is_new {
             commands.extend(set_missing_fields(&meta));
@@ -278,20 +280,27 @@ impl SaveJob {
         }
         commands.extend(match (has_lease, self.is_last) {
             (false, _) => None,
-            (true, false) => Some(lease::renew(&self.id, &self.holder)),
+            (true, false) => Some(lease::renew(&self.id, &self.context.holder)),
             (true, true) => Some(lease::release(&self.id)),
         });
-        if !stored.replace(&self.client, commands).await? {
+        if !stored.replace(&self.context.client, commands).await? {
             // Another service has saved, another client has written the text, or the title has changed.
             return Err(SaveAbort::Again);
         }
-        if is_modified {
-            ChangeTopic::List(&meta.workspace).publish(&self.client);
+        if is_modified && self.is_last {
+            // The service may be about to exit.
+            ChangeTopic::List(&meta.workspace).publish(&self.context.client);
+        } else if is_modified {
+            self.context.list_changes.announce(&self.context.client, &meta.workspace);
         }
         if is_new {
-            self.catalog.webhooks.notify_created(&meta).await;
+            self.context.catalog.webhooks.notify_created(&meta).await;
         }
-        self.history.iter().filter(|_| is_upload_due).for_each(|history| history.schedule_upload(&self.id));
+        self.context
+            .history
+            .iter()
+            .filter(|_| is_upload_due)
+            .for_each(|history| history.schedule_upload(&self.id));
         if with_state {
             self.covers = self.position;
         }
@@ -300,12 +309,18 @@ impl SaveJob {
 
     /// Sends the room any stored state and log entries that it may be missing. Returns the data that a new
     /// state would replace.
-    async fn catch_up(&mut self, stored: &StoredKeys, with_state: bool) -> Result<TrimmedLog, SaveAbort> {
-        let log = DocumentClient::new(&self.client, &self.id);
+    async fn catch_up(
+        &mut self,
+        log: &DocumentClient,
+        stored: &StoredKeys,
+        tail: Option<CatchUp>,
+        with_state: bool,
+    ) -> Result<TrimmedLog, SaveAbort> {
         let covers = stored.state_position().unwrap_or(LogId::START);
         // Reread the entries to be trimmed. After a failover, new entries may have ids below the read
         // position.
         let mut content = match (with_state, covers == self.covers) {
+            (false, true) if let Some(tail) = tail => tail,
             (false, true) => log.read_log_since(self.position).await?,
             (true, true) => log.read_log_since(covers).await?,
             // A state written by another service may contain edits that were lost from the log or never
@@ -314,7 +329,7 @@ impl SaveJob {
         };
         if with_state && content.position == covers {
             // The new state's header must differ from the old one's.
-            self.client.call(log.log_command(&[0, 0]).idempotent()).await?;
+            self.context.client.call(log.log_command(&[0, 0]).idempotent()).await?;
             let again = log.read_log_since(covers).await?;
             content = CatchUp { state: again.state.or(content.state), ..again };
         }
@@ -331,7 +346,7 @@ impl SaveJob {
         }
         self.position = content.position;
         let (progress, entries) = (stored.history_end(), content.entries);
-        let begins = with_state && self.history.is_some() && progress.is_none();
+        let begins = with_state && self.context.history.is_some() && progress.is_none();
         let old_state = if begins { log.load_state().await?.map(|state| state.update) } else { None };
         Ok(TrimmedLog { from: covers, progress, old_state, entries, has_unlogged: false })
     }
@@ -381,7 +396,7 @@ impl SaveJob {
     async fn csv(&self, captured: Workbook) -> Result<Result<String, ExportError>, task::JoinError> {
         let (needs_values, captured) =
             task::spawn_blocking(move || (has_formulas(&captured), captured)).await?;
-        let live = if needs_values {
+        let live = if needs_values && self.has_clients {
             timeout(REPLICA_DEADLINE, self.replica_state()).await.ok().flatten()
         } else {
             None
@@ -392,7 +407,7 @@ impl SaveJob {
     async fn replica_state(&self) -> Option<WorkbookState> {
         for pause_ms in REPLICA_PAUSES_MS {
             sleep(Duration::from_millis(pause_ms)).await;
-            let (revision, state) = self.live_workbooks.as_ref()?.state(&self.id).await?;
+            let (revision, state) = self.context.live_workbooks.state(&self.id).await?;
             if revision == self.request(SaveRequest::Revision).await.ok()?? {
                 return Some(state);
             }
@@ -404,7 +419,7 @@ impl SaveJob {
     /// with the state's size.
     async fn state_commands(&self, state: EncodedState) -> Result<(Vec<Command>, Size), SaveAbort> {
         let (id, kind, covers) = (self.id.clone(), self.options.kind, self.position);
-        let log = DocumentClient::new(&self.client, &self.id);
+        let log = DocumentClient::new(&self.context.client, &self.id);
         let writing = memory::run_or_offload(self.weight, move || {
             let EncodedState { update, known, waiting, least_weight } = state;
             let (weight, _) = Update::measure(&update).ok()?;
@@ -430,7 +445,7 @@ impl SaveJob {
         let now = now_ms();
         // Add the document to the list first. Entries for nonexistent documents are skipped, whereas a saved
         // document with no entry could not be found.
-        match self.catalog.mark_modified(meta, now).await {
+        match self.context.catalog.mark_modified(meta, now).await {
             // Another client has stored unrelated data under the list's key. This must not prevent saving.
             Err(CatalogError::Cluster(ClientError::Server(error))) => {
                 tracing::error!(

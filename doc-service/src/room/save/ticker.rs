@@ -1,8 +1,9 @@
 //! Decides when a changed document is saved.
 
-use rustidocs_runtime::time::{Duration, Instant};
+use std::sync::Arc;
 
-use crate::runtime::ticker::TickOrigin;
+use parking_lot::Mutex;
+use rustidocs_runtime::time::{Duration, Instant};
 
 /// Cooldown after a save, as a multiple of the time the save took, capped at [`PAUSE_MAX`]. As a result,
 /// documents that are slow to save are saved less often.
@@ -12,11 +13,44 @@ const PAUSE_PER_SAVE: u32 = 4;
 /// cluster.
 const PAUSE_MAX: Duration = Duration::from_secs(10);
 
+/// Number of times per save interval at which saves can start.
+const SLOTS: usize = 30;
+
+/// Number of saves that share a time slot, and so their round trips, before other slots are considered.
+const BATCH_SAVES: u32 = 16;
+
+/// Spreads the saves of all documents over the save interval, so that they do not delay keystrokes.
+#[derive(Debug)]
+pub struct SaveSchedule {
+    every: Duration,
+    origin: Instant,
+    /// A ring of the upcoming time slots, each with its number and its count of saves.
+    slots: Mutex<[(u64, u32); SLOTS]>,
+}
+
+impl SaveSchedule {
+    /// Creates a schedule with the given maximum delay between a change and its save.
+    pub fn new(every: Duration, origin: Instant) -> SaveSchedule {
+        SaveSchedule { every, origin, slots: Mutex::new([(0, 0); SLOTS]) }
+    }
+
+    /// Reserves the latest of the least busy time slots within one interval from now.
+    fn reserve(&self, now: Instant) -> Instant {
+        let step = u64::try_from(self.every.as_micros() / SLOTS as u128).unwrap_or(u64::MAX).max(1);
+        let current = now.saturating_duration_since(self.origin).as_micros() as u64 / step;
+        let (mut slots, index) = (self.slots.lock(), |slot: u64| (slot % SLOTS as u64) as usize);
+        let saves = |slot| if slots[index(slot)].0 == slot { slots[index(slot)].1 } else { 0 };
+        let upcoming = (current + 1..=current + SLOTS as u64).rev().map(|slot| (slot, saves(slot)));
+        let (slot, saves) = upcoming.min_by_key(|(_, saves)| saves / BATCH_SAVES).unwrap_or_default();
+        slots[index(slot)] = (slot, saves + 1);
+        self.origin + Duration::from_micros(slot.saturating_mul(step))
+    }
+}
+
 /// A document's save timer.
 #[derive(Debug)]
 pub struct Ticker {
-    every: Duration,
-    beat: TickOrigin,
+    schedule: Arc<SaveSchedule>,
     /// The time at which the next save is due, or `None` if there are no unsaved changes.
     due_at: Option<Instant>,
     started_at: Option<Instant>,
@@ -24,14 +58,14 @@ pub struct Ticker {
 }
 
 impl Ticker {
-    /// Creates a timer with the given maximum delay between a change and the next save.
-    pub fn new(every: Duration, beat: TickOrigin) -> Ticker {
-        Ticker { every, beat, due_at: None, started_at: None, not_before: beat.0 }
+    /// Creates a timer with no save pending.
+    pub fn new(schedule: Arc<SaveSchedule>) -> Ticker {
+        Ticker { due_at: None, started_at: None, not_before: schedule.origin, schedule }
     }
 
     /// Records a document change.
     pub fn mark_dirty(&mut self, now: Instant) {
-        self.due_at.get_or_insert_with(|| self.beat.aligned_deadline(now, self.every));
+        self.due_at.get_or_insert_with(|| self.schedule.reserve(now));
     }
 
     /// Requests a save as soon as the cooldown is over.
@@ -75,8 +109,8 @@ impl Ticker {
     /// Records that a save failed, or that another service has the lease. The changes are still unsaved.
     pub fn record_failure(&mut self, now: Instant) {
         self.started_at = None;
-        self.due_at = Some(now + self.every);
-        self.not_before = now + self.every.min(PAUSE_MAX);
+        self.due_at = Some(now + self.schedule.every);
+        self.not_before = now + self.schedule.every.min(PAUSE_MAX);
     }
 }
 
@@ -91,9 +125,21 @@ mod tests {
     }
 
     #[test]
+    fn simultaneous_changes_are_saved_in_batches_within_the_interval() {
+        let start = Instant::now();
+        let schedule = SaveSchedule::new(EVERY, start);
+        for now in [start, at(start, 10_050)] {
+            let mut times: Vec<_> = (0..900).map(|_| schedule.reserve(now)).collect();
+            times.sort();
+            assert!(times.iter().all(|time| now < *time && *time <= now + EVERY));
+            assert!(times.chunk_by(|a, b| a == b).all(|batch| (16..=32).contains(&batch.len())));
+        }
+    }
+
+    #[test]
     fn later_changes_do_not_reset_save_timer() {
         let start = Instant::now();
-        let mut ticker = Ticker::new(EVERY, TickOrigin(start));
+        let mut ticker = Ticker::new(Arc::new(SaveSchedule::new(EVERY, start)));
         assert!(!ticker.start(at(start, 10_000)), "no save should start without a change");
         ticker.mark_dirty(at(start, 10_000));
         ticker.mark_dirty(at(start, 12_900));
@@ -105,7 +151,7 @@ mod tests {
     #[test]
     fn changes_during_a_save_are_included_in_the_next_save() {
         let start = Instant::now();
-        let mut ticker = Ticker::new(EVERY, TickOrigin(start));
+        let mut ticker = Ticker::new(Arc::new(SaveSchedule::new(EVERY, start)));
         ticker.mark_dirty(start);
         assert!(ticker.start(at(start, 3_000)));
         ticker.mark_dirty(at(start, 3_010));
@@ -116,7 +162,7 @@ mod tests {
     #[test]
     fn slow_saves_back_off_and_failed_saves_are_retried() {
         let start = Instant::now();
-        let mut ticker = Ticker::new(EVERY, TickOrigin(start));
+        let mut ticker = Ticker::new(Arc::new(SaveSchedule::new(EVERY, start)));
         ticker.mark_dirty(start);
         assert!(ticker.start(at(start, 3_000)));
         ticker.mark_dirty(at(start, 3_000));
@@ -131,7 +177,7 @@ mod tests {
     #[test]
     fn save_cooldown_is_capped_after_waiting_for_the_cluster() {
         let start = Instant::now();
-        let mut ticker = Ticker::new(EVERY, TickOrigin(start));
+        let mut ticker = Ticker::new(Arc::new(SaveSchedule::new(EVERY, start)));
         ticker.mark_dirty(start);
         assert!(ticker.start(at(start, 3_000)));
         ticker.mark_dirty(at(start, 3_000));

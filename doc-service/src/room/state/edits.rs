@@ -59,6 +59,7 @@ impl Room {
                 if edit.update != NOTHING {
                     self.record_applied(&edit.update);
                 }
+                self.in_flight.publish(edit.update.clone(), Some(from), now);
                 self.publish(from, edit.update, edit.saves, now, out);
             }
             Err(bad) => self.reject(from, &bad, out),
@@ -127,11 +128,12 @@ impl Room {
         now: Instant,
         out: &mut Effects,
     ) {
-        if let Some(news) = news.map(Bytes::from) {
-            self.record_applied(&news);
-            self.publish(from, news, saves, now, out);
-        } else if self.participants.get_mut(from).is_some_and(|author| author.wants_saved) {
-            self.publish(from, Bytes::from_static(NOTHING), saves, now, out);
+        let wants_saved = self.participants.get_mut(from).is_some_and(|author| author.wants_saved);
+        let news = news.map(Bytes::from).inspect(|news| self.record_applied(news));
+        if let Some(update) = news.or(wants_saved.then_some(Bytes::from_static(NOTHING))) {
+            // The update may include other clients' pending edits, so the sender needs it too.
+            self.in_flight.publish(update.clone(), None, now);
+            self.publish(from, update, saves, now, out);
         }
     }
 
@@ -144,7 +146,6 @@ impl Room {
         out: &mut Effects,
     ) {
         self.metrics.edits_received_total.inc();
-        self.in_flight.publish(update.clone(), now);
         if let Some(author) = self.participants.get_mut(from).filter(|author| author.wants_saved) {
             self.in_flight.register_save_waiter(from, saves, author.applied_edits(), now);
         }

@@ -2,8 +2,8 @@
 //! messages and publications. It does not own a socket, task or clock.
 //!
 //! A client's edit is applied before it is published, so a malicious edit is rejected before it reaches other
-//! clients. Once the edit is echoed on the channel, it counts as *seen*, and the room relays it to all
-//! clients, including its author. Remote edits are applied and relayed as they arrive on the channel. All
+//! clients. Once the edit is echoed on the channel, it counts as *seen*, and the room relays it to the
+//! other clients. Remote edits are applied and relayed as they arrive on the channel. All
 //! edits are merged, so duplicates are harmless.
 //!
 //! An edit can only be validated once its dependencies are available, so the room never relays an edit with
@@ -33,7 +33,7 @@ use shared::protocol::{Message, StateVector};
 
 use super::authorship::Authorship;
 use super::in_flight::{InFlightEdits, PublicationNumber};
-use super::participants::{Claim, ParticipantId, Participants};
+use super::participants::{Broadcast, Claim, ParticipantId, Participants};
 use super::presence::{AwarenessOutcome, RoomPresence};
 use super::request::{NOTHING, RoomQuery, RoomRequest, StatelessMessage};
 use super::size::DocumentSize;
@@ -243,18 +243,24 @@ impl Room {
         let mut changed_clients = BTreeSet::new();
         for payload in messages {
             match Message::decode(payload) {
-                Ok(Message::Update(update)) => match self.on_channel_update(payload, update, now, out) {
-                    Relay::Unchanged => relay.push(payload.clone()),
-                    Relay::Instead(other) => {
-                        relay.push(encode_with_author(&other, split_author(payload).1).into())
-                    }
-                    Relay::Nothing => {}
-                },
-                Ok(Message::SyncStep2(update)) => match self.on_channel_update(payload, update, now, out) {
-                    Relay::Unchanged => relay.push(encode_message(&Message::Update(update))),
-                    Relay::Instead(instead) => relay.push(encode_message(&Message::Update(&instead))),
-                    Relay::Nothing => {}
-                },
+                Ok(ref message @ (Message::Update(update) | Message::SyncStep2(update))) => {
+                    let own = self.in_flight.mark_seen(update);
+                    let outcome = match own {
+                        Some(edit) => {
+                            self.metrics.seen.observe(now.saturating_duration_since(edit.at));
+                            Relay::Unchanged
+                        }
+                        None => self.on_remote_update(payload, update, out),
+                    };
+                    let message = match outcome {
+                        Relay::Nothing => continue,
+                        Relay::Unchanged if update == NOTHING => continue,
+                        Relay::Unchanged if matches!(message, Message::Update(_)) => payload.clone(),
+                        Relay::Unchanged => encode_message(&Message::Update(update)),
+                        Relay::Instead(other) => encode_with_author(&other, split_author(payload).1).into(),
+                    };
+                    relay.push(Broadcast { message, sender: own.and_then(|edit| edit.sender) });
+                }
                 Ok(Message::Awareness(update)) => {
                     match self.presence.apply_remote(update, self.elapsed_ms(now)) {
                         Ok(clients) => changed_clients.extend(clients),
@@ -274,22 +280,23 @@ impl Room {
                 Ok(Message::Stateless { .. }) | Err(_) => _ = self.metrics.bad_messages_total.inc(),
             }
         }
-        self.participants.send_all(&relay);
+        // Relay only each client's last caret position in a batch.
+        let clients: Vec<ClientId> = changed_clients.into_iter().collect();
+        let awareness = (!clients.is_empty()).then(|| Broadcast {
+            message: encode_message(&Message::Awareness(&self.presence.encode_clients(&clients))),
+            sender: self.presence.common_sender(&clients),
+        });
+        self.participants.broadcast(&relay, awareness.as_ref());
         self.participants.send_stateless(&stateless);
-        if !changed_clients.is_empty() {
-            // Relay only each client's last caret position in a batch.
-            let clients: Vec<ClientId> = changed_clients.into_iter().collect();
-            self.participants.broadcast_awareness(&self.presence.encode_clients(&clients).into());
-        }
     }
 
     /// Applies log entries in order. Any entry that is new to the document was missed on the channel. The
     /// echoes of the room's own edits may have been missed too.
-    pub fn read(&mut self, entries: &[LogEntry], now: Instant, out: &mut Effects) {
+    pub fn read(&mut self, entries: &[LogEntry], out: &mut Effects) {
         let mut relay = Vec::new();
         for LogEntry { update, author, .. } in entries {
             self.unlogged.record_logged(update);
-            if self.in_flight.mark_seen(update, now).is_some() {
+            if self.in_flight.mark_seen(update).is_some() {
                 // Stop waiting for this edit's echo. If the echo still arrives, it is treated as stale.
                 relay.push(encode_with_author(update, author).into());
                 continue;
@@ -426,6 +433,11 @@ impl Room {
         &self.document
     }
 
+    /// Returns the document, for reads that update its caches.
+    pub fn document_mut(&mut self) -> &mut Document {
+        &mut self.document
+    }
+
     /// Returns the clients.
     pub fn participants(&self) -> &Participants {
         &self.participants
@@ -457,18 +469,7 @@ impl Room {
     }
 
     /// Applies an update from the channel, and decides what is relayed. `update` is a slice of `payload`.
-    fn on_channel_update(
-        &mut self,
-        payload: &Bytes,
-        update: &[u8],
-        now: Instant,
-        out: &mut Effects,
-    ) -> Relay {
-        let unchanged = if update == NOTHING { Relay::Nothing } else { Relay::Unchanged };
-        if let Some(took) = self.in_flight.mark_seen(update, now) {
-            self.metrics.seen.observe(took);
-            return unchanged;
-        }
+    fn on_remote_update(&mut self, payload: &Bytes, update: &[u8], out: &mut Effects) -> Relay {
         // Clients either already have the document's edits or will receive them when they are echoed. If an
         // update repeats known edits, possibly with different content, relay only its new part. Otherwise,
         // clients could diverge from the document when two different edits share an id.
@@ -504,7 +505,7 @@ impl Room {
             }
             (ApplyOutcome::New | ApplyOutcome::Known, None) if may_repeat => return Relay::Nothing,
             (ApplyOutcome::New | ApplyOutcome::Known, news) => {
-                (payload.slice_ref(update), news.map_or(unchanged, Relay::Instead))
+                (payload.slice_ref(update), news.map_or(Relay::Unchanged, Relay::Instead))
             }
         };
         self.record_applied(&taken);
@@ -556,5 +557,7 @@ fn encode_message(message: &Message<'_>) -> Bytes {
     message.encode().into()
 }
 
+#[cfg(test)]
+mod relay_tests;
 #[cfg(test)]
 mod tests;

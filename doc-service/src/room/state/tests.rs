@@ -23,12 +23,12 @@ fn room_with_weight(weight: usize) -> (Room, Instant) {
     (Room::new(Document::new(DocumentKind::Text, READ_ONLY_CLIENT), size(weight), Arc::default(), now), now)
 }
 
-fn room() -> (Room, Instant) {
+pub(super) fn room() -> (Room, Instant) {
     room_with_weight(0)
 }
 
 /// Returns a client's queued messages, or an error if its connection is closing.
-async fn messages(outbox: &Outbox) -> Result<Vec<Bytes>, CloseReason> {
+pub(super) async fn messages(outbox: &Outbox) -> Result<Vec<Bytes>, CloseReason> {
     match timeout(Duration::from_secs(5), outbox.wait()).await.expect("timed out waiting for a message") {
         WriterAction::Close(reason) => Err(reason),
         WriterAction::Frames(frames) => Ok(frames
@@ -52,7 +52,7 @@ fn without_author(update: &Bytes) -> Publication {
     Publication { update: update.clone(), author: Bytes::new() }
 }
 
-fn type_text(doc: &Doc, letters: &str) -> ValidatedEdit {
+pub(super) fn type_text(doc: &Doc, letters: &str) -> ValidatedEdit {
     let mut transaction = doc.transact_mut();
     let content = transaction.get_or_insert_text("content");
     content.push(&mut transaction, letters);
@@ -61,7 +61,7 @@ fn type_text(doc: &Doc, letters: &str) -> ValidatedEdit {
     ValidatedEdit { update: update.into(), saves, weight_behind: 0 }
 }
 
-fn channel_message(update: &[u8]) -> Bytes {
+pub(super) fn channel_message(update: &[u8]) -> Bytes {
     encode_message(&Message::Update(update))
 }
 
@@ -81,11 +81,7 @@ async fn edit_is_relayed_to_clients_after_its_pubsub_echo_arrives() {
     assert!(room.take_changed() && !room.take_changed());
     let heard = channel_message(&edit.update);
     room.on_channel_messages(std::slice::from_ref(&heard), now, &mut Effects::default());
-    assert_eq!(
-        messages(&ana).await.unwrap(),
-        std::slice::from_ref(&heard),
-        "the author should also receive the edit"
-    );
+    assert_eq!(ana.bytes(), 0, "the author already has the edit");
     assert_eq!(messages(&ben).await.unwrap(), [heard]);
     assert!(!room.take_changed(), "an echo should not count as a change");
     room.request(author, RoomRequest::Edit(ValidatedEdit::default()), now, &mut out);
@@ -240,7 +236,7 @@ async fn missed_edits_are_read_from_the_log_and_relayed_exactly_once() {
     room.on_channel_messages(&[channel_message(&heard.update)], now, &mut Effects::default());
     messages(&outbox).await.unwrap();
     for _ in 0..2 {
-        room.read(&log(&[heard.update.clone(), missed.update.clone()]), now, &mut Effects::default());
+        room.read(&log(&[heard.update.clone(), missed.update.clone()]), &mut Effects::default());
     }
     assert_eq!(messages(&outbox).await.unwrap(), [channel_message(&missed.update)]);
 }
@@ -257,7 +253,7 @@ async fn local_edit_is_still_relayed_if_its_echo_is_lost() {
     for edit in [&first, &second] {
         room.request(author, RoomRequest::Edit(edit.clone()), now, &mut Effects::default());
     }
-    room.read(&log(std::slice::from_ref(&first.update)), now, &mut Effects::default());
+    room.read(&log(std::slice::from_ref(&first.update)), &mut Effects::default());
     assert_eq!(messages(&ben).await.unwrap(), [channel_message(&first.update)]);
     room.tick(now + Duration::from_secs(29), &mut Effects::default());
     room.tick(now + Duration::from_secs(30), &mut Effects::default());
@@ -343,11 +339,11 @@ async fn edit_missing_from_the_log_is_detected_on_the_next_save() {
     let (mut room, now) = room();
     let (ben, mut out) = (Doc::with_client_id(2), Effects::default());
     let [read_first, logged, unlogged] = ["a", "b", "c"].map(|letter| type_text(&ben, letter).update);
-    room.read(&log(std::slice::from_ref(&read_first)), now, &mut out);
+    room.read(&log(std::slice::from_ref(&read_first)), &mut out);
     room.on_channel_messages(&[channel_message(&read_first), channel_message(&logged)], now, &mut out);
     room.unlogged().begin_save();
     room.on_channel_messages(&[channel_message(&unlogged)], now, &mut out);
-    room.read(&log(&[logged]), now, &mut out);
+    room.read(&log(&[logged]), &mut out);
     assert!(!room.unlogged().has_missing(), "the last update arrived after the log was read");
     room.unlogged().begin_save();
     assert!(room.unlogged().has_missing());
@@ -369,11 +365,11 @@ async fn unloaded_room_serves_the_stored_state() {
 
 #[tokio::test]
 async fn pending_log_entry_does_not_mark_document_as_changed() {
-    let (mut room, now) = room();
+    let (mut room, _) = room();
     let doc = Doc::with_client_id(1);
     type_text(&doc, "lost ");
     let waits = type_text(&doc, "waits").update;
-    room.read(&log(std::slice::from_ref(&waits)), now, &mut Effects::default());
+    room.read(&log(std::slice::from_ref(&waits)), &mut Effects::default());
     assert!(!room.take_changed(), "the document should not be saved repeatedly");
 }
 
@@ -406,11 +402,7 @@ async fn client_that_sends_an_invalid_edit_is_disconnected() {
     assert_eq!(peer.apply(sound), Ok(ApplyOutcome::New));
     assert_eq!((peer.clock(4), room.document().clock(3), room.document().clock(4)), (1, 0, 1));
     room.unlogged().begin_save();
-    room.read(
-        &log(&[type_text(&Doc::with_client_id(1), "abc").update, misfit(4)]),
-        now,
-        &mut Effects::default(),
-    );
+    room.read(&log(&[type_text(&Doc::with_client_id(1), "abc").update, misfit(4)]), &mut Effects::default());
     assert!(room.unlogged().has_missing(), "the replacement should be saved in the state");
 }
 
@@ -588,11 +580,11 @@ async fn too_many_pending_updates_force_a_reload() {
         let doc = Doc::with_client_id(1);
         type_text(&doc, "lost ");
         let waits: Vec<Bytes> = (0..PENDING_UPDATES_MAX).map(|_| type_text(&doc, "x").update).collect();
-        room.read(&log(&waits), now, &mut Effects::default());
+        room.read(&log(&waits), &mut Effects::default());
         assert!(!room.has_overflowed());
         match (is_heard, type_text(&doc, "more").update) {
             (true, more) => room.on_channel_messages(&[channel_message(&more)], now, &mut Effects::default()),
-            (false, more) => room.read(&log(&[more]), now, &mut Effects::default()),
+            (false, more) => room.read(&log(&[more]), &mut Effects::default()),
         }
         assert_eq!((room.has_overflowed(), room.max_tick_delay()), (true, Some(TICK)));
     }

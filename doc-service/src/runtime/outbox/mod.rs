@@ -4,6 +4,9 @@
 //! close reason, without affecting other clients. Only the latest awareness states are queued, so other
 //! users' cursor movements cannot fill the outbox.
 //!
+//! While the client's task has nothing to write, a room can bypass the queue and write straight to the socket
+//! ([`DirectWriter`]), which saves waking that task.
+//!
 //! # Layout
 //!
 //! - [`close`]: reasons to close a connection.
@@ -50,6 +53,14 @@ struct Queue {
     bytes: usize,
     presence: PendingAwareness,
     closed: Option<CloseReason>,
+    /// Only set while the client's task is waiting and has written all earlier frames.
+    direct: Option<Arc<dyn DirectWriter>>,
+}
+
+/// Writes to a client's socket without waiting.
+pub trait DirectWriter: std::fmt::Debug + Send + Sync {
+    /// Sends all of these messages in one write, or sends none and returns false.
+    fn try_send(&self, messages: &[Bytes]) -> bool;
 }
 
 /// Optional channel message types that only some clients support.
@@ -58,9 +69,11 @@ pub enum Extras {
     /// Only y-protocols messages.
     #[default]
     None,
+    /// The client's own edits and awareness updates, once they are *seen* (`?echo=1`).
+    Echo,
     /// Stateless messages, for HocuspocusProvider.
     Stateless,
-    /// Edit authors, for internal clients.
+    /// Echoes and edit authors, for internal clients.
     Authors,
 }
 
@@ -89,11 +102,6 @@ impl Outbox {
     }
 
     /// Creates an empty outbox that uses the given counter of bytes received from the client.
-    pub fn with_counter(received: Arc<AtomicU64>) -> Outbox {
-        Outbox { shared: Arc::new(Shared { received, ..Shared::default() }) }
-    }
-
-    /// Like [`Outbox::with_counter`], for a client that accepts extra messages.
     pub fn with_extras(extras: Extras, received: Arc<AtomicU64>) -> Outbox {
         Outbox { shared: Arc::new(Shared { received, extras, ..Shared::default() }) }
     }
@@ -141,6 +149,18 @@ impl Outbox {
         }
         drop(queue);
         self.shared.filled.notify_one();
+    }
+
+    /// Sends messages directly if nothing is ahead of them. Returns false if the caller must queue them.
+    pub fn try_send(&self, messages: &[Bytes]) -> bool {
+        let queue = self.shared.queue.lock();
+        let is_empty = queue.frames.is_empty() && matches!(queue.presence, PendingAwareness::Nothing);
+        is_empty && queue.closed.is_none() && queue.direct.as_ref().is_some_and(|it| it.try_send(messages))
+    }
+
+    /// Allows direct writes until [`Outbox::wait`] next returns. Call it only after all frames are flushed.
+    pub fn allow_direct_writes(&self, writer: Arc<dyn DirectWriter>) {
+        self.shared.queue.lock().direct = Some(writer);
     }
 
     /// Returns the number of queued bytes.
@@ -204,7 +224,7 @@ impl Outbox {
         if queue.frames.is_empty() {
             return None;
         }
-        queue.bytes = 0;
+        (queue.bytes, queue.direct) = (0, None);
         Some(WriterAction::Frames(std::mem::take(&mut queue.frames)))
     }
 }
@@ -214,7 +234,7 @@ impl Queue {
         if self.closed.is_none() {
             self.closed = Some(reason);
             self.frames = VecDeque::new();
-            self.bytes = 0;
+            (self.bytes, self.direct) = (0, None);
             self.presence = PendingAwareness::default();
         }
     }
@@ -272,6 +292,28 @@ mod tests {
         (0..1_000).for_each(|clock| outbox.push_awareness(&message(clock)));
         let frames = ["edit".into(), message(999)].map(OutboxFrame::Message).into_iter();
         assert_eq!(outbox.take(), Some(WriterAction::Frames(frames.collect())));
+    }
+
+    impl DirectWriter for Mutex<Vec<Bytes>> {
+        fn try_send(&self, messages: &[Bytes]) -> bool {
+            self.lock().extend_from_slice(messages);
+            true
+        }
+    }
+
+    #[test]
+    fn direct_writes_never_overtake_queued_messages() {
+        let (outbox, socket) = (Outbox::new(), Arc::new(Mutex::new(Vec::<Bytes>::new())));
+        outbox.allow_direct_writes(socket.clone());
+        assert!(outbox.try_send(&["first".into()]));
+        outbox.push(&["queued".into()]);
+        assert!(!outbox.try_send(&["behind the queue".into()]));
+        outbox.take().unwrap();
+        assert!(!outbox.try_send(&["while the writer is busy".into()]));
+        outbox.close(CloseReason::GoingAway);
+        outbox.allow_direct_writes(socket.clone());
+        assert!(!outbox.try_send(&["after closing".into()]));
+        assert_eq!(*socket.lock(), ["first"]);
     }
 
     #[test]

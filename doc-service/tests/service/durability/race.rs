@@ -2,14 +2,17 @@
 
 use std::sync::Arc;
 
+use doc_service::room::Context;
 use doc_service::room::save::external_write;
 use doc_service::room::save::job::{Capture, SaveJob, SaveOutcome, SaveRequest, StateRequirement};
+use doc_service::room::save::ticker::SaveSchedule;
 use doc_service::store::catalog::Catalog;
 use doc_service::store::memory::MemoryBudget;
 use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT};
 use rustidocs_runtime::client::document::{LogId, StoredState};
 use rustidocs_runtime::client::{Client, Command};
 use rustidocs_runtime::testing::Cluster;
+use rustidocs_runtime::time::{Duration, Instant};
 use shared::names::DocumentId;
 use tokio::sync::mpsc;
 
@@ -19,18 +22,26 @@ use crate::support::ws::{append_text, new_doc};
 /// Saves a document with its state. `meanwhile` runs when the save first requests the content.
 async fn save(client: &Client, document: &mut Document, meanwhile: impl Future<Output = ()>) {
     let (room, mut asked) = mpsc::channel(1);
-    let mut job = SaveJob {
+    let context = Context {
         live_workbooks: Default::default(),
         client: client.clone(),
         memory: Arc::new(MemoryBudget::new(1 << 30)),
-        id: notes(),
-        options: DocumentKind::Text.into(),
         catalog: Catalog::new(client.clone()),
         history: None,
+        metrics: Arc::default(),
+        holder: "one of two".into(),
+        schedule: Arc::new(SaveSchedule::new(Duration::ZERO, Instant::now())),
+        list_changes: Default::default(),
+        idle_after: Duration::ZERO,
+    };
+    let mut job = SaveJob {
+        context: Arc::new(context),
+        has_clients: false,
+        id: notes(),
+        options: DocumentKind::Text.into(),
         doubts_log: false,
         weight: 0,
         stored_bytes: 0,
-        holder: "one of two".into(),
         covers: LogId::START,
         position: LogId::START,
         state: StateRequirement::Urgent,

@@ -14,14 +14,19 @@ use crate::support::resp::{
 };
 use crate::support::ws::{Ws, append_text, new_doc};
 
+/// Returns enough text to make the next save write the state and trim the log.
+fn page() -> String {
+    "line of text\n".repeat(200)
+}
+
 /// The `room::save::ticker` tests check the timing on a simulated clock.
 #[tokio::test]
 async fn saving_a_modified_document_trims_its_log() {
     let stage = ServiceFixture::rustidocs();
     let mut ana = Ws::join(&stage.address(), "notes").await;
-    ana.type_text("line one\nline two").await;
+    ana.type_text(&page()).await;
     ana.wait_for_echo().await;
-    wait_for_snapshot(&stage.cluster, "notes", "line one\nline two");
+    wait_for_snapshot(&stage.cluster, "notes", &page());
     assert_eq!(log_length(&stage.cluster, "notes"), 0);
     let id: DocumentId = "notes".parse().unwrap();
     let mut wire = connect_to_owner(&stage.cluster, "notes");
@@ -163,7 +168,7 @@ async fn saved_edits_survive_sigkill(cluster: Cluster, save_every: &str) {
         assert_eq!(ana.text(), typed, "round {round}");
         let (client, before) = ana.own_clock();
         for number in 0..100 {
-            ana.type_text(&format!("{round}.{number} ")).await;
+            ana.type_text(&format!("{round}.{number:<100} ")).await;
         }
         let (_, end) = ana.own_clock();
         ana.wait_saved(client, before + (end - before) / 2).await;
@@ -264,7 +269,7 @@ async fn missed_update_is_recovered_before_log_is_trimmed() {
     let added =
         connect_to_owner(&stage.cluster, "notes").call(&[b"XADD", log.as_bytes(), b"*", b"u", &update]);
     assert!(added.as_str().is_some(), "{added}");
-    ana.type_text("more").await;
+    ana.type_text(&format!("more {}", page())).await;
     let mut wire = connect_to_owner(&stage.cluster, "notes");
     wait::until("the snapshot includes both edits", || {
         assert!(
@@ -336,12 +341,12 @@ async fn edits_stay_in_log_until_dependencies_arrive() {
     let mut log = |update: &[u8]| wire.call(&[b"XADD", &b"doc:{notes}:log"[..], b"*", b"u", update]);
     log(&waits);
     for number in 0..3 {
-        ana.type_text(&format!("{number} ")).await;
+        ana.type_text(&format!("{number} {}", page())).await;
         wait_for_snapshot(&stage.cluster, "notes", &ana.text());
     }
     wait::until("the log contains only the pending update", || log_length(&stage.cluster, "notes") == 1);
     log(&lost);
-    ana.type_text("!").await;
+    ana.type_text(&page().repeat(2)).await;
     while !ana.text().contains("late early ") {
         ana.receive().await.unwrap();
     }

@@ -52,7 +52,9 @@ impl Ws {
     /// Returns `None` if the service is down.
     pub(crate) async fn try_with_doc(address: &str, path: &str, doc: Doc) -> Option<Ws> {
         let socket = TcpStream::connect(address).await.ok()?;
-        let (socket, _) = client_async(format!("ws://{address}/ws/{path}"), socket).await.ok()?;
+        let separator = if path.contains('?') { '&' } else { '?' };
+        let (socket, _) =
+            client_async(format!("ws://{address}/ws/{path}{separator}echo=1"), socket).await.ok()?;
         let mut ws = Ws {
             socket,
             doc,

@@ -49,8 +49,8 @@ pub(super) type ClientMessage = (Bytes, oneshot::Sender<()>);
 
 /// A command for the socket writer.
 pub(super) enum SocketMessage {
-    /// Send this message.
-    Frame(Message),
+    /// Send these messages in one write.
+    Frames(Vec<Message>),
     /// Close the WebSocket. The provider reconnects and syncs all its documents.
     Close(CloseReason),
 }
@@ -351,48 +351,52 @@ async fn write(
             WriterAction::Frames(frames) => frames,
         };
         let is_reader = *role.borrow().borrow() < AccessRole::Write;
-        if is_reader && let Err(reason) = redactor.redact(&mut frames).await {
+        if is_reader && let Err(reason) = Box::pin(redactor.redact(&mut frames)).await {
             return Some(reason);
         }
+        let (mut batch, binary) =
+            (Vec::new(), |message: &[u8]| Message::Binary(message::frame(&key, message)));
         for frame in frames {
             let OutboxFrame::Message(message) = frame else {
-                to_socket.send(SocketMessage::Frame(Message::Ping(Bytes::new()))).await.ok()?;
+                batch.push(Message::Ping(Bytes::new()));
                 continue;
             };
             match protocol::Message::decode_unbounded(&message) {
                 Ok(protocol::Message::Access(right)) => {
                     may_write = Access::from_json(right).is_some_and(|right| right.role >= AccessRole::Write);
                     let scope = if may_write { "read-write" } else { "readonly" };
-                    send(&to_socket, &key, &message::encode_with_text(message::AUTHENTICATED, scope)).await?;
+                    batch.push(binary(&message::encode_with_text(message::AUTHENTICATED, scope)));
                 }
                 Ok(protocol::Message::Saved { edits, .. }) => {
                     saved = uncounted.load(Ordering::Relaxed).max(saved);
                     // A read-only client has no edits to acknowledge. It receives this message once all the
                     // content it has is saved.
                     for _ in 0..edits.saturating_sub(saved).max(u64::from(!may_write)) {
-                        send(&to_socket, &key, message::SAVED).await?;
+                        batch.push(binary(message::SAVED));
                     }
                     saved = saved.max(edits);
                 }
                 Ok(protocol::Message::Stateless { sender, .. }) if sender == own_sender => {}
                 Ok(protocol::Message::Stateless { payload, .. }) => {
-                    send(&to_socket, &key, &message::encode_with_text(message::STATELESS, payload)).await?;
+                    batch.push(binary(&message::encode_with_text(message::STATELESS, payload)));
                 }
                 // The provider would interpret this message as a token rejection.
                 Ok(protocol::Message::PermissionDenied(_)) | Err(_) => {}
                 Ok(_) if message.len() > LONG_MESSAGE_BYTES_MIN => {
                     for piece in split_message(message.clone()).await {
-                        send(&to_socket, &key, &piece).await?;
+                        batch.push(binary(&piece));
+                        to_socket.send(SocketMessage::Frames(std::mem::take(&mut batch))).await.ok()?;
                     }
                 }
-                Ok(_) => send(&to_socket, &key, &message).await?,
+                Ok(_) => batch.push(binary(&message)),
             }
         }
+        to_socket.send(SocketMessage::Frames(batch)).await.ok()?;
     }
 }
 
 /// Sends the client a message for this document. Returns `None` if the socket has closed.
 async fn send(to_socket: &mpsc::Sender<SocketMessage>, key: &str, message: &[u8]) -> Option<()> {
     let frame = Message::Binary(message::frame(key, message));
-    to_socket.send(SocketMessage::Frame(frame)).await.ok()
+    to_socket.send(SocketMessage::Frames(vec![frame])).await.ok()
 }

@@ -56,7 +56,7 @@ struct Client {
 pub async fn serve(socket: WebSocket, incoming: Arc<InboundLimiter>, service: Arc<Service>) {
     let came_at = Instant::now();
     let (mut sink, mut stream) = socket.split();
-    // Only one frame is queued here. The rest stay in the documents' bounded outboxes.
+    // Only one batch is queued here. The rest stay in the documents' bounded outboxes.
     let (to_socket, frames) = mpsc::channel(1);
     let metrics = Arc::clone(&service.metrics);
     let mut client =
@@ -89,11 +89,14 @@ async fn write(
 ) -> Option<CloseReason> {
     loop {
         match frames.recv().await? {
-            SocketMessage::Frame(frame) => {
-                if let Message::Binary(message) = &frame {
-                    metrics.sent_bytes_total.inc_by(message.len() as u64);
+            SocketMessage::Frames(frames) => {
+                for frame in frames {
+                    if let Message::Binary(message) = &frame {
+                        metrics.sent_bytes_total.inc_by(message.len() as u64);
+                    }
+                    sink.feed(frame).await.ok()?;
                 }
-                sink.send(frame).await.ok()?;
+                sink.flush().await.ok()?;
             }
             SocketMessage::Close(reason) => return Some(reason),
         }
@@ -166,7 +169,7 @@ impl Client {
                 _ => return Err(CloseReason::BadAddress("no document is open on this connection".into())),
             };
             // If the writer task has exited, the client has disconnected.
-            let _ = self.to_socket.send(SocketMessage::Frame(frame)).await;
+            let _ = self.to_socket.send(SocketMessage::Frames(vec![frame])).await;
         }
         Ok(())
     }
