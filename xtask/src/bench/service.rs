@@ -23,10 +23,9 @@ const HOCUSPOCUS: &str = "xtask/hocuspocus";
 const SERVERS_CORE: &str = "0";
 const LOAD_CORE: &str = "1";
 const START_DEADLINE: Duration = Duration::from_secs(20);
-/// Maximum number of rounds. Each round takes about three minutes.
-const ROUNDS_MAX: usize = 3;
 
 /// Options for the workloads that are described in [`HOW`].
+const TYPISTS: &str = "--clients 2 --typists 1 --per-second 4";
 const BURST: &str = "--burst 10000 --in-flight 100";
 const CROWD: &str = "--clients 200 --per-second 5 --seconds 5";
 /// Hocuspocus saves a document 10 s after the first edit and 2 s after the last edit. Runs that last 8 s or
@@ -34,19 +33,22 @@ const CROWD: &str = "--clients 200 --per-second 5 --seconds 5";
 const LONG_TEXT: &str = "--text 270000 --clients 1 --per-second 2 --seconds 18";
 const MANY_DOCUMENTS: &str = "--documents 200 --clients 1 --per-second 2 --seconds 8";
 const ROOM: &str = "--clients 100 --typists 10 --per-second 5 --seconds 8";
-const IDLE: &str = "--documents 1000 --idle 2000 --seconds 15";
+const IDLE: &str = "--documents 1000 --idle 2000 --seconds 6";
 const COLD_OPEN: &str = "--open 270000 --times 5";
 
 const HOW: &str = "\
-- **Edits:** one client sends 10,000 keystrokes, with at most 100 in flight to itself and a second \
+- **Typists:** each document has one user who types 4 characters per second, and one who watches. The number \
+  of documents grows by a fifth every 3 s, until p99 latency exceeds 100 ms twice in a row. In the second \
+  variant, each keystroke is followed by a cursor update.
+- **Edits:** one client sends 10,000 keystrokes, with at most 100 in flight to a second \
   client.
-- **200 users** each type 5 characters per second in one document for 5 s. Everyone receives every \
+- **200 users** each type 5 characters per second in one document for 5 s. Everyone else receives every \
   keystroke.
 - **Long document:** one user appends 2 characters per second for 18 s.
 - **200 documents:** each user types 2 characters per second for 8 s.
 - **Room of 100:** ten of the users each type 5 characters per second for 8 s.
 - **Open documents:** 1,000 documents are opened on a fresh server, each by one client that pastes 2,000 \
-  characters. Memory is the increase in resident memory. All clients then stay idle for 15 s. The result \
+  characters. Memory is the increase in resident memory. All clients then stay idle for 6 s. The result \
   is our CPU usage as a percentage of one core.
 - **Cold open:** the long document is stored, closed and reopened. The time runs from connecting until \
   the client has received the whole document, and is the median of 5 runs.";
@@ -56,13 +58,14 @@ type Rounds = Vec<[String; 2]>;
 
 /// Runs this benchmark and returns its table.
 pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
-    let rounds = rounds.min(ROUNDS_MAX);
     setup::install_node_packages(&root().join(HOCUSPOCUS))?;
     // The servers and load generator inherit this limit. The default of 1,024 files is too low for 1,000
     // documents.
     let files = getrlimit(Resource::Nofile);
     setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files })
         .map_err(|error| format!("failed to raise the open file limit: {error}"))?;
+    let (typists, with_cursors) = (capacity(rounds, "--cursors 0")?, capacity(rounds, "--cursors 1")?);
+    let counts = DocumentServer::rustidocs()?.count_events()?;
     let idle: Rounds = (0..rounds)
         .map(|_| {
             let ours = DocumentServer::rustidocs()?.run_load_generator(IDLE)?;
@@ -86,7 +89,13 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
     let deliveries = cpu(1e3, "deliveries");
     let letter = cpu(1.0, "keystrokes");
     let share = named("percent_of_core");
+    let typists_row = |what, rounds| {
+        comparison_row(what, rounds, "typists", 0.0, named("sustained"))
+            .map(|row| ReportRow { goal: Goal::AtLeast(4.0), ..row })
+    };
     let rows = vec![
+        typists_row("typists on one core", &typists)?,
+        typists_row("typists with cursors on one core", &with_cursors)?,
         comparison_row("1,000 edits to one document: CPU time", &burst, "ms", 0.2, cpu(1e3, "edits"))?,
         comparison_row("1,000 deliveries with 200 users typing: CPU time", &crowd, "ms", 0.5, deliveries)?,
         comparison_row("keystroke latency with 200 users typing: p99", &crowd, "ms", 0.5, named("p99"))?,
@@ -97,25 +106,28 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
             0.8,
             letter,
         )?,
+        comparison_row("the same, including closing the document", &long_text, "ms", 0.8, |json| {
+            Ok(json_metric(json, "with_closing_ms")? / json_metric(json, "keystrokes")?)
+        })?,
         comparison_row(
             "one keystroke, 200 documents with one user each: CPU time",
             &many,
             "ms",
-            0.6,
+            0.5,
             letter,
         )?,
         comparison_row(
             "1,000 deliveries in a room of 100 with 10 users typing: CPU time",
             &room,
             "ms",
-            0.7,
+            0.6,
             deliveries,
         )?,
         comparison_row(
             "one open document and its connection: memory",
             &idle,
             "KiB",
-            0.8,
+            0.7,
             named("kib_per_document"),
         )?,
         comparison_row(
@@ -134,11 +146,31 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
         "`rustidocs-server --data` (including its node) and Hocuspocus 4 with SQLite run on one core, and \
          the load generator runs on another. CPU time and memory cover all of a server's processes. CPU \
          time is measured from the first edit until 3.5 s after the last, by which point both servers \
-         have stored the documents. Opening and closing are excluded. There are {rounds} alternating \
-         rounds, and all clients must converge after each one.\n\n\
-         {HOW}"
+         have stored the documents. Opening and closing are excluded unless noted. There are {rounds} \
+         alternating rounds, and all clients must converge after each one.\n\n\
+         {HOW}{counts}"
     );
     Ok(vec![ReportSection { title: "Document service vs. Hocuspocus".into(), peer: "Hocuspocus", how, rows }])
+}
+
+/// Finds how many typists each server sustains. Each round uses fresh servers, and starts a little below the
+/// previous result.
+fn capacity(rounds: usize, options: &str) -> Result<Rounds, String> {
+    let mut first = [1_000, 250];
+    let mut ramp = |index: usize, start: fn() -> Result<DocumentServer, String>| loop {
+        let load = format!("{TYPISTS} {options} --seconds 3 --documents 9000 --ramp {}", first[index]);
+        let json = start()?.run_load_generator(&load)?;
+        let sustained = json_metric(&json, "sustained")? as usize;
+        first[index] = if sustained > 0 { sustained * 3 / 4 } else { first[index] / 2 };
+        if first[index] == 0 {
+            return Err(format!("the server cannot sustain any load: {load}"));
+        } else if sustained > 0 {
+            return Ok(json);
+        }
+    };
+    (0..rounds)
+        .map(|_| Ok([ramp(0, DocumentServer::rustidocs)?, ramp(1, DocumentServer::hocuspocus)?]))
+        .collect()
 }
 
 /// Builds the report row for a metric. The goal is the highest acceptable ratio of our result to the
@@ -154,11 +186,12 @@ fn comparison_row(
         .iter()
         .map(|[ours, peer]| Ok((read(ours)?, read(peer)?)))
         .collect::<Result<Vec<_>, String>>()?;
+    let digits = if unit == "typists" { 0 } else { 2 };
     let middle = |figure: fn(&(f64, f64)) -> f64| median(rounds.iter().map(figure).collect());
     Ok(ReportRow {
         what: what.into(),
-        ours: format!("{:.2} {unit}", middle(|round| round.0)),
-        peer: format!("{:.2} {unit}", middle(|round| round.1)),
+        ours: format!("{:.digits$} {unit}", middle(|round| round.0)),
+        peer: format!("{:.digits$} {unit}", middle(|round| round.1)),
         figure: middle(|(ours, peer)| ours / peer),
         goal: Goal::AtMost(most),
     })
@@ -215,6 +248,27 @@ impl DocumentServer {
             thread::sleep(Duration::from_millis(50));
         }
         Ok(server)
+    }
+
+    /// Returns a paragraph with the wake-ups, system calls and allocations per keystroke.
+    fn count_events(&self) -> Result<String, String> {
+        let mut count = Command::new("bash");
+        count.arg(root().join(HOCUSPOCUS).join("count.sh")).args([&self.process.pid().to_string(), "2000"]);
+        let counting = thread::spawn(move || {
+            // Skips opening the documents and saving them for the first time.
+            thread::sleep(Duration::from_secs(5));
+            (count.output().ok().filter(|output| output.status.success()), Instant::now())
+        });
+        let typing_ends = Instant::now() + Duration::from_secs(25);
+        self.run_load_generator(&format!("{TYPISTS} --documents 500 --seconds 25"))?;
+        Ok(match counting.join() {
+            Ok((Some(output), at)) if at <= typing_ends => format!(
+                "\n\nWith 500 typists, a keystroke costs the service and its node {}, including snapshots.",
+                String::from_utf8_lossy(&output.stdout).trim()
+            ),
+            _ => "\n\nWake-ups, system calls and allocations were not counted. This needs perf and root."
+                .into(),
+        })
     }
 
     /// Runs the load generator on new documents, and returns its result.
