@@ -1,8 +1,8 @@
 //! Decodes server replies.
 //!
 //! First, [`BoundaryScanner`] finds the end of the reply. It is non-recursive, limits nesting and size, and
-//! never rereads a byte. Then the complete reply is parsed into slices of the read buffer: directly if it only
-//! contains the most common types, and otherwise by redis-protocol's `decode_range`.
+//! never rereads a byte. Then the complete reply is parsed into slices of the read buffer: directly if it
+//! only contains the most common types, and otherwise by redis-protocol's `decode_range`.
 
 use bytes::{Buf, Bytes, BytesMut};
 use redis_protocol::error::RedisProtocolError;

@@ -21,7 +21,7 @@ const CHUNK_CHARS: usize = if cfg!(test) { 2 } else { 512 };
 const UPDATE_EDITS_MAX: u64 = 4_096;
 
 /// Documents with fewer spans are cheap to read without a cache.
-const SPANS_MIN: usize = if cfg!(test) { 0 } else { 2_000 };
+const SPANS_MIN: usize = if cfg!(test) { 1 } else { 2_000 };
 
 /// Documents with longer spans are not cached, because the ids would add too much to their memory usage.
 const BYTES_PER_SPAN_MAX: usize = 8;

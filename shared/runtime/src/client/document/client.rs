@@ -52,8 +52,8 @@ pub struct CatchUp {
 }
 
 impl CatchUp {
-    /// Parses the reply to [`DocumentClient::page_command`]. Returns `None` if it is invalid or more pages may
-    /// follow. The caller must check that the log has not been trimmed beyond `since`.
+    /// Parses the reply to [`DocumentClient::page_command`]. Returns `None` if it is invalid or more pages
+    /// may follow. The caller must check that the log has not been trimmed beyond `since`.
     pub fn from_page(reply: Value, since: LogId) -> Option<CatchUp> {
         let page = LogPage::from_reply(reply).ok().filter(|page| page.count < LOG_PAGE_ENTRIES)?;
         Some(CatchUp { state: None, entries: page.entries, position: page.last.unwrap_or(since) })

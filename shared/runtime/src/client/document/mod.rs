@@ -2,8 +2,8 @@
 //!
 //! [`DocumentClient::open`] subscribes to the channel before reading the state and log, so no edit is missed.
 //! An edit is one transaction in one round trip: `XADD` to the log and `SPUBLISH` of the same update. Edits
-//! to all documents are sent in batches. Barriers determine when edits are *saved*; each covers up to 20 ms of
-//! edits.
+//! to all documents are sent in batches. Barriers determine when edits are *saved*; each covers up to 20 ms
+//! of edits.
 //!
 //! # Gaps
 //!
