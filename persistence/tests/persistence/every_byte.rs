@@ -3,10 +3,11 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::Instant;
 
-use persistence::{Config, Error, RepairMode, Store, check, repair};
+use persistence::{Config, Error, RepairMode, RewriteStep, check, repair};
 
-use crate::model::{Keyspace, KeyspaceState, on_demand_config, open, slot};
+use crate::model::{KeyspaceState, on_demand_config, open, slot};
 use crate::test_dir::TestDir;
 
 /// The repair mode for [`create_store`], where each number determines its slot.
@@ -27,24 +28,37 @@ struct OutcomeCounts {
 fn create_store() -> (TestDir, Vec<KeyspaceState>) {
     let folder = TestDir::in_memory();
     let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
-    store.start().unwrap();
+    // With background threads, record boundaries would depend on timing, and the last record might only be in
+    // the journal.
+    let (mut writer, mut syncer) = store.drivers().unwrap();
     // The possible states of a truncated log: each written group is one record.
     let mut states = vec![KeyspaceState::new()];
-    let mut write = |store: &Store, keyspace: &Keyspace, numbers: std::ops::Range<u64>| {
+    let mut write = |numbers: std::ops::Range<u64>| {
         for group in numbers.collect::<Vec<_>>().chunks(3) {
-            let adds =
-                group.iter().map(|number| keyspace.add(store, slot((number % 4) as u16), *number).unwrap());
-            let last = adds.last().unwrap().generation;
-            store.wait_durable_blocking(last).unwrap();
+            for number in group {
+                keyspace.add(&store, slot((number % 4) as u16), *number).unwrap();
+            }
+            writer.step().unwrap();
             states.push(keyspace.state());
         }
+        writer.step().unwrap();
+        store.request_sync(store.written());
+        syncer.step(Instant::now()).unwrap();
     };
-    write(&store, &keyspace, 0..30);
-    store.rewrite(0, |slot, dump| keyspace.dump(slot, dump)).unwrap();
-    write(&store, &keyspace, 30..60);
+    write(0..30);
+    let mut rewrite = store.begin_rewrite(0).unwrap();
+    loop {
+        match rewrite.step(&mut |slot, dump| keyspace.dump(slot, dump)).unwrap() {
+            RewriteStep::Working => {}
+            RewriteStep::Waiting => write(0..0),
+            RewriteStep::Done(_) => break,
+        }
+    }
+    drop(rewrite);
+    write(30..60);
     // This rewrite switches to a new incremental file and is then abandoned, leaving two incremental files.
     let mut abandoned = store.begin_rewrite(0).unwrap();
-    write(&store, &keyspace, 60..75);
+    write(60..75);
     let _ = abandoned.step(&mut |slot, dump| keyspace.dump(slot, dump)).unwrap();
     drop(abandoned);
     // The copy looks like a crashed store: the manifest does not record the log's end. Without the journal,
