@@ -138,8 +138,7 @@ impl Stream {
                 // shrink it once it is sealed.
                 block.reserve_full();
             }
-            self.block_bytes += block.memory_bytes();
-            self.blocks.push_back(block);
+            self.push_block(block);
         }
         self.modify_block(self.blocks.len() - 1, |block| block.append(id, fields));
         self.len += 1;
@@ -276,8 +275,7 @@ impl Stream {
                 return Err(DecodeError::Damaged("stream IDs are out of order"));
             }
             stream.len += block.len() as u64;
-            stream.block_bytes += block.memory_bytes();
-            stream.blocks.push_back(block);
+            stream.push_block(block);
         }
         stream.decode_groups(&mut reader)?;
         reader.finish()?;
@@ -297,6 +295,13 @@ impl Stream {
         let result = change(block);
         self.block_bytes = self.block_bytes + block.memory_bytes() - before;
         Some(result)
+    }
+
+    fn push_block(&mut self, block: StreamBlock) {
+        // Most streams never need a second block, and the default capacity of four would double their size.
+        self.blocks.reserve_exact(usize::from(self.blocks.is_empty()));
+        self.block_bytes += block.memory_bytes();
+        self.blocks.push_back(block);
     }
 
     fn drop_block(&mut self, at: usize) {

@@ -197,6 +197,12 @@ fn memory_usage_stays_stable_with_incremental_trimming() {
 }
 
 #[test]
+fn short_stream_reserves_no_space_for_more_blocks() {
+    let bytes = log(1).memory_bytes();
+    assert!(bytes < 300, "{bytes}");
+}
+
+#[test]
 fn next_id_is_monotonic_when_clock_goes_backward() {
     let mut stream = Stream::new();
     assert_eq!(stream.next_id(5), Some(StreamId::new(5, 0)));
