@@ -24,7 +24,7 @@ const UPDATE_EDITS_MAX: u64 = 4_096;
 const SPANS_MIN: usize = if cfg!(test) { 1 } else { 2_000 };
 
 /// Documents with longer spans are not cached, because the ids would add too much to their memory usage.
-const BYTES_PER_SPAN_MAX: usize = 8;
+const BYTES_PER_SPAN_MAX: usize = 20;
 
 #[derive(Debug)]
 pub(super) struct TextCache {
