@@ -170,12 +170,17 @@ async fn print(
         let values = values
             .with_formats(&content.workbook, sheet, 0..usize::MAX)
             .map_err(|error| error.to_string())?;
-        values.paginate(&content.workbook, sheet).map_err(|_| {
+        let pages = values.paginate(&content.workbook, sheet);
+        pages.map(|pages| (pages, values.has_skipped_formats())).map_err(|_| {
             tr("Too many pages. To print part of the sheet, create a range named “Print_Area”.").to_owned()
         })
     };
-    let pages = in_background(make).await??;
-    crate::ui::printing::run(window.upcast_ref(), crate::sheet::print::operation(title, pages), pdf).await
+    let (pages, has_skipped_formats) = in_background(make).await??;
+    crate::ui::printing::run(window.upcast_ref(), crate::sheet::print::operation(title, pages), pdf).await?;
+    if has_skipped_formats {
+        show_message(window, tr("Some conditional formats are too slow to show"), "");
+    }
+    Ok(())
 }
 
 /// Previews the first rows of a text file and lets the user adjust how it is parsed.

@@ -242,7 +242,7 @@ impl EvaluatorClient {
     pub fn status(&self) -> CalcStatus {
         match self.has_computed(self.handed) && self.has_formats(self.format_requests) {
             false => CalcStatus::Running,
-            true if self.values().rules.is_incomplete => CalcStatus::FormatsSkipped,
+            true if self.values().has_skipped_formats() => CalcStatus::FormatsSkipped,
             true => CalcStatus::Done,
         }
     }

@@ -137,6 +137,11 @@ impl RuleEvaluator {
 }
 
 impl Values {
+    /// Returns true if a conditional format was skipped because it exceeded a limit.
+    pub fn has_skipped_formats(&self) -> bool {
+        self.rules.is_incomplete
+    }
+
     /// Returns these values with the conditional formats of some rows. Blocks until they are calculated.
     ///
     /// # Errors
