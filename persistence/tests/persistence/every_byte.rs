@@ -3,9 +3,9 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::Instant;
 
 use persistence::{Config, Error, RepairMode, RewriteStep, check, repair};
+use rustidocs_runtime::time::Instant;
 
 use crate::model::{KeyspaceState, on_demand_config, open, slot};
 use crate::test_dir::TestDir;
