@@ -312,6 +312,10 @@ impl Actor {
                 let _ = reply.send(self.room.participants().len());
             }
             RoomMessage::Reached(reply) => self.paced.push((now, reply)),
+            RoomMessage::CatchUp(reply) => {
+                out.read_log = true;
+                self.paced.push((now, reply));
+            }
             RoomMessage::SnapshotDiffers => self.saving.ticker.expedite(now),
             RoomMessage::Deleted => return Err(RoomExit::Closed(CloseReason::Deleted)),
             RoomMessage::Reload => {

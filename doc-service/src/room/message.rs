@@ -37,6 +37,8 @@ pub enum RoomMessage {
     /// Reply once all earlier messages are handled and the client outboxes are mostly drained. The sender of
     /// a large edit waits for this after each chunk.
     Reached(oneshot::Sender<()>),
+    /// Read the log, and reply once its edits are in the client outboxes.
+    CatchUp(oneshot::Sender<()>),
     /// Another client has changed or removed the readable snapshot.
     SnapshotDiffers,
     /// The document was deleted: close it without saving.

@@ -10,10 +10,11 @@
 //! - [`documents`]: documents and their content. [`team`]: users and permissions.
 //! - [`operations`]: health, metrics, webhooks and the API description.
 //! - [`caller`]: request tokens. [`origin`]: cross-origin requests.
-//! - [`query`]: query parameters. [`error`]: error responses.
+//! - [`query`]: query parameters. [`error`]: error responses. `conditions`: conditional requests.
 
 pub mod caller;
 mod changes;
+mod conditions;
 pub mod documents;
 pub mod error;
 pub mod operations;
@@ -122,6 +123,7 @@ pub fn router(replicas: Arc<Replicas>) -> Router {
         .fallback(websocket::fallback)
         .method_not_allowed_fallback(unsupported_method)
         .layer(middleware::from_fn_with_state(replicas, documents::content::intercept))
+        .layer(middleware::from_fn(conditions::enforce))
         .layer(middleware::from_fn_with_state(service.clone(), origin::check_origin))
         .layer(DefaultBodyLimit::max(HTTP_BODY_BYTES_MAX))
         .layer(middleware::from_fn_with_state(REQUEST_DEADLINE, enforce_timeout))

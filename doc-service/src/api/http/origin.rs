@@ -64,7 +64,7 @@ fn preflight() -> Response {
         (ACCESS_CONTROL_ALLOW_METHODS, "GET, POST, PUT, PATCH, DELETE"),
         (
             ACCESS_CONTROL_ALLOW_HEADERS,
-            "authorization, content-type, if-match, idempotency-key, last-event-id",
+            "authorization, content-type, if-match, if-none-match, idempotency-key, last-event-id",
         ),
         (ACCESS_CONTROL_MAX_AGE, PREFLIGHT_KEPT_S),
     ];

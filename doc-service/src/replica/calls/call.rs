@@ -17,6 +17,7 @@ use shared::limits::IDEMPOTENCY_KEY_BYTES_MAX;
 use utoipa::ToSchema;
 
 use crate::auth::Claims;
+use crate::room::save::three_way::TextConflict;
 use crate::runtime::outbox::CloseReason;
 use crate::store::catalog::CatalogError;
 use crate::store::export::ExportError;
@@ -97,7 +98,14 @@ pub enum WriteOp {
     Rows(Value),
     /// Runs editor commands: a list, or `{"commands": list}`.
     Commands(Value),
-    /// Replaces the content. A sheet can only be specified for CSV and TSV.
+    /// Writes the whole text of a text document.
+    Text {
+        /// The new text.
+        text: String,
+        /// The revision that the client read. Edits made since then are kept.
+        base: Option<u64>,
+    },
+    /// Replaces a spreadsheet, or applies a Yjs update. A sheet can only be specified for CSV and TSV.
     Content(Format, Bytes, Option<String>),
     /// Restores the content of an earlier document state.
     Restore(Bytes),
@@ -153,6 +161,8 @@ pub struct Problem {
     pub message: String,
     /// JSON pointer (RFC 6901) to the invalid part of the request.
     pub pointer: Option<String>,
+    /// The passages that could not be merged.
+    pub conflicts: Vec<TextConflict>,
 }
 
 /// The reason why a request failed, as problem details (RFC 9457).
@@ -160,6 +170,9 @@ pub struct Problem {
 pub struct ProblemDetails {
     /// A machine-readable error code.
     code: &'static str,
+    /// The passages that could not be merged.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    conflicts: Option<Vec<TextConflict>>,
     /// A human-readable message.
     detail: String,
     /// Same as `detail`. Used by the desktop and web apps.
@@ -272,7 +285,7 @@ pub fn locale(name: Option<&str>) -> Result<Locale, Problem> {
 impl Problem {
     /// Creates an error that applies to the whole request.
     pub fn new(status: StatusCode, code: &'static str, message: impl ToString) -> Problem {
-        Problem { status, code, message: message.to_string(), pointer: None }
+        Problem { status, code, message: message.to_string(), pointer: None, conflicts: Vec::new() }
     }
 
     /// 400: the request is invalid.
@@ -317,9 +330,10 @@ impl Problem {
 
     /// Converts the error to its wire format.
     pub fn details(self) -> ProblemDetails {
-        let Problem { status, code, message, pointer } = self;
+        let Problem { status, code, message, pointer, conflicts } = self;
+        let conflicts = (!conflicts.is_empty()).then_some(conflicts);
         let (status, title) = (status.as_u16(), status.canonical_reason().unwrap_or_default());
-        ProblemDetails { code, detail: message.clone(), error: message, pointer, status, title }
+        ProblemDetails { code, conflicts, detail: message.clone(), error: message, pointer, status, title }
     }
 
     /// Sets the JSON pointer to the invalid part of the request, such as `/values`, or `/3` for a list entry.

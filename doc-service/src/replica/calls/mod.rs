@@ -10,13 +10,14 @@
 //! - `queue`: orders the calls for each document.
 //! - [`reads`]: reads and exports. [`excerpts`]: ranges and charts that are embedded in text documents.
 //! - `writer`: publishes writes. `scratch`, `workbook`, `text`: apply them to the scratch copy.
-//! - `receipts`: `Idempotency-Key` and `If-Match` across services. `read_marks`: the text states that clients
-//!   have read.
+//! - `receipts`: `Idempotency-Key` and `If-Match` across services. `bases`: the revisions that clients have
+//!   read.
 //! - [`versions`]: versions and the trash. [`changes`], `sheet_changes`: attribute changes to authors and
 //!   revert them.
 //! - [`comments`]: comment threads. `anchors`: their positions.
 
 mod anchors;
+mod bases;
 pub mod call;
 pub mod changes;
 mod commands;
@@ -24,7 +25,6 @@ pub mod comments;
 pub mod excerpts;
 mod markdown_changes;
 pub(super) mod queue;
-mod read_marks;
 pub mod reads;
 mod receipts;
 pub mod schemas;

@@ -12,9 +12,8 @@ use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot};
 
 use super::call::{ApiTask, CallOptions, ReadOp, WriteOp};
-use super::read_marks::ReadMarks;
 use super::writer::ApiWriter;
-use super::{ApiCall, CallResponse, Problem, reads};
+use super::{ApiCall, CallResponse, Problem, bases, reads};
 use crate::replica::registry::{Registry, ReplicaHandle};
 
 /// Idle timeout for the replica (measured from the last read) and for the scratch copy (measured from the
@@ -124,8 +123,8 @@ impl Worker {
     async fn read(&mut self, options: CallOptions, read: ReadOp) -> Result<CallResponse, Problem> {
         let (service, replica) = (&self.registry.service, self.registry.open(&self.id).await?);
         self.replica = Some((replica.clone(), Instant::now()));
-        let (answer, mark) = reads::from_replica(service, &replica, &options, read).await?;
-        ReadMarks::record(&service.client, &self.id, mark).await;
+        let answer = reads::from_replica(service, &replica, &options, read).await?;
+        bases::record_read(&service.client, &self.id, answer.revision, &answer.body).await;
         Ok(answer)
     }
 

@@ -5,7 +5,6 @@ use axum::http::StatusCode;
 use rustidocs_document::guard::EnginePanic;
 use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT, TextDocument, rich, text};
 use rustidocs_editor::limits::clamp_to_used_range;
-use rustidocs_editor::text::check_plain_text;
 use rustidocs_files::prose::Excerpt;
 use rustidocs_files::{Format, Losses};
 use rustidocs_runtime::task;
@@ -17,11 +16,10 @@ use shared::names::DocumentId;
 use shared::protocol::StateVector;
 
 use super::call::{Body, CallOptions, ReadOp, Rendering, check_revision};
-use super::read_marks::ReadMark;
 use super::schemas::RangeValues;
 use super::scratch::no_cells_error;
 use super::workbook::{name, resolve_range};
-use super::{CallResponse, Problem, anchors, excerpts};
+use super::{CallResponse, Problem, anchors, bases, excerpts};
 use crate::auth::Claims;
 use crate::replica::content::ReplicaContent;
 use crate::replica::registry::{Registry, ReplicaHandle};
@@ -31,7 +29,7 @@ use crate::store::export::WorkbookState;
 
 /// The intermediate result of a read, captured in the replica's task.
 enum CapturedRead {
-    Done(Body, Option<ReadMark>),
+    Done(Body),
     /// A workbook read that is completed on another thread, so that it does not block web clients.
     Workbook(Box<WorkbookState>, ReadOp),
 }
@@ -56,7 +54,8 @@ pub fn choose_format(
     })
 }
 
-/// Exports the current document for a one-off download, without keeping it in memory.
+/// Exports the current document for a one-off download, without keeping it in memory. For a text document
+/// as text or Markdown, also returns the revision.
 ///
 /// # Errors
 ///
@@ -67,7 +66,7 @@ pub async fn download(
     id: &DocumentId,
     format: Format,
     sheet: Option<String>,
-) -> Result<Body, Problem> {
+) -> Result<(Body, Option<u64>), Problem> {
     let service = &registry.service;
     // An open replica has the values that users see, including those of RAND(). But it can lag behind the
     // room.
@@ -79,7 +78,7 @@ pub async fn download(
             CallOptions { budget: claims.holder(), if_match: Some(vec![revision]), ..CallOptions::default() };
         match from_replica(service, &replica, &options, ReadOp::Content(vec![format], sheet.clone())).await {
             Err(problem) if problem.status == StatusCode::PRECONDITION_FAILED => {}
-            result => return Ok(result?.0.body),
+            result => return Ok((result?.body, None)),
         }
     }
     let permit = if format == Format::Text { &service.text_exports } else { &service.exports }
@@ -88,9 +87,17 @@ pub async fn download(
     let exported = service.export(id, move |document| {
         // The thread stays busy even if the client has stopped waiting.
         let _permit = permit;
-        Ok(export_encoded(&document, &[format], sheet.as_deref()))
+        if document.kind == DocumentKind::Text && matches!(format, Format::Text | Format::Markdown) {
+            let text = load_text(&document.update);
+            return Ok(text.and_then(|text| Ok((export_text(&text, format)?, text.revision().ok()))));
+        }
+        Ok(export_encoded(&document, &[format], sheet.as_deref()).map(|body| (body, None)))
     });
-    exported.await?
+    let (body, revision) = exported.await??;
+    if let Some(revision) = revision {
+        bases::record_read(&service.client, id, revision, &body).await;
+    }
+    Ok((body, revision))
 }
 
 /// Exports an encoded document, such as an earlier version, in the first acceptable format.
@@ -114,13 +121,13 @@ pub async fn export(
     exported.await.map_err(Problem::corrupt)?
 }
 
-/// Reads from a replica. For plain text, also returns the merge base for a later `PUT`.
+/// Reads from a replica.
 pub(super) async fn from_replica(
     service: &Service,
     replica: &ReplicaHandle,
     options: &CallOptions,
     read: ReadOp,
-) -> Result<(CallResponse, Option<ReadMark>), Problem> {
+) -> Result<CallResponse, Problem> {
     let is_slow = matches!(&read, ReadOp::Content(formats, _) if !matches!(formats[..], [Format::Text | Format::Markdown, ..]));
     let permit = if is_slow { Some(service.exports.acquire(options.budget.clone()).await?) } else { None };
     let (context, if_match) = (options.input_context(), options.if_match.clone());
@@ -129,13 +136,13 @@ pub(super) async fn from_replica(
         Ok::<_, Problem>((check_revision(revision, if_match.as_deref())?, capture(content, context, read)?))
     });
     match captured.await?? {
-        (revision, CapturedRead::Done(body, mark)) => Ok((CallResponse { revision, body }, mark)),
+        (revision, CapturedRead::Done(body)) => Ok(CallResponse { revision, body }),
         (revision, CapturedRead::Workbook(state, read)) => {
             let body = task::spawn_blocking(move || {
                 let _permit = permit;
                 read_workbook(&state, read)
             });
-            Ok((CallResponse { revision, body: body.await.map_err(Problem::corrupt)?? }, None))
+            Ok(CallResponse { revision, body: body.await.map_err(Problem::corrupt)?? })
         }
     }
 }
@@ -149,15 +156,12 @@ fn capture(
         && choose_format(content.document().kind(), formats, sheet.as_deref())? == Format::Yjs
     {
         let state = content.document().encode_since(&StateVector::new()).map_err(Problem::corrupt)?;
-        return Ok(CapturedRead::Done(Body::Content(Format::Yjs, state, Losses::default()), None));
+        return Ok(CapturedRead::Done(Body::Content(Format::Yjs, state, Losses::default())));
     }
     let state = match (content, &read) {
         (ReplicaContent::Text(text), _) => return read_text(text, read),
         (ReplicaContent::Sheet(session), ReadOp::Conflicts) => {
-            return Ok(CapturedRead::Done(
-                Body::Json(json!(session.document().conflicts(&context.locale))),
-                None,
-            ));
+            return Ok(CapturedRead::Done(Body::Json(json!(session.document().conflicts(&context.locale)))));
         }
         // These operations do not need formula values, so they do not start the evaluator.
         (
@@ -180,11 +184,12 @@ pub(crate) fn export_encoded(
         (format, DocumentKind::Sheet) => {
             export_workbook(&Workbook::from_state(update).map_err(Problem::corrupt)?.into(), format, sheet)
         }
-        (format, DocumentKind::Text) => export_text(
-            &Document::load(DocumentKind::Text, READ_ONLY_CLIENT, update).map_err(Problem::corrupt)?,
-            format,
-        ),
+        (format, DocumentKind::Text) => export_text(&load_text(update)?, format),
     }
+}
+
+fn load_text(update: &[u8]) -> Result<Document, Problem> {
+    Document::load(DocumentKind::Text, READ_ONLY_CLIENT, update).map_err(Problem::corrupt)
 }
 
 fn read_text(text: &TextDocument, read: ReadOp) -> Result<CapturedRead, Problem> {
@@ -196,16 +201,13 @@ fn read_text(text: &TextDocument, read: ReadOp) -> Result<CapturedRead, Problem>
         ReadOp::Quotes(all) => json!(anchors::redact_in_text(text, &all)),
         ReadOp::Content(formats, _) => {
             let body = export_text(text.document(), choose_format(DocumentKind::Text, &formats, None)?)?;
-            let mark = check_plain_text(text)
-                .is_ok()
-                .then(|| ReadMark { read: text.visible().to_string(), written: None });
-            return Ok(CapturedRead::Done(body, mark));
+            return Ok(CapturedRead::Done(body));
         }
         ReadOp::Values(..) | ReadOp::Excerpt(_) | ReadOp::Charts(_) | ReadOp::Chart(..) => {
             return Err(no_cells_error());
         }
     };
-    Ok(CapturedRead::Done(Body::Json(json), None))
+    Ok(CapturedRead::Done(Body::Json(json)))
 }
 
 fn export_text(document: &Document, format: Format) -> Result<Body, Problem> {

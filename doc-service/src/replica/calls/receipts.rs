@@ -7,15 +7,23 @@
 
 use bytes::Bytes;
 use rustidocs_runtime::client::{Client, ClientError, Command};
+use rustidocs_runtime::time::{Duration, Instant, sleep};
 use serde::{Deserialize, Serialize};
 use sha1::{Digest, Sha1};
 use shared::limits::{IDEMPOTENCY_KEPT_SECONDS, IDEMPOTENCY_KEYS_MAX};
 use shared::names::DocumentId;
 use shared::resp::Value;
 
-/// How long a revision claim lasts, in milliseconds. This is long enough for every service instance to
-/// receive the edit.
-const CLAIM_MS: i64 = 10_000;
+use super::Problem;
+
+/// How long a revision claim lasts. This is long enough for every service instance to receive the edit.
+const CLAIM: Duration = Duration::from_secs(10);
+
+/// The revision that is claimed by writes that apply to any revision.
+const ANY_REVISION: u64 = 0;
+
+/// Interval between attempts to claim [`ANY_REVISION`].
+const CLAIM_RETRY: Duration = Duration::from_millis(10);
 
 /// The record of a request.
 #[derive(Debug, Serialize, Deserialize)]
@@ -95,12 +103,39 @@ fn encode_receipt(receipt: &Receipt, update: &[u8]) -> Vec<u8> {
 /// Claims a revision for a conditional write. Returns false if another service has already claimed it for a
 /// write that has not reached this service yet.
 pub(super) async fn claim(client: &Client, id: &DocumentId, revision: u64) -> Result<bool, ClientError> {
-    let claim =
-        Command::new("SET").key(id.revision_key(revision)).arg("claimed").arg("NX").arg("PX").int(CLAIM_MS);
+    let claim = Command::new("SET")
+        .key(id.revision_key(revision))
+        .arg("claimed")
+        .arg("NX")
+        .arg("PX")
+        .int(CLAIM.as_millis() as i64);
     Ok(!client.call(claim).await?.is_null())
 }
 
 /// Releases the claim for a write that changed nothing. If this fails, the claim eventually expires.
 pub(super) async fn release(client: &Client, id: &DocumentId, revision: u64) {
     let _ = client.call(Command::new("DEL").key(id.revision_key(revision)).idempotent()).await;
+}
+
+/// Runs a write of the whole text while no other service runs one. Otherwise Yjs would merge the two by
+/// characters.
+pub(super) async fn exclusively<T>(
+    client: &Client,
+    id: &DocumentId,
+    write: impl Future<Output = Result<T, Problem>>,
+) -> Result<T, Problem> {
+    let (deadline, mut claimed_at) = (Instant::now() + 2 * CLAIM, Instant::now());
+    while !claim(client, id, ANY_REVISION).await? {
+        sleep(CLAIM_RETRY).await;
+        claimed_at = Instant::now();
+        if claimed_at > deadline {
+            return Err(Problem::busy("too many concurrent writes to this document"));
+        }
+    }
+    let result = write.await;
+    // An unconfirmed edit may still arrive, and an expired claim may belong to another service by now.
+    if claimed_at.elapsed() < CLAIM && !result.as_ref().is_err_and(|problem| problem.code == "unconfirmed") {
+        release(client, id, ANY_REVISION).await;
+    }
+    result
 }

@@ -98,6 +98,9 @@ pub struct CommandResults {
 /// The result of replacing the content.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct ReplaceResult {
+    /// True if the text was merged with other edits. The response then has no `ETag`: read the text again.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub merged: Option<bool>,
     /// Spreadsheet content that could not be imported.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub not_kept: Option<Losses>,

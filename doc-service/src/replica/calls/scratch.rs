@@ -111,13 +111,13 @@ impl Scratch {
         }
     }
 
-    /// Applies a write. `is_conditional` is true if the client has seen the current revision. On error, the
-    /// edit may be partially applied to the replica.
+    /// Applies a write. `base` is the text of its base revision, unless that is the current one. On error,
+    /// the edit may be partially applied to the replica.
     pub(super) fn write(
         &mut self,
         mut user: EditorUser,
         write: WriteOp,
-        is_conditional: bool,
+        base: Option<&str>,
     ) -> Result<(Value, PendingEdit), Problem> {
         let mut pending =
             PendingEdit { updates: Vec::new(), bytes: 0, begun_at: Instant::now(), cursor: None };
@@ -132,15 +132,14 @@ impl Scratch {
                 pending.add(vec![self.apply_client_update(&update)?])?;
                 json!({})
             }
-            (WriteOp::Content(Format::Text | Format::Markdown, bytes, _), Scratch::Text(text)) => {
-                text.replace(&bytes, is_conditional, &mut pending)?;
-                json!({})
+            (WriteOp::Text { text, .. }, Scratch::Text(scratch)) => {
+                scratch.write(&text, base, &mut pending)?
             }
             (
                 WriteOp::Content(format @ (Format::Csv | Format::Tsv | Format::Xlsx), file, sheet),
                 Scratch::Workbook(workbook),
             ) => workbook.replace(user, format, &file, sheet.as_deref().unwrap_or_default(), &mut pending)?,
-            (WriteOp::Content(..), _) => {
+            (WriteOp::Content(..) | WriteOp::Text { .. }, _) => {
                 let message = "a text document can only be replaced with text/plain or text/markdown, and a \
                     spreadsheet with CSV, TSV or xlsx";
                 return Err(Problem::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "format", message));

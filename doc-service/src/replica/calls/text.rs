@@ -1,32 +1,26 @@
 //! API writes to text documents.
 
+use axum::http::StatusCode;
 use rustidocs_document::history::restore::restore_update;
 use rustidocs_document::text::{self, normalize_newlines};
 use rustidocs_document::update::parser::Id;
 use rustidocs_document::{Document, DocumentOptions, READ_ONLY_CLIENT, TextDocument, UpdateValidationError};
 use rustidocs_editor::text::{apply_to_text, check_plain_text};
 use rustidocs_runtime::rng;
-use rustidocs_runtime::time::now_ms;
 use serde_json::{Value, json};
 use shared::protocol::StateVector;
 use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
 
-use super::read_marks::{ReadMark, ReadMarks};
-use super::schemas::{CommandResult, CommandResults};
+use super::schemas::{CommandResult, CommandResults, ReplaceResult};
 use super::scratch::PendingEdit;
 use super::{Problem, commands};
-use crate::room::save::changes::SnapshotDiff;
+use crate::room::save::changes::{Hunk, hunks};
 use crate::room::save::external_write;
-use crate::room::save::merge::ExternalWrite;
+use crate::room::save::three_way::{Merged, merge};
 
-/// A scratch copy of a text document. API writes preserve any text that users have typed since the client
-/// read the document.
+/// A scratch copy of a text document.
 pub(super) struct ScratchText {
     pub(super) document: TextDocument,
-    /// The versions of the text that API clients have read. The writer sets this before applying new text.
-    pub(super) seen: ReadMarks,
-    /// The version of the text that the last call exposed to its client. Consumed by the writer.
-    pub(super) mark: Option<ReadMark>,
 }
 
 impl ScratchText {
@@ -37,7 +31,7 @@ impl ScratchText {
     ) -> Result<ScratchText, UpdateValidationError> {
         let document = TextDocument::from_document(Document::load(options, client, state)?)
             .map_err(|_| UpdateValidationError::Engine)?;
-        Ok(ScratchText { document, seen: ReadMarks::default(), mark: None })
+        Ok(ScratchText { document })
     }
 
     pub(super) fn run(&mut self, request: Value, pending: &mut PendingEdit) -> Result<Value, Problem> {
@@ -57,35 +51,30 @@ impl ScratchText {
         Ok(CommandResult { places: Some(outcome.places), ..CommandResult::default() })
     }
 
-    pub(super) fn replace(
+    /// Applies the changes between `base`, which defaults to the current text, and `written`.
+    pub(super) fn write(
         &mut self,
-        bytes: &[u8],
-        is_conditional: bool,
+        written: &str,
+        base: Option<&str>,
         pending: &mut PendingEdit,
-    ) -> Result<(), Problem> {
+    ) -> Result<Value, Problem> {
         check_plain_text(&self.document)?;
-        let written =
-            std::str::from_utf8(bytes).map_err(|_| Problem::invalid("the text is not valid UTF-8"))?;
-        let (current, now_ms) = (self.document.visible().to_string(), now_ms());
-        // The merge requires an initial diff, even if no user has edited the text.
-        let seen = std::mem::take(&mut self.seen);
-        let typed = SnapshotDiff::from_typing(seen.text.as_deref().unwrap_or(&current), &current, now_ms);
-        let is_edited = !typed.hunks.is_empty();
-        let known: Vec<SnapshotDiff> = [typed].into_iter().chain(seen.changes).collect();
-        let changes = if is_conditional { &[][..] } else { &known };
-        let (text, hunks) = ExternalWrite {
-            text: &normalize_newlines(written),
-            current: &current,
-            changes,
-            is_edited,
-            now_ms,
+        let (current, written) = (self.document.visible().to_string(), normalize_newlines(written));
+        let Merged { text, hunks, conflicts } = merge(base.unwrap_or(&current), &current, &written);
+        if !conflicts.is_empty() {
+            let message = "someone else has changed the same text since you read it: read it again and retry";
+            return Err(Problem {
+                conflicts,
+                ..Problem::new(StatusCode::CONFLICT, "edit_conflict", message)
+            });
         }
-        .merge();
-        let update = external_write::update(&mut self.document, &text, &hunks);
-        pending.add(vec![update.ok_or_else(|| Problem::corrupt("failed to edit the text"))?])?;
-        let change = SnapshotDiff { at_ms: now_ms, is_set: true, bytes: text.len(), hunks };
-        self.mark = Some(ReadMark { read: current, written: Some((text, change)) });
-        Ok(())
+        self.apply(&text, &hunks, pending)?;
+        Ok(json!(ReplaceResult { merged: (text != written).then_some(true), not_kept: None }))
+    }
+
+    fn apply(&mut self, text: &str, hunks: &[Hunk], pending: &mut PendingEdit) -> Result<(), Problem> {
+        let update = external_write::update(&mut self.document, text, hunks);
+        pending.add(vec![update.ok_or_else(|| Problem::corrupt("failed to edit the text"))?])
     }
 
     /// Restores plain text by applying a minimal diff, so carets and other users' characters keep their
@@ -99,11 +88,7 @@ impl ScratchText {
         let is_plain = has_plain_content(&earlier)? && has_plain_content(&self.document)?;
         if is_plain {
             let (text, current) = (earlier.visible().to_string(), self.document.visible().to_string());
-            let (text, hunks) =
-                ExternalWrite { text: &text, current: &current, changes: &[], is_edited: false, now_ms: 0 }
-                    .merge();
-            let update = external_write::update(&mut self.document, &text, &hunks);
-            pending.add(vec![update.ok_or_else(|| Problem::corrupt("failed to edit the text"))?])?;
+            self.apply(&text, &hunks(&current, &text), pending)?;
         }
         let document = self.document.document();
         if !is_plain || document.non_text_block_count() + earlier.document().non_text_block_count() > 0 {

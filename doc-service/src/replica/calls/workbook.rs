@@ -105,7 +105,7 @@ impl ScratchWorkbook {
         if format == Format::Xlsx {
             let edit = self.document.replace_with(source.workbook()).map_err(CommandRejection::from)?;
             self.publish(edit, pending)?;
-            return Ok(json!(ReplaceResult { not_kept: Some(losses) }));
+            return Ok(json!(ReplaceResult { merged: None, not_kept: Some(losses) }));
         }
         let (workbook, first) = (source.workbook(), SheetScope::new(source.workbook(), "")?.sheet);
         let (rows, cols) = first.used_extent();
@@ -128,7 +128,7 @@ impl ScratchWorkbook {
         {
             self.run_command(&mut user, operation.on_sheet(sheet), pending)?;
         }
-        Ok(json!(ReplaceResult { not_kept: Some(losses) }))
+        Ok(json!(ReplaceResult { merged: None, not_kept: Some(losses) }))
     }
 
     /// Restores the workbook to `state` as a new edit.

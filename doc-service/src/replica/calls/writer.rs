@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use axum::http::StatusCode;
 use bytes::Bytes;
+use futures_util::FutureExt;
 use rustidocs_document::ApplyOutcome;
 use rustidocs_document::history::schema::VersionReason;
 use rustidocs_document::users::Author;
@@ -21,10 +22,9 @@ use shared::names::DocumentId;
 use shared::protocol::state_vector::ClientId;
 
 use super::call::{Body, CallOptions, WriteOp, check_revision};
-use super::read_marks::ReadMarks;
 use super::receipts::{self, Receipt, Receipts};
 use super::scratch::Scratch;
-use super::{CallResponse, Problem, versions};
+use super::{CallResponse, Problem, bases, versions};
 use crate::replica::presence::Collaborators;
 use crate::replica::registry::Registry;
 use crate::replica::room_connection::{
@@ -116,7 +116,15 @@ impl ApiWriter {
                 self.republish_if_unsaved(&receipt, author, receipts.as_ref()).await?;
                 receipt
             }
-            None => self.write(user, author, write, if_match, digest, receipts.as_ref()).await?,
+            None => {
+                let (is_text, id) = (matches!(write, WriteOp::Text { .. }), self.id.clone());
+                let write = self.write(user, author, write, if_match, digest, receipts.as_ref());
+                if is_text {
+                    receipts::exclusively(&service.client, &id, write).await?
+                } else {
+                    write.await?
+                }
+            }
         };
         Ok(CallResponse { revision: receipt.revision, body: Body::Json(receipt.answer) })
     }
@@ -131,23 +139,32 @@ impl ApiWriter {
         digest: String,
         receipts: Option<&Receipts<'_>>,
     ) -> Result<Receipt, Problem> {
-        let before = check_revision(self.with_scratch(Scratch::revision).await?, if_match.as_deref())?;
-        let is_conditional = if_match.is_some();
-        let (service, id) = (self.registry.service.clone(), self.id.clone());
-        if let (WriteOp::Content(..), Some(text)) = (&write, self.scratch.as_mut().and_then(Scratch::text)) {
-            text.seen = ReadMarks::read(&service.client, &id).await?;
+        let (is_conditional, is_text) = (if_match.is_some(), matches!(write, WriteOp::Text { .. }));
+        if is_conditional || is_text {
+            self.catch_up().await.inspect_err(|_| self.scratch = None)?;
         }
+        let before = check_revision(self.with_scratch(Scratch::revision).await?, if_match.as_deref())?;
+        let (service, id) = (self.registry.service.clone(), self.id.clone());
+        let base = match write {
+            WriteOp::Text { base: Some(base), .. } if base != before => {
+                let message =
+                    "the base revision has expired, or was not read as text: read the document again";
+                let unknown = Problem::new(StatusCode::PRECONDITION_FAILED, "unknown_base", message);
+                Some(bases::find(&service.client, &id, base).await?.ok_or(unknown)?)
+            }
+            _ => None,
+        };
         if is_conditional && !receipts::claim(&service.client, &id, before).await? {
             return Err(Problem::precondition_failed());
         }
         let reason = match write {
-            WriteOp::Content(..) => Some(VersionReason::BeforeImport),
+            WriteOp::Content(..) | WriteOp::Text { base: None, .. } => Some(VersionReason::BeforeImport),
             WriteOp::Restore(_) | WriteOp::Revert(_) => Some(VersionReason::BeforeRestore),
             _ => None,
         };
         let written = async {
             let edit = move |scratch: &mut Scratch| {
-                let (answer, mut pending) = scratch.write(user, write, is_conditional)?;
+                let (answer, mut pending) = scratch.write(user, write, base.as_deref())?;
                 Ok((
                     Receipt { digest, revision: scratch.revision()?, answer, update: pending.update()? },
                     pending.cursor,
@@ -168,9 +185,12 @@ impl ApiWriter {
                 return Err(Problem::new(StatusCode::CONFLICT, "in_progress", message));
             }
             self.show_presence(&author, cursor).await;
+            let text = self.scratch.as_mut().and_then(Scratch::text).filter(|_| is_text);
+            let text = text.map(|text| text.document.visible().to_string());
             self.publish(&receipt, author, receipts).await?;
-            let mark = self.scratch.as_mut().and_then(Scratch::text).and_then(|text| text.mark.take());
-            ReadMarks::record(&service.client, &id, mark).await;
+            if let Some(text) = text {
+                bases::record(&service.client, &id, receipt.revision, &text).await;
+            }
             Ok(receipt)
         };
         let written: Result<Receipt, Problem> = written.await;
@@ -187,6 +207,15 @@ impl ApiWriter {
             receipts::release(&service.client, &id, before).await;
         }
         written
+    }
+
+    /// Applies every edit that is in the log by now, whichever service it came through.
+    async fn catch_up(&mut self) -> Result<(), CloseReason> {
+        let caught_up = self.registry.service.directory.catch_up(&self.id).await;
+        if let Some(events) = self.connection.receive().now_or_never() {
+            self.receive(events).await?;
+        }
+        caught_up.ok_or_else(CloseReason::reloading)
     }
 
     /// Republishes an earlier request's edit, unless it is known to be saved.

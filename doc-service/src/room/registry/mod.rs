@@ -123,6 +123,11 @@ impl RoomRegistry {
         self.call_if_open(id, RoomMessage::Revision).await?
     }
 
+    /// Makes an open document relay all logged edits to its clients. Returns `None` if that fails.
+    pub async fn catch_up(&self, id: &DocumentId) -> Option<()> {
+        self.call_if_open(id, RoomMessage::CatchUp).await
+    }
+
     /// Returns the number of WebSocket clients connected to a document on this service, if the document is
     /// open. Also keeps the document open.
     pub async fn client_count(&self, id: &DocumentId) -> Option<usize> {

@@ -1,6 +1,8 @@
 //! Diffs between a text document's recent snapshots, stored newest first in the list `doc:{ID}:changes`. They
 //! are applied in reverse to the current snapshot to reconstruct the snapshot that a script originally read.
 
+use std::time::Instant;
+
 use rustidocs_runtime::client::Command;
 use rustidocs_runtime::time::Duration;
 use serde::{Deserialize, Serialize};
@@ -23,7 +25,7 @@ const CHANGE_BYTES_MAX: usize = 256 * 1024;
 const DIFF_DEADLINE: Duration = Duration::from_millis(500);
 
 /// Maximum combined input size for a word diff, in bytes. Diffing needs several times that much memory.
-const DIFF_BYTES_MAX: usize = 8 * 1024 * 1024;
+pub(super) const DIFF_BYTES_MAX: usize = 8 * 1024 * 1024;
 
 /// The diff between a snapshot and its predecessor.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -90,6 +92,14 @@ pub fn clear(id: &DocumentId) -> Command {
 
 /// Diffs two strings by word. Within a changed word, a hunk covers only the differing characters.
 pub fn hunks(before: &str, after: &str) -> Vec<Hunk> {
+    hunks_until(before, after, diff_deadline())
+}
+
+pub(super) fn diff_deadline() -> Instant {
+    rustidocs_runtime::time::real_deadline(DIFF_DEADLINE)
+}
+
+pub(super) fn hunks_until(before: &str, after: &str, deadline: Instant) -> Vec<Hunk> {
     // Trim only whole words. Otherwise, inserting "tall " before "team" would be diffed as inserting "all t"
     // inside "team".
     let (head, tail) = common_affixes(before, after);
@@ -101,7 +111,7 @@ pub fn hunks(before: &str, after: &str) -> Vec<Hunk> {
     }
     let (old_words, new_words) = (words(old), words(new));
     let (mut at, mut found) = (head, Vec::new());
-    for operation in diff(&old_words, &new_words) {
+    for operation in diff(&old_words, &new_words, deadline) {
         let bytes = |words: &[&str]| words.iter().map(|word| word.len()).sum();
         let (gone, came);
         (gone, old) = old.split_at(bytes(old_words.get(operation.old_range()).unwrap_or_default()));
@@ -128,10 +138,9 @@ fn words(mut text: &str) -> Vec<&str> {
 
 /// Calls Myers' algorithm directly. Going through `TextDiff` instantiated the algorithm 62 times, which
 /// accounted for 9% of this crate's code size.
-fn diff(old: &[&str], new: &[&str]) -> Vec<DiffOp> {
+pub(super) fn diff(old: &[&str], new: &[&str], deadline: Instant) -> Vec<DiffOp> {
     let mut hook = Compact::new(Replace::new(Capture::new()), old, new);
-    let deadline = Some(rustidocs_runtime::time::real_deadline(DIFF_DEADLINE));
-    let Ok(()) = myers::diff_deadline(&mut hook, old, 0..old.len(), new, 0..new.len(), deadline);
+    let Ok(()) = myers::diff_deadline(&mut hook, old, 0..old.len(), new, 0..new.len(), Some(deadline));
     hook.into_inner().into_inner().into_ops()
 }
 
@@ -144,7 +153,7 @@ fn replacement_hunk(at: usize, gone: &str, came: &str) -> Option<Hunk> {
 
 /// Returns the lengths, in bytes, of the common prefix and suffix of two strings. The prefix and suffix never
 /// overlap.
-fn common_affixes(one: &str, other: &str) -> (usize, usize) {
+pub(super) fn common_affixes(one: &str, other: &str) -> (usize, usize) {
     let head = one.floor_char_boundary(one.bytes().zip(other.bytes()).take_while(|(a, b)| a == b).count());
     let (one, other) = (&one[head..], &other[head..]);
     let tail = one.bytes().rev().zip(other.bytes().rev()).take_while(|(a, b)| a == b).count();

@@ -14,6 +14,8 @@
 //! text. Rejected values are kept temporarily under `doc:{ID}:refused`, with the reason in `doc:{ID}:meta`. A
 //! missing key (deleted, expired or evicted) is not treated as an edit; the service rewrites it.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
 use rustidocs_catalog::notifications::ChangeTopic;
 use rustidocs_catalog::set_missing_fields;
@@ -22,8 +24,8 @@ use rustidocs_document::update::{Update, UpdateChunks, UpdateLimits};
 use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT, TextDocument};
 use rustidocs_runtime::client::document::{CatchUp, DocumentClient};
 use rustidocs_runtime::client::{Client, ClientError, Command};
-use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, now_ms};
+use rustidocs_runtime::{rng, task};
 use sha1::{Digest, Sha1};
 use shared::limits::{DOCUMENT_BYTES_MAX, PIECE_BYTES};
 use shared::names::DocumentId;
@@ -32,9 +34,9 @@ use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
 use shared::resp::Value;
 
 use super::changes::{self, Hunk, SnapshotDiff};
-use super::load;
 use super::merge::ExternalWrite;
 use super::snapshot::{self, StoredKeys, WHOLE_LOG};
+use super::{load, three_way};
 use crate::store::catalog::{Catalog, CatalogError, Meta, MetaLookup};
 use crate::store::export;
 use crate::store::memory::MemoryBudget;
@@ -115,7 +117,7 @@ async fn try_ingest(
     let replies = client.transaction(id.snapshot_key(), reads).await?;
     let mut content = document_client.load().await?;
     let shown = content.entries.partition_point(|entry| entry.id <= stored.snapshot_position());
-    let is_edited = content.entries.drain(shown..).any(|entry| load::is_edit(&entry.update));
+    let later = content.entries.drain(shown..).map(|it| it.update).filter(|it| load::is_edit(it)).collect();
     let weighed = load::measure(memory, content).await?;
     let weight = weighed.weight();
     let value = ForeignValue {
@@ -124,7 +126,7 @@ async fn try_ingest(
         content: weighed.content,
         overwritten: replies.first().and_then(Value::as_str).map(str::to_owned),
         changes: replies.get(1).map(changes::parse).unwrap_or_default(),
-        is_edited,
+        later,
         weight_left: memory.document_limit().saturating_sub(weight),
         now_ms: now_ms(),
     };
@@ -180,8 +182,8 @@ struct ForeignValue {
     overwritten: Option<String>,
     /// Reverse diffs starting from the overwritten snapshot.
     changes: Vec<SnapshotDiff>,
-    /// True if the log has later edits.
-    is_edited: bool,
+    /// The edits made since the snapshot.
+    later: Vec<Bytes>,
     /// The document's remaining memory budget, in bytes.
     weight_left: usize,
     now_ms: u64,
@@ -239,7 +241,7 @@ impl ForeignValue {
         }
         let typed = SnapshotDiff::from_typing(overwritten, current, self.now_ms);
         let changes = [std::slice::from_ref(&typed), &self.changes].concat();
-        let (is_edited, now_ms) = (self.is_edited, self.now_ms);
+        let (is_edited, now_ms) = (!self.later.is_empty(), self.now_ms);
         let (text, hunks) = ExternalWrite {
             text: &normalize_newlines(written),
             current,
@@ -254,19 +256,42 @@ impl ForeignValue {
             // The client id depends on the merge result, and a document's client id cannot be changed after
             // loading.
             let client = client_id(&known, current, &text, &set.hunks);
-            let document = self.load(client).and_then(|document| TextDocument::from_document(document).ok());
-            let update =
-                document.and_then(|mut document| update(&mut document, &text, &set.hunks)).ok_or(DAMAGED)?;
+            let update = self
+                .load_text(client)
+                .and_then(|mut it| update(&mut it, &text, &set.hunks))
+                .ok_or(DAMAGED)?;
             let (weight, _) = Update::measure(&update).map_err(|_| TOO_LONG)?;
             if text.len() > current.len() && weight.growth() > self.weight_left {
                 return Err(TOO_LONG);
             }
-            edits.extend(
-                UpdateChunks::new(update.into(), UpdateLimits::DOCUMENT, PIECE_BYTES)
-                    .map_err(|_| TOO_LONG)?,
-            );
+            let repair = self.repair(current, &text, &update);
+            for update in [update].into_iter().chain(repair) {
+                let chunks = UpdateChunks::new(update.into(), UpdateLimits::DOCUMENT, PIECE_BYTES);
+                edits.extend(chunks.map_err(|_| TOO_LONG)?);
+            }
         }
         Ok(MergedValue { edits, text, changes: [typed, set] })
+    }
+
+    /// Yjs merges `edit` with the later edits by characters. If that garbles a word that both have changed,
+    /// returns a second edit that restores both versions.
+    fn repair(&self, before: &str, after: &str, edit: &[u8]) -> Option<Vec<u8>> {
+        let later: Vec<&[u8]> = self.later.iter().map(|it| &it[..]).collect();
+        later.first()?;
+        let mut document =
+            self.load_text((rng::random_u64() % FIRST_RESERVED_CLIENT).max(READ_ONLY_CLIENT + 1))?;
+        document.apply(&later);
+        let typed = document.visible().to_string();
+        document.apply(&[edit]);
+        let (mixed, merged) = (document.visible().to_string(), three_way::merge(before, &typed, after));
+        let [found, wanted] = [&mixed, &merged.text].map(|text| BTreeSet::from_iter(three_way::words(text)));
+        // After a failover, the later edits may include this one.
+        let is_garbled = !merged.conflicts.is_empty() && mixed != typed && found != wanted;
+        is_garbled.then(|| update(&mut document, &merged.text, &changes::hunks(&mixed, &merged.text)))?
+    }
+
+    fn load_text(&self, client: ClientId) -> Option<TextDocument> {
+        TextDocument::from_document(self.load(client)?).ok()
     }
 
     fn load(&self, client: ClientId) -> Option<Document> {
@@ -315,7 +340,7 @@ mod tests {
             content: CatchUp { state, entries: Vec::new(), position: LogId::START },
             overwritten: None,
             changes: Vec::new(),
-            is_edited: false,
+            later: Vec::new(),
             weight_left: 1 << 20,
             now_ms: 0,
         }
@@ -342,6 +367,14 @@ mod tests {
         for value in values {
             assert_eq!(apply_value(&mut ana, value), "count 3, bread, eggs");
         }
+    }
+
+    #[test]
+    fn word_typed_since_the_snapshot_is_not_mixed_with_the_written_one() {
+        let mut ana = document_with("100 euros");
+        let mut value = value(DocumentKind::Text, Some(&ana), b"175 euros");
+        value.later.extend(ana.splice(0, 3, "250", 0).unwrap().into_iter().map(Bytes::from));
+        assert_eq!(apply_value(&mut ana, value), "250 175 euros");
     }
 
     #[test]

@@ -11,6 +11,7 @@
 use rustidocs_runtime::time::Duration;
 
 use super::changes::{self, Hunk, SnapshotDiff};
+use super::three_way;
 
 /// A snapshot that was replaced within this period can serve as the merge base for any similar text. An older
 /// snapshot only qualifies if it is very similar and the diff does not consist solely of deletions.
@@ -41,7 +42,10 @@ pub(crate) struct ExternalWrite<'a> {
 impl ExternalWrite<'_> {
     /// Returns the merged text, along with the hunks that transform the current text into it.
     pub(crate) fn merge(&self) -> (String, Vec<Hunk>) {
-        self.base().apply(self.text)
+        let base: Vec<_> = self.base().seen().collect();
+        // `SET` cannot report a conflict, so both versions stay in the text.
+        let merged = three_way::merge(&String::from_utf8_lossy(&base), self.current, self.text);
+        (merged.text, merged.hunks)
     }
 
     fn base(&self) -> Weave {
@@ -84,8 +88,6 @@ struct Weave(Vec<Byte>);
 #[derive(Debug, Clone, Copy)]
 struct Byte {
     value: u8,
-    /// True if the byte is in the current text.
-    is_current: bool,
     /// True if the byte is in the earlier snapshot.
     is_earlier: bool,
     /// True if the byte is in the earlier snapshot after applying all later `SET` changes.
@@ -94,7 +96,7 @@ struct Byte {
 
 impl Weave {
     fn from_text(current: &str) -> Weave {
-        let byte = |value| Byte { value, is_current: true, is_earlier: true, is_seen: true };
+        let byte = |value| Byte { value, is_earlier: true, is_seen: true };
         Weave(current.bytes().map(byte).collect())
     }
 
@@ -113,8 +115,7 @@ impl Weave {
             if byte.is_none_or(|byte| byte.is_earlier) {
                 let begins_letter = byte.is_none_or(|byte| byte.value & 0xC0 != 0x80);
                 while let Some(hunk) = hunks.next_if(|hunk| hunk.at == at && begins_letter) {
-                    let deleted =
-                        Byte { value: 0, is_current: false, is_earlier: true, is_seen: !change.is_set };
+                    let deleted = Byte { value: 0, is_earlier: true, is_seen: !change.is_set };
                     woven.extend(hunk.deleted.bytes().map(|value| Byte { value, ..deleted }));
                     inserted_until = at.saturating_add(hunk.inserted);
                 }
@@ -131,42 +132,6 @@ impl Weave {
         }
         self.0 = woven;
         at == change.bytes && hunks.next().is_none()
-    }
-
-    /// Diffs `written` against the merge base, and applies the result to the current text.
-    fn apply(&self, written: &str) -> (String, Vec<Hunk>) {
-        let text = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).into_owned();
-        let mut wanted = changes::hunks(&text(self.seen().collect()), written).into_iter().peekable();
-        let mut merged = Vec::with_capacity(written.len());
-        // Position in the merged text, inserted length, and deleted bytes.
-        let mut done: Vec<(usize, usize, Vec<u8>)> = Vec::new();
-        let (mut at, mut to_delete) = (0, 0);
-        for byte in self.0.iter().map(Some).chain([None]) {
-            // Insert new text after users' insertions at the same position, so it never splits a word they
-            // were typing.
-            while let Some(hunk) =
-                wanted.next_if(|hunk| hunk.at == at && to_delete == 0 && byte.is_none_or(|byte| byte.is_seen))
-            {
-                done.push((merged.len(), hunk.inserted, Vec::new()));
-                merged.extend(&written.as_bytes()[at..at + hunk.inserted]);
-                (at, to_delete) = (at + hunk.inserted, hunk.deleted.len());
-            }
-            let Some(byte) = byte else { break };
-            let is_deleted = byte.is_seen && to_delete > 0;
-            to_delete -= usize::from(is_deleted);
-            at += usize::from(byte.is_seen && !is_deleted);
-            match done.last_mut() {
-                _ if !byte.is_current => {}
-                Some((at, inserted, deleted)) if is_deleted && *at + *inserted == merged.len() => {
-                    deleted.push(byte.value);
-                }
-                _ if is_deleted => done.push((merged.len(), 0, vec![byte.value])),
-                _ => merged.push(byte.value),
-            }
-        }
-        let hunks =
-            done.into_iter().map(|(at, inserted, deleted)| Hunk { at, inserted, deleted: text(deleted) });
-        (text(merged), hunks.filter(|hunk| hunk.inserted + hunk.deleted.len() > 0).collect())
     }
 }
 

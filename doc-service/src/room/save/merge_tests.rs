@@ -78,7 +78,7 @@ fn script_never_deletes_text_it_has_not_read() {
     let more = "Wash and cut them, then boil the rest.";
     assert_eq!(
         Scenario::from_snapshots(&snapshots).set(&format!("{}{more}", snapshots[0])),
-        format!("{}{more}", snapshots[1])
+        format!("{} {more}", snapshots[1])
     );
     let mut typing = Scenario { is_edited: true, ..Scenario::from_snapshots(&snapshots) };
     assert!(typing.set("Birnen\nÄpfel\nPflaumen\n").ends_with("and then the"));
@@ -101,6 +101,12 @@ fn merge_base_is_the_snapshot_that_the_script_read() {
         assert_eq!(later(31).set(text), text);
     }
     assert_eq!(later(601).set("# Plan\nWe meet on Monday!\n"), "# Plan\nWe meet on Monday!\n");
+}
+
+#[test]
+fn conflicting_words_are_both_kept_whole() {
+    let mut story = Scenario::from_snapshots(&["The fee is 100 euros.", "The fee is 250 euros.\nAsk Ana."]);
+    assert_eq!(story.set("The fee is 175 euros."), "The fee is 250 175 euros.\nAsk Ana.");
 }
 
 #[test]

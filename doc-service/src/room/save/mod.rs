@@ -5,7 +5,8 @@
 //! - [`initial_content`]: creates a document with its content.
 //! - [`ticker`]: decides when a save starts. [`lease`]: decides which service saves. [`job`]: a single save.
 //! - [`snapshot`]: reads and writes the readable key. [`changes`]: diffs between recent snapshots.
-//! - [`external_write`]: external writes to the readable key. `merge`: derives edits from them.
+//! - [`external_write`]: external writes to the readable key. `merge`: infers their base.
+//! - [`three_way`]: merges a write with the edits made since its base.
 //! - [`load`]: loads a document from its state and log, skipping entries that would corrupt it.
 //!
 //! # Snapshot and state
@@ -36,6 +37,7 @@ pub mod initial_content;
 pub mod job;
 pub mod lease;
 pub mod load;
-pub(crate) mod merge;
+mod merge;
 pub mod snapshot;
+pub mod three_way;
 pub mod ticker;

@@ -1,6 +1,8 @@
 //! Tests reading and writing through the plain HTTP API (`docs/building/http-api.md`).
 
+mod bases;
 mod changes;
+mod conditions;
 mod control;
 mod events;
 mod examples;
@@ -20,7 +22,6 @@ use crate::support::browser::Browser;
 use crate::support::fixture::{ServiceFixture, start_service_on};
 use crate::support::http::{TestResponse, request, send};
 use crate::support::team::new_object_store;
-use crate::support::ws::Ws;
 
 /// Starts a service with the spreadsheet `shop` and the text document `plan`.
 fn setup() -> ServiceFixture {
@@ -170,18 +171,6 @@ fn etags_and_idempotency_keys_prevent_duplicate_writes() {
     assert_eq!(values(services[0], "A:A"), json!([[1], [2]]));
 }
 
-#[tokio::test]
-async fn put_request_preserves_text_typed_since_the_last_read() {
-    let stage = setup();
-    put(&stage.service, "plan/content", "text/markdown", "# Plan\n\nWe meet on Monday.\n");
-    let mut ana = Ws::join(&stage.address(), "plan").await;
-    let seen = read(&stage.service, "plan/content").body;
-    ana.type_text("Bring cake.").await;
-    ana.wait_for_echo().await;
-    put(&stage.service, "plan/content", "text/plain", &seen.replace("Monday", "Friday"));
-    ana.wait_for_text("# Plan\n\nWe meet on Friday.\nBring cake.").await;
-}
-
 #[test]
 fn file_upload_replaces_spreadsheet() {
     let (stage, folder) = (setup(), TestDir::new("api"));
@@ -207,15 +196,4 @@ fn file_upload_replaces_spreadsheet() {
         let copy = read(service, &format!("copy%2F{format}/values/A3:B3?as=formulas")).json();
         assert_eq!(copy["values"], json!([["all", "=SUM(B1:B2)"]]), "{format}");
     }
-}
-
-#[test]
-fn put_request_preserves_edits_from_another_instance() {
-    let stage = setup();
-    let (one, other) = (&stage.service, start_service_on(&stage.cluster, &[]));
-    put(one, "plan/content", "text/plain", "Monday: tea\nTuesday: cake\n");
-    let text = read(one, "plan/content").body;
-    write(&other, "plan/edits", &[], json!([{ "do": "append", "text": "Friday: soup\n" }]));
-    put(&other, "plan/content", "text/plain", &text.replace("tea", "coffee"));
-    assert_eq!(read(&other, "plan/content").body, "Monday: coffee\nTuesday: cake\nFriday: soup\n");
 }

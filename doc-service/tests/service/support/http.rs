@@ -40,7 +40,7 @@ pub(crate) fn request(service: &Service, method: &str, path: &str, body: Option<
     TestResponse::read(&service.request(method, path, &body).expect("the service should respond"))
 }
 
-/// Sends one request with these headers, adding `Host` if it is missing.
+/// Sends one request with these headers, adding `Host` and `Content-Type` if they are missing.
 pub(crate) fn send(
     address: &str,
     method: &str,
@@ -58,13 +58,12 @@ pub(crate) fn send_text(
     headers: &[(&str, &str)],
     body: &str,
 ) -> TestResponse {
-    let host = [("host", address)];
-    let host = host.iter().filter(|_| headers.iter().all(|(name, _)| *name != "host"));
+    let defaults = [("content-type", "application/json"), ("host", address)];
+    let defaults = defaults.iter().filter(|(default, _)| headers.iter().all(|(name, _)| name != default));
     let length = body.len();
     let mut request =
         format!("{method} {path} HTTP/1.1\r\nconnection: close\r\ncontent-length: {length}\r\n");
-    request.push_str("content-type: application/json\r\n");
-    host.chain(headers).for_each(|(name, value)| request.push_str(&format!("{name}: {value}\r\n")));
+    defaults.chain(headers).for_each(|(name, value)| request.push_str(&format!("{name}: {value}\r\n")));
     let stream = TcpStream::connect(address).unwrap();
     let peer = stream.peer_addr().unwrap();
     let mut stream = RecordedStream::new(stream, peer);

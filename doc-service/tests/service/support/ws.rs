@@ -111,10 +111,16 @@ impl Ws {
 
     /// Deletes leading characters and sends the edit.
     pub(crate) async fn delete_prefix(&mut self, letters: u32) {
+        self.splice(0, letters, "").await;
+    }
+
+    /// Replaces characters and sends the edit.
+    pub(crate) async fn splice(&mut self, at: u32, deleted: u32, inserted: &str) {
         let update = {
             let content = self.doc.get_or_insert_text("content");
             let mut transaction = self.doc.transact_mut();
-            content.remove_range(&mut transaction, 0, letters);
+            content.remove_range(&mut transaction, at, deleted);
+            content.insert(&mut transaction, at, inserted);
             transaction.encode_update_v1()
         };
         self.send(&Message::Update(&update).encode()).await;

@@ -10,9 +10,9 @@ use std::sync::Arc;
 use axum::Json;
 use axum::body::to_bytes;
 use axum::extract::{FromRequestParts, Query, Request, State};
-use axum::http::header::{ACCEPT, ALLOW, CACHE_CONTROL, CONTENT_LENGTH, CONTENT_TYPE, ETAG, IF_MATCH};
+use axum::http::header::{ACCEPT, ALLOW, CACHE_CONTROL, CONTENT_LENGTH, CONTENT_TYPE, IF_MATCH};
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use percent_encoding::percent_decode_str;
@@ -25,6 +25,7 @@ use utoipa::IntoParams;
 
 use super::DocumentPath;
 use super::excerpts::{self, ChartPath};
+use super::export::etag;
 use super::images::{self, ImagePath};
 use super::upload::Binary;
 use super::versions::{self, VersionPath};
@@ -119,6 +120,9 @@ struct WriteQuery {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 struct WriteContentQuery {
+    /// The `ETag` of the text that this write is based on, with or without quotes. Edits made since then are
+    /// kept, and the request fails with 409 if it conflicts with them. Without a base, the text is replaced.
+    base: Option<String>,
     /// The sheet name, for CSV and TSV.
     sheet: Option<String>,
     /// Locale of the file's numbers and dates, such as `de_DE`.
@@ -177,6 +181,12 @@ pub(crate) fn is_file_transfer_path(path: &str) -> bool {
                 | Resource::Revert
         ))
     )
+}
+
+/// Returns true if writes to this path accept [`WriteConditions`].
+pub(crate) fn supports_write_conditions(path: &str) -> bool {
+    use Resource::{Content, Edits, Restore, Revert, Rows, Values};
+    matches!(resource(path), Some((_, Values(_) | Rows | Edits | Content | Restore(_) | Revert)))
 }
 
 fn resource(path: &str) -> Option<(&str, Resource<'_>)> {
@@ -403,7 +413,7 @@ fn edit(parts: &Parts, body: &[u8]) -> ParsedTask {
     write_json(parts, body, WriteOp::Commands)
 }
 
-/// Replaces the document's content. Text is merged as a diff, while a Yjs update is applied directly.
+/// Replaces the document's content, merges text that names its `base`, or applies a Yjs update.
 #[utoipa::path(put, path = "/documents/{id}/content", tag = "content", params(DocumentPath, WriteContentQuery, WriteConditions),
     request_body(content(
         (String = "text/plain"), (String = "text/markdown"), (String = "text/csv"), (String = "text/tab-separated-values"),
@@ -411,8 +421,19 @@ fn edit(parts: &Parts, body: &[u8]) -> ParsedTask {
         (Binary = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"))),
     responses((status = 200, description = "Saved successfully.", body = ReplaceResult)))]
 fn write_content(parts: &Parts, body: bytes::Bytes) -> ParsedTask {
-    let WriteContentQuery { sheet, locale } = Query::try_from_uri(&parts.uri)?.0;
-    Ok((ApiTask::Write(WriteOp::Content(content_type(&parts.headers)?, body, sheet)), locale))
+    let WriteContentQuery { base, sheet, locale } = Query::try_from_uri(&parts.uri)?.0;
+    let invalid = || HttpError::bad_request("the base must be the ETag of an earlier response");
+    let base = base.map(|tag| parse_revision(&tag).ok_or_else(invalid)).transpose()?;
+    let write = match content_type(&parts.headers)? {
+        Format::Text | Format::Markdown if sheet.is_none() => {
+            let text = std::str::from_utf8(&body)
+                .map_err(|_| HttpError::bad_request("the text is not valid UTF-8"))?;
+            WriteOp::Text { text: text.to_owned(), base }
+        }
+        _ if base.is_some() => return Err(HttpError::bad_request("only text can have a base: use If-Match")),
+        format => WriteOp::Content(format, body, sheet),
+    };
+    Ok((ApiTask::Write(write), locale))
 }
 
 /// Parses the body as JSON regardless of its content type, because `curl -d` labels every body as form data.
@@ -426,11 +447,10 @@ fn write_json(parts: &Parts, body: &[u8], write: impl FnOnce(Value) -> WriteOp) 
 
 /// Responds with the JSON result of a call.
 pub(crate) fn response(answer: CallResponse) -> Response {
-    (etag(answer.revision), [(CACHE_CONTROL, "no-store")], Json(answer.into_json())).into_response()
-}
-
-fn etag(revision: u64) -> [(HeaderName, String); 1] {
-    [(ETAG, format!("\"{revision:016x}\""))]
+    let (revision, json) = (answer.revision, answer.into_json());
+    // The client has not seen a merged text, so it must not use that revision as a base (RFC 9110, 9.3.4).
+    let etag = (json["merged"] != true).then(|| etag(revision));
+    (etag, [(CACHE_CONTROL, "no-store")], Json(json)).into_response()
 }
 
 /// Returns the formats allowed by `Accept`, best first (RFC 9110, 12.5.1).
@@ -476,10 +496,18 @@ fn content_type(headers: &HeaderMap) -> Result<Format, HttpError> {
 
 /// Returns the revisions listed in `If-Match`. An ETag that is not in this service's format never matches.
 fn if_match_revisions(if_match: Option<&str>) -> Option<Vec<u64>> {
-    // Proxies that compress responses turn strong ETags into weak ones.
-    let revision =
-        |tag: &str| u64::from_str_radix(tag.trim().trim_start_matches("W/").trim_matches('"'), 16).ok();
-    if_match.filter(|tags| tags.trim() != "*").map(|tags| tags.split(',').filter_map(revision).collect())
+    if_match
+        .filter(|tags| tags.trim() != "*")
+        .map(|tags| tags.split(',').filter_map(parse_revision).collect())
+}
+
+fn parse_revision(tag: &str) -> Option<u64> {
+    u64::from_str_radix(opaque_tag(tag), 16).ok()
+}
+
+/// Strips an ETag's quotes and weak prefix. Proxies that compress responses turn strong ETags into weak ones.
+pub(crate) fn opaque_tag(tag: &str) -> &str {
+    tag.trim().trim_start_matches("W/").trim_matches('"')
 }
 
 fn header_str<'h>(headers: &'h HeaderMap, name: &str) -> Result<Option<&'h str>, HttpError> {

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use axum::extract::rejection::{PathRejection, QueryRejection};
 use axum::extract::{Path, Query};
-use axum::http::Method;
-use axum::http::header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, VARY};
+use axum::http::header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, ETAG, VARY};
+use axum::http::{HeaderName, Method};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use bytes::Bytes;
@@ -91,8 +91,13 @@ pub async fn read(
         let body = axum::body::Body::from_stream(stream::empty::<Result<Bytes, Infallible>>());
         return Ok(([(CONTENT_TYPE, format.content_type())], body).into_response());
     }
-    let body = reads::download(&replicas.registry, &claims, &id, format, sheet).await?;
-    respond(&replicas, &claims, &id, body, locale.as_deref(), None).await
+    let (body, revision) = reads::download(&replicas.registry, &claims, &id, format, sheet).await?;
+    let file = respond(&replicas, &claims, &id, body, locale.as_deref(), None).await?;
+    Ok((revision.map(etag), file).into_response())
+}
+
+pub(super) fn etag(revision: u64) -> [(HeaderName, String); 1] {
+    [(ETAG, format!("\"{revision:016x}\""))]
 }
 
 /// Sends a document or one of its versions as an exported file, and records the export in the audit log.

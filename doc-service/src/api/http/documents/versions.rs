@@ -199,7 +199,8 @@ pub(crate) async fn restore(
 
 /// Reverts all edits made by one user, or through one share link, since a given time. The revert is applied
 /// as a new edit, and other users' work is preserved.
-#[utoipa::path(post, path = "/documents/{id}/revert", tag = "versions", params(DocumentPath), request_body = Revert,
+#[utoipa::path(post, path = "/documents/{id}/revert", tag = "versions", params(DocumentPath, WriteConditions),
+    request_body = Revert,
     responses((status = 200, description = "The edit was saved.", body = RestoreResult)))]
 pub(crate) async fn revert(
     replicas: &Replicas,

@@ -46,7 +46,7 @@ Read and write without Yjs (encode slashes in ID as %2F; see docs/building/http-
   POST   /documents/ID/edits                          [{\"do\": \"append\", \"text\": \"Hello\"}]: editor commands
   GET    /documents/ID/content                        format set by Accept or ?as=text, markdown, bundle, html, docx,
                                                       csv, tsv, xlsx, json, raw or yjs
-  PUT    /documents/ID/content                        format set by Content-Type
+  PUT    /documents/ID/content                        format set by Content-Type; ?base=ETAG merges text
   GET    /documents/ID/events                         the content, then each change: server-sent events, or a WebSocket
   GET    /documents/ID/conflicts                      values that concurrent edits replaced or deleted
   GET    /documents/ID/comments                       comment threads and their locations

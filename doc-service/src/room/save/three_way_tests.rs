@@ -1,0 +1,92 @@
+//! Checks merges against what both sides meant.
+
+use proptest::prelude::*;
+
+use super::*;
+
+#[test]
+fn independent_changes_are_combined() {
+    for [base, current, written, expected] in [
+        ["tea 3\ncake 4\n", "tea 5\ncake 4\n", "tea 3\ncake 6\n", "tea 5\ncake 6\n"],
+        ["100 euros", "250 euros", "100 dollars", "250 dollars"],
+        ["100 euros", "250 euros", "250 euros", "250 euros"],
+        ["a\nb\nc\n", "a\nc\n", "a\nb\nC\n", "a\nC\n"],
+        ["log\n", "log\none\n", "log\ntwo\n", "log\none\ntwo\n"],
+        ["log\n", "log\nstill typ", "log\ntwo\n", "log\ntwo\nstill typ"],
+        ["so hel", "so hello you", "so hel\nP.S.", "so hello you\nP.S."],
+        ["- [ ] a\n- [ ] b\n", "- [ ] a\n- [x] b\n", "- [ ] b\n", "- [x] b\n"],
+        ["月曜です。百円です。", "火曜です。百円です。", "月曜です。千円です。", "火曜です。千円です。"],
+    ] {
+        let merged = merge(base, current, written);
+        assert_eq!((merged.text.as_str(), merged.conflicts), (expected, vec![]));
+    }
+}
+
+#[test]
+fn overlapping_changes_are_reported_with_both_versions() {
+    for ([base, current, written], line, expected) in [
+        (["Fee\n100 euros", "Fee\n250 euros", "Fee\n175 euros"], 2, ["100", "250", "175"]),
+        (["1,000.50", "2,000.50", "1,000.75"], 1, ["1,000.50", "2,000.50", "1,000.75"]),
+        (["pay euros", "pay 250 euros", "pay 175 euros"], 1, ["", "250 ", "175 "]),
+        (["is good", "is not good", "is bad"], 1, ["good", "not good", "bad"]),
+        (["a\nb c\nd", "a\nb c e\nd", "a\nd"], 2, ["b c\n", "b c e\n", ""]),
+        (["- [ ] a\n- [ ] b", "- [x] a\n- [ ] b", "- [ ] b"], 1, ["- [ ] a\n", "- [x] a\n", ""]),
+        (
+            ["- [ ] a\n- [ ] b", "- [x] a\n- [ ] b", "- [ ] b c"],
+            1,
+            ["- [ ] a\n- [ ] b", "- [x] a\n- [ ] b", "- [ ] b c"],
+        ),
+    ] {
+        let found = merge(base, current, written).conflicts;
+        let [base, current, written] = expected.map(str::to_owned);
+        assert_eq!(found, [TextConflict { base, current, line, written }]);
+    }
+}
+
+/// Builds one side's text from what it does to each word of the base.
+fn edited(steps: impl Iterator<Item = (u8, &'static str)>, side: char) -> String {
+    let word = |(at, (step, space))| match step {
+        0 => String::new(),
+        1 => format!("{side}{at}{space}"),
+        2 => format!("w{at} {side}{at}{space}"),
+        3 => format!("{side}{at}\nw{at}{space}"),
+        _ => format!("w{at}{space}"),
+    };
+    steps.enumerate().map(word).collect()
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(2_000))]
+
+    #[test]
+    fn merge_has_exactly_the_words_that_were_added_or_that_both_kept(
+        steps in prop::collection::vec((0..12_u8, 0..12_u8, prop::sample::select(&[" ", "\n", "\n\n"][..])), 0..12),
+    ) {
+        let base = edited(steps.iter().map(|it| (9, it.2)), 'w');
+        let current = edited(steps.iter().map(|it| (it.0, it.2)), 'c');
+        let written = edited(steps.iter().map(|it| (it.1, it.2)), 'n');
+        let merged = merge(&base, &current, &written).text;
+        let [current, written, merged] = [&current, &written, &merged].map(|it| Vec::from_iter(it.split_whitespace()));
+        for (side, other, foreign) in [(&current, &written, 'n'), (&written, &current, 'c')] {
+            let expected = side.iter().filter(|it| !it.starts_with('w') || other.contains(it));
+            let found = merged.iter().filter(|it| !it.starts_with(foreign));
+            prop_assert_eq!(Vec::from_iter(found), Vec::from_iter(expected));
+        }
+    }
+
+    #[test]
+    fn merge_never_invents_a_word([base, current, written] in ["[aé。 \n]{0,24}"; 3]) {
+        let Merged { text, hunks, .. } = merge(&base, &current, &written);
+        let known = [words(&current), words(&written)].concat();
+        prop_assert!(words(&text).iter().all(|word| known.contains(word)), "{:?}", text);
+        let mut edited = current.clone();
+        for hunk in hunks {
+            edited.replace_range(hunk.at..hunk.at + hunk.deleted.len(), &text[hunk.at..][..hunk.inserted]);
+        }
+        prop_assert_eq!(edited, text);
+        for (one, other) in [(&base, &written), (&written, &base), (&written, &written)] {
+            let merged = merge(&base, one, other);
+            prop_assert_eq!((&merged.text, merged.conflicts), (&written, vec![]));
+        }
+    }
+}
