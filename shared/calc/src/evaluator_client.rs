@@ -481,26 +481,25 @@ impl Worker {
             if outcome.is_ok() {
                 break;
             }
-            let found = self.find_crashing_formula(shared).ok_or(EngineExited)?;
+            let found = self.find_costly_formula(shared).ok_or(EngineExited)?;
             self.over_limit.add(&self.workbook, found);
             outcome = self.request_values(shared, None, None);
         }
         outcome
     }
 
-    /// Returns the first formula that crashes the engine, or `None` if there is none or evaluating the other
-    /// formulas takes too long.
-    fn find_crashing_formula(&mut self, shared: &Shared) -> Option<CellCoords> {
-        let began = Instant::now();
+    /// Evaluates formulas one by one, for a limited time, to find the one to exclude.
+    fn find_costly_formula(&mut self, shared: &Shared) -> Option<CellCoords> {
+        let (began, is_first_search) = (Instant::now(), self.over_limit.is_empty());
         let order = limits::dependency_order(&self.workbook, self.workbook.formulas());
         let goes_on =
             |_: &_| began.elapsed().as_secs() < 2 * CALCULATION_SECONDS_MAX && !shared.inbox.lock().ends;
-        let mut tries = order.into_iter().enumerate().take_while(goes_on);
-        tries
-            .find(|(number, at)| {
-                self.request_values(shared, (*number > 0).then(Vec::new), Some(*at)).is_err()
-            })
-            .map(|(_, at)| at)
+        let trials = order.into_iter().enumerate().take_while(goes_on).map(|(number, at)| {
+            let started = Instant::now();
+            let outcome = self.request_values(shared, (number > 0).then(Vec::new), Some(at));
+            (at, outcome.ok().map(|_| started.elapsed()))
+        });
+        limits::culprit(trials, is_first_search)
     }
 
     /// When two arrays spill into the same cell, the engine shows the one it received first. All users must

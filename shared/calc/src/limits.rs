@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use rustidocs_sheet::CellRange;
 use rustidocs_sheet::formula::scan::{FormulaToken, scan};
@@ -25,6 +26,10 @@ pub(super) struct ExcludedFormulas {
 }
 
 impl ExcludedFormulas {
+    pub(super) fn is_empty(&self) -> bool {
+        self.cells.is_empty()
+    }
+
     /// Excludes a formula and its copies on the same sheet.
     pub(super) fn add(&mut self, workbook: &WorkbookInput, at @ (sheet, row, col): CellCoords) {
         let Some(formula) = formula_at(workbook, at) else { return };
@@ -54,6 +59,21 @@ impl ExcludedFormulas {
         }
         workbook
     }
+}
+
+/// Returns the first formula that crashed the engine, and therefore has no duration. If none did, the
+/// formulas are only too slow together, and `or_slowest` selects the slowest one instead.
+pub(super) fn culprit(
+    trials: impl Iterator<Item = (CellCoords, Option<Duration>)>,
+    or_slowest: bool,
+) -> Option<CellCoords> {
+    let mut slowest = None;
+    for (number, (at, took)) in trials.enumerate() {
+        let Some(took) = took else { return Some(at) };
+        // The first trial also loads the workbook.
+        slowest = slowest.max((or_slowest && number > 0).then_some((took, at)));
+    }
+    slowest.map(|(_, at)| at)
 }
 
 /// Returns these formulas and their precedents, ordered so that each formula comes after the formulas it
@@ -119,4 +139,16 @@ fn formula_at(workbook: &WorkbookInput, (sheet, row, col): CellCoords) -> Option
 
 fn cell((sheet, row, col): CellCoords) -> (usize, CellRange) {
     (sheet, CellRange { first_row: row, first_col: col, last_row: row, last_col: col })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn slowest_formula_is_excluded_if_none_crashes() {
+        let trials = [Some(900), Some(1), Some(30), Some(2), None].map(|ms| ms.map(Duration::from_millis));
+        let find = |count, or_slowest| culprit((0..count).map(|row| ((0, row, 0), trials[row])), or_slowest);
+        assert_eq!([find(5, true), find(4, true), find(4, false)], [Some((0, 4, 0)), Some((0, 2, 0)), None]);
+    }
 }
