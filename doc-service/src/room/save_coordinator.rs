@@ -1,5 +1,6 @@
 //! Starts a room's saves, serves their requests, and handles their results.
 
+use rustidocs_document::DocumentKind;
 use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::task::{self, JoinHandle};
 use rustidocs_runtime::time::Instant;
@@ -233,7 +234,8 @@ impl Actor {
                     self.room.size_mut().record_measurement(state, captured, now);
                     self.room.unlogged().remove_saved();
                 }
-                self.saving.ticker.finish(now);
+                let is_small = self.room.size().weight() <= memory::QUICK_BYTES_MAX;
+                self.saving.ticker.finish(now, is_small && self.options.kind == DocumentKind::Text);
             }
             SaveOutcome::ByAnother => self.saving.ticker.record_failure(now),
             SaveOutcome::Deleted => return Err(RoomExit::Closed(CloseReason::Deleted)),

@@ -100,10 +100,14 @@ impl Ticker {
         true
     }
 
-    /// Records the end of a save.
-    pub fn finish(&mut self, now: Instant) {
+    /// Records the end of a save. A cheap save can only be slow because it waited for the cluster, so its
+    /// cooldown is at most the save interval.
+    pub fn finish(&mut self, now: Instant, is_cheap: bool) {
         let took = self.started_at.take().map_or(Duration::ZERO, |started_at| now - started_at);
         self.not_before = now + (took * PAUSE_PER_SAVE).min(PAUSE_MAX);
+        if is_cheap {
+            self.not_before = self.not_before.min(now + self.schedule.every);
+        }
     }
 
     /// Records that a save failed, or that another service has the lease. The changes are still unsaved.
@@ -155,7 +159,7 @@ mod tests {
         ticker.mark_dirty(start);
         assert!(ticker.start(at(start, 3_000)));
         ticker.mark_dirty(at(start, 3_010));
-        ticker.finish(at(start, 3_020));
+        ticker.finish(at(start, 3_020), false);
         assert!(ticker.is_busy() && ticker.start(at(start, 6_010)));
     }
 
@@ -166,7 +170,7 @@ mod tests {
         ticker.mark_dirty(start);
         assert!(ticker.start(at(start, 3_000)));
         ticker.mark_dirty(at(start, 3_000));
-        ticker.finish(at(start, 5_000));
+        ticker.finish(at(start, 5_000), false);
         assert!(!ticker.start(at(start, 12_999)));
         assert!(ticker.start(at(start, 13_000)), "a 2 s save should be followed by an 8 s pause");
         ticker.record_failure(at(start, 13_001));
@@ -181,8 +185,11 @@ mod tests {
         ticker.mark_dirty(start);
         assert!(ticker.start(at(start, 3_000)));
         ticker.mark_dirty(at(start, 3_000));
-        ticker.finish(at(start, 15_000));
+        ticker.finish(at(start, 15_000), false);
         assert!(!ticker.start(at(start, 24_999)));
         assert!(ticker.start(at(start, 25_000)));
+        ticker.mark_dirty(at(start, 25_000));
+        ticker.finish(at(start, 30_000), true);
+        assert!(ticker.start(at(start, 33_000)), "a small document should return to the normal interval");
     }
 }
