@@ -57,7 +57,7 @@ impl RoomMessage {
                 matches!(request, RoomRequest::Edit(_) | RoomRequest::Offline(_))
             }
             RoomMessage::Ask(_, RoomQuery::Missing(known), _) => !known.is_empty(),
-            RoomMessage::Ask(_, RoomQuery::Echo(_), _) => true,
+            RoomMessage::Ask(_, RoomQuery::Echo(_), _) | RoomMessage::Revision(_) => true,
             _ => false,
         }
     }

@@ -135,8 +135,11 @@ fn both_export_routes_return_the_same_bytes() {
 
 #[test]
 fn exported_random_numbers_match_the_displayed_values() {
-    let stage = setup(&[]);
+    let mut stage = setup(&[]);
     write(&stage.service, "shop/values/A1", &[], json!({ "values": [["=RAND()"]] }));
+    // After a clean stop, the room serves the stored state without decoding it.
+    stage.service.stop();
+    stage.service.start();
     let seen = read(&stage.service, "shop/content?as=csv").body;
     assert_eq!(read(&stage.service, "shop?format=csv").body, seen);
 }

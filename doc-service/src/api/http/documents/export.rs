@@ -17,6 +17,7 @@ use rustidocs_document::users::member::AuditAction;
 use rustidocs_files::prose::{EmbedContent, Excerpt, TextExport, TextFile};
 use rustidocs_files::{Format, Losses};
 use rustidocs_markdown::Embed;
+use rustidocs_runtime::task;
 use rustidocs_sheet::Locale;
 use serde::Deserialize;
 use serde_json::json;
@@ -29,8 +30,9 @@ use super::{DocumentPath, document_id};
 use crate::api::http::{Caller, HttpError};
 use crate::auth::{AccessRole, Claims};
 use crate::replica::Replicas;
-use crate::replica::calls::call::{ApiTask, Body, ReadOp};
+use crate::replica::calls::call::{ApiTask, Body, ReadOp, Rendering};
 use crate::replica::calls::{ApiCall, reads};
+use crate::store::export::ExportError;
 use crate::store::redaction::without_deleted;
 
 /// Header listing the content lost in the export, as JSON: `{"formulas": 2}`.
@@ -91,7 +93,15 @@ pub async fn read(
         let body = axum::body::Body::from_stream(stream::empty::<Result<Bytes, Infallible>>());
         return Ok(([(CONTENT_TYPE, format.content_type())], body).into_response());
     }
-    let (body, revision) = reads::download(&replicas.registry, &claims, &id, format, sheet).await?;
+    let downloaded = reads::download(&replicas.registry, &claims, &id, format, sheet).await;
+    if downloaded.as_ref().err() == Some(&ExportError::NotComputed.into()) {
+        // A replica keeps calculating after the request has ended, so that a retry can succeed.
+        let call =
+            ApiCall::new(&claims, None, ApiTask::Read(ReadOp::Values("A1".into(), Rendering::Computed)))?;
+        let (replicas, id) = (replicas.clone(), id.clone());
+        task::spawn(async move { replicas.call(&id, call).await });
+    }
+    let (body, revision) = downloaded?;
     let file = respond(&replicas, &claims, &id, body, locale.as_deref(), None).await?;
     Ok((revision.map(etag), file).into_response())
 }
