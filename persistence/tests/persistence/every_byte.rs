@@ -226,7 +226,15 @@ fn repair_keeps_a_prefix_of_each_slot_and_all_writes_to_unaffected_slots() {
             bytes[at..at + 4].iter_mut().for_each(|byte| *byte ^= 0x55);
             fs::write(copy.path().join(name), bytes).unwrap();
             let report = repair(copy.path(), CUT).unwrap();
-            let (state, what) = (open(&on_demand_config(&copy)).unwrap().1.state(), format!("{name:?}@{at}"));
+            let (_, keyspace, recovery) = open(&on_demand_config(&copy)).unwrap();
+            let (state, what) = (keyspace.state(), format!("{name:?}@{at}"));
+            if report.notes.is_empty() {
+                // Damage to both the checksum and the length of the last record looks like a torn write.
+                let last = fs::metadata(copy.path().join(name)).unwrap().len() as usize;
+                assert!((last + 1..last + 4).contains(&at), "{what}");
+                assert_eq!((recovery.truncated_tails().count(), &state), (1, &states[states.len() - 2]));
+                continue;
+            }
             assert!(whole.iter().all(|(slot, all)| all.starts_with(&state[slot])), "{what}: {state:?}");
             let lost = whole.values().flatten().count() - state.values().flatten().count();
             let is_unreadable = report.notes[0].contains("unreadable");
