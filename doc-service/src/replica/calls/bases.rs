@@ -6,13 +6,15 @@ use std::collections::VecDeque;
 use rustidocs_files::Format;
 use rustidocs_runtime::client::{Client, Command, WatchOutcome};
 use rustidocs_runtime::task;
+use rustidocs_runtime::time::now_ms;
 use serde::{Deserialize, Serialize};
 use shared::names::DocumentId;
 use shared::resp::Value;
 
 use super::Problem;
 use super::call::Body;
-use crate::room::save::changes::{Hunk, KEPT, hunks};
+use crate::room::save::changes::{KEPT, SnapshotDiff};
+use crate::store::catalog::MetaLookup;
 
 /// Maximum number of earlier revisions, and maximum total size of their diffs.
 const REVISIONS_MAX: usize = 1_024;
@@ -28,7 +30,7 @@ struct Bases {
     revision: Option<u64>,
     text: String,
     /// The other revisions, newest first, each with the diff that leads to the next newer one.
-    earlier: VecDeque<(u64, Vec<Hunk>)>,
+    earlier: VecDeque<(u64, SnapshotDiff)>,
 }
 
 /// Returns the text of a revision, if it is still known.
@@ -56,16 +58,24 @@ async fn store(client: &Client, id: &DocumentId, revision: u64, text: &str) -> R
     for _ in 0..TRIES {
         let get = Command::new("GET").key(&key);
         let (old, text) = (client.call(get.clone()).await?, text.to_owned());
-        let add =
-            move || (serde_json::to_vec(&Bases::parse(&old).with(revision, text)).unwrap_or_default(), old);
+        let add = move || {
+            (serde_json::to_vec(&Bases::parse(&old).with(revision, text, now_ms())).unwrap_or_default(), old)
+        };
         let (new, old) = task::spawn_blocking(add).await.map_err(Problem::corrupt)?;
         if old.as_bytes() == Some(&new) {
             client.call(Command::new("PEXPIRE").key(&key).arg(&kept).idempotent()).await?;
             return Ok(());
         }
         let set = Command::new("SET").key(&key).arg(new).arg("PX").arg(&kept);
-        let decide = |now: &[Value]| (now == [old]).then(|| vec![set]);
-        if let WatchOutcome::Done(_) = client.watched_transaction(&[&key], vec![get], decide).await? {
+        // The text must not return after the document was deleted.
+        let is_deleted = |meta: &Value| MetaLookup::read(id, meta.clone()) == MetaLookup::Deleted;
+        let decide = |now: &[Value]| {
+            matches!(now, [same, meta] if *same == old && !is_deleted(meta)).then(|| vec![set])
+        };
+        let reads = vec![get, Command::new("HGETALL").key(id.meta_key())];
+        if let WatchOutcome::Done(_) =
+            client.watched_transaction(&[&key, &id.meta_key()], reads, decide).await?
+        {
             return Ok(());
         }
     }
@@ -77,27 +87,28 @@ impl Bases {
         value.as_bytes().and_then(|json| serde_json::from_slice(json).ok()).unwrap_or_default()
     }
 
-    fn with(mut self, revision: u64, text: String) -> Bases {
-        match self.revision.replace(revision) {
-            Some(last) if last == revision => return self,
-            Some(last) => self.earlier.push_front((last, hunks(&self.text, &text))),
-            None => {}
+    fn with(mut self, revision: u64, text: String, now_ms: u64) -> Bases {
+        if let Some(last) = self.revision.replace(revision).filter(|last| *last != revision) {
+            self.earlier.push_front((last, SnapshotDiff::from_typing(&self.text, &text, now_ms)));
+            self.text = text;
+        } else if self.earlier.is_empty() {
+            self.text = text;
         }
         let mut bytes = 0;
-        self.earlier.truncate(REVISIONS_MAX);
-        self.earlier.retain(|(_, hunks)| {
-            bytes += hunks.iter().map(|hunk| size_of_val(hunk) + hunk.deleted.len()).sum::<usize>();
-            bytes <= DIFFS_BYTES_MAX
-        });
-        Bases { text, ..self }
+        let is_kept = |(_, diff): &&(u64, SnapshotDiff)| {
+            bytes += diff.hunks.iter().map(|hunk| size_of_val(hunk) + hunk.deleted.len()).sum::<usize>();
+            bytes <= DIFFS_BYTES_MAX && u128::from(now_ms.saturating_sub(diff.at_ms)) <= KEPT.as_millis()
+        };
+        self.earlier.truncate(self.earlier.iter().take(REVISIONS_MAX).take_while(is_kept).count());
+        self
     }
 
     fn text_of(self, revision: u64) -> Option<String> {
         let mut revisions = self.revision.into_iter().chain(self.earlier.iter().map(|it| it.0));
         let steps = revisions.position(|it| it == revision)?;
-        self.earlier.iter().take(steps).try_fold(self.text, |newer, (_, hunks)| {
+        self.earlier.iter().take(steps).try_fold(self.text, |newer, (_, diff)| {
             let (mut older, mut at) = (String::with_capacity(newer.len()), 0);
-            for hunk in hunks {
+            for hunk in &diff.hunks {
                 older.extend([newer.get(at..hunk.at)?, &hunk.deleted]);
                 at = hunk.at.checked_add(hunk.inserted)?;
             }
@@ -114,7 +125,8 @@ mod tests {
     fn only_the_latest_revisions_are_kept() {
         let (text, last) = (|revision| format!("é{revision} and {}", revision * 7), REVISIONS_MAX as u64 + 1);
         let bases =
-            || (0..=last).fold(Bases::default(), |bases, revision| bases.with(revision, text(revision)));
+            || (0..=last).fold(Bases::default(), |bases, revision| bases.with(revision, text(revision), 0));
         assert_eq!([0, 1, last].map(|it| bases().text_of(it)), [None, Some(text(1)), Some(text(last))]);
+        assert_eq!(bases().with(last, text(last), 601_000).text_of(last - 1), None);
     }
 }

@@ -13,7 +13,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::call::{ApiTask, CallOptions, ReadOp, WriteOp};
 use super::writer::ApiWriter;
-use super::{ApiCall, CallResponse, Problem, bases, reads};
+use super::{ApiCall, CallResponse, Problem, bases, reads, receipts};
 use crate::replica::registry::{Registry, ReplicaHandle};
 
 /// Idle timeout for the replica (measured from the last read) and for the scratch copy (measured from the
@@ -133,7 +133,12 @@ impl Worker {
             Some((writer, _)) => writer,
             None => ApiWriter::open(self.registry.clone(), self.id.clone()).await?,
         };
-        let answer = writer.execute(options, write).await;
+        let answer = if matches!(write, WriteOp::Text { .. }) {
+            receipts::exclusively(&self.registry.service.client, &self.id, writer.execute(options, write))
+                .await
+        } else {
+            writer.execute(options, write).await
+        };
         self.writer = writer.is_usable().then(|| (writer, Instant::now()));
         answer
     }

@@ -5,6 +5,7 @@ use axum::http::StatusCode;
 use rustidocs_document::guard::EnginePanic;
 use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT, TextDocument, rich, text};
 use rustidocs_editor::limits::clamp_to_used_range;
+use rustidocs_editor::text::check_plain_text;
 use rustidocs_files::prose::Excerpt;
 use rustidocs_files::{Format, Losses};
 use rustidocs_runtime::task;
@@ -54,7 +55,7 @@ pub fn choose_format(
     })
 }
 
-/// Exports the current document for a one-off download, without keeping it in memory. For a text document
+/// Exports the current document for a one-off download, without keeping it in memory. For plain text
 /// as text or Markdown, also returns the revision.
 ///
 /// # Errors
@@ -88,8 +89,11 @@ pub async fn download(
         // The thread stays busy even if the client has stopped waiting.
         let _permit = permit;
         if document.kind == DocumentKind::Text && matches!(format, Format::Text | Format::Markdown) {
-            let text = load_text(&document.update);
-            return Ok(text.and_then(|text| Ok((export_text(&text, format)?, text.revision().ok()))));
+            let text = TextDocument::load(READ_ONLY_CLIENT, &document.update).map_err(Problem::corrupt);
+            return Ok(text.and_then(|text| {
+                let revision = text.document().revision().ok().filter(|_| check_plain_text(&text).is_ok());
+                Ok((export_text(text.document(), format)?, revision))
+            }));
         }
         Ok(export_encoded(&document, &[format], sheet.as_deref()).map(|body| (body, None)))
     });
@@ -184,12 +188,11 @@ pub(crate) fn export_encoded(
         (format, DocumentKind::Sheet) => {
             export_workbook(&Workbook::from_state(update).map_err(Problem::corrupt)?.into(), format, sheet)
         }
-        (format, DocumentKind::Text) => export_text(&load_text(update)?, format),
+        (format, DocumentKind::Text) => export_text(
+            &Document::load(DocumentKind::Text, READ_ONLY_CLIENT, update).map_err(Problem::corrupt)?,
+            format,
+        ),
     }
-}
-
-fn load_text(update: &[u8]) -> Result<Document, Problem> {
-    Document::load(DocumentKind::Text, READ_ONLY_CLIENT, update).map_err(Problem::corrupt)
 }
 
 fn read_text(text: &TextDocument, read: ReadOp) -> Result<CapturedRead, Problem> {

@@ -16,7 +16,7 @@ use super::scratch::PendingEdit;
 use super::{Problem, commands};
 use crate::room::save::changes::{Hunk, hunks};
 use crate::room::save::external_write;
-use crate::room::save::three_way::{Merged, merge};
+use crate::room::save::three_way::{Merged, OnConflict, merge};
 
 /// A scratch copy of a text document.
 pub(super) struct ScratchText {
@@ -60,7 +60,8 @@ impl ScratchText {
     ) -> Result<Value, Problem> {
         check_plain_text(&self.document)?;
         let (current, written) = (self.document.visible().to_string(), normalize_newlines(written));
-        let Merged { text, hunks, conflicts } = merge(base.unwrap_or(&current), &current, &written);
+        let Merged { text, hunks, conflicts } =
+            merge(base.unwrap_or(&current), &current, &written, OnConflict::Reject);
         if !conflicts.is_empty() {
             let message = "someone else has changed the same text since you read it: read it again and retry";
             return Err(Problem {

@@ -116,15 +116,7 @@ impl ApiWriter {
                 self.republish_if_unsaved(&receipt, author, receipts.as_ref()).await?;
                 receipt
             }
-            None => {
-                let (is_text, id) = (matches!(write, WriteOp::Text { .. }), self.id.clone());
-                let write = self.write(user, author, write, if_match, digest, receipts.as_ref());
-                if is_text {
-                    receipts::exclusively(&service.client, &id, write).await?
-                } else {
-                    write.await?
-                }
-            }
+            None => self.write(user, author, write, if_match, digest, receipts.as_ref()).await?,
         };
         Ok(CallResponse { revision: receipt.revision, body: Body::Json(receipt.answer) })
     }

@@ -1,10 +1,8 @@
 //! Diffs between a text document's recent snapshots, stored newest first in the list `doc:{ID}:changes`. They
 //! are applied in reverse to the current snapshot to reconstruct the snapshot that a script originally read.
 
-use std::time::Instant;
-
 use rustidocs_runtime::client::Command;
-use rustidocs_runtime::time::Duration;
+use rustidocs_runtime::time::{Duration, Instant, real_deadline};
 use serde::{Deserialize, Serialize};
 use shared::names::DocumentId;
 use shared::resp::Value;
@@ -96,7 +94,7 @@ pub fn hunks(before: &str, after: &str) -> Vec<Hunk> {
 }
 
 pub(super) fn diff_deadline() -> Instant {
-    rustidocs_runtime::time::real_deadline(DIFF_DEADLINE)
+    Instant::now() + DIFF_DEADLINE
 }
 
 pub(super) fn hunks_until(before: &str, after: &str, deadline: Instant) -> Vec<Hunk> {
@@ -140,6 +138,7 @@ fn words(mut text: &str) -> Vec<&str> {
 /// accounted for 9% of this crate's code size.
 pub(super) fn diff(old: &[&str], new: &[&str], deadline: Instant) -> Vec<DiffOp> {
     let mut hook = Compact::new(Replace::new(Capture::new()), old, new);
+    let deadline = real_deadline(deadline.saturating_duration_since(Instant::now()));
     let Ok(()) = myers::diff_deadline(&mut hook, old, 0..old.len(), new, 0..new.len(), Some(deadline));
     hook.into_inner().into_inner().into_ops()
 }

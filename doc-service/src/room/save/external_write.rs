@@ -24,8 +24,8 @@ use rustidocs_document::update::{Update, UpdateChunks, UpdateLimits};
 use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT, TextDocument};
 use rustidocs_runtime::client::document::{CatchUp, DocumentClient};
 use rustidocs_runtime::client::{Client, ClientError, Command};
+use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, now_ms};
-use rustidocs_runtime::{rng, task};
 use sha1::{Digest, Sha1};
 use shared::limits::{DOCUMENT_BYTES_MAX, PIECE_BYTES};
 use shared::names::DocumentId;
@@ -34,9 +34,10 @@ use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
 use shared::resp::Value;
 
 use super::changes::{self, Hunk, SnapshotDiff};
+use super::load;
 use super::merge::ExternalWrite;
 use super::snapshot::{self, StoredKeys, WHOLE_LOG};
-use super::{load, three_way};
+use super::three_way::{self, OnConflict};
 use crate::store::catalog::{Catalog, CatalogError, Meta, MetaLookup};
 use crate::store::export;
 use crate::store::memory::MemoryBudget;
@@ -278,16 +279,20 @@ impl ForeignValue {
     fn repair(&self, before: &str, after: &str, edit: &[u8]) -> Option<Vec<u8>> {
         let later: Vec<&[u8]> = self.later.iter().map(|it| &it[..]).collect();
         later.first()?;
-        let mut document =
-            self.load_text((rng::random_u64() % FIRST_RESERVED_CLIENT).max(READ_ONLY_CLIENT + 1))?;
+        let mut document = self.load_text(READ_ONLY_CLIENT)?;
         document.apply(&later);
         let typed = document.visible().to_string();
         document.apply(&[edit]);
-        let (mixed, merged) = (document.visible().to_string(), three_way::merge(before, &typed, after));
+        let (mixed, merged) =
+            (document.visible().to_string(), three_way::merge(before, &typed, after, OnConflict::KeepBoth));
         let [found, wanted] = [&mixed, &merged.text].map(|text| BTreeSet::from_iter(three_way::words(text)));
         // After a failover, the later edits may include this one.
         let is_garbled = !merged.conflicts.is_empty() && mixed != typed && found != wanted;
-        is_garbled.then(|| update(&mut document, &merged.text, &changes::hunks(&mixed, &merged.text)))?
+        let hunks = is_garbled.then(|| changes::hunks(&mixed, &merged.text))?;
+        let mut document =
+            self.load_text(client_id(&[edit, &later.concat()].concat(), &mixed, &merged.text, &hunks))?;
+        document.apply(&[&later[..], &[edit]].concat());
+        update(&mut document, &merged.text, &hunks)
     }
 
     fn load_text(&self, client: ClientId) -> Option<TextDocument> {
@@ -372,9 +377,14 @@ mod tests {
     #[test]
     fn word_typed_since_the_snapshot_is_not_mixed_with_the_written_one() {
         let mut ana = document_with("100 euros");
-        let mut value = value(DocumentKind::Text, Some(&ana), b"175 euros");
-        value.later.extend(ana.splice(0, 3, "250", 0).unwrap().into_iter().map(Bytes::from));
-        assert_eq!(apply_value(&mut ana, value), "250 175 euros");
+        let values = [(); 2].map(|()| value(DocumentKind::Text, Some(&ana), b"175 euros"));
+        let later: Vec<_> = ana.splice(0, 3, "250", 0).unwrap().into_iter().map(Bytes::from).collect();
+        for value in values {
+            assert_eq!(
+                apply_value(&mut ana, ForeignValue { later: later.clone(), ..value }),
+                "250 175 euros"
+            );
+        }
     }
 
     #[test]

@@ -11,7 +11,7 @@
 use rustidocs_runtime::time::Duration;
 
 use super::changes::{self, Hunk, SnapshotDiff};
-use super::three_way;
+use super::three_way::{self, OnConflict};
 
 /// A snapshot that was replaced within this period can serve as the merge base for any similar text. An older
 /// snapshot only qualifies if it is very similar and the diff does not consist solely of deletions.
@@ -44,7 +44,8 @@ impl ExternalWrite<'_> {
     pub(crate) fn merge(&self) -> (String, Vec<Hunk>) {
         let base: Vec<_> = self.base().seen().collect();
         // `SET` cannot report a conflict, so both versions stay in the text.
-        let merged = three_way::merge(&String::from_utf8_lossy(&base), self.current, self.text);
+        let merged =
+            three_way::merge(&String::from_utf8_lossy(&base), self.current, self.text, OnConflict::KeepBoth);
         (merged.text, merged.hunks)
     }
 

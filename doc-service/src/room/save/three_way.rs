@@ -1,13 +1,14 @@
 //! Three-way merge of text by words (`docs/decisions/writes-name-their-base.md`).
 
+use std::collections::BTreeSet;
 use std::ops::Range;
-use std::time::Instant;
 
+use rustidocs_runtime::time::Instant;
 use serde::Serialize;
 use similar::DiffOp;
 use utoipa::ToSchema;
 
-use super::changes::{DIFF_BYTES_MAX, Hunk, common_affixes, diff, diff_deadline, hunks_until};
+use super::changes::{DIFF_BYTES_MAX, Hunk, common_affixes, diff, diff_deadline, hunks, hunks_until};
 
 /// The result of a merge.
 #[derive(Debug, Default)]
@@ -40,14 +41,29 @@ struct Change {
     side: usize,
 }
 
+/// What the caller does with conflicts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum OnConflict {
+    /// Rejects the write. Lines that cannot be aligned reliably then count as one change.
+    Reject,
+    /// Uses the merged text anyway.
+    KeepBoth,
+}
+
+/// Maximum number of lines to diff, which limits memory usage. The rest counts as one line.
+const LINES_MAX: usize = 1 << 20;
+
 const CURRENT: usize = 0;
 const WRITTEN: usize = 1;
 
 /// Applies the changes between `base` and `written` to `current`. Changes conflict if they overlap, or if
 /// they touch within a line.
-pub(crate) fn merge(base: &str, current: &str, written: &str) -> Merged {
+pub(crate) fn merge(base: &str, current: &str, written: &str, on_conflict: OnConflict) -> Merged {
+    if base == current {
+        return Merged { text: written.into(), hunks: hunks(current, written), conflicts: Vec::new() };
+    }
     let sides = [current, written];
-    let mut all: Vec<_> = (0..2).flat_map(|side| changes(base, sides[side], side)).collect();
+    let mut all: Vec<_> = (0..2).flat_map(|side| changes(base, sides[side], side, on_conflict)).collect();
     let new = |change: &Change| &sides[change.side][change.new.clone()];
     // Insertions at the same position are ordered so that their lines stay apart.
     all.sort_by_key(|it| (it.old.start, it.old.end, new(it).starts_with('\n'), !new(it).ends_with('\n')));
@@ -69,10 +85,8 @@ pub(crate) fn merge(base: &str, current: &str, written: &str) -> Merged {
                 if (&earlier.old, new(earlier)) == (&change.old, new(change)) {
                     continue;
                 }
-                let next = new(change).chars().chain(base[change.old.end..].chars()).next();
-                let neighbors = [merged.text.chars().next_back(), next];
-                is_conflict |=
-                    change.old.start < at || neighbors.iter().all(|it| it.is_some_and(|it| it != '\n'));
+                is_conflict |= change.old.start < at
+                    || !are_on_separate_lines(base, [earlier, change].map(|it| (it, new(it))));
             }
             merged.push(new(change));
             at = at.max(change.old.end);
@@ -100,6 +114,22 @@ pub(crate) fn merge(base: &str, current: &str, written: &str) -> Merged {
     merged
 }
 
+/// Returns true if one of two touching changes only adds or removes whole lines, and the other lies outside
+/// these lines. Each change is given with its new text.
+fn are_on_separate_lines(base: &str, pair: [(&Change, &str); 2]) -> bool {
+    let is_break = |character: Option<char>| character.is_none_or(|it| it == '\n');
+    // Whole lines include either the line break after them or the one before them.
+    let [first, second] = pair.map(|(change, new)| {
+        let old = &base[change.old.clone()];
+        let ends = [new, &base[..change.old.start], old].map(|it| it.chars().next_back());
+        let starts = [new, &base[change.old.end..], old].map(|it| it.chars().next());
+        [ends, starts].map(|all| all.into_iter().all(is_break))
+    });
+    // A line that both sides added suggests that the client is repeating a write.
+    let [one, other] = pair.map(|(_, new)| BTreeSet::from_iter(lines(new)));
+    (first[0] || second[1]) && one.is_disjoint(&other)
+}
+
 impl Merged {
     /// Appends text, after a space if two words would run together.
     fn push(&mut self, text: &str) {
@@ -116,31 +146,37 @@ impl Merged {
 }
 
 /// Diffs by lines, and then by words within the lines that differ.
-fn changes(base: &str, text: &str, side: usize) -> Vec<Change> {
+fn changes(base: &str, text: &str, side: usize, on_conflict: OnConflict) -> Vec<Change> {
     let whole = Change { old: 0..base.len(), new: 0..text.len(), side };
     let (deadline, mut found) = (diff_deadline(), Vec::new());
     for block in whole.split(base, text, lines, deadline) {
-        if is_ambiguous(&base[block.old.clone()], &text[block.new.clone()]) {
+        let parts = block.split(base, text, words, deadline);
+        let has_lines = base[block.old.clone()].contains('\n') || text[block.new.clone()].contains('\n');
+        if on_conflict == OnConflict::Reject && has_lines && may_be_misaligned(base, text, &parts) {
             found.push(block);
         } else {
-            found.extend(block.split(base, text, words, deadline));
+            found.extend(parts);
         }
     }
     found
 }
 
-/// Returns true if lines were added or removed among changed lines that start alike. A word diff could then
-/// join one item's checkbox with the next item's text.
-fn is_ambiguous(old: &str, new: &str) -> bool {
-    let [old, new] = [old, new].map(lines);
-    let start_alike = |pair: &[&str]| pair[0].split_whitespace().next() == pair[1].split_whitespace().next();
-    old.len() != new.len() && old.windows(2).chain(new.windows(2)).any(start_alike)
+/// Returns true if a word diff may have joined the start of one line with the end of another, such as one
+/// item's checkbox with the next item's text. It then moves a word, or changes the number of lines.
+fn may_be_misaligned(base: &str, text: &str, parts: &[Change]) -> bool {
+    let removed: BTreeSet<_> = parts.iter().flat_map(|it| words(&base[it.old.clone()])).collect();
+    parts.iter().any(|it| {
+        let (old, new) = (&base[it.old.clone()], &text[it.new.clone()]);
+        let ends_within_line = base[it.old.end..].starts_with(|it| it != '\n');
+        ends_within_line && old.trim().matches('\n').count() != new.trim().matches('\n').count()
+            || words(new).iter().any(|word| removed.contains(word))
+    })
 }
 
 impl Change {
     /// Splits the change at the tokens that both texts share. Whitespace is never a token, because it would
     /// align unrelated passages.
-    fn split(self, base: &str, text: &str, tokens: fn(&str) -> Vec<&str>, deadline: Instant) -> Vec<Change> {
+    fn split(&self, base: &str, text: &str, tokens: fn(&str) -> Vec<&str>, deadline: Instant) -> Vec<Change> {
         let (old, new) = (tokens(&base[self.old.clone()]), tokens(&text[self.new.clone()]));
         let offset = |token: &str, whole: &str| token.as_ptr().addr() - whole.as_ptr().addr();
         let equal = diff(&old, &new, deadline).into_iter().filter(|it| matches!(it, DiffOp::Equal { .. }));
@@ -152,6 +188,8 @@ impl Change {
             let (gone, came) = (&base[from.0..old_end], &text[from.1..new_end]);
             if gone != came {
                 let head = common_affixes(gone, came).0.min(gone.len() - gone.trim_start().len());
+                // Indentation stays with its line.
+                let head = gone[..head].rfind('\n').map_or(head, |at| at + 1);
                 let (gone, came) = (&gone[head..], &came[head..]);
                 let ends = gone.chars().rev().zip(came.chars().rev());
                 let tail: usize =
@@ -159,7 +197,7 @@ impl Change {
                 parts.push(Change {
                     old: from.0 + head..old_end - tail,
                     new: from.1 + head..new_end - tail,
-                    ..self
+                    ..*self
                 });
             }
             from = (old_end + len, new_end + len);
@@ -169,7 +207,7 @@ impl Change {
 }
 
 fn lines(text: &str) -> Vec<&str> {
-    text.lines().map(str::trim).filter(|line| !line.is_empty()).collect()
+    text.splitn(LINES_MAX, '\n').map(str::trim).filter(|line| !line.is_empty()).collect()
 }
 
 /// Splits text into words. Text that is too long to diff counts as one word.

@@ -13,11 +13,14 @@ fn independent_changes_are_combined() {
         ["a\nb\nc\n", "a\nc\n", "a\nb\nC\n", "a\nC\n"],
         ["log\n", "log\none\n", "log\ntwo\n", "log\none\ntwo\n"],
         ["log\n", "log\nstill typ", "log\ntwo\n", "log\ntwo\nstill typ"],
+        ["a\n  b", "a\n  x\n  b", "a\n  y\n  b", "a\n  x\n  y\n  b"],
+        ["- milk\n", "- milk 2L\n- eggs\n", "- oat milk\n", "- oat milk 2L\n- eggs\n"],
+        ["a b\nc d", "a B\nC d", "a b\nc D", "a B\nC D"],
         ["so hel", "so hello you", "so hel\nP.S.", "so hello you\nP.S."],
         ["- [ ] a\n- [ ] b\n", "- [ ] a\n- [x] b\n", "- [ ] b\n", "- [x] b\n"],
         ["月曜です。百円です。", "火曜です。百円です。", "月曜です。千円です。", "火曜です。千円です。"],
     ] {
-        let merged = merge(base, current, written);
+        let merged = merge(base, current, written, OnConflict::Reject);
         assert_eq!((merged.text.as_str(), merged.conflicts), (expected, vec![]));
     }
 }
@@ -37,9 +40,23 @@ fn overlapping_changes_are_reported_with_both_versions() {
             ["- [ ] a\n- [ ] b", "- [x] a\n- [ ] b", "- [ ] b c"],
         ),
     ] {
-        let found = merge(base, current, written).conflicts;
+        let found = merge(base, current, written, OnConflict::Reject).conflicts;
         let [base, current, written] = expected.map(str::to_owned);
         assert_eq!(found, [TextConflict { base, current, line, written }]);
+    }
+}
+
+#[test]
+fn doubtful_merges_are_conflicts() {
+    for [base, current, written] in [
+        ["1. [ ] a\n2. [ ] b", "1. [x] a\n2. [ ] b", "1. [ ] b"],
+        ["- [ ] a\n- [ ] b", "- [x] a\n- [ ] b", "- [ ] b c\n- [ ] d"],
+        ["Total:", "Total: 250", "Total: 175\n"],
+        ["a\nb\n", "a\nnot b\n", "a\n"],
+        ["log\n", "log\none\ntwo\n", "log\none\n"],
+    ] {
+        let merged = merge(base, current, written, OnConflict::Reject);
+        assert_eq!(merged.conflicts.len(), 1, "{merged:?}");
     }
 }
 
@@ -65,7 +82,7 @@ proptest! {
         let base = edited(steps.iter().map(|it| (9, it.2)), 'w');
         let current = edited(steps.iter().map(|it| (it.0, it.2)), 'c');
         let written = edited(steps.iter().map(|it| (it.1, it.2)), 'n');
-        let merged = merge(&base, &current, &written).text;
+        let merged = merge(&base, &current, &written, OnConflict::KeepBoth).text;
         let [current, written, merged] = [&current, &written, &merged].map(|it| Vec::from_iter(it.split_whitespace()));
         for (side, other, foreign) in [(&current, &written, 'n'), (&written, &current, 'c')] {
             let expected = side.iter().filter(|it| !it.starts_with('w') || other.contains(it));
@@ -76,7 +93,7 @@ proptest! {
 
     #[test]
     fn merge_never_invents_a_word([base, current, written] in ["[aé。 \n]{0,24}"; 3]) {
-        let Merged { text, hunks, .. } = merge(&base, &current, &written);
+        let Merged { text, hunks, .. } = merge(&base, &current, &written, OnConflict::KeepBoth);
         let known = [words(&current), words(&written)].concat();
         prop_assert!(words(&text).iter().all(|word| known.contains(word)), "{:?}", text);
         let mut edited = current.clone();
@@ -85,7 +102,7 @@ proptest! {
         }
         prop_assert_eq!(edited, text);
         for (one, other) in [(&base, &written), (&written, &base), (&written, &written)] {
-            let merged = merge(&base, one, other);
+            let merged = merge(&base, one, other, OnConflict::Reject);
             prop_assert_eq!((&merged.text, merged.conflicts), (&written, vec![]));
         }
     }

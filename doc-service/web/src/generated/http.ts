@@ -137,12 +137,12 @@ export type PageSetup = { fit?: Array<number> | null, landscape?: boolean, margi
 export type PasteResult = { markdown?: string | null, not_kept: Losses }
 export type Preview = { form: CsvDialect, rows: Array<Array<string>> }
 export type Problem = { advice: string, kind: ProblemKind, machine: string, message: string }
-export type ProblemDetails = { code: string, detail: string, error: string, pointer?: string | null, status: number, title: string }
+export type ProblemDetails = { code: string, conflicts?: Array<TextConflict> | null, detail: string, error: string, pointer?: string | null, status: number, title: string }
 export type ProblemKind = "not_responding" | "log_failed" | "damaged_slots" | "not_electable" | "store_unavailable" | "not_saving" | "wrong_clock"
 export type RangeRef = Array<CellRef> | string
 export type RangeValues = { range: string, values: Array<Array<CellValue>> }
 export type Rename = { folder?: string | null, title?: string | null }
-export type ReplaceResult = { not_kept?: Losses | null }
+export type ReplaceResult = { merged?: boolean | null, not_kept?: Losses | null }
 export type ReplicaReport = { lag_bytes?: number | null, of: string }
 export type RestoreResult = { undo?: string | null }
 export type Revert = { author: Author, since: number }
@@ -198,6 +198,7 @@ export type TextAnchor = { after: string, before: string, end: Record<string, un
 export type TextCommand = { after?: string | null, all?: boolean, at?: number | null, before?: string | null, do: "insert", text: string }
   | { do: "append", text: string }
   | { content: RichTextNode, do: "append_rich" } | (TextTarget) & ({ do: "delete" }) | (TextTarget) & ({ with: string }) & ({ do: "replace" })
+export type TextConflict = { base: string, current: string, line: number, written: string }
 export type TextTarget = { all?: boolean, at?: number | null, find?: string | null, length?: number | null }
 export type Thread = { anchor: CommentAnchor, closed_by?: Author | null, comments: Array<Comment>, for_me?: boolean, id: string, place?: CommentLocation | null, state: ThreadState, suggestion?: string | null }
 export type ThreadList = { revision: string, threads?: Array<Thread> | null }

@@ -225,7 +225,9 @@ async fn roll_back(
     (write, undone): (WriteOp, RevertedEdits),
     parts: &Parts,
 ) -> Result<Response, HttpError> {
-    let (service, asked) = (replicas.service(), serde_json::to_vec(&undone).unwrap_or_default());
+    // The URL is enough to identify a restore, whose position changes if the version is `current`.
+    let asked = undone.by.as_ref().and_then(|_| serde_json::to_vec(&undone).ok()).unwrap_or_default();
+    let service = replicas.service();
     let call = WriteConditions::from_parts(parts)?.apply_to(
         ApiCall::new(claims, None, ApiTask::Write(write))?,
         parts,
