@@ -15,6 +15,9 @@ use crate::room::save::ticker::Ticker;
 use crate::runtime::outbox::CloseReason;
 use crate::store::memory;
 
+/// Text documents up to this size in memory take much less CPU time to save than the save interval.
+const CHEAP_SAVE_BYTES_MAX: usize = 32 * 1024 * 1024;
+
 /// Runs a room's saves, one at a time.
 #[derive(Debug)]
 pub(super) struct SaveCoordinator {
@@ -234,7 +237,7 @@ impl Actor {
                     self.room.size_mut().record_measurement(state, captured, now);
                     self.room.unlogged().remove_saved();
                 }
-                let is_small = self.room.size().weight() <= memory::QUICK_BYTES_MAX;
+                let is_small = self.room.size().weight() <= CHEAP_SAVE_BYTES_MAX;
                 self.saving.ticker.finish(now, is_small && self.options.kind == DocumentKind::Text);
             }
             SaveOutcome::ByAnother => self.saving.ticker.record_failure(now),
