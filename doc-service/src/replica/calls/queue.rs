@@ -133,12 +133,10 @@ impl Worker {
             Some((writer, _)) => writer,
             None => ApiWriter::open(self.registry.clone(), self.id.clone()).await?,
         };
-        let answer = if matches!(write, WriteOp::Text { .. }) {
-            receipts::exclusively(&self.registry.service.client, &self.id, writer.execute(options, write))
-                .await
-        } else {
-            writer.execute(options, write).await
-        };
+        let is_text = matches!(write, WriteOp::Text { .. });
+        let (client, writing) = (&self.registry.service.client, Box::pin(writer.execute(options, write)));
+        let answer =
+            if is_text { receipts::exclusively(client, &self.id, writing).await } else { writing.await };
         self.writer = writer.is_usable().then(|| (writer, Instant::now()));
         answer
     }
