@@ -7,7 +7,8 @@ pub(super) const PATH: &str = "docs/pictures/speed.svg";
 
 /// For each bar, the prefix of its report row and its label in the chart. These rows report results relative
 /// to Hocuspocus.
-const BARS: [(&str, &str); 8] = [
+const BARS: [(&str, &str); 10] = [
+    (CAPACITY, "Cores needed for many typists"),
     ("cold open of the long document", "Opening a long document (time)"),
     ("1,000 edits to one document", "A burst of edits (CPU)"),
     ("1,000 deliveries with 200 users", "200 users typing (CPU)"),
@@ -16,7 +17,11 @@ const BARS: [(&str, &str); 8] = [
     ("one keystroke, 200 documents", "200 documents, one user each (CPU)"),
     ("1,000 deliveries in a room of 100", "100 users, 10 of them typing (CPU)"),
     ("one keystroke in a document", "Typing in a long document (CPU)"),
+    ("the same, including closing", "Long document, with closing (CPU)"),
 ];
+
+/// The only row where more is better, so its bar shows the reciprocal.
+const CAPACITY: &str = "typists on one core";
 
 // The layout, in pixels.
 const BARS_LEFT: f64 = 300.0;
@@ -67,6 +72,7 @@ pub(super) fn draw(report: &str) -> Result<String, String> {
 fn result(report: &str, row: &str) -> Result<f64, String> {
     let cells = report.lines().find_map(|line| line.strip_prefix("| ")?.strip_prefix(row));
     let result = cells.and_then(|cells| cells.split('|').nth(3)?.trim().parse().ok());
+    let result = result.map(|ratio: f64| if row == CAPACITY { ratio.recip() } else { ratio });
     result.ok_or_else(|| format!("cannot draw the chart: the report has no result for “{row}”"))
 }
 
