@@ -6,10 +6,10 @@ use std::sync::Arc;
 
 use shared::limits::{CALCULATED_BYTES_MAX, CALCULATED_CELLS_MAX, CELL_TEXT_BYTES_MAX, SPILL_CELLS_MAX};
 
+use super::EngineError;
 use super::input::{CellInput, InputValue, WorkbookInput};
 use super::ironcalc::IronCalc;
 use super::value::{CalcValue, LIMIT_ERROR};
-use super::{Engine, EngineError};
 
 /// Input to one calculation.
 #[derive(Debug, Clone, Default, PartialEq)]

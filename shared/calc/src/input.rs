@@ -90,12 +90,8 @@ impl WorkbookInput {
     pub(super) fn without_cells(workbook: &Workbook) -> WorkbookInput {
         let names = workbook.stored_names().map(|(name, stored)| {
             let table = format!("={name}[]");
-            let shown = to_engine_syntax(
-                if workbook.table(name).is_some() { &table } else { stored },
-                workbook,
-                None,
-                None,
-            );
+            let stored = if workbook.table(name).is_some() { &table } else { stored };
+            let shown = to_engine_syntax(stored, workbook, None, None);
             (name.to_owned(), if shown.starts_with('=') { shown } else { format!("={shown}") })
         });
         // `INDIRECT` looks up table columns as defined names.

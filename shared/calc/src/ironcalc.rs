@@ -23,7 +23,7 @@ use super::rewrite::{
 use super::stepwise::{self, StepwiseEvaluation};
 use super::subtotals::{SkippedRows, exclude_skipped_rows};
 use super::value::{CalcValue, LIMIT_ERROR};
-use super::{Engine, EngineError, formatter};
+use super::{EngineError, formatter};
 
 /// Maximum number of recalculations when results spill into more rows or sums leave a rounding error.
 const EVALUATIONS_MAX: usize = 4;
@@ -32,6 +32,7 @@ const EVALUATIONS_MAX: usize = 4;
 const REFUSED: &str = "=(1+)";
 
 /// An ironcalc model. It needs a thread with a stack of [`STACK_BYTES`](super::STACK_BYTES).
+/// Rows, columns and sheets are zero-based indexes.
 pub struct IronCalc {
     model: Model<'static>,
     rewriter: Rewriter,
@@ -149,12 +150,9 @@ impl IronCalc {
                 self.has_limits = true;
                 model.set_user_input(sheet, row, col, "=#NULL!".to_owned())
             }
-            InputValue::Formula(formula) => {
-                let put = self.set_formula(sheet, row, col, formula);
-                return put
-                    .or_else(|_| self.model.set_user_input(sheet, row, col, REFUSED.to_owned()))
-                    .map_err(EngineError);
-            }
+            InputValue::Formula(formula) => self
+                .set_formula(sheet, row, col, formula)
+                .or_else(|_| self.model.set_user_input(sheet, row, col, REFUSED.to_owned())),
             InputValue::Nothing => {
                 let range =
                     ironcalc_base::expressions::types::Area { sheet, row, column: col, width: 1, height: 1 };
@@ -226,10 +224,8 @@ impl IronCalc {
         // value.
         let formula = normalize_operators(formula.strip_prefix('=').unwrap_or(formula));
         let formula = rewrite_computed_range_ends(&formula);
-        let formula = match exclude_skipped_rows(&formula, sheet as usize, &self.skipped) {
-            Some(other) => Cow::Owned(other),
-            None => formula,
-        };
+        let formula =
+            exclude_skipped_rows(&formula, sheet as usize, &self.skipped).map_or(formula, Cow::Owned);
         // Most formulas are copies of another formula. Parsing each copy took two thirds of the load time.
         let copy = relative_form(&formula, row, col).map(|form| (sheet, form));
         let is_free = cell(&self.model, (sheet, row, col)).is_none();
@@ -289,10 +285,13 @@ impl IronCalc {
     fn cell(&self, sheet: usize, row: usize, col: usize) -> Option<Cell> {
         cell(&self.model, address(sheet, row, col)).map(Cow::into_owned)
     }
-}
 
-impl Engine for IronCalc {
-    fn load(&mut self, workbook: &WorkbookInput) -> Result<(), EngineError> {
+    /// Loads a workbook, replacing all state.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`EngineError`] if the engine rejects a sheet or cell.
+    pub fn load(&mut self, workbook: &WorkbookInput) -> Result<(), EngineError> {
         *self = IronCalc::new()?;
         self.skipped = workbook.sheets.iter().map(|sheet| sheet.skipped.clone()).collect();
         self.model.rename_sheet_by_index(0, &engine_name(0)).map_err(EngineError)?;
@@ -344,7 +343,8 @@ impl Engine for IronCalc {
         Ok(())
     }
 
-    fn set(&mut self, sheet: usize, cell: &CellInput) -> Result<(), EngineError> {
+    /// Replaces the content of one cell. Fails if the engine rejects it, or its sheet does not exist.
+    pub(crate) fn set(&mut self, sheet: usize, cell: &CellInput) -> Result<(), EngineError> {
         // Writing a constant here would orphan the other cells of the array, which the engine does not allow
         // to be modified.
         self.is_tangled |= matches!(self.cell(sheet, cell.row, cell.col), Some(Cell::SpillCell { .. }));
@@ -355,8 +355,9 @@ impl Engine for IronCalc {
         self.set_cell(sheet, cell.row, cell.col, &cell.input)
     }
 
-    fn evaluate(&mut self) {
-        if self.rewriter.reads_used_rows() {
+    /// Computes every formula.
+    pub(crate) fn evaluate(&mut self) {
+        if self.rewriter.reads_used_rows {
             self.count_used_rows();
         }
         self.store_aggregates();
@@ -374,7 +375,7 @@ impl Engine for IronCalc {
                 stepwise::iterate(&mut self.model, evaluate);
             }
             // Results may have spilled below the last used row.
-            let more_rows = self.rewriter.reads_used_rows() && self.count_used_rows();
+            let more_rows = self.rewriter.reads_used_rows && self.count_used_rows();
             if !self.snap_sums_to_zero() && !more_rows {
                 break;
             }
@@ -383,13 +384,11 @@ impl Engine for IronCalc {
         self.is_tangled = cells.any(|(.., cell)| is_spill_blocked(&cell));
     }
 
-    fn value(&self, sheet: usize, row: usize, col: usize) -> CalcValue {
-        let error = |error: Error| {
-            CalcValue::Error(if self.has_limits && error == Error::NULL {
-                LIMIT_ERROR.to_owned()
-            } else {
-                error.to_string()
-            })
+    /// Returns the value of a cell after the last evaluation.
+    pub(crate) fn value(&self, sheet: usize, row: usize, col: usize) -> CalcValue {
+        let error = |error: Error| match error {
+            Error::NULL if self.has_limits => CalcValue::Error(LIMIT_ERROR.to_owned()),
+            error => CalcValue::Error(error.to_string()),
         };
         match self.cell(sheet, row, col) {
             None | Some(Cell::EmptyCell { .. }) => CalcValue::Nothing,
@@ -417,7 +416,8 @@ impl Engine for IronCalc {
         }
     }
 
-    fn extent(&self, sheet: usize, row: usize, col: usize) -> (usize, usize) {
+    /// Returns the number of rows and columns in a formula's result. This is 1 by 1 unless the result spills.
+    pub(crate) fn extent(&self, sheet: usize, row: usize, col: usize) -> (usize, usize) {
         match self.cell(sheet, row, col) {
             Some(Cell::ArrayFormula { r: (width, height), .. }) => {
                 (usize::try_from(height).unwrap_or(1).max(1), usize::try_from(width).unwrap_or(1).max(1))

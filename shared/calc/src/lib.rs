@@ -20,7 +20,7 @@
 //!
 //! # Layout
 //!
-//! - [`Engine`]: the spreadsheet engine interface. [`ironcalc`] implements it with ironcalc_base.
+//! - [`ironcalc`]: the spreadsheet engine, built on ironcalc_base.
 //! - `dependency_graph`: cells that formulas read. `partial_recalculation`: computes only the formulas that
 //!   depend on an edit.
 //! - `rewrite`: works around ironcalc bugs by replacing affected formulas with equivalent ones.
@@ -68,32 +68,6 @@ pub use view::rendered::RenderedCell;
 /// recursively, using about 3 KiB per level. Worst-case formulas have 8192 characters and several levels per
 /// character.
 pub const STACK_BYTES: usize = 256 * 1024 * 1024;
-
-/// A spreadsheet engine. Rows, columns and sheets are zero-based indexes.
-pub trait Engine {
-    /// Loads a workbook, replacing all state.
-    ///
-    /// # Errors
-    ///
-    /// Returns [`EngineError`] if the engine rejects a sheet or cell.
-    fn load(&mut self, workbook: &WorkbookInput) -> Result<(), EngineError>;
-
-    /// Replaces the content of one cell.
-    ///
-    /// # Errors
-    ///
-    /// Returns [`EngineError`] if the engine rejects the cell, for example because its sheet does not exist.
-    fn set(&mut self, sheet: usize, cell: &CellInput) -> Result<(), EngineError>;
-
-    /// Computes every formula.
-    fn evaluate(&mut self);
-
-    /// Returns the value of a cell after the last evaluation.
-    fn value(&self, sheet: usize, row: usize, col: usize) -> CalcValue;
-
-    /// Returns the number of rows and columns in a formula's result. This is 1 by 1 unless the result spills.
-    fn extent(&self, sheet: usize, row: usize, col: usize) -> (usize, usize);
-}
 
 /// The engine rejected a workbook or cell. Contains its error message.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -103,19 +103,12 @@ impl PoolClient {
         work: impl FnOnce(&mut EngineProcess, bool) -> Result<T>,
     ) -> Result<T> {
         let (busy, resting) = self.acquire();
+        let program = self.program.path.display();
+        let log = |error: &std::io::Error| tracing::error!(%error, %program, "failed to calculate formulas");
         let (mut process, is_own) =
             match resting.filter(|it| it.program == self.program && it.process.is_alive()) {
                 Some(IdleProcess { owner, process, .. }) => (process, owner == self.id),
-                None => (
-                    EngineProcess::start(&self.program).inspect_err(|error| {
-                        tracing::error!(
-                            %error,
-                            program = %self.program.path.display(),
-                            "failed to calculate formulas"
-                        );
-                    })?,
-                    false,
-                ),
+                None => (EngineProcess::start(&self.program).inspect_err(log)?, false),
             };
         let done = work(&mut process, is_own)?;
         let mut pool = POOL.lock();

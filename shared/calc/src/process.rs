@@ -115,12 +115,10 @@ fn serve(work: HandlerFactory, memory_bytes: u64, at_most: Duration) -> Result<E
         if to_engine.send(batch).is_err() {
             return Ok(ExitCode::from(EXIT_LIMIT));
         }
-        match recv_within_cpu_limit(&values, at_most) {
-            Ok(values) => write_frame(&mut std::io::stdout(), &values)?,
-            Err(RecvTimeoutError::Timeout | RecvTimeoutError::Disconnected) => {
-                return Ok(ExitCode::from(EXIT_LIMIT));
-            }
-        }
+        let Ok(values) = recv_within_cpu_limit(&values, at_most) else {
+            return Ok(ExitCode::from(EXIT_LIMIT));
+        };
+        write_frame(&mut std::io::stdout(), &values)?;
     }
     Ok(ExitCode::SUCCESS)
 }

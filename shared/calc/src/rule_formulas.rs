@@ -14,7 +14,7 @@ use rustidocs_sheet::formula::shift;
 use rustidocs_sheet::formula::stored::qualify_with_sheet;
 use rustidocs_sheet::grid::address::AddressPart;
 use rustidocs_sheet::style::rules::{RuleFormula, StoredRule};
-use rustidocs_sheet::{CellRange, Sheet, SheetId, Workbook};
+use rustidocs_sheet::{CellRange, Position, Sheet, SheetId, Workbook};
 use shared::limits::RULE_FORMULAS_MAX;
 
 use super::STACK_BYTES;
@@ -35,7 +35,7 @@ const RETRY_AFTER: Duration = Duration::from_secs(60);
 
 /// The cells that users can see, as first row, first column, last row and last column.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct VisibleCells(BTreeSet<(SheetId, [usize; 4])>);
+pub struct VisibleCells(BTreeSet<(SheetId, CellRange)>);
 
 impl VisibleCells {
     /// Adds a block of cells. It is rounded up to 32 rows and 8 columns, so that most scroll steps need no
@@ -43,18 +43,19 @@ impl VisibleCells {
     pub fn add(&mut self, sheet: &Sheet, rows: Range<usize>, cols: Range<usize>) {
         if !rows.is_empty() && !cols.is_empty() && sheet.rules().iter().any(|it| it.rule.formula().is_some())
         {
-            let block = [rows.start & !31, cols.start & !7, (rows.end - 1) | 31, (cols.end - 1) | 7];
-            self.0.insert((sheet.id().clone(), block));
+            let first = Position { row: rows.start & !31, col: cols.start & !7 };
+            let last = Position { row: (rows.end - 1) | 31, col: (cols.end - 1) | 7 };
+            self.0.insert((sheet.id().clone(), CellRange::between(first, last)));
         }
     }
 
     /// Returns the visible parts of a range.
     fn within(&self, sheet: &Sheet, range: CellRange) -> impl Iterator<Item = CellRange> {
         let parts = self.0.iter().filter(|(id, _)| id == sheet.id()).map(move |(_, block)| CellRange {
-            first_row: range.first_row.max(block[0]),
-            first_col: range.first_col.max(block[1]),
-            last_row: range.last_row.min(block[2]),
-            last_col: range.last_col.min(block[3]),
+            first_row: range.first_row.max(block.first_row),
+            first_col: range.first_col.max(block.first_col),
+            last_row: range.last_row.min(block.last_row),
+            last_col: range.last_col.min(block.last_col),
         });
         parts.filter(|part| part.first_row <= part.last_row && part.first_col <= part.last_col)
     }
@@ -97,12 +98,7 @@ impl RuleEvaluator {
         });
         let key = |rule: &VisibleRule<'_>| (rule.sheet.id().clone(), rule.id.clone());
         self.failed.retain(|_, (at, _)| at.elapsed() < RETRY_AFTER);
-        let cells = |rule: &VisibleRule<'_>| -> usize {
-            rule.parts
-                .iter()
-                .map(|it| (it.last_row - it.first_row + 1) * (it.last_col - it.first_col + 1))
-                .sum()
-        };
+        let cells = |rule: &VisibleRule<'_>| rule.parts.iter().map(CellRange::cell_count).sum::<usize>();
         // A rule that is too expensive for printing a whole sheet may still be cheap on screen.
         let (skipped, rules): (Vec<_>, Vec<_>) = all.partition(|rule| {
             self.failed.get(&key(rule)).is_some_and(|(_, failed)| 4 * cells(rule) > *failed)
@@ -232,15 +228,7 @@ fn engine_input(workbook: &Workbook, values: &Values, rules: &[VisibleRule<'_>])
     is_known &= !calls_function_with_trait(&code, FunctionTrait::Opaque)
         && !["sumif", "averageif"].iter().any(|it| code.contains(it));
     for (place, (sheet, into)) in workbook.sheets().iter().zip(&mut input.sheets).enumerate() {
-        let blocks = read.iter().filter(|(at, _)| *at == place).map(|(_, block)| *block);
-        let ranges: Vec<CellRange> = blocks
-            .map(|[first_row, first_col, last_row, last_col]| CellRange {
-                first_row,
-                first_col,
-                last_row,
-                last_col,
-            })
-            .collect();
+        let ranges: Vec<CellRange> = read.iter().filter(|(at, _)| *at == place).map(|(_, it)| *it).collect();
         let constant = |key| {
             let at @ (row, col) = sheet.position(key)?;
             let is_read = !is_known || ranges.iter().any(|range| range.contains(at));
@@ -266,7 +254,7 @@ fn engine_input(workbook: &Workbook, values: &Values, rules: &[VisibleRule<'_>])
 /// Records the cells that a formula refers to when it is shifted by any offset between those in `rows` and
 /// `cols`. Returns `None` if they are unknown.
 fn add_references(
-    read: &mut BTreeSet<(usize, [usize; 4])>,
+    read: &mut BTreeSet<(usize, CellRange)>,
     formula: &str,
     rows: [usize; 2],
     cols: [usize; 2],
@@ -283,9 +271,10 @@ fn add_references(
             FormulaToken::Reference { sheet, target, .. } => {
                 let (first, last, whole) =
                     (target.first, target.last.unwrap_or(target.first), CellRange::from(&target));
-                let (top, bottom) = span([first.row, last.row], rows, whole.last_row);
-                let (left, right) = span([first.col, last.col], cols, whole.last_col);
-                read.insert((parse_sheet_index(&sheet?)?, [top, left, bottom, right]));
+                let (first_row, last_row) = span([first.row, last.row], rows, whole.last_row);
+                let (first_col, last_col) = span([first.col, last.col], cols, whole.last_col);
+                let range = CellRange { first_row, first_col, last_row, last_col };
+                read.insert((parse_sheet_index(&sheet?)?, range));
             }
         }
     }

@@ -8,11 +8,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ironcalc_base::Model;
-use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::types::{Cell, FormulaValue};
 
 use super::dependency_graph::Address;
 use super::partial_recalculation::{cell, constant, is_circular};
+use super::rewrite::absolute_reference;
 
 /// Maximum iterations for circular references.
 const ITERATIONS_MAX: usize = 200;
@@ -48,7 +48,7 @@ impl StepwiseEvaluation {
     }
 
     /// Evaluates and freezes a formula. Returns true if its result changed.
-    pub(super) fn compute(&mut self, model: &mut Model<'_>, at @ (sheet, row, column): Address) -> bool {
+    pub(super) fn compute(&mut self, model: &mut Model<'_>, at: Address) -> bool {
         let cells: Vec<Address> =
             self.real.get(&at).map(|formula| result_cells(formula, at).collect()).unwrap_or_default();
         let before: Vec<Cell> = cells.iter().filter_map(|at| self.real.remove(at)).collect();
@@ -61,16 +61,7 @@ impl StepwiseEvaluation {
         }
         let probe = probe(model);
         if let Some((reference, _)) = model.parsed_formulas[probe].first_mut() {
-            let (absolute_row, absolute_column) = (true, true);
-            let read = Node::ReferenceKind {
-                sheet_name: None,
-                sheet_index: sheet,
-                absolute_row,
-                absolute_column,
-                row,
-                column,
-            };
-            *reference = Arc::new(read);
+            *reference = Arc::new(absolute_reference(None, at));
         }
         put(
             model,

@@ -6,14 +6,13 @@
 
 use serde::Serialize;
 use shared::limits::{ROOT_NAME_CHARS_MAX, ROOT_USUAL_BYTES_MAX, ROOTS_LISTED_MAX, UPDATE_CLIENTS_MAX};
-use shared::protocol::lib0::write_number;
 
 use super::DocumentKind;
 use super::guard::{Items, Lists};
 use super::roots::{CONTENT, META, OF_SHEET};
-use super::update::UpdateValidationError;
 use super::update::content::ItemContent;
-use super::update::parser::{BlockKind, Parent, UpdateBlock};
+use super::update::parser::{BlockKind, DeleteRange, Parent, UpdateBlock};
+use super::update::{UpdateValidationError, write_deletes};
 
 /// A document's additional root types.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, utoipa::ToSchema)]
@@ -133,14 +132,9 @@ fn display_name(name: &str) -> String {
 
 /// Encodes an update that deletes these blocks, which are sorted by id.
 fn encode_deletion(blocks: &[&UpdateBlock<'_>]) -> Vec<u8> {
-    let clients = || blocks.chunk_by(|a, b| a.id.client == b.id.client);
-    let mut numbers = vec![0, clients().count() as u64];
-    for blocks in clients() {
-        numbers.extend([blocks[0].id.client, blocks.len() as u64]);
-        numbers.extend(blocks.iter().flat_map(|block| [block.id.clock, block.len]).map(u64::from));
-    }
-    let mut update = Vec::new();
-    numbers.into_iter().for_each(|number| write_number(&mut update, number));
+    let deletes: Vec<_> = blocks.iter().map(|block| DeleteRange { id: block.id, len: block.len }).collect();
+    let mut update = vec![0];
+    write_deletes(&mut update, &deletes);
     update
 }
 

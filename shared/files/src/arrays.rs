@@ -28,7 +28,7 @@ impl ArrayFormulas {
     /// Records the range of an array formula. The formula itself is in the first cell of the range.
     pub(super) fn add(&mut self, range: CellRange, is_fixed: bool) -> Result<(), FileError> {
         self.cells = self.cells.saturating_add(range.cell_count());
-        self.ranges.insert(Position { row: range.first_row, col: range.first_col }, (range, is_fixed));
+        self.ranges.insert(range.top_left(), (range, is_fixed));
         if self.cells > SHEET_CELLS_MAX {
             return Err(FileError::TooLarge("it has too many array formula cells".to_owned()));
         }

@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 use std::io::Cursor;
 
-use calamine::{Data, DataRef, Reader, SheetType, SheetVisible, Xls, XlsError, Xlsb, XlsbError};
+use calamine::{
+    CellType, Data, DataRef, Range, Reader, SheetType, SheetVisible, Xls, XlsError, Xlsb, XlsbError,
+};
 use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedSheet, ImportedWorkbook};
-use rustidocs_sheet::{Locale, Position, SheetProperties, Style};
+use rustidocs_sheet::{Locale, Position, Style};
 use shared::limits::SHEETS_MAX;
 
 use super::cached_values::mark_formula_lost;
@@ -74,13 +76,8 @@ where
     for (place, sheet) in known.into_iter().enumerate().filter(|(_, sheet)| sheet.typ == SheetType::WorkSheet)
     {
         let values = workbook.worksheet_range(&sheet.name).map_err(corrupt_file_error)?;
-        let position = |start: Option<(u32, u32)>, row: usize, col: usize| {
-            let (first_row, first_col) = start.unwrap_or_default();
-            Position { row: first_row as usize + row, col: first_col as usize + col }
-        };
         let (mut cells, mut styles, mut notes) = (BTreeMap::new(), Vec::new(), Vec::new());
-        for (row, col, value) in values.used_cells() {
-            let at = position(values.start(), row, col);
+        for (at, value) in used_cells(&values) {
             if let Data::DateTime(time) = value {
                 let is_length = time.is_duration() || time.as_f64() < 1.0;
                 styles.push((at, if is_length { 2 } else { usize::from(time.as_f64().fract() != 0.0) }));
@@ -93,8 +90,7 @@ where
         let formulas =
             workbook.worksheet_formula(&sheet.name).inspect_err(|_| losses.add(LossKind::SheetFormulas, 1));
         let formulas = formulas.unwrap_or_default();
-        for (row, col, stored) in formulas.used_cells() {
-            let at = position(formulas.start(), row, col);
+        for (at, stored) in used_cells(&formulas) {
             let typed = scope
                 .to_input_syntax(&with_function_names(stored), (Some(place), Some(at)))
                 .filter(|_| !stored.starts_with(UNDECODED));
@@ -106,18 +102,17 @@ where
             cell.formula = typed;
         }
         let cells = cells.into_values().collect();
-        let properties =
-            SheetProperties { hidden: sheet.visible != SheetVisible::Visible, ..SheetProperties::default() };
-        book.sheets.push(ImportedSheet {
-            name: sheet.name,
-            cells,
-            styles,
-            notes,
-            properties,
-            ..ImportedSheet::default()
-        });
+        let mut ours = ImportedSheet { name: sheet.name, cells, styles, notes, ..ImportedSheet::default() };
+        ours.properties.hidden = sheet.visible != SheetVisible::Visible;
+        book.sheets.push(ours);
     }
     Ok((book, losses))
+}
+
+/// Returns the non-empty cells of a range with their positions on the sheet.
+pub(super) fn used_cells<T: CellType>(range: &Range<T>) -> impl Iterator<Item = (Position, &T)> {
+    let (top, left) = range.start().map_or((0, 0), |(top, left)| (top as usize, left as usize));
+    range.used_cells().map(move |(row, col, value)| (Position { row: top + row, col: left + col }, value))
 }
 
 /// Rewrites calls such as `User(SUMIFS,…)`, the encoding used for functions that are newer than the file

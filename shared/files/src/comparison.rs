@@ -10,9 +10,7 @@ use std::thread;
 
 use rustidocs_calc::evaluator::ComputedCell;
 use rustidocs_calc::ironcalc::IronCalc;
-use rustidocs_calc::{
-    CalcValue, Engine, ImportedValues, InputValue, STACK_BYTES, WorkbookInput, has_formulas, wire,
-};
+use rustidocs_calc::{CalcValue, ImportedValues, InputValue, STACK_BYTES, WorkbookInput, has_formulas, wire};
 use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedWorkbook};
 use rustidocs_sheet::formula::functions::{FunctionTrait, calls_function_with_trait};
 use rustidocs_sheet::formula::scan::{FormulaToken, scan};
@@ -273,7 +271,7 @@ impl Comparison {
                     freed.extend(size.into_iter().flat_map(|range| range.positions()));
                 }
             }
-            sheet.arrays.retain(|range| !freed.contains(&first_cell(range)));
+            sheet.arrays.retain(|range| !freed.contains(&range.top_left()));
             sheet.cells.extend(sheet.spilled.extract_if(.., |cell| freed.contains(&cell.at)));
         }
         is_changed
@@ -287,7 +285,7 @@ impl Comparison {
             let place =
                 sheet.as_ref().and_then(|name| names.iter().position(|it| it == name)).unwrap_or(own.0);
             let range = CellRange::from(target);
-            let rest = self.cells.range((place, first_cell(&range))..).copied();
+            let rest = self.cells.range((place, range.top_left())..).copied();
             let mut near = rest.take_while(|(sheet, at)| *sheet == place && at.row <= range.last_row);
             near.any(|cell| cell != own && range.contains((cell.1.row, cell.1.col)))
         })
@@ -296,16 +294,12 @@ impl Comparison {
     /// Adds the mismatched values to the report of features lost during import.
     pub(super) fn record_losses(&self, losses: &mut Losses) {
         losses.add(LossKind::Values, self.differences.len());
-        losses.add(LossKind::UncomparedValues, usize::from(self.has_failed));
+        losses.add_if(LossKind::UncomparedValues, self.has_failed);
     }
 }
 
-fn first_cell(range: &CellRange) -> Position {
-    Position { row: range.first_row, col: range.first_col }
-}
-
 fn index_by_first_cell(ranges: &[CellRange]) -> HashMap<Position, CellRange> {
-    ranges.iter().map(|range| (first_cell(range), *range)).collect()
+    ranges.iter().map(|range| (range.top_left(), *range)).collect()
 }
 
 /// Returns a formula that evaluates to an array of the given values, with the given row length. Other

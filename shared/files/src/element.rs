@@ -24,6 +24,16 @@ impl Element {
         Some(unescape(&attribute(&self.start, name)?).ok()?.into_owned())
     }
 
+    /// Returns true if an attribute has the given value.
+    pub(super) fn has(&self, name: &str, value: &str) -> bool {
+        self.attribute(name).is_some_and(|own| own == value)
+    }
+
+    /// Returns true if a Boolean attribute is present and false.
+    pub(super) fn is_false(&self, name: &str) -> bool {
+        matches!(self.attribute(name).as_deref(), Some("0" | "false"))
+    }
+
     pub(super) fn child(&self, name: &str) -> Option<&Element> {
         self.children.iter().find(|child| child.name() == name)
     }
@@ -68,6 +78,7 @@ impl Package<'_> {
         mut visit: impl FnMut(Element),
     ) -> Result<(), FileError> {
         let mut open: Vec<Element> = Vec::new();
+        let empty = |start| Element { start, children: Vec::new(), text: String::new() };
         self.visit_events(part, |event| {
             match (event, open.last_mut()) {
                 (Event::Start(start), parent)
@@ -76,14 +87,10 @@ impl Package<'_> {
                     if open.len() >= FILE_NESTING_MAX {
                         return Err(corrupt_file_error("its XML is nested too deeply"));
                     }
-                    open.push(Element {
-                        start: start.into_owned(),
-                        children: Vec::new(),
-                        text: String::new(),
-                    });
+                    open.push(empty(start.into_owned()));
                 }
                 (Event::Start(start), None) if start.local_name().as_ref() == outer => {
-                    visit(Element { start: start.into_owned(), children: Vec::new(), text: String::new() });
+                    visit(empty(start.into_owned()));
                 }
                 (Event::Text(text), Some(element)) => element.text.push_str(&text.xml10_content()),
                 (Event::CData(text), Some(element)) => element.text.push_str(&text.xml10_content()),

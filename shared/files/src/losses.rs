@@ -118,6 +118,11 @@ impl Losses {
         }
     }
 
+    /// Records one loss if `is_lost` is true.
+    pub(crate) fn add_if(&mut self, what: LossKind, is_lost: bool) {
+        self.add(what, usize::from(is_lost));
+    }
+
     /// Merges in the features lost in another conversion step.
     pub fn extend(&mut self, other: Losses) {
         other.0.into_iter().for_each(|(what, count)| self.add(what, count));

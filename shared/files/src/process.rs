@@ -3,7 +3,6 @@
 
 use rustidocs_calc::ImportedValues;
 use rustidocs_calc::process::{EngineProcess, Program, serve_if_flag_set};
-use serde::{Deserialize, Serialize};
 use shared::limits::{FILE_BYTES_MAX, FILE_MEMORY_BYTES_MAX, FILE_SECONDS_MAX};
 use shared::protocol::lib0::{Lib0Error, Lib0Reader, write_byte_string, write_number};
 use shared::protocol::state_vector::ClientId;
@@ -20,10 +19,6 @@ const FLAG: &str = "--file-reader";
 const SHEET: u64 = 0;
 const TEXTS: u64 = 1;
 const CLIPBOARD: u64 = 2;
-
-/// The response header that precedes the updates.
-#[derive(Serialize, Deserialize)]
-struct ResponseHeader(Result<Losses, FileError>);
 
 /// If this process was started in file reader mode, runs the reader and returns its exit code. Every binary
 /// that imports files must call this at the start of main.
@@ -145,10 +140,8 @@ fn handle_sheet_request(mut reader: Lib0Reader<'_>) -> Result<Vec<u8>, Lib0Error
     let client = reader.number()?;
     let options = serde_json::from_slice(reader.byte_string()?).unwrap_or_default();
     let (head, updates, values) = match import_with_values(reader.byte_string()?, &options, client) {
-        Ok((ImportedSpreadsheet { updates, losses }, values)) => {
-            (ResponseHeader(Ok(losses)), updates, values)
-        }
-        Err(error) => (ResponseHeader(Err(error)), Vec::new(), ImportedValues::default()),
+        Ok((ImportedSpreadsheet { updates, losses }, values)) => (Ok(losses), updates, values),
+        Err(error) => (Err(error), Vec::new(), ImportedValues::default()),
     };
     let mut out = Vec::new();
     write_byte_string(&mut out, &serde_json::to_vec(&head).unwrap_or_default());
@@ -159,7 +152,7 @@ fn handle_sheet_request(mut reader: Lib0Reader<'_>) -> Result<Vec<u8>, Lib0Error
 
 fn decode_import_response(answer: &[u8]) -> Result<Result<ImportedSpreadsheet, FileError>, Lib0Error> {
     let mut reader = Lib0Reader::new(answer);
-    let Ok(ResponseHeader(head)) = serde_json::from_slice(reader.byte_string()?) else {
+    let Ok(head) = serde_json::from_slice::<Result<Losses, FileError>>(reader.byte_string()?) else {
         return Ok(Err(FileError::Limit));
     };
     let updates = (0..reader.count(1)?).map(|_| Ok(reader.byte_string()?.to_vec()));

@@ -185,7 +185,11 @@ fn sample(file: &[u8]) -> &[u8] {
 fn detect_encoding(file: &[u8]) -> &'static Encoding {
     // ASCII is the same in every encoding, so the sample must include the first non-ASCII characters.
     let start = Encoding::ascii_valid_up_to(file).saturating_sub(SAMPLE_BYTES / 2);
-    let sample = sample(&file[start..]);
+    guess_encoding(sample(&file[start..]))
+}
+
+/// Returns UTF-8 if the bytes are valid UTF-8, or else their most likely encoding.
+pub(super) fn guess_encoding(sample: &[u8]) -> &'static Encoding {
     if std::str::from_utf8(sample).is_ok() {
         return UTF_8;
     }

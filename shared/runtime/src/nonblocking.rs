@@ -6,6 +6,7 @@ use std::task::Poll;
 use bytes::BytesMut;
 
 use super::net::TcpStream;
+use crate::time::{Instant, sleep_until};
 
 /// Read buffer size in bytes.
 pub const READ_BYTES: usize = 64 * 1024;
@@ -60,6 +61,14 @@ pub async fn after_ready_tasks() {
         Poll::Pending
     })
     .await;
+}
+
+/// Waits until the deadline, or forever if there is none.
+pub(crate) async fn wait_until(deadline: Option<Instant>) {
+    match deadline {
+        Some(deadline) => sleep_until(deadline).await,
+        None => std::future::pending().await,
+    }
 }
 
 #[cfg(test)]

@@ -108,6 +108,16 @@ mod key {
     pub(super) const CELLS: &str = "cells";
     pub(super) const STYLES: &str = "fmt";
     pub(super) const MERGES: &str = "merges";
+    /// The keys whose values are maps.
+    pub(super) const MAPS: [&str; 5] = [ROW_ATTRIBUTES, COL_ATTRIBUTES, CELLS, STYLES, MERGES];
+}
+
+/// Inserts an entry, or removes it if `value` is `None`.
+fn set_entry<K: Ord, V>(map: &mut std::collections::BTreeMap<K, V>, key: K, value: Option<V>) {
+    match value {
+        Some(value) => map.insert(key, value),
+        None => map.remove(&key),
+    };
 }
 
 #[cfg(test)]

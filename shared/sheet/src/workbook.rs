@@ -118,6 +118,11 @@ impl Workbook {
         self.sheets.iter().find(|sheet| sheet.name.to_lowercase() == name)
     }
 
+    /// Returns the sheet that a reference names, or the sheet with the id `home` if it names none.
+    pub(super) fn resolve_sheet(&self, name: Option<&str>, home: &str) -> Option<&Sheet> {
+        name.map_or_else(|| self.sheet(home), |name| self.sheet_by_name(name))
+    }
+
     /// Returns the defined names, with formulas in display form.
     pub fn names(&self) -> impl Iterator<Item = (&str, String)> {
         self.names.iter().map(|(name, formula)| (&name[..], formula::to_display(formula, self, None)))
@@ -289,6 +294,10 @@ impl Sheet {
         }
     }
 
+    pub(super) fn dimension_mut(&mut self, axis: Axis) -> &mut Dimension {
+        if axis == Axis::Row { &mut self.rows } else { &mut self.cols }
+    }
+
     /// Returns the cell key at a zero-based position.
     pub fn key_at(&self, row: usize, col: usize) -> Option<CellKey> {
         Some(CellKey { row: self.rows.at(row)?, col: self.cols.at(col)? })
@@ -297,6 +306,11 @@ impl Sheet {
     /// Returns a cell's zero-based position, or `None` if its row or column is deleted.
     pub fn position(&self, cell: CellKey) -> Option<(usize, usize)> {
         Some((self.rows.position(cell.row)?, self.cols.position(cell.col)?))
+    }
+
+    /// Like [`Self::position`], but returns a [`Position`].
+    pub fn locate(&self, cell: CellKey) -> Option<Position> {
+        self.position(cell).map(|(row, col)| Position { row, col })
     }
 
     /// Returns the content of a cell.
@@ -355,10 +369,7 @@ impl Sheet {
 
     /// Returns true if any of these cells is in a merged range. Pass `None` to check the whole sheet.
     pub(super) fn merges_cover_any(&self, cells: Option<&[CellKey]>) -> bool {
-        let is_covered = |key: &CellKey| {
-            let at = self.position(*key).map(|(row, col)| Position { row, col });
-            at.is_some_and(|at| self.placed_merges.at(at).is_some())
-        };
+        let is_covered = |key: &CellKey| self.locate(*key).and_then(|at| self.placed_merges.at(at)).is_some();
         !self.placed_merges.is_empty() && cells.is_none_or(|cells| cells.iter().any(is_covered))
     }
 
@@ -371,8 +382,7 @@ impl Sheet {
             let inside = merges.iter().flat_map(CellRange::positions);
             inside.filter(|at| self.cell_at(at.row, at.col).is_some()).collect()
         } else {
-            let places = self.cells.keys().filter_map(|key| self.position(key));
-            places.map(|(row, col)| Position { row, col }).collect()
+            self.cells.keys().filter_map(|key| self.locate(key)).collect()
         };
         filled.sort_unstable();
         let shown = merges.without_hidden_content(&filled);

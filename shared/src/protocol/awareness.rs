@@ -148,14 +148,11 @@ impl Awareness {
     /// purges the entries of clients that left long ago.
     pub fn expire(&mut self, own: Option<ClientId>, now_ms: u64) -> AwarenessChanges {
         let silent = |entry: &ClientState| now_ms.saturating_sub(entry.last_seen_ms) >= OUTDATED_MS;
-        let gone = |(client, entry): (&ClientId, &ClientState)| {
-            (Some(*client) != own && entry.state.is_some() && silent(entry)).then_some(*client)
-        };
-        let removed: Vec<ClientId> = self.clients.iter().filter_map(gone).collect();
-        for client in &removed {
-            if let Some(entry) = self.clients.get_mut(client) {
-                entry.state = None;
-                entry.last_seen_ms = now_ms;
+        let mut removed = Vec::new();
+        for (client, entry) in &mut self.clients {
+            if Some(*client) != own && entry.state.is_some() && silent(entry) {
+                (entry.state, entry.last_seen_ms) = (None, now_ms);
+                removed.push(*client);
             }
         }
         self.clients.retain(|_, entry| entry.state.is_some() || !silent(entry));
@@ -179,20 +176,16 @@ impl Awareness {
 
     /// Encodes an update for these clients, including any that have left.
     pub fn encode(&self, clients: &[ClientId]) -> Vec<u8> {
-        let known: Vec<_> =
-            clients.iter().filter_map(|client| Some((*client, self.clients.get(client)?))).collect();
-        encode_entries(&known)
+        let entry = |&client: &ClientId| {
+            let known = self.clients.get(&client)?;
+            Some(AwarenessEntry { client, clock: known.clock, state: known.state.as_deref().unwrap_or(NULL) })
+        };
+        encode(&Vec::from_iter(clients.iter().filter_map(entry)))
     }
 
     /// Encodes an update for all active clients.
     pub fn encode_all(&self) -> Vec<u8> {
-        let here: Vec<_> = self
-            .clients
-            .iter()
-            .filter(|(_, entry)| entry.state.is_some())
-            .map(|(client, entry)| (*client, entry))
-            .collect();
-        encode_entries(&here)
+        self.encode(&Vec::from_iter(self.states().map(|(client, _)| client)))
     }
 
     /// Returns true if the entry is newer than its client's known state.
@@ -287,18 +280,6 @@ pub fn encode(reports: &[AwarenessEntry<'_>]) -> Vec<u8> {
         write_byte_string(&mut out, state.as_bytes());
     }
     out
-}
-
-fn encode_entries(entries: &[(ClientId, &ClientState)]) -> Vec<u8> {
-    let reports: Vec<AwarenessEntry<'_>> = entries
-        .iter()
-        .map(|(client, entry)| AwarenessEntry {
-            client: *client,
-            clock: entry.clock,
-            state: entry.state.as_deref().unwrap_or(NULL),
-        })
-        .collect();
-    encode(&reports)
 }
 
 /// Returns the next clock value. Saturates at the maximum, because peers cannot decode a higher value.

@@ -7,12 +7,11 @@ const ANA: ClientId = 1;
 const BEN: ClientId = 2;
 
 fn state_update(client: ClientId, clock: u64, state: &str) -> Vec<u8> {
-    let entry = ClientState { clock, state: Some(state.to_owned()), last_seen_ms: 0 };
-    encode_entries(&[(client, &entry)])
+    encode(&[AwarenessEntry { client, clock, state }])
 }
 
 fn leave_update(client: ClientId, clock: u64) -> Vec<u8> {
-    encode_entries(&[(client, &ClientState { clock, state: None, last_seen_ms: 0 })])
+    state_update(client, clock, NULL)
 }
 
 #[test]
@@ -112,9 +111,8 @@ fn only_large_awareness_states_count_toward_the_size_limit() {
 #[test]
 fn rejects_too_many_clients() {
     let mut awareness = Awareness::new();
-    let entry = ClientState { clock: 0, state: Some("1".into()), last_seen_ms: 0 };
     let crowd = |range: std::ops::Range<u64>| {
-        encode_entries(&range.map(|client| (client, &entry)).collect::<Vec<_>>())
+        encode(&range.map(|client| AwarenessEntry { client, clock: 0, state: "1" }).collect::<Vec<_>>())
     };
     let all = AWARENESS_CLIENTS_MAX as u64;
     assert_eq!(awareness.apply(&crowd(0..all + 1), None, 0), Err(AwarenessError::TooManyClients));

@@ -85,7 +85,7 @@ impl ReplyDecoder {
         }
         match self.protocol {
             Protocol::Resp2 => match resp2::decode::decode_range(&bytes).map_err(decode_error)? {
-                Some((frame, _)) => from_resp2(&bytes, frame),
+                Some((frame, _)) => Ok(from_resp2(&bytes, frame)),
                 None => Err(length_mismatch()),
             },
             Protocol::Resp3 => match resp3::decode::complete::decode_range(&bytes).map_err(decode_error)? {
@@ -146,17 +146,15 @@ fn slice(bytes: &Bytes, (start, end): (usize, usize)) -> Bytes {
     bytes.slice(start..end)
 }
 
-fn from_resp2(bytes: &Bytes, frame: Frame2) -> Result<Value, ProtocolError> {
-    Ok(match frame {
+fn from_resp2(bytes: &Bytes, frame: Frame2) -> Value {
+    match frame {
         Frame2::Null => Value::Null,
         Frame2::Integer(number) => Value::Int(number),
         Frame2::SimpleString(range) => Value::Simple(slice(bytes, range)),
         Frame2::BulkString(range) => Value::Bulk(slice(bytes, range)),
         Frame2::Error((start, end)) => Value::Error(ServerError::new(&bytes[start..end])),
-        Frame2::Array(frames) => {
-            Value::Array(frames.into_iter().map(|frame| from_resp2(bytes, frame)).collect::<Result<_, _>>()?)
-        }
-    })
+        Frame2::Array(frames) => Value::Array(frames.into_iter().map(|it| from_resp2(bytes, it)).collect()),
+    }
 }
 
 /// Converts a RESP3 frame. Drops attributes, because none of our commands requests them.

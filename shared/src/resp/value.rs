@@ -112,15 +112,6 @@ impl Value {
         }
     }
 
-    /// The value of a number or a numeric string.
-    pub fn as_double(&self) -> Option<f64> {
-        match self {
-            Value::Double(number) => Some(*number),
-            Value::Int(number) => Some(*number as f64),
-            other => other.as_str()?.parse().ok(),
-        }
-    }
-
     /// Returns the error if this value is an error reply.
     pub fn as_error(&self) -> Option<&ServerError> {
         match self {
@@ -240,7 +231,6 @@ mod tests {
             (text("-12").as_int(), text("x").as_int(), Value::Bool(true).as_int()),
             (Some(-12), None, Some(1))
         );
-        assert_eq!((text("1.5").as_double(), Value::Int(2).as_double()), (Some(1.5), Some(2.0)));
     }
 
     #[test]

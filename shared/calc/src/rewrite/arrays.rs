@@ -5,7 +5,7 @@ use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::Error;
 use rustidocs_sheet::formula::functions::{FunctionTrait, ParameterKind, has_trait, parameter};
 
-use super::shape::{StaticType, ValueShape, function_name, static_type};
+use super::shape::{StaticType, ValueShape, function_name, parameter_name, static_type};
 use super::template::is_reference_variable;
 use super::{RewriteResult, Rewriter, Unsupported, criteria};
 
@@ -145,9 +145,9 @@ impl Rewriter {
                     let mut errors: Vec<Node> = args.iter().filter(may_fail).cloned().collect();
                     errors.push(Node::NumberKind(0.0));
                     let parts = [rewriter.build_call("SUM", &errors), rewriter.build_call(name, args)];
-                    Ok(Some(rewriter.fill("IF(ISERROR(_a),_a,_b)", &parts)))
+                    Some(rewriter.fill("IF(ISERROR(_a),_a,_b)", &parts))
                 });
-                return checked?.ok_or(Unsupported);
+                return checked.ok_or(Unsupported);
             }
             ("INDIRECT", [text, rest @ ..]) => {
                 let mut args = vec![self.rewrite_indirect_target(text)];
@@ -184,15 +184,15 @@ impl Rewriter {
         if has_trait(name, FunctionTrait::Elementwise) || matches!(node, Node::NamedFunctionKind { .. }) {
             return self.apply_rule(name, node);
         }
-        let single = |place: &usize| {
-            parameter(name, *place) != ParameterKind::Range && self.shape(&args[*place]) != ValueShape::One
-        };
-        let many: Vec<usize> = (0..args.len()).filter(single).collect();
-        self.for_each_element(name, node, &many)
+        self.for_each_element(name, node, &args)
     }
 
-    /// Applies a function elementwise over its array arguments, whose indexes are in `many`.
-    fn for_each_element(&mut self, name: &str, mut node: Node, many: &[usize]) -> RewriteResult {
+    /// Applies a function elementwise over its array arguments. `args` are the arguments of `node`.
+    fn for_each_element(&mut self, name: &str, mut node: Node, args: &[Node]) -> RewriteResult {
+        let is_array = |place: &usize| {
+            parameter(name, *place) != ParameterKind::Range && self.shape(&args[*place]) != ValueShape::One
+        };
+        let many: Vec<usize> = (0..args.len()).filter(is_array).collect();
         if many.is_empty() {
             return self.apply_rule(name, node);
         }
@@ -250,7 +250,7 @@ impl Rewriter {
             return self.apply_rule(name, node).map(Some);
         }
         if has_trait(name, FunctionTrait::Spread) {
-            return self.rewrite_dispersion(name, args);
+            return Ok(self.rewrite_dispersion(name, args));
         }
         let computed = |node: &Node| self.shape(node) != ValueShape::One && !is_reference(node);
         if !args.iter().any(computed) {
@@ -311,12 +311,7 @@ impl Rewriter {
                     }
                 }
                 let node = self.build_call(name, &args);
-                let many = (0..args.len()).filter(|place| {
-                    parameter(name, *place) != ParameterKind::Range
-                        && self.shape(&args[*place]) != ValueShape::One
-                });
-                let many: Vec<usize> = many.collect();
-                Some(self.for_each_element(name, node, &many)?)
+                Some(self.for_each_element(name, node, &args)?)
             }
             _ => None,
         })
@@ -332,7 +327,7 @@ impl Rewriter {
     }
 
     /// Rewrites a dispersion function to operate on differences from the minimum.
-    fn rewrite_dispersion(&mut self, name: &str, args: &[Node]) -> Result<Option<Node>, Unsupported> {
+    fn rewrite_dispersion(&mut self, name: &str, args: &[Node]) -> Option<Node> {
         // Functions ending in A also count text and booleans.
         let (name, all_count) = name.strip_suffix('A').map_or((name, false), |name| (name, true));
         let as_numbers = "MAP(_a,LAMBDA(_v,IF(ISBLANK(_v),\"\",IF(ISLOGICAL(_v),_v*1,IF(ISTEXT(_v),0,_v)))))";
@@ -352,7 +347,7 @@ impl Rewriter {
                     .iter()
                     .map(|arg| rewriter.fill(more(arg), &[arg.clone(), least[0].clone()]))
                     .collect();
-                Ok(Some(rewriter.build_call(name, &args)))
+                Some(rewriter.build_call(name, &args))
             })
         })
     }
@@ -455,16 +450,10 @@ impl Rewriter {
         let Some(Node::LambdaDefKind { parameters, .. }) = trailing_lambda(&mut map) else {
             return Err(Unsupported);
         };
-        let elements = parameters.iter().map(|parameter| self.variable(&format!("{parameter:?}")));
+        let variable = |name| Node::NamedVariableKind { name, id: None };
+        let elements = parameters.iter().map(|parameter| parameter_name(parameter).map(variable));
         let elements = elements.collect::<Option<_>>().ok_or(Unsupported)?;
         Ok((map, elements))
-    }
-
-    /// Returns a reference to a parameter. The engine only exposes the parameter's name through its debug
-    /// output.
-    fn variable(&mut self, parameter: &str) -> Option<Node> {
-        let name = parameter.split('"').nth(1)?.to_owned();
-        Some(Node::NamedVariableKind { name, id: None })
     }
 }
 

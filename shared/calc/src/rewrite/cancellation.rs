@@ -54,12 +54,9 @@ impl Rewriter {
     /// Rewrites a top-level sum. Returns false for any other formula.
     pub(crate) fn snap_top_level_sum(&mut self, formula: &mut Arc<Node>) -> bool {
         self.variables = ValueShape::Unsure;
-        let cut = self.snap_to_zero(formula);
-        if let Some(cut) = cut {
-            *formula = Arc::new(cut);
-            return true;
-        }
-        false
+        let Some(cut) = self.snap_to_zero(formula) else { return false };
+        *formula = Arc::new(cut);
+        true
     }
 
     /// Rewrites a node used as an operand.
@@ -103,14 +100,13 @@ impl Rewriter {
                     "SUBTOTAL" => 1..args.len(),
                     _ => 0..args.len(),
                 };
-                let cut = self.with_bindings(&args, |rewriter, args| {
+                self.with_bindings(&args, |rewriter, args| {
                     let added = &args[added];
                     let [most, least] = ["MAX", "MIN"].map(|name| rewriter.build_call(name, added));
                     let parts = [rewriter.build_call(&name, args), most, least];
                     let cut = "IF(ABS(_a)>1E-3,_a,IF(ABS(_a)*1E30<(_b-_c)*1E16,0,_a))";
-                    Ok(Some(rewriter.fill(cut, &parts)))
-                });
-                cut.ok().flatten()
+                    Some(rewriter.fill(cut, &parts))
+                })
             }
             _ => None,
         }

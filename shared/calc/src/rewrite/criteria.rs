@@ -53,38 +53,28 @@ impl Rewriter {
             "MAXIFS" => Aggregation::Max,
             _ => Aggregation::Min,
         };
+        let are_pairs = |args: &[Node]| !args.is_empty() && args.len().is_multiple_of(2);
         let (values, pairs) = match (name, args) {
-            ("COUNTIF", [range, criterion]) => (None, vec![(range.clone(), criterion.clone())]),
-            ("SUMIF" | "AVERAGEIF", [range, criterion]) => {
-                (Some(range.clone()), vec![(range.clone(), criterion.clone())])
-            }
-            ("SUMIF" | "AVERAGEIF", [range, criterion, values])
+            ("COUNTIF", [_, _]) => (None, args),
+            ("SUMIF" | "AVERAGEIF", [range, _]) => (Some(range.clone()), args),
+            ("SUMIF" | "AVERAGEIF", [range, _, values])
                 if matches!(&*function_name(values), "OFFSET" | "INDIRECT") && size(range).is_some()
                     || matches!(values, Node::ReferenceKind { .. }) && size(&as_range(range)).is_none() =>
             {
-                (
-                    Some(self.templates.fill_in_place(
-                        "OFFSET(_a,0,0,ROWS(_b),COLUMNS(_b))",
-                        &[values.clone(), range.clone()],
-                    )),
-                    vec![(range.clone(), criterion.clone())],
-                )
+                let resized = "OFFSET(_a,0,0,ROWS(_b),COLUMNS(_b))";
+                (Some(self.templates.fill_in_place(resized, &[values.clone(), range.clone()])), &args[..2])
             }
-            ("SUMIF" | "AVERAGEIF", [range, criterion, values]) => (
-                Some(resize_to_match(&as_range(values), &as_range(range))),
-                vec![(range.clone(), criterion.clone())],
-            ),
-            ("COUNTIFS", pairs) if !pairs.is_empty() && pairs.len() % 2 == 0 => (None, to_pairs(pairs)),
-            ("SUMIFS" | "AVERAGEIFS" | "MAXIFS" | "MINIFS", [values, pairs @ ..])
-                if !pairs.is_empty() && pairs.len() % 2 == 0 =>
-            {
-                (Some(values.clone()), to_pairs(pairs))
+            ("SUMIF" | "AVERAGEIF", [range, _, values]) => {
+                (Some(resize_to_match(&as_range(values), &as_range(range))), &args[..2])
+            }
+            ("COUNTIFS", pairs) if are_pairs(pairs) => (None, pairs),
+            ("SUMIFS" | "AVERAGEIFS" | "MAXIFS" | "MINIFS", [values, pairs @ ..]) if are_pairs(pairs) => {
+                (Some(values.clone()), pairs)
             }
             _ => return Ok(Node::ErrorKind(Error::VALUE)),
         };
         let values = values.as_ref().map(as_range);
-        let pairs: Vec<_> =
-            pairs.iter().map(|(range, criterion)| (as_range(range), criterion.clone())).collect();
+        let pairs: Vec<_> = pairs.chunks_exact(2).map(|pair| (as_range(&pair[0]), pair[1].clone())).collect();
         let sizes: Vec<_> =
             values.iter().chain(pairs.iter().map(|(range, _)| range)).filter_map(size).collect();
         if sizes.windows(2).any(|two| two[0] != two[1]) {
@@ -110,8 +100,8 @@ impl Rewriter {
                 for ((_, criterion), cheap) in pairs.iter_mut().zip(criteria) {
                     *operand_mut(criterion) = cheap.clone();
                 }
-                rewriter.split_criteria(goal, values, &pairs).map(Some)
-            })?;
+                rewriter.split_criteria(goal, values, &pairs).ok()
+            });
             return matching.ok_or(Unsupported);
         }
         let arrays: Vec<Node> = many.iter().map(|at| pairs[*at].1.clone()).collect();
@@ -133,7 +123,7 @@ impl Rewriter {
         let mut criteria = criteria.collect::<Result<Vec<_>, Unsupported>>()?;
         let is_split = |(_, criterion): &&(Node, Criterion)| !matches!(criterion, Criterion::One(_));
         if criteria.iter().filter(is_split).count() <= SPLIT_MAX {
-            return self.build_match(goal, values, &mut Vec::new(), &criteria);
+            return Ok(self.build_match(goal, values, &mut Vec::new(), &criteria));
         }
         // Each split doubles the size of the formula, so splitting is disabled when there are many criteria.
         let mut tests = Vec::new();
@@ -150,7 +140,7 @@ impl Rewriter {
         if criteria.iter().filter(is_split).count() > SPLIT_MAX {
             return Err(Unsupported);
         }
-        let matching = self.build_match(goal, values, &mut Vec::new(), &criteria)?;
+        let matching = self.build_match(goal, values, &mut Vec::new(), &criteria);
         let parts = [self.build_call("OR", &tests), matching, Node::ErrorKind(Error::NIMPL)];
         Ok(self.fill("IF(_a,_c,_b)", &parts))
     }
@@ -162,13 +152,9 @@ impl Rewriter {
         values: Option<&Node>,
         done: &mut Vec<Node>,
         rest: &[(Node, Criterion)],
-    ) -> RewriteResult {
-        match rest {
-            [] => Ok(self.call(goal, values, done)),
-            [(range, criterion), rest @ ..] => {
-                self.build_match_with(goal, values, done, (range, criterion), rest)
-            }
-        }
+    ) -> Node {
+        let [(range, criterion), rest @ ..] = rest else { return self.call(goal, values, done) };
+        self.build_match_with(goal, values, done, (range, criterion), rest)
     }
 
     /// Builds the function call for cells that match the given criterion as well as the criteria in `done`
@@ -180,67 +166,42 @@ impl Rewriter {
         done: &mut Vec<Node>,
         (range, criterion): (&Node, &Criterion),
         rest: &[(Node, Criterion)],
-    ) -> RewriteResult {
+    ) -> Node {
         let mut with = |rewriter: &mut Rewriter, goal: Aggregation, criteria: &[&Node]| {
             done.extend(criteria.iter().flat_map(|criterion| [range.clone(), (*criterion).clone()]));
             let matching = rewriter.build_match(goal, values, done, rest);
             done.truncate(done.len() - 2 * criteria.len());
             matching
         };
-        let (first, second) = match criterion {
+        let text = Node::StringKind("*".to_owned());
+        // The result is the sum or the difference of two matches.
+        let (first, sign, second) = match criterion {
             Criterion::One(criterion) => return with(self, goal, &[criterion]),
-            Criterion::Two(first, second) => (first, second),
             Criterion::Either { test, then, other } => {
-                let then = self.build_match_with(goal, values, done, (range, then), rest)?;
-                let other = self.build_match_with(goal, values, done, (range, other), rest)?;
-                return Ok(self.fill("IF(_a,_b,_c)", &[test.clone(), then, other]));
+                let then = self.build_match_with(goal, values, done, (range, then), rest);
+                let other = self.build_match_with(goal, values, done, (range, other), rest);
+                return self.fill("IF(_a,_b,_c)", &[test.clone(), then, other]);
             }
-            Criterion::NoNumber { whole, equal } => {
-                let text = Node::StringKind("*".to_owned());
-                let mut less = |rewriter: &mut Rewriter, goal: Aggregation| {
-                    Ok([with(rewriter, goal, &[whole])?, with(rewriter, goal, &[&text, equal])?])
-                };
-                return match goal {
-                    Aggregation::Count | Aggregation::Sum => {
-                        let parts = less(self, goal)?;
-                        Ok(self.fill("_a-_b", &parts))
-                    }
-                    Aggregation::Average => {
-                        let [sum, texts_sum] = less(self, Aggregation::Sum)?;
-                        let [count, texts_count] = less(self, Aggregation::Count)?;
-                        Ok(self.fill("(_a-_b)/(_c-_d)", &[sum, texts_sum, count, texts_count]))
-                    }
-                    Aggregation::Max | Aggregation::Min => {
-                        let texts = with(self, Aggregation::Count, &[&text, equal])?;
-                        let parts = [texts, with(self, goal, &[whole])?, Node::ErrorKind(Error::NIMPL)];
-                        Ok(self.fill("IF(_a=0,_b,_c)", &parts))
-                    }
-                };
+            Criterion::NoNumber { whole, equal } if matches!(goal, Aggregation::Max | Aggregation::Min) => {
+                let texts = with(self, Aggregation::Count, &[&text, equal]);
+                let parts = [texts, with(self, goal, &[whole]), Node::ErrorKind(Error::NIMPL)];
+                return self.fill("IF(_a=0,_b,_c)", &parts);
             }
+            Criterion::NoNumber { whole, equal } => (whole, '-', vec![&text, equal]),
+            Criterion::Two(first, second) => (first, '+', vec![second]),
         };
-        let mut each = |rewriter: &mut Rewriter, goal: Aggregation| {
-            Ok([with(rewriter, goal, &[first])?, with(rewriter, goal, &[second])?])
+        let template = match goal {
+            Aggregation::Count | Aggregation::Sum => &format!("_a{sign}_b"),
+            Aggregation::Average => &format!("(_a{sign}_b)/(_c{sign}_d)"),
+            Aggregation::Max => "IF(_c=0,_b,IF(_d=0,_a,MAX(_a,_b)))",
+            Aggregation::Min => "IF(_c=0,_b,IF(_d=0,_a,MIN(_a,_b)))",
         };
-        match goal {
-            Aggregation::Count | Aggregation::Sum => {
-                let parts = each(self, goal)?;
-                Ok(self.fill("_a+_b", &parts))
-            }
-            Aggregation::Average => {
-                let [first_sum, second_sum] = each(self, Aggregation::Sum)?;
-                let [first_count, second_count] = each(self, Aggregation::Count)?;
-                Ok(self.fill("(_a+_b)/(_c+_d)", &[first_sum, second_sum, first_count, second_count]))
-            }
-            Aggregation::Max | Aggregation::Min => {
-                let [first, second] = each(self, goal)?;
-                let [first_count, second_count] = each(self, Aggregation::Count)?;
-                let more = if goal == Aggregation::Max { "MAX" } else { "MIN" };
-                Ok(self.fill(
-                    &format!("IF(_c=0,_b,IF(_d=0,_a,{more}(_a,_b)))"),
-                    &[first, second, first_count, second_count],
-                ))
-            }
+        let mut both = |goal| [with(self, goal, &[first]), with(self, goal, &second)];
+        let mut parts = Vec::from(both(if goal == Aggregation::Average { Aggregation::Sum } else { goal }));
+        if !matches!(goal, Aggregation::Count | Aggregation::Sum) {
+            parts.extend(both(Aggregation::Count));
         }
+        self.fill(template, &parts)
     }
 
     fn call(&mut self, goal: Aggregation, values: Option<&Node>, pairs: &[Node]) -> Node {
@@ -403,10 +364,6 @@ fn operand_mut(criterion: &mut Node) -> &mut Node {
         Node::OpConcatenateKind { right, .. } => right,
         criterion => criterion,
     }
-}
-
-fn to_pairs(args: &[Node]) -> Vec<(Node, Node)> {
-    args.chunks_exact(2).map(|pair| (pair[0].clone(), pair[1].clone())).collect()
 }
 
 /// Converts a single cell to a range, because these functions accept only ranges.

@@ -15,6 +15,10 @@ fn match_template(operator: &str) -> String {
     format!("IFERROR((_b{operator}_a)*IF(ISNUMBER(_a),_b<\"\",(_b>\"\")*(_b<FALSE)),0)")
 }
 
+// Templates for the first and last row or column of a table.
+const OUTER_ROWS: [&str; 2] = ["INDEX(_a,1,0)", "INDEX(_a,ROWS(_a),0)"];
+const OUTER_COLUMNS: [&str; 2] = ["INDEX(_a,0,1)", "INDEX(_a,0,COLUMNS(_a))"];
+
 impl Rewriter {
     /// Translates an `INDIRECT` argument to engine syntax. The argument may be a named range or include a
     /// sheet name.
@@ -28,35 +32,23 @@ impl Rewriter {
     }
 
     /// Rewrites a lookup of a single value. Returns `None` if no rewrite is needed.
-    pub(super) fn rewrite_sorted_lookup(
-        &mut self,
-        name: &str,
-        args: &[Node],
-    ) -> Result<Option<Node>, super::Unsupported> {
-        Ok(match (name, args) {
+    pub(super) fn rewrite_sorted_lookup(&mut self, name: &str, args: &[Node]) -> Option<Node> {
+        match (name, args) {
             ("MATCH", [what, list]) => Some(self.search_ascending(what, list)),
             ("MATCH", [what, list, order]) => match order {
                 Node::NumberKind(order) if *order > 0.0 => Some(self.search_ascending(what, list)),
-                Node::NumberKind(_) => None,
                 Node::BooleanKind(true) => Some(self.search_ascending(what, list)),
-                Node::BooleanKind(false) | Node::EmptyArgKind => None,
+                Node::NumberKind(_) | Node::BooleanKind(false) | Node::EmptyArgKind => None,
                 Node::UnaryKind { .. } => Some(self.search_descending(what, list)),
                 order => {
-                    let parts = [
-                        order.clone(),
-                        self.search_ascending(what, list),
-                        self.search_descending(what, list),
-                        what.clone(),
-                        list.clone(),
-                    ];
+                    let (up, down) = (self.search_ascending(what, list), self.search_descending(what, list));
+                    let parts = [order.clone(), up, down, what.clone(), list.clone()];
                     Some(self.fill("IF(_a>0,_b,IF(_a<0,_c,MATCH(_d,_e,0)))", &parts))
                 }
             },
             ("LOOKUP", [what, table, results @ ..]) if is_table(table) => {
                 // Search along the longer dimension. Results come from the last row or column, unless given.
-                let sides =
-                    [["INDEX(_a,1,0)", "INDEX(_a,ROWS(_a),0)"], ["INDEX(_a,0,1)", "INDEX(_a,0,COLUMNS(_a))"]];
-                let [across, down] = sides.map(|lines| {
+                let [across, down] = [OUTER_ROWS, OUTER_COLUMNS].map(|lines| {
                     let [list, last] = lines.map(|line| self.fill(line, &args[1..2]));
                     let place = self.search_ascending(what, &list);
                     self.fill("INDEX(_a,_b)", &[results.first().cloned().unwrap_or(last), place])
@@ -69,12 +61,8 @@ impl Rewriter {
             }
             ("LOOKUP", [what, Node::ArrayKind(rows)]) if rows.len() > 1 && rows[0].len() > 1 => {
                 // Search along the longer dimension. Results come from the last row or column.
-                let [first, last] = if rows[0].len() > rows.len() {
-                    ["INDEX(_a,1,0)", "INDEX(_a,ROWS(_a),0)"]
-                } else {
-                    ["INDEX(_a,0,1)", "INDEX(_a,0,COLUMNS(_a))"]
-                };
-                let [list, results] = [first, last].map(|line| self.fill(line, &args[1..]));
+                let lines = if rows[0].len() > rows.len() { OUTER_ROWS } else { OUTER_COLUMNS };
+                let [list, results] = lines.map(|line| self.fill(line, &args[1..]));
                 let place = self.search_ascending(what, &list);
                 Some(self.fill("INDEX(_a,_b)", &[results, place]))
             }
@@ -84,10 +72,8 @@ impl Rewriter {
             }
             ("VLOOKUP" | "HLOOKUP", [what, table, line, sorted @ ..]) => {
                 let by_row = name == "VLOOKUP";
-                let list = self.fill(
-                    if by_row { "INDEX(_a,0,1)" } else { "INDEX(_a,1,0)" },
-                    std::slice::from_ref(table),
-                );
+                let [first, _] = if by_row { OUTER_COLUMNS } else { OUTER_ROWS };
+                let list = self.fill(first, std::slice::from_ref(table));
                 let place = match what {
                     Node::ReferenceKind { .. } => {
                         let number = self.fill("IF(ISBLANK(_a),0,_a)", &args[..1]);
@@ -113,8 +99,7 @@ impl Rewriter {
                     rewriter.fill("IF(_a=0,_b,_c)", &[what.clone(), zero, exact])
                 };
                 match sorted.first() {
-                    None => Some(near),
-                    Some(Node::BooleanKind(true)) => Some(near),
+                    None | Some(Node::BooleanKind(true)) => Some(near),
                     Some(Node::NumberKind(sorted)) if *sorted != 0.0 => Some(near),
                     Some(Node::BooleanKind(_) | Node::NumberKind(_) | Node::EmptyArgKind) => {
                         Some(exact(self))
@@ -128,7 +113,7 @@ impl Rewriter {
             ("XMATCH", [what, list, rest @ ..]) => self.match_position(what, list, rest),
             ("XLOOKUP", [what, list, results, rest @ ..]) => self.rewrite_xlookup(what, list, results, rest),
             _ => None,
-        })
+        }
     }
 
     /// Rewrites `XLOOKUP`. Returns `None` if no rewrite is needed.
@@ -137,9 +122,7 @@ impl Rewriter {
         let place = match self.match_position(what, list, how) {
             Some(place) => place,
             None if is_table(results) => {
-                let mut args = vec![what.clone(), list.clone()];
-                args.extend_from_slice(how);
-                self.build_call("XMATCH", &args)
+                self.build_call("XMATCH", &[&[what.clone(), list.clone()], how].concat())
             }
             None => return None,
         };
@@ -165,9 +148,7 @@ impl Rewriter {
             None | Some(Node::EmptyArgKind) => Node::NumberKind(1.0),
             Some(order) => self.fill("IF(_a<0,-1,1)", std::slice::from_ref(order)),
         };
-        let mut args = vec![what.clone(), list.clone()];
-        args.extend_from_slice(how);
-        let engines = self.build_call("XMATCH", &args);
+        let engines = self.build_call("XMATCH", &[&[what.clone(), list.clone()], how].concat());
         let parts = [what.clone(), list.clone(), order, engines.clone()];
         let of_kind = "IFERROR(IF(ISNUMBER(_a),_b<\"\",(_b>\"\")*(_b<FALSE)),FALSE)";
         let smaller = format!("IF(ISLOGICAL(_a),NA(),XMATCH(_a,IF({of_kind},_b,TRUE),-1,_c))");
@@ -176,13 +157,10 @@ impl Rewriter {
         match how.first() {
             Some(Node::UnaryKind { .. }) => Some(self.fill(&smaller, &parts)),
             Some(Node::NumberKind(1.0)) => Some(self.fill(&larger, &parts)),
-            None | Some(Node::NumberKind(_) | Node::EmptyArgKind) => {
-                if may_be_zero {
-                    Some(self.fill(exact, &parts))
-                } else {
-                    (!is_reference(list)).then_some(engines)
-                }
+            None | Some(Node::NumberKind(_) | Node::EmptyArgKind) if may_be_zero => {
+                Some(self.fill(exact, &parts))
             }
+            None | Some(Node::NumberKind(_) | Node::EmptyArgKind) => (!is_reference(list)).then_some(engines),
             Some(mode) => {
                 let parts = [what.clone(), list.clone(), parts[2].clone(), engines, mode.clone()];
                 Some(self.fill(&format!("IF(_e=1,{larger},IF(_e=-1,{smaller},{exact}))"), &parts))
@@ -222,13 +200,10 @@ impl Rewriter {
 
     /// Rewrites `DATEVALUE`. The engine parses 13/1/2024 as a day in January, and does not support month
     /// names.
-    pub(super) fn rewrite_datevalue(&mut self, text: &Node) -> RewriteResult {
-        let with_name = self.date_with_month_name(text);
+    pub(super) fn rewrite_datevalue(&mut self, text: &Node) -> Node {
+        let parts = [text.clone(), self.date_with_month_name(text)];
         let no_month = "IFERROR(AND(FIND(\"/\",_a)<4,VALUE(LEFT(_a,FIND(\"/\",_a)-1))>12),FALSE)";
-        Ok(self.fill(
-            &format!("IF({no_month},VALUE(\"-\"),IFERROR(DATEVALUE(_a),_b))"),
-            &[text.clone(), with_name],
-        ))
+        self.fill(&format!("IF({no_month},VALUE(\"-\"),IFERROR(DATEVALUE(_a),_b))"), &parts)
     }
 
     /// Rewrites a scalar that must evaluate to a number. The input may be a date with a month name, or a
@@ -238,9 +213,9 @@ impl Rewriter {
             let parts = [text[0].clone(), rewriter.date_with_month_name(&text[0])];
             let hours = "LEFT(_a)*0+TEXTBEFORE(_a,\":\")/24+(\"0:\"&TEXTAFTER(_a,\":\"))";
             let other = format!("IFERROR(_b,IFERROR(IF(EXACT(UPPER(_a),LOWER(_a)),{hours},_a),_a))");
-            Ok(Some(rewriter.fill(&format!("IF(ISERROR(_a*1),{other},_a)"), &parts)))
+            Some(rewriter.fill(&format!("IF(ISERROR(_a*1),{other},_a)"), &parts))
         });
-        number?.ok_or(super::Unsupported)
+        number.ok_or(super::Unsupported)
     }
 
     /// Parses a date with a month name: `May 3, 2022`, `3-May-22`, `May 2022`, or `July1` (current year).

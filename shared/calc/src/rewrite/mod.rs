@@ -54,6 +54,7 @@ use self::children::for_each_child;
 pub(super) use self::groups::has_droppable_parentheses;
 pub(super) use self::names::AGGREGATES_COLUMN;
 pub(super) use self::shape::function_name;
+use crate::dependency_graph::Address;
 
 /// Rewrites parsed formulas.
 pub(super) struct Rewriter {
@@ -76,7 +77,7 @@ pub(super) struct Rewriter {
     /// based on the sheet's contents at load time.
     tall: Vec<i32>,
     /// True if a formula reads the used row counts.
-    reads_used_rows: bool,
+    pub(super) reads_used_rows: bool,
     /// Each defined name's parsed formula, keyed by lowercase name. `None` for a function.
     names: HashMap<String, Option<Node>>,
     /// The names used so far, with their aggregates replaced by references to the metadata sheet.
@@ -112,11 +113,6 @@ impl Rewriter {
             cached_names: HashMap::new(),
             aggregates: Vec::new(),
         }
-    }
-
-    /// Returns true if a formula reads the number of used rows.
-    pub(super) fn reads_used_rows(&self) -> bool {
-        self.reads_used_rows
     }
 
     /// Replaces a formula with an equivalent if the engine would evaluate it incorrectly. Returns true if the
@@ -219,15 +215,7 @@ impl Rewriter {
 
     /// Returns a reference to a cell on the metadata sheet. Row and column are one-based.
     fn metadata_cell(&self, row: i32, column: i32) -> Node {
-        let (sheet_name, sheet_index) = (Some(ABOUT_SHEETS.to_owned()), self.about_sheets);
-        Node::ReferenceKind {
-            sheet_name,
-            sheet_index,
-            absolute_row: true,
-            absolute_column: true,
-            row,
-            column,
-        }
+        absolute_reference(Some(ABOUT_SHEETS.to_owned()), (self.about_sheets, row, column))
     }
 
     fn shape(&self, node: &Node) -> ValueShape {
@@ -239,8 +227,8 @@ impl Rewriter {
     fn with_bindings(
         &mut self,
         parts: &[Node],
-        rewrite: impl FnOnce(&mut Rewriter, &[Node]) -> Result<Option<Node>, Unsupported>,
-    ) -> Result<Option<Node>, Unsupported> {
+        rewrite: impl FnOnce(&mut Rewriter, &[Node]) -> Option<Node>,
+    ) -> Option<Node> {
         let mut cheap = parts.to_vec();
         let mut names = Vec::new();
         for part in cheap.iter_mut().filter(|part| !is_cheap(part)) {
@@ -249,12 +237,10 @@ impl Rewriter {
         }
         let rewritten = rewrite(self, &cheap)?;
         if names.is_empty() {
-            return Ok(rewritten);
+            return Some(rewritten);
         }
-        Ok(rewritten.map(|body| {
-            names.push(body);
-            self.build_call("LET", &names)
-        }))
+        names.push(rewritten);
+        Some(self.build_call("LET", &names))
     }
 
     fn fill(&mut self, template: &str, parts: &[Node]) -> Node {
@@ -285,4 +271,9 @@ fn is_simple_formula(node: &Node) -> bool {
         Node::UnaryKind { right, .. } => is_simple_formula(right),
         _ => false,
     }
+}
+
+/// Returns an absolute reference to a cell.
+pub(super) fn absolute_reference(sheet_name: Option<String>, (sheet_index, row, column): Address) -> Node {
+    Node::ReferenceKind { sheet_name, sheet_index, absolute_row: true, absolute_column: true, row, column }
 }

@@ -14,7 +14,7 @@ use ironcalc_base::expressions::types::CellReferenceRC;
 use rustidocs_sheet::formula::functions::{FunctionTrait, ParameterKind, has_trait, parameter};
 
 use super::children::for_each_child;
-use super::shape::ValueShape;
+use super::shape::{ValueShape, parameter_name};
 use super::template::template_variable_shape;
 use super::{Rewriter, function_name};
 
@@ -147,10 +147,8 @@ fn is_same_everywhere(node: &mut Node) -> bool {
 /// Returns the lowercase names defined by a `LET` or `LAMBDA`.
 fn variables(node: &Node) -> Vec<String> {
     match node {
-        // The engine exposes parameter names only in debug output.
         Node::LambdaDefKind { parameters, .. } => {
-            let name = |parameter| Some(format!("{parameter:?}").split('"').nth(1)?.to_lowercase());
-            parameters.iter().filter_map(name).collect()
+            parameters.iter().filter_map(parameter_name).map(|name| name.to_lowercase()).collect()
         }
         Node::FunctionKind { args, .. } if function_name(node) == "LET" => {
             let name = |pair: &[Node]| match pair {

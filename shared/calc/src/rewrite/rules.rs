@@ -23,6 +23,10 @@ const fn rule(functions: &'static str, arguments: usize, equal: &'static str, fa
     Rule { functions, arguments, equal, fault }
 }
 
+// Faults that several rules work around.
+const YEARS_FAIL: &str = "fails when the x values are years";
+const REVERSED_DATES: &str = "the result is too small when the dates are reversed";
+
 const RULES: &[Rule] = &[
     rule("HOUR", 1, "IF(ISTEXT(_a),HOUR(_a),HOUR(_a+1E-10))", "7/24 is treated as earlier than 7:00"),
     rule("MINUTE", 1, "IF(ISTEXT(_a),MINUTE(_a),MINUTE(_a+1E-10))", "sums of times are one minute too low"),
@@ -82,40 +86,20 @@ const RULES: &[Rule] = &[
         "LINEST",
         2,
         "IF(SAME,HSTACK(SLOPE(_a,_b),AVERAGE(_a)-SLOPE(_a,_b)*AVERAGE(_b)),LINEST(_a,_b))",
-        "fails when the x values are years",
+        YEARS_FAIL,
     ),
-    rule(
-        "TREND",
-        2,
-        "IF(SAME,AVERAGE(_a)+SLOPE(_a,_b)*(_b-AVERAGE(_b)),TREND(_a,_b))",
-        "fails when the x values are years",
-    ),
-    rule(
-        "TREND",
-        3,
-        "IF(SAME,AVERAGE(_a)+SLOPE(_a,_b)*(_c-AVERAGE(_b)),TREND(_a,_b,_c))",
-        "fails when the x values are years",
-    ),
+    rule("TREND", 2, "IF(SAME,AVERAGE(_a)+SLOPE(_a,_b)*(_b-AVERAGE(_b)),TREND(_a,_b))", YEARS_FAIL),
+    rule("TREND", 3, "IF(SAME,AVERAGE(_a)+SLOPE(_a,_b)*(_c-AVERAGE(_b)),TREND(_a,_b,_c))", YEARS_FAIL),
     rule(
         "GROWTH",
         3,
         "IF(SAME,EXP(AVERAGE(LN(_a))+SLOPE(LN(_a),_b)*(_c-AVERAGE(_b))),GROWTH(_a,_b,_c))",
-        "fails when the x values are years",
+        YEARS_FAIL,
     ),
     rule(PERCENTRANKS, 2, "TRUNC(ROUND(NAME(_a,_b,12),10),3)", "0.46 is truncated to 0.459"),
     rule(PERCENTRANKS, 3, "TRUNC(ROUND(NAME(_a,_b,12),10),_c)", "0.46 is truncated to 0.459"),
-    rule(
-        "YEARFRAC",
-        2,
-        "IF(_a-_b>0,YEARFRAC(_b,_a),YEARFRAC(_a,_b))",
-        "the result is too small when the dates are reversed",
-    ),
-    rule(
-        "YEARFRAC",
-        3,
-        "IF(_a-_b>0,YEARFRAC(_b,_a,_c),YEARFRAC(_a,_b,_c))",
-        "the result is too small when the dates are reversed",
-    ),
+    rule("YEARFRAC", 2, "IF(_a-_b>0,YEARFRAC(_b,_a),YEARFRAC(_a,_b))", REVERSED_DATES),
+    rule("YEARFRAC", 3, "IF(_a-_b>0,YEARFRAC(_b,_a,_c),YEARFRAC(_a,_b,_c))", REVERSED_DATES),
     rule("WORKDAY", 2, "WORKDAY(_a,TRUNC(_b))", "-0.5 days is rounded to -1"),
     rule("WORKDAY", 3, "WORKDAY(_a,TRUNC(_b),_c)", "-0.5 days is rounded to -1"),
     rule(
@@ -164,17 +148,17 @@ impl Rewriter {
         let Node::FunctionKind { args, .. } = &node else { return Ok(node) };
         if has_trait(name, FunctionTrait::Lookup)
             && let Some(found) =
-                self.with_bindings(args, |rewriter, args| rewriter.rewrite_sorted_lookup(name, args))?
+                self.with_bindings(args, |rewriter, args| rewriter.rewrite_sorted_lookup(name, args))
         {
             return Ok(found);
         }
         match (name, &args[..]) {
             ("DATEVALUE", _) => {
                 let date = self.with_bindings(args, |rewriter, args| match args {
-                    [text] => rewriter.rewrite_datevalue(text).map(Some),
-                    _ => Ok(None),
+                    [text] => Some(rewriter.rewrite_datevalue(text)),
+                    _ => None,
                 });
-                Ok(date?.unwrap_or(node))
+                Ok(date.unwrap_or(node))
             }
             // The engine formats non-finite complex numbers as strings like "infNaNi".
             (_, [_, ..]) if name.starts_with("IM") && !has_trait(name, FunctionTrait::Number) => {
@@ -186,9 +170,7 @@ impl Rewriter {
             ("SORT" | "SORTBY", _) => Ok(self.rewrite_sort(name, args).unwrap_or(node)),
             // The engine has extra internal sheets.
             ("SHEETS", []) => Ok(Node::NumberKind(self.sheets as f64)),
-            ("CONVERT", [number, from, to]) => {
-                self.rewrite_convert(number, from, to).map(|equal| equal.unwrap_or(node))
-            }
+            ("CONVERT", [number, from, to]) => Ok(self.rewrite_convert(number, from, to).unwrap_or(node)),
             _ => {
                 let applies = |rule: &&Rule| {
                     rule.arguments == args.len() && rule.functions.split(' ').any(|function| function == name)
@@ -203,12 +185,7 @@ impl Rewriter {
 
     /// Rewrites temperature conversions, for which the engine uses wrong constants. Returns `None` for other
     /// units.
-    fn rewrite_convert(
-        &mut self,
-        number: &Node,
-        from: &Node,
-        to: &Node,
-    ) -> Result<Option<Node>, Unsupported> {
+    fn rewrite_convert(&mut self, number: &Node, from: &Node, to: &Node) -> Option<Node> {
         let celsius = |unit: &str| match unit {
             "C" | "cel" => Some(("_a", "_b")),
             "F" | "fah" => Some(("(_a-32)*5/9", "_b*9/5+32")),
@@ -221,13 +198,11 @@ impl Rewriter {
             // The units are only known at evaluation time.
             let units = "{\"C\",\"cel\",\"F\",\"fah\",\"K\",\"kel\",\"Rank\",\"Reau\"}";
             let other = format!("IF(OR(EXACT(_b,{units})),NA(),CONVERT(_a,_b,_c))");
-            return Ok(Some(self.fill(&other, &[number.clone(), from.clone(), to.clone()])));
+            return Some(self.fill(&other, &[number.clone(), from.clone(), to.clone()]));
         };
-        let (Some((to_celsius, _)), Some((_, from_celsius))) = (celsius(from), celsius(to)) else {
-            return Ok(None);
-        };
+        let ((to_celsius, _), (_, from_celsius)) = (celsius(from)?, celsius(to)?);
         let degrees = self.fill(to_celsius, std::slice::from_ref(number));
-        Ok(Some(self.fill(&format!("ROUND({from_celsius},12)"), &[Node::EmptyArgKind, degrees])))
+        Some(self.fill(&format!("ROUND({from_celsius},12)"), &[Node::EmptyArgKind, degrees]))
     }
 }
 

@@ -21,6 +21,11 @@ pub(crate) fn function_name(node: &Node) -> String {
     }
 }
 
+/// Returns the name of a `LAMBDA` parameter, which the engine exposes only through `Debug`.
+pub(super) fn parameter_name(parameter: &impl std::fmt::Debug) -> Option<String> {
+    format!("{parameter:?}").split('"').nth(1).map(str::to_owned)
+}
+
 /// How many values a node yields.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ValueShape {
@@ -94,7 +99,7 @@ fn function_shape(name: &str, args: &[Node], of: &dyn Fn(&Node) -> ValueShape) -
         }
         // Reductions in templates always produce a single value.
         ("REDUCE", [.., Node::LambdaDefKind { parameters, .. }])
-            if parameters.first().is_some_and(|first| is_template_parameter(&format!("{first:?}"))) =>
+            if parameters.first().and_then(|it| template_variable_shape(&parameter_name(it)?)).is_some() =>
         {
             ValueShape::One
         }
@@ -111,9 +116,7 @@ fn function_shape(name: &str, args: &[Node], of: &dyn Fn(&Node) -> ValueShape) -
         }
         ("OFFSET", [Node::ReferenceKind { .. }, _, _]) => ValueShape::One,
         ("CHOOSE", [place, values @ ..]) if of(place) == ValueShape::One => {
-            let mut shapes = values.iter().map(of);
-            let first = shapes.next().unwrap_or(ValueShape::One);
-            shapes.fold(first, ValueShape::or)
+            values.iter().map(of).reduce(ValueShape::or).unwrap_or(ValueShape::One)
         }
         ("XLOOKUP", [what, _, Node::RangeKind { row1, row2, column1, column2, .. }, rest @ ..])
             if row1 == row2 || column1 == column2 =>
@@ -131,11 +134,6 @@ fn function_shape(name: &str, args: &[Node], of: &dyn Fn(&Node) -> ValueShape) -
                 .fold(ValueShape::One, ValueShape::and)
         }
     }
-}
-
-/// Returns true if a parameter, identified by its debug representation, was bound by a template.
-fn is_template_parameter(parameter: &str) -> bool {
-    parameter.split('"').nth(1).is_some_and(|name| template_variable_shape(name).is_some())
 }
 
 /// A value's static type.

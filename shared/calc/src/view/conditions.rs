@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rustidocs_sheet::format::format_computed;
 use rustidocs_sheet::style::rules::{RangeValues, SharedRangeValues, StoredRule, Test, Threshold};
 use rustidocs_sheet::style::{blend, rgb};
-use rustidocs_sheet::{CellKey, CellRange, Position, Sheet, Style};
+use rustidocs_sheet::{CellKey, CellRange, Sheet, Style};
 
 use super::rendered::DataBar;
 use crate::value::{CalcValue, Values};
@@ -34,7 +34,7 @@ impl Values {
         let Some((row, col)) = sheet.position(key).filter(|_| !sheet.rules().is_empty()) else {
             return (style, bar);
         };
-        let here = sheet.rules().iter().filter(|stored| stored.applies_to(Position { row, col }));
+        let here = sheet.rules().iter().filter(|stored| stored.range.contains((row, col)));
         let mut shown = None;
         let mut holds = |stored: &StoredRule| {
             let rule = &stored.rule;
@@ -195,7 +195,7 @@ fn threshold(at: Threshold, numbers: &[f64], of_formula: Option<f64>) -> Option<
 mod tests {
     use rustidocs_sheet::document::genesis::FIRST_SHEET;
     use rustidocs_sheet::style::rules::Rule;
-    use rustidocs_sheet::{InputContext, SheetDocument};
+    use rustidocs_sheet::{InputContext, Position, SheetDocument};
 
     use super::*;
 

@@ -18,7 +18,7 @@ impl Values {
 
     /// Returns a sheet's non-empty cells, row by row.
     pub fn json_cells(&self, sheet: &Sheet) -> Vec<(Position, Value)> {
-        let filled = positions(sheet, sheet.cells().map(|(key, _)| key).chain(self.cells(sheet.id())));
+        let filled = self.filled_cells(sheet).filter_map(|key| sheet.locate(key));
         let cells = sorted_positions(filled.collect()).map(|at| (at, self.json_at(sheet, at)));
         cells.filter(|(_, value)| !value.is_null()).collect()
     }
@@ -29,7 +29,7 @@ impl Values {
         let mut candidates = sheet.differences(before.1);
         // A formula's result can stay the same while the format it inherits changes.
         for (values, sheet) in [(self, sheet), before] {
-            candidates.extend(positions(sheet, values.cells(sheet.id())));
+            candidates.extend(values.cells(sheet.id()).filter_map(|key| sheet.locate(key)));
         }
         let cells = sorted_positions(candidates).map(|at| (at, self.json_at(sheet, at)));
         cells.filter(|(at, value)| *value != before.0.json_at(before.1, *at)).collect()
@@ -38,10 +38,6 @@ impl Values {
     fn json_at(&self, sheet: &Sheet, at: Position) -> Value {
         sheet.key_at(at.row, at.col).map_or(Value::Null, |key| self.json(sheet, key))
     }
-}
-
-fn positions(sheet: &Sheet, keys: impl Iterator<Item = CellKey>) -> impl Iterator<Item = Position> {
-    keys.filter_map(|key| sheet.position(key)).map(|(row, col)| Position { row, col })
 }
 
 fn sorted_positions(mut positions: Vec<Position>) -> impl Iterator<Item = Position> {

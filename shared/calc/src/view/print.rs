@@ -66,10 +66,8 @@ impl Values {
         if range.rows() > LINES_MAX {
             return Err(EditError::TooLarge);
         }
-        let (rows, cols) = (
-            visible_lines(sheet, Axis::Row, range.first_row, range.last_row),
-            visible_lines(sheet, Axis::Col, range.first_col, range.last_col),
-        );
+        let rows = visible_lines(sheet, Axis::Row, range.first_row, range.last_row);
+        let cols = visible_lines(sheet, Axis::Col, range.first_col, range.last_col);
         let paper = paper_size(setup);
         let [left, right, top, bottom] =
             setup.margins.unwrap_or([0.7, 0.7, 0.75, 0.75]).map(|inches| inches.clamp(0.2, 2.0) * 72.0);
@@ -184,43 +182,26 @@ impl Values {
                     (size(Axis::Col, it.first_col, it.last_col), size(Axis::Row, it.first_row, it.last_row))
                 });
                 let (x, y) = (col.start - cols[0].start, row.start - rows[0].start + top);
-                fills.extend(
-                    cell.fill
-                        .as_deref()
-                        .and_then(rgb)
-                        .map(|color| DrawOp::Fill([x, y, width + 0.5, height + 0.5], color)),
-                );
-                let bar = cell.bar.as_ref().and_then(|bar| Some((bar, rgb(&bar.color)?)));
-                fills.extend(bar.map(|(bar, color)| {
-                    DrawOp::Fill(
-                        [x + bar.from * width, y + 2.0, (bar.to - bar.from) * width, height - 4.0],
-                        color,
-                    )
-                }));
-                borders.extend(draw_borders(cell, [x, y, width, height]));
-                let is_free = |(_, cell): &(&Line, &Option<RenderedCell>)| {
-                    cell.as_ref().is_none_or(|cell| cell.text.is_empty())
-                };
-                let runs = cell.number.is_none() && !cell.wrap && merged.is_none() && !cell.text.is_empty();
-                let all = || cols.iter().zip(&cells);
-                let before: f64 = all()
-                    .take(place)
-                    .rev()
-                    .take_while(|it| runs && cell.align != Align::Left && is_free(it))
-                    .map(|(col, _)| col.size)
-                    .sum();
-                let after: f64 = all()
-                    .skip(place + 1)
-                    .take_while(|it| runs && cell.align != Align::Right && is_free(it))
-                    .map(|(col, _)| col.size)
-                    .sum();
-                if !cell.text.is_empty() {
-                    texts.extend(draw_ops::lay_out_text(
-                        cell,
-                        [x, y, width, height],
-                        [x - before, y, before + width + after, height],
-                    ));
+                if let Some(color) = cell.fill.as_deref().and_then(rgb) {
+                    fills.push(DrawOp::Fill([x, y, width + 0.5, height + 0.5], color));
                 }
+                if let Some(bar) = &cell.bar {
+                    let area = [x + bar.from * width, y + 2.0, (bar.to - bar.from) * width, height - 4.0];
+                    fills.extend(rgb(&bar.color).map(|color| DrawOp::Fill(area, color)));
+                }
+                borders.extend(draw_borders(cell, [x, y, width, height]));
+                if cell.text.is_empty() {
+                    continue;
+                }
+                let runs = cell.number.is_none() && !cell.wrap && merged.is_none();
+                let free_width = |at: usize, blocking: Align| {
+                    let is_free = cells[at].as_ref().is_none_or(|cell| cell.text.is_empty());
+                    (runs && cell.align != blocking && is_free).then_some(cols[at].size)
+                };
+                let before: f64 = (0..place).rev().map_while(|at| free_width(at, Align::Left)).sum();
+                let after: f64 = (place + 1..cols.len()).map_while(|at| free_width(at, Align::Right)).sum();
+                let clip = [x - before, y, before + width + after, height];
+                texts.extend(draw_ops::lay_out_text(cell, [x, y, width, height], clip));
             }
         }
         [fills, borders, texts].concat()

@@ -2,7 +2,7 @@
 
 use rustidocs_sheet::format::NumberFormat;
 use rustidocs_sheet::style::{Align, Borders, INDENT_PIXELS, VerticalAlign, is_link};
-use rustidocs_sheet::{Cell, CellKey, CellRange, Position, Sheet, Style};
+use rustidocs_sheet::{Cell, CellKey, Position, Sheet, Style};
 use serde::Serialize;
 use ts_rs::TS;
 
@@ -186,23 +186,19 @@ fn borders(sheet: &Sheet, key: CellKey) -> Option<Borders> {
     if sheet.merged_ranges().is_empty() {
         return Some(of(key));
     }
-    let Some((row, col)) = sheet.position(key) else { return Some(of(key)) };
-    let Some(CellRange { first_row, first_col, last_row, last_col }) =
-        sheet.merged_ranges().at(Position { row, col })
-    else {
-        return Some(of(key));
-    };
-    if (row, col) != (first_row, first_col) {
+    let Some(at) = sheet.locate(key) else { return Some(of(key)) };
+    let Some(merged) = sheet.merged_ranges().at(at) else { return Some(of(key)) };
+    if at != merged.top_left() {
         return None;
     }
-    let last = sheet.key_at(last_row, last_col).map(of).unwrap_or_default();
+    let last = sheet.key_at(merged.last_row, merged.last_col).map(of).unwrap_or_default();
     Some(Borders { right: last.right, bottom: last.bottom, ..of(key) })
 }
 
 #[cfg(test)]
 mod tests {
-    use rustidocs_sheet::SheetDocument;
     use rustidocs_sheet::document::genesis::FIRST_SHEET;
+    use rustidocs_sheet::{CellRange, SheetDocument};
 
     use super::*;
 

@@ -46,10 +46,7 @@ impl Values {
         let found = workbook.sheets().iter().enumerate().filter(is_searched).flat_map(|(place, sheet)| {
             let shows =
                 |key: &CellKey| matcher.is_match(&self.display_text(sheet, *key)) || in_formula(sheet, *key);
-            let position = move |key: CellKey| {
-                let (row, col) = sheet.position(key)?;
-                Some((place, Position { row, col }))
-            };
+            let position = move |key: CellKey| Some((place, sheet.locate(key)?));
             let (seen, others): (Vec<CellKey>, Vec<CellKey>) =
                 self.filled_cells(sheet).filter(shows).partition(|key| sheet.is_cell_visible(*key));
             hidden += others.into_iter().filter_map(position).count();

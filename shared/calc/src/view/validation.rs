@@ -1,11 +1,10 @@
 //! Dropdown lists for cells, and validation of typed input.
 
-use std::borrow::Cow;
 use std::collections::HashSet;
 
 use rustidocs_sheet::data::validation::{DataValidation, ValidationSource};
 use rustidocs_sheet::exchange::plain::NumberOrigin;
-use rustidocs_sheet::format::{NumberFormat, NumberKind};
+use rustidocs_sheet::format::NumberFormat;
 use rustidocs_sheet::{Cell, CellInput, CellKey, Position, Workbook, formula};
 
 use crate::value::{CalcValue, Values};
@@ -91,9 +90,7 @@ impl Values {
         };
         if range.cell_count() > READ_CELLS_MAX {
             // Read whole columns only up to the last used cell.
-            let used = self.used_extent(sheet);
-            range.last_row = range.last_row.min(used.row.saturating_sub(1).max(range.first_row));
-            range.last_col = range.last_col.min(used.col.saturating_sub(1).max(range.first_col));
+            range = range.clipped_to(self.used_extent(sheet));
         }
         if range.cell_count() > READ_CELLS_MAX {
             return None;
@@ -105,9 +102,7 @@ impl Values {
                 // The apostrophe keeps text such as 1/2 from becoming a date.
                 (Some(Cell::Formula(_)) | None, CalcValue::Text(text)) => format!("'{text}"),
                 (Some(Cell::Formula(_)) | None, value) => {
-                    let is_date_time =
-                        |code: &Cow<'_, str>| NumberFormat::parse(code).number_kind() == NumberKind::DateTime;
-                    match sheet.effective_format(key).filter(is_date_time) {
+                    match sheet.effective_format(key).filter(|code| NumberFormat::is_date_time(code)) {
                         Some(code) => value.to_text(Some(&code), NumberOrigin::Computed),
                         None => value.format_for_display(None, sheet.locale()),
                     }

@@ -293,18 +293,20 @@ impl Structure {
         }
         // This applies to known edits too: another update may have carried the same edits with different
         // content. If only new edits counted here, one peer would proceed while another is still waiting.
-        if let Some(missing) = self.missing_dependency(block) {
+        if let Some(missing) = block.dependencies().find(|id| id.clock >= self.clock(id.client)) {
             return Ok(RecordOutcome::Missing(missing));
         }
         if block.end() <= known {
             return Ok(RecordOutcome::Known);
         }
+        // The rest of a partly known block must be in the same list as the known part.
+        let last_list = || self.containing_list(Id { clock: known - 1, ..block.id });
         let entered = match self.list_for_block(block) {
-            Ok(list) => match self.check_continuation(block, known, list) {
-                Ok(list) => self.insert_in_order(block, known, list, before)?,
-                misplaced => misplaced,
-            },
-            Err(misplaced) => Err(misplaced),
+            Ok(list) if block.id.clock < known && last_list().hash != list.hash => {
+                Err(PlacementError::Strange)
+            }
+            Ok(list) => self.insert_in_order(block, known, list, before)?,
+            misplaced => misplaced,
         };
         let list = entered.unwrap_or_else(|misplaced| {
             before.forgotten.insert(block.id);
@@ -315,14 +317,6 @@ impl Structure {
         self.record_type(block, list, before);
         self.push(block, known, list, before);
         Ok(RecordOutcome::New)
-    }
-
-    /// Returns one of the block's dependencies that has not been received yet, if any.
-    fn missing_dependency(&self, block: &UpdateBlock<'_>) -> Option<Id> {
-        let BlockKind::Item { origin, right_origin, parent, .. } = block.kind else { return None };
-        let parent = if let Parent::Type(id) = parent { Some(id) } else { None };
-        let unknown = |id: &Id| id.clock >= self.clock(id.client);
-        [origin, right_origin, parent].into_iter().flatten().find(unknown)
     }
 
     /// Returns the list a block belongs to.
@@ -403,32 +397,13 @@ impl Structure {
 
     fn nested_list(&self, id: Id, key: Option<&str>) -> Result<List, PlacementError> {
         match self.types.get(&id) {
-            Some(NestedType { depth, kind, in_sheet }) => Ok(List {
-                hash: self.hash((id, key)),
-                depth: *depth,
-                keyed: key.is_some(),
-                kind: *kind,
-                in_sheet: *in_sheet,
-                forgotten: false,
-            }),
+            Some(&NestedType { depth, kind, in_sheet }) => {
+                let hash = self.hash((id, key));
+                Ok(List { hash, depth, keyed: key.is_some(), kind, in_sheet, forgotten: false })
+            }
             None if self.containing_list(id).forgotten => Ok(NO_LIST),
             None => Err(PlacementError::Strange),
         }
-    }
-
-    /// Checks that the new edits in a partially recorded block belong to the same list as the edits already
-    /// recorded.
-    fn check_continuation(
-        &self,
-        block: &UpdateBlock<'_>,
-        known: u32,
-        list: List,
-    ) -> Result<List, PlacementError> {
-        if block.id.clock == known {
-            return Ok(list);
-        }
-        let last = self.containing_list(Id { client: block.id.client, clock: known - 1 });
-        if last.hash == list.hash { Ok(list) } else { Err(PlacementError::Strange) }
     }
 
     /// Inserts a block's new edits at the correct position in their list.

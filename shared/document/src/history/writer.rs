@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use shared::protocol::lib0::{write_byte_string, write_number};
+use shared::protocol::lib0::write_byte_string;
 use shared::protocol::state_vector::ClientId;
 
 use super::{Trace, TraceSegment};
 use crate::update::content::{HAS_KEY, HAS_ORIGIN, HAS_RIGHT_ORIGIN};
 use crate::update::parser::{Id, Parent};
+use crate::update::write_numbers;
 
 /// Builds a single-client update.
 #[derive(PartialEq)]
@@ -102,8 +103,4 @@ impl UpdateWriter {
         (self.items, self.next.clock) = (self.items + 1, self.next.clock.saturating_add(piece.len));
         Id { clock: self.next.clock - 1, ..self.next }
     }
-}
-
-fn write_numbers(out: &mut Vec<u8>, numbers: impl IntoIterator<Item = u64>) {
-    numbers.into_iter().for_each(|number| write_number(out, number));
 }

@@ -10,9 +10,9 @@ use shared::limits::MESSAGE_BYTES_MAX;
 use shared::protocol::lib0::{Lib0Error, Lib0Reader, write_byte_string, write_number};
 use shared::protocol::state_vector::ClientId;
 
-use super::content::{HAS_KEY, HAS_ORIGIN, HAS_RIGHT_ORIGIN, ItemContent};
-use super::parser::{BlockKind, DeleteRange, Id, Parent, Update};
-use super::{UpdateLimits, UpdateValidationError};
+use super::content::{HAS_ORIGIN, ItemContent};
+use super::parser::{BlockKind, DeleteRange, Id, Update};
+use super::{UpdateLimits, UpdateValidationError, write_deletes, write_numbers};
 
 /// Maximum size in bytes of a text fragment's header (info byte, two ids and length). The header that
 /// precedes each client's blocks has the same limit.
@@ -41,6 +41,8 @@ pub struct UpdateChunks {
 struct Block {
     id: Id,
     bytes: Range<usize>,
+    /// Where the header ends and the content starts.
+    content_at: usize,
     right_origin: Option<Id>,
     is_text: bool,
 }
@@ -84,12 +86,6 @@ impl UpdateChunks {
         blocks.reverse();
         let deletes = walked.deletes.into();
         Ok(UpdateChunks { update, bytes_max, blocks, begun: None, deletes, is_done: false })
-    }
-
-    /// Returns the approximate number of bytes not yet emitted.
-    pub fn bytes_left(&self) -> usize {
-        let begun = self.begun.as_ref().map_or(0, |letters| letters.bytes.len());
-        begun + self.blocks.iter().map(|block| block.bytes.len()).sum::<usize>()
     }
 
     /// Fills a chunk with blocks.
@@ -170,21 +166,10 @@ impl UpdateChunks {
         let mut piece = Vec::with_capacity(len + (deletes.len() + 1) * DELETE_BYTES);
         write_number(&mut piece, sections.len() as u64);
         for Section { first, blocks, bytes } in sections {
-            write_number(&mut piece, blocks);
-            write_number(&mut piece, first.client);
-            write_number(&mut piece, u64::from(first.clock));
+            write_numbers(&mut piece, [blocks, first.client, first.clock.into()]);
             piece.extend_from_slice(&bytes);
         }
-        let clients = || deletes.chunk_by(|a, b| a.id.client == b.id.client);
-        write_number(&mut piece, clients().count() as u64);
-        for ranges in clients() {
-            write_number(&mut piece, ranges[0].id.client);
-            write_number(&mut piece, ranges.len() as u64);
-            for range in ranges {
-                write_number(&mut piece, u64::from(range.id.clock));
-                write_number(&mut piece, u64::from(range.len));
-            }
-        }
+        write_deletes(&mut piece, &deletes);
         Ok(piece.into())
     }
 }
@@ -211,26 +196,10 @@ impl Iterator for UpdateChunks {
 impl RemainingText {
     /// Returns a block's text and the byte range of its header.
     fn from_block(block: &Block, update: &[u8]) -> Result<(RemainingText, Range<usize>), Lib0Error> {
-        let mut reader = Lib0Reader::new(&update[block.bytes.clone()]);
-        let info = reader.byte()?;
-        for neighbour in [HAS_ORIGIN, HAS_RIGHT_ORIGIN] {
-            if info & neighbour != 0 {
-                skip_id(&mut reader)?;
-            }
-        }
-        if info & (HAS_ORIGIN | HAS_RIGHT_ORIGIN) == 0 {
-            if reader.number()? == 1 {
-                reader.text()?;
-            } else {
-                skip_id(&mut reader)?;
-            }
-            if info & HAS_KEY != 0 {
-                reader.text()?;
-            }
-        }
-        let header = block.bytes.start..block.bytes.start + reader.position();
+        let (info, header) = (update[block.bytes.start], block.bytes.start..block.content_at);
+        let mut reader = Lib0Reader::new(&update[block.content_at..block.bytes.end]);
         reader.number()?;
-        let bytes = block.bytes.start + reader.position()..block.bytes.end;
+        let bytes = block.content_at + reader.position()..block.bytes.end;
         Ok((RemainingText { id: block.id, info, right_origin: block.right_origin, bytes }, header))
     }
 
@@ -239,15 +208,9 @@ impl RemainingText {
         out.push(self.info | HAS_ORIGIN);
         let origin = Id { clock: self.id.clock - 1, ..self.id };
         for id in [Some(origin), self.right_origin].into_iter().flatten() {
-            write_number(out, id.client);
-            write_number(out, u64::from(id.clock));
+            write_numbers(out, [id.client, id.clock.into()]);
         }
     }
-}
-
-fn skip_id(reader: &mut Lib0Reader<'_>) -> Result<(), Lib0Error> {
-    reader.number()?;
-    reader.number().map(drop)
 }
 
 /// One client's blocks that have yet to be ordered.
@@ -289,7 +252,7 @@ fn sort_by_dependency(update: &Update<'_>) -> Vec<Block> {
                         !of.waits && of.next < of.end && update.blocks[of.next].id.clock <= id.clock
                     })
             };
-            let missing = dependencies(&block.kind).into_iter().flatten().find(is_missing);
+            let missing = block.dependencies().find(is_missing);
             let Some(of) = clients.get_mut(&client) else { break };
             if let Some(id) = missing {
                 of.waits = true;
@@ -303,24 +266,13 @@ fn sort_by_dependency(update: &Update<'_>) -> Vec<Block> {
     order
 }
 
-/// Returns an item's neighbors and parent.
-fn dependencies(kind: &BlockKind<'_>) -> [Option<Id>; 3] {
-    match kind {
-        BlockKind::Item { origin, right_origin, parent, .. } => {
-            let parent = if let Parent::Type(id) = parent { Some(*id) } else { None };
-            [*origin, *right_origin, parent]
-        }
-        BlockKind::Gc | BlockKind::Skip => [None; 3],
-    }
-}
-
 impl Block {
     fn from_parsed(block: &super::parser::UpdateBlock<'_>) -> Block {
         let (right_origin, is_text) = match block.kind {
             BlockKind::Item { right_origin, content, .. } => (right_origin, content == ItemContent::Text),
             BlockKind::Gc | BlockKind::Skip => (None, false),
         };
-        Block { id: block.id, bytes: block.byte_range(), right_origin, is_text }
+        Block { id: block.id, bytes: block.byte_range(), content_at: block.content_at, right_origin, is_text }
     }
 }
 

@@ -152,9 +152,7 @@ fn utf16_len(text: &str) -> Result<u32, UpdateValidationError> {
         return length(text.len());
     }
     // Each leading byte counts as one unit, plus one more for four-byte characters.
-    let units: usize =
-        text.bytes().map(|byte| usize::from(byte & 0xC0 != 0x80) + usize::from(byte >= 0xF0)).sum();
-    u32::try_from(units).map_err(|_| UpdateValidationError::Clock)
+    length(text.bytes().map(|byte| usize::from(byte & 0xC0 != 0x80) + usize::from(byte >= 0xF0)).sum())
 }
 
 /// Reads a shared type's tag. Also returns whether the merge engine decodes this type correctly.

@@ -14,7 +14,7 @@ use yrs::encoding::read::Cursor;
 
 use super::content::{self, ItemContent};
 use super::parser::{BlockKind, DeleteRange, Id, Parent, Update, UpdateBlock};
-use super::{UpdateLimits, UpdateValidationError};
+use super::{UpdateLimits, UpdateValidationError, write_numbers};
 
 /// The first value ever written to a map key.
 #[derive(Debug, Clone, PartialEq)]
@@ -31,15 +31,11 @@ pub struct FirstEntry<'a> {
 /// maps.
 pub fn write<'a>(first: Id, entries: impl ExactSizeIterator<Item = FirstEntry<'a>>) -> Vec<u8> {
     let mut out = Vec::new();
-    for number in [1, entries.len() as u64, first.client, first.clock.into()] {
-        write_number(&mut out, number);
-    }
+    write_numbers(&mut out, [1, entries.len() as u64, first.client, first.clock.into()]);
     for FirstEntry { map, key, value } in entries {
         out.push(content::VALUES | content::HAS_KEY);
         // The parent is a type created by an edit.
-        for number in [0, map.client, map.clock.into()] {
-            write_number(&mut out, number);
-        }
+        write_numbers(&mut out, [0, map.client, map.clock.into()]);
         write_byte_string(&mut out, key.as_bytes());
         write_number(&mut out, 1);
         value.encode(&mut out);
@@ -166,9 +162,7 @@ impl Sections {
         // Yjs writes clients in descending order of id.
         for (client, mut section) in self.blocks.into_iter().rev() {
             section.write_dropped();
-            for number in [section.count, client, section.first.into()] {
-                write_number(&mut out, number);
-            }
+            write_numbers(&mut out, [section.count, client, section.first.into()]);
             out.extend_from_slice(&section.bytes);
         }
         write_number(&mut out, self.deletes.len() as u64);
@@ -181,12 +175,8 @@ impl Sections {
                 }
                 touches
             });
-            write_number(&mut out, client);
-            write_number(&mut out, ranges.len() as u64);
-            for (start, end) in ranges {
-                write_number(&mut out, start.into());
-                write_number(&mut out, (end - start).into());
-            }
+            write_numbers(&mut out, [client, ranges.len() as u64]);
+            write_numbers(&mut out, ranges.into_iter().flat_map(|(at, end)| [at, end - at]).map(u64::from));
         }
         out
     }

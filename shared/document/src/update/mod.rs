@@ -29,7 +29,7 @@ use shared::limits::{
     LONG_MESSAGE_BYTES_MAX, MESSAGE_BYTES_MAX, STATE_BYTES_MAX, UPDATE_BLOCKS_MAX, UPDATE_CLIENTS_MAX,
     UPDATE_LOOKS_MAX,
 };
-use shared::protocol::lib0::Lib0Error;
+use shared::protocol::lib0::{Lib0Error, write_number};
 use shared::protocol::state_vector::{ClientId, StateVector};
 pub use weight::Weight;
 
@@ -211,6 +211,21 @@ impl UpdateSummary {
 /// gives the cause.
 pub fn validate(update: &[u8]) -> Result<UpdateSummary, UpdateValidationError> {
     Ok(Update::parse(update, UpdateLimits::MESSAGE)?.summary())
+}
+
+/// Writes several variable-length numbers.
+pub(crate) fn write_numbers(out: &mut Vec<u8>, numbers: impl IntoIterator<Item = u64>) {
+    numbers.into_iter().for_each(|number| write_number(out, number));
+}
+
+/// Writes the delete set of an update. The ranges must be grouped by client.
+pub(crate) fn write_deletes(out: &mut Vec<u8>, deletes: &[DeleteRange]) {
+    let clients = || deletes.chunk_by(|a, b| a.id.client == b.id.client);
+    write_number(out, clients().count() as u64);
+    for ranges in clients() {
+        write_numbers(out, [ranges[0].id.client, ranges.len() as u64]);
+        write_numbers(out, ranges.iter().flat_map(|range| [range.id.clock, range.len]).map(u64::from));
+    }
 }
 
 #[cfg(test)]

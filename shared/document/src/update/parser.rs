@@ -12,7 +12,7 @@ use shared::protocol::lib0::{Lib0Reader, write_number};
 use shared::protocol::state_vector::{ClientId, StateVector};
 
 use super::content::{self, ItemContent};
-use super::{ClockRange, UpdateLimits, UpdateSummary, UpdateValidationError, Weight};
+use super::{ClockRange, UpdateLimits, UpdateSummary, UpdateValidationError, Weight, write_numbers};
 
 /// Id of one edit (Yjs: item id).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -82,6 +82,16 @@ impl UpdateBlock<'_> {
     /// Returns the block's byte range in the update.
     pub(crate) fn byte_range(&self) -> Range<usize> {
         self.bytes.clone()
+    }
+
+    /// Returns the edits that the block refers to: its neighbors or, if it has none, its parent.
+    pub(crate) fn dependencies(&self) -> impl Iterator<Item = Id> {
+        let ids = match self.kind {
+            BlockKind::Item { parent: Parent::Type(parent), .. } => [Some(parent), None],
+            BlockKind::Item { origin, right_origin, .. } => [origin, right_origin],
+            BlockKind::Gc | BlockKind::Skip => [None; 2],
+        };
+        ids.into_iter().flatten()
     }
 }
 
@@ -193,9 +203,7 @@ impl<'a> Update<'a> {
             let first = blocks[0].id;
             written.clear();
             let count = blocks.iter().map(|block| write(block, &mut written)).sum();
-            write_number(&mut out, count);
-            write_number(&mut out, first.client);
-            write_number(&mut out, u64::from(first.clock));
+            write_numbers(&mut out, [count, first.client, first.clock.into()]);
             out.extend_from_slice(&written);
         }
         out.extend_from_slice(&bytes[self.deletes_at..]);
@@ -305,12 +313,8 @@ impl<'a> Parser<'a> {
             return Err(UpdateValidationError::Clock);
         }
         let block = UpdateBlock { id, len, kind, is_exact, bytes: start..self.reader.position(), content_at };
-        if let BlockKind::Item { origin, right_origin, parent, .. } = block.kind {
-            let own_future = |id: Id| id.client == block.id.client && id.clock >= block.id.clock;
-            let parent = if let Parent::Type(id) = parent { Some(id) } else { None };
-            if [origin, right_origin, parent].into_iter().flatten().any(own_future) {
-                return Err(UpdateValidationError::OwnFuture);
-            }
+        if block.dependencies().any(|other| other.client == id.client && other.clock >= id.clock) {
+            return Err(UpdateValidationError::OwnFuture);
         }
         Ok(block)
     }

@@ -151,7 +151,6 @@ fn unwrap_block(
     out: &mut Vec<u8>,
 ) -> Result<(), UpdateValidationError> {
     let (info, place, mut reader) = split_block(block, bytes);
-    let as_it_is = |out: &mut Vec<u8>| out.extend_from_slice(&bytes[block.bytes.clone()]);
     let held = match info & content::KIND {
         content::BINARY => reader.byte_string()?.strip_prefix(MARK).map(<[u8]>::to_vec),
         content::EMBED => {
@@ -159,15 +158,14 @@ fn unwrap_block(
         }
         content::FORMAT => {
             let key = reader.byte_string()?;
-            let Some(value) = unwrap_json(reader.text()?)? else {
-                as_it_is(out);
+            if let Some(value) = unwrap_json(reader.text()?)? {
+                out.push(info);
+                out.extend_from_slice(place);
+                write_byte_string(out, key);
+                write_byte_string(out, value.as_bytes());
                 return Ok(());
-            };
-            out.push(info);
-            out.extend_from_slice(place);
-            write_byte_string(out, key);
-            write_byte_string(out, value.as_bytes());
-            return Ok(());
+            }
+            None
         }
         content::TYPE => {
             reader.byte()?;
@@ -184,7 +182,7 @@ fn unwrap_block(
         _ => None,
     };
     let Some((&kind, held)) = held.as_deref().and_then(<[u8]>::split_first) else {
-        as_it_is(out);
+        out.extend_from_slice(&bytes[block.bytes.clone()]);
         return Ok(());
     };
     out.push(info & !content::KIND | kind);

@@ -70,13 +70,8 @@ pub(super) fn read(
             let Some((sheet, _)) = entry.attribute("name").and_then(|name| found.get_mut(&name)) else {
                 continue;
             };
-            let item = |name: &str| {
-                entry
-                    .children
-                    .iter()
-                    .find(|it| it.attribute("name").is_some_and(|own| own == name))
-                    .map(|it| it.text.trim())
-            };
+            let item =
+                |name: &str| entry.children.iter().find(|it| it.has("name", name)).map(|it| it.text.trim());
             // Mode 2 means frozen panes.
             let frozen = |side: &str| {
                 item(&format!("{side}SplitPosition"))
@@ -85,7 +80,7 @@ pub(super) fn read(
                     .ok()
             };
             let [row, col] = ["Vertical", "Horizontal"].map(|side| frozen(side).unwrap_or(0));
-            losses.add(LossKind::FrozenPanes, usize::from(row.max(col) > FROZEN_LINES_MAX));
+            losses.add_if(LossKind::FrozenPanes, row.max(col) > FROZEN_LINES_MAX);
             sheet.frozen =
                 if row.max(col) > FROZEN_LINES_MAX { Position::default() } else { Position { row, col } };
             sheet.properties.hides_grid = item("ShowGrid") == Some("false");
@@ -103,10 +98,8 @@ impl Reader<'_> {
     }
 
     fn read_columns(&mut self, column: &Element) {
-        let (at, count) = (
-            self.columns.len(),
-            repeat_count(column, "number-columns-repeated").min(Axis::Col.count() - self.columns.len()),
-        );
+        let at = self.columns.len();
+        let count = repeat_count(column, "number-columns-repeated").min(Axis::Col.count() - at);
         self.columns.resize(at + count, column.attribute("default-cell-style-name"));
         let width = self.named.property(column, "column-width").and_then(|width| parse_points(&width));
         let size = width.map(|points| (points * 96.0 / 72.0 / THEIR_DIGIT_PIXELS * DIGIT_PIXELS).round());
@@ -118,10 +111,8 @@ impl Reader<'_> {
     }
 
     fn read_rows(&mut self, row: &Element) -> Result<(), FileError> {
-        let (first, count) = (
-            self.row,
-            repeat_count(row, "number-rows-repeated").min(Axis::Row.count().saturating_sub(self.row)),
-        );
+        let first = self.row;
+        let count = repeat_count(row, "number-rows-repeated").min(Axis::Row.count().saturating_sub(first));
         self.row += count;
         let is_found = self.named.property(row, "use-optimal-row-height").is_some_and(|it| it == "true");
         let height = self
@@ -136,10 +127,8 @@ impl Reader<'_> {
         );
         let mut col = 0;
         for cell in row.children.iter().filter(|_| count > 0) {
-            let (at, cols) = (
-                Position { row: first, col },
-                repeat_count(cell, "number-columns-repeated").min(Axis::Col.count() - col),
-            );
+            let at = Position { row: first, col };
+            let cols = repeat_count(cell, "number-columns-repeated").min(Axis::Col.count() - col);
             col += cols;
             if cols == 0 {
                 break;
@@ -166,7 +155,7 @@ impl Reader<'_> {
         });
         if let Some(link) = cell.find_all("a").first().and_then(|link| link.attribute("href")) {
             let link = if link.starts_with('#') { link.replacen('.', "!", 1) } else { link };
-            self.losses.add(LossKind::Links, usize::from(!is_link(&link)));
+            self.losses.add_if(LossKind::Links, !is_link(&link));
             self.styles
                 .push(Style { link: Some(link).filter(|link| is_link(link)), ..self.styles[place].clone() });
             place = self.styles.len() - 1;
@@ -188,7 +177,7 @@ impl Reader<'_> {
     fn read_cell(&mut self, cell: &Element, at: Position) -> Result<(), FileError> {
         let (sheet, arrays) = &mut self.layout;
         let has_spans = cell.children.iter().any(|line| line.child("span").is_some());
-        self.losses.add(LossKind::RichTexts, usize::from(has_spans));
+        self.losses.add_if(LossKind::RichTexts, has_spans);
         let span = |rows, cols| {
             let last =
                 |first: usize, name, axis: Axis| (first + repeat_count(cell, name)).min(axis.count()) - 1;
@@ -202,7 +191,7 @@ impl Reader<'_> {
         }
         match span("number-rows-spanned", "number-columns-spanned") {
             merged if merged.cell_count() > MERGED_CELLS_MAX || sheet.merges.len() >= FILE_MERGES_MAX => {
-                self.losses.add(LossKind::Merges, usize::from(merged.cell_count() > 1))
+                self.losses.add_if(LossKind::Merges, merged.cell_count() > 1)
             }
             merged => sheet.merges.extend((merged.cell_count() > 1).then_some(merged)),
         }
@@ -213,7 +202,7 @@ impl Reader<'_> {
                 .map(|line| line.text.clone() + &line.joined_text("span"))
                 .collect();
             let text = lines.join("\n");
-            self.losses.add(LossKind::LongTexts, usize::from(text.len() > NOTE_BYTES_MAX));
+            self.losses.add_if(LossKind::LongTexts, text.len() > NOTE_BYTES_MAX);
             sheet.notes.push(ImportedNote {
                 at,
                 author: note.joined_text("creator"),

@@ -14,6 +14,7 @@ use super::package::{Package, attribute, corrupt_file_error, flag};
 use super::xlsx::formula::{add_implicit_intersection, range_names};
 use super::xlsx::scope::WorkbookScope;
 use super::{FileError, date_time};
+use crate::binary::used_cells;
 
 mod layout;
 mod names;
@@ -46,12 +47,7 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         let (mut layout, arrays) = layouts.remove(&sheet.name).unwrap_or_default();
         layout.properties.hidden = sheet.visible != SheetVisible::Visible;
         let own: HashMap<Position, usize> = layout.styles.iter().copied().collect();
-        let place = |start: Option<(u32, u32)>, row: usize, col: usize| {
-            let (first_row, first_col) = start.unwrap_or_default();
-            Position { row: first_row as usize + row, col: first_col as usize + col }
-        };
-        for (row, col, value) in values.used_cells() {
-            let at = place(values.start(), row, col);
+        for (at, value) in used_cells(&values) {
             let (value, formula) = match value {
                 Data::Error(error) => (CellInput::Text(error.to_string()), Some(format!("={error}"))),
                 value => (content(value), None),
@@ -68,8 +64,7 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
             }
             cells.insert(at, ImportedCell { at, value, formula });
         }
-        for (row, col, formula) in formulas.used_cells() {
-            let at = place(formulas.start(), row, col);
+        for (at, formula) in used_cells(&formulas) {
             let cell =
                 cells.entry(at).or_insert(ImportedCell { at, value: CellInput::Nothing, formula: None });
             let plain = convert_formula(formula)
@@ -91,27 +86,24 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
 /// Counts the features that are lost on import. Cell values are not included in the count.
 fn count_losses(package: &mut Package<'_>, losses: &mut Losses) -> Result<(), FileError> {
     package.visit_elements("content.xml", |element| {
-        match element.local_name().as_ref() {
-            "conditional-format" => losses.add(LossKind::ConditionalFormats, 1),
-            "content-validation" => losses.add(LossKind::InputRules, 1),
-            "table-row-group" | "table-column-group" => losses.add(LossKind::Groups, 1),
-            "database-range" if flag(element, "display-filter-buttons") => losses.add(LossKind::Filters, 1),
-            "table" if flag(element, "protected") => losses.add(LossKind::Protection, 1),
-            "sparkline" => losses.add(LossKind::Sparklines, 1),
-            "table-header-rows" | "table-header-columns" => losses.add(LossKind::PageDetails, 1),
-            "table-row-properties" | "table-column-properties"
-                if attribute(element, "break-before").is_some_and(|it| it == "page") =>
-            {
-                losses.add(LossKind::PageDetails, 1)
-            }
-            "table-cell-properties" if attribute(element, "rotation-angle").is_some_and(|it| it != "0") => {
-                losses.add(LossKind::CellDetails, 1)
-            }
-            "filter" => losses.add(LossKind::Filters, 1),
-            "custom-shape" | "text-box" | "control" | "line" => losses.add(LossKind::Shapes, 1),
-            "data-pilot-table" => losses.add(LossKind::PivotTables, 1),
-            _ => {}
-        }
+        let breaks_page = || attribute(element, "break-before").is_some_and(|it| it == "page");
+        let is_rotated = || attribute(element, "rotation-angle").is_some_and(|it| it != "0");
+        let kind = match element.local_name().as_ref() {
+            "conditional-format" => LossKind::ConditionalFormats,
+            "content-validation" => LossKind::InputRules,
+            "table-row-group" | "table-column-group" => LossKind::Groups,
+            "database-range" if flag(element, "display-filter-buttons") => LossKind::Filters,
+            "table" if flag(element, "protected") => LossKind::Protection,
+            "sparkline" => LossKind::Sparklines,
+            "table-header-rows" | "table-header-columns" => LossKind::PageDetails,
+            "table-row-properties" | "table-column-properties" if breaks_page() => LossKind::PageDetails,
+            "table-cell-properties" if is_rotated() => LossKind::CellDetails,
+            "filter" => LossKind::Filters,
+            "custom-shape" | "text-box" | "control" | "line" => LossKind::Shapes,
+            "data-pilot-table" => LossKind::PivotTables,
+            _ => return Ok(()),
+        };
+        losses.add(kind, 1);
         Ok(())
     })
 }

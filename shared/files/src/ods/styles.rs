@@ -63,7 +63,7 @@ impl Styles {
         let is_shown = |part: &Element| {
             !part.children.is_empty() && part.attribute("display").is_none_or(|it| it != "false")
         };
-        losses.add(LossKind::Headers, usize::from(master.children.iter().any(is_shown)));
+        losses.add_if(LossKind::Headers, master.children.iter().any(is_shown));
         let layout =
             self.pages.get(&master.attribute("page-layout-name")?)?.child("page-layout-properties")?;
         let length = |name: &str| parse_points(&layout.attribute(name)?);
@@ -72,14 +72,12 @@ impl Styles {
         let inches = |side| Some((length(&format!("margin-{side}"))? / 0.72).round() / 100.0);
         let margins: Vec<f64> = ["left", "right", "top", "bottom"].into_iter().filter_map(inches).collect();
         let scale = layout.attribute("scale-to").and_then(|it| it.trim_end_matches('%').parse().ok());
-        losses.add(
+        losses.add_if(
             LossKind::PageDetails,
-            usize::from(
-                ["scale-to-pages", "table-centering"].iter().any(|name| layout.attribute(name).is_some()),
-            ),
+            ["scale-to-pages", "table-centering"].iter().any(|name| layout.attribute(name).is_some()),
         );
         Some(PageSetup {
-            landscape: layout.attribute("print-orientation").is_some_and(|it| it == "landscape"),
+            landscape: layout.has("print-orientation", "landscape"),
             paper: PAPERS
                 .iter()
                 .find(|(side, _)| (side - long_side).abs() < 2.0)
@@ -181,7 +179,7 @@ impl Styles {
 fn section(style: &Element) -> String {
     let part = |part: &Element| {
         let count = |name| number::<usize>(&part.start, name).map(|count| count.min(20));
-        let is_long = part.attribute("style").is_some_and(|style| style == "long");
+        let is_long = part.has("style", "long");
         let letters = |letter: &str, short| letter.repeat(short + usize::from(is_long));
         let decimals = || {
             count("decimal-places")
@@ -197,8 +195,7 @@ fn section(style: &Element) -> String {
                 "General".to_owned()
             }
             "number" => {
-                let group =
-                    if part.attribute("grouping").is_some_and(|it| it == "true") { "#,##" } else { "" };
+                let group = if part.has("grouping", "true") { "#,##" } else { "" };
                 let thousands =
                     number::<u64>(&part.start, "display-factor").and_then(|it| it.checked_ilog(1_000));
                 let digits = integer_format_code(part, count("min-integer-digits").unwrap_or(1));
@@ -226,12 +223,10 @@ fn section(style: &Element) -> String {
             "currency-symbol" => format!("[${}]", part.text),
             "text-content" => "@".to_owned(),
             "year" => letters("yy", 1),
-            "month" => {
-                letters("m", if part.attribute("textual").is_some_and(|it| it == "true") { 3 } else { 1 })
-            }
+            "month" => letters("m", if part.has("textual", "true") { 3 } else { 1 }),
             "day" => letters("d", 1),
             "day-of-week" => letters("d", 3),
-            "hours" if style.attribute("truncate-on-overflow").is_some_and(|it| it == "false") => {
+            "hours" if style.has("truncate-on-overflow", "false") => {
                 format!("[{}]", letters("h", 1))
             }
             "hours" => letters("h", 1),

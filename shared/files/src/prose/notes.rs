@@ -5,7 +5,6 @@ use std::ops::Range;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
-use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use percent_encoding::percent_decode_str;
 use pulldown_cmark::{Event, LinkType, Options, Parser, Tag};
 use rustidocs_markdown::{DocumentImage, Embed, OPTIONS, PICTURE_BYTES_MAX, PICTURES_MAX};
@@ -189,7 +188,7 @@ impl<'f> Reader<'f> {
                 None => self.import_archive_image(folder, &address)?,
             };
             let name = name.filter(|name| note.pictures.len() < PICTURES_MAX || note.pictures.contains(name));
-            self.read.losses.add(LossKind::Pictures, name.is_none().into());
+            self.read.losses.add_if(LossKind::Pictures, name.is_none());
             let new = match name {
                 Some(name) => {
                     if note.pictures.insert(name.clone()) {
@@ -235,7 +234,7 @@ impl<'f> Reader<'f> {
                     let file = address.split('#').next().unwrap_or_default();
                     let is_note = matches!(link_type, LinkType::WikiLink { .. })
                         || scheme(file).is_none() && DOCUMENTS.contains(&&*split_extension(file).1);
-                    self.read.losses.add(LossKind::NoteLinks, is_note.into());
+                    self.read.losses.add_if(LossKind::NoteLinks, is_note);
                 }
                 _ => {}
             }
@@ -285,14 +284,7 @@ fn folder_of(path: &str) -> &str {
 /// Decodes a file and normalizes line endings to LF. The encoding comes from the byte order mark, or is
 /// guessed if there is none.
 fn decode_text(file: &[u8]) -> String {
-    let encoding = if std::str::from_utf8(file).is_ok() {
-        encoding_rs::UTF_8
-    } else {
-        let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
-        detector.feed(file, true);
-        detector.guess(None, Utf8Detection::Allow)
-    };
-    encoding.decode(file).0.replace("\r\n", "\n").replace('\r', "\n")
+    crate::text::guess_encoding(file).decode(file).0.replace("\r\n", "\n").replace('\r', "\n")
 }
 
 /// Decodes a URL such as `data:image/png;base64,…`.

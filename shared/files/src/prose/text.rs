@@ -221,7 +221,7 @@ impl TextExport {
             let table = self.tables.get(&embed.url());
             match (&embed, table.and_then(|lines| Some((lines, indent(&source[..range.start], &open)?)))) {
                 (Embed::Range { .. }, Some(((lines, is_cut), indent))) => {
-                    losses.add(LossKind::CutRanges, (*is_cut).into());
+                    losses.add_if(LossKind::CutRanges, *is_cut);
                     let (before, after) =
                         (source[copied..range.start].trim_end_matches(' '), &source[range.end..]);
                     let (gap, line) = (format!("\n{}\n{indent}", indent.trim_end()), format!("\n{indent}"));
@@ -241,7 +241,7 @@ impl TextExport {
                 }
                 (Embed::Chart { .. }, _) => losses.add(LossKind::Charts, 1),
                 (Embed::Picture(_), _) => {
-                    losses.add(LossKind::Pictures, (!self.pictures.contains_key(&embed.url())).into());
+                    losses.add_if(LossKind::Pictures, !self.pictures.contains_key(&embed.url()));
                 }
             }
         }

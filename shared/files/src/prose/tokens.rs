@@ -208,7 +208,7 @@ fn push_image<'a>(
     }
     // Our own embeds have already been counted.
     let is_foreign = Embed::parse(&address).is_none();
-    losses.add(LossKind::Pictures, is_foreign.into());
+    losses.add_if(LossKind::Pictures, is_foreign);
     if is_foreign && !is_in_link && is_allowed_link(&address) {
         let words = if words.is_empty() { address.clone() } else { words.into() };
         out.extend([

@@ -130,9 +130,8 @@ impl Worksheet {
     }
 
     fn xml(&mut self, values: &Range<Data>, globals: &Globals) -> String {
-        let (top, left) = values.start().unwrap_or_default();
-        for (row, col, _) in values.used_cells() {
-            self.cell(Position { row: top as usize + row, col: left as usize + col });
+        for (at, _) in crate::binary::used_cells(values) {
+            self.cell(at);
         }
         let mut xml = format!("<worksheet>{}<sheetData>", self.around);
         for (&row, Row { attributes, cells, .. }) in &self.rows {

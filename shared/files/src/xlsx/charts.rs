@@ -166,8 +166,7 @@ pub(super) fn read(
     let (kind, main) = *plots.iter().find(|(kind, _)| *kind != ChartKind::Line).or(plots.first())?;
     let axis = |plot: &Element| plot.find_all("axId").pop().and_then(|axis| axis.attribute("val"));
     // Excel 2007 leaves this element out instead of switching it off.
-    let is_off = |it: &Element| matches!(it.attribute("val").as_deref(), Some("0" | "false"));
-    let shows_hidden = theirs.child("plotVisOnly").is_none_or(is_off);
+    let shows_hidden = theirs.child("plotVisOnly").is_none_or(|it| it.is_false("val"));
     let mut series = Vec::new();
     for (own, plot) in &plots {
         // Only line charts can be overlaid on another chart type.

@@ -59,7 +59,7 @@ pub(super) fn read(
                     .transpose()?
                     .flatten();
                 let picture = file.and_then(|file| SheetImage::from_bytes(&file)).zip(place);
-                losses.add(LossKind::Pictures, usize::from(picture.is_none()));
+                losses.add_if(LossKind::Pictures, picture.is_none());
                 found.extend(picture.map(|(picture, it)| ImportedChart {
                     kind: ChartKind::Picture,
                     picture: Some(picture),
@@ -69,8 +69,7 @@ pub(super) fn read(
                 let text =
                     anchor.child("sp").zip(place).and_then(|(shape, place)| text_box(shape, theme, place));
                 losses.add(LossKind::Pictures, anchor.find_all("pic").len());
-                losses
-                    .add(LossKind::Shapes, usize::from(text.is_none() && anchor.find_all("pic").is_empty()));
+                losses.add_if(LossKind::Shapes, text.is_none() && anchor.find_all("pic").is_empty());
                 found.extend(text);
             }
         }
@@ -125,40 +124,27 @@ pub(super) fn write(out: &mut Worksheet, sheet: &ImportedSheet, styles: &[Style]
     for ours in &sheet.charts {
         let (row, col) = (ours.at.row as u32, ours.at.col as u16);
         let ([across, down], [width, height]) = (zoom(ours.offset, 1.0 / ZOOM), zoom(ours.size, 1.0 / ZOOM));
-        let (written, kind) = match ours.kind {
+        match ours.kind {
             ChartKind::Picture => {
-                let image = ours
-                    .picture
-                    .as_ref()
-                    .and_then(|picture| Image::new_from_buffer(&picture.to_bytes()).ok());
+                let image = ours.picture.as_ref().and_then(|it| Image::new_from_buffer(&it.to_bytes()).ok());
                 let image = image.map(|image| image.set_scale_to_size(width, height, false));
-                (
-                    image.is_some_and(|image| {
-                        out.insert_image_with_offset(row, col, &image, across, down).is_ok()
-                    }),
-                    LossKind::Pictures,
-                )
+                let insert = |image| out.insert_image_with_offset(row, col, &image, across, down).is_ok();
+                losses.add_if(LossKind::Pictures, !image.is_some_and(insert));
             }
             ChartKind::Text => {
                 let shape = shape(ours).set_width(width).set_height(height);
-                (out.insert_shape_with_offset(row, col, &shape, across, down).is_ok(), LossKind::Shapes)
+                let inserted = out.insert_shape_with_offset(row, col, &shape, across, down);
+                losses.add_if(LossKind::Shapes, inserted.is_err());
             }
-            _ => (
-                charts::write(sheet, styles, ours).is_some_and(|mut chart| {
-                    out.insert_chart_with_offset(
-                        row,
-                        col,
-                        chart.set_width(width).set_height(height),
-                        across,
-                        down,
-                    )
-                    .is_ok()
-                }),
-                LossKind::Charts,
-            ),
-        };
-        losses.add(kind, usize::from(!written));
-        losses.add(LossKind::ChartDetails, usize::from(ours.series.iter().any(|it| !it.labels.is_empty())));
+            _ => {
+                let is_inserted = charts::write(sheet, styles, ours).is_some_and(|mut chart| {
+                    chart.set_width(width).set_height(height);
+                    out.insert_chart_with_offset(row, col, &chart, across, down).is_ok()
+                });
+                losses.add_if(LossKind::Charts, !is_inserted);
+            }
+        }
+        losses.add_if(LossKind::ChartDetails, ours.series.iter().any(|it| !it.labels.is_empty()));
     }
 }
 

@@ -28,7 +28,7 @@ pub(super) fn read(theirs: &Element, sheet: &mut ImportedSheet, losses: &mut Los
         Some((col, condition(column, sheet, col)?))
     };
     let conditions: Vec<(usize, Condition)> = columns.iter().filter_map(read).collect();
-    losses.add(LossKind::Filters, usize::from(conditions.len() < columns.len()));
+    losses.add_if(LossKind::Filters, conditions.len() < columns.len());
     let mut hidden = Vec::new();
     for lines in sheet
         .lines
@@ -86,7 +86,7 @@ fn condition(column: &Element, sheet: &ImportedSheet, col: usize) -> Option<Cond
 pub(super) fn write(out: &mut Worksheet, sheet: &ImportedSheet, losses: &mut Losses) {
     let Some(filter) = &sheet.filter else { return };
     if sheet.tables.iter().any(|table| table.range.overlaps(&filter.range)) {
-        return losses.add(LossKind::Filters, usize::from(!filter.conditions.is_empty()));
+        return losses.add_if(LossKind::Filters, !filter.conditions.is_empty());
     }
     let (first_row, first_col, last_row, last_col) = corners(filter.range);
     // The rows are already hidden.
@@ -125,5 +125,5 @@ pub(super) fn write(out: &mut Worksheet, sheet: &ImportedSheet, losses: &mut Los
         };
         is_whole &= out.filter_column(*col as u16, &theirs).is_ok();
     }
-    losses.add(LossKind::Filters, usize::from(!is_whole));
+    losses.add_if(LossKind::Filters, !is_whole);
 }

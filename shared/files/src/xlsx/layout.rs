@@ -98,8 +98,7 @@ impl WorksheetLayout {
             "brk" => losses.add(LossKind::PageDetails, 1),
             "printOptions" => {
                 let options = ["horizontalCentered", "verticalCentered", "gridLines", "headings"];
-                losses
-                    .add(LossKind::PageDetails, usize::from(options.iter().any(|name| flag(element, name))));
+                losses.add_if(LossKind::PageDetails, options.iter().any(|name| flag(element, name)));
             }
             "oleObject" => losses.add(LossKind::Objects, 1),
             "oddHeader" | "oddFooter" => losses.add(LossKind::Headers, 1),
@@ -108,15 +107,12 @@ impl WorksheetLayout {
             "sheetView" => {
                 let is_off = |name| matches!(attribute(element, name).as_deref(), Some("0" | "false"));
                 self.hides_grid |= is_off("showGridLines");
-                losses.add(
-                    LossKind::SheetDetails,
-                    usize::from(is_off("showZeros") || flag(element, "rightToLeft")),
-                );
+                losses.add_if(LossKind::SheetDetails, is_off("showZeros") || flag(element, "rightToLeft"));
                 let first = attribute(element, "topLeftCell").and_then(|name| Position::from_a1(&name));
                 self.in_view = first.unwrap_or_default();
             }
             "pane" if attribute(element, "state").is_some_and(|state| state.starts_with("frozen")) => {
-                losses.add(LossKind::FrozenPanes, usize::from(!self.read_frozen_panes(element)));
+                losses.add_if(LossKind::FrozenPanes, !self.read_frozen_panes(element));
             }
             _ => {}
         }

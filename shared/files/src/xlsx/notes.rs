@@ -43,6 +43,6 @@ fn note(comment: &Element, authors: &[String], losses: &mut Losses) -> Option<Im
     let after_name = text.trim().strip_prefix(author).and_then(|rest| rest.strip_prefix(':'));
     let text = after_name.filter(|_| !author.is_empty()).unwrap_or(&text).trim();
     let kept = &text[..text.floor_char_boundary(NOTE_BYTES_MAX)];
-    losses.add(LossKind::LongTexts, usize::from(kept.len() < text.len()));
+    losses.add_if(LossKind::LongTexts, kept.len() < text.len());
     (!kept.is_empty()).then(|| ImportedNote { at, author: author.to_owned(), text: kept.to_owned() })
 }

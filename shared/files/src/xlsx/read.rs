@@ -105,24 +105,9 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         }
         layout.merge_centered(&across, &cells);
         let groups = layout.take_groups(&mut losses);
-        let WorksheetLayout {
-            mut styles,
-            mut lines,
-            merges,
-            frozen,
-            has_rules,
-            has_lists,
-            has_settings,
-            hides_grid,
-            usual_width,
-            arrays,
-            ..
-        } = layout;
-        all_arrays.push((place, arrays));
-        losses.add(
-            LossKind::CellDetails,
-            usize::from(styles.iter().any(|(_, style)| detailed.contains(style))),
-        );
+        let WorksheetLayout { mut styles, mut lines, merges, frozen, .. } = layout;
+        all_arrays.push((place, layout.arrays));
+        losses.add_if(LossKind::CellDetails, styles.iter().any(|(_, style)| detailed.contains(style)));
         // Many applications write a style even for default formatting.
         let is_plain =
             |style: usize| book.styles.get(style).is_none_or(|style| Some(style) == book.styles.first());
@@ -140,8 +125,8 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
             notes,
             ..ImportedSheet::default()
         };
-        (sheet.properties.hidden, sheet.properties.hides_grid) = (hidden, hides_grid);
-        if has_settings {
+        (sheet.properties.hidden, sheet.properties.hides_grid) = (hidden, layout.hides_grid);
+        if layout.has_settings {
             settings::read(&mut package, &part, &theme, &mut sheet, &mut book.styles, &mut losses)?;
         }
         tables::read(
@@ -153,13 +138,13 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
             &mut scope,
             &mut losses,
         )?;
-        if has_rules {
+        if layout.has_rules {
             sheet.rules = rules::read(&mut package, &part, &theme, &mut losses)?;
         }
-        if has_lists {
+        if layout.has_lists {
             sheet.lists = validations::read(&mut package, &part, &mut losses)?;
         }
-        apply_defaults(&mut sheet, &book.styles, usual_width);
+        apply_defaults(&mut sheet, &book.styles, layout.usual_width);
         sheet.charts = drawings::read(&mut package, &part, &theme, &sheet, &mut losses)?;
         book.sheets.push(sheet);
     }
@@ -190,7 +175,7 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         let before = sheet.rules.len();
         sheet.rules.retain_mut(|(range, rule)| match (rule.test, &mut rule.values[..]) {
             (Test::Formula | Test::Scale | Test::Bar, [Operand::Text(text)]) => {
-                let first = Position { row: range.first_row, col: range.first_col };
+                let first = range.top_left();
                 scope.to_input_syntax(text, (Some(place), Some(first))).map(|typed| *text = typed).is_some()
             }
             _ => true,

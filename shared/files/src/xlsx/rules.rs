@@ -9,7 +9,7 @@ use rust_xlsxwriter::{
 use rustidocs_sheet::formula::{shift, to_absolute};
 use rustidocs_sheet::style::rules::{ColorStop, Operand, Rule, Test, Threshold};
 use rustidocs_sheet::style::{Border, BorderLine, Borders};
-use rustidocs_sheet::{CellRange, Position, Style};
+use rustidocs_sheet::{CellRange, Style};
 use shared::limits::SHEET_RULES_MAX;
 
 use super::address::{corners, parse_ranges};
@@ -54,7 +54,7 @@ pub(super) fn read(
             let style = if rule.stops.is_empty() { look } else { rule.style };
             let rule = Rule { style, is_open: !flag(&theirs.start, "stopIfTrue"), ..rule };
             // We support only one range per rule, and a scale only compares the cells within that range.
-            losses.add(LossKind::RuleDetails, usize::from(ranges.len() > 1 && rule.test.compares_cells()));
+            losses.add_if(LossKind::RuleDetails, ranges.len() > 1 && rule.test.compares_cells());
             found.extend(
                 ranges.iter().filter_map(|range| Some((priority, *range, rebase_rule(&rule, all, *range)?))),
             );
@@ -96,7 +96,7 @@ fn rule(theirs: &Element, ranges: &[CellRange], all: CellRange, theme: &Theme) -
             .zip(colors.iter().cycle())
             .map(stop)
             .collect::<Option<_>>()?;
-        let is_hidden = matches!(element.attribute("showValue").as_deref(), Some("0" | "false"));
+        let is_hidden = element.is_false("showValue");
         let style = Style { number_format: is_hidden.then(|| NO_NUMBER.to_owned()), ..Style::default() };
         return Some(Rule { test, stops, values, style, is_open: true })
             .filter(|rule| rule.values.len() <= 1);
@@ -104,13 +104,8 @@ fn rule(theirs: &Element, ranges: &[CellRange], all: CellRange, theme: &Theme) -
     let formulas: Vec<&Element> =
         theirs.children.iter().filter(|it| matches!(it.name(), "formula" | "f")).collect();
     let test = match (&*kind, &*operator) {
-        ("cellIs", "greaterThan") => Test::Greater,
-        ("cellIs", "greaterThanOrEqual") => Test::AtLeast,
-        ("cellIs", "lessThan") => Test::Less,
-        ("cellIs", "lessThanOrEqual") => Test::AtMost,
         ("cellIs", "between") => Test::Between,
-        ("cellIs", "equal") => Test::Equal,
-        ("cellIs", "notEqual") => Test::Other,
+        ("cellIs", _) if let Some((test, _)) = comparison(&operator) => test,
         ("containsText", _) => Test::Contains,
         ("containsBlanks", _) => Test::Empty,
         ("duplicateValues", _) if ranges.len() == 1 => Test::Duplicate,
@@ -132,6 +127,19 @@ fn rule(theirs: &Element, ranges: &[CellRange], all: CellRange, theme: &Theme) -
     }
 }
 
+/// Returns the test and the formula operator for an xlsx comparison.
+fn comparison(operator: &str) -> Option<(Test, &'static str)> {
+    Some(match operator {
+        "greaterThan" => (Test::Greater, ">"),
+        "greaterThanOrEqual" => (Test::AtLeast, ">="),
+        "lessThan" => (Test::Less, "<"),
+        "lessThanOrEqual" => (Test::AtMost, "<="),
+        "equal" => (Test::Equal, "="),
+        "notEqual" => (Test::Other, "<>"),
+        _ => return None,
+    })
+}
+
 /// Returns a formula that is true wherever the rule matches.
 fn as_formula(
     theirs: &Element,
@@ -140,26 +148,16 @@ fn as_formula(
     ranges: &[CellRange],
     all: CellRange,
 ) -> Option<String> {
-    let cell = Position { row: all.first_row, col: all.first_col }.name();
+    let cell = all.top_left().name();
     let part = |at: usize| formulas.get(at).map(|formula| formula.text.trim());
     let fixed: Vec<String> = ranges.iter().filter_map(|range| to_absolute(&range.name()).ok()).collect();
     let small = (all.cell_count() <= COMPARED_CELLS_MAX).then_some(&fixed);
-    let signs = [
-        ("greaterThan", ">"),
-        ("greaterThanOrEqual", ">="),
-        ("lessThan", "<"),
-        ("lessThanOrEqual", "<="),
-        ("equal", "="),
-        ("notEqual", "<>"),
-    ];
     Some(match (kind, operator) {
         ("cellIs", "between" | "notBetween") => {
             let inside = format!("AND({cell}>=MIN({0},{1}),{cell}<=MAX({0},{1}))", part(0)?, part(1)?);
             if operator == "between" { inside } else { format!("NOT({inside})") }
         }
-        ("cellIs", _) => {
-            format!("{cell}{}({})", signs.iter().find(|(name, _)| *name == operator)?.1, part(0)?)
-        }
+        ("cellIs", _) => format!("{cell}{}({})", comparison(operator)?.1, part(0)?),
         ("duplicateValues" | "uniqueValues", _) => {
             let counts: Vec<String> = small?.iter().map(|range| format!("COUNTIF({range},{cell})")).collect();
             format!(
@@ -179,11 +177,7 @@ fn as_formula(
             format!("AND(ISNUMBER({cell}),{cell}{test}({range},{rank}))")
         }
         ("aboveAverage", _) if theirs.attribute("stdDev").is_none() => {
-            let sign = if matches!(theirs.attribute("aboveAverage").as_deref(), Some("0" | "false")) {
-                "<"
-            } else {
-                ">"
-            };
+            let sign = if theirs.is_false("aboveAverage") { "<" } else { ">" };
             let equal = if flag(&theirs.start, "equalAverage") { "=" } else { "" };
             format!("AND(ISNUMBER({cell}),{cell}{sign}{equal}AVERAGE({}))", small?.join(","))
         }
@@ -267,7 +261,7 @@ pub(super) fn style(theirs: &Element, theme: &Theme) -> Style {
 pub(super) fn write(out: &mut Worksheet, rules: &[(CellRange, Rule)], losses: &mut Losses) {
     for (range, rule) in rules {
         let written = write_rule(out, *range, rule);
-        losses.add(LossKind::ConditionalFormats, usize::from(!matches!(written, Some(Ok(())))));
+        losses.add_if(LossKind::ConditionalFormats, !matches!(written, Some(Ok(()))));
     }
 }
 

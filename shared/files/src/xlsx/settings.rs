@@ -50,7 +50,7 @@ pub(super) fn read(
                 page.margins = Some(margins).filter(|margins| *margins != USUAL_MARGINS);
             }
             "pageSetup" => {
-                page.landscape = element.attribute("orientation").is_some_and(|it| it == "landscape");
+                page.landscape = element.has("orientation", "landscape");
                 page.paper = number(start, "paperSize").unwrap_or(0);
                 page.scale = number(start, "scale").filter(|scale| *scale != 100 && page.fit.is_none());
                 page.fit = page
@@ -121,10 +121,7 @@ pub(super) fn write(
         let address =
             link.strip_prefix('#').map_or_else(|| link.to_owned(), |place| format!("internal:{place}"));
         let (row, col) = (at.row as u32, at.col as u16);
-        losses.add(
-            LossKind::Links,
-            usize::from(!is_link(link) || out.write_url(row, col, Url::new(address)).is_err()),
-        );
+        losses.add_if(LossKind::Links, !is_link(link) || out.write_url(row, col, Url::new(address)).is_err());
         // Clearing the cell preserves the link. The cell's content is written later.
         out.clear_cell(row, col);
     }

@@ -27,7 +27,7 @@ pub(super) fn read(
                 .into_iter()
                 .filter_map(|name| theirs.attribute(name))
                 .any(|text| !text.is_empty());
-            losses.add(LossKind::RuleDetails, usize::from(has_message));
+            losses.add_if(LossKind::RuleDetails, has_message);
             found.extend(lists);
         }
         None => losses.add(LossKind::InputRules, 1),
@@ -60,7 +60,7 @@ fn lists(theirs: &Element) -> Option<Vec<ImportedValidation>> {
 /// Writes a sheet's drop-down lists.
 pub(super) fn write(out: &mut Worksheet, lists: &[ImportedValidation], losses: &mut Losses) {
     for (place, list) in lists.iter().enumerate() {
-        losses.add(LossKind::InputRules, usize::from(write_list(out, list, &lists[place + 1..]).is_none()));
+        losses.add_if(LossKind::InputRules, write_list(out, list, &lists[place + 1..]).is_none());
     }
 }
 

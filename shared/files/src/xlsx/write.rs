@@ -107,7 +107,7 @@ pub(crate) fn write(
     {
         let formula = tables.to_file_syntax(formula, None);
         let is_refused = !formula::is_exportable(&formula) || file.define_name(name, &formula).is_err();
-        losses.add(LossKind::Names, usize::from(is_refused));
+        losses.add_if(LossKind::Names, is_refused);
     }
     let bytes = file.save_to_buffer().map_err(corrupt_file_error)?;
     let marks = ("xl/worksheets/", TEXT_MARK, "");
@@ -164,7 +164,7 @@ fn sheet_names(workbook: &Workbook, losses: &mut Losses) -> BTreeMap<SheetId, St
             name = cut(NAME_UNITS_MAX - ending.len()) + &ending;
             number += 1;
         }
-        losses.add(LossKind::SheetNames, usize::from(name != sheet.name()));
+        losses.add_if(LossKind::SheetNames, name != sheet.name());
         names.insert(sheet.id().clone(), name);
     }
     names
@@ -227,7 +227,7 @@ impl Writer<'_> {
         }
         self.write_merges(out, &styles)?;
         let arrays: HashMap<Position, &CellRange> =
-            self.sheet.arrays.iter().map(|range| (first_cell(range), range)).collect();
+            self.sheet.arrays.iter().map(|range| (range.top_left(), range)).collect();
         // Writing an array formula overwrites the cells in its range, so write those cells afterward.
         let (formulas, others): (Vec<&ImportedCell>, Vec<&ImportedCell>) =
             self.sheet.cells.iter().partition(|cell| arrays.contains_key(&cell.at));
@@ -293,7 +293,7 @@ impl Writer<'_> {
     fn write_notes(&mut self, out: &mut Worksheet) -> Result<(), XlsxError> {
         for note in &self.sheet.notes {
             let text = truncate_utf16(&note.text, NOTE_UNITS_MAX);
-            self.losses.add(LossKind::LongTexts, usize::from(text.len() < note.text.len()));
+            self.losses.add_if(LossKind::LongTexts, text.len() < note.text.len());
             // The text already includes every author's name.
             let made = Note::new(text)
                 .set_author(truncate_utf16(&note.author, AUTHOR_UNITS_MAX))
@@ -316,7 +316,7 @@ impl Writer<'_> {
                 continue;
             }
             *self.merged = merged;
-            let format = styles.get(&first_cell(range)).copied().unwrap_or(&plain);
+            let format = styles.get(&range.top_left()).copied().unwrap_or(&plain);
             let (first_row, first_col, last_row, last_col) = corners(*range);
             match out.merge_range(first_row, first_col, last_row, last_col, "", format) {
                 Ok(_) => {}
@@ -341,7 +341,7 @@ impl Writer<'_> {
             table.range.first_row == cell.at.row && table.range.contains((cell.at.row, cell.at.col))
         });
         if let Some(name) = table.and_then(|table| table.columns.get(cell.at.col - table.range.first_col)) {
-            self.losses.add(LossKind::Formulas, usize::from(cell.formula.is_some()));
+            self.losses.add_if(LossKind::Formulas, cell.formula.is_some());
             return out.write_string_with_format(row, col, name, format.unwrap_or(&Format::new())).map(drop);
         }
         if let Some(typed) = &cell.formula {
@@ -379,7 +379,7 @@ impl Writer<'_> {
             }
             (CellInput::Text(text) | CellInput::Formula(text), format) => {
                 let kept = truncate_utf16(text, TEXT_UNITS_MAX);
-                self.losses.add(LossKind::LongTexts, usize::from(kept.len() < text.len()));
+                self.losses.add_if(LossKind::LongTexts, kept.len() < text.len());
                 match format {
                     None => out.write_string(row, col, kept)?,
                     Some(format) => out.write_string_with_format(row, col, kept, format)?,
@@ -408,10 +408,6 @@ impl Writer<'_> {
             }
         }
     }
-}
-
-fn first_cell(range: &CellRange) -> Position {
-    Position { row: range.first_row, col: range.first_col }
 }
 
 /// Replaces a string in every part of a finished file whose path starts with `parts`.

@@ -108,13 +108,6 @@ impl Command {
         self
     }
 
-    /// Routes a keyless command to the owner of this slot.
-    #[must_use]
-    pub fn in_slot(mut self, slot: Slot) -> Command {
-        self.route = Route::Slot(slot);
-        self
-    }
-
     /// The command name in uppercase.
     pub fn name(&self) -> &str {
         &self.name

@@ -66,14 +66,12 @@ pub(crate) trait LaneSelector {
     fn choose(&self, node: &Address) -> (Lane, Self::Guard);
 }
 
-/// A [`LaneSelector`] that always selects the same connection.
-pub(crate) struct FixedLane(pub(crate) Lane);
-
-impl LaneSelector for FixedLane {
+/// A plain lane always selects itself.
+impl LaneSelector for Lane {
     type Guard = ();
 
     fn choose(&self, _: &Address) -> (Lane, ()) {
-        (self.0, ())
+        (*self, ())
     }
 }
 
@@ -120,14 +118,8 @@ impl Payload {
         write::request(&mut out, &["MULTI"]);
         commands.iter().for_each(|command| command.write_to(&mut out));
         write::request(&mut out, &["EXEC"]);
-        Payload {
-            bytes: out.freeze(),
-            replies: commands.len() + 2,
-            shape: PayloadKind::Transaction,
-            route,
-            idempotent: commands.iter().all(Command::is_idempotent),
-            blocks: Duration::ZERO,
-        }
+        let idempotent = commands.iter().all(Command::is_idempotent);
+        Payload { idempotent, ..Payload::encoded_transaction(route, out.freeze(), commands.len() + 2) }
     }
 
     /// Wraps an idempotent transaction that is already encoded, from MULTI to EXEC.
@@ -394,6 +386,6 @@ mod tests {
     #[test]
     fn outcome_is_unknown_if_multi_is_rejected() {
         let error = outcome_of(&["-LOADING", "OK", "-ERR EXEC without MULTI"]);
-        assert!(matches!(error, Err(error) if error.may_have_executed()));
+        assert!(matches!(error, Err(ClientError::Unknown(_))));
     }
 }

@@ -102,14 +102,6 @@ pub enum UnsafeSetting {
 }
 
 impl ClientError {
-    /// Returns true if the command may have had an effect.
-    pub fn may_have_executed(&self) -> bool {
-        matches!(
-            self,
-            ClientError::Unknown(_) | ClientError::UnexpectedReply { .. } | ClientError::Protocol(_)
-        )
-    }
-
     /// Returns true if the server rejected a write because it reached `maxmemory`.
     pub fn is_out_of_memory(&self) -> bool {
         matches!(self, ClientError::Server(error) | ClientError::Discarded(error) if error.code() == "OOM")

@@ -13,19 +13,6 @@ use shared::resp::Value;
 const SCAN_COUNT: i64 = 1_000;
 
 impl Client {
-    /// Sends a command to every primary concurrently. Replies are in slot map order.
-    ///
-    /// # Errors
-    ///
-    /// Each primary can fail independently, as in [`Client::call`].
-    pub async fn call_all_primaries(&self, command: &Command) -> Vec<(Address, Result<Value, ClientError>)> {
-        let map = self.slot_map();
-        let calls = map.shards().iter().map(|shard| async {
-            (shard.primary.clone(), self.call(command.clone().on_node(&shard.primary)).await)
-        });
-        join_all(calls).await
-    }
-
     /// Number of keys in the cluster.
     ///
     /// # Errors
@@ -33,8 +20,9 @@ impl Client {
     /// Returns the same errors as [`Client::call`], or [`ClientError::UnexpectedReply`] if a reply is not a
     /// count.
     pub async fn dbsize(&self) -> Result<u64, ClientError> {
-        let mut keys = 0;
-        for (_, answer) in self.call_all_primaries(&Command::new("DBSIZE")).await {
+        let (map, mut keys) = (self.slot_map(), 0);
+        let calls = map.shards().iter().map(|it| self.call(Command::new("DBSIZE").on_node(&it.primary)));
+        for answer in join_all(calls).await {
             let answer = answer?;
             let count = answer.as_int().and_then(|count| u64::try_from(count).ok());
             keys += count.ok_or_else(|| ClientError::unexpected_reply("DBSIZE", &answer))?;
@@ -78,11 +66,8 @@ impl Scan {
         let answer = self.client.call(command.on_node(node)).await?;
         let unexpected = ClientError::unexpected_reply("SCAN", &answer);
         let mut parts = answer.into_elements().unwrap_or_default().into_iter();
-        let (cursor, keys) =
-            match (parts.next().and_then(Value::into_bytes), parts.next().and_then(Value::into_elements)) {
-                (Some(cursor), Some(keys)) => (cursor, keys),
-                _ => return Err(unexpected),
-            };
+        let cursor = parts.next().and_then(Value::into_bytes);
+        let (cursor, keys) = cursor.zip(parts.next().and_then(Value::into_elements)).ok_or(unexpected)?;
         if &cursor[..] == b"0" {
             self.nodes.pop();
         }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::command::{Command, Route};
 use super::config::ClientConfig;
-use super::core::{Core, FixedLane, Payload};
+use super::core::{Core, Payload};
 use super::document::publisher::Publishers;
 use super::error::ClientError;
 use super::nodes::Lane;
@@ -80,7 +80,7 @@ impl Client {
     /// reply is lost and the command is not idempotent.
     pub async fn call(&self, command: Command) -> Result<Value, ClientError> {
         let lane = if command.blocking_time().is_zero() { Lane::Calls } else { Lane::Blocking };
-        let delivered = self.core.deliver(&Payload::command(&command), &FixedLane(lane)).await?;
+        let delivered = self.core.deliver(&Payload::command(&command), &lane).await?;
         Ok(delivered.values.into_iter().next().unwrap_or(Value::Null))
     }
 
@@ -106,7 +106,7 @@ impl Client {
             return Err(ClientError::CrossSlot);
         }
         let payload = Payload::transaction(Route::Slot(slot), &commands);
-        Ok(self.core.deliver(&payload, &FixedLane(Lane::Calls)).await?.values)
+        Ok(self.core.deliver(&payload, &Lane::Calls).await?.values)
     }
 
     /// Subscribes to a sharded channel on the node that owns its slot. Returns once the server confirms the

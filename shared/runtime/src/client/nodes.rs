@@ -56,10 +56,7 @@ impl Nodes {
 
     /// Drops the links to nodes that have left the cluster. Requests in flight on them still complete.
     pub(crate) fn retain(&self, map: &SlotMap) {
-        let members = map.shards().iter().flat_map(|shard| shard.replicas.iter().chain([&shard.primary]));
-        self.dialer.set_members(members);
-        self.links.lock().retain(|(address, _), _| {
-            map.shards().iter().any(|shard| shard.primary == *address || shard.replicas.contains(address))
-        });
+        self.dialer.set_members(map.nodes());
+        self.links.lock().retain(|(address, _), _| map.nodes().any(|node| node == address));
     }
 }

@@ -26,14 +26,8 @@ impl RetryDecision {
     /// Classifies an error reply. `asked` is the address of the node that sent the reply.
     pub fn classify(error: &ServerError, asked: &Address) -> RetryDecision {
         match error.code() {
-            "MOVED" => match parse_target(error, asked) {
-                Some((slot, address)) => RetryDecision::Moved(slot, address),
-                None => RetryDecision::Final,
-            },
-            "ASK" => match parse_target(error, asked) {
-                Some((_, address)) => RetryDecision::Ask(address),
-                None => RetryDecision::Final,
-            },
+            "MOVED" if let Some((slot, to)) = parse_target(error, asked) => RetryDecision::Moved(slot, to),
+            "ASK" if let Some((_, to)) = parse_target(error, asked) => RetryDecision::Ask(to),
             "TRYAGAIN" | "CLUSTERDOWN" | "LOADING" | "MISCONF" | "NOREPLICAS" => RetryDecision::Later,
             "READONLY" | "MASTERDOWN" => RetryDecision::NotPrimary,
             _ => RetryDecision::Final,

@@ -137,10 +137,7 @@ fn command_with_unknown_outcome_is_not_retried() {
         client.call(set("n", "0")).await.unwrap();
         proxy.drop_reply_to("INCR");
         let lost = client.call(Command::new("INCR").key("n")).await;
-        assert!(
-            matches!(&lost, Err(error @ ClientError::Unknown(_)) if error.may_have_executed()),
-            "{lost:?}"
-        );
+        assert!(matches!(&lost, Err(ClientError::Unknown(_))), "{lost:?}");
         assert_eq!(client.call(get("n")).await.unwrap().as_int(), Some(1), "the command should run once");
         // A command is resent if it is read-only or the caller marked it idempotent.
         proxy.drop_reply_to("INCR");
@@ -308,10 +305,8 @@ fn calls_and_subscriptions_keep_working_after_failover() {
         let client = client(&cluster).await;
         let mut subscription = client.subscribe_sharded("doc:{notes}").await.unwrap();
         client.call(set("doc:{notes}", "before")).await.unwrap();
-        client
-            .call(Command::new("WAIT").arg("1").arg("1000").in_slot(shared::slot::Slot::for_key(b"notes")))
-            .await
-            .unwrap();
+        let owner = client.slot_map().owner(shared::slot::Slot::for_key(b"notes")).unwrap().clone();
+        client.call(Command::new("WAIT").arg("1").arg("1000").on_node(&owner)).await.unwrap();
         let owner = cluster.owner_of("doc:{notes}");
         // WAIT may have timed out: Redis starts streaming to a new replica up to a second after its first
         // sync.

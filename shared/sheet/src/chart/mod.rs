@@ -36,6 +36,7 @@ use yrs::{Any, Map, MapRef, Out, ReadTxn};
 
 use super::style::Style;
 use super::workbook::Sheet;
+use crate::document::read::{parse_corner, parse_corners};
 use crate::grid::cell_map::CellKey;
 use crate::grid::dimension::{Dimension, DimensionKey};
 use crate::grid::range::{CellRange, Position};
@@ -265,17 +266,12 @@ impl DataLayout {
         let cell = |row, col| CellRange::cell(Position { row, col });
         let lines = if series_in_rows { first_row..=data.last_row } else { first_col..=data.last_col };
         lines.filter(move |_| first_row <= data.last_row && first_col <= data.last_col).map(move |line| {
-            match series_in_rows {
-                true => [
-                    header_col.then(|| cell(line, data.first_col)),
-                    header_row.then(|| in_row(data.first_row)),
-                    Some(in_row(line)),
-                ],
-                false => [
-                    header_row.then(|| cell(data.first_row, line)),
-                    header_col.then(|| in_col(data.first_col)),
-                    Some(in_col(line)),
-                ],
+            if series_in_rows {
+                let name = header_col.then(|| cell(line, data.first_col));
+                [name, header_row.then(|| in_row(data.first_row)), Some(in_row(line))]
+            } else {
+                let name = header_row.then(|| cell(data.first_row, line));
+                [name, header_col.then(|| in_col(data.first_col)), Some(in_col(line))]
             }
         })
     }
@@ -318,9 +314,8 @@ impl Chart {
             .into_iter()
             .chain([ChartKind::Picture, ChartKind::Text])
             .find(|kind| text("kind") == Some(kind.as_str()))?;
-        let (one, other) = text("data")?.split_once(',')?;
-        let data = (parse_cell_key(one, sheet)?, parse_cell_key(other, sheet)?);
-        let at = parse_cell_key(text("at")?, sheet)?;
+        let data = parse_corners(sheet, text("data")?)?;
+        let at = parse_corner(sheet, text("at")?)?;
         let pair = |name: &str| {
             let (across, down) = text(name)?.split_once('x')?;
             Some([across.parse().ok()?, down.parse().ok()?].map(|pixels: u32| pixels.min(CHART_PIXELS_MAX)))
@@ -406,9 +401,4 @@ pub(super) fn read<T: ReadTxn>(txn: &T, map: &MapRef, sheet: &mut Sheet) {
         .filter_map(|(id, properties)| Some((id.clone(), Chart::from_properties(&id, &properties, sheet)?)));
     let charts = charts.take(SHEET_CHARTS_MAX).collect();
     sheet.charts = charts;
-}
-
-fn parse_cell_key(text: &str, sheet: &mut Sheet) -> Option<CellKey> {
-    let (row, col) = text.split_once(':')?;
-    Some(CellKey { row: sheet.rows.intern(row), col: sheet.cols.intern(col) })
 }

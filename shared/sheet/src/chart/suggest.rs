@@ -3,9 +3,9 @@
 use shared::limits::CHART_CELLS_MAX;
 
 use super::{ChartKind, DataLayout};
-use crate::format::{NumberFormat, NumberKind};
+use crate::format::NumberFormat;
 use crate::grid::cell::Cell;
-use crate::{CellRange, Sheet};
+use crate::{CellRange, Position, Sheet};
 
 /// Maximum number of rows and columns sampled to detect headers.
 const SAMPLE: usize = 100;
@@ -92,14 +92,10 @@ fn are_sequential(cells: &[ContentKind]) -> bool {
 
 fn content_kind(sheet: &Sheet, row: usize, col: usize) -> ContentKind {
     let Some(key) = sheet.key_at(row, col) else { return ContentKind::Nothing };
-    let is_date_time = || {
-        let format = sheet.number_format(key).map(NumberFormat::parse);
-        format.is_some_and(|format| format.number_kind() == NumberKind::DateTime)
-    };
     match sheet.cell(key) {
         None => ContentKind::Nothing,
         Some(Cell::Text(_) | Cell::Bool(_)) => ContentKind::Text,
-        Some(_) if is_date_time() => ContentKind::DateTime,
+        Some(_) if sheet.number_format(key).is_some_and(NumberFormat::is_date_time) => ContentKind::DateTime,
         Some(Cell::Number(number)) => ContentKind::Number(*number),
         Some(Cell::Formula(_)) => ContentKind::Formula,
     }
@@ -107,12 +103,8 @@ fn content_kind(sheet: &Sheet, row: usize, col: usize) -> ContentKind {
 
 /// Trims trailing empty rows and columns from the selection.
 fn used_range(sheet: &Sheet, selected: CellRange) -> CellRange {
-    let (rows, cols) = sheet.used_extent();
-    CellRange {
-        last_row: selected.last_row.min(rows.saturating_sub(1)).max(selected.first_row),
-        last_col: selected.last_col.min(cols.saturating_sub(1)).max(selected.first_col),
-        ..selected
-    }
+    let (row, col) = sheet.used_extent();
+    selected.clipped_to(Position { row, col })
 }
 
 /// Returns the table around a cell, bounded by empty rows and columns.

@@ -14,7 +14,7 @@ use yrs::Map;
 
 use super::records::{WriteTarget, as_rewrite};
 use super::{AuthoredValue, Conflict, truncate_value};
-use crate::formula::stored::{StoredToken, tokenize};
+use crate::formula::stored::references;
 use crate::grid::anchor;
 use crate::grid::move_log::{MOVE, Move, MoveLog};
 use crate::{
@@ -198,8 +198,7 @@ impl SheetDocument {
     }
 
     pub(super) fn describe_move_conflict(&self, id: &str, tear: &TornRange) -> Option<Conflict> {
-        let corner = Position { row: tear.current.first_row, col: tear.current.first_col };
-        let (home, at) = tear.formula.clone().unwrap_or((tear.sheet.clone(), corner));
+        let (home, at) = tear.formula.clone().unwrap_or((tear.sheet.clone(), tear.current.top_left()));
         let sheet = self.workbook.sheet(&home)?;
         let key = sheet.key_at(at.row, at.col)?;
         let cell = WriteTarget::Cell(format!("{}:{}", sheet.stored_row(key), sheet.cols.id(key.col)).into());
@@ -277,9 +276,8 @@ impl Workbook {
     /// `changes` is given, only visits ranges that may have changed.
     fn visit_ranges(&self, changes: Option<&[WorkbookChange]>, visit: &mut dyn FnMut(StoredRange<'_>)) {
         let mut in_formula = |stored: &str, home: Option<(&Sheet, CellKey)>| {
-            for piece in tokenize(stored) {
-                if let StoredToken::Reference(it) = piece
-                    && let Some(last) = it.last
+            for it in references(stored) {
+                if let Some(last) = it.last
                     && let Some(sheet) = it.sheet.map_or(home.map(|home| home.0), |id| self.sheet(id))
                 {
                     let cols = it.first.col.zip(last.col).map(|(first, last)| [first.id, last.id]);
@@ -375,9 +373,7 @@ impl StoredRange<'_> {
             Some(current.with_span(axis, lines.span(first, last)?))
         });
         let formula = match self.home {
-            Some((home, key)) => {
-                Some(home.position(key).map(|(row, col)| (home.id().clone(), Position { row, col }))?)
-            }
+            Some((home, key)) => Some((home.id().clone(), home.locate(key)?)),
             None => None,
         };
         let (sheet, mover) = (self.sheet.id().clone(), moved.author.clone());

@@ -22,11 +22,7 @@ impl Workbook {
         }
         let pieces = scan(name).ok()?;
         let [FormulaToken::Reference { sheet, target, .. }] = &pieces[..] else { return None };
-        let sheet = match sheet {
-            Some(name) => self.sheet_by_name(name),
-            None => self.sheet(here),
-        };
-        Some((sheet?.id().clone(), CellRange::from(target)))
+        Some((self.resolve_sheet(sheet.as_deref(), here)?.id().clone(), CellRange::from(target)))
     }
 
     /// Looks up a defined name, ignoring case, and returns its original spelling.

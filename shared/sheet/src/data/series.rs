@@ -4,7 +4,7 @@ use chrono::{Datelike, Months, NaiveDate};
 
 use crate::entry::CellInput;
 use crate::format::calendar::{DAY, DateTimeSerial, date_serial};
-use crate::format::{NumberFormat, NumberKind, format_exact};
+use crate::format::{NumberFormat, format_exact};
 use crate::locale::Locale;
 
 /// Maximum number of digits in a numeric suffix that autofill will increment.
@@ -40,28 +40,20 @@ impl FillSeries {
     /// Detects the fill pattern. Returns `None` if the cells should simply be repeated. A single number is
     /// also repeated, since it is usually a price or an amount.
     pub(crate) fn detect(given: &[SourceCell<'_>], locale: &Locale) -> Option<FillSeries> {
-        let numbers = given.iter().map(|(typed, format)| match typed {
-            CellInput::Number(number, _) => Some((*number, format.map(NumberFormat::parse))),
+        let numbers = given.iter().map(|(typed, _)| match typed {
+            CellInput::Number(number, _) => Some(*number),
             _ => None,
         });
-        if let Some(numbers) = numbers.collect::<Option<Vec<_>>>() {
-            let (first, format) = numbers.first()?;
-            let is_date_time = |format: &Option<NumberFormat>| {
-                format.as_ref().is_some_and(|format| format.number_kind() == NumberKind::DateTime)
-            };
-            let values: Vec<f64> = numbers.iter().map(|(number, _)| *number).collect();
-            return match format {
-                Some(format) if numbers.iter().all(|(_, format)| is_date_time(format)) => {
-                    let code = given.first().and_then(|(_, code)| *code).unwrap_or_default();
-                    detect_date_times(&values, format.date_and_duration_flags().0, code)
-                }
-                _ => {
-                    let step = values.get(1)? - first;
-                    let places = values.iter().map(|number| decimal_places(*number)).max().unwrap_or(0);
-                    let series = FillSeries::Numbers { first: *first, step, places };
-                    series.matches_values(&values).then_some(series)
-                }
-            };
+        if let Some(values) = numbers.collect::<Option<Vec<f64>>>() {
+            if given.iter().all(|(_, code)| code.is_some_and(NumberFormat::is_date_time)) {
+                let code = given.first()?.1?;
+                let (is_dated, _) = NumberFormat::parse(code).date_and_duration_flags();
+                return detect_date_times(&values, is_dated, code);
+            }
+            let [first, second, ..] = values[..] else { return None };
+            let places = values.iter().map(|number| decimal_places(*number)).max().unwrap_or(0);
+            let series = FillSeries::Numbers { first, step: second - first, places };
+            return series.matches_values(&values).then_some(series);
         }
         let texts = given
             .iter()

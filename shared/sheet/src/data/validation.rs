@@ -44,6 +44,11 @@ impl ValidationSource {
         let words = text.split([',', '\n']).map(str::trim);
         ValidationSource::Words(words.filter(|word| !word.is_empty()).map(str::to_owned).collect())
     }
+
+    /// Returns the stored reference, if the items come from cells.
+    pub(crate) fn cells(&self) -> Option<&str> {
+        if let ValidationSource::Cells(stored) = self { Some(stored) } else { None }
+    }
 }
 
 impl DataValidation {
@@ -53,11 +58,15 @@ impl DataValidation {
 
     /// Returns the stored references to the validated cells and the source range.
     pub(crate) fn formulas(&self) -> impl Iterator<Item = &str> {
-        let source = match &self.source {
-            ValidationSource::Cells(stored) => Some(&**stored),
-            ValidationSource::Words(_) => None,
-        };
-        std::iter::once(&*self.cells).chain(source)
+        std::iter::once(&*self.cells).chain(self.source.cells())
+    }
+
+    /// Returns the JSON with the given references replaced, or `None` if it is unchanged or too long.
+    pub(crate) fn retargeted(&self, cells: Option<String>, source: Option<String>) -> Option<String> {
+        let cells = cells.unwrap_or_else(|| self.cells.clone());
+        let source = source.map_or_else(|| self.source.clone(), ValidationSource::Cells);
+        let new = DataValidation { cells, source, ..*self };
+        (new != *self).then(|| new.to_json()).filter(|json| json.len() <= VALIDATION_BYTES_MAX)
     }
 }
 

@@ -41,7 +41,7 @@ pub(crate) fn create_sheet(txn: &mut TransactionMut<'_>, sheets: &MapRef, id: &s
         let lines = sheet.insert(txn, part, ArrayPrelim::default());
         lines.insert_range(txn, 0, (0..count).map(|number| format!("{}{number}", axis.id_prefix())));
     }
-    for part in [key::ROW_ATTRIBUTES, key::COL_ATTRIBUTES, key::CELLS, key::STYLES, key::MERGES] {
+    for part in key::MAPS {
         sheet.insert(txn, part, MapPrelim::default());
     }
 }

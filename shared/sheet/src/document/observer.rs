@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use yrs::types::{Event, PathSegment};
-use yrs::{Any, DeepObservable, MapRef, Observable, Out, ReadTxn, TransactionMut};
+use yrs::{DeepObservable, MapRef, Observable, ReadTxn, TransactionMut};
 
 use super::changes::WorkbookChange;
 use super::read;
@@ -206,8 +206,7 @@ impl OrderChange {
         let delta = if let Event::Array(event) = event { event.delta(txn) } else { &[] };
         let values =
             delta.iter().flat_map(|change| if let Added(values) = change { &values[..] } else { &[] });
-        let id = |value: &Out| if let Out::Any(Any::String(id)) = value { Some(id.clone()) } else { None };
-        let ids: Vec<Arc<str>> = values.filter_map(id).collect();
+        let ids: Vec<Arc<str>> = values.cloned().filter_map(read::shared_text).collect();
         *self = match (&*self, delta) {
             (OrderChange::None, [Retain(entry), Added(values)]) if values.len() == ids.len() => {
                 OrderChange::Inserted(*entry as usize, ids)
@@ -231,10 +230,9 @@ impl DirtySheet {
             axes.iter().any(|(_, order, attributes)| *order != OrderChange::None || !attributes.is_empty());
         let arrangement = lines.then(|| sheet.rows.arrangement().clone());
         for (axis, order, attributes) in axes {
-            let dimension = if axis == Axis::Row { &mut sheet.rows } else { &mut sheet.cols };
             let is_followed = match order {
                 OrderChange::None => true,
-                OrderChange::Inserted(entry, ids) => dimension.insert(entry, &ids),
+                OrderChange::Inserted(entry, ids) => sheet.dimension_mut(axis).insert(entry, &ids),
                 OrderChange::Other => false,
             };
             if !is_followed {

@@ -11,7 +11,7 @@ use shared::limits::{
     CELL_TEXT_BYTES_MAX, FORMULA_STORED_BYTES_MAX, SHEET_CELLS_MAX, SHEET_NAME_CHARS_MAX, SHEETS_MAX,
 };
 use yrs::branch::{Branch, BranchID};
-use yrs::{Any, Array, ArrayRef, Map, MapRef, Out, ReadTxn};
+use yrs::{Any, Array, Map, MapRef, Out, ReadTxn};
 
 use crate::data::{notes, validation};
 use crate::grid::anchor::MARK;
@@ -20,9 +20,9 @@ use crate::grid::cell_map::CellKey;
 use crate::grid::dimension::{Axis, Dimension, DimensionProperties};
 use crate::grid::move_log::{MOVE, Move};
 use crate::grid::sort_log::{HOLD, LogEntry, SORT};
-use crate::key;
 use crate::style::rules::{self, AnchoredRule, RuleEntry};
 use crate::workbook::{Sheet, SheetId, Workbook};
+use crate::{key, set_entry};
 
 /// Wildcard for all rows or all columns in a style key.
 pub(crate) const ALL: &str = "*";
@@ -148,19 +148,16 @@ fn read_sheet<T: ReadTxn>(txn: &T, map: &MapRef, sheet: &mut Sheet) {
 
 /// Reads the order and the attributes of one axis.
 pub(crate) fn read_dimension<T: ReadTxn>(txn: &T, map: &MapRef, sheet: &mut Sheet, axis: Axis) {
-    let (lines, order, attributes) = match axis {
-        Axis::Row => (&mut sheet.rows, key::ROWS, key::ROW_ATTRIBUTES),
-        Axis::Col => (&mut sheet.cols, key::COLS, key::COL_ATTRIBUTES),
-    };
+    let lines = sheet.dimension_mut(axis);
     lines.clear_attributes();
-    if let Some(attributes) = child_map(txn, map, attributes) {
+    if let Some(attributes) = child_map(txn, map, axis.attributes_key()) {
         for (key, value) in attributes.iter(txn) {
             load_attribute(lines, key, Some(&value));
         }
     }
-    match map.get(txn, order) {
+    match map.get(txn, axis.order_key()) {
         Some(Out::YArray(order)) => {
-            let ids: Vec<Option<Arc<str>>> = ids(txn, &order);
+            let ids: Vec<Option<Arc<str>>> = order.iter(txn).map(shared_text).collect();
             lines.set_order(ids.iter().map(Option::as_deref));
         }
         _ => lines.set_order(std::iter::empty()),
@@ -176,11 +173,6 @@ fn intern_filter_columns(sheet: &mut Sheet) {
             sheet.cols.intern(id);
         }
     }
-}
-
-fn ids<T: ReadTxn>(txn: &T, order: &ArrayRef) -> Vec<Option<Arc<str>>> {
-    let id = |value| if let Out::Any(Any::String(id)) = value { Some(id) } else { None };
-    order.iter(txn).map(id).collect()
 }
 
 fn load_attribute(lines: &mut Dimension, key: &str, value: Option<&Out>) {
@@ -235,11 +227,8 @@ pub(crate) fn read_attributes<T: ReadTxn>(
     axis: Axis,
     keys: &[Arc<str>],
 ) {
-    let (lines, name) = match axis {
-        Axis::Row => (&mut sheet.rows, key::ROW_ATTRIBUTES),
-        Axis::Col => (&mut sheet.cols, key::COL_ATTRIBUTES),
-    };
-    if let Some(attributes) = child_map(txn, map, name) {
+    let lines = sheet.dimension_mut(axis);
+    if let Some(attributes) = child_map(txn, map, axis.attributes_key()) {
         for key in keys {
             load_attribute(lines, key, attributes.get(txn, key).as_ref());
         }
@@ -315,29 +304,11 @@ fn load_style(sheet: &mut Sheet, key: &str, value: Option<Out>) -> Option<CellKe
         load_rule(sheet, id, text(value));
         return None;
     }
-    let json = if let Some(Out::Any(Any::String(json))) = value { Some(json) } else { None };
-    let style = json.and_then(|json| sheet.parsed_styles.parse(&json));
+    let style = value.and_then(shared_text).and_then(|json| sheet.parsed_styles.parse(&json));
     match key.split_once(':')? {
-        (ALL, ALL) => {
-            sheet.whole_style = style.as_deref().cloned();
-            None
-        }
-        (row, ALL) => {
-            let row = sheet.rows.intern(row);
-            match style {
-                Some(style) => sheet.row_styles.insert(row, (*style).clone()),
-                None => sheet.row_styles.remove(&row),
-            };
-            None
-        }
-        (ALL, col) => {
-            let col = sheet.cols.intern(col);
-            match style {
-                Some(style) => sheet.col_styles.insert(col, (*style).clone()),
-                None => sheet.col_styles.remove(&col),
-            };
-            None
-        }
+        (ALL, ALL) => sheet.whole_style = style.as_deref().cloned(),
+        (row, ALL) => set_entry(&mut sheet.row_styles, sheet.rows.intern(row), style.as_deref().cloned()),
+        (ALL, col) => set_entry(&mut sheet.col_styles, sheet.cols.intern(col), style.as_deref().cloned()),
         (row, col) => {
             let key = sheet.intern_cell(row, col);
             match style {
@@ -346,30 +317,30 @@ fn load_style(sheet: &mut Sheet, key: &str, value: Option<Out>) -> Option<CellKe
                 }
                 _ => sheet.styles.remove(&key),
             };
-            Some(key)
+            return Some(key);
         }
     }
+    None
 }
 
 fn load_rule(sheet: &mut Sheet, id: &str, json: Option<String>) {
     let entry = json.and_then(|json| RuleEntry::from_json(&json));
-    let corners = entry.as_ref().and_then(|entry| parse_corners(sheet, &entry.range));
-    match entry.zip(corners) {
-        Some((RuleEntry { order, rule, .. }, corners)) => {
-            sheet.kept_rules.insert(id.into(), AnchoredRule { corners, order, rule })
-        }
-        None => sheet.kept_rules.remove(id),
-    };
+    let rule = entry.and_then(|RuleEntry { range, order, rule }| {
+        Some(AnchoredRule { corners: parse_corners(sheet, &range)?, order, rule })
+    });
+    set_entry(&mut sheet.kept_rules, id.into(), rule);
 }
 
 /// Reads the corners of a range.
-fn parse_corners(sheet: &mut Sheet, text: &str) -> Option<(CellKey, CellKey)> {
-    let mut corner = |text: &str| {
-        let (row, col) = text.split_once(':')?;
-        Some(CellKey { row: sheet.rows.intern(row), col: sheet.cols.intern(col) })
-    };
+pub(crate) fn parse_corners(sheet: &mut Sheet, text: &str) -> Option<(CellKey, CellKey)> {
     let (one, other) = text.split_once(',')?;
-    Some((corner(one)?, corner(other)?))
+    Some((parse_corner(sheet, one)?, parse_corner(sheet, other)?))
+}
+
+/// Parses `row:column`.
+pub(crate) fn parse_corner(sheet: &mut Sheet, text: &str) -> Option<CellKey> {
+    let (row, col) = text.split_once(':')?;
+    Some(CellKey { row: sheet.rows.intern(row), col: sheet.cols.intern(col) })
 }
 
 /// Reads all merged ranges in a sheet.
@@ -402,6 +373,12 @@ pub(crate) fn sheet_child_map<T: ReadTxn>(txn: &T, sheets: &MapRef, id: &str, ke
     child_map(txn, &child_map(txn, sheets, id)?, key)
 }
 
+/// Returns the nested map at `path`, which starts with the name of a root.
+pub(crate) fn map_at(txn: &impl ReadTxn, path: &[impl AsRef<str>]) -> Option<MapRef> {
+    let (root, keys) = path.split_first()?;
+    keys.iter().try_fold(txn.get_map(root.as_ref())?, |map, key| child_map(txn, &map, key.as_ref()))
+}
+
 /// Returns the id of the edit that created a shared type, or `None` for a root type.
 pub(crate) fn shared_type_id(part: &impl AsRef<Branch>) -> Option<Id> {
     match part.as_ref().id() {
@@ -416,6 +393,11 @@ fn flag(value: Option<Out>) -> bool {
 
 pub(crate) fn text(value: Option<Out>) -> Option<String> {
     if let Some(Out::Any(Any::String(text))) = value { Some(text.to_string()) } else { None }
+}
+
+/// Like [`text`], but does not copy the string.
+pub(crate) fn shared_text(value: Out) -> Option<Arc<str>> {
+    if let Out::Any(Any::String(text)) = value { Some(text) } else { None }
 }
 
 fn number(value: Option<Out>) -> Option<f64> {

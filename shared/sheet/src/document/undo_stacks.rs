@@ -289,5 +289,5 @@ impl UndoEntry {
 }
 
 fn order_path(sheet: &str, axis: Axis) -> MapPath {
-    [SHEETS, sheet, if axis == Axis::Row { key::ROWS } else { key::COLS }].map(Into::into).to_vec()
+    [SHEETS, sheet, axis.order_key()].map(Into::into).to_vec()
 }

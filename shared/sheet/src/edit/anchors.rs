@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use yrs::{Any, Map};
+use yrs::Any;
 
 use super::cells::shared_key;
 use super::{Axis, CellRange, EditError, Position};
@@ -14,7 +14,7 @@ use crate::formula::convert::{current_address, replace_references, store_referen
 use crate::formula::stored::StoredReference;
 use crate::grid::anchor::{self, MARK};
 use crate::{
-    Cell, CellKey, Chart, DimensionKey, Sheet, SheetDocument, SheetEdit, SheetId, SheetTable, Workbook,
+    Cell, CellKey, Chart, DimensionKey, NAMES, Sheet, SheetDocument, SheetEdit, SheetId, SheetTable, Workbook,
 };
 
 /// The prefix for growth tags that extend the range of a total.
@@ -76,13 +76,7 @@ impl SheetDocument {
         edit: &mut SheetEdit,
         names: Vec<(String, String)>,
     ) -> Result<(), EditError> {
-        if names.is_empty() {
-            return Ok(());
-        }
-        let map = self.names.clone();
-        Ok(self.mutate(edit, |txn, _| {
-            names.into_iter().for_each(|(name, stored)| _ = map.insert(txn, name, stored))
-        })?)
+        self.write_map(edit, &[NAMES], names.into_iter().map(|(name, stored)| (name, Some(stored))))
     }
 
     /// Returns a table's growth tag. The first time the table grows, this also tags the ranges that were

@@ -4,16 +4,16 @@
 
 use std::sync::Arc;
 
-use shared::limits::{RULE_BYTES_MAX, VALIDATION_BYTES_MAX};
+use shared::limits::RULE_BYTES_MAX;
 use yrs::{Any, Map};
 
 use super::charts::changed_properties;
 use super::{Axis, CellRange, EditError, Position};
 use crate::chart::{self, ChartChange};
-use crate::data::validation::{DataValidation, ValidationSource};
+use crate::data::validation::DataValidation;
 use crate::document::read;
 use crate::style::rules::{KEY, Operand, RuleEntry};
-use crate::{DimensionKey, Sheet, SheetDocument, SheetEdit, SheetId, formula, key};
+use crate::{DimensionKey, SHEETS, Sheet, SheetDocument, SheetEdit, SheetId, formula, key};
 
 /// The objects attached to a sheet, by id.
 pub(super) struct AttachedRanges {
@@ -45,11 +45,7 @@ impl SheetDocument {
             (sheet.id() == here.id()).then_some(range)
         };
         let list = |(id, list): (&String, &DataValidation)| {
-            let words = match &list.source {
-                ValidationSource::Cells(stored) => range(stored),
-                ValidationSource::Words(_) => None,
-            };
-            (id.clone(), range(&list.cells), words)
+            (id.clone(), range(&list.cells), list.source.cells().and_then(range))
         };
         let chart = |(id, chart): (&str, &chart::Chart)| {
             (id.to_owned(), chart.range(here), chart.anchor_position(here))
@@ -89,11 +85,7 @@ impl SheetDocument {
                     .unwrap_or_else(|| stored.clone());
             }
             if let Some(json) = serde_json::to_string(&series).ok().filter(|_| series != chart.series) {
-                self.mutate(edit, |txn, sheets| {
-                    if let Some(map) = read::child_map(txn, sheets, home) {
-                        map.insert(txn, chart::key(id, "series"), json);
-                    }
-                })?;
+                self.write_map(edit, &[SHEETS, home], [(chart::key(id, "series"), Some(json))])?;
             }
         }
         let here = self.sheet(sheet)?;
@@ -120,7 +112,7 @@ impl SheetDocument {
         for (id, data, place) in &before.charts {
             let Some(chart) = here.chart(id) else { continue };
             let data = data.and_then(&map).filter(|data| before.reanchor || chart.range(here) != Some(*data));
-            let at = map(CellRange::cell(*place)).map(|at| Position { row: at.first_row, col: at.first_col });
+            let at = map(CellRange::cell(*place)).map(|at| at.top_left());
             let at = at.filter(|at| chart.anchor_position(here) != *at);
             let change = ChartChange { data, at, ..ChartChange::default() };
             let new = changed_properties(here, change).unwrap_or_default();
@@ -128,22 +120,12 @@ impl SheetDocument {
         }
         for (id, cells, words) in &before.lists {
             let Some(list) = self.workbook.validations.get(id) else { continue };
-            let mut new = list.clone();
-            if let Some(stored) =
-                self.retarget_reference(here, &list.cells, cells.and_then(&map), before.reanchor)
-            {
-                new.cells = stored;
-            }
-            if let ValidationSource::Cells(stored) = &list.source
-                && let Some(stored) =
-                    self.retarget_reference(here, stored, words.and_then(&map), before.reanchor)
-            {
-                new.source = ValidationSource::Cells(stored);
-            }
-            let json = new.to_json();
-            if new != *list && json.len() <= VALIDATION_BYTES_MAX {
-                lists.push((id.clone(), json));
-            }
+            let retarget = |stored, old: &Option<CellRange>| {
+                self.retarget_reference(here, stored, old.and_then(&map), before.reanchor)
+            };
+            let source = list.source.cells().and_then(|stored| retarget(stored, words));
+            let json = list.retargeted(retarget(&list.cells, cells), source);
+            lists.extend(json.map(|json| (id.clone(), json)));
         }
         if rules.is_empty() && charts.is_empty() && lists.is_empty() {
             return Ok(());

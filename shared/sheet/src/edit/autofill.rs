@@ -8,7 +8,7 @@ use super::{CellRange, EditError, Position};
 use crate::data::series::{FillSeries, SourceCell};
 use crate::entry::CellInput;
 use crate::style::Style;
-use crate::{Sheet, SheetDocument, SheetEdit, formula};
+use crate::{Axis, Sheet, SheetDocument, SheetEdit, formula};
 
 impl SheetDocument {
     /// Autofills the rest of `into` based on the cells in `from`. The `into` range extends `from` in one
@@ -33,20 +33,15 @@ impl SheetDocument {
             return Err(EditError::TooLarge);
         }
         let down = (into.first_row, into.last_row) != (from.first_row, from.last_row);
-        let rows =
-            |first: usize, end: usize| here.rows.unfiltered_positions(first..end).collect::<Vec<usize>>();
-        let cols = |first: usize, end: usize| (first..end).collect::<Vec<usize>>();
-        let (given, before, after, across) = if down {
-            let given = rows(from.first_row, from.last_row + 1);
-            let (before, after) =
-                (rows(into.first_row, from.first_row), rows(from.last_row + 1, into.last_row + 1));
-            (given, before, after, cols(from.first_col, from.last_col + 1))
-        } else {
-            let given = cols(from.first_col, from.last_col + 1);
-            let (before, after) =
-                (cols(into.first_col, from.first_col), cols(from.last_col + 1, into.last_col + 1));
-            (given, before, after, rows(from.first_row, from.last_row + 1))
+        let (axis, other_axis) = if down { (Axis::Row, Axis::Col) } else { (Axis::Col, Axis::Row) };
+        let lines = |axis, first: usize, end: usize| match axis {
+            Axis::Row => here.rows.unfiltered_positions(first..end).collect(),
+            Axis::Col => Vec::from_iter(first..end),
         };
+        let ((first, last), (start, end)) = (from.span(axis), into.span(axis));
+        let given = lines(axis, first, last + 1);
+        let (before, after) = (lines(axis, start, first), lines(axis, last + 1, end + 1));
+        let across = lines(other_axis, from.span(other_axis).0, from.span(other_axis).1 + 1);
         if given.is_empty() {
             return Ok(self.begin());
         }
@@ -62,10 +57,8 @@ impl SheetDocument {
         for line in across {
             let cells: Vec<(CellInput, Option<Style>)> =
                 given.iter().map(|along| self.content(here, place(*along, line))).collect();
-            let format = |style: &Option<Style>| style.as_ref().and_then(|style| style.number_format.clone());
-            let formats: Vec<Option<String>> = cells.iter().map(|(_, style)| format(style)).collect();
-            let read: Vec<SourceCell<'_>> =
-                cells.iter().map(|(typed, _)| typed).zip(formats.iter().map(Option::as_deref)).collect();
+            let formats = cells.iter().map(|(_, style)| style.as_ref()?.number_format.as_deref());
+            let read: Vec<SourceCell<'_>> = cells.iter().map(|(typed, _)| typed).zip(formats).collect();
             let series = if copies { None } else { FillSeries::detect(&read, here.locale()) };
             for (along, n) in &targets {
                 let copied = n.rem_euclid(count) as usize;

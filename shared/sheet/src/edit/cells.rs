@@ -29,8 +29,7 @@ impl SheetDocument {
     /// exist or the document is corrupt.
     pub fn enter_input(&mut self, sheet: &str, at: Position, typed: &str) -> Result<SheetEdit, EditError> {
         let was_empty = self.sheet(sheet)?.cell_at(at.row, at.col).is_none();
-        let mut edit = self.begin();
-        self.enter_inputs_in_edit(&mut edit, sheet, &[(at, typed)], CellInput::parse_all)?;
+        let mut edit = self.enter_inputs(sheet, &[(at, typed)])?;
         self.detach_total_row(&mut edit, sheet, at)?;
         if was_empty {
             self.fill_column(&mut edit, sheet, at)?;
@@ -88,7 +87,7 @@ impl SheetDocument {
     /// Same as [`Self::enter_input`], plus [`EditError::TooLarge`] if there are too many cells.
     pub fn enter_inputs(&mut self, sheet: &str, typed: &[(Position, &str)]) -> Result<SheetEdit, EditError> {
         let mut edit = self.begin();
-        self.enter_inputs_in_edit(&mut edit, sheet, typed, CellInput::parse_all)?;
+        self.enter_content(&mut edit, sheet, self.parse_inputs(sheet, typed, CellInput::parse_all)?)?;
         Ok(edit)
     }
 
@@ -177,16 +176,6 @@ impl SheetDocument {
         let emptied = filled.into_iter().map(|key| (shared_key(here, key), None)).collect();
         self.write_cells(&mut edit, sheet, emptied)?;
         Ok(edit)
-    }
-
-    pub(super) fn enter_inputs_in_edit(
-        &mut self,
-        edit: &mut SheetEdit,
-        sheet: &str,
-        typed: &[(Position, &str)],
-        parse: impl FnOnce(&[&str], &crate::InputContext) -> Vec<CellInput>,
-    ) -> Result<(), EditError> {
-        self.enter_content(edit, sheet, self.parse_inputs(sheet, typed, parse)?)
     }
 
     fn parse_inputs(
@@ -402,15 +391,11 @@ fn with_number_format(sheet: &Sheet, key: CellKey, format: Option<String>) -> Op
 /// Returns true if a formula inherits the format of its inputs. This is the case if the cell has no format,
 /// or if its format is left over from a previously typed date.
 fn inherits_format(format: Option<&str>, before: Option<&Cell>) -> bool {
-    let was_date_time = |code| {
-        NumberFormat::parse(code).number_kind() == NumberKind::DateTime
-            && matches!(before, Some(Cell::Number(_)))
-    };
-    format.is_none_or(was_date_time)
+    format.is_none_or(|code| NumberFormat::is_date_time(code) && matches!(before, Some(Cell::Number(_))))
 }
 
 /// Interprets parsed input for a cell with this number format.
-fn interpret_for_format(format: Option<&str>, text: &str, parsed: CellInput) -> CellInput {
+pub(super) fn interpret_for_format(format: Option<&str>, text: &str, parsed: CellInput) -> CellInput {
     if !text.is_empty() && is_text_format(format) {
         CellInput::Text(text.to_owned())
     } else {

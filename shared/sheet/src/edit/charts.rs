@@ -9,7 +9,7 @@ use super::{CellRange, EditError, Position};
 use crate::chart::suggest::ChartSuggestion;
 use crate::chart::{self, ChartAction, ChartChange, ChartKind, ChartSeries, USUAL_SIZE};
 use crate::document::read;
-use crate::{Sheet, SheetDocument, SheetEdit, formula};
+use crate::{SHEETS, Sheet, SheetDocument, SheetEdit, formula};
 
 /// Vertical spacing, in rows, between charts created from the same table.
 const ROWS_BETWEEN: usize = 14;
@@ -79,27 +79,8 @@ impl SheetDocument {
     }
 
     fn put_chart(&mut self, sheet: &str, id: &str, properties: Properties) -> Result<SheetEdit, EditError> {
-        let mut edit = self.begin();
-        self.write_chart(&mut edit, sheet, id, properties)?;
-        Ok(edit)
-    }
-
-    fn write_chart(
-        &mut self,
-        edit: &mut SheetEdit,
-        sheet: &str,
-        id: &str,
-        properties: Properties,
-    ) -> Result<(), EditError> {
-        if !properties.is_empty() {
-            self.mutate(edit, |txn, sheets| {
-                let Some(map) = read::child_map(txn, sheets, sheet) else { return };
-                for (name, text) in properties {
-                    map.insert(txn, chart::key(id, name), text);
-                }
-            })?;
-        }
-        Ok(())
+        let entries = properties.into_iter().map(|(name, text)| (chart::key(id, name), Some(text)));
+        self.edit_map(&[SHEETS, sheet], entries)
     }
 }
 

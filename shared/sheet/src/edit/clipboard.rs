@@ -184,7 +184,7 @@ impl SheetDocument {
         copied: &Clipboard,
     ) -> Result<SheetEdit, EditError> {
         if let Some(cut) = copied.cut.as_ref().filter(|cut| self.workbook.sheet(&cut.sheet).is_some()) {
-            return self.move_cells(sheet, Position { row: into.first_row, col: into.first_col }, cut);
+            return self.move_cells(sheet, into.top_left(), cut);
         }
         let formulas = self.copied_formulas(copied)?;
         let mut typed = Vec::new();

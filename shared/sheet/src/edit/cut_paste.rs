@@ -3,9 +3,7 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-use shared::limits::{
-    FORMULA_STORED_BYTES_MAX, SHEET_CELLS_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX, VALIDATION_BYTES_MAX,
-};
+use shared::limits::{FORMULA_STORED_BYTES_MAX, SHEET_CELLS_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};
 use yrs::Map;
 
 use super::cells::shared_key;
@@ -13,7 +11,6 @@ use super::clipboard::trim_to_content;
 use super::merges::{merges_in, translate_merge};
 use super::{Axis, CellRange, EditError, Position};
 use crate::data::notes;
-use crate::data::validation::ValidationSource;
 use crate::formula::REF_ERROR;
 use crate::formula::convert::{current_address, store_reference};
 use crate::formula::stored::{StoredReference, StoredToken, tokenize};
@@ -79,9 +76,7 @@ impl CutRange {
     /// Returns the range between the first and the last cell at their current positions.
     pub(super) fn range(&self, sheet: &Sheet) -> Option<CellRange> {
         let at = |row: &Arc<str>, col: &Arc<str>| {
-            let row = sheet.rows().position(sheet.rows().key_for_id(row)?)?;
-            let col = sheet.cols().position(sheet.cols().key_for_id(col)?)?;
-            Some(Position { row, col })
+            sheet.locate(CellKey { row: sheet.rows.key_for_id(row)?, col: sheet.cols.key_for_id(col)? })
         };
         let (first, last) =
             (at(self.rows.first()?, self.cols.first()?)?, at(self.rows.last()?, self.cols.last()?)?);
@@ -93,7 +88,7 @@ impl CutRange {
     fn merges(&self, sheet: &Sheet, to: Position) -> (Vec<CellRange>, Vec<CellRange>) {
         let is_whole = |range: &CellRange| (range.rows(), range.cols()) == (self.rows.len(), self.cols.len());
         let Some(range) = self.range(sheet).filter(is_whole) else { return Default::default() };
-        let from = Position { row: range.first_row, col: range.first_col };
+        let from = range.top_left();
         merges_in(sheet, range).into_iter().map(|merged| (merged, translate_merge(merged, from, to))).unzip()
     }
 
@@ -178,9 +173,7 @@ impl SheetDocument {
         let taken: HashSet<Arc<str>> = arrivals.iter().map(|(key, _)| key.clone()).collect();
         let is_taken = |key: &Arc<str>| from.id() == into.id() && taken.contains(key);
         let left: Vec<CellKey> = keys.into_iter().filter(|key| !is_taken(&shared_key(from, *key))).collect();
-        let bare =
-            left.iter().filter_map(|key| from.position(*key)).map(|(row, col)| (Position { row, col }, None));
-        let bare = bare.collect();
+        let bare = left.iter().filter_map(|key| Some((from.locate(*key)?, None))).collect();
         let left: Vec<PendingCell> = left.iter().map(|key| (shared_key(from, *key), None)).collect();
         let follows = self.rewrite_dependents(&moved, &taken, &left);
         let names = self.workbook.names.iter();
@@ -188,17 +181,8 @@ impl SheetDocument {
             .filter_map(|(name, stored)| Some((name.clone(), moved.remap_formula(stored, None, false)?)));
         let names: Vec<(String, String)> = names.collect();
         let lists = self.workbook.validations.iter().filter_map(|(id, list)| {
-            let mut new = list.clone();
-            if let Some(cells) = moved.remap_formula(&list.cells, None, false) {
-                new.cells = cells;
-            }
-            if let ValidationSource::Cells(stored) = &list.source
-                && let Some(stored) = moved.remap_formula(stored, None, false)
-            {
-                new.source = ValidationSource::Cells(stored);
-            }
-            let json = new.to_json();
-            (new != *list && json.len() <= VALIDATION_BYTES_MAX).then(|| (id.clone(), json))
+            let remap = |stored| moved.remap_formula(stored, None, false);
+            Some((id.clone(), list.retargeted(remap(&list.cells), list.source.cells().and_then(remap))?))
         });
         let lists: Vec<(String, String)> = lists.collect();
         let is_long = |(_, cell): &PendingCell| matches!(cell, Some(Cell::Formula(stored)) if stored.len() > FORMULA_STORED_BYTES_MAX);

@@ -11,7 +11,7 @@ use crate::data::validation::DataValidation;
 use crate::document::{growth, read};
 use crate::formula::stored::{self, StoredCorner, StoredReference};
 use crate::grid::dimension::DimensionKey;
-use crate::{Cell, SHEETS, SheetDocument, SheetEdit, SheetTable, key};
+use crate::{Cell, SHEETS, SheetDocument, SheetEdit, SheetTable};
 
 pub(super) const DELETED: &str = "d";
 const HIDDEN: &str = "x";
@@ -74,7 +74,7 @@ impl SheetDocument {
                 order.insert_range(txn, entry.unwrap_or_else(|| order.len(txn)), (0..count).map(id));
             }
         })?;
-        let path = [SHEETS, sheet, attributes_key(axis)].map(Into::into).to_vec();
+        let path = [SHEETS, sheet, axis.attributes_key()].map(Into::into).to_vec();
         self.undo_stacks
             .lock()
             .record_addition(path, (0..count).map(|n| format!("{}/{DELETED}", id(n)).into()));
@@ -169,7 +169,9 @@ impl SheetDocument {
         };
         let mut edit = self.set_attribute(sheet, axis, &lines, HIDDEN, hidden.then_some(Any::Bool(true)))?;
         if !hidden {
-            self.expand_overlapping_groups(&mut edit, sheet, axis, at..at.saturating_add(count))?;
+            // Also expand the groups that overlap the range.
+            let end = at.saturating_add(count);
+            self.collapse_where(&mut edit, sheet, axis, false, |group| group.start < end && at < group.end)?;
         }
         Ok(edit)
     }
@@ -246,11 +248,7 @@ impl SheetDocument {
             (last + 1 < lines.len()).then_some(last + 1)
         };
         let end = |formula: &'a str, of: Option<&str>| {
-            let references = stored::tokenize(formula).filter_map(|piece| match piece {
-                stored::StoredToken::Reference(reference) => Some(reference),
-                _ => None,
-            });
-            let here = references.filter(|reference| reference.sheet.or(of) == Some(sheet));
+            let here = stored::references(formula).filter(|reference| reference.sheet.or(of) == Some(sheet));
             here.filter_map(last).max().unwrap_or(0)
         };
         let names = self.workbook.names.values().map(|formula| end(formula, None));
@@ -333,18 +331,7 @@ impl SheetDocument {
         axis: Axis,
         put: Vec<(String, Option<Any>)>,
     ) -> Result<(), EditError> {
-        if put.is_empty() {
-            return Ok(());
-        }
-        Ok(self.mutate(edit, |txn, sheets| {
-            let Some(map) = read::sheet_child_map(txn, sheets, sheet, attributes_key(axis)) else { return };
-            for (key, value) in put {
-                match value {
-                    Some(value) => drop(map.insert(txn, key, value)),
-                    None => drop(map.remove(txn, &key)),
-                }
-            }
-        })?)
+        self.write_map(edit, &[SHEETS, sheet, axis.attributes_key()], put)
     }
 }
 
@@ -364,15 +351,9 @@ pub(super) fn insert_ids_before(
     order.insert_range(txn, entry, ids);
 }
 
-/// Returns the key of an axis's attribute map.
-pub(super) fn attributes_key(axis: Axis) -> &'static str {
-    if axis == Axis::Row { key::ROW_ATTRIBUTES } else { key::COL_ATTRIBUTES }
-}
-
 /// Returns the shared array of an axis.
 pub(super) fn order_array<T: ReadTxn>(txn: &T, sheets: &MapRef, sheet: &str, axis: Axis) -> Option<ArrayRef> {
-    let part = if axis == Axis::Row { key::ROWS } else { key::COLS };
-    match read::child_map(txn, sheets, sheet)?.get(txn, part) {
+    match read::child_map(txn, sheets, sheet)?.get(txn, axis.order_key()) {
         Some(Out::YArray(order)) => Some(order),
         _ => None,
     }

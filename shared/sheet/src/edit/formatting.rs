@@ -6,13 +6,12 @@ use serde::{Deserialize, Serialize};
 use shared::limits::{SHEET_CELLS_MAX, SHEET_FITTED_CELLS_MAX};
 use ts_rs::TS;
 use utoipa::ToSchema;
-use yrs::{Any, Map};
+use yrs::Any;
 
 use super::merges::non_empty_cells;
-use super::{Axis, CellRange, EditError, Position};
-use crate::document::read;
+use super::{Axis, CellRange, EditError};
 use crate::style::{Align, Border, Borders, Style, USUAL_SIZE, VerticalAlign};
-use crate::{Cell, CellInput, DimensionKey, SheetDocument, SheetEdit, key};
+use crate::{Cell, CellInput, DimensionKey, SheetDocument, SheetEdit};
 
 /// A cell style change. Web clients send it as JSON, such as `{"fill":"#fbd5d5"}`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
@@ -119,7 +118,7 @@ impl SheetDocument {
             self.autofit_rows(&mut edit, sheet, range)?;
         }
         // A link without text would be invisible.
-        let first = Position { row: range.first_row, col: range.first_col };
+        let first = range.top_left();
         if let StyleChange::Link(Some(target)) = change
             && self.sheet(sheet)?.cell_at(first.row, first.col).is_none()
         {
@@ -213,17 +212,8 @@ impl SheetDocument {
                 *highest = highest.max(height);
             }
         }
-        if heights.is_empty() {
-            return Ok(());
-        }
-        let heights: Vec<(String, f64)> =
-            heights.into_iter().map(|(row, height)| (format!("{}/h", here.rows().id(row)), height)).collect();
-        Ok(self.mutate(edit, |txn, sheets| {
-            let Some(rows) = read::sheet_child_map(txn, sheets, sheet, key::ROW_ATTRIBUTES) else { return };
-            for (key, height) in heights {
-                rows.insert(txn, key, Any::from(height));
-            }
-        })?)
+        let entry = |(row, height)| (format!("{}/h", here.rows().id(row)), Some(Any::from(height)));
+        self.write_attributes(edit, sheet, Axis::Row, heights.into_iter().map(entry).collect())
     }
 }
 

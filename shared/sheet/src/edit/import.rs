@@ -28,8 +28,8 @@ use crate::formula::convert::push_sheet_name;
 use crate::formula::scan::{FormulaToken, scan};
 use crate::grid::cell::Cell;
 use crate::{
-    CellRange, ChartChange, Filter, Position, Sheet, SheetDocument, SheetEdit, SheetId, Style, Workbook,
-    formula, key,
+    CellRange, ChartChange, Filter, NOTES, Position, Sheet, SheetDocument, SheetEdit, SheetId, Style,
+    Workbook, formula, key,
 };
 
 /// Approximate encoded size of a map entry in bytes, excluding its key and text.
@@ -172,9 +172,7 @@ impl SheetDocument {
             insert(self, &mut edit, id, key::CELLS, cells)?;
             not_taken.formulas += refused;
             for (axis, count) in [(Axis::Row, sheet.frozen.row), (Axis::Col, sheet.frozen.col)] {
-                let frozen = self.freeze_dimension(id, axis, count)?;
-                edit.updates.extend(frozen.updates);
-                edit.changes.extend(frozen.changes);
+                edit.extend(self.freeze_dimension(id, axis, count)?);
             }
         }
         not_taken.names = self.import_names(&mut edit, &book.names)?;
@@ -297,20 +295,16 @@ impl SheetDocument {
             let name: String = name.trim().trim_matches('\'').chars().take(SHEET_NAME_CHARS_MAX).collect();
             let first = self.workbook.sheets().first().map(|first| first.id().clone());
             let (id, made) = match first.filter(|_| ids.is_empty()) {
-                Some(first) => {
-                    let renamed = self.rename_sheet(&first, &name).or_else(|error| match error {
-                        EditError::Name => Ok(SheetEdit::default()),
-                        error => Err(error),
-                    })?;
-                    (first, renamed)
-                }
-                None => self.add_sheet(Some(&name)).or_else(|error| match error {
-                    EditError::Name => self.add_sheet(None),
-                    error => Err(error),
-                })?,
+                Some(first) => match self.rename_sheet(&first, &name) {
+                    Err(EditError::Name) => (first, SheetEdit::default()),
+                    renamed => (first, renamed?),
+                },
+                None => match self.add_sheet(Some(&name)) {
+                    Err(EditError::Name) => self.add_sheet(None)?,
+                    added => added?,
+                },
             };
-            edit.updates.extend(made.updates);
-            edit.changes.extend(made.changes);
+            edit.extend(made);
             ids.push(id);
         }
         Ok(ids)
@@ -401,22 +395,15 @@ impl SheetDocument {
         let (mut entries, mut refused) = (Entries::with_capacity(cells.len()), 0);
         for ImportedCell { at, value, formula } in cells {
             let stored = formula.as_deref().map(|formula| formula::to_stored(formula, &self.workbook, sheet));
+            refused += usize::from(matches!(stored, Some(Err(_))));
             let content = match (stored, value) {
                 (Some(Ok(stored)), _) => Cell::Formula(stored.into()),
-                (Some(Err(_)), CellInput::Nothing) => {
-                    refused += 1;
-                    // Without a value, the cell shows the formula itself.
-                    Cell::Text(formula.as_deref().unwrap_or_default().into())
-                }
-                (refusal, value) => {
-                    refused += usize::from(refusal.is_some());
-                    match value {
-                        CellInput::Nothing => continue,
-                        CellInput::Number(number, _) => Cell::Number(*number),
-                        CellInput::Bool(value) => Cell::Bool(*value),
-                        CellInput::Text(text) | CellInput::Formula(text) => Cell::Text(text.as_str().into()),
-                    }
-                }
+                // Without a value, the cell shows the formula itself.
+                (Some(Err(_)), CellInput::Nothing) => Cell::Text(formula.as_deref().unwrap_or("").into()),
+                (None, CellInput::Nothing) => continue,
+                (_, CellInput::Number(number, _)) => Cell::Number(*number),
+                (_, CellInput::Bool(value)) => Cell::Bool(*value),
+                (_, CellInput::Text(text) | CellInput::Formula(text)) => Cell::Text(text.as_str().into()),
             };
             if matches!(&content, Cell::Text(text) if text.len() > CELL_TEXT_BYTES_MAX) {
                 return Err(EditError::TooLarge);
@@ -435,14 +422,8 @@ impl SheetDocument {
             Some((name.clone(), formula::to_stored(&formula, &self.workbook, "").ok()?))
         };
         let usable: Vec<(String, String)> = names.iter().filter_map(stored).take(SHEET_NAMES_MAX).collect();
-        let (refused, map) = (names.len() - usable.len(), self.names.clone());
-        if !usable.is_empty() {
-            self.mutate(edit, |txn, _| {
-                for (name, formula) in usable {
-                    map.insert(txn, name, formula);
-                }
-            })?;
-        }
+        let refused = names.len() - usable.len();
+        self.write_names(edit, usable)?;
         Ok(refused)
     }
 
@@ -465,13 +446,8 @@ impl SheetDocument {
         }
         let refused = entries.len().saturating_sub(NOTES_MAX);
         entries.truncate(NOTES_MAX);
-        let map = self.notes.clone();
         for piece in chunk_entries(entries) {
-            self.mutate(edit, |txn, _| {
-                for (key, value) in piece {
-                    map.insert(txn, key, value);
-                }
-            })?;
+            self.write_map(edit, &[NOTES], piece.into_iter().map(|(key, text)| (key, Some(text))))?;
         }
         Ok(refused)
     }
@@ -504,8 +480,7 @@ impl SheetDocument {
 fn append_or_skip(edit: &mut SheetEdit, part: Result<SheetEdit, EditError>) -> Result<usize, EditError> {
     match part {
         Ok(part) => {
-            edit.updates.extend(part.updates);
-            edit.changes.extend(part.changes);
+            edit.extend(part);
             Ok(0)
         }
         Err(broken @ EditError::Broken(_)) => Err(broken),

@@ -13,7 +13,7 @@ use crate::format::{NumberFormat, NumberKind};
 use crate::formula::convert::current_address;
 use crate::formula::scan::{self, scan};
 use crate::formula::stored::{StoredReference, StoredToken, tokenize};
-use crate::grid::address::Reference;
+use crate::grid::address::{AddressPart, Reference};
 use crate::grid::cell::Cell;
 use crate::{CellKey, CellRange, Sheet, Workbook};
 
@@ -61,9 +61,7 @@ pub(super) fn inherited_format(typed: &str, workbook: &Workbook, sheet: &Sheet) 
 
 /// Returns the format of the first number in a range.
 fn range_format(sheet: &Sheet, target: &Reference) -> InheritedFormat {
-    let corner = |part: Option<crate::grid::address::AddressPart>, usual: usize| {
-        part.map_or(usual, |part| part.position)
-    };
+    let corner = |part: Option<AddressPart>, usual: usize| part.map_or(usual, |part| part.position);
     let last = target.last.unwrap_or(target.first);
     let (first_row, last_row) = (corner(target.first.row, 0), corner(last.row, usize::MAX - 1));
     let (first_col, last_col) = (corner(target.first.col, 0), corner(last.col, usize::MAX - 1));

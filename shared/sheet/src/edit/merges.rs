@@ -3,13 +3,11 @@
 use std::collections::BTreeSet;
 
 use shared::limits::MERGED_CELLS_MAX;
-use yrs::Map;
 
 use super::cells::shared_key;
 use super::cut_paste::CutRange;
 use super::{CellRange, EditError, Position};
-use crate::document::read;
-use crate::{CellKey, Merges, Sheet, SheetDocument, SheetEdit, key};
+use crate::{CellKey, Merges, SHEETS, Sheet, SheetDocument, SheetEdit, key};
 
 impl SheetDocument {
     /// Merges a range into one cell. The first value is kept, and references to it are updated. The other
@@ -26,13 +24,13 @@ impl SheetDocument {
         if range.cell_count() > MERGED_CELLS_MAX {
             return Err(EditError::TooLarge);
         }
-        let first = Position { row: range.first_row, col: range.first_col };
+        let first = range.top_left();
         let kept = non_empty_cells(here, range).first().copied();
         let mut edit = match kept.filter(|kept| *kept != first) {
             Some(kept) => self.move_cells(sheet, first, &CutRange::new(here, CellRange::cell(kept)))?,
             None => self.begin(),
         };
-        self.unmerge_in_edit(&mut edit, sheet, range)?;
+        self.unmerge_matching(&mut edit, sheet, |merged| merged.overlaps(&range))?;
         let here = self.sheet(sheet)?;
         let others = non_empty_cells(here, range).into_iter().filter(|at| *at != first);
         let others = others.filter_map(|at| Some((shared_key(here, here.key_at(at.row, at.col)?), None)));
@@ -56,19 +54,11 @@ impl SheetDocument {
         self.unmerge_matching(edit, sheet, |old| new.overlapping(old).next().is_some())?;
         let here = self.sheet(sheet)?;
         let corners = |range: &CellRange| {
-            Some((
-                shared_key(here, here.key_at(range.first_row, range.first_col)?),
-                here.stored_corners(*range, None)?,
-            ))
-        };
-        let corners: Vec<_> = ranges.iter().filter_map(corners).collect();
-        Ok(self.mutate(edit, |txn, sheets| {
-            let Some(merges) = read::sheet_child_map(txn, sheets, sheet, key::MERGES) else { return };
             // If two users concurrently merge ranges with the same first cell, one merge wins.
-            for (key, corners) in corners {
-                merges.insert(txn, key, corners);
-            }
-        })?)
+            let key = shared_key(here, here.key_at(range.first_row, range.first_col)?);
+            Some((key, Some(here.stored_corners(*range, None)?)))
+        };
+        self.write_map(edit, &[SHEETS, sheet, key::MERGES], Vec::from_iter(ranges.iter().filter_map(corners)))
     }
 
     /// Unmerges all merged cells that overlap a range.
@@ -79,7 +69,7 @@ impl SheetDocument {
     /// document is corrupt.
     pub fn unmerge(&mut self, sheet: &str, range: CellRange) -> Result<SheetEdit, EditError> {
         let mut edit = self.begin();
-        self.unmerge_in_edit(&mut edit, sheet, range)?;
+        self.unmerge_matching(&mut edit, sheet, |merged| merged.overlaps(&range))?;
         Ok(edit)
     }
 
@@ -100,17 +90,7 @@ impl SheetDocument {
         if hiding.is_empty() {
             return Ok(());
         }
-        let first = |merged: CellRange| Position { row: merged.first_row, col: merged.first_col };
-        self.unmerge_matching(edit, sheet, |merged| hiding.contains(&first(merged)))
-    }
-
-    fn unmerge_in_edit(
-        &mut self,
-        edit: &mut SheetEdit,
-        sheet: &str,
-        range: CellRange,
-    ) -> Result<(), EditError> {
-        self.unmerge_matching(edit, sheet, |merged| merged.overlaps(&range))
+        self.unmerge_matching(edit, sheet, |merged| hiding.contains(&merged.top_left()))
     }
 
     pub(super) fn unmerge_matching(
@@ -122,16 +102,8 @@ impl SheetDocument {
         let here = self.sheet(sheet)?;
         let those =
             here.merges.iter().filter(|(_, corners)| here.range_from_corners(**corners).is_some_and(&is_one));
-        let ids: Vec<String> = those.map(|(id, _)| id.clone()).collect();
-        if ids.is_empty() {
-            return Ok(());
-        }
-        Ok(self.mutate(edit, |txn, sheets| {
-            let Some(merges) = read::sheet_child_map(txn, sheets, sheet, key::MERGES) else { return };
-            for id in ids {
-                merges.remove(txn, &id);
-            }
-        })?)
+        let removed: Vec<_> = those.map(|(id, _)| (id.clone(), None::<String>)).collect();
+        self.write_map(edit, &[SHEETS, sheet, key::MERGES], removed)
     }
 }
 

@@ -45,6 +45,8 @@ mod styles;
 mod tables;
 mod undo;
 
+use std::sync::Arc;
+
 pub use clipboard::Clipboard;
 pub(crate) use dimensions::base36;
 pub use formatting::{BorderSides, StyleChange};
@@ -53,9 +55,11 @@ pub(super) use inherited_formats::InheritedFormatCache;
 pub use revert::cell_origin;
 use rustidocs_document::guard::EnginePanic;
 use shared::limits::{SHEET_COLS_MAX, SHEET_ROWS_MAX};
+use yrs::{Any, Map};
 
-use super::SheetDocument;
 use super::workbook::Sheet;
+use super::{SheetDocument, SheetEdit};
+use crate::document::read;
 use crate::formula::FormulaError;
 use crate::grid::dimension::Axis;
 use crate::grid::range::{CellRange, Position};
@@ -113,6 +117,45 @@ pub enum EditError {
 impl SheetDocument {
     pub(crate) fn sheet(&self, id: &str) -> Result<&Sheet, EditError> {
         self.workbook.sheet(id).ok_or(EditError::NoSheet)
+    }
+
+    /// Returns an id that no other edit uses. `index` distinguishes the ids of one transaction.
+    fn unique_id(&self, index: u64) -> String {
+        let client = self.document.client();
+        format!("{}-{}", base36(client), base36(u64::from(self.document.clock(client)) + index))
+    }
+
+    /// Writes entries to the shared map at `path` in one transaction. `None` removes an entry.
+    fn write_map(
+        &mut self,
+        edit: &mut SheetEdit,
+        path: &[&str],
+        entries: impl IntoIterator<Item = (impl AsRef<str> + Into<Arc<str>>, Option<impl Into<Any>>)>,
+    ) -> Result<(), EditError> {
+        let mut entries = entries.into_iter().peekable();
+        if entries.peek().is_none() {
+            return Ok(());
+        }
+        Ok(self.mutate(edit, |txn, _| {
+            let Some(map) = read::map_at(txn, path) else { return };
+            for (key, value) in entries {
+                match value {
+                    Some(value) => drop(map.insert(txn, key, value.into())),
+                    None => drop(map.remove(txn, key.as_ref())),
+                }
+            }
+        })?)
+    }
+
+    /// Like [`Self::write_map`], but as an edit of its own.
+    fn edit_map(
+        &mut self,
+        path: &[&str],
+        entries: impl IntoIterator<Item = (impl AsRef<str> + Into<Arc<str>>, Option<impl Into<Any>>)>,
+    ) -> Result<SheetEdit, EditError> {
+        let mut edit = self.begin();
+        self.write_map(&mut edit, path, entries)?;
+        Ok(edit)
     }
 }
 

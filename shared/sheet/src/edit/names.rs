@@ -1,12 +1,11 @@
 //! Operations on defined names.
 
 use shared::limits::SHEET_NAMES_MAX;
-use yrs::Map;
 
 use super::{CellRange, EditError};
 use crate::data::names::is_valid_name;
 use crate::formula::stored::qualify_with_sheet;
-use crate::{SheetDocument, SheetEdit, SheetTable, formula};
+use crate::{NAMES, SheetDocument, SheetEdit, SheetTable, formula};
 
 impl SheetDocument {
     /// Defines a name for a range, constant, formula or `LAMBDA`. The name has the same meaning in every
@@ -67,13 +66,6 @@ impl SheetDocument {
         if known.is_none() && stored.is_some() && self.workbook.names.len() >= SHEET_NAMES_MAX {
             return Err(EditError::TooLarge);
         }
-        let name = known.unwrap_or_else(|| name.to_owned());
-        let mut edit = self.begin();
-        let names = self.names.clone();
-        self.mutate(&mut edit, |txn, _| match stored {
-            Some(stored) => drop(names.insert(txn, name, stored)),
-            None => drop(names.remove(txn, &name)),
-        })?;
-        Ok(edit)
+        self.edit_map(&[NAMES], [(known.as_deref().unwrap_or(name), stored)])
     }
 }

@@ -5,11 +5,10 @@ use shared::limits::{NOTE_BYTES_MAX, NOTES_MAX, VALIDATION_BYTES_MAX, VALIDATION
 use yrs::Map;
 
 use super::cells::shared_key;
-use super::dimensions::base36;
 use super::{CellRange, EditError, Position};
 use crate::data::notes;
 use crate::data::validation::{DataValidation, ValidationSource};
-use crate::{SheetDocument, SheetEdit, formula};
+use crate::{NOTES, SheetDocument, SheetEdit, VALIDATIONS, formula};
 
 impl SheetDocument {
     /// Sets one user's part of a cell note. An empty string removes it.
@@ -34,21 +33,15 @@ impl SheetDocument {
         let author = Collaborator::new(author, None).name;
         let text = text.trim();
         let before = here.note(cell).and_then(|note| note.get(&author)).map_or("", |text| &**text);
-        let (mut edit, key) =
-            (SheetEdit::default(), notes::shared_key(sheet, &shared_key(here, cell), &author));
-        if before != text {
-            // Notes beyond the limit would not be shown.
-            if before.is_empty() && self.document.read(|txn| self.notes.len(txn))? as usize >= NOTES_MAX {
-                return Err(EditError::TooLarge);
-            }
-            edit = self.begin();
-            let notes = self.notes.clone();
-            self.mutate(&mut edit, |txn, _| match text {
-                "" => drop(notes.remove(txn, &key)),
-                text => drop(notes.insert(txn, key, text)),
-            })?;
+        if before == text {
+            return Ok(SheetEdit::default());
         }
-        Ok(edit)
+        // Notes beyond the limit would not be shown.
+        if before.is_empty() && self.document.read(|txn| self.notes.len(txn))? as usize >= NOTES_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let key = notes::shared_key(sheet, &shared_key(here, cell), &author);
+        self.edit_map(&[NOTES], [(key, (!text.is_empty()).then_some(text))])
     }
 
     /// Deletes the notes in a range, regardless of author.
@@ -63,17 +56,8 @@ impl SheetDocument {
             let cell = here.key_at(at.row, at.col).map(|cell| shared_key(here, cell)).unwrap_or_default();
             note.keys().map(move |author| notes::shared_key(sheet, &cell, author)).collect::<Vec<_>>()
         });
-        let keys: Vec<String> = keys.collect();
-        let mut edit = self.begin();
-        if !keys.is_empty() {
-            let notes = self.notes.clone();
-            self.mutate(&mut edit, |txn, _| {
-                for key in keys {
-                    notes.remove(txn, &key);
-                }
-            })?;
-        }
-        Ok(edit)
+        let removed: Vec<_> = keys.map(|key| (key, None::<String>)).collect();
+        self.edit_map(&[NOTES], removed)
     }
 
     /// Adds a drop-down list to a range. `source` is a comma-separated list or a range such as `=A1:A9`. An
@@ -113,10 +97,7 @@ impl SheetDocument {
                 (**other.id() == *sheet && range.overlaps(&place)).then(|| (id.clone(), place))
             })
             .collect();
-        let is_inside = |place: &CellRange| {
-            range.contains((place.first_row, place.first_col))
-                && range.contains((place.last_row, place.last_col))
-        };
+        let is_inside = |place: &CellRange| range.bounding_union(place) == range;
         let is_needed = !is_none || known.iter().any(|(_, place)| !is_inside(place));
         let order = self.workbook.validations.values().map(|known| known.order).max().unwrap_or(0);
         let json = DataValidation { cells, source, strict, order: order.saturating_add(1) }.to_json();
@@ -125,18 +106,9 @@ impl SheetDocument {
         {
             return Err(EditError::TooLarge);
         }
-        let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
-        let id = format!("{}-{}", base36(client), base36(u64::from(clock)));
-        let (mut edit, validations) = (self.begin(), self.validations.clone());
-        self.mutate(&mut edit, |txn, _| {
-            for (id, _) in known.iter().filter(|(_, place)| is_inside(place)) {
-                validations.remove(txn, id);
-            }
-            if is_needed {
-                validations.insert(txn, id, json);
-            }
-        })?;
-        Ok(edit)
+        let removed = known.into_iter().filter(|(_, place)| is_inside(place)).map(|(id, _)| (id, None));
+        let added = is_needed.then(|| (self.unique_id(0), Some(json)));
+        self.edit_map(&[VALIDATIONS], removed.chain(added))
     }
 }
 

@@ -77,19 +77,7 @@ impl SheetDocument {
         Ok(edit)
     }
 
-    /// Expands all groups that overlap these rows or columns.
-    pub(super) fn expand_overlapping_groups(
-        &mut self,
-        edit: &mut SheetEdit,
-        sheet: &str,
-        axis: Axis,
-        lines: Range<usize>,
-    ) -> Result<(), EditError> {
-        let touches = |group: &Range<usize>| group.start < lines.end && lines.start < group.end;
-        self.collapse_where(edit, sheet, axis, false, touches)
-    }
-
-    fn collapse_where(
+    pub(super) fn collapse_where(
         &mut self,
         edit: &mut SheetEdit,
         sheet: &str,

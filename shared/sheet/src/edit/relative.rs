@@ -7,7 +7,7 @@ use super::cells::shared_key;
 use super::{Axis, CellRange, EditError, Position};
 use crate::entry::CellInput;
 use crate::formula::convert::{current_address, replace_references};
-use crate::formula::stored::{StoredReference, StoredToken, tokenize};
+use crate::formula::stored::{StoredReference, StoredToken, references, tokenize};
 use crate::grid::address::{AddressPart, Reference};
 use crate::grid::anchor::row_offset;
 use crate::{Cell, CellKey, Sheet, SheetDocument, SheetEdit, Workbook, formula};
@@ -36,8 +36,7 @@ pub(super) fn depends_on_adjacent_rows(target: &Reference, row: usize) -> bool {
 
 impl Cell {
     pub(crate) fn has_relative_anchors(&self) -> bool {
-        let is_relative = |token| matches!(token, StoredToken::Reference(it) if it.is_relative());
-        matches!(self, Cell::Formula(stored) if tokenize(stored).any(is_relative))
+        matches!(self, Cell::Formula(stored) if references(stored).any(|it| it.is_relative()))
     }
 
     /// Returns true if both cells contain the same formula, ignoring the slots that its relative anchors are

@@ -42,20 +42,6 @@ struct PlannedRanges<'a> {
 }
 
 impl SheetDocument {
-    /// Preserves the number of frozen rows or columns, even if the last frozen row or column was moved.
-    fn preserve_frozen_count(
-        &mut self,
-        edit: &mut SheetEdit,
-        sheet: &str,
-        axis: Axis,
-        count: usize,
-    ) -> Result<(), EditError> {
-        if self.sheet(sheet)?.dimension(axis).frozen_count() == count {
-            return Ok(());
-        }
-        self.freeze_in_edit(edit, sheet, axis, count)
-    }
-
     /// Moves rows or columns, along with their cells, to just before position `to`. References in formulas
     /// are updated.
     ///
@@ -148,7 +134,10 @@ impl SheetDocument {
             self.hold_slots(&mut edit, sheet, rows)?;
         }
         self.write_planned_ranges(&mut edit, sheet, ranges, &running.take())?;
-        self.preserve_frozen_count(&mut edit, sheet, axis, frozen)?;
+        // A move does not change how many rows or columns are frozen.
+        if self.sheet(sheet)?.dimension(axis).frozen_count() != frozen {
+            self.freeze_in_edit(&mut edit, sheet, axis, frozen)?;
+        }
         if let Some(step) = undo {
             // Logging the move marks the existing ranges as up to date, so their old endpoints must already
             // have been replaced.
@@ -191,8 +180,8 @@ impl SheetDocument {
             .collect()
     }
 
-    /// Computes the intended form of every reference to a sheet after `span` is applied. For `reference`, see
-    /// [`Self::plan_formulas`].
+    /// Computes the intended form of every reference to a sheet after `span` is applied. `reference` receives
+    /// the formula's position if it is on this sheet, and returns `None` for an out-of-bounds reference.
     fn plan_ranges<'a>(
         &self,
         here: &Sheet,
@@ -210,18 +199,20 @@ impl SheetDocument {
                 .filter(move |(key, cell)| matches!(cell, Cell::Formula(_)) && !is_dormant(*key, cell))
                 .map(move |(key, _)| (home, key))
         });
+        let wanted = formulas.filter_map(|(home, key)| {
+            let (is_home, typed) = (home.id() == here.id(), self.workbook.input_text(home, key));
+            let at = home.position(key).filter(|_| is_home);
+            let text = map_sheet_references(&typed, here, is_home, |target| reference(at, target))?;
+            Some((home.id().clone(), key, text))
+        });
+        let mut wanted: PlannedFormulas = wanted.collect();
+        wanted.sort_unstable();
         let names = self.workbook.names().filter(|(name, _)| self.workbook.table(name).is_none());
         let names = names.filter_map(|(name, shown)| {
             Some((name.to_owned(), map_sheet_references(&shown, here, false, |it| reference(None, it))?))
         });
-        PlannedRanges {
-            axis,
-            span,
-            wanted: self.plan_formulas(here, formulas, &reference),
-            names: names.collect(),
-            tables: here.tables.clone(),
-            attached: self.attached_ranges(here),
-        }
+        let attached = self.attached_ranges(here);
+        PlannedRanges { axis, span, wanted, names: names.collect(), tables: here.tables.clone(), attached }
     }
 
     /// Rewrites the ranges that differ from the plan, and adds relative anchors to the running totals in
@@ -254,27 +245,6 @@ impl SheetDocument {
         })?;
         self.write_planned_names(edit, names)?;
         self.remap_attached_ranges(edit, sheet, &attached, |range| Some(map(range)))
-    }
-
-    /// Returns the `formulas` that reference a sheet, with updated references. `map` receives the formula's
-    /// position if it is on this sheet, and returns `None` for an out-of-bounds reference.
-    fn plan_formulas<'a>(
-        &self,
-        here: &Sheet,
-        formulas: impl Iterator<Item = (&'a Sheet, CellKey)>,
-        map: impl Fn(Option<(usize, usize)>, &Reference) -> Option<Reference>,
-    ) -> PlannedFormulas {
-        let wanted = formulas.filter_map(|(home, key)| {
-            let is_home = home.id() == here.id();
-            let at = home.position(key).filter(|_| is_home);
-            let text = map_sheet_references(&self.workbook.input_text(home, key), here, is_home, |target| {
-                map(at, target)
-            })?;
-            Some((home.id().clone(), key, text))
-        });
-        let mut wanted: PlannedFormulas = wanted.collect();
-        wanted.sort_unstable();
-        wanted
     }
 
     /// Rewrites the formulas that differ from the plan, and re-anchors formulas that have relative anchors.

@@ -2,11 +2,11 @@
 
 use shared::limits::{CELL_TEXT_BYTES_MAX, LONG_MESSAGE_BYTES_MAX};
 
-use super::cells::as_percentage;
+use super::cells::interpret_for_format;
 use super::{EditError, Position};
 use crate::data::search::{Matcher, Replacement};
 use crate::entry::CellInput;
-use crate::grid::cell::{Cell, is_text_format};
+use crate::grid::cell::Cell;
 use crate::{CellKey, Sheet, SheetDocument, SheetEdit, SheetId, Workbook, formula};
 
 impl SheetDocument {
@@ -42,7 +42,9 @@ impl SheetDocument {
                 if is_long || cells > *cells_max {
                     return Err(EditError::TooLarge);
                 }
-                let parsed = self.reparse(here, key, text);
+                // Parse each input on its own, so that other cells cannot affect how it is interpreted.
+                let parsed = CellInput::parse(&text, self.workbook.input_context());
+                let parsed = interpret_for_format(here.number_format(key), &text, parsed);
                 if let CellInput::Formula(text) = &parsed {
                     formula::to_stored(text, &self.workbook, here.id())?;
                 }
@@ -56,15 +58,6 @@ impl SheetDocument {
             self.enter_content(&mut edit, &id, typed)?;
         }
         Ok(edit)
-    }
-
-    /// Parses a cell's input on its own, so that other cells cannot affect how it is interpreted.
-    fn reparse(&self, here: &Sheet, key: CellKey, text: String) -> CellInput {
-        let format = here.number_format(key);
-        if !text.is_empty() && is_text_format(format) {
-            return CellInput::Text(text);
-        }
-        as_percentage(format, CellInput::parse(&text, self.workbook.input_context()))
     }
 }
 

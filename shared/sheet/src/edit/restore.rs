@@ -8,7 +8,7 @@ use std::collections::HashSet;
 use rustidocs_document::guard::EnginePanic;
 use yrs::{Any, Array, Map, MapRef, Out, ReadTxn, TransactionMut};
 
-use super::dimensions::{DELETED, attributes_key, order_array};
+use super::dimensions::{DELETED, order_array};
 use super::{Axis, EditError};
 use crate::document::read;
 use crate::{SheetDocument, SheetEdit, key};
@@ -57,7 +57,7 @@ fn restore_sheet<T: ReadTxn>(
     restore_values(txn, &sheet, old, &before);
     // The version saved just before a sort already contains the sort's start marker.
     sheet.remove(txn, key::MOVING);
-    for part in [key::ROW_ATTRIBUTES, key::COL_ATTRIBUTES, key::CELLS, key::STYLES, key::MERGES] {
+    for part in key::MAPS {
         if let Some((map, before)) =
             read::child_map(txn, &sheet, part).zip(read::child_map(old, &before, part))
         {
@@ -85,7 +85,7 @@ fn restore_sheet<T: ReadTxn>(
             array.remove_range(txn, 0, array.len(txn));
             array.insert_range(txn, 0, added.iter().copied().chain(&wanted).cloned());
         }
-        if let Some(map) = read::child_map(txn, &sheet, attributes_key(axis)) {
+        if let Some(map) = read::child_map(txn, &sheet, axis.attributes_key()) {
             added.iter().for_each(|id| put(txn, &map, &format!("{id}/{DELETED}"), Any::Bool(true)));
         }
     }
@@ -113,6 +113,6 @@ fn put(txn: &mut TransactionMut<'_>, map: &MapRef, key: &str, value: Any) {
 /// Returns the ids in a shared row or column array. For duplicates, the first entry wins.
 fn distinct_ids(entries: impl Iterator<Item = Out>) -> Vec<String> {
     let mut seen = HashSet::new();
-    let ids = entries.filter_map(|entry| if let Out::Any(Any::String(id)) = entry { Some(id) } else { None });
+    let ids = entries.filter_map(read::shared_text);
     ids.filter(|id| seen.insert(id.clone())).map(|id| id.to_string()).collect()
 }

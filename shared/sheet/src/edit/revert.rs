@@ -6,13 +6,12 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use rustidocs_document::guard::EnginePanic;
 use rustidocs_document::history::{EditOrigin, Trace, TraceSegment};
 use rustidocs_document::roots::RESOLVED_CONFLICTS;
 use rustidocs_document::update::parser::Parent;
 use yrs::{Any, Array, Map, MapRef, Out, TransactionMut};
 
-use super::dimensions::{DELETED, attributes_key, order_array};
+use super::dimensions::{DELETED, order_array};
 use super::undo::used_dimension_keys;
 use super::{Axis, EditError};
 use crate::document::read;
@@ -43,7 +42,8 @@ pub fn cell_origin(
     let Some(sheet) = trace.child(Parent::Root(SHEETS), sheet) else { return EditOrigin::Unknown };
     let last =
         |parent, key: &str| trace.segments(parent?, Some(key)).pop().map(|it| it.removed.unwrap_or(it.added));
-    let deleted = |axis, id| last(trace.child(sheet, attributes_key(axis)), &format!("{id}/{DELETED}"));
+    let deleted =
+        |axis: Axis, id| last(trace.child(sheet, axis.attributes_key()), &format!("{id}/{DELETED}"));
     let found = last(trace.child(sheet, key::CELLS), &format!("{stored_row}:{col}"));
     let deletions = || [deleted(Axis::Row, row), deleted(Axis::Col, col), last(Some(sheet), key::DELETED)];
     let is_news = |origin: &EditOrigin| matches!(origin, EditOrigin::By(_));
@@ -103,9 +103,7 @@ impl SheetDocument {
                     let Some(sheet) = read::child_map(txn, maps, id) else { continue };
                     let kept = [key::MOVING, key::NAME, key::ORDER];
                     revert(txn, &sheet, *parent, if is_theirs(id) { &kept } else { &kept[..1] });
-                    for part in
-                        [key::ROW_ATTRIBUTES, key::COL_ATTRIBUTES, key::CELLS, key::STYLES, key::MERGES]
-                    {
+                    for part in key::MAPS {
                         if let Some((map, parent)) =
                             read::child_map(txn, &sheet, part).zip(trace.child(*parent, part))
                         {
@@ -139,7 +137,7 @@ impl SheetDocument {
         Ok(edit)
     }
 
-    fn delete_unused(&mut self, edit: &mut SheetEdit, lines: &DimensionEdits<'_>) -> Result<(), EnginePanic> {
+    fn delete_unused(&mut self, edit: &mut SheetEdit, lines: &DimensionEdits<'_>) -> Result<(), EditError> {
         let Some(sheet) = self.workbook.sheet(lines.sheet).filter(|_| !lines.added.is_empty()) else {
             return Ok(());
         };
@@ -150,13 +148,9 @@ impl SheetDocument {
                 .key_for_id(id)
                 .is_some_and(|line| !used.contains(&line) && dimension.position(line).is_some())
         };
-        let keys: Vec<String> =
-            lines.added.iter().filter(is_unused).map(|id| format!("{id}/{DELETED}")).collect();
-        self.mutate(edit, |txn, sheets| {
-            if let Some(map) = read::sheet_child_map(txn, sheets, lines.sheet, attributes_key(lines.axis)) {
-                keys.into_iter().for_each(|key| _ = map.insert(txn, key, true));
-            }
-        })
+        let deletion = |id| (format!("{id}/{DELETED}"), Some(Any::Bool(true)));
+        let deletions = lines.added.iter().filter(is_unused).map(deletion).collect();
+        self.write_attributes(edit, lines.sheet, lines.axis, deletions)
     }
 }
 
@@ -166,7 +160,7 @@ fn dimension_edits<'a>(
     axis: Axis,
     them: EditOrigin,
 ) -> Result<DimensionEdits<'a>, EditError> {
-    let array = trace.child(parent, if axis == Axis::Row { key::ROWS } else { key::COLS });
+    let array = trace.child(parent, axis.order_key());
     let pieces = array.map(|array| trace.segments(array, None)).unwrap_or_default();
     let ids = |is_wanted: &dyn Fn(&TraceSegment) -> bool| -> Vec<String> {
         pieces
@@ -181,7 +175,7 @@ fn dimension_edits<'a>(
     added.retain(|id| !known.contains(id));
     let moved: BTreeSet<String> = ids(&|piece| piece.removed == Some(them)).into_iter().collect();
     let is_by_others = |origin: EditOrigin| origin != them && origin != EditOrigin::Earlier;
-    let log = trace.child(parent, attributes_key(axis));
+    let log = trace.child(parent, axis.attributes_key());
     let sorts = log.into_iter().flat_map(|log| {
         trace.keys(log).filter(|key| key.ends_with(SORT)).flat_map(move |key| trace.segments(log, Some(key)))
     });

@@ -1,13 +1,10 @@
 //! Conditional formats.
 
 use shared::limits::{RULE_BYTES_MAX, RULE_FORMULAS_MAX, SHEET_RULES_MAX};
-use yrs::Map;
 
-use super::dimensions::base36;
 use super::{CellRange, EditError};
-use crate::document::read;
 use crate::style::rules::{KEY, Operand, Rule, RuleEntry, StoredRule, with_offsets};
-use crate::{Position, SheetDocument, SheetEdit, formula, key};
+use crate::{SHEETS, SheetDocument, SheetEdit, formula, key};
 
 impl SheetDocument {
     /// Appends a conditional formatting rule.
@@ -35,28 +32,18 @@ impl SheetDocument {
         if rule.test.compares_cells() && !here.duplicate_check_ranges(Some(range), filled).contains(&range) {
             return Err(EditError::TooLarge);
         }
-        let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
-        let id = format!("{KEY}{}-{}", base36(client), base36(u64::from(clock)));
-        let mut edit = self.begin();
-        self.mutate(&mut edit, |txn, sheets| {
-            if let Some(styles) = read::sheet_child_map(txn, sheets, sheet, key::STYLES) {
-                styles.insert(txn, id, json);
-            }
-        })?;
-        Ok(edit)
+        self.edit_map(&[SHEETS, sheet, key::STYLES], [(format!("{KEY}{}", self.unique_id(0)), Some(json))])
     }
 
     /// Returns the rule with its formula in stored form.
     fn stored_rule(&self, sheet: &str, range: CellRange, rule: &Rule) -> Result<Rule, EditError> {
-        let Some(typed) = rule.formula() else {
-            return Ok(rule.clone());
-        };
+        let Some(typed) = rule.formula() else { return Ok(rule.clone()) };
         // The rule's formula is evaluated on another sheet, where an address given as a string would refer to
         // different cells.
         if typed.to_uppercase().contains("INDIRECT(") {
             return Err(EditError::Condition);
         }
-        let (here, first) = (self.sheet(sheet)?, Position { row: range.first_row, col: range.first_col });
+        let (here, first) = (self.sheet(sheet)?, range.top_left());
         let stored = formula::to_stored(typed, &self.workbook, sheet)?;
         let home = here.key_at(first.row, first.col).map(|key| (here, key));
         let kept = with_offsets(&self.workbook.with_table_tags(&stored, home).unwrap_or(stored), here, first);
@@ -83,12 +70,6 @@ impl SheetDocument {
     /// document is corrupt.
     pub fn remove_rule(&mut self, sheet: &str, id: &str) -> Result<SheetEdit, EditError> {
         self.sheet(sheet)?;
-        let mut edit = self.begin();
-        self.mutate(&mut edit, |txn, sheets| {
-            if let Some(styles) = read::sheet_child_map(txn, sheets, sheet, key::STYLES) {
-                styles.remove(txn, &format!("{KEY}{id}"));
-            }
-        })?;
-        Ok(edit)
+        self.edit_map(&[SHEETS, sheet, key::STYLES], [(format!("{KEY}{id}"), None::<String>)])
     }
 }

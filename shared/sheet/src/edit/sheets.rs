@@ -1,10 +1,9 @@
 //! Operations on sheets.
 
 use shared::limits::{SHEET_NAME_CHARS_MAX, SHEETS_MAX};
-use yrs::{Any, Map};
+use yrs::Map;
 
 use super::EditError;
-use super::dimensions::base36;
 use crate::document::genesis::create_sheet;
 use crate::document::read;
 use crate::{SHEETS, SheetChange, SheetDocument, SheetEdit, SheetId, key};
@@ -25,18 +24,14 @@ impl SheetDocument {
             None => self.unused_sheet_name(),
         };
         let order = self.workbook.sheets().last().map_or(0.0, |last| last.order + 1.0);
-        let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
-        let id: SheetId = format!("{}-{}", base36(client), base36(u64::from(clock))).into();
+        let id: SheetId = self.unique_id(0).into();
         let mut edit = self.begin();
         // If users concurrently deleted all sheets, one of them is still shown. Adding a sheet must not make
         // that one disappear.
         if let [only] = self.workbook.sheets() {
             let only = only.id().clone();
-            self.without_undo(|document| {
-                document.mutate(&mut edit, |txn, sheets| {
-                    read::child_map(txn, sheets, &only).and_then(|sheet| sheet.remove(txn, key::DELETED));
-                })
-            })?;
+            let undelete = [(key::DELETED, None::<bool>)];
+            self.without_undo(|document| document.write_map(&mut edit, &[SHEETS, &only], undelete))?;
         }
         self.mutate(&mut edit, |txn, sheets| create_sheet(txn, sheets, &id, &name, order))?;
         self.undo_stacks
@@ -54,7 +49,7 @@ impl SheetDocument {
     pub fn rename_sheet(&mut self, sheet: &str, name: &str) -> Result<SheetEdit, EditError> {
         self.sheet(sheet)?;
         let name = self.validate_sheet_name(name, Some(sheet))?;
-        self.set_sheet_property(sheet, key::NAME, Any::from(name))
+        self.edit_map(&[SHEETS, sheet], [(key::NAME, Some(name))])
     }
 
     /// Moves a sheet to a zero-based position.
@@ -79,7 +74,7 @@ impl SheetDocument {
             (Some(before), None) => before + 1.0,
             (None, None) => 0.0,
         };
-        self.set_sheet_property(sheet, key::ORDER, Any::from(order))
+        self.edit_map(&[SHEETS, sheet], [(key::ORDER, Some(order))])
     }
 
     /// Deletes a sheet. Formulas that refer to it show `#REF!`. Undo restores it.
@@ -93,7 +88,7 @@ impl SheetDocument {
         if self.workbook.sheets().len() == 1 {
             return Err(EditError::Last);
         }
-        self.set_sheet_property(sheet, key::DELETED, Any::Bool(true))
+        self.edit_map(&[SHEETS, sheet], [(key::DELETED, Some(true))])
     }
 
     /// Changes a sheet setting.
@@ -121,16 +116,6 @@ impl SheetDocument {
         self.mutate(&mut edit, |txn, sheets| {
             for id in ids {
                 read::child_map(txn, sheets, &id).map(|map| map.insert(txn, key.as_str(), json.as_str()));
-            }
-        })?;
-        Ok(edit)
-    }
-
-    fn set_sheet_property(&mut self, sheet: &str, name: &str, value: Any) -> Result<SheetEdit, EditError> {
-        let mut edit = self.begin();
-        self.mutate(&mut edit, |txn, sheets| {
-            if let Some(map) = read::child_map(txn, sheets, sheet) {
-                map.insert(txn, name, value);
             }
         })?;
         Ok(edit)

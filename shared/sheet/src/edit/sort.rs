@@ -20,14 +20,13 @@ use yrs::Any;
 
 use super::anchors::ReanchoredFormulas;
 use super::cells::shared_key;
-use super::dimensions::base36;
 use super::relative::{depends_on_adjacent_rows, is_relative_to_other_rows};
 use super::{Axis, CellRange, EditError, Position};
 use crate::conflict::WriteKind;
 use crate::formula::REF_ERROR;
 use crate::formula::convert::{current_address, replace_references, store_reference};
-use crate::formula::stored::{StoredToken, tokenize};
-use crate::grid::address::{AddressPart, Corner, Reference};
+use crate::formula::stored::references;
+use crate::grid::address::Reference;
 use crate::grid::anchor::{SLOT, row_offset};
 use crate::grid::sort_log::{HOLD, LogEntry, SORT};
 use crate::{Cell, CellKey, Dimension, DimensionKey, Sheet, SheetDocument, SheetEdit};
@@ -149,8 +148,7 @@ impl SheetDocument {
 
     /// Returns a unique key for the `index`th entry of the next transaction.
     pub(super) fn log_key(&self, index: u64, suffix: &str) -> String {
-        let client = self.document.client();
-        format!("{}-{}{suffix}", base36(client), base36(u64::from(self.document.clock(client)) + index))
+        self.unique_id(index) + suffix
     }
 
     /// Adjusts a reference in the formula at `(row, col)` after a sort moves it to row `to`.
@@ -232,12 +230,8 @@ impl SortedFormula {
     /// Computes the new addresses. Must be called before the rows move.
     fn plan(here: &Sheet, key: CellKey, map: impl Fn(&Reference) -> Option<Reference>) -> Option<Self> {
         let Cell::Formula(stored) = here.cell(key)? else { return None };
-        let targets = tokenize(stored).filter_map(|token| match token {
-            StoredToken::Reference(reference) if reference.sheet.is_none() => {
-                Some(current_address(here, &reference).as_ref().and_then(&map))
-            }
-            _ => None,
-        });
+        let own = references(stored).filter(|reference| reference.sheet.is_none());
+        let targets = own.map(|reference| current_address(here, &reference).as_ref().and_then(&map));
         Some(SortedFormula { key, targets: targets.collect() })
     }
 
@@ -296,12 +290,10 @@ fn invert_order(rows: &Range<usize>, order: &[usize]) -> Option<Vec<usize>> {
 
 /// Returns the ids of the columns that have content, formatting or notes to the left or right of a range.
 fn used_columns_outside(here: &Sheet, range: CellRange) -> BTreeSet<String> {
+    let (rows, cols) = (range.first_row..=range.last_row, range.first_col..=range.last_col);
     let is_beside = |key: &CellKey| {
-        here.cols.position(key.col).is_some_and(|col| !(range.first_col..=range.last_col).contains(&col))
-            && here
-                .rows
-                .position(key.row)
-                .is_some_and(|row| (range.first_row..=range.last_row).contains(&row))
+        here.cols.position(key.col).is_some_and(|col| !cols.contains(&col))
+            && here.rows.position(key.row).is_some_and(|row| rows.contains(&row))
     };
     let keys = here.cells.keys().chain(here.styles.keys()).chain(here.notes.keys().copied());
     let columns: BTreeSet<_> = keys.filter(is_beside).map(|key| key.col).collect();
@@ -318,17 +310,8 @@ fn shift_with_row(target: &Reference, from: usize, to: usize, rows: &Range<usize
             return Some(*target);
         }
     }
-    let part = |part: Option<AddressPart>| match part {
-        Some(part) if !part.absolute && rows.contains(&part.position) => {
-            let position = (part.position + to).checked_sub(from).filter(|at| *at < SHEET_ROWS_MAX)?;
-            Some(Some(AddressPart { position, ..part }))
-        }
-        part => Some(part),
-    };
-    let corner = |corner: Corner| Some(Corner { row: part(corner.row)?, ..corner });
-    let last = match target.last {
-        Some(last) => Some(corner(last)?),
-        None => None,
-    };
-    Some(Reference { first: corner(target.first)?, last })
+    target.try_map(|axis, part| {
+        let is_sorted = axis == Axis::Row && rows.contains(&part.position);
+        if is_sorted { part.shifted(axis, to as isize - from as isize) } else { Some(part) }
+    })
 }

@@ -3,13 +3,12 @@
 use std::sync::Arc;
 
 use shared::limits::{SHEET_CELLS_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX, STYLE_BYTES_MAX};
-use yrs::Map;
 
 use super::cells::shared_key;
 use super::{Axis, CellRange, EditError};
-use crate::document::read::{self, ALL};
+use crate::document::read::ALL;
 use crate::style::Style;
-use crate::{CellKey, DimensionKey, Sheet, SheetDocument, SheetEdit, key};
+use crate::{CellKey, DimensionKey, SHEETS, Sheet, SheetDocument, SheetEdit, key};
 
 /// Shared map keys and their new styles.
 type StyleUpdates = Vec<(Arc<str>, Style)>;
@@ -81,15 +80,8 @@ impl SheetDocument {
             put.retain(fits);
             put.truncate(SHEET_CELLS_MAX);
         }
-        if put.is_empty() {
-            return Ok(());
-        }
-        Ok(self.mutate(edit, |txn, sheets| {
-            let Some(styles) = read::sheet_child_map(txn, sheets, sheet, key::STYLES) else { return };
-            for (key, json) in put {
-                styles.insert(txn, key, json);
-            }
-        })?)
+        let entries = put.into_iter().map(|(key, json)| (key, Some(json)));
+        self.write_map(edit, &[SHEETS, sheet, key::STYLES], entries)
     }
 }
 
@@ -100,10 +92,14 @@ fn updated_style(old: Option<&Style>, restyle: impl Fn(&mut Style)) -> Option<St
     (old != Some(&style) && !(old.is_none() && style == Style::default())).then_some(style)
 }
 
+fn cell_update(here: &Sheet, key: CellKey, restyle: impl Fn(&mut Style)) -> Option<(Arc<str>, Style)> {
+    updated_style(here.style(key), restyle).map(|style| (shared_key(here, key), style))
+}
+
 fn cell_updates(here: &Sheet, range: CellRange, restyle: impl Fn(&mut Style)) -> StyleUpdates {
     let keys = range.positions().filter_map(|at| here.key_at(at.row, at.col));
     let keys = keys.filter(|key| !here.rows.is_filtered(key.row));
-    keys.filter_map(|key| Some((shared_key(here, key), updated_style(here.style(key), &restyle)?))).collect()
+    keys.filter_map(|key| cell_update(here, key, &restyle)).collect()
 }
 
 /// Returns style updates for entire columns, starting at the range's first row.
@@ -120,12 +116,8 @@ fn column_updates(here: &Sheet, range: CellRange, restyle: impl Fn(&mut Style)) 
         }
         // Row styles take precedence over column styles.
         let crossing = here.row_styles.keys().map(|row| CellKey { row: *row, col });
-        put.extend(explicit_cell_updates(
-            here,
-            range,
-            crossing.filter(|key| !here.styles.contains_key(key)),
-            &restyle,
-        ));
+        let unstyled = crossing.filter(|key| !here.styles.contains_key(key));
+        put.extend(explicit_cell_updates(here, range, unstyled, &restyle));
     }
     put.extend(explicit_cell_updates(here, range, here.styles.keys(), &restyle));
     put
@@ -142,12 +134,8 @@ fn row_updates(here: &Sheet, range: CellRange, restyle: impl Fn(&mut Style)) -> 
         if old.is_none() {
             // The cells in this row previously used their column styles, which the new row style overrides.
             let crossing = here.col_styles.keys().map(|col| CellKey { row, col: *col });
-            put.extend(explicit_cell_updates(
-                here,
-                range,
-                crossing.filter(|key| !here.styles.contains_key(key)),
-                &restyle,
-            ));
+            let unstyled = crossing.filter(|key| !here.styles.contains_key(key));
+            put.extend(explicit_cell_updates(here, range, unstyled, &restyle));
         }
     }
     put.extend(explicit_cell_updates(here, range, here.styles.keys(), &restyle));
@@ -171,9 +159,7 @@ fn sheet_updates(
     let rows = rows.filter_map(|(row, old)| line(Axis::Row, *row, old));
     let cols = here.col_styles.iter().filter_map(|(col, old)| line(Axis::Col, *col, old));
     let cells = sorted_keys(here.styles.keys().filter(|key| !stays(key.row)));
-    let cells = cells
-        .into_iter()
-        .filter_map(|key| Some((shared_key(here, key), updated_style(here.style(key), &restyle)?)));
+    let cells = cells.into_iter().filter_map(|key| cell_update(here, key, &restyle));
     all.into_iter().chain(rows).chain(cols).chain(cells).collect()
 }
 
@@ -202,10 +188,7 @@ fn explicit_cell_updates(
     restyle: impl Fn(&mut Style),
 ) -> StyleUpdates {
     let inside = sorted_keys(keys.filter(|key| here.position(*key).is_some_and(|at| range.contains(at))));
-    let put = inside
-        .into_iter()
-        .filter_map(|key| Some((shared_key(here, key), updated_style(here.style(key), &restyle)?)));
-    put.collect()
+    inside.into_iter().filter_map(|key| cell_update(here, key, &restyle)).collect()
 }
 
 /// Sorts keys, because map order is unspecified and identical edits should produce identical updates.

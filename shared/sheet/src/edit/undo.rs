@@ -13,7 +13,7 @@ use std::sync::Arc;
 use rustidocs_document::guard::EnginePanic;
 use rustidocs_document::roots::RESOLVED_CONFLICTS;
 use rustidocs_document::undo::{Direction, ListUndoEntry, Undo};
-use yrs::{ArrayRef, Map, Out, ReadTxn, TransactionMut};
+use yrs::{ArrayRef, Map, Out, TransactionMut};
 
 use super::cells::shared_key;
 use super::dimensions::{DELETED, order_array};
@@ -196,7 +196,7 @@ impl SheetDocument {
     fn swap_entries(&mut self, edit: &mut SheetEdit, step: &mut UndoEntry) -> Result<(), EnginePanic> {
         self.mutate(edit, |txn, _| {
             for (path, writes) in &mut step.writes {
-                let Some(map) = map_at(txn, path) else { continue };
+                let Some(map) = read::map_at(txn, path) else { continue };
                 for write in writes {
                     let replaced = match write.value.take() {
                         None => map.remove(txn, &write.key),
@@ -211,11 +211,6 @@ impl SheetDocument {
             }
         })
     }
-}
-
-fn map_at(txn: &impl ReadTxn, path: &[Arc<str>]) -> Option<yrs::MapRef> {
-    let (root, keys) = path.split_first()?;
-    keys.iter().try_fold(txn.get_map(root.clone())?, |map, key| read::child_map(txn, &map, key))
 }
 
 fn is_blank(sheet: &Sheet) -> bool {

@@ -150,6 +150,9 @@ fn parse_date(text: &str, context: &InputContext) -> Option<(i64, String)> {
     use DateToken::{Between, Number, Word};
     let pieces = tokenize(text);
     let locale = &context.locale;
+    let named = |day, month, year, order, sign| {
+        finish(&DateParts { day, month: month_by_name(month, locale)?, year }, order, sign, context)
+    };
     match pieces[..] {
         // Czech uses 14. 2. 2026, Croatian 14.2.2026. and Hungarian 2026. 02. 14.
         [Number(one), Between(sign), Number(two), Between(again), Number(three), ref end @ ..]
@@ -177,42 +180,29 @@ fn parse_date(text: &str, context: &InputContext) -> Option<(i64, String)> {
                 && is_loose_separator(again)
                 && (sign.trim() == again.trim() || sign == ". " || again == ". ") =>
         {
-            let written =
-                DateParts { day: Some(day), month: month_by_name(month, locale)?, year: Some(year) };
-            finish(
-                &written,
-                DateOrder::DayMonthYear,
-                // The month name may be abbreviated with a period, as in 14 févr. 2026.
-                if again.trim().is_empty() || again == ". " { sign } else { again },
-                context,
-            )
+            // The month name may be abbreviated with a period, as in 14 févr. 2026.
+            let sign = if again.trim().is_empty() || again == ". " { sign } else { again };
+            named(Some(day), month, Some(year), DateOrder::DayMonthYear, sign)
         }
         [Number(day), Between(sign @ (" " | ". " | "\u{a0}")), Word(month)] => {
-            let written = DateParts { day: Some(day), month: month_by_name(month, locale)?, year: None };
-            finish(&written, DateOrder::DayMonthYear, sign, context)
+            named(Some(day), month, None, DateOrder::DayMonthYear, sign)
         }
         // February 14, 2026
         [Word(month), Between(" " | ". "), Number(day), Between(", " | " "), Number(year)]
             if year.len() == 4 =>
         {
-            let written =
-                DateParts { day: Some(day), month: month_by_name(month, locale)?, year: Some(year) };
-            finish(&written, DateOrder::MonthDayYear, " ", context)
+            named(Some(day), month, Some(year), DateOrder::MonthDayYear, " ")
         }
         // Matches Feb 14 but not `Sep-2`, which is a gene name.
         [Word(month), Between(" " | ". "), Number(day)]
             if day.len() <= 2 && locale.order == DateOrder::MonthDayYear =>
         {
-            let written = DateParts { day: Some(day), month: month_by_name(month, locale)?, year: None };
-            finish(&written, DateOrder::MonthDayYear, " ", context)
+            named(Some(day), month, None, DateOrder::MonthDayYear, " ")
         }
         // Feb 2026
-        [Word(month), Between(" " | ". " | "-"), Number(year)] if year.len() == 4 => finish(
-            &DateParts { day: None, month: month_by_name(month, locale)?, year: Some(year) },
-            DateOrder::DayMonthYear,
-            " ",
-            context,
-        ),
+        [Word(month), Between(" " | ". " | "-"), Number(year)] if year.len() == 4 => {
+            named(None, month, Some(year), DateOrder::DayMonthYear, " ")
+        }
         _ => None,
     }
 }

@@ -78,10 +78,11 @@ pub fn write(
         let start = out.len();
         let mut fields = 0;
         while let Some((_, col)) = cells.next_if(|(at, _)| *at == row) {
-            push_separators(&mut out, &mut fields, col, separator);
+            out.extend((fields..col).map(|_| separator));
+            fields = col;
             push_field(&mut out, &value(row, col), separator);
         }
-        push_separators(&mut out, &mut fields, cols.saturating_sub(1), separator);
+        out.extend((fields + 1..cols).map(|_| separator));
         if out.len() == start {
             // An empty line would not be parsed as a record.
             out.push_str("\"\"");
@@ -89,13 +90,6 @@ pub fn write(
         out.push('\n');
     }
     Ok(out)
-}
-
-fn push_separators(out: &mut String, fields: &mut usize, until: usize, separator: char) {
-    while *fields < until {
-        out.push(separator);
-        *fields += 1;
-    }
 }
 
 /// Writes a field, quoting it if necessary.

@@ -184,30 +184,27 @@ impl ImportedWorkbook {
             |stored: &str, sheet: Option<&str>| formula::to_display_with(stored, workbook, sheet, push_name);
         let mut palette = StyleInterner::default();
         let sheets = workbook.sheets().iter().map(|sheet| {
+            let local = |stored: &str| shown(stored, Some(sheet.id()));
             let cell = |key: CellKey| {
-                let (row, col) = sheet.position(key)?;
+                let at = sheet.locate(key)?;
                 let formula = match sheet.cell(key) {
-                    Some(Cell::Formula(stored)) => Some(shown(stored, Some(sheet.id()))),
+                    Some(Cell::Formula(stored)) => Some(local(stored)),
                     _ => None,
                 };
-                Some(ImportedCell { at: Position { row, col }, value: value(sheet, key), formula })
+                Some(ImportedCell { at, value: value(sheet, key), formula })
             };
             let filled = sheet.cells().map(|(key, _)| key).chain(spilled(sheet));
             let mut cells: Vec<ImportedCell> = filled.filter_map(cell).collect();
             cells.sort_unstable_by_key(|cell| cell.at);
-            let styles = sheet.styles.iter().filter_map(|(key, style)| {
-                let (row, col) = sheet.position(key)?;
-                Some((Position { row, col }, palette.intern(style)))
-            });
-            let mut styles: Vec<(Position, usize)> = styles.collect();
+            let placed = sheet.styles.iter().filter_map(|(key, style)| Some((sheet.locate(key)?, style)));
+            let mut styles: Vec<_> = placed.map(|(at, style)| (at, palette.intern(style))).collect();
             // Formulas inherit number formats from their inputs. Other apps would show days since 1900
             // instead of a date. If a cell has two styles, the last wins.
             styles.extend(sheet.cells().filter_map(|(key, cell)| {
                 let is_bare = matches!(cell, Cell::Formula(_)) && sheet.number_format(key).is_none();
                 let number_format = Some(sheet.effective_format(key).filter(|_| is_bare)?.into_owned());
-                let (row, col) = sheet.position(key)?;
                 let style = Style { number_format, ..sheet.style(key).cloned().unwrap_or_default() };
-                Some((Position { row, col }, palette.intern(&style)))
+                Some((sheet.locate(key)?, palette.intern(&style)))
             }));
             ImportedSheet {
                 name: names.get(sheet.id()).map_or(sheet.name(), String::as_str).to_owned(),
@@ -218,21 +215,13 @@ impl ImportedWorkbook {
                 frozen: Position { row: sheet.rows().frozen_count(), col: sheet.cols().frozen_count() },
                 merges: sheet.merges().collect(),
                 notes: export_notes(sheet),
-                arrays: Vec::new(),
-                spilled: Vec::new(),
-                dynamic_arrays: Vec::new(),
-                rules: sheet
-                    .rules()
-                    .iter()
-                    .map(|rule| {
-                        (rule.range, export_rule(rule, sheet, |stored| shown(stored, Some(sheet.id()))))
-                    })
-                    .collect(),
-                lists: export_validations(workbook, sheet, |stored| shown(stored, Some(sheet.id()))),
+                rules: sheet.rules().iter().map(|it| (it.range, export_rule(it, sheet, local))).collect(),
+                lists: export_validations(workbook, sheet, local),
                 charts: export_charts(sheet, |stored| shown(stored, None)),
                 tables: sheet.tables.clone(),
                 filter: export_filter(sheet),
                 properties: sheet.properties.clone(),
+                ..ImportedSheet::default()
             }
         });
         let sheets = sheets.collect();
@@ -300,19 +289,8 @@ fn export_charts(sheet: &Sheet, shown: impl Fn(&str) -> String) -> Vec<ImportedC
         series.iter_mut().flat_map(|series| &mut series.cells).for_each(|cells| *cells = shown(cells));
         let data =
             chart.range(sheet).or((!kind.plots_data() || !series.is_empty()).then(CellRange::default))?;
-        Some(ImportedChart {
-            kind,
-            title,
-            data,
-            layout,
-            at: chart.anchor_position(sheet),
-            size,
-            offset,
-            stacking,
-            series,
-            picture,
-            style,
-        })
+        let at = chart.anchor_position(sheet);
+        Some(ImportedChart { kind, title, data, layout, at, size, offset, stacking, series, picture, style })
     };
     sheet.charts().filter_map(chart).collect()
 }

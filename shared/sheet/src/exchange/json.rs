@@ -25,8 +25,10 @@ struct JsonSheet<'a> {
     cells: BTreeMap<(usize, usize), JsonCell>,
 }
 
+#[derive(Serialize)]
 struct JsonCell {
     value: serde_json::Value,
+    #[serde(skip_serializing_if = "Option::is_none")]
     formula: Option<String>,
 }
 
@@ -79,16 +81,4 @@ fn serialize_by_address<S: serde::Serializer>(
     serializer: S,
 ) -> Result<S::Ok, S::Error> {
     serializer.collect_map(cells.iter().map(|((row, col), cell)| (cell_name(*row, *col), cell)))
-}
-
-impl Serialize for JsonCell {
-    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        use serde::ser::SerializeMap;
-        let mut map = serializer.serialize_map(None)?;
-        map.serialize_entry("value", &self.value)?;
-        if let Some(formula) = &self.formula {
-            map.serialize_entry("formula", formula)?;
-        }
-        map.end()
-    }
 }

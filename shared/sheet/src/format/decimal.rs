@@ -67,9 +67,7 @@ impl Decimal {
         let up = self.digits[kept] >= 5;
         self.digits.truncate(kept);
         if up {
-            while self.digits.last() == Some(&9) {
-                self.digits.pop();
-            }
+            while self.digits.pop_if(|digit| *digit == 9).is_some() {}
             match self.digits.last_mut() {
                 Some(last) => *last += 1,
                 None => {
@@ -120,9 +118,7 @@ impl Decimal {
     }
 
     fn trimmed(mut self) -> Decimal {
-        while self.digits.last() == Some(&0) {
-            self.digits.pop();
-        }
+        while self.digits.pop_if(|digit| *digit == 0).is_some() {}
         let leading = self.digits.iter().take_while(|digit| **digit == 0).count();
         self.digits.drain(..leading);
         self.point = if self.digits.is_empty() { 0 } else { self.point - leading as i32 };

@@ -14,19 +14,15 @@ pub(super) fn format_fraction(parts: &[FormatToken], slash: usize, size: f64) ->
     let denominator_parts =
         after.iter().take_while(|part| fixed_digit(part).is_some() || is_digit(part)).count();
     let fixed: String = after[..denominator_parts].iter().filter_map(fixed_digit).collect();
-    let (whole, rest) = if has_whole { (size.trunc(), size.fract()) } else { (0.0, size) };
+    let (mut whole, rest) = if has_whole { (size.trunc(), size.fract()) } else { (0.0, size) };
     let (mut over, under) = match fixed.parse::<u32>() {
         Ok(under) if under > 0 => ((rest * f64::from(under)).round(), f64::from(under)),
         _ => nearest_fraction(rest, 10_u32.pow(denominator_parts.clamp(1, DIGITS_MAX) as u32) - 1),
     };
-    let mut whole = whole;
     if has_whole && over == under {
         (whole, over) = (whole + 1.0, 0.0);
     }
-    let mut out = String::new();
-    for text in before.iter().take_while(|part| !is_digit(part)).filter_map(text) {
-        out.push_str(text);
-    }
+    let mut out: String = before.iter().take_while(|part| !is_digit(part)).filter_map(text).collect();
     if whole > 0.0
         || has_whole && (over == 0.0 || before[..slash - numerator].contains(&FormatToken::Digit('0')))
     {
@@ -41,9 +37,7 @@ pub(super) fn format_fraction(parts: &[FormatToken], slash: usize, size: f64) ->
     } else if left > 0 {
         out.push_str(&" ".repeat(fraction.len()));
     }
-    for text in after[denominator_parts..].iter().filter_map(text) {
-        out.push_str(text);
-    }
+    out.extend(after[denominator_parts..].iter().filter_map(text));
     (out, whole == 0.0 && over == 0.0)
 }
 

@@ -55,7 +55,7 @@ pub enum NumberKind {
 /// Formats a number for display in a cell. Falls back to the shortest representation if the format is missing
 /// or has no placeholder for the number.
 pub fn format_value(number: f64, format: Option<&str>, locale: &Locale) -> String {
-    let format = format.filter(|code| code.len() <= CODE_BYTES_MAX).map(NumberFormat::parse);
+    let format = format.and_then(NumberFormat::try_parse);
     format.map_or_else(|| format_general(number, locale), |format| format.format(number, locale))
 }
 
@@ -180,6 +180,11 @@ impl NumberFormat {
         } else {
             NumberKind::General
         }
+    }
+
+    /// Returns true if a format code displays a date, a time or a duration.
+    pub fn is_date_time(code: &str) -> bool {
+        NumberFormat::parse(code).number_kind() == NumberKind::DateTime
     }
 
     /// Returns true if this format shows at least as much detail as the other format, such as all decimal

@@ -72,14 +72,8 @@ pub(super) fn format_digits(parts: &[FormatToken], size: f64, locale: &Locale) -
                 let from_right = places.whole - 1 - whole_at;
                 if whole_at == 0 && whole.len() > places.whole {
                     for at in (places.whole..whole.len()).rev() {
-                        push_integer_digit(
-                            &mut out,
-                            Some(whole[whole.len() - 1 - at]),
-                            '0',
-                            at,
-                            &places,
-                            locale,
-                        );
+                        let value = Some(whole[whole.len() - 1 - at]);
+                        push_integer_digit(&mut out, value, '0', at, &places, locale);
                     }
                 }
                 let value = whole.len().checked_sub(from_right + 1).map(|at| whole[at]);

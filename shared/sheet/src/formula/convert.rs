@@ -1,6 +1,6 @@
 //! Converts formulas between display form and stored form.
 
-use shared::limits::{FORMULA_STORED_BYTES_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};
+use shared::limits::FORMULA_STORED_BYTES_MAX;
 
 use super::check::check;
 use super::scan::{self, FormulaToken};
@@ -24,7 +24,7 @@ pub fn to_stored(typed: &str, workbook: &Workbook, sheet: &str) -> Result<String
         match piece {
             FormulaToken::Text(text) => out.push_str(text),
             FormulaToken::Reference { sheet: name, target, typed } => {
-                match resolve_sheet(workbook, name.as_deref(), sheet) {
+                match workbook.resolve_sheet(name.as_deref(), sheet) {
                     Some(into) => {
                         let other = (**into.id() != *sheet).then_some(&**into.id());
                         store_reference(&mut out, other, into, &target, None).ok_or(FormulaError::Beyond)?;
@@ -70,10 +70,7 @@ pub fn to_display_with(
             stored::StoredToken::Reference(reference) if out.ends_with('[') || out.ends_with("[@") => {
                 let heading = reference.sheet.and_then(|id| workbook.sheet(id)).and_then(|into| {
                     let cell = CellRange::from(&current_address(into, &reference)?);
-                    structured::header_column_name(
-                        into,
-                        Position { row: cell.first_row, col: cell.first_col },
-                    )
+                    structured::header_column_name(into, cell.top_left())
                 });
                 has_heading = heading.is_some();
                 out.push_str(&heading.unwrap_or_default());
@@ -124,18 +121,11 @@ pub fn shift(typed: &str, rows: isize, cols: isize) -> Result<String, FormulaErr
 ///
 /// Same as [`shift`].
 pub fn rebase_to_cell(typed: &str, cell: Position) -> Result<String, FormulaError> {
-    let part = |part: Option<AddressPart>, by: usize, max: usize| {
-        part.map(|part| {
-            if part.absolute { part } else { AddressPart { position: (part.position + by) % max, ..part } }
-        })
+    let rebase = |axis: Axis, part: AddressPart| {
+        let position = (part.position + if axis == Axis::Row { cell.row } else { cell.col }) % axis.count();
+        Some(if part.absolute { part } else { AddressPart { position, ..part } })
     };
-    let corner = |Corner { row, col }| Corner {
-        row: part(row, cell.row, SHEET_ROWS_MAX),
-        col: part(col, cell.col, SHEET_COLS_MAX),
-    };
-    map_references(typed, |_, target| {
-        Some(Reference { first: corner(target.first), last: target.last.map(corner) })
-    })
+    map_references(typed, |_, target| target.try_map(rebase))
 }
 
 /// Adds `$` before every row and column in a display-form formula.
@@ -145,11 +135,7 @@ pub fn rebase_to_cell(typed: &str, cell: Position) -> Result<String, FormulaErro
 /// Fails with [`FormulaError`] if the formula is too long or nested too deeply, or has a stray closing
 /// bracket, an unclosed quote or a reserved character.
 pub fn to_absolute(typed: &str) -> Result<String, FormulaError> {
-    let part = |part: Option<AddressPart>| part.map(|part| AddressPart { absolute: true, ..part });
-    let corner = |corner: Corner| Corner { row: part(corner.row), col: part(corner.col) };
-    map_references(typed, |_, target| {
-        Some(Reference { first: corner(target.first), last: target.last.map(corner) })
-    })
+    map_references(typed, |_, target| target.try_map(|_, part| Some(AddressPart { absolute: true, ..part })))
 }
 
 /// Applies `map` to each reference in a display-form formula. The callback also receives the sheet name, if
@@ -175,10 +161,6 @@ pub(crate) fn map_references(
         }
     }
     Ok(out)
-}
-
-fn resolve_sheet<'w>(workbook: &'w Workbook, name: Option<&str>, here: &str) -> Option<&'w Sheet> {
-    name.map_or_else(|| workbook.sheet(here), |name| workbook.sheet_by_name(name))
 }
 
 /// Replaces references in a stored formula with the strings returned by `replace`. Returns `None` if nothing
@@ -267,24 +249,7 @@ fn span(
 }
 
 pub(crate) fn shifted(target: &Reference, rows: isize, cols: isize) -> Option<Reference> {
-    let part = |part: Option<AddressPart>, by: isize, max: usize| match part {
-        Some(part) if !part.absolute => {
-            let position = part.position.checked_add_signed(by).filter(|position| *position < max)?;
-            Some(Some(AddressPart { position, ..part }))
-        }
-        part => Some(part),
-    };
-    let corner = |corner: Corner| {
-        Some(Corner {
-            row: part(corner.row, rows, SHEET_ROWS_MAX)?,
-            col: part(corner.col, cols, SHEET_COLS_MAX)?,
-        })
-    };
-    let last = match target.last {
-        Some(last) => Some(corner(last)?),
-        None => None,
-    };
-    Some(Reference { first: corner(target.first)?, last })
+    target.try_map(|axis, part| part.shifted(axis, if axis == Axis::Row { rows } else { cols }))
 }
 
 /// Writes a sheet name as an address prefix: quoted if necessary, and followed by `!`.

@@ -33,11 +33,7 @@ pub fn reference_highlights(typed: &str, workbook: &Workbook, home: &str) -> Vec
     let (mut marks, mut colors): (Vec<ReferenceHighlight>, usize) = (Vec::new(), 0);
     for (text, piece) in tokens_with_spans(typed) {
         let FormulaToken::Reference { sheet, target, .. } = piece else { continue };
-        let sheet = match sheet {
-            Some(name) => workbook.sheet_by_name(&name),
-            None => workbook.sheet(home),
-        };
-        let Some(sheet) = sheet.map(Sheet::id) else { continue };
+        let Some(sheet) = workbook.resolve_sheet(sheet.as_deref(), home).map(Sheet::id) else { continue };
         let range = CellRange::from(&target);
         let same = marks.iter().find(|mark| mark.range == range && mark.sheet == *sheet);
         let color = same.map_or(colors % COLORS, |mark| mark.color);

@@ -71,6 +71,11 @@ pub fn tokenize(formula: &str) -> impl Iterator<Item = StoredToken<'_>> {
     })
 }
 
+/// Returns the valid references in a stored formula.
+pub(crate) fn references(formula: &str) -> impl Iterator<Item = StoredReference<'_>> {
+    tokenize(formula).filter_map(|token| if let StoredToken::Reference(it) = token { Some(it) } else { None })
+}
+
 /// Adds the given sheet to every reference in a stored formula that does not already specify a sheet.
 pub fn qualify_with_sheet(formula: &str, sheet: &str) -> String {
     let mut out = String::with_capacity(formula.len() + sheet.len());
@@ -189,14 +194,10 @@ impl<'a> StoredPart<'a> {
     }
 
     fn write(part: Option<StoredPart<'_>>, out: &mut String) {
-        match part {
-            None => out.push('*'),
-            Some(part) => {
-                if part.absolute {
-                    out.push('$');
-                }
-                out.push_str(part.id);
-            }
+        let Some(part) = part else { return out.push('*') };
+        if part.absolute {
+            out.push('$');
         }
+        out.push_str(part.id);
     }
 }

@@ -4,6 +4,8 @@ use std::fmt::Write;
 
 use shared::limits::{SHEET_COLS_MAX, SHEET_ROWS_MAX};
 
+use super::dimension::Axis;
+
 /// Converts a column index to letters. For example, 0 becomes `A` and 26 becomes `AA`.
 pub fn column_name(position: usize) -> String {
     let mut name = String::new();
@@ -89,6 +91,29 @@ impl Reference {
             out.push(':');
             last.write(out);
         }
+    }
+
+    /// Maps each row and column of the reference. Returns `None` if `map` does.
+    pub(crate) fn try_map(mut self, map: impl Fn(Axis, AddressPart) -> Option<AddressPart>) -> Option<Self> {
+        for corner in std::iter::once(&mut self.first).chain(&mut self.last) {
+            for (axis, part) in [(Axis::Row, &mut corner.row), (Axis::Col, &mut corner.col)] {
+                if let Some(part) = part {
+                    *part = map(axis, *part)?;
+                }
+            }
+        }
+        Some(self)
+    }
+}
+
+impl AddressPart {
+    /// Moves a relative part by `by` rows or columns. Returns `None` if it would leave the sheet.
+    pub(crate) fn shifted(self, axis: Axis, by: isize) -> Option<AddressPart> {
+        if self.absolute {
+            return Some(self);
+        }
+        let position = self.position.checked_add_signed(by).filter(|at| *at < axis.count())?;
+        Some(AddressPart { position, ..self })
     }
 }
 

@@ -172,10 +172,6 @@ impl Dimension {
     pub(crate) fn set_growth_mark(&mut self, anchor: &str, is_bottom: Option<bool>) {
         let Some(tag) = tags(anchor).next() else { return };
         let slot = self.intern(&without_tags(anchor));
-        let marks = self.growth_marks.entry(tag.to_owned()).or_default();
-        match is_bottom {
-            Some(is_bottom) => marks.insert(slot, is_bottom),
-            None => marks.remove(&slot),
-        };
+        crate::set_entry(self.growth_marks.entry(tag.to_owned()).or_default(), slot, is_bottom);
     }
 }

@@ -22,13 +22,8 @@ impl Sheet {
         if *cursor.sheet_id != **self.id() {
             return None;
         }
-        let position = |place: &CursorCell| {
-            let key = CellKey {
-                row: self.rows().key_for_id(&place.row)?,
-                col: self.cols().key_for_id(&place.col)?,
-            };
-            let (row, col) = self.position(key)?;
-            Some(Position { row, col })
+        let position = |CursorCell { row, col }: &CursorCell| {
+            self.locate(CellKey { row: self.rows.key_for_id(row)?, col: self.cols.key_for_id(col)? })
         };
         Some(Selection { active: position(&cursor.anchor)?, extent: position(&cursor.focus)? })
     }

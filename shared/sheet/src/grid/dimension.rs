@@ -26,6 +26,7 @@ use super::order::Order;
 use super::outline::Outline;
 use super::permutation::Arrangement;
 use super::sort_log::SortLog;
+use crate::key;
 
 /// Rows or columns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema)]
@@ -118,6 +119,16 @@ impl Axis {
             Axis::Row => 'r',
             Axis::Col => 'c',
         }
+    }
+
+    /// The key of the array of ids in a sheet's shared map.
+    pub(crate) fn order_key(self) -> &'static str {
+        if self == Axis::Row { key::ROWS } else { key::COLS }
+    }
+
+    /// The key of the map of attributes in a sheet's shared map.
+    pub(crate) fn attributes_key(self) -> &'static str {
+        if self == Axis::Row { key::ROW_ATTRIBUTES } else { key::COL_ATTRIBUTES }
     }
 }
 
@@ -356,10 +367,7 @@ impl Dimension {
     }
 
     pub(crate) fn set_filter(&mut self, line: DimensionKey, description: Option<String>) {
-        match description {
-            Some(description) => self.filters.insert(line, description),
-            None => self.filters.remove(&line),
-        };
+        crate::set_entry(&mut self.filters, line, description);
     }
 
     /// Returns the filter definitions with their keys.

@@ -25,8 +25,7 @@ impl Merges {
     /// that sorts first wins on every replica.
     pub fn new(ranges: impl Iterator<Item = CellRange>) -> Merges {
         let mut sorted: Vec<CellRange> = ranges.filter(|range| range.cell_count() > 1).collect();
-        sorted
-            .sort_unstable_by_key(|range| (range.first_row, range.first_col, range.last_row, range.last_col));
+        sorted.sort_unstable();
         let mut merges = Merges::default();
         // Ranges that reach the current row, keyed by first column. Their columns are disjoint.
         let mut open: BTreeMap<usize, CellRange> = BTreeMap::new();
@@ -92,11 +91,7 @@ impl Merges {
     pub fn overlapping(&self, range: CellRange) -> impl Iterator<Item = CellRange> + '_ {
         let end = self.ranges.partition_point(|merged| merged.first_row <= range.last_row);
         let reaching = (0..end).rev().take_while(move |at| self.reach[*at] >= range.first_row);
-        reaching.map(|at| self.ranges[at]).filter(move |merged| {
-            merged.last_row >= range.first_row
-                && merged.first_col <= range.last_col
-                && merged.last_col >= range.first_col
-        })
+        reaching.map(|at| self.ranges[at]).filter(move |merged| merged.overlaps(&range))
     }
 
     /// Returns the merge that contains a cell.
@@ -106,19 +101,14 @@ impl Merges {
 
     /// Returns the cell displayed at a position. For a merged range, this is the top-left cell.
     pub fn anchor_cell(&self, at: Position) -> Position {
-        self.at(at).map_or(at, |merged| Position { row: merged.first_row, col: merged.first_col })
+        self.at(at).map_or(at, |merged| merged.top_left())
     }
 
     /// Expands a range until it fully contains every merge it overlaps.
     pub fn expand_range(&self, mut range: CellRange) -> CellRange {
         for _ in 0..ROUNDS_MAX {
             let before = range;
-            for merged in self.overlapping(before) {
-                range.first_row = range.first_row.min(merged.first_row);
-                range.first_col = range.first_col.min(merged.first_col);
-                range.last_row = range.last_row.max(merged.last_row);
-                range.last_col = range.last_col.max(merged.last_col);
-            }
+            range = self.overlapping(before).fold(before, |all, merged| all.bounding_union(&merged));
             if range == before {
                 break;
             }

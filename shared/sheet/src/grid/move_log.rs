@@ -47,16 +47,9 @@ impl<Slot: Ord> Move<Slot> {
     pub(crate) fn map<To: Ord>(self, mut convert: impl FnMut(Slot) -> To) -> Move<To> {
         let Move { time, author, slots, ends, from, to, strands, is_undone } = self;
         let [from, to] = [from, to].map(|(before, after)| (before.map(&mut convert), convert(after)));
-        Move {
-            time,
-            author,
-            ends: ends.map(&mut convert),
-            slots: slots.into_iter().map(convert).collect(),
-            from,
-            to,
-            strands,
-            is_undone,
-        }
+        let ends = ends.map(&mut convert);
+        let slots = slots.into_iter().map(convert).collect();
+        Move { time, author, slots, ends, from, to, strands, is_undone }
     }
 }
 

@@ -52,10 +52,7 @@ impl OutlineGroup {
 impl Outline {
     /// Stores a group that was read from the document. Passing `None` removes the group.
     pub(crate) fn set(&mut self, ends: (DimensionKey, DimensionKey), collapsed: Option<bool>) {
-        match collapsed {
-            Some(collapsed) => self.stored.insert(ends, collapsed),
-            None => self.stored.remove(&ends),
-        };
+        crate::set_entry(&mut self.stored, ends, collapsed);
     }
 
     /// Recomputes group positions after rows, columns or groups change.

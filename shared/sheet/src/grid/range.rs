@@ -13,7 +13,7 @@ pub struct Position {
 }
 
 /// An inclusive rectangle of cells.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct CellRange {
     /// First row, zero-based.
     pub first_row: usize,
@@ -67,6 +67,18 @@ impl CellRange {
     /// Returns a single-cell range.
     pub fn cell(at: Position) -> CellRange {
         CellRange::between(at, at)
+    }
+
+    /// Returns the first cell.
+    pub fn top_left(&self) -> Position {
+        Position { row: self.first_row, col: self.first_col }
+    }
+
+    /// Removes the rows and columns from `end` onward, except for the first row and the first column.
+    pub fn clipped_to(self, end: Position) -> CellRange {
+        let last_row = self.last_row.min(end.row.saturating_sub(1)).max(self.first_row);
+        let last_col = self.last_col.min(end.col.saturating_sub(1)).max(self.first_col);
+        CellRange { last_row, last_col, ..self }
     }
 
     /// Returns the address of the range, such as `A1:C5`, or `B7` for a single cell.

@@ -30,10 +30,7 @@ pub enum Direction {
 /// Selects the whole range and makes its first cell active.
 impl From<CellRange> for Selection {
     fn from(range: CellRange) -> Selection {
-        Selection {
-            active: Position { row: range.first_row, col: range.first_col },
-            extent: Position { row: range.last_row, col: range.last_col },
-        }
+        Selection { active: range.top_left(), extent: Position { row: range.last_row, col: range.last_col } }
     }
 }
 

@@ -76,10 +76,7 @@ impl SortLog {
     /// Adds or removes an entry. The change takes effect on the next call to [`Self::replay`].
     pub(crate) fn set(&mut self, key: &str, entry: Option<LogEntry>) {
         self.is_stale = true;
-        match entry {
-            Some(entry) => self.entries.insert(key.to_owned(), Arc::new(entry)),
-            None => self.entries.remove(key),
-        };
+        crate::set_entry(&mut self.entries, key.to_owned(), entry.map(Arc::new));
     }
 
     /// Updates the arrangement. If sorts were only appended, the earlier ones are not replayed again.

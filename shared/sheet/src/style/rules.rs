@@ -408,9 +408,9 @@ impl StoredRule {
     /// skipped.
     pub fn formula(&self, sheet: &Sheet) -> Option<RuleFormula> {
         let (kept, range) = (self.rule.formula()?, self.range);
-        let stored = without_offsets(kept, sheet, Position { row: range.first_row, col: range.first_col });
+        let first = range.top_left();
+        let stored = without_offsets(kept, sheet, first);
         if self.rule.test != Test::Formula {
-            let first = Position { row: range.first_row, col: range.first_col };
             return Some(RuleFormula { stored, cells: CellRange::cell(first), is_number: true });
         }
         // Rounding up in steps avoids an engine restart on most edits.
@@ -436,11 +436,6 @@ impl StoredRule {
             None
         });
         is_same
-    }
-
-    /// Returns true if the rule applies to this cell.
-    pub fn applies_to(&self, at: Position) -> bool {
-        self.range.contains((at.row, at.col))
     }
 }
 

@@ -2,12 +2,13 @@
 
 use plotters::chart::ChartBuilder;
 use plotters::prelude::{Color, PathElement};
+use plotters::style::text_anchor::HPos;
 use rustidocs_sheet::{ChartKind, Stacking};
 
 use super::plot::{Plot, PlotError};
 use super::scale::Scale;
 use super::series::{self, PlotSize};
-use super::svg::{Canvas, ChartRect, DrawResult, LETTERS, LabelSide, UNITS, style, to_svg_units, write};
+use super::svg::{Canvas, ChartRect, DrawResult, LETTERS, UNITS, style, to_svg_point, to_svg_units, write};
 use super::theme::Theme;
 
 /// Tick length in pixels. Labels are offset by twice this length.
@@ -35,13 +36,8 @@ pub(super) fn draw(plot: &Plot, sketch: &Canvas<'_>, theme: &Theme, frame: Chart
     let scale = |steps: f64, second: bool, code: Option<&str>| {
         let own =
             spans.iter().zip(&plot.series).filter(|(_, series)| !has_second || series.is_secondary == second);
-        Scale::numeric(
-            own.flat_map(|(spans, _)| spans.iter().flatten().map(|(_, end)| *end)),
-            zero_share,
-            steps,
-            code,
-            &plot.locale,
-        )
+        let ends = own.flat_map(|(spans, _)| spans.iter().flatten().map(|(_, end)| *end));
+        Scale::numeric(ends, zero_share, steps, code, &plot.locale)
     };
     let format = if plot.stacking == Stacking::Percent { Some("0%") } else { plot.format.as_deref() };
     let numbers = |steps: f64| scale(steps, false, format);
@@ -76,13 +72,12 @@ pub(super) fn draw(plot: &Plot, sketch: &Canvas<'_>, theme: &Theme, frame: Chart
     }
     let room = PlotSize { width, height };
     if has_bars && series::bar_width(plot, room) < 1.0 {
-        return Err(PlotError::TooNarrow.into());
+        return Err(PlotError::TooNarrow);
     }
 
-    let place = sketch.clone().shrink(
-        (to_svg_units(frame.x), to_svg_units(frame.y)),
-        (to_svg_units(frame.width - after - right), to_svg_units(frame.height)),
-    );
+    let place = sketch
+        .clone()
+        .shrink(to_svg_point(frame.x, frame.y), to_svg_point(frame.width - after - right, frame.height));
     let mut chart = ChartBuilder::on(&place)
         .x_label_area_size(to_svg_units(below))
         .y_label_area_size(to_svg_units(beside))
@@ -110,13 +105,8 @@ pub(super) fn draw(plot: &Plot, sketch: &Canvas<'_>, theme: &Theme, frame: Chart
             |value: f64| up.low + (value - second.low) / (second.high - second.low) * (up.high - up.low);
         for (value, text) in &second.marks {
             let (x, y) = chart.backend_coord(&(across.high, placed(*value)));
-            write(
-                sketch,
-                text,
-                theme.quiet,
-                LabelSide::After,
-                (f64::from(x) / UNITS + 2.0 * MARK, f64::from(y) / UNITS),
-            )?;
+            let at = (f64::from(x) / UNITS + 2.0 * MARK, f64::from(y) / UNITS);
+            write(sketch, text, theme.quiet, HPos::Left, at)?;
         }
         let own = spans.iter_mut().zip(&plot.series).filter(|(_, series)| series.is_secondary);
         own.flat_map(|(spans, _)| spans.iter_mut().flatten())

@@ -1,8 +1,9 @@
 //! Draws the chart legend, which maps names to colors.
 
 use plotters::prelude::{Color, RGBColor, Rectangle};
+use plotters::style::text_anchor::HPos;
 
-use super::svg::{Canvas, ChartRect, DrawResult, LETTERS, LabelSide, to_svg_units, write};
+use super::svg::{Canvas, ChartRect, DrawResult, LETTERS, to_svg_point, write};
 use super::text_layout;
 use super::theme::Theme;
 
@@ -37,18 +38,16 @@ pub(super) fn draw(
             if y + 2.0 * LINE > frame.height {
                 let rest = format!("+{}", names.len() - place);
                 let end = (frame.x + frame.width, frame.y + y + LINE / 2.0);
-                write(sketch, &rest, theme.quiet, LabelSide::Before, end)?;
+                write(sketch, &rest, theme.quiet, HPos::Right, end)?;
                 break;
             }
             (x, y) = (0.0, y + LINE);
         }
         let (left, middle) = (frame.x + x, frame.y + y + LINE / 2.0);
-        let corners = [
-            (to_svg_units(left), to_svg_units(middle - SQUARE / 2.0)),
-            (to_svg_units(left + SQUARE), to_svg_units(middle + SQUARE / 2.0)),
-        ];
+        let corners =
+            [to_svg_point(left, middle - SQUARE / 2.0), to_svg_point(left + SQUARE, middle + SQUARE / 2.0)];
         sketch.draw(&Rectangle::new(corners, color.filled()))?;
-        write(sketch, &name, theme.ink, LabelSide::After, (left + SQUARE + GAP, middle))?;
+        write(sketch, &name, theme.ink, HPos::Left, (left + SQUARE + GAP, middle))?;
         x += width + BETWEEN;
     }
     Ok(y + LINE)

@@ -6,25 +6,25 @@ use shared::limits::CHART_SERIES_MAX;
 
 use super::legend;
 use super::plot::{Plot, PlotError};
-use super::svg::{Canvas, ChartRect, DrawResult, UNITS, to_svg_units};
+use super::svg::{Canvas, ChartRect, DrawResult, UNITS, to_svg_point};
 use super::theme::Theme;
 
 /// Draws the first series as a pie chart, with the legend next to or below the chart.
 pub(super) fn draw(plot: &Plot, sketch: &Canvas<'_>, theme: &Theme, frame: ChartRect) -> DrawResult {
     let values = plot.series.first().map(|series| &series.values[..]).unwrap_or_default();
     if values.iter().flatten().any(|value| *value < 0.0) {
-        return Err(PlotError::Negative.into());
+        return Err(PlotError::Negative);
     }
     let largest = values.iter().flatten().copied().fold(0.0, f64::max);
     if largest <= 0.0 {
-        return Err(PlotError::NoNumbers.into());
+        return Err(PlotError::NoNumbers);
     }
     // Normalize by the largest value so that the sum is finite.
     let slices =
         values.iter().zip(&plot.points).filter_map(|(value, name)| Some(((*value)? / largest, name)));
     let slices: Vec<(f64, &String)> = slices.filter(|(share, _)| *share > 0.0).collect();
     if slices.len() > CHART_SERIES_MAX {
-        return Err(PlotError::TooManySeries.into());
+        return Err(PlotError::TooManySeries);
     }
     let sum: f64 = slices.iter().map(|(share, _)| share).sum();
     let (shares, colors): (Vec<f64>, Vec<RGBColor>) =
@@ -34,8 +34,7 @@ pub(super) fn draw(plot: &Plot, sketch: &Canvas<'_>, theme: &Theme, frame: Chart
     let side =
         if is_upright { frame.width.min(frame.height * 0.65) } else { frame.height.min(frame.width * 0.55) };
     let (width, height) = if is_upright { (frame.width, side) } else { (side, frame.height) };
-    let (radius, center) =
-        (side / 2.0 - 2.0, (to_svg_units(frame.x + width / 2.0), to_svg_units(frame.y + height / 2.0)));
+    let (radius, center) = (side / 2.0 - 2.0, to_svg_point(frame.x + width / 2.0, frame.y + height / 2.0));
     let (radius, none) = (radius * UNITS, vec![""; shares.len()]);
     let mut circle = Pie::new(&center, &radius, &shares, &colors, &none);
     circle.start_angle(-90.0);

@@ -4,7 +4,7 @@ use rustidocs_sheet::chart::{self, SheetImage};
 use rustidocs_sheet::format::{NumberFormat, NumberKind};
 use rustidocs_sheet::grid::address::column_name;
 use rustidocs_sheet::{
-    CellKey, CellRange, Chart, ChartKind, Locale, Position, Sheet, Stacking, Style, Workbook, formula, style,
+    CellKey, CellRange, Chart, ChartKind, Locale, Sheet, Stacking, Style, Workbook, formula, style,
 };
 use shared::limits::{CHART_CELLS_MAX, CHART_SERIES_MAX};
 
@@ -169,31 +169,21 @@ impl Values {
             .chain(sources[0].1.look.labels.iter().map(|label| sanitize_label(label)))
             .collect();
         let is_scatter = kind == ChartKind::Scatter;
-        plot.series = sources
-            .iter()
-            .map(|(color, source)| Series {
-                name: source
-                    .name
-                    .clone()
-                    .filter(|name| !name.is_empty())
-                    .unwrap_or_else(|| source.place.clone()),
+        let is_shared = |own: &Cells<'_>| {
+            labels.as_ref().is_some_and(|all| all.keys == own.keys && all.sheet.id() == own.sheet.id())
+        };
+        for (color, source) in &sources {
+            let own_points = source.points.as_ref().filter(|own| is_scatter && !is_shared(own));
+            plot.series.push(Series {
+                name: source.name.as_ref().filter(|name| !name.is_empty()).unwrap_or(&source.place).clone(),
                 color: *color,
                 values: self.numbers(&source.values),
-                across: source
-                    .points
-                    .as_ref()
-                    .filter(|own| {
-                        is_scatter
-                            && labels
-                                .as_ref()
-                                .is_none_or(|all| all.keys != own.keys || all.sheet.id() != own.sheet.id())
-                    })
-                    .map(|own| self.numbers(own)),
+                across: own_points.map(|own| self.numbers(own)),
                 own_color: source.look.color.as_deref().and_then(style::rgb),
                 is_line: source.look.is_line,
                 is_secondary: source.look.is_secondary,
-            })
-            .collect();
+            });
+        }
         let ends = plot.series.iter().filter_map(|series| series.values.iter().rposition(Option::is_some));
         let count =
             ends.chain(names.iter().rposition(|name| !name.is_empty())).max().map_or(0, |last| last + 1);
@@ -254,75 +244,56 @@ impl Values {
         let mut room = CHART_CELLS_MAX;
         let mut fit = |(sheet, mut range): (&'w Sheet, CellRange)| {
             if range.cell_count() > room {
-                let Position { row, col } = self.used_extent(sheet);
-                range.last_row = range.last_row.min(row.saturating_sub(1)).max(range.first_row);
-                range.last_col = range.last_col.min(col.saturating_sub(1)).max(range.first_col);
+                range = range.clipped_to(self.used_extent(sheet));
             }
             room = room.checked_sub(range.cell_count()).ok_or(PlotError::TooMany)?;
-            Ok((sheet, range))
+            Ok::<_, PlotError>((sheet, range))
         };
         let mut all = Vec::new();
         for series in &chart.series {
-            let mut cells = series.cells.each_ref().map(|stored| formula::resolve_range(stored, workbook));
-            cells = [
-                cells[0],
-                cells[1].map(&mut fit).transpose()?,
-                Some(fit(cells[2].ok_or(PlotError::Deleted)?)?),
-            ];
-            all.push((cells, series.clone()));
+            let [name, points, values] =
+                series.cells.each_ref().map(|it| formula::resolve_range(it, workbook));
+            let points = points.map(&mut fit).transpose()?;
+            all.push(([name, points, Some(fit(values.ok_or(PlotError::Deleted)?)?)], series.clone()));
         }
         if all.is_empty() {
             let (_, range) = fit((sheet, chart.range(sheet).ok_or(PlotError::Deleted)?))?;
-            all.extend(
-                chart
-                    .layout
-                    .series(range)
-                    .map(|cells| (cells.map(|it| it.map(|it| (sheet, it))), chart::ChartSeries::default())),
-            );
+            for cells in chart.layout.series(range) {
+                all.push((cells.map(|it| it.map(|it| (sheet, it))), chart::ChartSeries::default()));
+            }
         }
-        let source =
-            |([named, points, values], look): ([Option<(&'w Sheet, CellRange)>; 3], chart::ChartSeries)| {
-                let (sheet, range) = values?;
-                let is_row = if chart.series.is_empty() {
-                    chart.layout.series_in_rows
-                } else {
-                    range.rows() == 1 && range.cols() > 1
-                };
-                let text = |(sheet, range): (&Sheet, CellRange)| {
-                    Some(sanitize_label(
-                        &self.display_text(sheet, sheet.key_at(range.first_row, range.first_col)?),
-                    ))
-                };
-                Some(Source {
-                    name: named
-                        .and_then(text)
-                        .or_else(|| Some(sanitize_label(&look.name)).filter(|name| !name.is_empty())),
-                    place: if is_row {
-                        (range.first_row + 1).to_string()
-                    } else {
-                        column_name(range.first_col)
-                    },
-                    // Labels that span several columns are multi-level categories. Show only the last level.
-                    points: points.map(|(sheet, all)| {
-                        visible_cells(
-                            sheet,
-                            if is_row {
-                                CellRange { first_row: all.last_row, ..all }
-                            } else if all.rows() > 1 {
-                                CellRange { first_col: all.last_col, ..all }
-                            } else {
-                                all
-                            },
-                            is_row,
-                            &look,
-                        )
-                    }),
-                    values: Some(visible_cells(sheet, range, is_row, &look))
-                        .filter(|_| look.shows_hidden || is_first_visible(sheet, range, is_row))?,
-                    look,
-                })
+        let sources = all.into_iter().filter_map(|([named, points, values], look)| {
+            let (sheet, range) = values?;
+            let is_row = if chart.series.is_empty() {
+                chart.layout.series_in_rows
+            } else {
+                range.rows() == 1 && range.cols() > 1
             };
-        Ok(all.into_iter().filter_map(source).collect())
+            let text = |(sheet, range): (&Sheet, CellRange)| {
+                Some(sanitize_label(
+                    &self.display_text(sheet, sheet.key_at(range.first_row, range.first_col)?),
+                ))
+            };
+            Some(Source {
+                name: named
+                    .and_then(text)
+                    .or_else(|| Some(sanitize_label(&look.name)).filter(|name| !name.is_empty())),
+                place: if is_row { (range.first_row + 1).to_string() } else { column_name(range.first_col) },
+                // Labels that span several columns are multi-level categories. Show only the last level.
+                points: points.map(|(sheet, all)| {
+                    let last = match is_row {
+                        true => CellRange { first_row: all.last_row, ..all },
+                        false if all.rows() > 1 => CellRange { first_col: all.last_col, ..all },
+                        false => all,
+                    };
+                    visible_cells(sheet, last, is_row, &look)
+                }),
+                values: Some(visible_cells(sheet, range, is_row, &look))
+                    .filter(|_| look.shows_hidden || is_first_visible(sheet, range, is_row))?,
+                look,
+            })
+        });
+        Ok(sources.collect())
     }
 
     fn numbers(&self, cells: &Cells<'_>) -> Vec<Option<f64>> {

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use plotters::coord::ranged1d::{KeyPointHint, NoDefaultFormatting, Ranged, ValueFormatter};
 use rustidocs_sheet::Locale;
-use rustidocs_sheet::format::{self, NumberFormat, NumberKind};
+use rustidocs_sheet::format::{self, NumberFormat};
 
 use super::plot::PlotError;
 use super::text_layout;
@@ -41,8 +41,7 @@ impl Scale {
         code: Option<&str>,
         locale: &Locale,
     ) -> Result<Scale, PlotError> {
-        let is_date_time =
-            code.is_some_and(|code| NumberFormat::parse(code).number_kind() == NumberKind::DateTime);
+        let is_date_time = code.is_some_and(NumberFormat::is_date_time);
         let ends = |(low, high): (f64, f64), number: f64| (low.min(number), high.max(number));
         let (mut low, mut high) = numbers.fold((f64::INFINITY, f64::NEG_INFINITY), ends);
         if low > 0.0 && low < zero_share * high {

@@ -104,6 +104,7 @@ pub(super) fn draw(
                 downsample(line, room.width / (across.high - across.low))
             }
         };
+        let (mut dots, mut radius) = (Vec::new(), 2.5);
         match if series.is_line && plot.kind != ChartKind::Bar { ChartKind::Line } else { plot.kind } {
             ChartKind::Column | ChartKind::Bar => {
                 chart.draw_series(bars(plot, place, spans).map(|bar| Rectangle::new(bar, color.filled())))?;
@@ -116,7 +117,6 @@ pub(super) fn draw(
                 chart.draw_series(runs.map(|run| Polygon::new(outline(run), color.mix(0.75).filled())))?;
             }
             ChartKind::Line => {
-                let mut dots: Vec<Point> = Vec::new();
                 let mut lines: Vec<Vec<Point>> = Vec::new();
                 for line in runs.map(tops) {
                     if line.len() == 1 || series.values.len() <= DOTTED_MAX {
@@ -128,20 +128,15 @@ pub(super) fn draw(
                 }
                 let style = color.stroke_width(to_svg_units(2.0).unsigned_abs());
                 chart.draw_series(lines.into_iter().map(|line| PathElement::new(line, style)))?;
-                let dots = drop_overlapping(dots, DOTS_MAX / plot.series.len(), room, (across, up));
-                chart.draw_series(
-                    dots.into_iter().map(|at| Circle::new(at, to_svg_units(2.5), color.filled())),
-                )?;
             }
             _ => {
-                let points = tops(&points);
-                let size = if points.len() > 500 { 2.0 } else { 3.5 };
-                let dots = drop_overlapping(points, DOTS_MAX / plot.series.len(), room, (across, up));
-                chart.draw_series(
-                    dots.into_iter().map(|at| Circle::new(at, to_svg_units(size), color.filled())),
-                )?;
+                dots = tops(&points);
+                radius = if dots.len() > 500 { 2.0 } else { 3.5 };
             }
         }
+        let dots = drop_overlapping(dots, DOTS_MAX / plot.series.len(), room, (across, up));
+        chart
+            .draw_series(dots.into_iter().map(|at| Circle::new(at, to_svg_units(radius), color.filled())))?;
     }
     Ok(())
 }

@@ -31,14 +31,7 @@ pub(super) type Canvas<'a> = DrawingArea<SVGBackend<'a>, Shift>;
 /// A plotters error. Never occurs when drawing in memory.
 type BackendError = DrawingAreaErrorKind<std::io::Error>;
 
-/// Why rendering failed.
-#[derive(Debug)]
-pub(super) enum DrawError {
-    Unfit(PlotError),
-    Failed,
-}
-
-pub(super) type DrawResult<T = ()> = Result<T, DrawError>;
+pub(super) type DrawResult<T = ()> = Result<T, PlotError>;
 
 /// A rectangle in pixels.
 #[derive(Debug, Clone, Copy)]
@@ -47,13 +40,6 @@ pub(super) struct ChartRect {
     pub(super) y: f64,
     pub(super) width: f64,
     pub(super) height: f64,
-}
-
-/// Text position relative to its anchor point.
-#[derive(Debug, Clone, Copy)]
-pub(super) enum LabelSide {
-    Before,
-    After,
 }
 
 impl Plot {
@@ -69,16 +55,11 @@ impl Plot {
         }
         let size = self.size.map(|pixels| pixels * UNITS as u32);
         let mut svg = String::new();
-        let outcome = {
-            let sketch = SVGBackend::with_string(&mut svg, (size[0], size[1])).into_drawing_area();
-            let drawn = self.draw(&sketch, Theme::for_mode(is_dark));
-            drawn.and_then(|()| Ok(sketch.present()?))
-        };
-        match outcome {
-            Ok(()) => Ok(svg),
-            Err(DrawError::Unfit(why)) => Err(why),
-            Err(DrawError::Failed) => Err(PlotError::Range),
-        }
+        let sketch = SVGBackend::with_string(&mut svg, (size[0], size[1])).into_drawing_area();
+        self.draw(&sketch, Theme::for_mode(is_dark))?;
+        sketch.present()?;
+        drop(sketch);
+        Ok(svg)
     }
 
     /// Draws an image or text box.
@@ -106,12 +87,8 @@ impl Plot {
                     ..RenderedCell::default()
                 };
                 let paper = style.fill.as_deref().and_then(rgb).map(|color| DrawOp::Fill(whole, color));
-                draw_ops::svg(
-                    &paper
-                        .into_iter()
-                        .chain(draw_ops::lay_out_text(&cell, [4.0, 2.0, width - 8.0, height - 4.0], whole))
-                        .collect::<Vec<_>>(),
-                )
+                let text = draw_ops::lay_out_text(&cell, [4.0, 2.0, width - 8.0, height - 4.0], whole);
+                draw_ops::svg(&Vec::from_iter(paper.into_iter().chain(text)))
             }
         };
         format!(
@@ -128,11 +105,7 @@ impl Plot {
             let title = text_layout::ellipsize(&self.title, TITLE_LETTERS, frame.width);
             let style = style(TITLE_LETTERS, theme.ink).pos(Pos::new(HPos::Left, VPos::Center));
             let bold = TextStyle { font: style.font.style(FontStyle::Bold), ..style };
-            sketch.draw_text(
-                &title,
-                &bold,
-                (to_svg_units(frame.x), to_svg_units(frame.y + TITLE_LETTERS / 2.0)),
-            )?;
+            sketch.draw_text(&title, &bold, to_svg_point(frame.x, frame.y + TITLE_LETTERS / 2.0))?;
             frame = frame.below(TITLE_LETTERS + 12.0);
         }
         if self.kind == ChartKind::Pie {
@@ -155,21 +128,20 @@ impl ChartRect {
     }
 }
 
-impl From<BackendError> for DrawError {
-    fn from(_: BackendError) -> DrawError {
-        DrawError::Failed
-    }
-}
-
-impl From<PlotError> for DrawError {
-    fn from(why: PlotError) -> DrawError {
-        DrawError::Unfit(why)
+impl From<BackendError> for PlotError {
+    fn from(_: BackendError) -> PlotError {
+        PlotError::Range
     }
 }
 
 /// Converts pixels to SVG units.
 pub(super) fn to_svg_units(pixels: f64) -> i32 {
     (pixels * UNITS).round() as i32
+}
+
+/// Converts a point or a size from pixels to SVG units.
+pub(super) fn to_svg_point(x: f64, y: f64) -> (i32, i32) {
+    (to_svg_units(x), to_svg_units(y))
 }
 
 /// Returns the text style for a font size in pixels.
@@ -184,10 +156,9 @@ pub(super) fn write(
     sketch: &Canvas<'_>,
     text: &str,
     color: RGBColor,
-    side: LabelSide,
+    anchor: HPos,
     (x, y): (f64, f64),
 ) -> DrawResult {
-    let across = if let LabelSide::Before = side { HPos::Right } else { HPos::Left };
-    let style = style(LETTERS, color).pos(Pos::new(across, VPos::Center));
-    Ok(sketch.draw_text(text, &style, (to_svg_units(x), to_svg_units(y)))?)
+    let style = style(LETTERS, color).pos(Pos::new(anchor, VPos::Center));
+    Ok(sketch.draw_text(text, &style, to_svg_point(x, y))?)
 }

@@ -22,7 +22,7 @@ pub(in crate::prose) fn read(package: &mut Package<'_>, losses: &mut Losses) -> 
     for header in related.iter().filter(|it| matches!(&*it.kind, "header" | "footer")) {
         package.visit_trees(&header.target, &["t", "drawing"], |_| has_headers = true)?;
     }
-    losses.add(LossKind::Headers, has_headers.into());
+    losses.add_if(LossKind::Headers, has_headers);
 
     let styles = Styles::read(package, part("styles"), part("numbering"))?;
     let mut reader = Reader {
@@ -174,7 +174,7 @@ impl Reader<'_> {
             html.push_str(&format!("<tr>{}", "<td></td>".repeat(skipped.into())));
             for cell in row.find_all("tc") {
                 let property = |name| cell.child("tcPr")?.child(name)?.attribute("val");
-                self.losses.add(LossKind::Merges, (property("vMerge").as_deref() == Some("restart")).into());
+                self.losses.add_if(LossKind::Merges, property("vMerge").as_deref() == Some("restart"));
                 let span = escape_markup(&property("gridSpan").unwrap_or_default());
                 html.push_str(&format!("<td colspan=\"{span}\">{}</td>", self.blocks(cell)));
             }
@@ -196,7 +196,7 @@ impl Reader<'_> {
                     out.push_str(&format!("<code>{}</code>", escape_markup(&parts.join(" "))));
                 }
                 name => {
-                    self.losses.add(LossKind::TrackedChanges, (name == "ins").into());
+                    self.losses.add_if(LossKind::TrackedChanges, name == "ins");
                     let address = match name {
                         "hyperlink" => {
                             child.attribute("id").and_then(|id| self.targets.get(&id)).map(|address| {

@@ -253,7 +253,7 @@ impl Normalizer<'_> {
                 }
                 let span = |name| attribute(&cell, name).and_then(|it| it.parse().ok()).unwrap_or(1usize);
                 let [columns, rows] = ["colspan", "rowspan"].map(|name| span(name).clamp(1, SPAN_MAX));
-                self.losses.add(LossKind::Merges, (columns * rows > 1).into());
+                self.losses.add_if(LossKind::Merges, columns * rows > 1);
                 self.write_single_line(tag, |walk| walk.descend(|walk| walk.node(&cell, look)))?;
                 self.out.block(&empty.repeat(columns - 1));
                 free_from.resize(free_from.len().max(column + columns), 0);
@@ -269,7 +269,7 @@ impl Normalizer<'_> {
 
 /// Records that some formatting was lost. Repeated calls are counted only once.
 pub(super) fn record_formatting_loss(losses: &mut Losses) {
-    losses.add(LossKind::TextLooks, (losses.count(LossKind::TextLooks) == 0).into());
+    losses.add_if(LossKind::TextLooks, losses.count(LossKind::TextLooks) == 0);
 }
 
 fn children<'a>(node: &Node<'a>) -> impl Iterator<Item = Node<'a>> + use<'a> {

@@ -10,7 +10,7 @@ use futures_util::future::select_ok;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use super::handshake::{greet, round_trip};
+use super::handshake::greet;
 use super::link::Connector;
 use super::{Failure, RespConnection};
 use crate::client::address::Address;
@@ -168,7 +168,7 @@ impl Dialer {
         let stream = connect_directly(relay, tls, deadline).await.ok()?;
         let mut connection = self.handshake(stream, relay, tls, deadline).await.ok()?.ok()?;
         let request = ["CLUSTER", "RELAY", target.host(), &target.port().to_string()];
-        round_trip(&mut connection, &request, deadline).await.ok().filter(Value::is_ok)?;
+        connection.call(&request, deadline).await.ok().filter(Value::is_ok)?;
         tracing::warn!(node = %target, %relay, "cannot reach a node directly; connecting through another node");
         Some(connection.stream)
     }

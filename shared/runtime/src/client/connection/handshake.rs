@@ -5,7 +5,7 @@ use std::io;
 use super::{Failure, RespConnection};
 use crate::client::config::ClientConfig;
 use crate::time::Instant;
-use shared::resp::{Protocol, ServerError, Value, write};
+use shared::resp::{Protocol, ServerError, Value};
 
 /// Negotiates the protocol and authenticates. Uses RESP3 (`HELLO 3`) if supported, and RESP2 otherwise. The
 /// inner error means that the server rejected the client.
@@ -20,10 +20,7 @@ pub(super) async fn greet(
         hello.extend(["AUTH", user, password]);
     }
     connection.decoder.set_protocol(Protocol::Resp3);
-    let refusal = match round_trip(&mut connection, &hello, deadline).await? {
-        Value::Error(error) => error,
-        _ => return Ok(Ok(connection)),
-    };
+    let Value::Error(refusal) = connection.call(&hello, deadline).await? else { return Ok(Ok(connection)) };
     // Servers before version 6 lack HELLO, and some proxies support HELLO but not version 3. Error replies
     // look the same in both RESP versions.
     if !matches!(refusal.code(), "ERR" | "NOPROTO") {
@@ -34,22 +31,11 @@ pub(super) async fn greet(
         let mut auth = vec!["AUTH"];
         auth.extend(config.username.as_deref());
         auth.push(password);
-        if let Value::Error(error) = round_trip(&mut connection, &auth, deadline).await? {
+        if let Value::Error(error) = connection.call(&auth, deadline).await? {
             return Ok(Err(failure(error)));
         }
     }
     Ok(Ok(connection))
-}
-
-pub(super) async fn round_trip(
-    connection: &mut RespConnection,
-    args: &[&str],
-    deadline: Instant,
-) -> io::Result<Value> {
-    let mut request = Vec::new();
-    write::request(&mut request, args);
-    connection.write(&request, deadline).await?;
-    connection.read(deadline).await
 }
 
 fn failure(refusal: ServerError) -> Failure {

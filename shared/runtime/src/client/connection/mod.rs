@@ -19,7 +19,7 @@ use std::io;
 
 use bytes::{Buf, BytesMut};
 use futures_util::FutureExt;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, Interest, Ready};
 
 pub(crate) use self::dialer::{Dialer, NodeConnector};
 pub use self::link::{Connector, NodeLink};
@@ -28,7 +28,7 @@ use crate::net::TcpStream;
 use crate::nonblocking::READ_BYTES;
 use crate::time::{Instant, timeout_at};
 use crate::tls::ClientTls;
-use shared::resp::{Protocol, ReplyDecoder, Value};
+use shared::resp::{Protocol, ReplyDecoder, Value, write};
 
 /// A connection to a server that speaks RESP.
 #[derive(Debug)]
@@ -81,6 +81,25 @@ impl RespConnection {
     pub async fn read(&mut self, deadline: Instant) -> io::Result<Value> {
         let length = timeout_at(deadline, self.wait_for_reply()).await??;
         self.decoder.take(&mut self.input, length).map_err(io::Error::other)
+    }
+
+    /// Sends one command.
+    pub(crate) async fn send(&mut self, words: &[impl AsRef<[u8]>], deadline: Instant) -> io::Result<()> {
+        let mut request = Vec::new();
+        write::request(&mut request, words);
+        self.write(&request, deadline).await
+    }
+
+    /// Sends one command and reads its reply.
+    pub(crate) async fn call(&mut self, words: &[&str], deadline: Instant) -> io::Result<Value> {
+        self.send(words, deadline).await?;
+        self.read(deadline).await
+    }
+
+    /// Waits until the socket is readable or, if there is `output` to send, writable.
+    pub(crate) async fn ready(&self, output: &[u8]) -> io::Result<Ready> {
+        let both = Interest::READABLE | Interest::WRITABLE;
+        self.stream.ready(if output.is_empty() { Interest::READABLE } else { both }).await
     }
 
     /// Reads once without waiting. Returns true if any bytes arrived.

@@ -13,9 +13,8 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, mpsc, oneshot};
 
 use super::RespConnection;
 use super::request::{Failure, LinkRequest, QueuedRequest, Replies, Reply, RequestResult};
-use crate::net::Interest;
 use crate::nonblocking;
-use crate::time::{Duration, Instant, sleep_until};
+use crate::time::{Duration, Instant};
 use shared::limits::{IN_FLIGHT_REQUESTS_MAX, WRITE_GATHER_BYTES};
 
 /// The next connection id. Ids are unique within the process.
@@ -143,15 +142,10 @@ impl<R: Replies> Pipeline<R> {
                 None => (self.idle_max, "idle"),
             };
             let deadline = timeout.map(|timeout| self.heard + timeout);
-            let interest = if self.output.is_empty() {
-                Interest::READABLE
-            } else {
-                Interest::READABLE | Interest::WRITABLE
-            };
             let room = open && self.has_capacity();
             tokio::select! {
                 biased;
-                ready = self.connection.stream.ready(interest) => {
+                ready = self.connection.ready(&self.output) => {
                     if let Err(error) = ready {
                         return Some(error.to_string());
                     }
@@ -164,7 +158,7 @@ impl<R: Replies> Pipeline<R> {
                     None => open = false,
                 },
                 why = &mut gone => return Some(why),
-                () = wait_for_deadline(deadline) => {
+                () = nonblocking::wait_until(deadline) => {
                     if !self.in_flight.is_empty() {
                         timeouts.notify_waiters();
                     }
@@ -239,12 +233,5 @@ impl<R: Replies> Pipeline<R> {
             self.enqueue(&LinkRequest { bytes, replies: 1, timeout, only_on: None }, None, None);
         }
         let _ = answer.send(Ok(Reply { values: replies, connection: self.number }));
-    }
-}
-
-async fn wait_for_deadline(deadline: Option<Instant>) {
-    match deadline {
-        Some(deadline) => sleep_until(deadline).await,
-        None => std::future::pending().await,
     }
 }

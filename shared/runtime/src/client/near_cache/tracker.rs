@@ -11,11 +11,11 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::store::{CachedValue, Store};
 use crate::client::address::Address;
-use crate::client::connection::{Dialer, RespConnection};
+use crate::client::connection::Dialer;
 use crate::task;
 use crate::time::{Duration, Instant, sleep_until, timeout};
 use shared::limits::{NEAR_CACHE_LEASE_MS, NEAR_CACHE_READS_MAX};
-use shared::resp::{Protocol, Value, write};
+use shared::resp::{Protocol, Value};
 
 const LEASE: Duration = Duration::from_millis(NEAR_CACHE_LEASE_MS);
 
@@ -98,8 +98,7 @@ async fn run_tracker(
     let (config, connected) = (&dialer.config, Box::pin(dialer.connect(node)).await);
     let mut connection = connected.map_err(|why| io::Error::other(why.into_error(node)))?;
     let deadline = Instant::now() + config.reply_deadline;
-    send(&mut connection, &[b"CLIENT", b"TRACKING", b"ON"], deadline).await?;
-    let reply = connection.read(deadline).await?;
+    let reply = connection.call(&["CLIENT", "TRACKING", "ON"], deadline).await?;
     // Over RESP2, Redis accepts the command but never sends pushes.
     if !reply.is_ok() || connection.decoder.protocol() != Protocol::Resp3 {
         return Err(io::Error::other(format!("the node does not support RESP3 key tracking: {reply}")));
@@ -136,17 +135,11 @@ async fn run_tracker(
         last_sent = Instant::now();
         let deadline = last_sent + config.reply_deadline;
         match &read.key {
-            Some(key) => send(&mut connection, &[b"GET", key], deadline).await?,
-            None => send(&mut connection, &[b"PING"], deadline).await?,
+            Some(key) => connection.send(&[&b"GET"[..], key], deadline).await?,
+            None => connection.send(&["PING"], deadline).await?,
         }
         sent.push_back((last_sent, read));
     }
-}
-
-async fn send(connection: &mut RespConnection, words: &[&[u8]], deadline: Instant) -> io::Result<()> {
-    let mut request = Vec::new();
-    write::request(&mut request, words);
-    connection.write(&request, deadline).await
 }
 
 /// Evicts the keys listed in an invalidation message. After FLUSHALL, Redis sends the message without a key

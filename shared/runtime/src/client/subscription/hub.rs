@@ -10,15 +10,16 @@ use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot};
 
 use super::Subscription;
-use super::link::{SubscriberLink, spawn_link};
+use super::link::spawn_link;
 use super::queue::SubscriptionQueue;
 use super::topic::{SubscriptionKind, SubscriptionTopic};
 use crate::client::address::Address;
 use crate::client::backoff::Backoff;
 use crate::client::core::Core;
 use crate::client::error::ClientError;
+use crate::nonblocking::wait_until;
 use crate::task;
-use crate::time::{Instant, sleep_until, timeout_at};
+use crate::time::{Instant, timeout_at};
 use shared::resp::ServerError;
 
 /// Capacity of the hub's subscriber queue. Senders wait when it is full.
@@ -120,7 +121,7 @@ struct TopicAssigner {
     core: Arc<Core>,
     /// Subscribers that are not yet assigned to a node.
     unassigned: Vec<Subscriber>,
-    links: BTreeMap<Address, SubscriberLink>,
+    links: BTreeMap<Address, mpsc::Sender<Subscriber>>,
 }
 
 impl TopicAssigner {
@@ -169,7 +170,7 @@ impl TopicAssigner {
                         .links
                         .entry(address.clone())
                         .or_insert_with(|| spawn_link(address, Arc::clone(core), returned.clone()));
-                    link.try_add(subscriber)
+                    link.try_send(subscriber).err().map(mpsc::error::TrySendError::into_inner)
                 }
                 None => Some(subscriber),
             };
@@ -192,12 +193,5 @@ impl TopicAssigner {
             let any = self.core.random_below(map.shards().len());
             map.shards().get(any).map(|shard| shard.primary.clone())
         })
-    }
-}
-
-async fn wait_until(moment: Option<Instant>) {
-    match moment {
-        Some(moment) => sleep_until(moment).await,
-        None => std::future::pending().await,
     }
 }

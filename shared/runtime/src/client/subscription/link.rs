@@ -14,7 +14,6 @@ use crate::client::address::Address;
 use crate::client::connection::{Failure, RespConnection};
 use crate::client::core::Core;
 use crate::client::redirect::RetryDecision;
-use crate::net::Interest;
 use crate::nonblocking;
 use crate::task;
 use crate::time::{Duration, Instant, sleep_until};
@@ -26,39 +25,16 @@ const WAITING_MAX: usize = 256;
 /// How often to check whether readers have been dropped or the server has stopped responding.
 const TICK: Duration = Duration::from_millis(500);
 
-/// A handle to a link.
-#[derive(Debug)]
-pub(super) struct SubscriberLink {
-    subscribers: mpsc::Sender<Subscriber>,
-}
-
-impl SubscriberLink {
-    /// Adds a subscriber. Returns the subscriber to the caller if the link is closed or the link's queue is
-    /// full.
-    pub(super) fn try_add(&self, subscriber: Subscriber) -> Option<Subscriber> {
-        match self.subscribers.try_send(subscriber) {
-            Ok(()) => None,
-            Err(
-                mpsc::error::TrySendError::Full(subscriber) | mpsc::error::TrySendError::Closed(subscriber),
-            ) => Some(subscriber),
-        }
-    }
-
-    pub(super) fn is_closed(&self) -> bool {
-        self.subscribers.is_closed()
-    }
-}
-
 /// Spawns a link to a node. When the connection is lost, the link sends its subscribers back through
 /// `returned` and exits.
 pub(super) fn spawn_link(
     address: Address,
     core: Arc<Core>,
     returned: mpsc::Sender<Vec<Subscriber>>,
-) -> SubscriberLink {
+) -> mpsc::Sender<Subscriber> {
     let (subscribers, received) = mpsc::channel(WAITING_MAX);
     task::spawn(run(address, core, received, returned));
-    SubscriberLink { subscribers }
+    subscribers
 }
 
 async fn run(
@@ -72,7 +48,17 @@ async fn run(
     match Box::pin(core.nodes.dialer.connect(&address)).await {
         Ok(connection) => {
             let changes = core.topology.watch_changes();
-            let mut connection = SubscriberConnection::new(address, core, connection, returned.clone());
+            let mut connection = SubscriberConnection {
+                address,
+                core,
+                connection,
+                returned: returned.clone(),
+                output: Vec::new(),
+                topics: HashMap::new(),
+                asked: VecDeque::new(),
+                heard: Instant::now(),
+                pinged: false,
+            };
             let why = connection.serve(&mut subscribers, changes).await;
             tracing::debug!(node = %connection.address, %why, "lost the subscription connection");
             back = connection.remove_all();
@@ -142,25 +128,6 @@ impl Request {
 }
 
 impl SubscriberConnection {
-    fn new(
-        address: Address,
-        core: Arc<Core>,
-        connection: RespConnection,
-        returned: mpsc::Sender<Vec<Subscriber>>,
-    ) -> SubscriberConnection {
-        SubscriberConnection {
-            address,
-            core,
-            connection,
-            returned,
-            output: Vec::new(),
-            topics: HashMap::new(),
-            asked: VecDeque::new(),
-            heard: Instant::now(),
-            pinged: false,
-        }
-    }
-
     /// Delivers messages until the connection is lost or no longer needed. Returns the reason for stopping.
     async fn serve(
         &mut self,
@@ -176,11 +143,6 @@ impl SubscriberConnection {
             if !back.is_empty() && self.returned.send(back).await.is_err() {
                 return "the client was dropped".to_owned();
             }
-            let interest = if self.output.is_empty() {
-                Interest::READABLE
-            } else {
-                Interest::READABLE | Interest::WRITABLE
-            };
             // Poll the socket last, so a flood of messages cannot starve the link's other work.
             tokio::select! {
                 biased;
@@ -201,7 +163,7 @@ impl SubscriberConnection {
                         return why;
                     }
                 }
-                ready = self.connection.stream.ready(interest) => {
+                ready = self.connection.ready(&self.output) => {
                     if let Err(error) = ready {
                         return error.to_string();
                     }
@@ -305,10 +267,7 @@ impl SubscriberConnection {
     /// cluster, unsubscribes from all other topics too.
     fn unsubscribe_moved_slots(&mut self) -> Vec<Subscriber> {
         let map = self.core.topology.map();
-        let here = map
-            .shards()
-            .iter()
-            .any(|shard| shard.primary == self.address || shard.replicas.contains(&self.address));
+        let here = map.nodes().any(|node| *node == self.address);
         let moved = |topic: &SubscriptionTopic| match topic.slot() {
             Some(slot) => map.owner(slot).is_some_and(|owner| *owner != self.address),
             None => !here,
