@@ -196,6 +196,7 @@ pub fn options(flags: DesktopArgs, defaults: Defaults) -> Result<AppOptions, Str
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::session::server::ServiceAddress;
 
     #[test]
     fn desktop_entry_works_with_and_without_a_file_argument() {
@@ -273,7 +274,7 @@ mod tests {
     fn https_link_uses_custom_ca() {
         let authority = |line: &str| match parse_line(line) {
             Ok(options) => match options.server {
-                ServerAddress::Service { encryption, token: Some(_), .. } => {
+                ServerAddress::Service(ServiceAddress { encryption, token: Some(_), .. }) => {
                     encryption.and_then(|encryption| encryption.authorities)
                 }
                 other => panic!("{line}: {other:?}"),

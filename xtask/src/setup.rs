@@ -198,14 +198,8 @@ pub(crate) fn install_node_packages(folder: &Path) -> TaskResult {
 
 /// Returns true if the installed Node.js packages are at least as new as their lockfile.
 fn is_up_to_date(folder: &Path) -> bool {
-    let modified = |path: PathBuf| path.metadata().and_then(|m| m.modified()).ok();
-    match (
-        modified(folder.join("node_modules/.package-lock.json")),
-        modified(folder.join("package-lock.json")),
-    ) {
-        (Some(installed), Some(locked)) => installed >= locked,
-        _ => false,
-    }
+    let installed = web::modified(&folder.join("node_modules/.package-lock.json"));
+    web::modified(&folder.join("package-lock.json")).is_some_and(|locked| installed >= Some(locked))
 }
 
 fn is_installed(package: &str) -> bool {

@@ -40,15 +40,11 @@ pub(crate) fn test(deep: bool) -> TaskResult {
 /// Builds the simulation and runs seeds. Accepts `[meta] [--seeds N] [--from S]` plus the `sim run`
 /// arguments.
 pub(crate) fn sim(words: &[String]) -> TaskResult {
-    if let Some(("processes", words)) = words.split_first().map(|(first, others)| (first.as_str(), others)) {
-        return run_process_test(words);
-    }
-    if words.first().is_some_and(|word| word == "plants") {
-        return run_injected_bugs(&words[1..]);
-    }
     let (mut seeds, mut from) = (SEEDS, 1);
     let (command, words) = match words.split_first() {
         Some((first, others)) if first == "meta" => ("meta", others),
+        Some((first, others)) if first == "processes" => return run_process_test(others),
+        Some((first, others)) if first == "plants" => return run_injected_bugs(others),
         _ => ("run", words),
     };
     let (mut rest, mut words) = (vec![command.to_owned()], words.iter());
@@ -64,7 +60,7 @@ pub(crate) fn sim(words: &[String]) -> TaskResult {
     }
     let program = build()?;
     let began = Instant::now();
-    let bad = run(&program, from..from.saturating_add(seeds), &rest)?;
+    let bad = run_each(&program, from..from.saturating_add(seeds), &rest, report_failure)?;
     let took = began.elapsed().as_secs_f32();
     if bad.is_empty() {
         println!("{command}: {seeds} seeds starting at {from} passed in {took:.0} s");
@@ -109,10 +105,8 @@ fn run_injected_bugs(names: &[String]) -> TaskResult {
     for plant in listed.lines().filter(|plant| names.is_empty() || names.iter().any(|name| name == plant)) {
         let rest = ["run", "--plant", plant].map(str::to_owned);
         let caught = (1..=PLANT_SEEDS).step_by(AT_ONCE).find_map(|from| {
-            match run_quietly(&program, from..from + AT_ONCE as u64, &rest) {
-                Ok(bad) => bad.first().map(|bad| Ok(*bad)),
-                Err(why) => Some(Err(why)),
-            }
+            let bad = run_each(&program, from..from + AT_ONCE as u64, &rest, |_, _, _, _| {});
+            bad.map(|bad| bad.first().copied()).transpose()
         });
         match caught.transpose()? {
             Some(seed) => println!("{plant}: seed {seed}"),
@@ -135,16 +129,8 @@ fn build() -> Result<PathBuf, String> {
     Ok(root().join("target/debug/sim"))
 }
 
-/// Runs the simulation for each seed, with up to [`AT_ONCE`] runs in parallel, and prints any failures.
-fn run(program: &Path, seeds: Range<u64>, rest: &[String]) -> Result<Vec<u64>, String> {
-    run_each(program, seeds, rest, report_failure)
-}
-
-/// Like [`run`], but does not print anything.
-fn run_quietly(program: &Path, seeds: Range<u64>, rest: &[String]) -> Result<Vec<u64>, String> {
-    run_each(program, seeds, rest, |_, _, _, _| {})
-}
-
+/// Runs the simulation for each seed, with up to [`AT_ONCE`] runs in parallel, and returns the seeds that
+/// failed. `tell` is called for the first few failures.
 fn run_each(
     program: &Path,
     seeds: Range<u64>,

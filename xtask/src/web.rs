@@ -66,6 +66,6 @@ fn is_up_to_date(folder: &Path) -> bool {
     folder.join("dist/index.html").exists()
 }
 
-fn modified(path: &Path) -> Option<SystemTime> {
+pub(crate) fn modified(path: &Path) -> Option<SystemTime> {
     path.metadata().ok()?.modified().ok()
 }

@@ -188,10 +188,8 @@ pub(super) fn open(
     let field = adw::EntryRow::builder().title(tr("Link")).build();
     form.add(&field);
     page.add(&form);
-    let (known, here) = (
-        Rows::add_to(&page, tr("Saved servers")),
-        server.base_url().and_then(|root| PageAddress::read(&root)),
-    );
+    let known = Rows::add_to(&page, tr("Saved servers"));
+    let here = server.base_url().and_then(|root| PageAddress::read(&root));
     let panel = Panel::open(
         around,
         tr("Server and account"),
@@ -212,15 +210,10 @@ pub(super) fn open(
     field.grab_focus();
     known.set(panel.parts.logins.all().into_iter().map(|link| {
         let (server, document) = (link.server.clone(), link.document.clone().unwrap_or_default());
-        row(
-            &server,
-            &document,
-            [panel
-                .button(tr("Open"), &tr!("Open {server}", server), async move |panel| {
-                    panel.open_link(link.clone())
-                })
-                .upcast()],
-        )
+        let open = panel.button(tr("Open"), &tr!("Open {server}", server), async move |panel| {
+            panel.open_link(link.clone())
+        });
+        row(&server, &document, [open.upcast()])
     }));
     let sign_out = panel.button(tr("Sign out"), tr("Sign out"), async |panel| panel.sign_out().await);
     sign_out.set_visible(server.has_token());
@@ -306,11 +299,8 @@ impl Panel<Account> {
         let invitations = format!("{path}/invitations");
         let device = self.button(tr("Add another device"), tr("Add another device"), async move |panel| {
             let root = panel.parts.here.as_ref().map_or("", |here| &here.server);
-            members::show_credential(
-                &panel.parts.made,
-                root,
-                &panel.api.call(Method::POST, &invitations, Value::Null).await?,
-            );
+            let issued = panel.api.call(Method::POST, &invitations, Value::Null).await?;
+            members::show_credential(&panel.parts.made, root, &issued);
             Ok(())
         });
         let (sessions, own, member) = (self.sessions_button(id, &name), id.to_owned(), path.clone());
@@ -318,18 +308,9 @@ impl Panel<Account> {
             let members: Vec<TeamMember> = panel.api.fetch_field("/members", "members").await?;
             let known =
                 members.into_iter().find(|it| it.id == own).and_then(|it| it.email).unwrap_or_default();
-            match dialogs::prompt(
-                &panel.window,
-                [tr("Your email address"), "", tr("Email"), tr("_Save")],
-                &known,
-            )
-            .await
-            {
-                Some(email) => {
-                    panel.api.send_command(Method::PATCH, &member, json!({ "email": email })).await
-                }
-                None => Ok(()),
-            }
+            let words = [tr("Your email address"), "", tr("Email"), tr("_Save")];
+            let Some(email) = dialogs::prompt(&panel.window, words, &known).await else { return Ok(()) };
+            panel.api.send_command(Method::PATCH, &member, json!({ "email": email })).await
         });
         let rename = self.button(tr("Rename…"), tr("Your name"), async move |panel| {
             if let Some(name) =

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use adw::prelude::*;
 use bytes::Bytes;
 use gtk::gio;
-use relm4::{ComponentController, ComponentSender, adw, gtk};
+use relm4::{ComponentController, ComponentSender, RelmRemoveAllExt, adw, gtk};
 use rustidocs_files::text::{self, CsvDialect, ENCODINGS};
 use rustidocs_files::{
     self as file, FileError, Format, ImportOptions, ImportedSpreadsheet, Losses, process, prose,
@@ -18,11 +18,11 @@ use rustidocs_sheet::Locale;
 use super::{App, AppMsg, OpenDocument, Page, text_files};
 use crate::convert::locale_name;
 use crate::i18n::{msgid, plural, tr};
-use crate::session::Api;
 use crate::session::room::driver::random_client_id;
 use crate::sheet::page::SheetContent;
 use crate::ui::accessible::with_accessible_name;
-use crate::ui::dialogs::choose_file;
+use crate::ui::dialogs::{choose_file, form_dialog, present, question_dialog};
+use crate::ui::widgets::vbox;
 
 const SEPARATORS: [(char, &str); 4] =
     [(',', msgid("Comma")), (';', msgid("Semicolon")), ('\t', msgid("Tab")), ('|', "|")];
@@ -38,6 +38,8 @@ pub struct ImportedDocument {
 }
 
 impl App {
+    /// Reads a file or folder on another thread and opens it as a new document. If no path is given, prompts
+    /// the user for a path using `action`.
     pub(super) fn open_file(
         &self,
         path: Option<PathBuf>,
@@ -45,9 +47,23 @@ impl App {
         window: &adw::ApplicationWindow,
         sender: &ComponentSender<App>,
     ) {
-        if let Some(session) = &self.session {
-            open(window, session.api(), path, action, sender.input_sender().clone());
-        }
+        let Some(session) = &self.session else { return };
+        let (api, app) = (session.api(), sender.input_sender().clone());
+        spawn_task(window, tr("Couldn’t open the file"), async move |window| {
+            let title =
+                if action == gtk::FileChooserAction::Open { tr("Open file") } else { tr("Open folder") };
+            let path = if path.is_some() {
+                path
+            } else {
+                choose_file(window, action, title, tr("_Open"), None).await
+            };
+            let Some(path) = path else { return Ok(()) };
+            if path.is_dir() || prose::is_text(&path.file_name().unwrap_or_default().to_string_lossy()) {
+                return text_files::open(window, &api, path, &app).await;
+            }
+            read(window, path).await?.into_iter().for_each(|it| app.emit(AppMsg::FromFile(it)));
+            Ok(())
+        });
     }
 
     /// Saves or prints the open document. The document must have finished loading, or the output would be
@@ -57,59 +73,23 @@ impl App {
         let title = self.title(&handle.document);
         match page {
             Page::Sheet(page) if is_printed => {
-                let (window, content) = (window.clone(), page.model().content());
-                relm4::spawn_local(async move {
-                    if let Err(words) = print(&window, &title, content, None).await {
-                        show_message(&window, tr("Couldn’t print the spreadsheet"), &words);
-                    }
+                let content = page.model().content();
+                spawn_task(window, tr("Couldn’t print the spreadsheet"), async move |window| {
+                    print(window, &title, content, None).await
                 });
             }
-            Page::Sheet(page) => save(window, title, page.model().content()),
+            Page::Sheet(page) => {
+                let content = page.model().content();
+                spawn_task(window, tr("Couldn’t save the file"), async move |window| {
+                    write(window, &title, content).await
+                });
+            }
             Page::Text(page) if is_printed => {
                 text_files::print(window, handle.clone(), title, page.model().source())
             }
             Page::Text(page) => text_files::save(window, handle.clone(), title, page.model().source()),
         }
     }
-}
-
-/// Reads a file or folder on another thread and notifies `app` of the new document. If no path is given,
-/// prompts the user for a path using `action`.
-fn open(
-    window: &adw::ApplicationWindow,
-    api: Api,
-    path: Option<PathBuf>,
-    action: gtk::FileChooserAction,
-    app: relm4::Sender<AppMsg>,
-) {
-    let window = window.clone();
-    relm4::spawn_local(async move {
-        let title = if action == gtk::FileChooserAction::Open { tr("Open file") } else { tr("Open folder") };
-        let path =
-            if path.is_some() { path } else { choose_file(&window, action, title, tr("_Open"), None).await };
-        let Some(path) = path else { return };
-        let opened =
-            if path.is_dir() || prose::is_text(&path.file_name().unwrap_or_default().to_string_lossy()) {
-                text_files::open(&window, &api, path, &app).await
-            } else {
-                read(&window, path)
-                    .await
-                    .map(|sheet| sheet.into_iter().for_each(|it| app.emit(AppMsg::FromFile(it))))
-            };
-        if let Err(words) = opened {
-            show_message(&window, tr("Couldn’t open the file"), &words);
-        }
-    });
-}
-
-/// Prompts for a file name and saves a spreadsheet to it.
-fn save(window: &adw::ApplicationWindow, title: String, content: SheetContent) {
-    let window = window.clone();
-    relm4::spawn_local(async move {
-        if let Err(words) = write(&window, &title, content).await {
-            show_message(&window, tr("Couldn’t save the file"), &words);
-        }
-    });
 }
 
 /// Returns `None` if the user cancels.
@@ -233,12 +213,9 @@ async fn prompt_import_options(
     let choices = gtk::Box::builder().spacing(8).homogeneous(true).build();
     [&encoding, &separator, &decimal].into_iter().for_each(|choice| choices.append(choice));
     let scroller = gtk::ScrolledWindow::builder().child(&rows).min_content_height(180).build();
-    let content = gtk::Box::builder().orientation(gtk::Orientation::Vertical).spacing(12).build();
-    content.append(&choices);
-    content.append(&scroller);
-    let dialog = confirmation_dialog(window, &tr!("Import settings for “{name}”", name), tr("_Open"));
-    dialog.set_extra_child(Some(&content));
-    Ok(is_accepted(&dialog).await.then(|| form()))
+    let content = vbox(12, &[&choices, &scroller]);
+    let dialog = form_dialog(window, [&tr!("Import settings for “{name}”", name), "", tr("_Open")], &content);
+    Ok(present(&dialog, || ()).await.map(|()| form()))
 }
 
 fn dropdown(name: &str, options: &[&str], chosen: usize) -> gtk::DropDown {
@@ -250,9 +227,7 @@ fn dropdown(name: &str, options: &[&str], chosen: usize) -> gtk::DropDown {
 }
 
 fn show_rows(grid: &gtk::Grid, rows: &[Vec<String>]) {
-    while let Some(old) = grid.first_child() {
-        grid.remove(&old);
-    }
+    grid.remove_all();
     for (row, texts) in rows.iter().enumerate() {
         for (col, text) in texts.iter().enumerate() {
             let label = gtk::Label::builder().label(text).xalign(0.0).max_width_chars(30);
@@ -269,38 +244,12 @@ pub(super) async fn confirm_data_loss(
     losses: &Losses,
     accept: &str,
 ) -> bool {
-    let dialog = confirmation_dialog(window, heading, accept);
-    dialog.set_body(&tr!(
-        "The following won’t be preserved:\n• {parts}",
-        parts = losses.localized_descriptions(plural).join("\n• ")
-    ));
-    is_accepted(&dialog).await
+    let parts = losses.localized_descriptions(plural).join("\n• ");
+    let body = tr!("The following won’t be preserved:\n• {parts}", parts);
+    present(&question_dialog(window, [heading, &body, accept]), || ()).await.is_some()
 }
 
-fn confirmation_dialog(window: &adw::ApplicationWindow, heading: &str, accept: &str) -> adw::MessageDialog {
-    let dialog = adw::MessageDialog::builder()
-        .transient_for(window)
-        .modal(true)
-        .heading(heading)
-        .default_response("accept")
-        .close_response("cancel")
-        .build();
-    dialog.add_response("cancel", tr("_Cancel"));
-    dialog.add_response("accept", accept);
-    dialog.set_response_appearance("accept", adw::ResponseAppearance::Suggested);
-    dialog
-}
-
-async fn is_accepted(dialog: &adw::MessageDialog) -> bool {
-    let (to_us, answers) = relm4::channel();
-    dialog.connect_response(None, move |_, answer| {
-        let _ = to_us.send(answer == "accept");
-    });
-    dialog.present();
-    answers.recv().await.unwrap_or(false)
-}
-
-pub(super) fn show_message(window: &adw::ApplicationWindow, heading: &str, words: &str) {
+fn show_message(window: &adw::ApplicationWindow, heading: &str, words: &str) {
     let dialog =
         adw::MessageDialog::builder().transient_for(window).modal(true).heading(heading).body(words).build();
     dialog.add_response("close", tr("_Close"));
@@ -315,4 +264,18 @@ pub(super) async fn in_background<T: Send + 'static>(
 
 pub(super) fn error_message(error: FileError) -> String {
     crate::session::notice::to_sentence(&error.to_string())
+}
+
+/// Runs `work`. If it fails, shows the error in a dialog with the heading `failure`.
+pub(super) fn spawn_task(
+    window: &adw::ApplicationWindow,
+    failure: &'static str,
+    work: impl AsyncFnOnce(&adw::ApplicationWindow) -> Result<(), String> + 'static,
+) {
+    let window = window.clone();
+    relm4::spawn_local(async move {
+        if let Err(words) = work(&window).await {
+            show_message(&window, failure, &words);
+        }
+    });
 }

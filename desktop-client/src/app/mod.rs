@@ -220,13 +220,7 @@ impl Component for App {
         resume::restore_layout(&root, &window.flap);
         actions::install(&root, &sender);
         let news = sender.input_sender().clone();
-        relm4::spawn_local(async move {
-            while init.wakes.recv().await.is_some() {
-                if news.send(AppMsg::News).is_err() {
-                    break;
-                }
-            }
-        });
+        relm4::spawn_local(init.wakes.forward(news, |()| AppMsg::News));
         quit_on_sigterm(sender.input_sender().clone());
         let mut app = App {
             session: Some(init.session),
@@ -305,11 +299,7 @@ impl Component for App {
             }
             AppMsg::Comment => self.window.comments.begin(),
             AppMsg::ToPage(input) if self.route_undo_to_comment(&input) => {}
-            AppMsg::ToPage(input) => {
-                if let Some(open) = &self.open {
-                    open.page.emit(input);
-                }
-            }
+            AppMsg::ToPage(input) => self.send_to_page(input),
             AppMsg::FromPage(opening_id, output) => self.handle_page_output(opening_id, output),
             AppMsg::LostKey if self.is_creating => GtkWindowExt::set_focus(root, gtk::Widget::NONE),
             AppMsg::LostKey => match &self.open {
@@ -400,14 +390,14 @@ impl App {
             Some(Err(DirectoryError::Unreachable)) => {
                 self.reachable = false;
                 let words = tr!("Can’t connect to {server}. Retrying…", server = self.server.host_and_port());
-                self.window.show_no_documents(&words);
+                self.window.sidebar.show_error(&words);
             }
             Some(Err(error)) => {
                 if matches!(error, DirectoryError::Barred(_)) {
                     self.window.apply_permissions(AccessRole::Read, false);
                     self.clear_list();
                 }
-                self.window.show_no_documents(&error.to_string());
+                self.window.sidebar.show_error(&error.to_string());
             }
             None => {}
         }
@@ -518,7 +508,7 @@ impl App {
             PageOutput::TakesKeys if self.is_creating => {}
             PageOutput::TakesKeys => self.window.keys.replay(),
             PageOutput::Summary(words) => {
-                self.window.show_summary(&words);
+                self.window.status.set_summary(&words);
                 self.window.comments.mark_changed();
             }
             PageOutput::UndoState { can_undo, can_redo } => self.window.show_undo(can_undo, can_redo),

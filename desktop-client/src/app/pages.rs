@@ -56,10 +56,7 @@ impl App {
     ) {
         if self.open.as_ref().is_some_and(|open| open.matches(&id, kind)) {
             self.window.collapse_sidebar();
-            if let Some(open) = &self.open {
-                open.page.emit(PageInput::Focus);
-            }
-            return;
+            return self.send_to_page(PageInput::Focus);
         }
         // The old page may submit a final edit to the session. That must happen before its room is closed.
         self.commit_input();
@@ -73,7 +70,7 @@ impl App {
         self.window.show_page(open.page.widget(), self.server.document_url(&id).is_some());
         self.window.enable("save-file", true);
         self.window.enable("print", true);
-        self.window.select(Some(&id));
+        self.window.sidebar.select(Some(&id));
         self.mark_opened(&id);
         self.unsaved_bars.remove(&id).inspect(WidgetExt::unparent);
         self.open_comments(&open);
@@ -108,10 +105,19 @@ impl App {
         }
     }
 
-    /// Commits any open cell editor, because the page is about to close.
+    /// Commits text that is still being typed. This is a direct call because the page no longer processes
+    /// messages once it has closed.
     pub(super) fn commit_input(&self) {
+        // In a text document, every keystroke is committed immediately.
+        if let Some(OpenDocument { page: Page::Sheet(page), .. }) = &self.open {
+            page.model().commit_input();
+        }
+    }
+
+    /// Sends `input` to the open page, if there is one.
+    pub(super) fn send_to_page(&self, input: PageInput) {
         if let Some(open) = &self.open {
-            open.page.commit_input();
+            open.page.emit(input);
         }
     }
 
@@ -239,16 +245,6 @@ impl Page {
         match self {
             Page::Text(page) => page.widget().upcast_ref(),
             Page::Sheet(page) => page.widget().upcast_ref(),
-        }
-    }
-
-    /// Commits text that is still being typed. This is a direct call because the page no longer processes
-    /// messages once it has closed.
-    pub(super) fn commit_input(&self) {
-        match self {
-            // In a text document, every keystroke is committed immediately.
-            Page::Text(_) => {}
-            Page::Sheet(page) => page.model().commit_input(),
         }
     }
 

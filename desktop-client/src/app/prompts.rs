@@ -69,17 +69,12 @@ impl App {
                 let (old, to) =
                     (self.window.sidebar.folder().unwrap_or_default(), sender.input_sender().clone());
                 let hint = tr("To move it into another folder, enter a path such as Archive/2026.");
-                let (answer, api) = (
-                    dialogs::prompt(root, [tr("Rename folder"), hint, tr("Folder"), tr("_Rename")], &old),
-                    around.1,
-                );
+                let answer =
+                    dialogs::prompt(root, [tr("Rename folder"), hint, tr("Folder"), tr("_Rename")], &old);
+                let api = around.1;
                 run_after_prompt(answer, sender, async move |path| {
-                    api.send_command(
-                        Method::PATCH,
-                        &format!("/folders/{}", path_segment(&old)),
-                        json!({ "path": path }),
-                    )
-                    .await?;
+                    let address = format!("/folders/{}", path_segment(&old));
+                    api.send_command(Method::PATCH, &address, json!({ "path": path })).await?;
                     to.emit(AppMsg::ShowFolder(normalize_folder(&path)));
                     Ok(())
                 });
@@ -149,11 +144,8 @@ impl App {
                 });
             }
             (DocumentAction::Copy, _) => {
-                let answer = dialogs::prompt(
-                    root,
-                    [tr("Make a copy"), "", tr("Title"), tr("C_opy")],
-                    &tr!("Copy of {title}", title),
-                );
+                let words = [tr("Make a copy"), "", tr("Title"), tr("C_opy")];
+                let answer = dialogs::prompt(root, words, &tr!("Copy of {title}", title));
                 run_after_prompt(answer, sender, async move |title| {
                     let copy: Meta =
                         api.call(Method::POST, &format!("/copies/{name}"), json!({ "title": title })).await?;
@@ -163,11 +155,8 @@ impl App {
             }
             (DocumentAction::Move, _) => {
                 let hint = tr("For example, Projects/2026. Leave blank for no folder.");
-                let answer = dialogs::prompt(
-                    root,
-                    [tr("Move to folder"), hint, tr("Folder"), tr("_Move")],
-                    &facts.folder,
-                );
+                let words = [tr("Move to folder"), hint, tr("Folder"), tr("_Move")];
+                let answer = dialogs::prompt(root, words, &facts.folder);
                 let root = root.clone();
                 run_after_prompt(answer, sender, async move |folder| {
                     let folders: Vec<SharedFolder> = api.fetch_field("/folders", "folders").await?;
@@ -183,12 +172,8 @@ impl App {
                             return Ok(());
                         }
                     }
-                    api.send_command(
-                        Method::PATCH,
-                        &format!("/documents/{name}"),
-                        json!({ "folder": folder }),
-                    )
-                    .await
+                    let address = format!("/documents/{name}");
+                    api.send_command(Method::PATCH, &address, json!({ "folder": folder })).await
                 });
             }
         }

@@ -22,13 +22,14 @@ use serde_json::Value;
 use shared::limits::FILE_BYTES_MAX;
 
 use super::AppMsg;
-use super::files::{confirm_data_loss, error_message, in_background, show_message};
+use super::files::{confirm_data_loss, error_message, in_background, spawn_task};
 use crate::convert::locale_name;
 use crate::i18n::{tr, trn};
 use crate::session::url::path_segment;
 use crate::session::{Api, Body, DirectoryError, DocumentHandle};
 use crate::text::print;
 use crate::ui::dialogs::choose_file;
+use crate::ui::printing;
 
 /// Maximum number of entries to visit in a folder of notes. This guards against symlink cycles.
 const ENTRIES_MAX: usize = 10_000;
@@ -87,30 +88,21 @@ pub(super) async fn open(
 
 /// Prompts for a format and file name, and saves a text document.
 pub(super) fn save(window: &adw::ApplicationWindow, handle: DocumentHandle, title: String, source: String) {
-    let window = window.clone();
-    relm4::spawn_local(async move {
-        if let Err(words) = write(&window, &handle, &title, source).await {
-            show_message(&window, tr("Couldn’t save the file"), &words);
-        }
+    spawn_task(window, tr("Couldn’t save the file"), async move |window| {
+        write(window, &handle, &title, source).await
     });
 }
 
 /// Opens the print dialog for a text document.
 pub(super) fn print(window: &adw::ApplicationWindow, handle: DocumentHandle, title: String, source: String) {
-    let window = window.clone();
-    relm4::spawn_local(async move {
-        let printed = async {
-            let (text, flow, losses) = prepare_for_print(&handle, &title, source).await?;
-            if losses.is_empty()
-                || confirm_data_loss(&window, &tr!("Print “{title}”?", title), &losses, tr("_Print")).await
-            {
-                print::print(window.upcast_ref(), &title, text, flow, None).await?;
-            }
-            Ok::<_, String>(())
-        };
-        if let Err(words) = printed.await {
-            show_message(&window, tr("Couldn’t print the document"), &words);
+    spawn_task(window, tr("Couldn’t print the document"), async move |window| {
+        let (text, flow, losses) = prepare_for_print(&handle, &title, source).await?;
+        if losses.is_empty()
+            || confirm_data_loss(window, &tr!("Print “{title}”?", title), &losses, tr("_Print")).await
+        {
+            printing::run(window.upcast_ref(), print::operation(&title, text, flow), None).await?;
         }
+        Ok(())
     });
 }
 
@@ -131,7 +123,7 @@ async fn write(
     if answer == "pdf" {
         let (text, flow, losses) = prepare_for_print(handle, title, source).await?;
         let Some(path) = place(&text.file_name("pdf"), &losses).await else { return Ok(()) };
-        return print::print(window.upcast_ref(), title, text, flow, Some(path)).await;
+        return printing::run(window.upcast_ref(), print::operation(title, text, flow), Some(path)).await;
     }
     let Some(format) = Format::from_name(&answer) else { return Ok(()) };
     let text = fetch_embeds(handle, title, source, async |_| true).await?;

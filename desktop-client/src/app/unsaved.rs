@@ -8,7 +8,7 @@ use shared::names::DocumentId;
 
 use super::{App, AppMsg};
 use crate::i18n::tr;
-use crate::ui::accessible::icon_button;
+use crate::ui::accessible::flat_icon_button;
 use crate::ui::dialogs::truncate_title;
 
 impl App {
@@ -25,8 +25,7 @@ impl App {
         let (to, document) = (sender.input_sender().clone(), id.clone());
         open.connect_clicked(move |_| to.emit(AppMsg::Open(document.clone(), kind)));
         bar.append(&open);
-        let dismiss = icon_button("window-close-symbolic", tr("Close"));
-        dismiss.add_css_class("flat");
+        let dismiss = flat_icon_button("window-close-symbolic", tr("Close"));
         dismiss.connect_clicked(|dismiss| _ = dismiss.parent().inspect(|bar| bar.set_visible(false)));
         bar.append(&dismiss);
         let above = &self.window.name_prompt;

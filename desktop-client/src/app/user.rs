@@ -18,7 +18,7 @@ use crate::session::presence::USER;
 use crate::session::status::ConnectionStatus;
 use crate::session::{Api, Collaborator, colors};
 use crate::text::preferences::{load, store};
-use crate::ui::accessible::icon_button;
+use crate::ui::accessible::flat_icon_button;
 use crate::ui::dialogs;
 
 const NAME: &str = "name";
@@ -44,8 +44,7 @@ pub(super) fn name_prompt() -> gtk::Box {
     bar.append(&question.wrap(true).xalign(0.0).hexpand(true).build());
     let enter = gtk::Button::builder().label(tr("Enter name…")).action_name("win.your-name");
     bar.append(&enter.focus_on_click(false).build());
-    let dismiss = icon_button("window-close-symbolic", tr("Not now"));
-    dismiss.add_css_class("flat");
+    let dismiss = flat_icon_button("window-close-symbolic", tr("Not now"));
     dismiss.connect_clicked(|dismiss| {
         store(DISMISSED, true);
         dismiss.parent().inspect(|bar| bar.set_visible(false));
@@ -77,7 +76,7 @@ impl App {
         let Some(open) = &self.open else { return };
         let mut peers = open.peers.clone();
         let user = colors::assign_colors(open.handle.client, &self.user(), &mut peers);
-        self.window.show_collaborators(&user, &peers);
+        self.window.people.show(&user, &peers);
         open.page.emit(PageInput::Person(user.name));
         open.page.emit(PageInput::Peers(peers));
     }

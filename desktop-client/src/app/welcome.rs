@@ -7,6 +7,7 @@ use crate::i18n::tr;
 use crate::session::DirectoryError;
 use crate::session::url::PageAddress;
 use crate::ui::accessible::with_accessible_name;
+use crate::ui::widgets::{hbox, vbox};
 
 /// The command that starts a server.
 const HOST_COMMAND: &str = "rustidocs-server --data docs --listen 0.0.0.0:8080";
@@ -41,15 +42,9 @@ impl WelcomePage {
         let on_enter = submit.clone();
         field.connect_activate(move |_| on_enter());
         connect.connect_clicked(move |_| submit());
-        let row = gtk::Box::builder().spacing(8).build();
-        row.append(&field);
-        row.append(&connect);
+        let row = hbox(8, &[&field, &connect]);
 
-        let form = gtk::Box::new(gtk::Orientation::Vertical, 8);
-        form.append(&label(prompt, "heading"));
-        form.append(&row);
-        form.append(&status);
-        form.append(&hosting_card());
+        let form = vbox(8, &[&label(prompt, "heading"), &row, &status, &hosting_card()]);
         let page = adw::StatusPage::builder()
             .icon_name("x-office-document-symbolic")
             .title(tr("Welcome to RustiDocs"))
@@ -57,9 +52,7 @@ impl WelcomePage {
             .child(&adw::Clamp::builder().maximum_size(FORM_WIDTH_MAX).child(&form).build())
             .vexpand(true)
             .build();
-        let root = gtk::Box::new(gtk::Orientation::Vertical, 0);
-        root.append(&adw::HeaderBar::builder().css_classes(["flat"]).build());
-        root.append(&page);
+        let root = vbox(0, &[&adw::HeaderBar::builder().css_classes(["flat"]).build(), &page]);
         WelcomePage { root, field, status, link: None }
     }
 

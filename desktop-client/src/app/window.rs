@@ -14,9 +14,8 @@ use super::type_ahead::TypeAhead;
 use super::{App, AppMsg};
 use crate::i18n::tr;
 use crate::page::PageInput;
-use crate::session::collaborator::Peer;
+use crate::session::Listing;
 use crate::session::status::DocumentStatus;
-use crate::session::{Collaborator, Listing};
 use crate::ui::accessible::{menu_button, with_accessible_name};
 use crate::ui::adaptive::show_if_fits;
 use crate::ui::banner::Banner;
@@ -26,6 +25,7 @@ use crate::ui::icons::flat_button;
 use crate::ui::other_roots::OtherRootsBanner;
 use crate::ui::sidebar::Sidebar;
 use crate::ui::status_bar::StatusBar;
+use crate::ui::widgets::append_all;
 use crate::ui::{empty, style};
 
 const EMPTY: &str = "empty";
@@ -50,14 +50,14 @@ pub(super) struct MainWindow {
     pub(super) flap: adw::Flap,
     pub(super) sidebar: Sidebar,
     title: adw::WindowTitle,
-    people: Collaborators,
+    pub(super) people: Collaborators,
     pub(super) name_prompt: gtk::Box,
     banner: Banner,
     pub(super) other_roots: OtherRootsBanner,
     pub(super) comments: Rc<Comments>,
     stack: gtk::Stack,
     closed: adw::StatusPage,
-    status: StatusBar,
+    pub(super) status: StatusBar,
     share: gtk::Button,
     toasts: adw::ToastOverlay,
     pub(super) keys: Rc<TypeAhead>,
@@ -102,9 +102,7 @@ impl MainWindow {
             Comments::new(&stack, status.clone(), move |words| notices.emit(AppMsg::Notice(words)));
         header.pack_end(&show_if_fits(comments.button()));
         header.pack_end(&show_if_fits(people.widget()));
-        content.append(comments.widget());
-        content.append(other_roots.widget());
-        content.append(banner.widget());
+        append_all(&content, &[comments.widget(), other_roots.widget(), banner.widget()]);
         let name_prompt = super::user::name_prompt();
         content.append(&name_prompt);
         content.append(status.widget());
@@ -209,17 +207,15 @@ impl MainWindow {
         self.stack.set_visible_child_name(instead);
         self.status.widget().set_visible(false);
         self.share.set_visible(false);
-        self.enable("share", false);
-        self.enable("comments", false);
-        self.enable("save-file", false);
-        self.enable("print", false);
-        self.enable("history", false);
+        for action in ["share", "comments", "save-file", "print", "history"] {
+            self.enable(action, false);
+        }
         self.people.hide();
         self.name_prompt.set_visible(false);
         self.comments.close();
         self.banner.set_message(None);
         self.other_roots.show(&OtherRoots::default());
-        self.select(None);
+        self.sidebar.select(None);
     }
 
     /// Hides the sidebar after the user selects an item, if the window is so narrow that the sidebar covers
@@ -250,24 +246,12 @@ impl MainWindow {
         }
     }
 
-    pub(super) fn show_no_documents(&self, why: &str) {
-        self.sidebar.show_error(why);
-    }
-
-    pub(super) fn select(&self, open: Option<&DocumentId>) {
-        self.sidebar.select(open);
-    }
-
     pub(super) fn show_title(&self, open: Option<&str>) {
         self.title.set_title(open.unwrap_or("RustiDocs"));
         // A narrow window truncates the title.
         self.title.set_tooltip_text(open);
         let window = open.map_or_else(|| "RustiDocs".to_owned(), |title| format!("{title} — RustiDocs"));
         self.root.set_title(Some(&window));
-    }
-
-    pub(super) fn show_collaborators(&self, own: &Collaborator, peers: &[Peer]) {
-        self.people.show(own, peers);
     }
 
     pub(super) fn show_status(&self, status: &DocumentStatus) {
@@ -286,10 +270,6 @@ impl MainWindow {
         for (action, needed) in actions {
             self.enable(action, status.access.role >= needed);
         }
-    }
-
-    pub(super) fn show_summary(&self, words: &str) {
-        self.status.set_summary(words);
     }
 
     pub(super) fn show_undo(&self, can_undo: bool, can_redo: bool) {
@@ -377,9 +357,7 @@ fn main_menu(sender: &ComponentSender<App>) -> gtk::MenuButton {
     let look = gio::Menu::new();
     for (words, target) in [(tr("Follow _system"), "default"), (tr("_Light"), "light"), (tr("Dar_k"), "dark")]
     {
-        let item = gio::MenuItem::new(Some(words), None);
-        item.set_action_and_target_value(Some("win.appearance"), Some(&target.to_variant()));
-        look.append_item(&item);
+        look.append(Some(words), Some(&format!("win.appearance::{target}")));
     }
     let about = gio::Menu::new();
     about.append(Some(tr("_Keyboard shortcuts")), Some("win.shortcuts"));

@@ -45,9 +45,8 @@ pub(super) async fn watch(server: ServerAddress, topic: ChangeTopic, changed: mp
 }
 
 async fn listen(server: &ServerAddress, path: &str, changed: &mpsc::Sender<()>) {
-    let ServerAddress::Service { authority, prefix, encryption, token } = server else { return };
-    let connecting = handshake(authority, prefix, encryption.as_ref(), token.as_ref(), path);
-    let Ok(Ok(mut socket)) = timeout(CONNECT_DEADLINE, connecting).await else { return };
+    let ServerAddress::Service(service) = server else { return };
+    let Ok(Ok(mut socket)) = timeout(CONNECT_DEADLINE, handshake(service, path)).await else { return };
     while let Ok(Some(Ok(message))) = timeout(SILENCE_MAX, socket.next()).await {
         match message {
             // If the channel is full, a notification is already pending.

@@ -33,9 +33,6 @@ pub const TYPE_AHEAD_KEYS_MAX: usize = 4_096;
 /// selection and scroll position.
 pub const HIDDEN_PAGES_MAX: usize = 5;
 
-/// Maximum number of outstanding UI requests.
-pub const REQUEST_QUEUE_MAX: usize = 256;
-
 /// Minimum interval between event batches sent to the UI (one frame).
 pub const BATCH_WAIT: Duration = Duration::from_millis(16);
 

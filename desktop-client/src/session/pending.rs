@@ -78,11 +78,6 @@ impl PendingEdits {
         self.edits.is_empty()
     }
 
-    /// Sequence number of the last edit ever added, or 0 if none.
-    pub fn last_sequence_number(&self) -> u64 {
-        self.last
-    }
-
     /// Merges adjacent edits into updates of at most [`PENDING_MERGE_BYTES_MAX`] bytes. Updates that cannot
     /// be merged are left unchanged.
     pub fn merge(&mut self) {

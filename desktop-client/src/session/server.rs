@@ -18,16 +18,7 @@ use super::url::path_segment;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ServerAddress {
     /// A document service: `ws://host:port`, or `wss://host:port` for encrypted connections.
-    Service {
-        /// `host:port`.
-        authority: String,
-        /// The path prefix if the service is behind a proxy, such as `/docs`. Usually empty.
-        prefix: String,
-        /// The TLS settings, if connections are encrypted.
-        encryption: Option<Encryption>,
-        /// The token, if the service needs one.
-        token: Option<Token>,
-    },
+    Service(ServiceAddress),
     /// A cluster without a document service: `redis://[user:password@]host:port`, or `rediss://…`.
     Cluster {
         /// The full URL, including the password.
@@ -35,6 +26,19 @@ pub enum ServerAddress {
         /// The seed nodes, as comma-separated `host:port` pairs.
         seeds: String,
     },
+}
+
+/// The address and credentials of a document service.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ServiceAddress {
+    /// `host:port`.
+    pub authority: String,
+    /// The path prefix if the service is behind a proxy, such as `/docs`. Usually empty.
+    pub prefix: String,
+    /// The TLS settings, if connections are encrypted.
+    pub encryption: Option<Encryption>,
+    /// The token, if the service needs one.
+    pub token: Option<Token>,
 }
 
 /// A document service token. Redacted in logs.
@@ -73,10 +77,8 @@ impl ServerAddress {
     /// Fails if the string is not a valid token.
     pub fn with_token(mut self, text: String) -> Result<ServerAddress, ServerAddressError> {
         match &mut self {
-            ServerAddress::Service { token, .. } if is_token(&text) => *token = Some(Token(text)),
-            ServerAddress::Service { .. } | ServerAddress::Cluster { .. } => {
-                return Err(ServerAddressError::Token);
-            }
+            ServerAddress::Service(service) if is_token(&text) => service.token = Some(Token(text)),
+            _ => return Err(ServerAddressError::Token),
         }
         Ok(self)
     }
@@ -87,7 +89,7 @@ impl ServerAddress {
     /// Fails if the address does not use TLS or the path is not valid UTF-8.
     pub fn with_ca_file(mut self, path: &Path) -> Result<ServerAddress, ServerAddressError> {
         match &mut self {
-            ServerAddress::Service { encryption: Some(encryption), .. } => {
+            ServerAddress::Service(ServiceAddress { encryption: Some(encryption), .. }) => {
                 encryption.authorities.get_or_insert_with(|| path.to_owned());
             }
             ServerAddress::Cluster { url, .. } if url.starts_with("rediss://") => {
@@ -99,16 +101,14 @@ impl ServerAddress {
                     url.push_str(&format!("{sign}ssl_ca_certs={}", path_segment(path)));
                 }
             }
-            ServerAddress::Service { .. } | ServerAddress::Cluster { .. } => {
-                return Err(ServerAddressError::NotEncrypted);
-            }
+            _ => return Err(ServerAddressError::NotEncrypted),
         }
         Ok(self)
     }
 
     /// True if the user supplied a token.
     pub fn has_token(&self) -> bool {
-        matches!(self, ServerAddress::Service { token: Some(_), .. })
+        matches!(self, ServerAddress::Service(ServiceAddress { token: Some(_), .. }))
     }
 
     /// Returns a document's URL in the web app, or `None` for a cluster without a document service.
@@ -119,7 +119,7 @@ impl ServerAddress {
     /// The web app's base URL.
     pub fn base_url(&self) -> Option<String> {
         match self {
-            ServerAddress::Service { authority, prefix, encryption, .. } => {
+            ServerAddress::Service(ServiceAddress { authority, prefix, encryption, .. }) => {
                 Some(origin(authority, encryption.is_some()) + prefix)
             }
             ServerAddress::Cluster { .. } => None,
@@ -129,7 +129,7 @@ impl ServerAddress {
     /// `HOST:PORT`, for messages about the server.
     pub fn host_and_port(&self) -> &str {
         match self {
-            ServerAddress::Service { authority, .. } => authority,
+            ServerAddress::Service(service) => &service.authority,
             ServerAddress::Cluster { seeds, .. } => seeds,
         }
     }
@@ -189,10 +189,9 @@ impl FromStr for ServerAddress {
 impl fmt::Display for ServerAddress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            ServerAddress::Service { authority, prefix, encryption: None, .. } => {
-                write!(f, "ws://{authority}{prefix}")
+            ServerAddress::Service(ServiceAddress { authority, prefix, encryption, .. }) => {
+                write!(f, "{}://{authority}{prefix}", if encryption.is_some() { "wss" } else { "ws" })
             }
-            ServerAddress::Service { authority, prefix, .. } => write!(f, "wss://{authority}{prefix}"),
             ServerAddress::Cluster { url, seeds } if url.starts_with("rediss") => {
                 write!(f, "rediss://{seeds}")
             }
@@ -221,7 +220,8 @@ fn parse_service(text: &str, is_encrypted: bool) -> Result<ServerAddress, Server
         _ => return Err(ServerAddressError::NotEncrypted),
     };
     let prefix = url.path().trim_end_matches('/').to_owned();
-    Ok(ServerAddress::Service { authority: format!("{host}:{port}"), prefix, encryption, token: None })
+    let authority = format!("{host}:{port}");
+    Ok(ServerAddress::Service(ServiceAddress { authority, prefix, encryption, token: None }))
 }
 
 #[cfg(test)]
@@ -231,12 +231,12 @@ mod tests {
     #[test]
     fn parses_common_address_forms() {
         let service = |authority: &str| {
-            Ok(ServerAddress::Service {
+            Ok(ServerAddress::Service(ServiceAddress {
                 authority: authority.into(),
                 prefix: String::new(),
                 encryption: None,
                 token: None,
-            })
+            }))
         };
         assert_eq!("ws://127.0.0.1:8080".parse(), service("127.0.0.1:8080"));
         assert_eq!("ws://docs.example/".parse(), service("docs.example:80"));
@@ -253,7 +253,10 @@ mod tests {
         assert_eq!(plain.document_url(&document).unwrap(), "http://docs.example:8080/d/team/plan");
         assert!(matches!(
             encrypted,
-            ServerAddress::Service { encryption: Some(Encryption { authorities: Some(_), .. }), .. }
+            ServerAddress::Service(ServiceAddress {
+                encryption: Some(Encryption { authorities: Some(_), .. }),
+                ..
+            })
         ));
         let cluster: ServerAddress = "rediss://localhost:7000".parse().unwrap();
         assert_eq!(cluster.to_string(), "rediss://localhost:7000");
@@ -267,7 +270,9 @@ mod tests {
     fn ca_file_requires_tls_and_can_be_overridden_by_url() {
         let with = |text: &str| text.parse::<ServerAddress>().unwrap().with_ca_file(Path::new("/our ca.pem"));
         let named = |server: Result<ServerAddress, ServerAddressError>| match server.unwrap() {
-            ServerAddress::Service { encryption, .. } => encryption.unwrap().authorities.unwrap(),
+            ServerAddress::Service(ServiceAddress { encryption, .. }) => {
+                encryption.unwrap().authorities.unwrap()
+            }
             ServerAddress::Cluster { url, .. } => {
                 let config: ClientConfig = url.parse().unwrap();
                 config.encryption.unwrap().authorities.unwrap()
@@ -293,7 +298,9 @@ mod tests {
         let server: ServerAddress = "ws://a:1".parse().unwrap();
         let server = server.with_token("x.Y-_9".into()).unwrap();
         assert!(!format!("{server:?} {server}").contains("x.Y"));
-        let ServerAddress::Service { token: Some(token), .. } = &server else { panic!("{server:?}") };
+        let ServerAddress::Service(ServiceAddress { token: Some(token), .. }) = &server else {
+            panic!("{server:?}")
+        };
         assert_eq!(token.authorization(), "Bearer x.Y-_9");
         assert_eq!(server.with_token("a\r\nb".into()), Err(ServerAddressError::Token));
         let cluster: ServerAddress = "redis://a:1".parse().unwrap();

@@ -60,21 +60,21 @@ pub(super) struct Worker {
     /// The tasks that fetch the document list and run the sidebar search. At most one of each runs at a time.
     listing: Option<JoinHandle<()>>,
     searching: Option<JoinHandle<()>>,
-    /// False if the list has changed since it was requested, or if that request failed.
-    is_list_current: Arc<AtomicBool>,
-    prefetcher: Arc<Prefetcher>,
+    lister: ListFetcher,
 }
 
 impl Worker {
     pub(super) fn new(context: RoomContext) -> Worker {
+        let (directory, mailbox) = (context.directory.clone(), context.mailbox.clone());
+        let lister =
+            ListFetcher { directory, mailbox, is_current: Arc::default(), prefetcher: Arc::default() };
         Worker {
             context,
             rooms: BTreeMap::new(),
             search: ListFilter::default(),
             listing: None,
             searching: None,
-            is_list_current: Arc::default(),
-            prefetcher: Arc::default(),
+            lister,
         }
     }
 
@@ -89,7 +89,7 @@ impl Worker {
         self.deliver_orphaned_edits();
         // Starred and recent documents are only available with a document service.
         let prefetch = matches!(*self.context.directory, Directory::Service(_))
-            .then(|| task::spawn(self.prefetcher.clone().run(self.context.clone())));
+            .then(|| task::spawn(self.lister.prefetcher.clone().run(self.context.clone())));
         let (changed, mut list_changes) = mpsc::channel(1);
         self.watch(ChangeTopic::List, changed);
         let mut list = interval(DIRECTORY_WAIT);
@@ -109,7 +109,7 @@ impl Worker {
                     Some(SessionCommand::Shutdown) | None => break,
                 },
                 Some(()) = list_changes.recv() => {
-                    self.is_list_current.store(false, Ordering::Relaxed);
+                    self.lister.is_current.store(false, Ordering::Relaxed);
                     self.list();
                 }
                 _ = list.tick() => self.list(),
@@ -166,16 +166,6 @@ impl Worker {
         }
     }
 
-    fn list_fetcher(&self) -> ListFetcher {
-        let RoomContext { directory, mailbox, .. } = &self.context;
-        ListFetcher {
-            directory: directory.clone(),
-            mailbox: mailbox.clone(),
-            is_current: self.is_list_current.clone(),
-            prefetcher: self.prefetcher.clone(),
-        }
-    }
-
     fn watch(&self, topic: ChangeTopic, changed: mpsc::Sender<()>) {
         task::spawn(watch(self.context.server.clone(), topic, changed));
     }
@@ -183,9 +173,9 @@ impl Worker {
     /// Fetches the list if it is stale, unless a request is still in flight.
     fn list(&mut self) {
         if self.listing.as_ref().is_none_or(JoinHandle::is_finished)
-            && !self.is_list_current.swap(true, Ordering::Relaxed)
+            && !self.lister.is_current.swap(true, Ordering::Relaxed)
         {
-            let lister = self.list_fetcher();
+            let lister = self.lister.clone();
             // List views are refreshed too. Search results are not, because searching is more expensive.
             let view =
                 Some(self.search.clone()).filter(|wanted| wanted.search.is_empty()).unwrap_or_default();
@@ -195,7 +185,7 @@ impl Worker {
 
     fn search(&mut self, wanted: ListFilter) {
         self.search.clone_from(&wanted);
-        let lister = self.list_fetcher();
+        let lister = self.lister.clone();
         let searching = task::spawn(async move { lister.search(wanted).await });
         if let Some(earlier) = self.searching.replace(searching) {
             earlier.abort();
@@ -203,7 +193,7 @@ impl Worker {
     }
 
     fn request(&self, request: DirectoryRequest) {
-        let lister = self.list_fetcher();
+        let lister = self.lister.clone();
         // Notify the room directly: when connected straight to the cluster, there may be no service to do so.
         let deleted = match &request {
             DirectoryRequest::Delete(id) => self.rooms.get(id).map(|room| room.commands.clone()),
@@ -224,7 +214,7 @@ impl Worker {
     }
 
     fn call(&self, ApiCall { method, path, body, answer }: ApiCall) {
-        let lister = self.list_fetcher();
+        let lister = self.lister.clone();
         let wanted = self.search.clone();
         task::spawn(async move {
             let is_change = !method.is_safe();
@@ -249,10 +239,11 @@ impl Worker {
 }
 
 /// Fetches document lists for the UI.
+#[derive(Clone)]
 struct ListFetcher {
     directory: Arc<Directory>,
     mailbox: Mailbox,
-    /// Cleared after a failure, so that the read is retried.
+    /// False if the list has changed since it was requested, or if that request failed and must be retried.
     is_current: Arc<AtomicBool>,
     prefetcher: Arc<Prefetcher>,
 }

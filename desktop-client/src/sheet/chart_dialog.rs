@@ -9,7 +9,7 @@ use shared::limits::{CHART_TITLE_CHARS_MAX, TEXT_BOX_CHARS_MAX};
 use crate::i18n::tr;
 use crate::ui::accessible::with_accessible_name;
 use crate::ui::adaptive::wrap_label;
-use crate::ui::dialogs::confirm_on_return;
+use crate::ui::dialogs::{YES, confirm_on_return, form_dialog};
 
 /// Returns a chart type's display name.
 pub fn kind_name(kind: ChartKind) -> &'static str {
@@ -72,28 +72,18 @@ pub fn show_dialog(
         form.attach(button, 1, line, 1, 1);
     }
 
-    let dialog = adw::MessageDialog::builder()
-        .transient_for(window)
-        .modal(true)
-        .heading(tr("Edit chart"))
-        .extra_child(&form)
-        .default_response("change")
-        .close_response("cancel")
-        .build();
-    dialog.add_response("cancel", tr("_Cancel"));
-    dialog.add_response("change", tr("_Apply"));
-    dialog.set_response_appearance("change", adw::ResponseAppearance::Suggested);
+    let dialog = form_dialog(window, [tr("Edit chart"), "", tr("_Apply")], &form);
     let known = before.clone();
     cells.connect_changed(glib::clone!(
         #[weak]
         dialog,
         move |cells| {
             let is_usable = cells.text() == known || parse_range(&cells.text()).is_some();
-            dialog.set_response_enabled("change", is_usable);
+            dialog.set_response_enabled(YES, is_usable);
         }
     ));
     let (old_kind, old_title, old_layout) = (chart.kind, chart.title.clone(), chart.layout);
-    dialog.connect_response(Some("change"), move |_, _| {
+    dialog.connect_response(Some(YES), move |_, _| {
         let kind = ChartKind::ALL.get(kind.selected() as usize).copied();
         let title = title.text().trim().to_owned();
         let layout = DataLayout {

@@ -8,11 +8,13 @@ use std::cell::{Cell, RefCell};
 use gtk::gdk::{Key, ModifierType};
 use gtk::prelude::*;
 use gtk::subclass::prelude::*;
-use gtk::{gdk, glib, graphene, pango};
+use gtk::{gdk, glib, pango};
 use relm4::gtk;
 
-use super::grid::Grid;
+use super::grid::{Grid, rectangle};
 use super::selection::{Direction, Position};
+use crate::ui::weak;
+use crate::ui::widgets::draw_layout;
 
 /// Size of the resize handle in the corner, in pixels.
 const CORNER: f64 = 18.0;
@@ -225,10 +227,7 @@ impl ChartView {
                 layout.set_width((size.0 as i32 - 32) * pango::SCALE);
                 layout.set_alignment(pango::Alignment::Center);
                 let top = (size.1 - f64::from(layout.pixel_size().1)) / 2.0 - hidden.1;
-                snapshot.save();
-                snapshot.translate(&graphene::Point::new((16.0 - hidden.0) as f32, top as f32));
-                snapshot.append_layout(&layout, &ink);
-                snapshot.restore();
+                draw_layout(snapshot, &layout, &ink, (16.0 - hidden.0) as f32, top as f32);
             }
         }
         let accent = color("accent_bg_color", gdk::RGBA::BLUE);
@@ -256,10 +255,6 @@ impl ChartView {
     }
 }
 
-fn rectangle(x: f64, y: f64, width: f64, height: f64) -> graphene::Rect {
-    graphene::Rect::new(x as f32, y as f32, width as f32, height as f32)
-}
-
 /// Adds the event controllers.
 fn add_controllers(view: &ChartView) {
     let keys = gtk::EventControllerKey::new();
@@ -273,19 +268,11 @@ fn add_controllers(view: &ChartView) {
     view.add_controller(keys);
 
     let focus = gtk::EventControllerFocus::new();
-    let weak = view.downgrade();
-    focus.connect_enter(move |_| {
-        if let Some(view) = weak.upgrade() {
-            view.queue_draw();
-            view.emit(ChartEvent::Focused);
-        }
-    });
-    let weak = view.downgrade();
-    focus.connect_leave(move |_| {
-        if let Some(view) = weak.upgrade() {
-            view.queue_draw();
-        }
-    });
+    focus.connect_enter(weak::signal(view, |view| {
+        view.queue_draw();
+        view.emit(ChartEvent::Focused);
+    }));
+    focus.connect_leave(weak::signal(view, WidgetExt::queue_draw));
     view.add_controller(focus);
 
     let clicks = gtk::GestureClick::new();

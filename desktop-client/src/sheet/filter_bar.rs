@@ -17,7 +17,7 @@ pub struct FilterBar {
 
 impl FilterBar {
     /// Creates the bar, initially hidden.
-    pub fn new() -> FilterBar {
+    pub(super) fn new() -> FilterBar {
         let root = gtk::Box::builder().spacing(8).margin_start(12).margin_end(8).visible(false).build();
         let words =
             gtk::Label::builder().css_classes(["numeric"]).hexpand(true).xalign(0.0).wrap(true).build();
@@ -49,11 +49,5 @@ impl FilterBar {
     pub(super) fn show(&self, words: Option<&str>) {
         self.words.set_label(words.unwrap_or_default());
         self.root.set_visible(words.is_some());
-    }
-}
-
-impl Default for FilterBar {
-    fn default() -> FilterBar {
-        FilterBar::new()
     }
 }

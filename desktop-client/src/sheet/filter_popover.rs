@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
+use gtk::gdk;
 use gtk::prelude::*;
-use gtk::{gdk, glib};
 use relm4::gtk;
 use rustidocs_calc::view::filter::{Choice, Choices};
 use rustidocs_editor::table_command::TypedCondition;
@@ -12,8 +12,9 @@ use rustidocs_sheet::Condition;
 use super::grid::Grid;
 use crate::i18n::{msgid, tr};
 use crate::ui::accessible::with_accessible_name;
-use crate::ui::controls;
 use crate::ui::dialogs::confirm_on_return;
+use crate::ui::widgets::{append_all, scrolled_up_to};
+use crate::ui::{controls, weak};
 
 /// The condition types, in display order.
 const KINDS: [&str; 7] = [
@@ -81,12 +82,7 @@ pub(super) fn open(
             &gtk::Label::builder().label(words).wrap(true).xalign(0.0).css_classes(["dim-label"]).build(),
         );
     }
-    let scroll = gtk::ScrolledWindow::builder()
-        .child(&list)
-        .hscrollbar_policy(gtk::PolicyType::Never)
-        .propagate_natural_height(true)
-        .max_content_height(230)
-        .build();
+    let scroll = scrolled_up_to(230, &list);
     let for_all = gtk::CheckButton::with_mnemonic(tr("Filter for _everyone"));
     for_all.set_tooltip_text(Some(tr("When this is off, the filter only affects your view")));
     for_all.set_active(column.for_all && column.editable);
@@ -96,12 +92,7 @@ pub(super) fn open(
 
     let content = gtk::Box::new(gtk::Orientation::Vertical, 8);
     content.set_width_request(250);
-    content.append(&kind);
-    content.append(&first);
-    content.append(&second);
-    content.append(&scroll);
-    content.append(&for_all);
-    content.append(&apply);
+    append_all(&content, &[&kind, &first, &second, &scroll, &for_all, &apply]);
     let popover = gtk::Popover::builder().child(&content).position(gtk::PositionType::Bottom).build();
     popover.set_pointing_to(Some(&at));
     popover.set_parent(grid);
@@ -129,35 +120,19 @@ pub(super) fn open(
     };
     mark(&form);
     for (button, _) in &form.values {
-        let form = Rc::downgrade(&form);
-        button.connect_toggled(move |_| {
-            if let Some(form) = form.upgrade() {
-                mark(&form);
-            }
-        });
+        button.connect_toggled(weak::signal(&form, move |form| mark(form)));
     }
     let others: Vec<gtk::CheckButton> = form.values.iter().map(|(button, _)| button.clone()).collect();
     form.all.connect_toggled(move |all| others.iter().for_each(|button| button.set_active(all.is_active())));
-    apply.connect_clicked(glib::clone!(
-        #[weak]
-        popover,
-        move |_| {
-            if done(form.selected_condition(), form.for_all.is_active()) {
-                popover.popdown();
-            } else {
-                form.limits.iter().for_each(|entry| entry.add_css_class("error"));
-            }
+    apply.connect_clicked(weak::signal(&popover, move |popover| {
+        if done(form.selected_condition(), form.for_all.is_active()) {
+            popover.popdown();
+        } else {
+            form.limits.iter().for_each(|entry| entry.add_css_class("error"));
         }
-    ));
-    popover.connect_closed(glib::clone!(
-        #[weak]
-        grid,
-        move |popover| {
-            let popover = popover.clone();
-            glib::idle_add_local_once(move || controls::remove_popover(&popover));
-            grid.grab_focus();
-        }
-    ));
+    }));
+    controls::remove_when_closed(&popover);
+    popover.connect_closed(weak::signal(grid, |grid| _ = grid.grab_focus()));
     popover.popup();
 }
 

@@ -3,12 +3,14 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use relm4::gtk;
 use relm4::gtk::glib;
 use relm4::gtk::prelude::*;
+use relm4::{RelmWidgetExt, gtk};
 
 use crate::i18n::{msgid, tr};
 use crate::ui::accessible::{menu_button, with_accessible_name};
+use crate::ui::weak;
+use crate::ui::widgets::append_all;
 
 /// Width of the name box, in characters.
 const NAME_CHARS: i32 = 7;
@@ -32,14 +34,7 @@ impl FormulaBar {
     pub fn new(text: &gtk::EntryBuffer) -> FormulaBar {
         let root = gtk::Box::new(gtk::Orientation::Horizontal, 6);
         root.add_css_class("formula-bar");
-        for set_margin in [
-            gtk::Box::set_margin_start,
-            gtk::Box::set_margin_end,
-            gtk::Box::set_margin_top,
-            gtk::Box::set_margin_bottom,
-        ] {
-            set_margin(&root, 6);
-        }
+        root.set_margin_all(6);
         let name: gtk::Entry = with_accessible_name(tr("Name box"));
         name.set_width_chars(NAME_CHARS);
         name.set_max_width_chars(NAME_CHARS);
@@ -54,17 +49,10 @@ impl FormulaBar {
         content.set_buffer(text);
         content.set_hexpand(true);
         content.set_tooltip_text(Some(tr(CONTENT_HINT)));
-        root.append(&name);
-        root.append(&names);
-        root.append(&sign);
-        root.append(&content);
+        append_all(&root, &[&name, &names, &sign, &content]);
         let active: Rc<RefCell<String>> = Rc::default();
-        let (left, entry, shown) = (gtk::EventControllerFocus::new(), name.downgrade(), Rc::clone(&active));
-        left.connect_leave(move |_| {
-            if let Some(entry) = entry.upgrade() {
-                entry.set_text(&shown.borrow());
-            }
-        });
+        let (left, shown) = (gtk::EventControllerFocus::new(), Rc::clone(&active));
+        left.connect_leave(weak::signal(&name, move |entry| entry.set_text(&shown.borrow())));
         name.add_controller(left);
         FormulaBar { root, name, active, names, content }
     }
@@ -105,16 +93,8 @@ impl FormulaBar {
 
     /// Marks the content as an invalid formula and shows the reason in a tooltip. `None` clears the error.
     pub fn set_error(&self, why: Option<&str>) {
-        match why {
-            Some(why) => {
-                self.content.add_css_class("error");
-                self.content.set_tooltip_text(Some(why));
-            }
-            None => {
-                self.content.remove_css_class("error");
-                self.content.set_tooltip_text(Some(tr(CONTENT_HINT)));
-            }
-        }
+        self.content.set_class_active("error", why.is_some());
+        self.content.set_tooltip_text(Some(why.unwrap_or(tr(CONTENT_HINT))));
     }
 
     /// Returns focus to `back` when the user presses Escape in the name box.

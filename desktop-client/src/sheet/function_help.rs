@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use gtk::prelude::*;
 use gtk::{gdk, glib};
-use relm4::gtk;
+use relm4::{RelmRemoveAllExt, gtk};
 use rustidocs_sheet::formula::functions::Function;
 
 /// Gap between the help and the text it refers to, in pixels.
@@ -36,7 +36,7 @@ impl FunctionHelp {
     /// Shows name suggestions, each with a short description. `choose` receives the index of the clicked
     /// suggestion.
     pub fn suggest(&self, names: &[(String, String)], chosen: usize, choose: impl Fn(usize) + 'static) {
-        self.clear();
+        self.root.remove_all();
         let choose = Rc::new(choose);
         for (at, (name, words)) in names.iter().enumerate() {
             let row = label(&format!("<b>{}</b>   {}", escape_markup(name), escape_markup(words)));
@@ -53,7 +53,7 @@ impl FunctionHelp {
 
     /// Shows help for a function, with the parameter for the given argument in bold.
     pub fn explain(&self, function: &Function, argument: usize) {
-        self.clear();
+        self.root.remove_all();
         let Function { name, parameters, result, .. } = function;
         let current = function.parameter(argument);
         let parameter = |(at, name): (usize, &&str)| {
@@ -86,12 +86,6 @@ impl FunctionHelp {
             Some(cell) => (cell.x(), cell.y() - height - GAP),
         };
         gdk::Rectangle::new(x.min(over.width() - width).max(0), y.max(0), width, height)
-    }
-
-    fn clear(&self) {
-        while let Some(row) = self.root.first_child() {
-            self.root.remove(&row);
-        }
     }
 }
 

@@ -25,8 +25,9 @@ use crate::session::outgoing::OutgoingEdits;
 use crate::session::replica::SheetReplica;
 use crate::session::{DocumentHandle, SendError};
 use crate::ui::comments::CommentTarget;
-use crate::ui::dialogs;
 use crate::ui::find_bar::FindBar;
+use crate::ui::widgets::append_all;
+use crate::ui::{dialogs, weak};
 
 /// Minimum interval between selection summary updates.
 const SUMMARY_WAIT: Duration = Duration::from_millis(120);
@@ -98,9 +99,7 @@ impl Component for SheetPage {
         indicators.add_overlay(&parts.calculation.label);
         root.append(&indicators);
         schedule_busy_indicator(&sender);
-        root.append(parts.conflicts.widget());
-        root.append(parts.filter.widget());
-        root.append(parts.tabs.widget());
+        append_all(&root, &[parts.conflicts.widget(), parts.filter.widget(), parts.tabs.widget()]);
 
         let notes = sender.command_sender().clone();
         let evaluator = EvaluatorClient::spawn(move || {
@@ -122,12 +121,8 @@ impl Component for SheetPage {
                 found.set_label(&binding.find(event));
             }
         });
-        let (replacer, found) = (Rc::downgrade(&binding), find.count_label().clone());
-        replace.connect_event(move |event| {
-            if let Some(binding) = replacer.upgrade() {
-                found.set_label(&binding.replace(event));
-            }
-        });
+        let found = find.count_label().clone();
+        replace.connect_event(weak::handler(&binding, move |it, event| found.set_label(&it.replace(event))));
         let model = SheetPage {
             binding,
             find,

@@ -47,11 +47,8 @@ fn draw(context: &gtk::PrintContext, page: &PrintedPage) -> Result<(), cairo::Er
         cairo.clip();
     };
     let color = |color: [u8; 3]| {
-        cairo.set_source_rgb(
-            f64::from(color[0]) / 255.0,
-            f64::from(color[1]) / 255.0,
-            f64::from(color[2]) / 255.0,
-        )
+        let [red, green, blue] = color.map(|part| f64::from(part) / 255.0);
+        cairo.set_source_rgb(red, green, blue);
     };
     // The printer may use a different paper size.
     let fit = (context.width() / page.paper[0]).min(context.height() / page.paper[1]);

@@ -3,12 +3,14 @@
 use std::rc::Rc;
 
 use gtk::prelude::*;
-use relm4::{adw, gtk};
+use relm4::{RelmWidgetExt, adw, gtk};
 use rustidocs_sheet::data::search::SearchQuery;
 
 use crate::i18n::tr;
 use crate::ui::accessible::with_accessible_name;
 use crate::ui::adaptive::wrap_box;
+use crate::ui::weak;
+use crate::ui::widgets::vbox;
 
 /// Replace bar events.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -47,16 +49,8 @@ impl ReplaceBar {
         buttons.append(&all);
         let (first, second) =
             (wrap_box([with.clone().upcast::<gtk::Widget>(), buttons.upcast()]), wrap_box(options.clone()));
-        let rows = gtk::Box::builder()
-            .orientation(gtk::Orientation::Vertical)
-            .spacing(4)
-            .margin_start(6)
-            .margin_end(6)
-            .margin_top(6)
-            .margin_bottom(6)
-            .build();
-        rows.append(&first);
-        rows.append(&second);
+        let rows = vbox(4, &[&first, &second]);
+        rows.set_margin_all(6);
         let clamp = adw::Clamp::builder().maximum_size(520).child(&rows).build();
         let root = gtk::Revealer::builder().child(&clamp).css_classes(["replace-bar"]).build();
         find.bind_property("search-mode-enabled", &root, "reveal-child").sync_create().build();
@@ -80,12 +74,8 @@ impl ReplaceBar {
         for (button, event) in
             [(&self.one, ReplaceEvent::One as fn(String) -> ReplaceEvent), (&self.all, ReplaceEvent::All)]
         {
-            let (with, on_event) = (self.with.downgrade(), on_event.clone());
-            button.connect_clicked(move |_| {
-                if let Some(with) = with.upgrade() {
-                    on_event(event(with.text().into()));
-                }
-            });
+            let on_event = on_event.clone();
+            button.connect_clicked(weak::signal(&self.with, move |with| on_event(event(with.text().into()))));
         }
         let report = on_event.clone();
         self.with.connect_activate(move |with| report(ReplaceEvent::One(with.text().into())));

@@ -4,7 +4,6 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use adw::prelude::*;
-use gtk::glib;
 use relm4::{adw, gtk};
 use rustidocs_calc::view::sort::SortKey;
 use shared::limits::SORT_KEYS_MAX;
@@ -12,6 +11,9 @@ use shared::limits::SORT_KEYS_MAX;
 use crate::i18n::{msgid, tr};
 use crate::ui::accessible::{icon_button, with_accessible_name};
 use crate::ui::adaptive::{ellipsize_dropdown, wrap_box, wrap_label};
+use crate::ui::dialogs::{YES, form_dialog};
+use crate::ui::weak;
+use crate::ui::widgets::vbox;
 
 /// The sort direction labels.
 const DIRECTIONS: [&str; 2] = [msgid("A to Z, 1 to 9"), msgid("Z to A, 9 to 1")];
@@ -48,39 +50,18 @@ pub(super) fn open(
     wrap_label(&header);
     let add = gtk::Button::with_mnemonic(tr("_Add sort column"));
     add.set_halign(gtk::Align::Start);
-    let content = gtk::Box::new(gtk::Orientation::Vertical, 12);
-    content.append(&header);
-    content.append(&list);
-    content.append(&add);
+    let content = vbox(12, &[&header, &list, &add]);
     let keys = Rc::new(SortKeyRows { list, rows: RefCell::default(), header, table });
     SortKeyRows::add(&keys, keys.table.chosen);
 
-    let dialog = adw::MessageDialog::builder()
-        .transient_for(window)
-        .modal(true)
-        .heading(tr("Sort rows"))
-        .extra_child(&content)
-        .default_response("sort")
-        .close_response("cancel")
-        .build();
-    dialog.add_response("cancel", tr("_Cancel"));
-    dialog.add_response("sort", tr("_Sort"));
-    dialog.set_response_appearance("sort", adw::ResponseAppearance::Suggested);
-    add.connect_clicked(glib::clone!(
-        #[strong]
-        keys,
-        move |add| {
-            SortKeyRows::add(&keys, 0);
-            add.set_sensitive(keys.rows.borrow().len() < SORT_KEYS_MAX);
-        }
-    ));
-    let named = Rc::downgrade(&keys);
-    keys.header.connect_toggled(move |_| {
-        if let Some(keys) = named.upgrade() {
-            keys.update_names();
-        }
+    let dialog = form_dialog(window, [tr("Sort rows"), "", tr("_Sort")], &content);
+    let edited = Rc::clone(&keys);
+    add.connect_clicked(move |add| {
+        SortKeyRows::add(&edited, 0);
+        add.set_sensitive(edited.rows.borrow().len() < SORT_KEYS_MAX);
     });
-    dialog.connect_response(Some("sort"), move |_, _| {
+    keys.header.connect_toggled(weak::signal(&keys, |keys| keys.update_names()));
+    dialog.connect_response(Some(YES), move |_, _| {
         let key = |(_, col, direction): &(gtk::Box, gtk::DropDown, gtk::DropDown)| SortKey {
             col: keys.table.first_col + col.selected() as usize,
             descending: direction.selected() == 1,

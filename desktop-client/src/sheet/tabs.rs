@@ -3,12 +3,12 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use relm4::gtk;
 use relm4::gtk::glib;
 use relm4::gtk::prelude::*;
+use relm4::{RelmRemoveAllExt, gtk};
 
 use crate::i18n::tr;
-use crate::ui::accessible::icon_button;
+use crate::ui::accessible::flat_icon_button;
 use crate::ui::controls;
 
 /// User actions on the tabs. The number is the sheet's tab index.
@@ -50,13 +50,12 @@ pub struct Tabs {
 
 impl Tabs {
     /// Creates an empty tab row.
-    pub fn new() -> Tabs {
+    pub(super) fn new() -> Tabs {
         let root = gtk::Box::new(gtk::Orientation::Horizontal, 6);
         root.add_css_class("sheet-tabs");
         let buttons = gtk::Box::new(gtk::Orientation::Horizontal, 0);
         buttons.add_css_class("linked");
-        let add = icon_button("list-add-symbolic", tr("Add sheet"));
-        add.add_css_class("flat");
+        let add = flat_icon_button("list-add-symbolic", tr("Add sheet"));
         let scroll = gtk::ScrolledWindow::builder()
             .vscrollbar_policy(gtk::PolicyType::Never)
             .propagate_natural_width(true)
@@ -65,11 +64,8 @@ impl Tabs {
         root.append(&add);
         root.append(&scroll);
         let on_event: OnEvent = Rc::default();
-        add.connect_clicked(glib::clone!(
-            #[strong]
-            on_event,
-            move |_| emit(&on_event, TabEvent::Add)
-        ));
+        let on_add = Rc::clone(&on_event);
+        add.connect_clicked(move |_| emit(&on_add, TabEvent::Add));
         Tabs { root, buttons, scrolled: scroll.hadjustment(), on_event, names: Rc::default() }
     }
 
@@ -88,9 +84,7 @@ impl Tabs {
         if *self.names.borrow() == (names.clone(), shown) {
             return;
         }
-        while let Some(button) = self.buttons.first_child() {
-            self.buttons.remove(&button);
-        }
+        self.buttons.remove_all();
         for (place, sheet) in names.iter().enumerate().filter(|(_, sheet)| !sheet.hidden) {
             let tab = self.tab(place, &sheet.name, place == shown);
             if let Some(color) = sheet.color {
@@ -147,12 +141,6 @@ impl Tabs {
     }
 }
 
-impl Default for Tabs {
-    fn default() -> Tabs {
-        Tabs::new()
-    }
-}
-
 fn underline(tab: &gtk::ToggleButton, color: gtk::gdk::RGBA) {
     let style = gtk::CssProvider::new();
     style.load_from_data(&format!("button {{ box-shadow: inset 0 -4px {color}; }}"));
@@ -182,11 +170,7 @@ fn menu(tab: &gtk::Widget, place: usize, on_event: &OnEvent) {
     }
     popover.set_child(Some(&items));
     popover.set_parent(tab);
-    popover.connect_closed(|popover| {
-        let popover = popover.clone();
-        // The popover needs its parent until the signal handler returns.
-        glib::idle_add_local_once(move || controls::remove_popover(&popover));
-    });
+    controls::remove_when_closed(&popover);
     popover.popup();
 }
 

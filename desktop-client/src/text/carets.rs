@@ -13,6 +13,7 @@ use relm4::gtk;
 use crate::session::collaborator::Peer;
 use crate::ui::NAME_SHOWN;
 use crate::ui::contrast::text_color_on;
+use crate::ui::widgets::draw_layout;
 
 const CARET_WIDTH: f32 = 2.0;
 const DOT: f32 = 6.0;
@@ -60,9 +61,7 @@ impl Carets {
                 }
                 None => {
                     unknown = true;
-                    if let Some(caret) = known {
-                        kept.insert(peer.client, caret);
-                    }
+                    kept.extend(known.map(|caret| (peer.client, caret)));
                 }
             }
         }
@@ -137,10 +136,8 @@ impl RemoteCaret {
         let top = if y - height >= visible.y() as f32 { y - height } else { y + line_height };
         let flag = graphene::Rect::new(left, top, width, height);
         fill_rounded(snapshot, &flag, NAME_RADIUS, &self.color);
-        snapshot.save();
-        snapshot.translate(&graphene::Point::new(left + NAME_PADDING.0, top + NAME_PADDING.1));
-        snapshot.append_layout(layout, &text_color_on(&self.color));
-        snapshot.restore();
+        let color = text_color_on(&self.color);
+        draw_layout(snapshot, layout, &color, left + NAME_PADDING.0, top + NAME_PADDING.1);
     }
 
     fn line_height(&self, view: &gtk::TextView) -> f32 {
@@ -190,18 +187,17 @@ fn selection_rects(
     end: gtk::TextIter,
 ) -> Vec<graphene::Rect> {
     let top = view.line_at_y(visible.y()).0;
-    let bottom = view.line_at_y(visible.y() + visible.height()).0;
-    let mut bottom_end = bottom;
+    let mut bottom_end = view.line_at_y(visible.y() + visible.height()).0;
     bottom_end.forward_to_line_end();
-    let mut at = if start < top { top } else { start };
-    let end = if end > bottom_end { bottom_end } else { end };
+    let mut at = start.max(top);
+    let end = end.min(bottom_end);
     let mut rectangles = Vec::new();
     while at < end {
         let mut line_end = at;
         if !view.forward_display_line_end(&mut line_end) && line_end == at {
             line_end.forward_to_line_end();
         }
-        let stop = if line_end < end { line_end } else { end };
+        let stop = line_end.min(end);
         let (from, to) = (location(view, &at), location(view, &stop));
         let width = if stop == at { CARET_WIDTH * 2.0 } else { (to.x() - from.x()).max(2) as f32 };
         rectangles.push(graphene::Rect::new(from.x() as f32, from.y() as f32, width, from.height() as f32));

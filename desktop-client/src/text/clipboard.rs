@@ -21,8 +21,8 @@ use super::tools::Tools;
 use super::view::DocumentView;
 use crate::i18n::{tr, trn};
 use crate::page::PageOutput;
+use crate::session::Body;
 use crate::session::url::path_segment;
-use crate::session::{Body, DocumentHandle};
 
 const HTML: &str = "text/html";
 
@@ -36,10 +36,9 @@ pub(super) fn bind(
     view: &DocumentView,
     input: &Rc<BufferBinding>,
     tools: &Rc<Tools>,
-    handle: &DocumentHandle,
     output: &relm4::Sender<PageOutput>,
 ) {
-    let (handle, output) = (handle.clone(), output.clone());
+    let output = output.clone();
     view.connect_paste_clipboard(glib::clone!(
         #[weak]
         input,
@@ -52,8 +51,8 @@ pub(super) fn bind(
             if has_html && has_words && view.is_editable() && tools.is_markdown() && !is_in_code(view, &input)
             {
                 view.stop_signal_emission_by_name("paste-clipboard");
-                let (view, handle, output) = (view.clone(), handle.clone(), output.clone());
-                relm4::spawn_local(async move { paste(&view, &input, &handle, &output).await });
+                let (view, output) = (view.clone(), output.clone());
+                relm4::spawn_local(async move { paste(&view, &input, &output).await });
             }
         }
     ));
@@ -104,13 +103,8 @@ fn is_in_code(view: &DocumentView, input: &BufferBinding) -> bool {
         .any(|span| matches!(span.kind, SpanKind::Code | SpanKind::CodeBlock) && is_inside(&span.range))
 }
 
-async fn paste(
-    view: &DocumentView,
-    input: &BufferBinding,
-    handle: &DocumentHandle,
-    output: &relm4::Sender<PageOutput>,
-) -> Option<()> {
-    let (clipboard, buffer) = (view.clipboard(), view.buffer());
+async fn paste(view: &DocumentView, input: &BufferBinding, output: &relm4::Sender<PageOutput>) -> Option<()> {
+    let (clipboard, buffer, handle) = (view.clipboard(), view.buffer(), &input.handle);
     let plain =
         glib::future_with_timeout(CLIPBOARD_DEADLINE, clipboard.read_text_future()).await.ok()?.ok()??;
     let caret = buffer.cursor_position();
@@ -187,11 +181,11 @@ mod tests {
         run_on_display(|| {
             let buffer = sourceview5::Buffer::new(None);
             let (handle, _sent) = handle(rustidocs_document::DocumentKind::Text, 1);
-            let input = BufferBinding::bind(&buffer, TextReplica::new(1).unwrap(), handle.clone(), || {});
+            let input = BufferBinding::bind(&buffer, TextReplica::new(1).unwrap(), handle, || {});
             let view = crate::text::document_view(&buffer);
             view.set_editable(true);
             let (tools, (output, _notices)) = (Tools::bind(&view, &input), relm4::channel());
-            bind(&view, &input, &tools, &handle, &output);
+            bind(&view, &input, &tools, &output);
             let pastes = |at: i32, wanted: &str| {
                 buffer.place_cursor(&buffer.iter_at_offset(at));
                 view.emit_paste_clipboard();

@@ -11,6 +11,7 @@ use relm4::gtk;
 use super::carets::fill_rounded;
 use super::drawing::Drawing;
 use super::tags::{LINE, SHADE, TagStyle};
+use crate::ui::widgets::draw_layout;
 
 /// How far a code background extends past each side of the column, in pixels.
 const SHADE_OVERHANG: f32 = 10.0;
@@ -105,10 +106,8 @@ impl Decoration {
                 snapshot.append_color(&LINE, &Rect::new(char_rect(view, at).x(), top, 3.0, height));
             }
             Decoration::CellLine(CellLine { ref chars, x, y, ref layout, .. }) => {
-                snapshot.save();
-                snapshot.translate(&Point::new(left + x as f32, line(chars.start).0 + y as f32));
-                snapshot.append_layout(layout, &view.style_context().color());
-                snapshot.restore();
+                let top = line(chars.start).0 + y as f32;
+                draw_layout(snapshot, layout, &view.style_context().color(), left + x as f32, top);
             }
             Decoration::Rule(at) => {
                 let (top, height) = line(at);
@@ -177,13 +176,9 @@ fn draw_number(view: &gtk::TextView, snapshot: &gtk::Snapshot, end: i32, number:
     let color = view.buffer().iter_at_offset(end).tags().iter().rev().find_map(|tag| tag.foreground_rgba());
     let lower = (view.create_pango_layout(Some("0")).baseline() - layout.baseline()) / pango::SCALE;
     let (top, _) = view.line_yrange(&view.buffer().iter_at_offset(end));
-    snapshot.save();
-    snapshot.translate(&Point::new(
-        char_rect(view, end).x() - layout.pixel_size().0 as f32,
-        (top + lower) as f32,
-    ));
-    snapshot.append_layout(&layout, &color.unwrap_or_else(|| view.style_context().color()));
-    snapshot.restore();
+    let color = color.unwrap_or_else(|| view.style_context().color());
+    let left = char_rect(view, end).x() - layout.pixel_size().0 as f32;
+    draw_layout(snapshot, &layout, &color, left, (top + lower) as f32);
 }
 
 fn draw_checkbox(view: &gtk::TextView, snapshot: &gtk::Snapshot, area: &Rect, is_done: bool) {

@@ -9,6 +9,7 @@ use rustidocs_sheet::style::Align;
 
 use super::tags::{LINE, SHADE};
 use crate::i18n::tr;
+use crate::ui::widgets::draw_layout;
 
 /// Horizontal and vertical padding around cell or message text, in pixels.
 const PADDING: [f32; 2] = [12.0, 6.0];
@@ -96,10 +97,7 @@ impl Drawing {
                 TextColor::Quiet => style.color().with_alpha(0.6),
                 TextColor::Link(_) => style.lookup_color("accent_color").unwrap_or(style.color()),
             };
-            snapshot.save();
-            snapshot.translate(place);
-            snapshot.append_layout(layout, &color);
-            snapshot.restore();
+            draw_layout(snapshot, layout, &color, place.x(), place.y());
         }
         snapshot.restore();
     }

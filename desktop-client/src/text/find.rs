@@ -12,6 +12,7 @@ use super::view::DocumentView;
 use crate::i18n::{tr, trn};
 use crate::sheet::replace_bar::{ReplaceBar, ReplaceEvent};
 use crate::ui::find_bar::{FindBar, FindEvent};
+use crate::ui::weak;
 
 /// Creates the find and replace bars for this view.
 pub(super) fn create_search_bars(
@@ -25,11 +26,7 @@ pub(super) fn create_search_bars(
     let bar = FindBar::new(tr("Find in document"));
     let finder =
         Rc::new(TextSearch { view: view.clone(), context, settings, found: bar.count_label().clone() });
-    finder.context.connect_occurrences_count_notify(glib::clone!(
-        #[weak]
-        finder,
-        move |_| finder.show_count()
-    ));
+    finder.context.connect_occurrences_count_notify(weak::signal(&finder, |finder| finder.show_count()));
     let replace = ReplaceBar::new(bar.widget()).for_text();
     view.bind_property("editable", replace.widget(), "visible").sync_create().build();
     replace.connect_event(glib::clone!(

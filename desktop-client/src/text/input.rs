@@ -58,7 +58,7 @@ impl BufferBinding {
         buffer: &Buffer,
         replica: TextReplica,
         handle: DocumentHandle,
-        edited: impl Fn() + Clone + 'static,
+        edited: impl Fn() + 'static,
     ) -> Rc<BufferBinding> {
         let input = Rc::new(BufferBinding {
             buffer: buffer.clone(),
@@ -66,7 +66,7 @@ impl BufferBinding {
             outgoing: OutgoingEdits::new(handle.clone()),
             handle,
             restart: RestartPoint::default(),
-            edited: Box::new(edited.clone()),
+            edited: Box::new(edited),
             shows_grids: Cell::new(false),
             applying: Cell::new(false),
             composing: Cell::new(false),
@@ -77,12 +77,10 @@ impl BufferBinding {
         buffer.connect_insert_text(glib::clone!(
             #[weak]
             input,
-            #[strong]
-            edited,
             move |buffer, at, text| {
                 input.restart.invalidate(position(at.offset()));
                 if input.insert(buffer, at, text) {
-                    edited();
+                    (input.edited)();
                 }
             }
         ));
@@ -92,7 +90,7 @@ impl BufferBinding {
             move |_, start, end| {
                 input.restart.invalidate(position(start.offset()));
                 if input.delete(start.offset(), end.offset()) {
-                    edited();
+                    (input.edited)();
                 }
             }
         ));
@@ -132,11 +130,6 @@ impl BufferBinding {
     /// Returns true if a merge seems to have duplicated a table row or column, and resets the flag.
     pub(super) fn take_duplicate_flag(&self) -> bool {
         self.replica.borrow_mut().take_duplicate_flag()
-    }
-
-    /// Returns true if the session has ended and no longer accepts edits.
-    pub(super) fn is_session_closed(&self) -> bool {
-        self.outgoing.is_session_closed()
     }
 
     /// Records that an input method started or stopped composing.
@@ -261,11 +254,6 @@ impl BufferBinding {
         Some((offset(anchor), offset(head)))
     }
 
-    /// Resubmits edits that the session was too busy to accept.
-    pub(super) fn retry(&self) {
-        self.outgoing.retry();
-    }
-
     fn insert(&self, buffer: &Buffer, at: &mut gtk::TextIter, text: &str) -> bool {
         if self.applying.get() || text.is_empty() {
             return false;
@@ -309,18 +297,12 @@ impl BufferBinding {
     }
 
     fn submit(&self, update: Result<Option<Bytes>, CorruptReplicaError>) {
-        let Ok(Some(update)) = update else {
-            self.failed.set(true);
-            return;
-        };
+        let Ok(Some(update)) = update else { return self.failed.set(true) };
         self.outgoing.push(update);
     }
 
     fn show_undo_outcome(&self, undone: Result<UndoOutcome, CorruptReplicaError>) {
-        let Ok(undone) = undone else {
-            self.failed.set(true);
-            return;
-        };
+        let Ok(undone) = undone else { return self.failed.set(true) };
         let Some(update) = undone.update else { return };
         self.show(&undone.changes);
         if let Some(last) = undone.changes.last() {

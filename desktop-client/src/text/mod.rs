@@ -35,6 +35,7 @@ use crate::session::{DocumentHandle, SendError};
 use crate::ui::accessible::with_accessible_name;
 use crate::ui::banner::Banner;
 use crate::ui::find_bar::FindBar;
+use crate::ui::weak;
 
 mod carets;
 mod clipboard;
@@ -92,7 +93,6 @@ pub struct TextInit {
 /// The page for a text document.
 pub struct TextPage {
     input: Rc<BufferBinding>,
-    handle: DocumentHandle,
     buffer: sourceview5::Buffer,
     view: DocumentView,
     tools: Rc<Tools>,
@@ -168,7 +168,7 @@ impl Component for TextPage {
                 });
             }
         };
-        let input = BufferBinding::bind(&buffer, init.replica, init.handle.clone(), touch.clone());
+        let input = BufferBinding::bind(&buffer, init.replica, init.handle, touch.clone());
         buffer.connect_cursor_position_notify(move |_| touch());
         view.connect_preedit_changed(glib::clone!(
             #[weak]
@@ -181,7 +181,6 @@ impl Component for TextPage {
             tools: Tools::bind(&view, &input),
             spelling: SpellChecker::bind(&view, &input),
             input,
-            handle: init.handle,
             buffer,
             view,
             find: find.clone(),
@@ -193,7 +192,7 @@ impl Component for TextPage {
             counting: Rc::default(),
             told_undo: Cell::new((false, false)),
         };
-        clipboard::bind(&model.view, &model.input, &model.tools, &model.handle, sender.output_sender());
+        clipboard::bind(&model.view, &model.input, &model.tools, sender.output_sender());
         model.schedule_count(&sender);
         root.append(model.tools.widget());
         root.append(find.widget());
@@ -231,7 +230,7 @@ impl Component for TextPage {
             }
             PageInput::Place(place) => self.restore_caret(place),
             PageInput::Online(is_online) => self.is_online = is_online,
-            PageInput::Retry => self.input.retry(),
+            PageInput::Retry => self.input.outgoing.retry(),
             PageInput::Undo if self.view.is_editable() => self.revert(BufferBinding::undo),
             PageInput::Redo if self.view.is_editable() => self.revert(BufferBinding::redo),
             PageInput::Undo | PageInput::Redo | PageInput::Person(_) => {}
@@ -261,7 +260,7 @@ impl Component for TextPage {
 
     fn update_cmd(&mut self, note: TextEvent, sender: ComponentSender<Self>, _root: &gtk::Box) {
         match note {
-            TextEvent::Changed if self.input.is_session_closed() => {
+            TextEvent::Changed if self.input.outgoing.is_session_closed() => {
                 let _ = sender.output(PageOutput::Failed(SendError::Ended.to_string()));
             }
             TextEvent::Changed => {
@@ -306,12 +305,9 @@ impl TextPage {
                 return glib::ControlFlow::Continue;
             }
             // GTK measures all lines before this runs. Scrolling earlier would end up at the wrong position.
-            let view = view.downgrade();
-            glib::idle_add_local_once(move || {
-                if let Some(view) = view.upgrade() {
-                    view.scroll_to_mark(&view.buffer().get_insert(), 0.0, true, 0.0, 0.4);
-                }
-            });
+            glib::idle_add_local_once(weak::callback(view, |view| {
+                view.scroll_to_mark(&view.buffer().get_insert(), 0.0, true, 0.0, 0.4);
+            }));
             glib::ControlFlow::Break
         });
     }
@@ -359,7 +355,7 @@ impl TextPage {
     fn publish_caret(&self) {
         if let Some(caret) = self.position() {
             // If the session is busy, skip this update. The next caret move sends a new one.
-            let _ = self.handle.set_presence(CURSOR, caret);
+            let _ = self.input.handle.set_presence(CURSOR, caret);
         }
     }
 
@@ -397,15 +393,10 @@ fn document_view(buffer: &sourceview5::Buffer) -> DocumentView {
 
 /// Keeps the buffer's colors in sync with the light or dark theme.
 fn follow_color_scheme(buffer: &sourceview5::Buffer) {
-    let apply = |buffer: &sourceview5::Buffer, dark: bool| {
-        let name = if dark { "Adwaita-dark" } else { "Adwaita" };
+    let apply = |buffer: &sourceview5::Buffer| {
+        let name = if adw::StyleManager::default().is_dark() { "Adwaita-dark" } else { "Adwaita" };
         buffer.set_style_scheme(sourceview5::StyleSchemeManager::default().scheme(name).as_ref());
     };
-    let style = adw::StyleManager::default();
-    apply(buffer, style.is_dark());
-    style.connect_dark_notify(glib::clone!(
-        #[weak]
-        buffer,
-        move |style| apply(&buffer, style.is_dark())
-    ));
+    apply(buffer);
+    adw::StyleManager::default().connect_dark_notify(weak::signal(buffer, apply));
 }

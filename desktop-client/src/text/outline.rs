@@ -8,6 +8,7 @@ use rustidocs_markdown::outline;
 
 use super::view::DocumentView;
 use crate::i18n::tr;
+use crate::ui::widgets::scrolled_up_to;
 
 /// Indentation per level, in pixels.
 const LEVEL_INDENT: i32 = 14;
@@ -34,13 +35,9 @@ pub(super) fn popover(view: &DocumentView, text: &VisibleText) -> gtk::Popover {
             true,
         ));
     }
-    let scroller = gtk::ScrolledWindow::builder()
-        .child(&list)
-        .hscrollbar_policy(gtk::PolicyType::Never)
-        .propagate_natural_height(true)
-        .propagate_natural_width(true)
-        .max_content_height(480);
-    let popover = gtk::Popover::builder().child(&scroller.build()).build();
+    let scroller = scrolled_up_to(480, &list);
+    scroller.set_propagate_natural_width(true);
+    let popover = gtk::Popover::builder().child(&scroller).build();
     list.connect_row_activated(glib::clone!(
         #[weak]
         view,

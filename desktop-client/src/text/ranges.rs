@@ -14,6 +14,7 @@ use crate::i18n::tr;
 use crate::session::DirectoryError;
 use crate::session::url::path_segment;
 use crate::ui::panel::{Panel, PanelResult};
+use crate::ui::weak;
 
 /// The cell that is fetched to determine the name of the first sheet. The dialog suggests embedding the whole
 /// sheet, so that no rows are left out after an insertion or a sort.
@@ -66,11 +67,7 @@ pub(super) fn show_dialog(editing: &EditHandle) {
     insert.add_css_class("suggested-action");
     panel.header.pack_start(&insert);
     panel.parts.cells.connect_entry_activated(move |_| insert.emit_clicked());
-    let weak = Rc::downgrade(&panel);
-    panel
-        .parts
-        .sheet
-        .connect_selected_item_notify(move |_| weak.upgrade().iter().for_each(|it| it.run(load_options)));
+    panel.parts.sheet.connect_selected_item_notify(weak::signal(&panel, |panel| panel.run(load_options)));
     panel.run(async |panel| {
         let mut sheets: Vec<WorkbookItem> = panel.api.fetch_field("/documents", "documents").await?;
         sheets.retain(|it| it.kind == "sheet");

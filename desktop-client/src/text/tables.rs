@@ -44,9 +44,8 @@ pub(super) fn bind_button(button: &gtk::Button, editing: &EditHandle) {
     for items in sections {
         let section = gio::Menu::new();
         for (name, label, command) in items {
-            let (action, editing) = (gio::SimpleAction::new(name, None), editing.clone());
-            action.connect_activate(move |_, _| _ = run(&editing, command));
-            actions.add_action(&action);
+            let editing = editing.clone();
+            controls::add_action(&actions, name, move || _ = run(&editing, command));
             section.append(Some(label), Some(&format!("table.{name}")));
         }
         menu.append_section(None, &section);

@@ -17,6 +17,7 @@ use super::view::DocumentView;
 use super::{images, outline, preferences, ranges, tables};
 use crate::i18n::tr;
 use crate::ui::controls::{self, Control};
+use crate::ui::weak;
 
 /// The Markdown toolbar and shortcuts for one view.
 pub(super) struct Tools {
@@ -139,13 +140,10 @@ impl Tools {
 
     /// Connects a click handler that focuses the document and runs an action.
     fn on_click(self: &Rc<Self>, button: gtk::Button, action: impl Fn(&Tools) + 'static) -> gtk::Widget {
-        let tools = Rc::downgrade(self);
-        button.connect_clicked(move |_| {
-            if let Some(tools) = tools.upgrade() {
-                tools.view.grab_focus();
-                action(&tools);
-            }
-        });
+        button.connect_clicked(weak::signal(self, move |tools| {
+            tools.view.grab_focus();
+            action(tools);
+        }));
         button.upcast()
     }
 

@@ -10,7 +10,8 @@ use relm4::gtk;
 use super::carets::Carets;
 use super::decorations::Decoration;
 use crate::session::collaborator::Peer;
-use crate::ui::NAME_SHOWN;
+use crate::ui::widgets::scrolled;
+use crate::ui::{NAME_SHOWN, weak};
 
 /// Maximum text column width in pixels: about 80 characters.
 pub(super) const COLUMN_WIDTH_MAX: i32 = 780;
@@ -49,11 +50,7 @@ impl DocumentView {
     /// stops short when the preview changes a line's height. GTK only animates when the view uses the
     /// scrolled window's own adjustment.
     pub(super) fn in_scrolled_window(&self) -> gtk::ScrolledWindow {
-        let scroller = gtk::ScrolledWindow::builder()
-            .hscrollbar_policy(gtk::PolicyType::Never)
-            .vexpand(true)
-            .child(self)
-            .build();
+        let scroller = scrolled(self);
         let (own, outer) = (gtk::Adjustment::default(), scroller.vadjustment());
         let tell = glib::clone!(
             #[weak]
@@ -106,19 +103,12 @@ impl DocumentView {
         if imp.timer.borrow().is_some() || !imp.carets.borrow().has_visible_names() {
             return;
         }
-        let source = glib::timeout_add_local_once(
-            NAME_SHOWN,
-            glib::clone!(
-                #[weak(rename_to = view)]
-                self,
-                move || {
-                    view.imp().timer.take();
-                    view.queue_draw();
-                    view.redraw_when_names_expire();
-                }
-            ),
-        );
-        *imp.timer.borrow_mut() = Some(source);
+        let redraw = weak::callback(self, |view| {
+            view.imp().timer.take();
+            view.queue_draw();
+            view.redraw_when_names_expire();
+        });
+        *imp.timer.borrow_mut() = Some(glib::timeout_add_local_once(NAME_SHOWN, redraw));
     }
 }
 
@@ -173,16 +163,12 @@ mod imp {
 
         fn snapshot_layer(&self, layer: gtk::TextViewLayer, snapshot: gtk::Snapshot) {
             let view = self.obj();
-            match layer {
-                gtk::TextViewLayer::BelowText => {
-                    self.parent_snapshot_layer(layer, snapshot.clone());
-                    self.ornaments.borrow().iter().for_each(|it| it.draw(view.upcast_ref(), &snapshot));
-                    self.carets.borrow().draw_selections(view.upcast_ref(), &snapshot);
-                }
-                _ => {
-                    self.parent_snapshot_layer(layer, snapshot.clone());
-                    self.carets.borrow_mut().draw_carets(view.upcast_ref(), &snapshot);
-                }
+            self.parent_snapshot_layer(layer, snapshot.clone());
+            if layer == gtk::TextViewLayer::BelowText {
+                self.ornaments.borrow().iter().for_each(|it| it.draw(view.upcast_ref(), &snapshot));
+                self.carets.borrow().draw_selections(view.upcast_ref(), &snapshot);
+            } else {
+                self.carets.borrow_mut().draw_carets(view.upcast_ref(), &snapshot);
             }
         }
     }

@@ -19,21 +19,30 @@ pub fn with_accessible_name<T: IsA<gtk::Widget> + IsA<glib::Object> + Default>(n
     gtk::Builder::from_string(&description).object("it").unwrap_or_default()
 }
 
-/// Creates an icon button that uses its accessible name as its tooltip. Clicking it does not move keyboard
-/// focus.
-pub fn icon_button(icon: &str, name: &str) -> gtk::Button {
-    let button: gtk::Button = with_accessible_name(name);
-    button.set_icon_name(icon);
+/// Creates a button of any type that uses its accessible name as its tooltip. Clicking it does not move
+/// keyboard focus.
+pub fn tool_button<T: IsA<gtk::Widget> + IsA<glib::Object> + Default>(name: &str) -> T {
+    let button: T = with_accessible_name(name);
     button.set_focus_on_click(false);
     button.set_tooltip_text(Some(name));
     button
 }
 
-/// Creates a menu button that uses its accessible name as its tooltip. Clicking it does not move keyboard
-/// focus.
-pub fn menu_button(name: &str) -> gtk::MenuButton {
-    let button: gtk::MenuButton = with_accessible_name(name);
-    button.set_focus_on_click(false);
-    button.set_tooltip_text(Some(name));
+/// Creates a [`tool_button`] with an icon from the theme.
+pub fn icon_button(icon: &str, name: &str) -> gtk::Button {
+    let button: gtk::Button = tool_button(name);
+    button.set_icon_name(icon);
     button
+}
+
+/// Creates an [`icon_button`] without a frame.
+pub fn flat_icon_button(icon: &str, name: &str) -> gtk::Button {
+    let button = icon_button(icon, name);
+    button.add_css_class("flat");
+    button
+}
+
+/// Creates a [`tool_button`] that opens a menu.
+pub fn menu_button(name: &str) -> gtk::MenuButton {
+    tool_button(name)
 }

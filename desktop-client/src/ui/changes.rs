@@ -9,6 +9,7 @@ use rustidocs_document::history::schema::{Changes, Contributor, DiffKind, DiffRu
 
 use super::accessible::with_accessible_name;
 use super::panel::author_display_name;
+use super::widgets::{hbox, vbox};
 use crate::i18n::tr;
 use crate::session::DocumentHandle;
 use crate::text::viewer;
@@ -111,8 +112,7 @@ fn grid(sheet: &SheetChanges, authors: &[Contributor]) -> gtk::Box {
     factory.connect_bind(move |_, item| {
         let Some(item) = item.downcast_ref::<gtk::ListItem>() else { return };
         let row = (item.position() as usize).checked_sub(1).and_then(|at| shown.rows.get(at));
-        let line = gtk::Box::default();
-        line.append(&heading(row.map_or(" ", |row| &row.name), ROW_NUMBER_CHARS));
+        let line = hbox(0, &[&heading(row.map_or(" ", |row| &row.name), ROW_NUMBER_CHARS)]);
         for (column, (name, width)) in shown.columns.iter().zip(&widths).enumerate() {
             let runs = row.and_then(|row| row.cells.get(column));
             line.append(&runs.map_or_else(|| heading(name, *width), |runs| cell(runs, &authors, *width)));
@@ -128,8 +128,7 @@ fn grid(sheet: &SheetChanges, authors: &[Contributor]) -> gtk::Box {
     after_layout(&list, move |list| {
         _ = list.activate_action("list.scroll-to-item", Some(&first.to_variant()))
     });
-    let page = gtk::Box::new(gtk::Orientation::Vertical, 6);
-    page.append(&gtk::ScrolledWindow::builder().child(&list).vexpand(true).build());
+    let page = vbox(6, &[&gtk::ScrolledWindow::builder().child(&list).vexpand(true).build()]);
     if sheet.omitted > 0 {
         page.append(&gtk::Label::new(Some(&tr!(
             "rows and columns not shown: {count}",

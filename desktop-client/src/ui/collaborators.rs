@@ -6,10 +6,12 @@ use std::collections::BTreeSet;
 
 use gtk::gdk;
 use gtk::prelude::*;
-use relm4::{RelmWidgetExt, gtk};
+use relm4::{RelmRemoveAllExt, RelmWidgetExt, gtk};
 
 use super::accessible::with_accessible_name;
 use super::contrast::text_color_on;
+use super::weak;
+use super::widgets::{hbox, vbox};
 use crate::i18n::tr;
 use crate::session::Collaborator;
 use crate::session::collaborator::Peer;
@@ -34,13 +36,10 @@ impl Collaborators {
         let list: gtk::ListBox = with_accessible_name(tr("People in this document"));
         list.set_selection_mode(gtk::SelectionMode::None);
         list.add_css_class("people");
-        let content = gtk::Box::new(gtk::Orientation::Vertical, 6);
         let rename = gtk::Button::builder().label(tr("Change name…")).action_name("win.your-name").build();
-        content.append(&list);
-        content.append(&rename);
+        let content = vbox(6, &[&list, &rename]);
         let popover = gtk::Popover::builder().child(&content).build();
-        let weak = popover.downgrade();
-        rename.connect_clicked(move |_| weak.upgrade().iter().for_each(PopoverExt::popdown));
+        rename.connect_clicked(weak::signal(&popover, PopoverExt::popdown));
         let button = gtk::MenuButton::builder()
             .child(&discs)
             .popover(&popover)
@@ -72,9 +71,7 @@ impl Collaborators {
         if *self.shown.borrow() == everybody {
             return;
         }
-        while let Some(disc) = self.discs.first_child() {
-            self.discs.remove(&disc);
-        }
+        self.discs.remove_all();
         while let Some(row) = self.list.first_child() {
             self.list.remove(&row);
         }
@@ -114,9 +111,7 @@ fn avatar(person: &Collaborator) -> gtk::Label {
 }
 
 fn row(person: &Collaborator, words: &str) -> gtk::ListBoxRow {
-    let content = gtk::Box::builder().spacing(10).build();
-    content.append(&avatar(person));
-    content.append(&gtk::Label::builder().label(words).xalign(0.0).build());
+    let content = hbox(10, &[&avatar(person), &gtk::Label::builder().label(words).xalign(0.0).build()]);
     let row: gtk::ListBoxRow = with_accessible_name(words);
     row.set_child(Some(&content));
     row.set_activatable(false);

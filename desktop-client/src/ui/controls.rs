@@ -137,3 +137,28 @@ pub(crate) fn remove_popover(popover: &impl IsA<gtk::Widget>) {
     popover.set_sensitive(false);
     popover.unparent();
 }
+
+/// Removes a popover once it has closed. This is deferred because the popover needs its parent until the
+/// signal handler returns, and a menu's action only runs after that.
+pub(crate) fn remove_when_closed(popover: &impl IsA<gtk::Popover>) {
+    popover.as_ref().connect_closed(|popover| {
+        let popover = popover.clone();
+        gtk::glib::idle_add_local_once(move || remove_popover(&popover));
+    });
+}
+
+/// Opens a context menu at a point in `parent`.
+pub(crate) fn popup_at(menu: &gtk::PopoverMenu, parent: &impl IsA<gtk::Widget>, x: f64, y: f64) {
+    menu.set_has_arrow(false);
+    menu.set_pointing_to(Some(&gtk::gdk::Rectangle::new(x as i32, y as i32, 1, 1)));
+    menu.set_parent(parent);
+    remove_when_closed(menu);
+    menu.popup();
+}
+
+/// Adds an action without a parameter to `group`.
+pub(crate) fn add_action(group: &impl IsA<gio::ActionMap>, name: &str, run: impl Fn() + 'static) {
+    let action = gio::SimpleAction::new(name, None);
+    action.connect_activate(move |_, _| run());
+    group.add_action(&action);
+}

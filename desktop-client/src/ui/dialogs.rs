@@ -17,7 +17,7 @@ use crate::i18n::tr;
 const SHORTCUTS: &str = include_str!("shortcuts.ui");
 
 /// The id of a dialog's affirmative response.
-const YES: &str = "yes";
+pub const YES: &str = "yes";
 
 /// Maximum title length in a heading, in characters.
 const HEADING_CHARS_MAX: usize = 60;
@@ -34,9 +34,7 @@ pub fn prompt(
     confirm_on_return(&entry);
     entry.set_max_width_chars(32);
     entry.set_max_length(i32::try_from(DOCUMENT_TITLE_BYTES_MAX / 4).unwrap_or(i32::MAX));
-    let dialog = message_dialog(window, [heading, hint, verb], adw::ResponseAppearance::Suggested);
-    dialog.set_extra_child(Some(&entry));
-    dialog.set_default_response(Some(YES));
+    let dialog = form_dialog(window, [heading, hint, verb], &entry);
     if hint.is_empty() {
         dialog.set_response_enabled(YES, !text.is_empty());
         entry.connect_changed(glib::clone!(
@@ -54,6 +52,25 @@ pub fn prompt(
 /// A dialog's response. `None` if the user cancels.
 pub type DialogResponse<T> = Pin<Box<dyn Future<Output = Option<T>>>>;
 
+/// Creates a dialog whose default response is [`YES`]. `words` contains the heading, the body text and the
+/// button label.
+pub fn question_dialog(window: &impl IsA<gtk::Window>, words: [&str; 3]) -> adw::MessageDialog {
+    let dialog = message_dialog(window, words, adw::ResponseAppearance::Suggested);
+    dialog.set_default_response(Some(YES));
+    dialog
+}
+
+/// Creates a [`question_dialog`] that contains `form`.
+pub fn form_dialog(
+    window: &impl IsA<gtk::Window>,
+    words: [&str; 3],
+    form: &impl IsA<gtk::Widget>,
+) -> adw::MessageDialog {
+    let dialog = question_dialog(window, words);
+    dialog.set_extra_child(Some(form));
+    dialog
+}
+
 fn message_dialog(
     window: &impl IsA<gtk::Window>,
     [heading, body, verb]: [&str; 3],
@@ -67,7 +84,11 @@ fn message_dialog(
     dialog
 }
 
-fn present<T: 'static>(dialog: &adw::MessageDialog, value: impl Fn() -> T + 'static) -> DialogResponse<T> {
+/// Shows a dialog, and returns the result of `value` if the user confirms.
+pub fn present<T: 'static>(
+    dialog: &adw::MessageDialog,
+    value: impl Fn() -> T + 'static,
+) -> DialogResponse<T> {
     let (sender, receiver) = relm4::channel();
     dialog.connect_response(None, move |_, response| drop(sender.send((response == YES).then(&value))));
     dialog.present();

@@ -4,7 +4,8 @@ use gtk::glib;
 use gtk::prelude::*;
 use relm4::{adw, gtk};
 
-use super::accessible::icon_button;
+use super::accessible::flat_icon_button;
+use super::widgets::hbox;
 use crate::i18n::tr;
 
 /// Find bar events.
@@ -35,13 +36,9 @@ impl FindBar {
     pub fn new(placeholder: &str) -> FindBar {
         let entry = gtk::SearchEntry::builder().placeholder_text(placeholder).hexpand(true).build();
         let found = gtk::Label::builder().css_classes(["dim-label", "numeric"]).build();
-        let previous = arrow("go-up-symbolic", tr("Previous match"));
-        let next = arrow("go-down-symbolic", tr("Next match"));
-        let row = gtk::Box::builder().spacing(6).build();
-        row.append(&entry);
-        row.append(&found);
-        row.append(&previous);
-        row.append(&next);
+        let previous = flat_icon_button("go-up-symbolic", tr("Previous match"));
+        let next = flat_icon_button("go-down-symbolic", tr("Next match"));
+        let row = hbox(6, &[&entry, &found, &previous, &next]);
         let clamp = adw::Clamp::builder().maximum_size(520).child(&row).build();
         let bar = gtk::SearchBar::builder().child(&clamp).show_close_button(true).build();
         bar.connect_entry(&entry);
@@ -101,10 +98,4 @@ impl FindBar {
         self.entry.grab_focus();
         self.entry.select_region(0, -1);
     }
-}
-
-fn arrow(icon: &str, name: &str) -> gtk::Button {
-    let button = icon_button(icon, name);
-    button.add_css_class("flat");
-    button
 }

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use adw::prelude::*;
 use gtk::glib;
 use hyper::Method;
-use relm4::{adw, gtk};
+use relm4::{RelmRemoveAllExt, adw, gtk};
 use rustidocs_document::history::schema::{Changes, Contributor, Version, VersionList, VersionReason};
 use rustidocs_document::users::Author;
 use rustidocs_runtime::time::now_ms;
@@ -18,6 +18,7 @@ use super::adaptive::wrap_box;
 use super::panel::{
     Panel, PanelResult, author_display_name, format_date_time, join_details, local_time, row,
 };
+use super::widgets::scrolled;
 use super::{changes, dialogs};
 use crate::i18n::tr;
 use crate::session::url::path_segment;
@@ -65,13 +66,7 @@ pub fn open(around: (&adw::ApplicationWindow, Api), id: &DocumentId, title: &str
     let tools = gtk::Box::builder().orientation(gtk::Orientation::Vertical).css_classes(["toolbar"]).build();
     left.add_css_class("background");
     left.append(&tools);
-    left.append(
-        &gtk::ScrolledWindow::builder()
-            .child(&list)
-            .hscrollbar_policy(gtk::PolicyType::Never)
-            .vexpand(true)
-            .build(),
-    );
+    left.append(&scrolled(&list));
     left.set_hexpand(false);
     right.append(&legend);
     right.append(&view);
@@ -176,10 +171,8 @@ impl Panel<HistoryDialog> {
             return Ok(());
         }
         for version in &versions {
-            let (time, authors) = (
-                format_date_time(version.time),
-                version.authors.iter().map(author_display_name).collect::<Vec<_>>(),
-            );
+            let time = format_date_time(version.time);
+            let authors = version.authors.iter().map(author_display_name).collect::<Vec<_>>();
             let reason = match version.reason {
                 VersionReason::Start => tr("First version"),
                 VersionReason::Time => "",
@@ -238,9 +231,7 @@ impl Panel<HistoryDialog> {
         restore.get().inspect(|restore| restore.set_sensitive(place > 0));
         let is_rendered = self.parts.is_markdown && mode.get() != HistoryMode::Source;
         view.set_child(changes::view(&changes, is_rendered, &self.parts.handle).as_ref());
-        while let Some(child) = legend.first_child() {
-            legend.remove(&child);
-        }
+        legend.remove_all();
         let since = before
             .map_or_else(|| local_time(now_ms(), "%F 00:00:00"), |before| local_time(before.time, "%F %T"));
         changes.authors.iter().for_each(|by| legend.append(&self.author_button(by, since.clone())));

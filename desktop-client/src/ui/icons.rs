@@ -11,7 +11,7 @@ use relm4::gtk::gdk_pixbuf::Pixbuf;
 use relm4::gtk::prelude::*;
 use relm4::gtk::{cairo, gdk, gio, glib};
 
-use super::accessible::with_accessible_name;
+use super::accessible::tool_button;
 
 /// An icon's width and height, in pixels.
 const SIZE: i32 = 20;
@@ -26,11 +26,9 @@ pub(crate) fn icon(name: &'static str) -> gtk::DrawingArea {
 
 /// Creates a flat icon button that uses its label as a tooltip. Clicking it does not move keyboard focus.
 pub(crate) fn flat_button(name: &'static str, label: &str) -> gtk::Button {
-    let button: gtk::Button = with_accessible_name(label);
+    let button: gtk::Button = tool_button(label);
     button.set_child(Some(&icon(name)));
     button.set_css_classes(&["flat", "image-button"]);
-    button.set_focus_on_click(false);
-    button.set_tooltip_text(Some(label));
     button
 }
 
@@ -119,12 +117,7 @@ pub(crate) fn paint(
     color: &gdk::RGBA,
     (x, y, width, height): (f64, f64, f64, f64),
 ) {
-    context.set_source_rgba(
-        color.red().into(),
-        color.green().into(),
-        color.blue().into(),
-        color.alpha().into(),
-    );
+    context.set_source_color(color);
     context.rectangle(x, y, width, height);
     let _ = context.fill();
 }

@@ -9,9 +9,7 @@ use rustidocs_document::catalog::Meta;
 use rustidocs_document::users::member::{InboxItem, InboxKind};
 use serde_json::Value;
 
-use super::panel::{
-    Panel, PanelResult, Rows, author_display_name, format_date_time, join_details, label_for, row,
-};
+use super::panel::{Panel, PanelResult, Rows, author_label, format_date_time, join_details, label_for, row};
 use super::share::ROLES;
 use crate::i18n::tr;
 use crate::session::Api;
@@ -78,10 +76,7 @@ impl Panel<InboxDialog> {
 }
 
 fn summary(InboxItem { kind, by, title, .. }: &InboxItem) -> String {
-    let name = match (&by.link, &by.name) {
-        (Some(_), Some(name)) => tr!("{name} (guest)", name),
-        _ => author_display_name(by).to_owned(),
-    };
+    let name = author_label(by);
     match kind {
         InboxKind::Mention => tr!("{name} mentioned you in “{title}”", name, title),
         InboxKind::Reply => tr!("{name} replied in “{title}”", name, title),

@@ -128,11 +128,8 @@ impl Panel<MembersDialog> {
         let (changed, invitations) = (path.clone(), format!("{path}/invitations"));
         let invite =
             self.button(tr("New invitation"), &tr!("New invitation for {name}", name), async move |panel| {
-                show_credential(
-                    &panel.parts.made,
-                    &panel.parts.root,
-                    &panel.api.call(Method::POST, &invitations, Value::Null).await?,
-                );
+                let issued = panel.api.call(Method::POST, &invitations, Value::Null).await?;
+                show_credential(&panel.parts.made, &panel.parts.root, &issued);
                 panel.parts.made.0.child_focus(gtk::DirectionType::TabForward);
                 Ok(())
             });
@@ -163,18 +160,15 @@ impl Panel<MembersDialog> {
             }
             panel.read().await
         });
-        Some(row(
-            name,
-            &told,
-            [
-                invite.upcast(),
-                sessions.upcast(),
-                role.upcast(),
-                budget.upcast(),
-                suspend.upcast(),
-                remove.upcast(),
-            ],
-        ))
+        let controls = [
+            invite.upcast(),
+            sessions.upcast(),
+            role.upcast(),
+            budget.upcast(),
+            suspend.upcast(),
+            remove.upcast(),
+        ];
+        Some(row(name, &told, controls))
     }
 
     /// Creates a button that opens a member's budget.

@@ -14,6 +14,7 @@
 //!   [`trash`], [`members`] and [`cluster`].
 //! - [`accessible`]: widget names for screen readers. [`keys`]: text input keys.
 //! - `controls`, `icons`: the toolbars, menus and icons shared with the web app.
+//! - `widgets`: boxes and scrolling areas. `weak`: callbacks that do not keep their target alive.
 //! - [`adaptive`]: widgets that adapt to a narrow window.
 //! - [`style`]: colors and sizes; [`contrast`]: legible text on a user's color.
 //! - [`inbox`]: a member's notifications. [`audit`]: the audit log.
@@ -53,6 +54,8 @@ pub mod style;
 pub(crate) mod testing;
 pub mod trash;
 pub mod watch;
+pub(crate) mod weak;
+pub(crate) mod widgets;
 
 /// How long a user's name label stays visible after their caret or selection moves.
 pub const NAME_SHOWN: Duration = Duration::from_secs(4);

@@ -10,6 +10,7 @@ use relm4::{adw, gtk};
 use rustidocs_document::other_roots::OtherRoots;
 
 use super::banner::Banner;
+use super::{dialogs, weak};
 use crate::i18n::tr;
 
 /// Maximum number of Yjs root types listed in the banner.
@@ -30,13 +31,11 @@ impl OtherRootsBanner {
         let button = gtk::Button::builder().label(tr("Remove…")).valign(gtk::Align::Center).build();
         banner.append(&button);
         let data = Rc::new(RefCell::new(String::new()));
-        let (window, shown) = (window.downgrade(), Rc::clone(&data));
-        button.connect_clicked(move |_| {
-            if let Some(window) = window.upgrade() {
-                let data = shown.borrow().clone();
-                confirm(&window, &data, remove.clone());
-            }
-        });
+        let shown = Rc::clone(&data);
+        button.connect_clicked(weak::signal(window, move |window| {
+            let data = shown.borrow().clone();
+            confirm(window, &data, remove.clone());
+        }));
         OtherRootsBanner { banner, button, data }
     }
 
@@ -69,20 +68,10 @@ impl OtherRootsBanner {
 }
 
 fn confirm(window: &adw::ApplicationWindow, data: &str, remove: impl Fn() + 'static) {
-    let dialog = adw::MessageDialog::builder()
-        .transient_for(window)
-        .modal(true)
-        .heading(tr("Remove data from other apps?"))
-        .body(tr!(
-            "This will remove {data} for everyone, including any apps that rely on it. This can’t be undone.",
-            data
-        ))
-        .default_response("cancel")
-        .close_response("cancel")
-        .build();
-    dialog.add_response("cancel", tr("_Cancel"));
-    dialog.add_response("remove", tr("_Remove"));
-    dialog.set_response_appearance("remove", adw::ResponseAppearance::Destructive);
-    dialog.connect_response(Some("remove"), move |_, _| remove());
-    dialog.present();
+    let body = tr!(
+        "This will remove {data} for everyone, including any apps that rely on it. This can’t be undone.",
+        data
+    );
+    let answer = dialogs::confirm(window, [tr("Remove data from other apps?"), &body, tr("_Remove")]);
+    relm4::spawn_local(async move { answer.await.map(|()| remove()) });
 }

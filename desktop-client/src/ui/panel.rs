@@ -8,8 +8,9 @@ use gtk::glib;
 use relm4::{adw, gtk};
 use rustidocs_document::users::Author;
 
-use super::accessible::{icon_button, with_accessible_name};
+use super::accessible::{flat_icon_button, with_accessible_name};
 use super::adaptive::{ellipsize_dropdown, is_narrow, wrap_box};
+use super::widgets::vbox;
 use crate::i18n::tr;
 use crate::session::{Api, DirectoryError};
 
@@ -43,9 +44,7 @@ impl<T: 'static> Panel<T> {
         let (header, toasts) = (adw::HeaderBar::new(), adw::ToastOverlay::new());
         toasts.set_child(Some(content));
         toasts.set_vexpand(true);
-        let column = gtk::Box::new(gtk::Orientation::Vertical, 0);
-        column.append(&header);
-        column.append(&toasts);
+        let column = vbox(0, &[&header, &toasts]);
         let window =
             adw::Window::builder().transient_for(parent).modal(true).title(title).content(&column).build();
         window.set_default_size(if is_narrow(parent) { parent.width() } else { width }, height);
@@ -156,9 +155,8 @@ impl Rows {
 
     /// Shows a URL or token with a copy button.
     pub fn show_copyable(&self, title: &str, text: String, hint: &str) {
-        let copy = icon_button("edit-copy-symbolic", tr("Copy"));
+        let copy = flat_icon_button("edit-copy-symbolic", tr("Copy"));
         copy.set_valign(gtk::Align::Center);
-        copy.add_css_class("flat");
         let row = row(title, &text, [copy.clone().upcast()]);
         row.set_subtitle_lines(1);
         copy.connect_clicked(move |copy| {
@@ -233,4 +231,13 @@ pub fn author_display_name(author: &Author) -> &str {
     } else {
         tr("Someone")
     })
+}
+
+/// Returns the author's display name, with guests labeled as such. Guests choose their own names, so a guest
+/// can have the same name as a member.
+pub fn author_label(author: &Author) -> String {
+    match (&author.link, &author.name) {
+        (Some(_), Some(name)) => tr!("{name} (guest)", name),
+        _ => author_display_name(author).to_owned(),
+    }
 }

@@ -101,10 +101,8 @@ pub fn open(
     title: &str,
     access: &Access,
 ) {
-    let (page, form) = (
-        adw::PreferencesPage::new(),
-        adw::PreferencesGroup::builder().title(tr("New guest link")).visible(access.links).build(),
-    );
+    let page = adw::PreferencesPage::new();
+    let form = adw::PreferencesGroup::builder().title(tr("New guest link")).visible(access.links).build();
     let [above, people, below, address] = [(); 4].map(|()| Rows::add_to(&page, ""));
     let group = address.0.clone();
     // Above the form, so that a new link is visible without scrolling.
@@ -121,22 +119,12 @@ pub fn open(
         links,
     };
     let can_request = access.member.is_some() && access.role < AccessRole::Write;
-    let panel = Panel::open(
-        around,
-        &tr!("Share “{title}”", title),
-        (
-            520,
-            if access.links {
-                680
-            } else if can_request {
-                320
-            } else {
-                220
-            },
-        ),
-        &page,
-        parts,
-    );
+    let height = match (access.links, can_request) {
+        (true, _) => 680,
+        (false, true) => 320,
+        (false, false) => 220,
+    };
+    let panel = Panel::open(around, &tr!("Share “{title}”", title), (520, height), &page, parts);
     let hint = match (access.links, server.has_token()) {
         (true, _) => tr("Only people with access can open this link."),
         (false, true) => tr(ONLY_OWNERS_SHARE),
@@ -164,10 +152,8 @@ pub fn open(
         Ok(())
     });
     let (role, end) = (choice_row(tr("Role"), &ROLES), choice_row(tr("Expires"), &ENDS));
-    let (name, root) = (
-        adw::EntryRow::builder().title(tr("Recipient (optional)")).build(),
-        server.base_url().unwrap_or_default(),
-    );
+    let name = adw::EntryRow::builder().title(tr("Recipient (optional)")).build();
+    let root = server.base_url().unwrap_or_default();
     for widget in [role.upcast_ref::<gtk::Widget>(), end.upcast_ref(), name.upcast_ref()] {
         form.add(widget);
     }
@@ -237,10 +223,8 @@ impl Panel<ShareDialog> {
     }
 
     fn link_row(self: &Rc<Self>, ShareLink { id, role, name, expires }: ShareLink) -> adw::ActionRow {
-        let (name, path) = (
-            name.as_deref().unwrap_or(tr("Anyone")),
-            format!("/links/{}?link={}", self.parts.id, path_segment(&id)),
-        );
+        let name = name.as_deref().unwrap_or(tr("Anyone"));
+        let path = format!("/links/{}?link={}", self.parts.id, path_segment(&id));
         let revoke = self.button(tr("Revoke"), &tr!("Revoke link for {name}", name), async move |panel| {
             panel.api.send_command(Method::DELETE, &path, Value::Null).await?;
             Box::pin(panel.load_links()).await.map(drop)

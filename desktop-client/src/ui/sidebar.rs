@@ -17,6 +17,8 @@ use shared::names::DocumentId;
 
 use super::accessible::{menu_button, with_accessible_name};
 use super::panel::{format_date_time, join_details, local_time};
+use super::weak;
+use super::widgets::{append_all, hbox, scrolled, vbox};
 use crate::i18n::{msgid, tr};
 use crate::session::limits::DIRECTORY_DOCUMENTS_MAX;
 use crate::session::{DirectoryError, DocumentEntry, ListFilter};
@@ -86,11 +88,7 @@ impl Sidebar {
             .placeholder_text(tr("Search documents"))
             .css_classes(["sidebar-search"])
             .build();
-        let scroller = gtk::ScrolledWindow::builder()
-            .hscrollbar_policy(gtk::PolicyType::Never)
-            .vexpand(true)
-            .child(&list)
-            .build();
+        let scroller = scrolled(&list);
         // Stays empty until the list has loaded, since we do not yet know whether there are any documents.
         let words = gtk::Label::builder()
             .css_classes(["dim-label", "sidebar-words"])
@@ -103,8 +101,7 @@ impl Sidebar {
         let stack = gtk::Stack::new();
         stack.add_named(&words, Some("words"));
         stack.add_named(&scroller, Some("list"));
-        let root = gtk::Box::builder().orientation(gtk::Orientation::Vertical).build();
-        root.append(&search);
+        let root = vbox(0, &[&search]);
         let views: gtk::DropDown = with_accessible_name(tr("View"));
         views.set_model(Some(&gtk::StringList::new(&VIEWS.map(|(_, words)| tr(words)))));
         views.add_css_class("sidebar-search");
@@ -170,13 +167,9 @@ impl Sidebar {
         let chose = Rc::clone(&changed);
         views.connect_selected_notify(move |_| chose());
         search.connect_search_changed(move |_| changed());
-        search.connect_activate(glib::clone!(
-            #[weak]
-            list,
-            move |_| {
-                list.child_focus(gtk::DirectionType::TabForward);
-            }
-        ));
+        search.connect_activate(weak::signal(&list, |list| {
+            _ = list.child_focus(gtk::DirectionType::TabForward)
+        }));
         Sidebar {
             root,
             list,
@@ -489,8 +482,7 @@ fn row(entry: DocumentEntry) -> Row {
     facts.set_css_classes(&["caption", "dim-label"]);
     let lines =
         gtk::Box::builder().orientation(gtk::Orientation::Vertical).valign(gtk::Align::Center).build();
-    let above = gtk::Box::builder().spacing(4).build();
-    above.append(&label);
+    let above = hbox(4, &[&label]);
     lines.append(&above);
     let time = gtk::Label::builder().css_classes(["caption", "dim-label", "numeric"]).build();
     let below = gtk::Box::builder().spacing(8).build();
@@ -500,9 +492,7 @@ fn row(entry: DocumentEntry) -> Row {
     offline.set_pixel_size(12);
     offline.add_css_class("success");
     offline.set_visible(false);
-    below.append(&offline);
-    below.append(&time);
-    below.append(&facts);
+    append_all(&below, &[&offline, &time, &facts]);
     lines.append(&below);
     let more = menu_button(tr("Document options"));
     more.set_icon_name("view-more-symbolic");

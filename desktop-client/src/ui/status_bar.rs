@@ -6,6 +6,7 @@ use std::rc::Rc;
 use gtk::prelude::*;
 use relm4::gtk;
 
+use super::widgets::append_all;
 use crate::i18n::trn;
 use crate::session::status::{DocumentStatus, Severity};
 
@@ -33,9 +34,7 @@ impl StatusBar {
             .ellipsize(gtk::pango::EllipsizeMode::End)
             .build();
         let root = gtk::Box::builder().spacing(6).css_classes(["status-bar", "toolbar"]).build();
-        root.append(&icon);
-        root.append(&saved);
-        root.append(&summary);
+        append_all(&root, &[&icon, &saved, &summary]);
         StatusBar { root, icon, saved, summary, shown: Rc::default() }
     }
 

@@ -42,10 +42,8 @@ impl Panel<Trash> {
         is_last: bool,
     ) -> adw::ActionRow {
         let path = format!("/trash/{}", path_segment(id));
-        let (back, question) = (
-            format!("{path}/restore"),
-            tr!("Delete “{title}” forever?", title = dialogs::truncate_title(title)),
-        );
+        let back = format!("{path}/restore");
+        let question = tr!("Delete “{title}” forever?", title = dialogs::truncate_title(title));
         let restore = self.button(tr("Restore"), &tr!("Restore {title}", title), async move |panel| {
             panel.api.send_command(Method::POST, &back, Value::Null).await?;
             panel.read().await

@@ -20,19 +20,17 @@ const PROBE_BYTES: usize = 1024 * 1024;
 /// that contains unrelated files, such as a home directory, is left unchanged.
 pub(super) fn prepare(data: &Path) -> io::Result<()> {
     fs::create_private_dir(&data.join(FOLDER))?;
-    let (ours, mut is_ours) = (
-        [
-            FOLDER,
-            MACHINE_FOLDER,
-            settings::FILE,
-            SECRET_FILE,
-            FIRST_LINK_FILE,
-            OBJECTS_FOLDER,
-            INDEX_FOLDER,
-            PROBE,
-        ],
-        true,
-    );
+    let ours = [
+        FOLDER,
+        MACHINE_FOLDER,
+        settings::FILE,
+        SECRET_FILE,
+        FIRST_LINK_FILE,
+        OBJECTS_FOLDER,
+        INDEX_FOLDER,
+        PROBE,
+    ];
+    let mut is_ours = true;
     for entry in fs::read_dir(data)? {
         let entry = entry?;
         if ours.iter().any(|name| entry.file_name() == *name) {

@@ -38,7 +38,7 @@ fn measure_in_dir(folder: &Path, rounds: usize) -> Result<Vec<ReportRow>, String
         let files =
             ["--tls-cert-file", &certificate, "--tls-key-file", &key, "--tls-ca-cert-file", &certificate];
         let options = [&["--tls-port", &port, "--tls-auth-clients", "no"][..], &files].concat();
-        let server = BenchServer::start_with(kind, false, &options)?;
+        let server = BenchServer::start(kind, false, &options)?;
         let plain_port = server.port.to_string();
         let mut measured = Vec::new();
         for _ in 0..rounds {

@@ -1,19 +1,14 @@
 //! Measures failover after a primary is killed, and the cost of QUORUM writes.
 
-use std::process::{Command, Stdio};
-
 use super::report::{Goal, ReportRow, ReportSection, json_metric};
-use crate::child::{cargo_command, run_to_completion};
-use crate::repository::profile_dir;
+use super::{RUNTIME_EXAMPLE, run_example};
 
 /// Runs this benchmark and returns its table.
 pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
-    let json = run_example("failover", &["-p", "rustidocs-runtime", "--features", "testing"])?;
+    let json = run_example("failover", RUNTIME_EXAMPLE)?;
     let saved = run_example("failover_save_latency", &["-p", "doc-service", "--bins"])?;
-    let (saved_ms, most_ms) = (
-        json_metric(&saved, "failover_save_latency_ms")?,
-        json_metric(&saved, "failover_save_latency_max_ms")?,
-    );
+    let saved_ms = json_metric(&saved, "failover_save_latency_ms")?;
+    let most_ms = json_metric(&saved, "failover_save_latency_max_ms")?;
     let (ours, redis) = (json_metric(&json, "ours_ms")?, json_metric(&json, "redis_ms")?);
     let (one, quorum) = (json_metric(&json, "one_per_second")?, json_metric(&json, "quorum_per_second")?);
     let rows = vec![
@@ -53,16 +48,4 @@ pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
         how: how.into(),
         rows,
     }])
-}
-
-/// Builds and runs an example, and returns its output.
-fn run_example(name: &str, words: &[&str]) -> Result<String, String> {
-    let mut build = cargo_command();
-    build.args(["build", "--release", "--example", name]).args(words);
-    run_to_completion(build)?;
-    let output = Command::new(profile_dir("release").join("examples").join(name))
-        .stderr(Stdio::inherit())
-        .output()
-        .map_err(|error| format!("{name}: {error}"))?;
-    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }

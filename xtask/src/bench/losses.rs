@@ -1,30 +1,11 @@
 //! Counts acknowledged writes that are lost when a process is stopped.
 
-use std::process::{Command, Stdio};
-
 use super::report::{Goal, ReportRow, ReportSection, json_metric};
-use crate::child::{cargo_command, run_to_completion};
-use crate::repository::profile_dir;
+use super::{RUNTIME_EXAMPLE, run_example};
 
 /// Runs this benchmark and returns its table.
 pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
-    let mut build = cargo_command();
-    build.args([
-        "build",
-        "--release",
-        "-p",
-        "rustidocs-runtime",
-        "--example",
-        "losses",
-        "--features",
-        "testing",
-    ]);
-    run_to_completion(build)?;
-    let output = Command::new(profile_dir("release").join("examples/losses"))
-        .stderr(Stdio::inherit())
-        .output()
-        .map_err(|error| format!("losses: {error}"))?;
-    let json = String::from_utf8_lossy(&output.stdout).into_owned();
+    let json = run_example("losses", RUNTIME_EXAMPLE)?;
     let row = |case: &str, level: &str, what: &str, most: Option<f64>| {
         let (lost, redis) =
             (json_metric(&json, &format!("{case}_{level}"))?, json_metric(&json, &format!("{case}_redis"))?);

@@ -1,30 +1,11 @@
 //! Measures slot migration under load.
 
-use std::process::{Command, Stdio};
-
 use super::report::{Goal, ReportRow, ReportSection, json_metric};
-use crate::child::{cargo_command, run_to_completion};
-use crate::repository::profile_dir;
+use super::{RUNTIME_EXAMPLE, run_example};
 
 /// Runs this benchmark and returns its table.
 pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
-    let mut build = cargo_command();
-    build.args([
-        "build",
-        "--release",
-        "-p",
-        "rustidocs-runtime",
-        "--example",
-        "moving",
-        "--features",
-        "testing",
-    ]);
-    run_to_completion(build)?;
-    let output = Command::new(profile_dir("release").join("examples/moving"))
-        .stderr(Stdio::inherit())
-        .output()
-        .map_err(|error| format!("moving: {error}"))?;
-    let json = String::from_utf8_lossy(&output.stdout).into_owned();
+    let json = run_example("moving", RUNTIME_EXAMPLE)?;
     let of = |name: &str| json_metric(&json, name);
     let (stream, cli, redis) = (of("stream_s")?, of("cli_s")?, of("redis_s")?);
     let seen = |what: &str, value: f64, most: f64| ReportRow {

@@ -40,9 +40,11 @@ mod storage;
 
 pub(crate) use server::free_port;
 
+use std::process::{Command, Stdio};
+
 use crate::TaskResult;
 use crate::child::{cargo_command, run_to_completion};
-use crate::repository::root;
+use crate::repository::{profile_dir, root};
 use crate::setup;
 
 /// All benchmarks, in run order.
@@ -63,6 +65,9 @@ const PARTS: [&str; 12] = [
 
 /// Number of rounds for comparative benchmarks.
 const ROUNDS: usize = 5;
+
+/// Cargo arguments for building an example of the runtime crate.
+const RUNTIME_EXAMPLE: &[&str] = &["-p", "rustidocs-runtime", "--features", "testing"];
 
 /// Runs the named benchmarks (all [`PARTS`] by default) and writes the report. With `--short`, runs a single
 /// round and prints the report without saving it.
@@ -109,4 +114,16 @@ pub(crate) fn bench(arguments: &[String]) -> TaskResult {
         });
     }
     report::publish(&sections, rounds == ROUNDS)
+}
+
+/// Builds and runs an example, and returns its output.
+fn run_example(name: &str, words: &[&str]) -> Result<String, String> {
+    let mut build = cargo_command();
+    build.args(["build", "--release", "--example", name]).args(words);
+    run_to_completion(build)?;
+    let output = Command::new(profile_dir("release").join("examples").join(name))
+        .stderr(Stdio::inherit())
+        .output()
+        .map_err(|error| format!("{name}: {error}"))?;
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }

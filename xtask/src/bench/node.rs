@@ -82,7 +82,7 @@ fn throughput(appendonly: bool, loads: &[Workload], rounds: usize) -> Result<Rep
     let mut rows = Vec::new();
     let mut servers = Vec::new();
     for (_, kind) in SERVERS {
-        let server = BenchServer::start(kind, appendonly)?;
+        let server = BenchServer::start(kind, appendonly, &[])?;
         if kind != ServerKind::Floor {
             server.fill(KEYS, "SET", &"x".repeat(100))?;
         }
@@ -198,7 +198,7 @@ fn measure_memory() -> Result<ReportSection, String> {
         ),
     ] {
         let bytes = |kind| {
-            let server = BenchServer::start(kind, false)?;
+            let server = BenchServer::start(kind, false, &[])?;
             let empty = server.resident_bytes();
             server.fill(keys, command, &rest)?;
             Ok::<f64, String>((server.resident_bytes() - empty) / keys as f64)

@@ -1,30 +1,11 @@
 //! Measures the cluster-wide cost of a published message.
 
-use std::process::{Command, Stdio};
-
 use super::report::{Goal, ReportRow, ReportSection, json_metric};
-use crate::child::{cargo_command, run_to_completion};
-use crate::repository::profile_dir;
+use super::{RUNTIME_EXAMPLE, run_example};
 
 /// Runs this benchmark and returns its table.
 pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
-    let mut build = cargo_command();
-    build.args([
-        "build",
-        "--release",
-        "-p",
-        "rustidocs-runtime",
-        "--example",
-        "publish",
-        "--features",
-        "testing",
-    ]);
-    run_to_completion(build)?;
-    let output = Command::new(profile_dir("release").join("examples/publish"))
-        .stderr(Stdio::inherit())
-        .output()
-        .map_err(|error| format!("publish: {error}"))?;
-    let json = String::from_utf8_lossy(&output.stdout).into_owned();
+    let json = run_example("publish", RUNTIME_EXAMPLE)?;
     let mut rows = Vec::new();
     for pipeline in [1, 16] {
         let of = |name: &str| json_metric(&json, &format!("{name}_{pipeline}"));

@@ -34,17 +34,8 @@ pub(super) struct BenchServer {
 }
 
 impl BenchServer {
-    /// Starts a standalone server, which owns every key.
-    pub(super) fn start(kind: ServerKind, appendonly: bool) -> Result<BenchServer, String> {
-        BenchServer::start_with(kind, appendonly, &[])
-    }
-
-    /// Starts a server with extra `--NAME VALUE` options.
-    pub(super) fn start_with(
-        kind: ServerKind,
-        appendonly: bool,
-        options: &[&str],
-    ) -> Result<BenchServer, String> {
+    /// Starts a standalone server, which owns every key, with extra `--NAME VALUE` options.
+    pub(super) fn start(kind: ServerKind, appendonly: bool, options: &[&str]) -> Result<BenchServer, String> {
         let port = free_port()?;
         let folder = std::env::temp_dir().join(format!("rustidocs-bench-{}-{port}", std::process::id()));
         fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;

@@ -38,36 +38,26 @@ const ON_OTHER_SERVERS: &str = "binary(node) & test(::compat_) \
 /// Installs test dependencies, then runs all tests, the model checks, and the first simulation seeds.
 /// Arguments can restrict the run to one crate (`-p NAME`) or to matching tests.
 pub(crate) fn test(arguments: &[String]) -> TaskResult {
-    if let Some((_, rest)) =
-        arguments.split_first().filter(|(first, rest)| *first == "--package" && has_no_crate_argument(rest))
-    {
-        return package::test(rest);
-    }
-    if let Some((_, units)) = arguments.split_first().filter(|(first, _)| *first == "--redis-suite") {
-        return redis_suite::test(units);
-    }
-    if let Some((_, targets)) = arguments.split_first().filter(|(first, _)| *first == "--fuzz") {
-        return fuzz::test(targets);
+    match arguments {
+        [flag, rest @ ..] if flag == "--package" && has_no_crate_argument(rest) => {
+            return package::test(rest);
+        }
+        [flag, units @ ..] if flag == "--redis-suite" => return redis_suite::test(units),
+        [flag, targets @ ..] if flag == "--fuzz" => return fuzz::test(targets),
+        _ => {}
     }
     setup::install_system_packages(setup::Purpose::Test)?;
     setup::install_nextest()?;
     setup::install_all_node_packages()?;
     web::build()?;
     translations::compile(&profile_dir("debug"))?;
-    if arguments == ["--other-servers"] {
-        return test_against_other_servers();
-    }
-    if arguments == ["--openapi"] {
-        return openapi::test();
-    }
-    if arguments == ["--programs"] {
-        return ecosystem::test();
-    }
-    if arguments == ["--s3"] {
-        return s3::test();
-    }
-    if arguments == ["--doc"] {
-        return doctests();
+    match arguments {
+        [flag] if flag == "--other-servers" => return test_against_other_servers(),
+        [flag] if flag == "--openapi" => return openapi::test(),
+        [flag] if flag == "--programs" => return ecosystem::test(),
+        [flag] if flag == "--s3" => return s3::test(),
+        [flag] if flag == "--doc" => return doctests(),
+        _ => {}
     }
     // Always build all crates, because selecting a subset would make cargo rebuild their dependencies.
     let mut nextest = build::cargo(&["nextest", "run", "--lib", "--bins", "--tests"]);

@@ -20,7 +20,7 @@ use shared::protocol::{Message, StateVector};
 use tokio::sync::mpsc;
 
 use super::control::keep_open_until_deleted;
-use super::{CONNECTION_QUEUE_MAX, ConnectionError, DocumentConnection};
+use super::{CONNECTION_QUEUE_MAX, ConnectionError, DocumentConnection, or_pending};
 use crate::session::limits::{CONNECT_DEADLINE, PING_WAIT, RESUME_DEADLINE, SYNC_DEADLINE};
 use crate::session::notice::to_sentence;
 use crate::session::room::{RoomInboundMessage, RoomOutboundMessage};
@@ -139,7 +139,7 @@ impl ClusterLink {
                         Err("an edit could not be published")
                     }
                 },
-                number = wait_for_save(&mut self.saving) => {
+                number = or_pending(self.saving.as_mut()) => {
                     self.saving = None;
                     self.saved = number;
                     self.forward(RoomInboundMessage::Saved(number)).await
@@ -273,10 +273,8 @@ impl ClusterLink {
                 Ok(())
             }
             RoomOutboundMessage::Presence(update) => {
-                match self.document_client.publish_awareness(&update).await {
-                    Ok(()) => Ok(()),
-                    Err(_) => Err("failed to publish to the cluster"),
-                }
+                let published = self.document_client.publish_awareness(&update).await;
+                published.map_err(|_| "failed to publish to the cluster")
             }
         }
     }
@@ -303,11 +301,4 @@ fn split_into_messages(update: Bytes) -> impl Iterator<Item = Bytes> {
     let cut = UpdateChunks::new(update.clone(), UpdateLimits::DOCUMENT, MESSAGE_BYTES_MAX / 2);
     let whole = cut.is_err().then_some(update);
     cut.into_iter().flatten().chain(whole)
-}
-
-async fn wait_for_save(saving: &mut Option<SaveFuture>) -> u64 {
-    match saving {
-        Some(saving) => saving.await,
-        None => std::future::pending().await,
-    }
 }

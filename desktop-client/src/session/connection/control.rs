@@ -11,6 +11,7 @@ use rustidocs_runtime::time::{MissedTickBehavior, interval};
 use serde_json::{Value, json};
 use shared::names::{CONTROL_CHANNEL, DocumentId};
 
+use super::or_pending;
 use crate::session::limits::HOLD_REPEAT;
 
 /// Requests that a service keep the document open, and repeats the request periodically in case a service
@@ -36,20 +37,12 @@ pub(super) async fn keep_open_until_deleted(client: &Client, document: &Document
                     tracing::info!(%error, "failed to send the save request");
                 }
             }
-            event = next(&mut control) => match event {
+            event = or_pending(control.as_mut().map(Subscription::next)) => match event {
                 Some(SubscriptionEvent::Message { payload, .. }) if is_deletion_of(&payload, document) => return,
                 Some(_) => {}
                 None => control = None,
             },
         }
-    }
-}
-
-/// Waits for the next event. Never returns if there is no subscription.
-async fn next(control: &mut Option<Subscription>) -> Option<SubscriptionEvent> {
-    match control {
-        Some(control) => control.next().await,
-        None => std::future::pending().await,
     }
 }
 

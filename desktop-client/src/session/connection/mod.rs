@@ -77,9 +77,15 @@ pub async fn connect(
     kind: DocumentKind,
 ) -> Result<DocumentConnection, ConnectionError> {
     match server {
-        ServerAddress::Service { authority, prefix, encryption, token } => {
-            websocket::connect(&authority, &prefix, encryption.as_ref(), token.as_ref(), &document).await
-        }
+        ServerAddress::Service(service) => websocket::connect(&service, &document).await,
         ServerAddress::Cluster { url, .. } => cluster::connect(&url, &document, kind).await,
+    }
+}
+
+/// Waits for `future`, or forever if there is none. Used for optional branches of `select!`.
+pub(super) async fn or_pending<T>(future: Option<impl Future<Output = T>>) -> T {
+    match future {
+        Some(future) => future.await,
+        None => std::future::pending().await,
     }
 }

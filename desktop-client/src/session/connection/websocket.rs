@@ -6,7 +6,6 @@ use futures_util::stream::{SplitSink, SplitStream};
 use futures_util::{SinkExt, StreamExt};
 use parking_lot::Mutex;
 use rustidocs_document::users::Access;
-use rustidocs_runtime::client::Encryption;
 use rustidocs_runtime::net::TcpStream;
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::timeout;
@@ -29,7 +28,7 @@ use crate::session::connect::{self, ConnectError};
 use crate::session::limits::{CONNECT_DEADLINE, LINK_CLOSE_DEADLINE, SEND_DEADLINE};
 use crate::session::notice::to_sentence;
 use crate::session::room::{RoomInboundMessage, RoomOutboundMessage};
-use crate::session::server::Token;
+use crate::session::server::ServiceAddress;
 use crate::session::url::path_segment;
 
 /// The service's close code for a deleted document.
@@ -46,8 +45,7 @@ fn is_rejection(code: u16) -> bool {
 
 type Socket = WebSocketStream<TcpStream>;
 
-/// Opens a document connection to the service at `host:port`. `prefix` is the path prefix if the service is
-/// behind a proxy.
+/// Opens a document connection to the service.
 ///
 /// # Errors
 ///
@@ -55,15 +53,12 @@ type Socket = WebSocketStream<TcpStream>;
 /// [`ConnectionError::Refused`] if it is not trusted or rejects the handshake, or [`ConnectionError::Barred`]
 /// if the token does not grant access to the document.
 pub async fn connect(
-    authority: &str,
-    prefix: &str,
-    encryption: Option<&Encryption>,
-    token: Option<&Token>,
+    service: &ServiceAddress,
     document: &DocumentId,
 ) -> Result<DocumentConnection, ConnectionError> {
     let silent = |_| ConnectionError::Unreachable("the server is not responding".into());
     let path = format!("/ws/{}?saved=1&access=1&pulse=1", path_segment(document.as_str()));
-    let attempt = timeout(CONNECT_DEADLINE, handshake(authority, prefix, encryption, token, &path)).await;
+    let attempt = timeout(CONNECT_DEADLINE, handshake(service, &path)).await;
     let mut socket = attempt.map_err(silent)??;
     // The service first sends the user's access level, or closes the connection if the user has no access.
     let first = timeout(CONNECT_DEADLINE, socket.next()).await.map_err(silent)?;
@@ -93,12 +88,8 @@ pub async fn connect(
         };
         tracing::info!(why, "the connection was lost");
     });
-    Ok(DocumentConnection {
-        to_server,
-        from_server,
-        access: access.unwrap_or_else(Access::without_auth),
-        task,
-    })
+    let access = access.unwrap_or_else(Access::without_auth);
+    Ok(DocumentConnection { to_server, from_server, access, task })
 }
 
 /// Extracts the access level, if this is an access message.
@@ -110,20 +101,15 @@ fn parse_access(message: &[u8]) -> Option<Access> {
 }
 
 /// Opens a WebSocket to a path on the service.
-pub(crate) async fn handshake(
-    authority: &str,
-    prefix: &str,
-    encryption: Option<&Encryption>,
-    token: Option<&Token>,
-    path: &str,
-) -> Result<Socket, ConnectionError> {
-    let stream = connect::connect(authority, encryption).await.map_err(|error| match error {
+pub(crate) async fn handshake(service: &ServiceAddress, path: &str) -> Result<Socket, ConnectionError> {
+    let ServiceAddress { authority, prefix, encryption, token } = service;
+    let stream = connect::connect(authority, encryption.as_ref()).await.map_err(|error| match error {
         ConnectError::Away(error) => ConnectionError::Unreachable(error.to_string()),
         ConnectError::Distrusted(words) => ConnectionError::Refused(words),
     })?;
     let address = format!("ws://{authority}{prefix}{path}");
     let mut request = address.into_client_request().map_err(handshake_error)?;
-    if let Some(value) = token.and_then(|token| HeaderValue::from_str(&token.authorization()).ok()) {
+    if let Some(value) = token.as_ref().and_then(|token| HeaderValue::from_str(&token.authorization()).ok()) {
         request.headers_mut().insert(AUTHORIZATION, value);
     }
     let config = WebSocketConfig::default()
@@ -301,6 +287,7 @@ mod tests {
     use std::path::PathBuf;
 
     use rustidocs_document::users::AccessRole;
+    use rustidocs_runtime::client::Encryption;
     use rustidocs_runtime::net::TcpListener;
     use rustidocs_runtime::testing::{Certificates, TestDir};
     use rustidocs_runtime::tls::pem::Identity;
@@ -319,7 +306,8 @@ mod tests {
             let authority = listener.local_addr().unwrap().to_string();
             let document = "notes".parse().unwrap();
             let server = async { serve(listener.accept().await.unwrap().0).await };
-            tokio::join!(connect(&authority, "", None, None, &document), server).0
+            let service = ServiceAddress { authority, ..ServiceAddress::default() };
+            tokio::join!(connect(&service, &document), server).0
         });
         (runtime, connection)
     }
@@ -393,7 +381,9 @@ mod tests {
                         Err(_) => false,
                     }
                 };
-                tokio::join!(connect(&authority, "", Some(&encryption), None, &document), server)
+                let service =
+                    ServiceAddress { authority, encryption: Some(encryption), ..Default::default() };
+                tokio::join!(connect(&service, &document), server)
             });
             assert!(connection.0.is_ok() == is_believed && connection.1 == is_believed, "{connection:?}");
             if let Err(ConnectionError::Refused(why)) = connection.0 {

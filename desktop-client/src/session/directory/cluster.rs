@@ -51,7 +51,7 @@ impl ClusterDirectory {
                 .parse()
                 .map_err(|_| DirectoryError::Refused(tr("Couldn’t create the document.").into()))?,
         };
-        self.with_default_timeout(async {
+        with_timeout(DIRECTORY_DEADLINE, async {
             let catalog = self.catalog().await?;
             let meta = Meta { kind, title: title.to_owned(), ..Meta::default_for(&id, now_ms()) };
             if catalog.create(&meta, Vec::new()).await? {
@@ -64,7 +64,7 @@ impl ClusterDirectory {
     }
 
     pub(super) async fn kind(&self, id: &DocumentId) -> Result<Option<DocumentKind>, DirectoryError> {
-        self.with_default_timeout(async {
+        with_timeout(DIRECTORY_DEADLINE, async {
             match self.catalog().await?.find(id).await? {
                 MetaLookup::Document(meta) => Ok(Some(meta.kind)),
                 MetaLookup::Nothing | MetaLookup::Deleted => Ok(None),
@@ -74,11 +74,11 @@ impl ClusterDirectory {
     }
 
     pub(super) async fn rename(&self, id: &DocumentId, title: &str) -> Result<(), DirectoryError> {
-        self.with_default_timeout(async { self.catalog().await?.rename(id, title).await }).await
+        with_timeout(DIRECTORY_DEADLINE, async { self.catalog().await?.rename(id, title).await }).await
     }
 
     pub(super) async fn delete(&self, id: &DocumentId) -> Result<(), DirectoryError> {
-        self.with_default_timeout(async {
+        with_timeout(DIRECTORY_DEADLINE, async {
             let catalog = self.catalog().await?;
             let workspace = match catalog.find(id).await? {
                 MetaLookup::Document(meta) => meta.workspace,
@@ -106,13 +106,6 @@ impl ClusterDirectory {
             Client::connect(config).await
         };
         self.client.get_or_try_init(connect).await
-    }
-
-    async fn with_default_timeout<T>(
-        &self,
-        work: impl Future<Output = Result<T, ClientError>>,
-    ) -> Result<T, DirectoryError> {
-        with_timeout(DIRECTORY_DEADLINE, work).await
     }
 }
 

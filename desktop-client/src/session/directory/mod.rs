@@ -129,11 +129,7 @@ impl Directory {
     /// Creates a document list client for the given server.
     pub fn new(server: &ServerAddress) -> Directory {
         match server {
-            ServerAddress::Service { authority, prefix, encryption, token } => {
-                let (authority, prefix) = (authority.clone(), prefix.clone());
-                let (encryption, token) = (encryption.clone(), token.clone());
-                Directory::Service(service::ServiceDirectory::new(authority, prefix, encryption, token))
-            }
+            ServerAddress::Service(address) => Directory::Service(service::ServiceDirectory(address.clone())),
             ServerAddress::Cluster { url, .. } => {
                 Directory::Cluster(cluster::ClusterDirectory::new(url.clone()))
             }

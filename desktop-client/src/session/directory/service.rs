@@ -7,7 +7,6 @@ use hyper::{Method, Request, StatusCode};
 use hyper_util::rt::TokioIo;
 use rustidocs_document::DocumentKind;
 use rustidocs_document::users::AccessRole;
-use rustidocs_runtime::client::Encryption;
 use rustidocs_runtime::net::TcpStream;
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, timeout};
@@ -24,7 +23,7 @@ use crate::session::limits::{
     SEARCH_DEADLINE,
 };
 use crate::session::notice::to_sentence;
-use crate::session::server::Token;
+use crate::session::server::ServiceAddress;
 use crate::session::url::path_segment;
 
 const DOCUMENTS: &str = "/documents";
@@ -32,12 +31,7 @@ const DOCUMENTS: &str = "/documents";
 /// A client for the document list at `host:port`. Each request opens a new connection, since requests are
 /// several seconds apart.
 #[derive(Debug)]
-pub struct ServiceDirectory {
-    authority: String,
-    prefix: String,
-    encryption: Option<Encryption>,
-    token: Option<Token>,
-}
+pub struct ServiceDirectory(pub ServiceAddress);
 
 /// A response's status and JSON body, which is `Null` if absent.
 type JsonResponse = (StatusCode, Value);
@@ -51,17 +45,6 @@ struct ListResponse {
 }
 
 impl ServiceDirectory {
-    /// Creates a document list client for the given service. `prefix` is the path prefix if the service is
-    /// behind a proxy.
-    pub fn new(
-        authority: String,
-        prefix: String,
-        encryption: Option<Encryption>,
-        token: Option<Token>,
-    ) -> ServiceDirectory {
-        ServiceDirectory { authority, prefix, encryption, token }
-    }
-
     /// The service returns a readable error message for these requests.
     pub(super) async fn call(&self, method: Method, path: &str, body: Body) -> Result<Bytes, DirectoryError> {
         let deadline = if matches!(body, Body::File(_)) { FILE_DEADLINE } else { SEARCH_DEADLINE };
@@ -110,7 +93,7 @@ impl ServiceDirectory {
         if let Some(id) = &id {
             wanted["id"] = json!(id.as_str());
         }
-        let answer = self.request(Method::POST, DOCUMENTS, Some(&wanted)).await?;
+        let answer = self.exchange(Method::POST, DOCUMENTS, Some(&wanted), DIRECTORY_DEADLINE).await?;
         if let (StatusCode::CONFLICT | StatusCode::FORBIDDEN, Some(id)) = (answer.0, id) {
             // A viewer cannot create documents, but can open an existing one.
             match self.kind(&id).await? {
@@ -126,7 +109,8 @@ impl ServiceDirectory {
 
     pub(super) async fn rename(&self, id: &DocumentId, title: &str) -> Result<(), DirectoryError> {
         let wanted = json!({ "title": title });
-        check_status(self.request(Method::PATCH, &path(id), Some(&wanted)).await?).map(drop)
+        check_status(self.exchange(Method::PATCH, &path(id), Some(&wanted), DIRECTORY_DEADLINE).await?)
+            .map(drop)
     }
 
     pub(super) async fn delete(&self, id: &DocumentId) -> Result<(), DirectoryError> {
@@ -135,20 +119,14 @@ impl ServiceDirectory {
     }
 
     pub(super) async fn kind(&self, id: &DocumentId) -> Result<Option<DocumentKind>, DirectoryError> {
-        match self.request(Method::GET, &format!("{}?format=info", path(id)), None).await? {
+        match self
+            .exchange(Method::GET, &format!("{}?format=info", path(id)), None, DIRECTORY_DEADLINE)
+            .await?
+        {
             (StatusCode::NOT_FOUND | StatusCode::FORBIDDEN, _) => Ok(None),
             (status, _) if status.is_server_error() => Err(DirectoryError::Unreachable),
             answer => Ok(Some(parse_entry(answer)?.kind)),
         }
-    }
-
-    async fn request(
-        &self,
-        method: Method,
-        path: &str,
-        body: Option<&Value>,
-    ) -> Result<JsonResponse, DirectoryError> {
-        self.exchange(method, path, body, DIRECTORY_DEADLINE).await
     }
 
     async fn exchange(
@@ -172,7 +150,7 @@ impl ServiceDirectory {
         body: Body,
         deadline: Duration,
     ) -> Result<(StatusCode, Bytes), DirectoryError> {
-        let stream = timeout(CONNECT_DEADLINE, connect(&self.authority, self.encryption.as_ref())).await;
+        let stream = timeout(CONNECT_DEADLINE, connect(&self.0.authority, self.0.encryption.as_ref())).await;
         let stream = stream.map_err(|_| DirectoryError::Unreachable)??;
         self.send_request(stream, method, path, body, deadline).await.ok_or(DirectoryError::Unreachable)
     }
@@ -195,10 +173,10 @@ impl ServiceDirectory {
         };
         let mut request = Request::builder()
             .method(method)
-            .uri(format!("{}{path}", self.prefix))
-            .header(HOST, &self.authority)
+            .uri(format!("{}{path}", self.0.prefix))
+            .header(HOST, &self.0.authority)
             .header(CONTENT_TYPE, media_type);
-        if let Some(token) = &self.token {
+        if let Some(token) = &self.0.token {
             request = request.header(AUTHORIZATION, token.authorization());
         }
         let request = request.body(Full::new(body)).ok()?;
@@ -278,8 +256,8 @@ mod tests {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         runtime.block_on(async {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-            let directory =
-                ServiceDirectory::new(listener.local_addr().unwrap().to_string(), String::new(), None, None);
+            let authority = listener.local_addr().unwrap().to_string();
+            let directory = ServiceDirectory(ServiceAddress { authority, ..ServiceAddress::default() });
             let answers = async {
                 let mut streams = Vec::new();
                 for (status, body) in [("409 Conflict", ""), (status, info)] {

@@ -22,7 +22,7 @@ use super::{EditRejection, Room, RoomInboundMessage, RoomOutboundMessage};
 use crate::i18n::tr;
 use crate::session::backoff::Backoff;
 use crate::session::collaborator::Collaborator;
-use crate::session::connection::{self, ConnectionError, DocumentConnection};
+use crate::session::connection::{self, ConnectionError, DocumentConnection, or_pending};
 use crate::session::directory::{Directory, DirectoryError};
 use crate::session::journal::{Journal, StateDir};
 use crate::session::limits::{COPY_WAIT, JOURNAL_SYNC_WAIT, REFUSED_WAIT};
@@ -170,8 +170,8 @@ impl Driver {
             }
         };
         room.restore(copy.as_deref(), &left);
-        if let ServerAddress::Service { token: Some(token), .. } = &context.server
-            && token.is_read_only()
+        if let ServerAddress::Service(service) = &context.server
+            && service.token.as_ref().is_some_and(|token| token.is_read_only())
         {
             room.set_access(Access { role: AccessRole::Read, ..Access::without_auth() });
         }
@@ -232,15 +232,11 @@ impl Driver {
             command = self.commands.recv() => Event::Command(command.unwrap_or(RoomCommand::Stop)),
             messages = next_messages(&mut self.connection) => Event::Received(messages),
             takes = wait_for_capacity(&self.to_server), if has_message => Event::LinkTakes(takes),
-            made = wait_for_attempt(&mut self.attempt) => Event::Attempted(made),
+            made = or_pending(self.attempt.as_mut()) => Event::Attempted(made),
             () = sleep_until(wake) => Event::Nothing,
         };
         match occurred {
-            Event::Command(command) => {
-                if let ControlFlow::Break(()) = self.execute(command) {
-                    return ControlFlow::Break(());
-                }
-            }
+            Event::Command(command) => self.execute(command)?,
             Event::Received(messages) => self.on_messages(messages),
             Event::LinkTakes(true) => self.send_next(),
             Event::LinkTakes(false) => self.to_server = None,
@@ -584,13 +580,6 @@ async fn next_messages(connection: &mut Option<DocumentConnection>) -> Vec<RoomI
 async fn wait_for_capacity(to_server: &Option<mpsc::Sender<RoomOutboundMessage>>) -> bool {
     match to_server {
         Some(to_server) => to_server.reserve().await.is_ok(),
-        None => std::future::pending().await,
-    }
-}
-
-async fn wait_for_attempt(attempt: &mut Option<Attempt>) -> Result<DocumentConnection, ConnectionError> {
-    match attempt {
-        Some(attempt) => attempt.await,
         None => std::future::pending().await,
     }
 }

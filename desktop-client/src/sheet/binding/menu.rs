@@ -2,18 +2,18 @@
 
 use std::rc::Rc;
 
+use gtk::gio;
 use gtk::prelude::*;
-use gtk::{gdk, gio, glib};
 use relm4::gtk;
 use rustidocs_editor::Operation;
 use rustidocs_sheet::{Axis, StyleChange};
 
+use super::Binding;
 use super::data::{outline, tables};
-use super::{Binding, BindingEvent};
 use crate::i18n::tr;
 use crate::sheet::grid::GridPart;
 use crate::sheet::tools::ToolEvent;
-use crate::ui::{controls, dialogs};
+use crate::ui::{controls, dialogs, weak};
 
 /// Name of the action group in the grid.
 const GROUP: &str = "sheet";
@@ -59,29 +59,14 @@ impl Binding {
         let model = controls::menu("cellMenu", GROUP, &|condition| self.evaluate_condition(condition, part));
         let menu = gtk::PopoverMenu::from_model(Some(&model));
         menu.add_css_class("long-menu");
-        menu.set_has_arrow(false);
         menu.set_halign(if x < f64::from(grid.width()) { gtk::Align::Start } else { gtk::Align::End });
-        menu.set_pointing_to(Some(&gdk::Rectangle::new(x as i32, y as i32, 1, 1)));
-        menu.set_parent(grid);
-        menu.connect_closed(|menu| {
-            let menu = menu.clone();
-            // The action runs after the menu has closed.
-            glib::idle_add_local_once(move || controls::remove_popover(&menu));
-        });
-        menu.popup();
+        controls::popup_at(&menu, grid, x, y);
     }
 
     fn actions(self: &Rc<Self>) -> gio::SimpleActionGroup {
         let group = gio::SimpleActionGroup::new();
         for (name, act) in handlers() {
-            let action = gio::SimpleAction::new(name, None);
-            let binding = Rc::downgrade(self);
-            action.connect_activate(move |_, _| {
-                if let Some(binding) = binding.upgrade() {
-                    act(&binding);
-                }
-            });
-            group.add_action(&action);
+            controls::add_action(&group, name, weak::callback(self, act));
         }
         group
     }
@@ -117,8 +102,7 @@ impl Binding {
             if let Ok(pixels @ 20.0..=2_000.0) = text.trim().parse::<f64>() {
                 binding.run(Operation::Resize { range: binding.range_ref(), axis: Axis::Col, pixels });
             } else {
-                let message = tr("Enter a width between 20 and 2,000 pixels.");
-                (binding.report)(BindingEvent::Message(message.into()));
+                binding.show_message(tr("Enter a width between 20 and 2,000 pixels."));
             }
         });
     }

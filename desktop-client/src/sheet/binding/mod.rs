@@ -259,7 +259,7 @@ impl Binding {
     fn update_editable(self: &Rc<Self>) {
         let editable = self.may_edit.get() && !self.is_opening.get();
         if self.editable.replace(editable) && !editable && self.parts.editor.is_editing() {
-            (self.report)(BindingEvent::Message(NO_RIGHT.into()));
+            self.show_message(NO_RIGHT);
         }
         self.parts.bar.content().set_editable(editable);
         self.parts.tools.widget().set_sensitive(editable);
@@ -296,6 +296,11 @@ impl Binding {
     /// Focuses the grid.
     pub(super) fn focus(&self) {
         self.parts.grid.grab_focus();
+    }
+
+    /// Shows a message to the user.
+    fn show_message(&self, words: impl Into<String>) {
+        (self.report)(BindingEvent::Message(words.into()));
     }
 
     /// Calls `read` with the current sheet. Returns `None` if it no longer exists.

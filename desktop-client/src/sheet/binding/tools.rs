@@ -10,12 +10,12 @@ use rustidocs_sheet::action::FontStyle;
 use rustidocs_sheet::properties::PageSetup;
 use rustidocs_sheet::{EditError, SheetChange, StyleChange};
 
-use super::{Binding, BindingEvent};
+use super::Binding;
 use crate::i18n::tr;
 use crate::sheet::grid::GridPart;
 use crate::sheet::tools::conditions::{self, RuleRequest};
 use crate::sheet::tools::{ToolEvent, custom_format};
-use crate::ui::dialogs;
+use crate::ui::{dialogs, weak};
 
 impl Binding {
     pub(super) fn attach_tools(self: &Rc<Self>) {
@@ -23,13 +23,10 @@ impl Binding {
         self.parts.tools.connect_settings(move || {
             binding.upgrade().map(|binding| binding.settings()).unwrap_or_default()
         });
-        let binding = Rc::downgrade(self);
-        self.parts.tools.connect_event(move |event| {
-            if let Some(binding) = binding.upgrade() {
-                binding.focus();
-                binding.handle_tool_event(event);
-            }
-        });
+        self.parts.tools.connect_event(weak::handler(self, |binding, event| {
+            binding.focus();
+            binding.handle_tool_event(event);
+        }));
     }
 
     /// Reflects the active cell's formatting in the toolbar.
@@ -65,9 +62,7 @@ impl Binding {
         let place = self.replica.borrow().workbook().resolve_location(name, &self.shown.borrow());
         match place {
             Some((sheet, range)) => self.go_to(&sheet, range),
-            None => {
-                (self.report)(BindingEvent::Message(tr!("Couldn’t find the cell or range “{name}”.", name)))
-            }
+            None => self.show_message(tr!("Couldn’t find the cell or range “{name}”.", name)),
         }
     }
 
@@ -143,18 +138,12 @@ impl Binding {
     pub(super) fn handle_tool_event(self: &Rc<Self>, event: ToolEvent) {
         self.end_typing();
         match event {
-            ToolEvent::Toggle(FontStyle::Bold) => {
-                self.run_on_selected_ranges(|range| Operation::Bold { range })
-            }
-            ToolEvent::Toggle(FontStyle::Italic) => {
-                self.run_on_selected_ranges(|range| Operation::Italic { range })
-            }
-            ToolEvent::Toggle(FontStyle::Underline) => {
-                self.run_on_selected_ranges(|range| Operation::Underline { range })
-            }
-            ToolEvent::Toggle(FontStyle::Strike) => {
-                self.run_on_selected_ranges(|range| Operation::Strike { range })
-            }
+            ToolEvent::Toggle(style) => self.run_on_selected_ranges(|range| match style {
+                FontStyle::Bold => Operation::Bold { range },
+                FontStyle::Italic => Operation::Italic { range },
+                FontStyle::Underline => Operation::Underline { range },
+                FontStyle::Strike => Operation::Strike { range },
+            }),
             ToolEvent::Format(change) => {
                 self.run_on_selected_ranges(|range| Operation::Format { range, change: change.clone() })
             }
@@ -185,7 +174,7 @@ impl Binding {
             return self.run(Operation::Unmerge { range: range.into() });
         }
         if range.cell_count() < 2 {
-            return (self.report)(BindingEvent::Message(tr("Select the cells you want to merge.").into()));
+            return self.show_message(tr("Select the cells you want to merge."));
         }
         self.run(Operation::Merge { range: range.into() });
     }

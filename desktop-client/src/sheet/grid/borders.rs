@@ -2,51 +2,35 @@
 
 use std::ops::Range;
 
-use relm4::gtk;
 use relm4::gtk::gdk;
-use relm4::gtk::prelude::*;
 use rustidocs_sheet::CellRange;
 
-use super::draw::{Colors, GridFrame, data_bar, fill, text_color};
+use super::draw::{GridFrame, text_color};
 use super::model::BorderLine;
 use crate::sheet::selection::Position;
 use crate::sheet::strokes::stroke;
 
 impl GridFrame<'_> {
     /// Draws merged cells over the gridlines and cells they cover.
-    pub(super) fn draw_merged_cells(
-        &mut self,
-        widget: &gtk::Widget,
-        snapshot: &gtk::Snapshot,
-        colors: &Colors,
-        rows: &Range<usize>,
-        cols: &Range<usize>,
-    ) {
-        let context = widget.pango_context();
+    pub(super) fn draw_merged_cells(&mut self, rows: &Range<usize>, cols: &Range<usize>) {
         let model = self.model;
         for range in self.merges(rows, cols) {
             let (x, y, width, height) = self.range_rect(range);
             let shown = model.cells.get(&Position { row: range.first_row, col: range.first_col });
-            let color = shown.and_then(|shown| colors.fill(shown)).unwrap_or(colors.base);
+            let color = shown.and_then(|shown| self.colors.fill(shown)).unwrap_or(self.colors.base);
             let line = if shown.is_some_and(|shown| shown.fill.is_some()) { 0.0 } else { 1.0 };
-            fill(snapshot, &color, x, y, width - line, height - line);
+            self.fill(&color, x, y, width - line, height - line);
             if let Some(shown) = shown {
                 let (x, y) = (self.x(range.first_col), self.y(range.first_row));
                 let (width, height) = (self.x(range.last_col + 1) - x, self.y(range.last_row + 1) - y);
-                data_bar(snapshot, shown, (x, y, width, height));
-                self.draw_text(&context, snapshot, shown, &text_color(shown, colors), (x, y, width, height));
+                self.data_bar(shown, (x, y, width, height));
+                self.draw_text(shown, &text_color(shown, self.colors), (x, y, width, height));
             }
         }
     }
 
     /// Draws cell borders.
-    pub(super) fn draw_borders(
-        &self,
-        snapshot: &gtk::Snapshot,
-        colors: &Colors,
-        rows: &Range<usize>,
-        cols: &Range<usize>,
-    ) {
+    pub(super) fn draw_borders(&self, rows: &Range<usize>, cols: &Range<usize>) {
         let merges = self.merges(rows, cols);
         let first = |range: &CellRange| Position { row: range.first_row, col: range.first_col };
         let seen = self.model.rows.unhidden_indexes(rows.clone());
@@ -60,20 +44,21 @@ impl GridFrame<'_> {
                 continue;
             }
             let (x, y, width, height) = self.range_rect(range);
-            let [top, right, bottom, left] =
-                shown.borders.map(|border| border.map(|(line, color)| (line, color.unwrap_or(colors.text))));
+            let [top, right, bottom, left] = shown
+                .borders
+                .map(|border| border.map(|(line, color)| (line, color.unwrap_or(self.colors.text))));
             // Each border sits on the gridline between two cells.
             let across = |at: f64, border: Option<(BorderLine, gdk::RGBA)>| {
                 if let Some((line, color)) = border {
                     stroke(line, (x - 1.0, x + width), |from, to, before, thick| {
-                        fill(snapshot, &color, from, at - 1.0 - before, to - from, thick);
+                        self.fill(&color, from, at - 1.0 - before, to - from, thick);
                     });
                 }
             };
             let down = |at: f64, border: Option<(BorderLine, gdk::RGBA)>| {
                 if let Some((line, color)) = border {
                     stroke(line, (y - 1.0, y + height), |from, to, before, thick| {
-                        fill(snapshot, &color, at - 1.0 - before, from, thick, to - from);
+                        self.fill(&color, at - 1.0 - before, from, thick, to - from);
                     });
                 }
             };

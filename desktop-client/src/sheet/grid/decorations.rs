@@ -109,11 +109,9 @@ pub enum DimensionEvent {
 /// Returns the event for a key press, or `None` if the key is not a row or column shortcut.
 pub(super) fn event_for_key(grid: &Grid, key: Key, modifiers: ModifierType) -> Option<GridEvent> {
     let is_held = |modifier| modifiers.contains(modifier);
-    let (alt, control, shift) = (
-        is_held(ModifierType::ALT_MASK),
-        is_held(ModifierType::CONTROL_MASK),
-        is_held(ModifierType::SHIFT_MASK),
-    );
+    let alt = is_held(ModifierType::ALT_MASK);
+    let control = is_held(ModifierType::CONTROL_MASK);
+    let shift = is_held(ModifierType::SHIFT_MASK);
     let step = |axis, forward| Some(GridEvent::Dimension(DimensionEvent::Step { axis, forward }));
     let is_whole = |axis| grid.read(|model| model.is_full_line_selection(axis));
     let active = grid.read(|model| model.selection.active);

@@ -16,6 +16,7 @@ use super::model::{Align, DisplayCell, HEADER_HEIGHT, Model, Number, ROW_HEIGHT,
 use super::panes::Pane;
 use crate::sheet::selection::{Position, Selection};
 use crate::ui::contrast::{blend, ensure_contrast, text_color_on, themed_fill};
+use crate::ui::widgets::draw_layout;
 
 mod groups;
 mod overlays;
@@ -31,6 +32,10 @@ const FLAG_HEIGHT: f64 = 16.0;
 
 /// The data for one frame.
 pub(super) struct GridFrame<'a> {
+    pub(super) widget: &'a gtk::Widget,
+    pub(super) context: gtk::pango::Context,
+    pub(super) snapshot: &'a gtk::Snapshot,
+    pub(super) colors: &'a Colors,
     pub(super) model: &'a Model,
     pub(super) layouts: &'a mut LayoutCache,
     /// Scroll position (x, y) in pixels.
@@ -56,7 +61,7 @@ impl Colors {
         cell.fill.map(|fill| themed_fill(&fill, &self.base))
     }
 
-    fn for_widget(widget: &gtk::Widget) -> Colors {
+    pub(super) fn for_widget(widget: &gtk::Widget) -> Colors {
         let style = widget.style_context();
         let named = |name: &str, fallback: (f32, f32, f32)| {
             style
@@ -79,78 +84,64 @@ impl Colors {
 
 impl GridFrame<'_> {
     /// Draws the cells, selections and headers, in that order.
-    pub(super) fn draw(mut self, widget: &gtk::Widget, snapshot: &gtk::Snapshot) {
-        let colors = Colors::for_widget(widget);
+    pub(super) fn draw(mut self) {
         let left = self.model.header_width();
-        fill(snapshot, &colors.base, 0.0, 0.0, self.width, self.height);
+        self.fill(&self.colors.base, 0.0, 0.0, self.width, self.height);
         let scroll = self.scroll;
         let (inside, down) = ((self.width - left).max(0.0), (self.height - HEADER_HEIGHT).max(0.0));
         let cols = self.model.panes(sheet::Axis::Col, self.scroll.0, left, inside);
         let rows = self.model.panes(sheet::Axis::Row, self.scroll.1, HEADER_HEIGHT, down);
         for (rows, cols) in rows.iter().flat_map(|rows| cols.iter().map(move |cols| (rows, cols))) {
             self.scroll = (cols.scroll, rows.scroll);
-            snapshot.push_clip(&rectangle(cols.start, rows.start, cols.length, rows.length));
-            self.draw_cells(widget, snapshot, &colors, &rows.lines, &cols.lines);
-            snapshot.pop();
+            self.snapshot.push_clip(&rectangle(cols.start, rows.start, cols.length, rows.length));
+            self.draw_cells(&rows.lines, &cols.lines);
+            self.snapshot.pop();
         }
         for (n, pane) in cols.iter().enumerate() {
             self.scroll.0 = pane.scroll;
-            self.draw_col_headers(widget, snapshot, &colors, pane);
+            self.draw_col_headers(pane);
             if n > 0 {
-                fill(snapshot, &colors.header_text, pane.start + pane.length - 1.0, 0.0, 1.0, self.height);
+                self.fill(&self.colors.header_text, pane.start + pane.length - 1.0, 0.0, 1.0, self.height);
             }
         }
         for (n, pane) in rows.iter().enumerate() {
             self.scroll.1 = pane.scroll;
-            self.draw_row_headers(widget, snapshot, &colors, pane);
+            self.draw_row_headers(pane);
             if n > 0 {
-                fill(snapshot, &colors.header_text, 0.0, pane.start + pane.length - 1.0, self.width, 1.0);
+                self.fill(&self.colors.header_text, 0.0, pane.start + pane.length - 1.0, self.width, 1.0);
             }
         }
-        fill(snapshot, &colors.header, 0.0, 0.0, left, HEADER_HEIGHT);
-        fill(snapshot, &colors.line, left - 1.0, 0.0, 1.0, self.height);
-        fill(snapshot, &colors.line, 0.0, HEADER_HEIGHT - 1.0, self.width, 1.0);
-        self.draw_peer_names(widget, snapshot, scroll);
-        self.draw_open_note(widget, snapshot, &colors, scroll);
+        self.fill(&self.colors.header, 0.0, 0.0, left, HEADER_HEIGHT);
+        self.fill(&self.colors.line, left - 1.0, 0.0, 1.0, self.height);
+        self.fill(&self.colors.line, 0.0, HEADER_HEIGHT - 1.0, self.width, 1.0);
+        self.draw_peer_names(scroll);
+        self.draw_open_note(scroll);
     }
 
     /// Draws a block of cells and everything that overlays them.
-    fn draw_cells(
-        &mut self,
-        widget: &gtk::Widget,
-        snapshot: &gtk::Snapshot,
-        colors: &Colors,
-        rows: &Range<usize>,
-        cols: &Range<usize>,
-    ) {
-        fill(snapshot, &colors.base, 0.0, 0.0, self.width, self.height);
+    fn draw_cells(&mut self, rows: &Range<usize>, cols: &Range<usize>) {
+        self.fill(&self.colors.base, 0.0, 0.0, self.width, self.height);
         if !self.model.hides_grid {
-            self.draw_gridlines(snapshot, colors, rows, cols);
+            self.draw_gridlines(rows, cols);
         }
-        self.draw_fills(snapshot, colors, rows, cols);
-        self.draw_cell_texts(widget, snapshot, colors, rows, cols);
-        self.draw_merged_cells(widget, snapshot, colors, rows, cols);
-        self.draw_borders(snapshot, colors, rows, cols);
-        self.draw_filter_buttons(widget, snapshot, colors, cols);
-        self.draw_peers(snapshot);
-        self.draw_selection(snapshot, colors);
-        self.draw_handles(snapshot, colors);
-        self.draw_references(widget, snapshot);
+        self.draw_fills(rows, cols);
+        self.draw_cell_texts(rows, cols);
+        self.draw_merged_cells(rows, cols);
+        self.draw_borders(rows, cols);
+        self.draw_filter_buttons(cols);
+        self.draw_peers();
+        self.draw_selection();
+        self.draw_handles();
+        self.draw_references();
         if let Some(cut) = &self.model.cut {
-            self.draw_dashed_outline(snapshot, &colors.text, cut);
+            self.draw_dashed_outline(&self.colors.text, cut);
         }
-        self.draw_indicators(snapshot, colors, rows, cols);
+        self.draw_indicators(rows, cols);
     }
 
     /// Draws the buttons in a filter's header row. Columns with an active condition get a filled button.
-    fn draw_filter_buttons(
-        &mut self,
-        widget: &gtk::Widget,
-        snapshot: &gtk::Snapshot,
-        colors: &Colors,
-        cols: &Range<usize>,
-    ) {
-        let (context, model) = (widget.pango_context(), self.model);
+    fn draw_filter_buttons(&mut self, cols: &Range<usize>) {
+        let model = self.model;
         let Some(filter) = model.marks.filter.as_ref().filter(|filter| model.rows.size(filter.row) > 0.0)
         else {
             return;
@@ -159,40 +150,40 @@ impl GridFrame<'_> {
             let (x, y) = (self.x(col) + model.cols.size(col) - BUTTON, self.y(filter.row));
             let height = (model.rows.size(filter.row) - 1.0).min(BUTTON + 4.0);
             let is_set = filter.set.contains(&col);
-            let (back, sign) =
-                if is_set { (&colors.accent, &colors.base) } else { (&colors.header, &colors.header_text) };
-            fill(snapshot, back, x, y + 1.0, BUTTON - 2.0, height - 2.0);
-            let (layout, text_height) = self.layouts.layout(&context, &header("▾", is_set), NATURAL);
+            let (back, sign) = if is_set {
+                (&self.colors.accent, &self.colors.base)
+            } else {
+                (&self.colors.header, &self.colors.header_text)
+            };
+            self.fill(back, x, y + 1.0, BUTTON - 2.0, height - 2.0);
+            let (layout, text_height) = self.layouts.layout(&self.context, &header("▾", is_set), NATURAL);
             let (across, down) = (f64::from(layout.pixel_size().0), f64::from(text_height));
-            snapshot.save();
             let place = (x + (BUTTON - 2.0 - across) / 2.0, y + (height - down) / 2.0);
-            snapshot.translate(&graphene::Point::new(place.0 as f32, place.1 as f32));
-            snapshot.append_layout(&layout, sign);
-            snapshot.restore();
+            draw_layout(self.snapshot, &layout, sign, place.0 as f32, place.1 as f32);
         }
     }
 
     /// Draws the fill handle, the fill preview, and the drop position for dragged rows or columns.
-    fn draw_handles(&self, snapshot: &gtk::Snapshot, colors: &Colors) {
+    fn draw_handles(&self) {
         const SIZE: f64 = 7.0;
         let model = self.model;
         if !model.is_full_line_selection(sheet::Axis::Row) && !model.is_full_line_selection(sheet::Axis::Col)
         {
             let (x, y, width, height) = self.selection_rect(&model.selection);
             let (right, bottom) = (x + width - 5.0, y + height - 5.0);
-            fill(snapshot, &colors.base, right - 1.0, bottom - 1.0, SIZE + 2.0, SIZE + 2.0);
-            fill(snapshot, &colors.accent, right, bottom, SIZE, SIZE);
+            self.fill(&self.colors.base, right - 1.0, bottom - 1.0, SIZE + 2.0, SIZE + 2.0);
+            self.fill(&self.colors.accent, right, bottom, SIZE, SIZE);
         }
         if let Some(filling) = &model.marks.filling {
             let (x, y, width, height) = self.selection_rect(filling);
-            outline(snapshot, &colors.accent, (x - 1.0, y - 1.0, width + 1.0, height + 1.0), 1.0);
+            self.outline(&self.colors.accent, (x - 1.0, y - 1.0, width + 1.0, height + 1.0), 1.0);
         }
         match model.marks.dropping {
             Some((sheet::Axis::Row, to)) => {
-                fill(snapshot, &colors.accent, 0.0, self.y(to) - 2.0, self.width, 3.0)
+                self.fill(&self.colors.accent, 0.0, self.y(to) - 2.0, self.width, 3.0)
             }
             Some((sheet::Axis::Col, to)) => {
-                fill(snapshot, &colors.accent, self.x(to) - 2.0, 0.0, 3.0, self.height)
+                self.fill(&self.colors.accent, self.x(to) - 2.0, 0.0, 3.0, self.height)
             }
             None => {}
         }
@@ -206,36 +197,22 @@ impl GridFrame<'_> {
         HEADER_HEIGHT + self.model.rows.offset(row) - self.scroll.1
     }
 
-    fn draw_fills(
-        &self,
-        snapshot: &gtk::Snapshot,
-        colors: &Colors,
-        rows: &Range<usize>,
-        cols: &Range<usize>,
-    ) {
+    fn draw_fills(&self, rows: &Range<usize>, cols: &Range<usize>) {
         for row in self.model.rows.unhidden_indexes(rows.clone()) {
             for col in cols.clone() {
                 let shown = self.model.cells.get(&Position { row, col });
                 let (x, width, height) = (self.x(col), self.model.cols.size(col), self.model.rows.size(row));
-                if let Some(color) = shown.and_then(|shown| colors.fill(shown)) {
-                    fill(snapshot, &color, x, self.y(row), width, height);
+                if let Some(color) = shown.and_then(|shown| self.colors.fill(shown)) {
+                    self.fill(&color, x, self.y(row), width, height);
                 }
                 if let Some(shown) = shown {
-                    data_bar(snapshot, shown, (x, self.y(row), width, height));
+                    self.data_bar(shown, (x, self.y(row), width, height));
                 }
             }
         }
     }
 
-    fn draw_cell_texts(
-        &mut self,
-        widget: &gtk::Widget,
-        snapshot: &gtk::Snapshot,
-        colors: &Colors,
-        rows: &Range<usize>,
-        cols: &Range<usize>,
-    ) {
-        let context = widget.pango_context();
+    fn draw_cell_texts(&mut self, rows: &Range<usize>, cols: &Range<usize>) {
         let model = self.model;
         let (pane, cols) =
             (cols, &(cols.start.saturating_sub(RUN_COLS)..(cols.end + RUN_COLS).min(model.cols.count())));
@@ -270,7 +247,7 @@ impl GridFrame<'_> {
                     .count();
                 let (mut x, mut width) = (self.x(col), model.cols.size(col));
                 if before + after > 0 && width > 0.0 {
-                    let text = f64::from(self.layouts.layout(&context, shown, NATURAL).0.pixel_size().0)
+                    let text = f64::from(self.layouts.layout(&self.context, shown, NATURAL).0.pixel_size().0)
                         + shown.indent;
                     let (left, right) = (x - self.x(col - before), self.x(col + after + 1) - x - width);
                     let lacking = (text + 2.0 * PADDING + 1.0 - width).max(0.0);
@@ -287,19 +264,17 @@ impl GridFrame<'_> {
                     };
                     for border in (col - before + 1..=col + after).filter(is_bare).map(|col| self.x(col)) {
                         if x + PADDING < border && border < x + width - PADDING {
-                            fill(snapshot, &colors.base, border - 1.0, y, 1.0, height - 1.0);
+                            self.fill(&self.colors.base, border - 1.0, y, 1.0, height - 1.0);
                         }
                     }
                 }
-                self.draw_text(&context, snapshot, shown, &text_color(shown, colors), (x, y, width, height));
+                self.draw_text(shown, &text_color(shown, self.colors), (x, y, width, height));
             }
         }
     }
 
     pub(super) fn draw_text(
         &mut self,
-        context: &gtk::pango::Context,
-        snapshot: &gtk::Snapshot,
         shown: &DisplayCell,
         color: &gdk::RGBA,
         (x, y, width, height): (f64, f64, f64, f64),
@@ -310,10 +285,10 @@ impl GridFrame<'_> {
         if room <= 0 || height < 4.0 || shown.text.is_empty() {
             return;
         }
-        let (mut layout, mut text_height) = self.layouts.layout(context, shown, room);
+        let (mut layout, mut text_height) = self.layouts.layout(&self.context, shown, room);
         if let Some(number) = shown.number.filter(|_| layout.is_ellipsized()) {
-            let fitted = self.fit_number(context, shown, number, room);
-            (layout, text_height) = self.layouts.layout(context, &fitted, room);
+            let fitted = self.fit_number(shown, number, room);
+            (layout, text_height) = self.layouts.layout(&self.context, &fitted, room);
         }
         let text_height = f64::from(text_height);
         let space = ((ROW_HEIGHT - text_height) / 2.0).max(1.0).floor();
@@ -326,27 +301,18 @@ impl GridFrame<'_> {
         let is_cut = shown.wrap && text_height > height;
         let above = if shown.wrap { above.max(0.0) } else { above };
         if is_cut {
-            snapshot.push_clip(&rectangle(x, y, width, height - 1.0));
+            self.snapshot.push_clip(&rectangle(x, y, width, height - 1.0));
         }
-        snapshot.save();
-        snapshot.translate(&graphene::Point::new((x + PADDING) as f32, (y + above.floor()) as f32));
-        snapshot.append_layout(&layout, color);
-        snapshot.restore();
+        draw_layout(self.snapshot, &layout, color, (x + PADDING) as f32, (y + above.floor()) as f32);
         if is_cut {
-            snapshot.pop();
+            self.snapshot.pop();
         }
     }
 
     /// Fits a number that is wider than its cell by dropping decimal places, reducing the font size, or
     /// showing a row of `#`. Numbers are never clipped, because they could be misread.
-    fn fit_number(
-        &mut self,
-        context: &gtk::pango::Context,
-        shown: &DisplayCell,
-        number: Number,
-        room: i32,
-    ) -> DisplayCell {
-        let natural = self.layouts.layout(context, shown, NATURAL).0.pixel_size().0;
+    fn fit_number(&mut self, shown: &DisplayCell, number: Number, room: i32) -> DisplayCell {
+        let natural = self.layouts.layout(&self.context, shown, NATURAL).0.pixel_size().0;
         let letters = shown.text.chars().count() * room as usize / natural.max(1) as usize;
         let shorter = match number {
             Number::Plain(number) => format::fit_to_width(number, letters, &self.model.locale),
@@ -359,19 +325,13 @@ impl GridFrame<'_> {
         DisplayCell { text: shorter.unwrap_or_else(|| "#".repeat(letters.max(1))).into(), ..shown.clone() }
     }
 
-    fn draw_gridlines(
-        &self,
-        snapshot: &gtk::Snapshot,
-        colors: &Colors,
-        rows: &Range<usize>,
-        cols: &Range<usize>,
-    ) {
+    fn draw_gridlines(&self, rows: &Range<usize>, cols: &Range<usize>) {
         let (right, bottom) = (self.x(cols.end).min(self.width), self.y(rows.end).min(self.height));
         for col in cols.clone() {
-            fill(snapshot, &colors.line, self.x(col + 1) - 1.0, 0.0, 1.0, bottom);
+            self.fill(&self.colors.line, self.x(col + 1) - 1.0, 0.0, 1.0, bottom);
         }
         for row in self.model.rows.unhidden_indexes(rows.clone()) {
-            fill(snapshot, &colors.line, 0.0, self.y(row + 1) - 1.0, right, 1.0);
+            self.fill(&self.colors.line, 0.0, self.y(row + 1) - 1.0, right, 1.0);
         }
     }
 
@@ -391,28 +351,28 @@ impl GridFrame<'_> {
         (x, y, across(end.0) - x, down(end.1) - y)
     }
 
-    fn draw_selection(&self, snapshot: &gtk::Snapshot, colors: &Colors) {
+    fn draw_selection(&self) {
         for other in self.model.extra_ranges() {
             let (x, y, width, height) = self.selection_rect(&other.clamped(self.model.size()));
-            fill(snapshot, &with_alpha(&colors.accent, 0.14), x, y, width, height);
-            outline(snapshot, &colors.accent, (x - 1.0, y - 1.0, width + 1.0, height + 1.0), 1.0);
+            self.fill(&self.colors.accent.with_alpha(0.14), x, y, width, height);
+            self.outline(&self.colors.accent, (x - 1.0, y - 1.0, width + 1.0, height + 1.0), 1.0);
         }
         let selection = &self.model.selection;
         let (x, y, width, height) = self.selection_rect(selection);
         if !selection.is_single() {
             let (ax, ay, awidth, aheight) = self.selection_rect(&Selection::cell(selection.active));
-            let veil = with_alpha(&colors.accent, 0.14);
+            let veil = self.colors.accent.with_alpha(0.14);
             // The active cell is not shaded, so fill the four areas above, below, left and right of it.
-            fill(snapshot, &veil, x, y, width, ay - y);
-            fill(snapshot, &veil, x, ay + aheight, width, y + height - ay - aheight);
-            fill(snapshot, &veil, x, ay, ax - x, aheight);
-            fill(snapshot, &veil, ax + awidth, ay, x + width - ax - awidth, aheight);
+            self.fill(&veil, x, y, width, ay - y);
+            self.fill(&veil, x, ay + aheight, width, y + height - ay - aheight);
+            self.fill(&veil, x, ay, ax - x, aheight);
+            self.fill(&veil, ax + awidth, ay, x + width - ax - awidth, aheight);
         }
-        outline(snapshot, &colors.accent, (x - 1.0, y - 1.0, width + 1.0, height + 1.0), 2.0);
+        self.outline(&self.colors.accent, (x - 1.0, y - 1.0, width + 1.0, height + 1.0), 2.0);
     }
 
     /// Draws the visible part of a dashed outline.
-    fn draw_dashed_outline(&self, snapshot: &gtk::Snapshot, color: &gdk::RGBA, cells: &Selection) {
+    fn draw_dashed_outline(&self, color: &gdk::RGBA, cells: &Selection) {
         let (x, y, width, height) = self.selection_rect(&cells.clamped(self.model.size()));
         let along = |from: f64, length: f64, seen: f64| {
             let end = (from + length).min(seen);
@@ -420,29 +380,29 @@ impl GridFrame<'_> {
                 .take_while(move |at| *at < end)
         };
         for at in along(x, width, self.width) {
-            fill(snapshot, color, at, y, DASH, 2.0);
-            fill(snapshot, color, at, y + height - 3.0, DASH, 2.0);
+            self.fill(color, at, y, DASH, 2.0);
+            self.fill(color, at, y + height - 3.0, DASH, 2.0);
         }
         for at in along(y, height, self.height) {
-            fill(snapshot, color, x, at, 2.0, DASH);
-            fill(snapshot, color, x + width - 3.0, at, 2.0, DASH);
+            self.fill(color, x, at, 2.0, DASH);
+            self.fill(color, x + width - 3.0, at, 2.0, DASH);
         }
     }
 
-    fn draw_peers(&self, snapshot: &gtk::Snapshot) {
+    fn draw_peers(&self) {
         let model = self.model;
         for peer in &model.peers {
             let (x, y, width, height) = self.selection_rect(&peer.selection.clamped(model.size()));
             if !peer.selection.is_single() {
-                fill(snapshot, &with_alpha(&peer.color, 0.10), x, y, width, height);
+                self.fill(&peer.color.with_alpha(0.10), x, y, width, height);
             }
-            outline(snapshot, &peer.color, (x - 1.0, y - 1.0, width + 1.0, height + 1.0), 2.0);
+            self.outline(&peer.color, (x - 1.0, y - 1.0, width + 1.0, height + 1.0), 2.0);
         }
     }
 
     /// Draws each collaborator's name above their selection, overlapping a header or frozen row if necessary.
-    fn draw_peer_names(&mut self, widget: &gtk::Widget, snapshot: &gtk::Snapshot, scroll: (f64, f64)) {
-        let (context, model) = (widget.pango_context(), self.model);
+    fn draw_peer_names(&mut self, scroll: (f64, f64)) {
+        let model = self.model;
         for peer in &model.peers {
             let selection = peer.selection.clamped(model.size());
             let first = selection.top_left();
@@ -458,70 +418,76 @@ impl GridFrame<'_> {
                 continue;
             }
             let name = header(&peer.name, true);
-            let (layout, text_height) = self.layouts.layout(&context, &name, NATURAL);
+            let (layout, text_height) = self.layouts.layout(&self.context, &name, NATURAL);
             let flag_width = f64::from(layout.pixel_size().0) + 2.0 * PADDING;
             let flag_height = FLAG_HEIGHT.max(f64::from(text_height));
             let (x, top) = (x.max(left), (y.max(top) - flag_height).max(0.0));
-            fill(snapshot, &peer.color, x - 1.0, top, flag_width, flag_height);
-            snapshot.save();
-            snapshot.translate(&graphene::Point::new((x - 1.0 + PADDING) as f32, top as f32));
-            snapshot.append_layout(&layout, &text_color_on(&peer.color));
-            snapshot.restore();
+            self.fill(&peer.color, x - 1.0, top, flag_width, flag_height);
+            let color = text_color_on(&peer.color);
+            draw_layout(self.snapshot, &layout, &color, (x - 1.0 + PADDING) as f32, top as f32);
         }
     }
 
-    fn draw_col_headers(
-        &mut self,
-        widget: &gtk::Widget,
-        snapshot: &gtk::Snapshot,
-        colors: &Colors,
-        pane: &Pane,
-    ) {
-        let context = widget.pango_context();
+    fn draw_col_headers(&mut self, pane: &Pane) {
         let selected = self.model.merges.expand_range(self.model.selection.range());
-        let chosen = blend(&colors.header, &colors.accent, 0.25);
+        let chosen = blend(&self.colors.header, &self.colors.accent, 0.25);
 
-        snapshot.push_clip(&rectangle(pane.start, 0.0, pane.length, HEADER_HEIGHT));
-        fill(snapshot, &colors.header, pane.start, 0.0, pane.length, HEADER_HEIGHT);
+        self.snapshot.push_clip(&rectangle(pane.start, 0.0, pane.length, HEADER_HEIGHT));
+        self.fill(&self.colors.header, pane.start, 0.0, pane.length, HEADER_HEIGHT);
         for col in pane.lines.clone() {
             let (x, width) = (self.x(col), self.model.cols.size(col));
             let inside = (selected.first_col..=selected.last_col).contains(&col);
             if inside {
-                fill(snapshot, &chosen, x, 0.0, width, HEADER_HEIGHT);
+                self.fill(&chosen, x, 0.0, width, HEADER_HEIGHT);
             }
-            fill(snapshot, &colors.line, x + width - 1.0, 0.0, 1.0, HEADER_HEIGHT);
+            self.fill(&self.colors.line, x + width - 1.0, 0.0, 1.0, HEADER_HEIGHT);
             let text = header(&column_name(col), inside);
-            self.draw_text(&context, snapshot, &text, &colors.header_text, (x, 0.0, width, HEADER_HEIGHT));
+            self.draw_text(&text, &self.colors.header_text, (x, 0.0, width, HEADER_HEIGHT));
         }
-        self.draw_groups(snapshot, colors, sheet::Axis::Col, pane);
-        snapshot.pop();
+        self.draw_groups(sheet::Axis::Col, pane);
+        self.snapshot.pop();
     }
 
-    fn draw_row_headers(
-        &mut self,
-        widget: &gtk::Widget,
-        snapshot: &gtk::Snapshot,
-        colors: &Colors,
-        pane: &Pane,
-    ) {
-        let (context, model) = (widget.pango_context(), self.model);
+    fn draw_row_headers(&mut self, pane: &Pane) {
+        let model = self.model;
         let (left, start) = (model.header_width(), model.marks.groups_width());
         let selected = model.merges.expand_range(model.selection.range());
-        let chosen = blend(&colors.header, &colors.accent, 0.25);
-        snapshot.push_clip(&rectangle(0.0, pane.start, left, pane.length));
-        fill(snapshot, &colors.header, 0.0, pane.start, left, pane.length);
+        let chosen = blend(&self.colors.header, &self.colors.accent, 0.25);
+        self.snapshot.push_clip(&rectangle(0.0, pane.start, left, pane.length));
+        self.fill(&self.colors.header, 0.0, pane.start, left, pane.length);
         for row in model.rows.unhidden_indexes(pane.lines.clone()) {
             let (y, height) = (self.y(row), model.rows.size(row));
             let inside = (selected.first_row..=selected.last_row).contains(&row);
             if inside {
-                fill(snapshot, &chosen, 0.0, y, left, height);
+                self.fill(&chosen, 0.0, y, left, height);
             }
-            fill(snapshot, &colors.line, 0.0, y + height - 1.0, left, 1.0);
+            self.fill(&self.colors.line, 0.0, y + height - 1.0, left, 1.0);
             let text = header(&(row + 1).to_string(), inside);
-            self.draw_text(&context, snapshot, &text, &colors.header_text, (start, y, left - start, height));
+            self.draw_text(&text, &self.colors.header_text, (start, y, left - start, height));
         }
-        self.draw_groups(snapshot, colors, sheet::Axis::Row, pane);
-        snapshot.pop();
+        self.draw_groups(sheet::Axis::Row, pane);
+        self.snapshot.pop();
+    }
+
+    /// Draws a conditional format's data bar in its cell's rectangle.
+    pub(super) fn data_bar(&self, shown: &DisplayCell, (x, y, width, height): (f64, f64, f64, f64)) {
+        if let Some((from, to, color)) = shown.bar {
+            let length = (to - from) * width - 1.0;
+            self.fill(&color.with_alpha(0.7), x + from * width, y + 2.0, length, height - 5.0);
+        }
+    }
+
+    pub(super) fn fill(&self, color: &gdk::RGBA, x: f64, y: f64, width: f64, height: f64) {
+        if width > 0.0 && height > 0.0 {
+            self.snapshot.append_color(color, &rectangle(x, y, width, height));
+        }
+    }
+
+    fn outline(&self, color: &gdk::RGBA, (x, y, width, height): (f64, f64, f64, f64), line: f64) {
+        self.fill(color, x, y, width, line);
+        self.fill(color, x, y + height - line, width, line);
+        self.fill(color, x, y, line, height);
+        self.fill(color, x + width - line, y, line, height);
     }
 }
 
@@ -542,40 +508,6 @@ pub(super) fn text_color(shown: &DisplayCell, colors: &Colors) -> gdk::RGBA {
     }
 }
 
-pub(super) fn rectangle(x: f64, y: f64, width: f64, height: f64) -> graphene::Rect {
+pub(in crate::sheet) fn rectangle(x: f64, y: f64, width: f64, height: f64) -> graphene::Rect {
     graphene::Rect::new(x as f32, y as f32, width as f32, height as f32)
-}
-
-/// Draws a conditional format's data bar in its cell's rectangle.
-pub(super) fn data_bar(
-    snapshot: &gtk::Snapshot,
-    shown: &DisplayCell,
-    (x, y, width, height): (f64, f64, f64, f64),
-) {
-    if let Some((from, to, color)) = shown.bar {
-        let length = (to - from) * width - 1.0;
-        fill(snapshot, &with_alpha(&color, 0.7), x + from * width, y + 2.0, length, height - 5.0);
-    }
-}
-
-pub(super) fn fill(snapshot: &gtk::Snapshot, color: &gdk::RGBA, x: f64, y: f64, width: f64, height: f64) {
-    if width > 0.0 && height > 0.0 {
-        snapshot.append_color(color, &rectangle(x, y, width, height));
-    }
-}
-
-fn outline(
-    snapshot: &gtk::Snapshot,
-    color: &gdk::RGBA,
-    (x, y, width, height): (f64, f64, f64, f64),
-    line: f64,
-) {
-    fill(snapshot, color, x, y, width, line);
-    fill(snapshot, color, x, y + height - line, width, line);
-    fill(snapshot, color, x, y, line, height);
-    fill(snapshot, color, x + width - line, y, line, height);
-}
-
-fn with_alpha(color: &gdk::RGBA, alpha: f32) -> gdk::RGBA {
-    gdk::RGBA::new(color.red(), color.green(), color.blue(), alpha)
 }

@@ -3,6 +3,7 @@
 use rustidocs_sheet as sheet;
 
 use super::model::{HEADER_HEIGHT, Model};
+use crate::sheet::axis::Axis;
 use crate::sheet::selection::Position;
 
 /// Maximum distance from a border at which a drag starts a resize, in pixels.
@@ -33,14 +34,12 @@ pub(super) fn part_at(model: &Model, x: f64, y: f64, scroll: (f64, f64)) -> Opti
     match (x < header, y < HEADER_HEIGHT) {
         (true, true) => Some(GridPart::Corner),
         (false, true) => {
-            let border =
-                border_at(inside_x, |pixels| model.cols.index_at(pixels), |index| model.cols.offset(index));
+            let border = border_at(&model.cols, inside_x);
             let border = border.map(|col| model.visible_border(sheet::Axis::Col, col, scroll.0));
             border.map(GridPart::ColumnBorder).or_else(|| model.cols.index_at(inside_x).map(GridPart::Column))
         }
         (true, false) => {
-            let border =
-                border_at(inside_y, |pixels| model.rows.index_at(pixels), |index| model.rows.offset(index));
+            let border = border_at(&model.rows, inside_y);
             let border = border.map(|row| model.visible_border(sheet::Axis::Row, row, scroll.1));
             border.map(GridPart::RowBorder).or_else(|| model.rows.index_at(inside_y).map(GridPart::Row))
         }
@@ -51,15 +50,11 @@ pub(super) fn part_at(model: &Model, x: f64, y: f64, scroll: (f64, f64)) -> Opti
     }
 }
 
-fn border_at(
-    pixels: f64,
-    line_at: impl Fn(f64) -> Option<usize>,
-    offset: impl Fn(usize) -> f64,
-) -> Option<usize> {
-    let line = line_at(pixels)?;
-    if offset(line + 1) - pixels <= BORDER_GRIP {
+fn border_at(lines: &Axis, pixels: f64) -> Option<usize> {
+    let line = lines.index_at(pixels)?;
+    if lines.offset(line + 1) - pixels <= BORDER_GRIP {
         Some(line)
-    } else if pixels - offset(line) < BORDER_GRIP {
+    } else if pixels - lines.offset(line) < BORDER_GRIP {
         line.checked_sub(1)
     } else {
         None

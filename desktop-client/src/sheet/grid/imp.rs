@@ -10,14 +10,15 @@ use relm4::gtk::subclass::prelude::*;
 use rustidocs_sheet as sheet;
 use rustidocs_sheet::CellRange;
 
-use super::draw::GridFrame;
+use super::draw::{Colors, GridFrame};
 use super::layouts::LayoutCache;
 use super::model::{HEADER_HEIGHT, Model};
 use super::{GridEvent, input};
 use crate::sheet::axis::Axis;
 use crate::sheet::selection::{Position, Selection};
+use crate::ui::weak;
 
-type OnEvent = Box<dyn Fn(&super::Grid, GridEvent)>;
+type OnEvent = Box<dyn Fn(GridEvent)>;
 type PointCallback = Box<dyn Fn(Selection) -> bool>;
 
 /// Minimum number of rows and columns that the scrollbars span.
@@ -120,13 +121,17 @@ impl WidgetImpl for Grid {
     fn snapshot(&self, snapshot: &gtk::Snapshot) {
         let grid = self.obj();
         let frame = GridFrame {
+            widget: grid.upcast_ref(),
+            context: grid.pango_context(),
+            snapshot,
+            colors: &Colors::for_widget(grid.upcast_ref()),
             model: &self.model.borrow(),
             layouts: &mut self.layouts.borrow_mut(),
             scroll: self.scroll(),
             width: f64::from(grid.width()),
             height: f64::from(grid.height()),
         };
-        frame.draw(grid.upcast_ref(), snapshot);
+        frame.draw();
     }
 
     fn system_setting_changed(&self, settings: &gtk::SystemSetting) {
@@ -150,14 +155,11 @@ impl Grid {
 
     fn watch(&self, adjustment: &Option<gtk::Adjustment>) {
         let Some(adjustment) = adjustment else { return };
-        let grid = self.obj().downgrade();
-        adjustment.connect_value_changed(move |_| {
-            if let Some(grid) = grid.upgrade() {
-                grid.imp().update_adjustments();
-                grid.queue_draw();
-                grid.imp().report_viewport();
-            }
-        });
+        adjustment.connect_value_changed(weak::signal(&*self.obj(), |grid| {
+            grid.imp().update_adjustments();
+            grid.queue_draw();
+            grid.imp().report_viewport();
+        }));
     }
 
     pub(super) fn scroll(&self) -> (f64, f64) {
@@ -227,7 +229,7 @@ impl Grid {
 
     pub(super) fn emit(&self, event: GridEvent) {
         if let Some(on_event) = self.on_event.borrow().as_ref() {
-            on_event(&self.obj(), event);
+            on_event(event);
         }
     }
 

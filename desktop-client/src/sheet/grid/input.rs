@@ -13,6 +13,7 @@ use super::{DimensionEvent, Grid, GridEvent, decorations};
 use crate::sheet::selection::{Direction, Position, Selection};
 use crate::sheet::tools::ToolEvent;
 use crate::ui::keys::is_text_input;
+use crate::ui::weak;
 
 /// The kind of drag operation in progress.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
@@ -44,93 +45,72 @@ const DRAG_MIN: f64 = 5.0;
 /// Adds the event controllers to the grid.
 pub(super) fn attach(grid: &Grid) {
     let keys = gtk::EventControllerKey::new();
-    keys.connect_key_pressed(glib::clone!(
-        #[weak]
-        grid,
-        #[upgrade_or]
-        glib::Propagation::Proceed,
-        move |keys, key, code, modifiers| if handle_format_key(&grid, key, code, modifiers)
+    keys.connect_key_pressed(|keys, key, code, modifiers| {
+        let Some(grid) = grid_of(keys) else { return glib::Propagation::Proceed };
+        let is_handled = handle_format_key(&grid, key, code, modifiers)
             || handle_key(&grid, key, modifiers)
-            || is_text_input(key, modifiers) && pass_to_editor(&grid, keys)
-        {
-            glib::Propagation::Stop
-        } else {
-            glib::Propagation::Proceed
-        }
-    ));
+            || is_text_input(key, modifiers) && pass_to_editor(&grid, keys);
+        is_handled.into()
+    });
     grid.add_controller(keys);
 
     let clicks = gtk::GestureClick::new();
     clicks.set_button(0);
-    clicks.connect_pressed(glib::clone!(
-        #[weak]
-        grid,
-        move |gesture, count, x, y| {
-            let shift = gesture.current_event_state().contains(ModifierType::SHIFT_MASK);
-            let adds = gesture.current_event_state().contains(ModifierType::CONTROL_MASK);
-            let (before, button) = (
-                grid.read(|model| (model.extra_ranges().to_vec(), model.selection)),
-                gesture.current_button(),
-            );
-            on_click(&grid, button, count, shift, x, y);
-            if button == gtk::gdk::BUTTON_PRIMARY
-                && !shift
-                && !matches!(*grid.imp().drag.borrow(), Drag::Point(_) | Drag::Fill)
-            {
-                handle_ctrl_click(&grid, adds.then_some(before), part(&grid, x, y));
-            }
+    clicks.connect_pressed(|gesture, count, x, y| {
+        let Some(grid) = grid_of(gesture) else { return };
+        let shift = gesture.current_event_state().contains(ModifierType::SHIFT_MASK);
+        let adds = gesture.current_event_state().contains(ModifierType::CONTROL_MASK);
+        let (before, button) =
+            (grid.read(|model| (model.extra_ranges().to_vec(), model.selection)), gesture.current_button());
+        on_click(&grid, button, count, shift, x, y);
+        if button == gtk::gdk::BUTTON_PRIMARY
+            && !shift
+            && !matches!(*grid.imp().drag.borrow(), Drag::Point(_) | Drag::Fill)
+        {
+            handle_ctrl_click(&grid, adds.then_some(before), part(&grid, x, y));
         }
-    ));
+    });
     grid.add_controller(clicks);
 
     let drags = gtk::GestureDrag::new();
-    drags.connect_drag_begin(glib::clone!(
-        #[weak]
-        grid,
-        move |_, x, y| begin_drag(&grid, x, y)
-    ));
-    drags.connect_drag_update(glib::clone!(
-        #[weak]
-        grid,
-        move |gesture, dx, dy| {
-            if let Some((x, y)) = gesture.start_point() {
-                on_drag(&grid, x + dx, y + dy, dx, dy);
-            }
+    drags.connect_drag_begin(|gesture, x, y| {
+        let Some(grid) = grid_of(gesture) else { return };
+        begin_drag(&grid, x, y);
+    });
+    drags.connect_drag_update(|gesture, dx, dy| {
+        let Some(grid) = grid_of(gesture) else { return };
+        if let Some((x, y)) = gesture.start_point() {
+            on_drag(&grid, x + dx, y + dy, dx, dy);
         }
-    ));
-    drags.connect_drag_end(glib::clone!(
-        #[weak]
-        grid,
-        move |gesture, _, _| {
-            let copies = gesture.current_event_state().contains(ModifierType::CONTROL_MASK);
-            end_drag(&grid, copies);
-        }
-    ));
+    });
+    drags.connect_drag_end(|gesture, _, _| {
+        let Some(grid) = grid_of(gesture) else { return };
+        let copies = gesture.current_event_state().contains(ModifierType::CONTROL_MASK);
+        end_drag(&grid, copies);
+    });
     grid.add_controller(drags);
 
     let motion = gtk::EventControllerMotion::new();
-    motion.connect_motion(glib::clone!(
-        #[weak]
-        grid,
-        move |_, x, y| {
-            let cursor = match part(&grid, x, y) {
-                Some(GridPart::ColumnBorder(_)) => Some("col-resize"),
-                Some(GridPart::RowBorder(_)) => Some("row-resize"),
-                Some(GridPart::Cell(_)) => Some("cell"),
-                _ => None,
-            };
-            grid.set_cursor_from_name(decorations::cursor(&grid, x, y).or(cursor));
-            let at = part(&grid, x, y)
-                .and_then(|part| if let GridPart::Cell(at) = part { Some(at) } else { None });
-            hover(&grid, at);
-        }
-    ));
-    motion.connect_leave(glib::clone!(
-        #[weak]
-        grid,
-        move |_| hover(&grid, None)
-    ));
+    motion.connect_motion(|motion, x, y| {
+        let Some(grid) = grid_of(motion) else { return };
+        let cursor = match part(&grid, x, y) {
+            Some(GridPart::ColumnBorder(_)) => Some("col-resize"),
+            Some(GridPart::RowBorder(_)) => Some("row-resize"),
+            Some(GridPart::Cell(_)) => Some("cell"),
+            _ => None,
+        };
+        grid.set_cursor_from_name(decorations::cursor(&grid, x, y).or(cursor));
+        let at =
+            part(&grid, x, y).and_then(|part| if let GridPart::Cell(at) = part { Some(at) } else { None });
+        hover(&grid, at);
+    });
+    motion.connect_leave(weak::signal(grid, |grid| hover(grid, None)));
     grid.add_controller(motion);
+}
+
+/// Returns the grid that a controller is attached to.
+fn grid_of(controller: &impl IsA<gtk::EventController>) -> Option<Grid> {
+    controller.widget().and_downcast()
 }
 
 /// Shows the note and the collaborators' names for the cell under the pointer.
@@ -140,9 +120,7 @@ fn hover(grid: &Grid, at: Option<Position>) {
         let has_peer = model.peers.iter().any(|peer| peer.selection.contains(at));
         (has_peer || model.notes.contains_key(&at)).then_some(at)
     });
-    if grid.read(|model| model.hovered != hovered) {
-        grid.update(|model| model.hovered = hovered);
-    }
+    grid.set_field(|model| &mut model.hovered, hovered);
 }
 
 fn part(grid: &Grid, x: f64, y: f64) -> Option<GridPart> {

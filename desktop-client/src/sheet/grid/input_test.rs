@@ -18,7 +18,7 @@ fn grid() -> (Grid, Rc<RefCell<Vec<GridEvent>>>) {
     });
     let said: Rc<RefCell<Vec<GridEvent>>> = Rc::default();
     let saying = Rc::clone(&said);
-    grid.connect_event(move |_, event| saying.borrow_mut().push(event));
+    grid.connect_event(move |event| saying.borrow_mut().push(event));
     (grid, said)
 }
 

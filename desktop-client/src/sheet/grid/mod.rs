@@ -29,6 +29,7 @@ pub mod model;
 mod panes;
 
 pub use decorations::DimensionEvent;
+pub(super) use draw::rectangle;
 pub use hit::GridPart;
 pub(super) use layouts::text_attributes;
 use model::ARROW_WIDTH;
@@ -117,7 +118,7 @@ impl Default for Grid {
 
 impl Grid {
     /// Calls `on_event` for every user action.
-    pub fn connect_event(&self, on_event: impl Fn(&Grid, GridEvent) + 'static) {
+    pub fn connect_event(&self, on_event: impl Fn(GridEvent) + 'static) {
         self.imp().on_event.replace(Some(Box::new(on_event)));
     }
 
@@ -140,6 +141,13 @@ impl Grid {
     pub fn update(&self, change: impl FnOnce(&mut Model)) {
         change(&mut self.imp().model.borrow_mut());
         self.imp().model_changed();
+    }
+
+    /// Sets one field of the model, and updates the grid only if its value changed.
+    pub fn set_field<T: PartialEq>(&self, field: impl Fn(&mut Model) -> &mut T, value: T) {
+        if *field(&mut self.imp().model.borrow_mut()) != value {
+            self.update(|model| *field(model) = value);
+        }
     }
 
     /// Reads the model.

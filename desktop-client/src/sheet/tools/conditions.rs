@@ -7,14 +7,15 @@ use adw::prelude::*;
 use relm4::{adw, gtk};
 use rustidocs_sheet::style::palette::{PaletteColor, palette};
 use rustidocs_sheet::style::rules::{StoredRule, Test};
-use rustidocs_sheet::{CellRange, Position, Sheet, Workbook};
+use rustidocs_sheet::{CellRange, Sheet, Workbook};
 
 use super::menus::color;
 use super::toggle;
 use crate::i18n::tr;
-use crate::ui::accessible::{icon_button, with_accessible_name};
+use crate::ui::accessible::{flat_icon_button, with_accessible_name};
 use crate::ui::adaptive::ellipsize_dropdown;
 use crate::ui::icons::swatch;
+use crate::ui::widgets::{append_all, hbox, vbox};
 
 /// Number of color swatches per row, chosen to fit in a narrow window.
 const COLORS_IN_ROW: i32 = 5;
@@ -54,7 +55,7 @@ pub fn rule_items(workbook: &Workbook, sheet: &Sheet) -> Vec<RuleItem> {
         id: stored.id.to_string(),
         words: format!(
             "{}: {} {}",
-            format_range(stored.range),
+            stored.range.name(),
             name(stored.rule.test).to_lowercase(),
             stored.display_values(workbook, sheet).join(" and ")
         ),
@@ -76,15 +77,13 @@ pub fn open(
         gtk::ListBox::builder().selection_mode(gtk::SelectionMode::None).css_classes(["boxed-list"]).build();
     let error = gtk::Label::builder().css_classes(["error"]).wrap(true).visible(false).build();
     let dialog = Rc::new(Dialog { list, error, ask: Box::new(ask) });
-    content.append(&dialog.list);
-    content.append(&form(&dialog));
-    content.append(&dialog.error);
+    append_all(&content, &[&dialog.list, &form(&dialog), &dialog.error]);
     show(&dialog, rules);
     let message = adw::MessageDialog::builder()
         .transient_for(window)
         .modal(true)
         .heading(tr("Conditional formatting"))
-        .body(tr!("New rules apply to the selected range: {cells}.", cells = format_range(range)))
+        .body(tr!("New rules apply to the selected range: {cells}.", cells = range.name()))
         .extra_child(&content)
         .close_response("close")
         .build();
@@ -108,8 +107,7 @@ fn form(dialog: &Rc<Dialog>) -> gtk::Box {
     });
     let chosen =
         move |test: &gtk::DropDown| Test::ALL.get(test.selected() as usize).copied().unwrap_or(Test::Greater);
-    let row = gtk::Box::new(gtk::Orientation::Horizontal, 6);
-    row.append(&test);
+    let row = hbox(6, &[&test]);
     values.iter().for_each(|entry| row.append(entry));
     let shown = values.clone();
     let show_values = move |test: &gtk::DropDown| {
@@ -125,9 +123,7 @@ fn form(dialog: &Rc<Dialog>) -> gtk::Box {
     let colors = gtk::Grid::builder().css_classes(["sheet-tools"]).build();
     let mut first: Option<gtk::ToggleButton> = None;
     for (one, at) in shades.into_iter().zip(0..) {
-        let button = toggle(tr(one.name));
-        button.set_child(Some(&swatch(color(one.fill))));
-        button.add_css_class("flat");
+        let button = toggle(tr(one.name), &swatch(color(one.fill)));
         button.set_group(first.as_ref());
         button.set_active(first.is_none());
         let shade = Rc::clone(&shade);
@@ -154,10 +150,7 @@ fn form(dialog: &Rc<Dialog>) -> gtk::Box {
             }
         }
     });
-    let form = gtk::Box::new(gtk::Orientation::Vertical, 6);
-    form.append(&row);
-    form.append(&colors);
-    form
+    vbox(6, &[&row, &colors])
 }
 
 fn show(dialog: &Rc<Dialog>, rules: Vec<RuleItem>) {
@@ -172,8 +165,7 @@ fn show(dialog: &Rc<Dialog>, rules: Vec<RuleItem>) {
             row.append(&swatch(color(&fill)));
         }
         row.append(&gtk::Label::builder().label(&words).hexpand(true).xalign(0.0).wrap(true).build());
-        let remove = icon_button("user-trash-symbolic", &tr!("Remove {words}", words));
-        remove.add_css_class("flat");
+        let remove = flat_icon_button("user-trash-symbolic", &tr!("Remove {words}", words));
         // The dialog owns the list, so the list must not own the dialog.
         let weak = Rc::downgrade(dialog);
         remove.connect_clicked(move |_| {
@@ -204,10 +196,4 @@ fn name(test: Test) -> &'static str {
         Test::Scale => tr("Color scale"),
         Test::Bar => tr("Data bars"),
     }
-}
-
-fn format_range(range: CellRange) -> String {
-    let first = Position { row: range.first_row, col: range.first_col }.name();
-    let last = Position { row: range.last_row, col: range.last_col }.name();
-    if first == last { first } else { format!("{first}:{last}") }
 }

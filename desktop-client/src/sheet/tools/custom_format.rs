@@ -7,7 +7,8 @@ use rustidocs_sheet::{Locale, format};
 
 use crate::i18n::tr;
 use crate::ui::accessible::with_accessible_name;
-use crate::ui::dialogs::confirm_on_return;
+use crate::ui::dialogs::{YES, confirm_on_return, form_dialog};
+use crate::ui::widgets::vbox;
 
 /// Maximum format code length, in characters.
 const CODE_CHARS_MAX: i32 = 200;
@@ -28,26 +29,13 @@ pub fn show_dialog(
     let example = gtk::Label::builder().css_classes(["title-3", "numeric"]).selectable(true).build();
     let show = move |code: &str| format::format_value(number, Some(code), &locale);
     example.set_label(&show(code));
-    let content = gtk::Box::new(gtk::Orientation::Vertical, 12);
-    content.append(&example);
-    content.append(&entry);
-    let dialog = adw::MessageDialog::builder()
-        .transient_for(window)
-        .modal(true)
-        .heading(tr("Number format"))
-        .body(tr(
-            "Use 0 for required digits and # for optional ones. Examples: #,##0.00 \"kg\" or dd.mm.yyyy",
-        ))
-        .extra_child(&content)
-        .default_response("apply")
-        .close_response("cancel")
-        .build();
-    dialog.add_response("cancel", tr("_Cancel"));
-    dialog.add_response("apply", tr("_Apply"));
-    dialog.set_response_appearance("apply", adw::ResponseAppearance::Suggested);
+    let content = vbox(12, &[&example, &entry]);
+    let hint =
+        tr("Use 0 for required digits and # for optional ones. Examples: #,##0.00 \"kg\" or dd.mm.yyyy");
+    let dialog = form_dialog(window, [tr("Number format"), hint, tr("_Apply")], &content);
     entry.connect_changed(move |entry| example.set_label(&show(&entry.text())));
     dialog.connect_response(
-        Some("apply"),
+        Some(YES),
         glib::clone!(
             #[weak]
             entry,

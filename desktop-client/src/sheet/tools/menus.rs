@@ -13,6 +13,7 @@ use crate::i18n::tr;
 use crate::sheet::strokes::stroke;
 use crate::ui::accessible::with_accessible_name;
 use crate::ui::icons::{drawing_area, icon, paint, swatch};
+use crate::ui::widgets::scrolled_up_to;
 
 /// Number of color swatches per row.
 const COLORS_IN_ROW: i32 = 5;
@@ -44,12 +45,7 @@ impl Toolbar {
             self.connect_choice(&button, event);
             list.append(&button);
         }
-        gtk::ScrolledWindow::builder()
-            .child(&list)
-            .hscrollbar_policy(gtk::PolicyType::Never)
-            .propagate_natural_height(true)
-            .max_content_height(420)
-            .build()
+        scrolled_up_to(420, &list)
     }
 
     /// Creates the font menu, which lists font sizes and some widely available fonts.
@@ -185,9 +181,7 @@ impl Toolbar {
         let grid = gtk::Grid::new();
         let mut first: Option<gtk::ToggleButton> = None;
         for (place, (name, sign, border)) in (0..).zip(choices) {
-            let button = toggle(name);
-            button.set_child(Some(&sign));
-            button.add_css_class("flat");
+            let button = toggle(name, &sign);
             button.set_group(first.as_ref());
             button.set_active(is_same(&self.0.border.borrow(), &border));
             self.connect(&button, move |parts| {
@@ -204,17 +198,20 @@ impl Toolbar {
     pub(super) fn alignment_menu(&self) -> gtk::Widget {
         let grid = gtk::Grid::new();
         let shown = self.0.shown.borrow();
+        let add = |(col, row), sign, name, is_on, change| {
+            let button = toggle(name, &icon(sign));
+            button.set_active(is_on);
+            self.connect_choice(&button, ToolEvent::Format(change));
+            grid.attach(&button, col, row, 1, 1);
+        };
         let across = [
             ("alignLeft", tr("Left"), Align::Left),
             ("alignCenter", tr("Center (Ctrl+Shift+E)"), Align::Center),
             ("alignRight", tr("Right (Ctrl+Shift+R)"), Align::Right),
         ];
         for (place, (sign, name, align)) in (0..).zip(across) {
-            let button = toggle(name);
-            button.set_child(Some(&icon(sign)));
-            self.alignment_button(&grid, (place, 0), &button, shown.align == Some(align), |is_on| {
-                StyleChange::Align((!is_on).then_some(align))
-            });
+            let is_on = shown.align == Some(align);
+            add((place, 0), sign, name, is_on, StyleChange::Align((!is_on).then_some(align)));
         }
         let down = [
             ("atTop", tr("Top"), VerticalAlign::Top),
@@ -222,33 +219,14 @@ impl Toolbar {
             ("atBottom", tr("Bottom"), VerticalAlign::Bottom),
         ];
         for (place, (sign, name, vertical)) in (0..).zip(down) {
-            let button = toggle(name);
-            button.set_child(Some(&icon(sign)));
-            self.alignment_button(&grid, (place, 1), &button, shown.vertical == Some(vertical), |is_on| {
-                StyleChange::Vertical((!is_on).then_some(vertical))
-            });
+            let is_on = shown.vertical == Some(vertical);
+            add((place, 1), sign, name, is_on, StyleChange::Vertical((!is_on).then_some(vertical)));
         }
         let indents = [("lessIndent", tr("Decrease indent")), ("moreIndent", tr("Increase indent"))];
         for (place, (sign, name)) in (0..).zip(indents) {
-            let button = toggle(name);
-            button.set_child(Some(&icon(sign)));
-            self.alignment_button(&grid, (place, 2), &button, false, |_| StyleChange::Indent(place == 1));
+            add((place, 2), sign, name, false, StyleChange::Indent(place == 1));
         }
         grid.upcast()
-    }
-
-    fn alignment_button(
-        &self,
-        grid: &gtk::Grid,
-        (col, row): (i32, i32),
-        button: &gtk::ToggleButton,
-        is_on: bool,
-        change: impl Fn(bool) -> StyleChange,
-    ) {
-        button.add_css_class("flat");
-        button.set_active(is_on);
-        self.connect_choice(button, ToolEvent::Format(change(is_on)));
-        grid.attach(button, col, row, 1, 1);
     }
 
     /// Connects a click handler that emits an event and closes the menu.

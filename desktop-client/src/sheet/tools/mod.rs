@@ -18,9 +18,10 @@ use rustidocs_sheet::style::{Align, Border, USUAL_SIZE};
 use rustidocs_sheet::{Locale, SheetChange, SheetId, StyleChange};
 
 use crate::i18n::tr;
-use crate::ui::accessible::with_accessible_name;
+use crate::ui::accessible::tool_button;
 use crate::ui::controls::{self, Control};
 use crate::ui::icons::{ColorIcon, icon};
+use crate::ui::widgets::hbox;
 
 pub mod conditions;
 pub mod custom_format;
@@ -114,15 +115,9 @@ impl ToolEvent {
     }
 }
 
-impl Default for Toolbar {
-    fn default() -> Toolbar {
-        Toolbar::new()
-    }
-}
-
 impl Toolbar {
     /// Creates a toolbar that shows the default cell formatting.
-    pub fn new() -> Toolbar {
+    pub(super) fn new() -> Toolbar {
         let toolbar = Toolbar(Rc::new(ToolbarInner {
             root: gtk::Box::builder()
                 .orientation(gtk::Orientation::Vertical)
@@ -183,12 +178,7 @@ impl Toolbar {
         match control.id {
             "textColor" => button.set_child(Some(self.0.letters.widget())),
             "fillColor" => button.set_child(Some(self.0.fill.widget())),
-            "font" => {
-                let size = gtk::Box::default();
-                size.append(&self.0.size);
-                size.append(&icon("down"));
-                button.set_child(Some(&size));
-            }
+            "font" => button.set_child(Some(&hbox(0, &[&self.0.size, &icon("down")]))),
             _ => {}
         }
         self.menu(&button, content);
@@ -315,10 +305,10 @@ fn is_pressed(id: &str, state: &ToolbarState) -> Option<bool> {
 
 /// Creates a toggle button that uses its accessible name as its tooltip. Clicking it does not move keyboard
 /// focus.
-fn toggle(name: &str) -> gtk::ToggleButton {
-    let button: gtk::ToggleButton = with_accessible_name(name);
-    button.set_focus_on_click(false);
-    button.set_tooltip_text(Some(name));
+fn toggle(name: &str, child: &impl IsA<gtk::Widget>) -> gtk::ToggleButton {
+    let button: gtk::ToggleButton = tool_button(name);
+    button.set_child(Some(child));
+    button.add_css_class("flat");
     button
 }
 

@@ -22,6 +22,7 @@ use super::passage::Passage;
 use super::tables::position_in_cell;
 use super::tags::{TagStyle, Tags};
 use super::view::DocumentView;
+use crate::ui::weak;
 
 /// Number of lines to style above and below the viewport, so that scrolling never reveals unstyled Markdown.
 const MARGIN_LINES: i32 = 20;
@@ -97,23 +98,19 @@ impl Preview {
             styled: RefCell::default(),
             widths: RefCell::default(),
         });
-        let weak = Rc::downgrade(&preview);
-        let with = move |act: &dyn Fn(&Rc<Preview>)| weak.upgrade().iter().for_each(act);
-        let it = with.clone();
-        view.buffer().connect_changed(move |_| it(&Preview::restyle));
-        let it = with.clone();
-        view.buffer().connect_mark_set(move |_, _, _| it(&Preview::schedule_update));
-        let it = with.clone();
-        view.connect_left_margin_notify(move |_| it(&Preview::schedule_update));
+        view.buffer().connect_changed(weak::signal(&preview, Preview::restyle));
+        let update = weak::callback(&preview, Preview::schedule_update);
+        view.buffer().connect_mark_set(move |_, _, _| update());
+        view.connect_left_margin_notify(weak::signal(&preview, Preview::schedule_update));
         if let Some(adjustment) = view.vadjustment() {
-            let (scrolled, resized) = (with.clone(), with.clone());
-            adjustment.connect_value_changed(move |_| scrolled(&Preview::schedule_update));
-            adjustment.connect_changed(move |_| resized(&Preview::schedule_update));
+            adjustment.connect_value_changed(weak::signal(&preview, Preview::schedule_update));
+            adjustment.connect_changed(weak::signal(&preview, Preview::schedule_update));
         }
+        let weak = Rc::downgrade(&preview);
         let events = gtk::EventControllerLegacy::new();
         events.set_propagation_phase(gtk::PropagationPhase::Capture);
         events.connect_event(move |_, event| {
-            with(&|preview| preview.track_mouse_button(event));
+            weak.upgrade().inspect(|preview| preview.track_mouse_button(event));
             glib::Propagation::Proceed
         });
         view.add_controller(events);

@@ -6,7 +6,6 @@
 mod strips;
 
 use std::cell::RefCell;
-use std::path::PathBuf;
 use std::rc::Rc;
 
 use bytes::Bytes;
@@ -43,18 +42,8 @@ pub(crate) async fn can_draw(picture: Bytes) -> bool {
     gio::spawn_blocking(move || decode_image(&picture, [16, 16]).is_some()).await.unwrap_or(false)
 }
 
-/// Shows the print dialog and prints a document. If a path is given, writes a PDF file to that path instead.
-pub(crate) async fn print(
-    window: &gtk::Window,
-    title: &str,
-    text: TextExport,
-    flow: Flow,
-    pdf: Option<PathBuf>,
-) -> Result<(), String> {
-    crate::ui::printing::run(window, operation(title, text, flow), pdf).await
-}
-
-fn operation(title: &str, text: TextExport, flow: Flow) -> gtk::PrintOperation {
+/// Creates the operation that prints a document or exports it as a PDF.
+pub(crate) fn operation(title: &str, text: TextExport, flow: Flow) -> gtk::PrintOperation {
     let operation = gtk::PrintOperation::builder()
         .job_name(title)
         .unit(gtk::Unit::Points)

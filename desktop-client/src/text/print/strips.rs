@@ -302,13 +302,13 @@ impl Typesetter<'_> {
         let bold = || Attribute::from(AttrInt::new_weight(pango::Weight::Bold));
         attributes.insert(AttrInt::new_insert_hyphens(false));
         match style {
-            ParagraphStyle::Code => [monospace(), AttrFloat::new_scale(0.9).into()]
-                .into_iter()
-                .for_each(|it| attributes.insert(it)),
+            ParagraphStyle::Code => {
+                attributes.insert(monospace());
+                attributes.insert(AttrFloat::new_scale(0.9));
+            }
             ParagraphStyle::Heading { level, .. } => {
-                [bold(), AttrFloat::new_scale(HEADINGS[level - 1]).into()]
-                    .into_iter()
-                    .for_each(|it| attributes.insert(it));
+                attributes.insert(bold());
+                attributes.insert(AttrFloat::new_scale(HEADINGS[level - 1]));
             }
             _ => {}
         }

@@ -22,6 +22,7 @@ use super::preview::surrounding_range;
 use super::tags::{TagStyle, Tags};
 use super::view::DocumentView;
 use crate::i18n::tr;
+use crate::ui::weak;
 
 mod dictionaries;
 mod words;
@@ -157,13 +158,11 @@ impl SpellChecker {
         if DICTIONARIES.get().is_none() || self.is_planned.replace(true) {
             return;
         }
-        let weak = Rc::downgrade(self);
-        glib::timeout_add_local_once(CHECK_WAIT, move || {
-            if let Some(spelling) = weak.upgrade() {
-                spelling.is_planned.set(false);
-                spelling.mark_misspellings();
-            }
+        let check = weak::callback(self, |spelling| {
+            spelling.is_planned.set(false);
+            spelling.mark_misspellings();
         });
+        glib::timeout_add_local_once(CHECK_WAIT, check);
     }
 
     /// Marks the unknown words near the viewport, except the one being typed.

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use gtk::prelude::*;
 use gtk::{gio, pango};
 use relm4::{RelmWidgetExt, gtk};
-use rustidocs_document::users::{AccessRole, Author};
+use rustidocs_document::users::AccessRole;
 use rustidocs_editor::comments::{
     Comment, CommentAction, CommentAnchor, CommentLocation, Thread, ThreadState,
 };
@@ -15,7 +15,7 @@ use super::{Intent, IntentHandler};
 use crate::i18n::tr;
 use crate::session::comments::PendingCommand;
 use crate::ui::accessible::{menu_button, with_accessible_name};
-use crate::ui::panel::{author_display_name, format_date_time};
+use crate::ui::panel::{author_display_name, author_label, format_date_time};
 
 /// The data shown on a thread's card.
 pub(super) struct Card {
@@ -159,7 +159,7 @@ impl Card {
     }
 
     fn state(&self) -> Option<String> {
-        let name = self.thread.closed_by.as_ref().map(display_name).unwrap_or_default();
+        let name = self.thread.closed_by.as_ref().map(author_label).unwrap_or_default();
         Some(match (self.thread.state, &self.place, &self.thread.anchor) {
             (ThreadState::Resolved, ..) => tr!("Resolved by {name}", name),
             (ThreadState::Accepted, ..) => tr!("Accepted by {name}", name),
@@ -215,21 +215,12 @@ pub(super) fn rejected_card(unsent: &PendingCommand, act: &IntentHandler) -> gtk
     card
 }
 
-/// Returns the author's display name. Guests choose their own names, so a guest can have the same name as a
-/// member.
-fn display_name(author: &Author) -> String {
-    match (&author.link, &author.name) {
-        (Some(_), Some(name)) => tr!("{name} (guest)", name),
-        _ => author_display_name(author).to_owned(),
-    }
-}
-
 /// Creates the row with a comment's author, time and menu.
 fn byline(thread: &str, comment: &Comment, act: &IntentHandler) -> gtk::Box {
     let (head, author) = (row(), gtk::Box::new(gtk::Orientation::Vertical, 0));
     head.add_css_class("comment-byline");
     author.set_hexpand(true);
-    author.append(&wrapping_label(&display_name(&comment.author), &["heading"]));
+    author.append(&wrapping_label(&author_label(&comment.author), &["heading"]));
     let time = (comment.time > 0).then(|| format_date_time(comment.time));
     let when: Vec<&str> = time.as_deref().into_iter().chain(comment.edited.then(|| tr("Edited"))).collect();
     author.append(&wrapping_label(&when.join(" · "), &["caption", "dim-label"]));

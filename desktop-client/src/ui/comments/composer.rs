@@ -14,6 +14,7 @@ use super::mentions::{Names, name_list};
 use super::{Intent, IntentHandler};
 use crate::i18n::tr;
 use crate::ui::accessible::with_accessible_name;
+use crate::ui::widgets::append_all;
 
 pub(super) struct Composer {
     /// A snapshot of the thread from when the user started writing. A new thread has no comments.
@@ -53,9 +54,7 @@ impl Composer {
         hint.set_can_target(false);
         let overlay = gtk::Overlay::builder().child(&text).build();
         overlay.add_overlay(&hint);
-        root.append(&overlay);
-        root.append(&name_list(&text, names));
-        root.append(&buttons);
+        append_all(&root, &[&overlay, &name_list(&text, names), &buttons]);
         let composer = Rc::new_cyclic(|this: &Weak<Composer>| {
             let confirm = button(label, act, Intent::Submit(this.clone()));
             confirm.add_css_class("suggested-action");

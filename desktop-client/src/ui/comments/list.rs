@@ -12,6 +12,7 @@ use super::margin::{Slot, stack_cards};
 use super::{CommentTarget, Intent, IntentHandler};
 use crate::i18n::tr;
 use crate::session::comments::PendingCommand;
+use crate::ui::widgets::{append_all, scrolled, vbox};
 
 /// Number of threads shown initially and added by each click on **Show More**. The list is paginated because
 /// each thread needs many widgets.
@@ -81,19 +82,9 @@ impl ThreadListView {
         let (more, raised) = (button(tr("Show more"), act, Intent::Redraw), Rc::clone(&limit));
         more.connect_clicked(move |_| raised.set(raised.get() + PAGE));
         content.add_css_class("comment-list");
-        content.append(&refusals);
-        content.append(&cards);
-        content.append(&empty);
-        content.append(&more);
-        let scroll = gtk::ScrolledWindow::builder()
-            .child(&content)
-            .hscrollbar_policy(gtk::PolicyType::Never)
-            .vexpand(true)
-            .build();
-        let root = gtk::Box::new(gtk::Orientation::Vertical, 0);
-        root.append(&choice);
-        root.append(&scroll);
-        root.append(&begin);
+        append_all(&content, &[&refusals, &cards, &empty, &more]);
+        let scroll = scrolled(&content);
+        let root = vbox(0, &[&choice, &scroll, &begin]);
         let ((shown, refused, scrolled_for), act) = (Default::default(), Rc::clone(act));
         ThreadListView {
             root,

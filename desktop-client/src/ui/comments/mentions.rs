@@ -36,11 +36,8 @@ pub(super) fn name_list(field: &gtk::TextView, names: Names) -> gtk::ListBox {
             list.set_visible(list.selected_row().is_some());
         }
     ));
-    list.connect_row_activated(glib::clone!(
-        #[strong]
-        buffer,
-        move |_, row| complete(&buffer, row)
-    ));
+    let edited = buffer.clone();
+    list.connect_row_activated(move |_, row| complete(&edited, row));
     let (keys, options) = (gtk::EventControllerKey::new(), list.clone());
     keys.set_propagation_phase(gtk::PropagationPhase::Capture);
     keys.connect_key_pressed(move |_, key, _, _| {

@@ -30,6 +30,7 @@ use crate::session::comments::{CommentStore, new_thread};
 use crate::session::status::DocumentStatus;
 use crate::ui::status_bar::StatusBar;
 use crate::ui::watch::Watch;
+use crate::ui::weak;
 
 mod card;
 mod composer;
@@ -204,8 +205,7 @@ impl Comments {
                 status_bar,
             }
         });
-        let this = Rc::downgrade(&comments);
-        comments.flap.connect_reveal_flap_notify(move |_| _ = this.upgrade().inspect(|this| this.refresh()));
+        comments.flap.connect_reveal_flap_notify(weak::signal(&comments, Comments::refresh));
         let this = Rc::downgrade(&comments);
         // Scrolling, edits, zooming and images all move lines, and all cause a repaint.
         comments.flap.connect_realize(move |flap| {
@@ -245,8 +245,7 @@ impl Comments {
     /// Shows the comments of a document.
     pub fn open(self: &Rc<Self>, id: DocumentId, kind: DocumentKind, subject: Rc<dyn CommentTarget>) {
         let threads = self.store().map(|store| store.cached_threads(&id)).unwrap_or_default();
-        let this = Rc::downgrade(self);
-        let changed = move || _ = this.upgrade().inspect(|this| this.sync());
+        let changed = weak::callback(self, Comments::sync);
         let _watch = self
             .store()
             .map(|store| Watch::new(store.api.clone(), ChangeTopic::Document(id.to_string()), changed));

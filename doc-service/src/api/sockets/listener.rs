@@ -1,8 +1,6 @@
 //! Accepts connections and serves HTTP. Enforces a connection limit, as well as a timeout and a size limit
 //! for request headers.
 
-use std::io;
-use std::net::SocketAddr;
 use std::sync::Arc;
 
 use axum::Router;
@@ -42,8 +40,11 @@ pub async fn serve(
     let long_messages = large_message_permits();
     let mut connections = JoinSet::new();
     loop {
-        match accept(&listener).await {
+        match listener.accept().await {
             Ok((socket, peer)) => {
+                // Keystrokes are small messages that must not be delayed. If setting the option fails, the
+                // client has already disconnected.
+                let _ = socket.set_nodelay(true);
                 let (ticket, has_evicted) = admission.register(peer.ip());
                 let incoming = Arc::new(InboundLimiter::new(ticket, long_messages.clone(), peer.ip()));
                 let (certificate, router) = (certificate.clone(), router.clone());
@@ -67,14 +68,6 @@ pub async fn serve(
         }
         while connections.try_join_next().is_some() {}
     }
-}
-
-async fn accept(listener: &TcpListener) -> io::Result<(TcpStream, SocketAddr)> {
-    let (socket, peer) = listener.accept().await?;
-    // Keystrokes are small messages that must not be delayed. If setting the option fails, the client has
-    // already disconnected.
-    let _ = socket.set_nodelay(true);
-    Ok((socket, peer))
 }
 
 async fn serve_connection(

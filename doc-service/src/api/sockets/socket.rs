@@ -27,6 +27,7 @@ use crate::auth::{AccessRole, Authorization};
 use crate::room::chunked_edit::ChunkedEdit;
 use crate::room::registry::Membership;
 use crate::room::{RoomQuery, RoomRequest};
+use crate::runtime::metrics::Metrics;
 use crate::runtime::outbox::{CloseReason, Extras, Outbox, OutboxFrame, WriterAction};
 use crate::service::Service;
 
@@ -77,7 +78,7 @@ pub async fn serve(
     wishes: ProtocolExtensions,
 ) {
     let came_at = Instant::now();
-    let (mut sink, stream) = socket.split();
+    let (mut sink, mut stream) = socket.split();
     let changes = wishes.access.then(|| authorization.changes());
     // Sent without waiting for the document, which may be large.
     if wishes.access && sink.send(Message::Binary(access_message(&authorization))).await.is_err() {
@@ -99,17 +100,24 @@ pub async fn serve(
     member.request(RoomRequest::Author(authorization.claims().author().into())).await;
     service.metrics.clients.inc();
     service.metrics.connections_total.inc();
-    let mut client = ConnectedClient { service, outbox, member, stream, sink };
-    let reason = client.run_until_closed(incoming, &authorization, changes, wishes.pulse).await;
+    // Reads and writes concurrently. There is no close reason if the client left.
+    let reason = tokio::select! {
+        biased;
+        reason = write(&service, incoming, &authorization, &outbox, &mut sink, wishes.pulse) => reason,
+        () = finish_writes(incoming) => None,
+        denied = authorization.wait_revoked() => Some(denied.into()),
+        never = notify_access_changes(&outbox, &authorization, changes) => match never {},
+        reason = read(&service, incoming, &outbox, &member, &mut stream, &authorization) => reason,
+    };
     // Stops direct writes, which must not outlast the client's access.
-    client.outbox.close(CloseReason::GoingAway);
-    client.member.leave(Some(permit)).await;
-    client.service.metrics.clients.dec();
+    outbox.close(CloseReason::GoingAway);
+    member.leave(Some(permit)).await;
+    service.metrics.clients.dec();
     match reason {
         Some(reason) => {
-            client.record_close(&reason);
+            record_close(&service.metrics, &reason);
             tracing::info!(document = %id, code = reason.code(), %reason, "disconnected a client");
-            close_gracefully(client.sink, client.stream, came_at, &reason).await;
+            close_gracefully(sink, stream, came_at, &reason).await;
         }
         None => tracing::debug!(document = %id, "client disconnected"),
     }
@@ -122,49 +130,18 @@ pub async fn reject(socket: WebSocket, service: &Service, reason: &CloseReason) 
     close_gracefully(sink, stream, Instant::now(), reason).await;
 }
 
-struct ConnectedClient {
-    service: Arc<Service>,
-    outbox: Outbox,
-    member: Membership,
-    stream: SplitStream<WebSocket>,
-    sink: SplitSink<WebSocket, Message>,
-}
-
-impl ConnectedClient {
-    /// Reads and writes concurrently. Returns the close reason, or `None` if the client left.
-    async fn run_until_closed(
-        &mut self,
-        incoming: &InboundLimiter,
-        authorization: &Authorization,
-        changes: Option<watch::Receiver<AccessRole>>,
-        pulse: HeartbeatMode,
-    ) -> Option<CloseReason> {
-        let ConnectedClient { service, outbox, member, stream, sink } = self;
-        tokio::select! {
-            biased;
-            reason = write(service, incoming, authorization, outbox, sink, pulse) => reason,
-            () = finish_writes(incoming) => None,
-            denied = authorization.wait_revoked() => Some(denied.into()),
-            never = notify_access_changes(outbox, authorization, changes) => match never {},
-            reason = read(service, incoming, outbox, member, stream, authorization) => reason,
-        }
-    }
-
-    fn record_close(&self, reason: &CloseReason) {
-        let metrics = &self.service.metrics;
-        match reason {
-            CloseReason::TooSlow => _ = metrics.too_slow_total.inc(),
-            CloseReason::NotBinary
-            | CloseReason::Refused(_)
-            | CloseReason::BadAddress(_)
-            | CloseReason::ReadOnly
-            | CloseReason::NoRight(_)
-            | CloseReason::Elsewhere(_)
-            | CloseReason::TooBig(..) => {
-                metrics.refused_total.inc();
-            }
-            _ => {}
-        }
+/// Counts a client that was disconnected for being too slow or for sending something invalid.
+fn record_close(metrics: &Metrics, reason: &CloseReason) {
+    match reason {
+        CloseReason::TooSlow => _ = metrics.too_slow_total.inc(),
+        CloseReason::NotBinary
+        | CloseReason::Refused(_)
+        | CloseReason::BadAddress(_)
+        | CloseReason::ReadOnly
+        | CloseReason::NoRight(_)
+        | CloseReason::Elsewhere(_)
+        | CloseReason::TooBig(..) => _ = metrics.refused_total.inc(),
+        _ => {}
     }
 }
 
@@ -374,10 +351,7 @@ async fn write(
         };
         tokio::select! {
             biased;
-            written = written => match written {
-                Ok(()) => {}
-                Err(_gone) => return None,
-            },
+            written = written => written.ok()?,
             reason = outbox.closed() => return Some(reason),
         }
     }

@@ -40,6 +40,13 @@ pub(super) fn load_machine(data: &Path) -> Result<LocalMachine, Failure> {
     Ok(LocalMachine::load(data)?.ok_or_else(alone)?)
 }
 
+/// Lists the nodes for a command that requires a running service.
+pub(super) async fn running_nodes(config: &ClientConfig) -> Result<Vec<NodeStatus>, String> {
+    cluster_status::nodes(config)
+        .await
+        .map_err(|why| format!("this command requires a running service: {why}"))
+}
+
 /// Prints an invitation that lists this machine and a few other reachable machines.
 pub(super) async fn invite(data: &Path) -> Result<(), Failure> {
     let machine = load_machine(data)?;
@@ -60,9 +67,7 @@ pub(super) async fn invite(data: &Path) -> Result<(), Failure> {
 pub(super) async fn leave(data: &Path) -> Result<(), Failure> {
     let machine = load_machine(data)?;
     let (own, name) = (machine.client(), &machine.name);
-    let nodes = cluster_status::nodes(&own)
-        .await
-        .map_err(|why| format!("this command requires a running service: {why}"))?;
+    let nodes = running_nodes(&own).await?;
     if let Some(silent) = nodes.iter().find(|node| node.info.is_none()) {
         let silent = &silent.machine;
         return Err(format!(
@@ -152,9 +157,7 @@ pub(crate) async fn wait_until_removed(machine: &LocalMachine, client: &Client) 
 pub(super) async fn remove(data: &Path, name: &str, force: bool) -> Result<(), Failure> {
     let machine = load_machine(data)?;
     let client = machine.client();
-    let nodes = cluster_status::nodes(&client)
-        .await
-        .map_err(|why| format!("this command requires a running service: {why}"))?;
+    let nodes = running_nodes(&client).await?;
     let dead: Vec<&NodeStatus> = nodes.iter().filter(|node| node.machine == name).collect();
     if dead.is_empty() {
         let names: Vec<_> =

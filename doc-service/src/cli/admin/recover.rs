@@ -12,7 +12,9 @@ use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 
-use super::machines::{forget, load_machine, mark_removed_in_cluster, mark_removed_in_store, open_store};
+use super::machines::{
+    forget, load_machine, mark_removed_in_cluster, mark_removed_in_store, open_store, running_nodes,
+};
 use crate::auth::members::MEMBERS_KEY;
 use crate::local_node::machine::REMOVED_NODES;
 use crate::runtime::cluster_status::{self, NodeStatus};
@@ -46,9 +48,7 @@ struct Plan<'n> {
 pub(super) async fn run(data: &Path, confirmed: &[String]) -> Result<(), Failure> {
     let machine = load_machine(data)?;
     let config = machine.client();
-    let nodes = cluster_status::nodes(&config)
-        .await
-        .map_err(|why| format!("this command requires a running service: {why}"))?;
+    let nodes = running_nodes(&config).await?;
     let store = open_store(data, &machine).await?;
     let (plan, removed) = (Plan::new(&nodes), store.list(REMOVED_NODES).await?);
     let is_resuming = !plan.dead.is_empty() && plan.dead.iter().all(|node| removed.contains(&node.id));

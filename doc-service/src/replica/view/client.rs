@@ -120,20 +120,23 @@ impl BrowserViewport {
             && (self.cols.contains(&at.col) || at.col < self.frozen.col)
     }
 
+    /// Returns the smallest range that covers both the scrolled and the frozen cells.
+    pub(super) fn bounds(&self) -> CellRange {
+        CellRange {
+            first_row: if self.frozen.row > 0 { 0 } else { self.rows.start },
+            first_col: if self.frozen.col > 0 { 0 } else { self.cols.start },
+            last_row: self.rows.end.max(self.frozen.row).saturating_sub(1),
+            last_col: self.cols.end.max(self.frozen.col).saturating_sub(1),
+        }
+    }
+
     /// Finds the merged ranges that are at least partly visible.
     pub(super) fn find_merges(&mut self, sheet: &Sheet) -> Vec<CellRange> {
         let BrowserViewport { rows, cols, frozen, .. } = &*self;
-        let first = |frozen: usize, shown: &Range<usize>| if frozen > 0 { 0 } else { shown.start };
-        let around = CellRange {
-            first_row: first(frozen.row, rows),
-            first_col: first(frozen.col, cols),
-            last_row: rows.end.max(frozen.row).max(1) - 1,
-            last_col: cols.end.max(frozen.col).max(1) - 1,
-        };
         let is_seen = |frozen: usize, shown: &Range<usize>, first: usize, last: usize| {
             first < frozen || first < shown.end && last >= shown.start
         };
-        let merges = sheet.merged_ranges().overlapping(around).filter(|range| {
+        let merges = sheet.merged_ranges().overlapping(self.bounds()).filter(|range| {
             is_seen(frozen.row, rows, range.first_row, range.last_row)
                 && is_seen(frozen.col, cols, range.first_col, range.last_col)
         });

@@ -22,15 +22,15 @@ pub struct CellView {
     pub typed: Option<String>,
     /// True if `typed` was omitted because it is too long. In that case, the content is only available
     /// through `select`.
-    #[serde(default, skip_serializing_if = "is_false")]
+    #[serde(default, skip_serializing_if = "is_default")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub long: bool,
     /// `center` or `right`.
-    #[serde(default, skip_serializing_if = "is_left")]
+    #[serde(default, skip_serializing_if = "is_default")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub align: Align,
     /// True if the text is a number, which must not be truncated.
-    #[serde(default, skip_serializing_if = "is_false")]
+    #[serde(default, skip_serializing_if = "is_default")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub number: bool,
     /// The decimal separator of an unformatted number. Only unformatted numbers can be rounded to fit their
@@ -38,23 +38,23 @@ pub struct CellView {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub decimal: Option<char>,
     /// True if the text is an error.
-    #[serde(default, skip_serializing_if = "is_false")]
+    #[serde(default, skip_serializing_if = "is_default")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub error: bool,
     /// Bold text.
-    #[serde(default, skip_serializing_if = "is_false")]
+    #[serde(default, skip_serializing_if = "is_default")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub bold: bool,
     /// Italic text.
-    #[serde(default, skip_serializing_if = "is_false")]
+    #[serde(default, skip_serializing_if = "is_default")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub italic: bool,
     /// Underlined text.
-    #[serde(default, skip_serializing_if = "is_false")]
+    #[serde(default, skip_serializing_if = "is_default")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub underline: bool,
     /// Strikethrough text.
-    #[serde(default, skip_serializing_if = "is_false")]
+    #[serde(default, skip_serializing_if = "is_default")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub strike: bool,
     /// Text color, `#rrggbb`.
@@ -64,15 +64,15 @@ pub struct CellView {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fill: Option<String>,
     /// `top` or `middle`.
-    #[serde(default, skip_serializing_if = "is_bottom")]
+    #[serde(default, skip_serializing_if = "is_default")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub vertical: VerticalAlign,
     /// True if long text wraps.
-    #[serde(default, skip_serializing_if = "is_false")]
+    #[serde(default, skip_serializing_if = "is_default")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub wrap: bool,
     /// Borders, in the same format as in styles.
-    #[serde(default, skip_serializing_if = "has_no_borders")]
+    #[serde(default, skip_serializing_if = "is_default")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub borders: Borders,
     /// Font size relative to the default.
@@ -121,53 +121,35 @@ impl CellView {
 
     /// Creates a cell view from a rendered cell.
     pub fn from_rendered(rendered: RenderedCell, at: Position, chars_max: usize) -> CellView {
-        let RenderedCell { text, align, number, error, bold, italic, underline, strike, color, fill, .. } =
-            rendered;
-        let RenderedCell { vertical, wrap, borders, scale, font, indent, link, bar, .. } = rendered;
-        let end = text.char_indices().nth(chars_max).map_or(text.len(), |(end, _)| end);
-        let mut text = text;
-        text.truncate(end);
-        let number = number.is_some();
-        let at = [at.row, at.col];
+        let mut text = rendered.text;
+        text.truncate(text.char_indices().nth(chars_max).map_or(text.len(), |(end, _)| end));
         CellView {
-            at,
+            at: [at.row, at.col],
             text,
             typed: None,
             long: false,
-            align,
-            number,
+            number: rendered.number.is_some(),
             decimal: None,
-            error,
-            bold,
-            italic,
-            underline,
-            strike,
-            color,
-            fill,
-            vertical,
-            wrap,
-            borders,
-            scale,
-            font,
-            indent: (indent > 0.0).then_some(indent),
-            link,
-            bar,
+            indent: (rendered.indent > 0.0).then_some(rendered.indent),
+            align: rendered.align,
+            error: rendered.error,
+            bold: rendered.bold,
+            italic: rendered.italic,
+            underline: rendered.underline,
+            strike: rendered.strike,
+            color: rendered.color,
+            fill: rendered.fill,
+            vertical: rendered.vertical,
+            wrap: rendered.wrap,
+            borders: rendered.borders,
+            scale: rendered.scale,
+            font: rendered.font,
+            link: rendered.link,
+            bar: rendered.bar,
         }
     }
 }
 
-fn is_false(value: &bool) -> bool {
-    !value
-}
-
-fn is_left(align: &Align) -> bool {
-    *align == Align::Left
-}
-
-fn is_bottom(vertical: &VerticalAlign) -> bool {
-    *vertical == VerticalAlign::Bottom
-}
-
-fn has_no_borders(borders: &Borders) -> bool {
-    *borders == Borders::default()
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }

@@ -435,12 +435,7 @@ impl ValidationView {
 impl CellNote {
     /// Returns the notes in a view.
     pub(super) fn in_viewport(sheet: &Sheet, view: &super::client::BrowserViewport) -> Vec<CellNote> {
-        let range = CellRange {
-            first_row: if view.frozen.row > 0 { 0 } else { view.rows.start },
-            first_col: if view.frozen.col > 0 { 0 } else { view.cols.start },
-            last_row: view.rows.end.max(view.frozen.row).saturating_sub(1),
-            last_col: view.cols.end.max(view.frozen.col).saturating_sub(1),
-        };
+        let range = view.bounds();
         let seen: Vec<_> = sheet.notes_in(range).into_iter().filter(|(at, _)| view.contains(*at)).collect();
         // If there are many notes, truncate each one further to limit the message size.
         let all_chars_max = SHEET_SHOWN_CHARS_MAX * SHEET_VIEW_CELLS_MAX / 4;

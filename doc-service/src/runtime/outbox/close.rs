@@ -5,48 +5,60 @@
 //! service uses that range if and only if reconnecting would not help. The last three digits of these codes
 //! correspond to an HTTP status.
 
-use std::fmt;
-
 /// Reason to close one client's connection.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CloseReason {
     /// 1001: the service is shutting down.
+    #[error("the service is shutting down")]
     GoingAway,
     /// 1013: the client timed out and did not respond to a ping.
+    #[error("ping timed out")]
     Idle,
     /// 1013: the client cannot keep up with the messages sent to it.
+    #[error("too slow: the client is not keeping up with messages")]
     TooSlow,
     /// 1013: the client is sending a large message too slowly, which blocks other clients.
+    #[error("too slow: timed out receiving a large message")]
     SlowMessage,
     /// 1013: edits cannot be written to the log right now. The client keeps its edits and reconnects.
     /// Contains the cause.
+    #[error("cannot save edits, try again later: {0}")]
     ClusterAway(String),
     /// 1013: a service limit was reached. The web app matches on the message prefix.
+    #[error("too many {0}, try again later")]
     Full(&'static str),
     /// 4400: the message is not a y-protocols message, or its update is malformed or malicious. Contains the
     /// reason.
+    #[error("message rejected: {0}")]
     Refused(String),
     /// 4401: the client's token is missing, invalid, or no longer accepted. Contains the reason.
+    #[error("{0}")]
     NoRight(String),
     /// 4403: the client is read-only.
+    #[error("you do not have permission to edit this document")]
     ReadOnly,
     /// 4403: the request is outside the scope of the client's token. Contains the reason.
+    #[error("{0}")]
     Elsewhere(String),
     /// 4404: the URL does not identify a document. Contains the reason.
+    #[error("{0}")]
     BadAddress(String),
     /// 4410: the document was deleted.
+    #[error("the document was deleted")]
     Deleted,
     /// 4413: the data exceeds this many bytes.
+    #[error("{0} is too large: the limit is {limit}", limit = format_size(*.1))]
     TooBig(&'static str, usize),
     /// 4402: the edit would exceed a budget. Contains the resource.
+    #[error("the owner's {0} budget is used up: ask an administrator to raise it")]
     OverBudget(&'static str),
     /// 4415: the client sent a text frame, but the protocol has only binary frames.
+    #[error("y-websocket messages must be sent as binary frames")]
     NotBinary,
     /// 4422: the document's data in the cluster is unreadable. Contains the reason.
+    #[error("{0}")]
     Damaged(String),
 }
-
-impl std::error::Error for CloseReason {}
 
 /// Maximum close reason length, in bytes (RFC 6455: 125 including the code).
 const WORDS_BYTES_MAX: usize = 123;
@@ -91,36 +103,8 @@ impl CloseReason {
     }
 }
 
-impl fmt::Display for CloseReason {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            CloseReason::GoingAway => f.write_str("the service is shutting down"),
-            CloseReason::Idle => f.write_str("ping timed out"),
-            CloseReason::TooSlow => f.write_str("too slow: the client is not keeping up with messages"),
-            CloseReason::SlowMessage => f.write_str("too slow: timed out receiving a large message"),
-            CloseReason::ClusterAway(what) => {
-                write!(f, "cannot save edits, try again later: {what}")
-            }
-            CloseReason::Full(what) => write!(f, "too many {what}, try again later"),
-            CloseReason::Refused(why) => write!(f, "message rejected: {why}"),
-            CloseReason::ReadOnly => f.write_str("you do not have permission to edit this document"),
-            CloseReason::NoRight(why)
-            | CloseReason::Elsewhere(why)
-            | CloseReason::BadAddress(why)
-            | CloseReason::Damaged(why) => f.write_str(why),
-            CloseReason::Deleted => f.write_str("the document was deleted"),
-            CloseReason::TooBig(what, bytes_max @ ..0x10_0000) => {
-                write!(f, "{what} is too large: the limit is {} KiB", bytes_max >> 10)
-            }
-            CloseReason::TooBig(what, bytes_max) => {
-                write!(f, "{what} is too large: the limit is {} MiB", bytes_max >> 20)
-            }
-            CloseReason::OverBudget(what) => {
-                write!(f, "the owner's {what} budget is used up: ask an administrator to raise it")
-            }
-            CloseReason::NotBinary => f.write_str("y-websocket messages must be sent as binary frames"),
-        }
-    }
+fn format_size(bytes: usize) -> String {
+    if bytes < 1 << 20 { format!("{} KiB", bytes >> 10) } else { format!("{} MiB", bytes >> 20) }
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use adw::prelude::*;
 use gtk::gdk_pixbuf::Pixbuf;
-use gtk::{gdk, gio, glib};
+use gtk::{gio, glib};
 use relm4::{adw, gtk};
 use rustidocs_calc::view::chart::{Plot, PlotError};
 use rustidocs_editor::{ChartUpdate, Operation};
@@ -20,8 +20,8 @@ use crate::sheet::chart_dialog::{self, kind_name};
 use crate::sheet::chart_view::{ChartContent, ChartEvent, ChartView};
 use crate::sheet::selection::{Position, Selection};
 use crate::ui::accessible::with_accessible_name;
-use crate::ui::controls;
 use crate::ui::pixels::Pixels;
+use crate::ui::{controls, weak};
 
 /// How long changes are batched before the charts are redrawn.
 const DRAW_WAIT: Duration = Duration::from_millis(50);
@@ -52,20 +52,10 @@ impl Binding {
     pub(in crate::sheet) fn attach_charts(self: &Rc<Self>, overlay: &gtk::Overlay) {
         if let Some(scroll) = overlay.child().and_downcast::<gtk::ScrolledWindow>() {
             for adjustment in [scroll.hadjustment(), scroll.vadjustment()] {
-                let overlay = overlay.downgrade();
-                adjustment.connect_value_changed(move |_| {
-                    if let Some(overlay) = overlay.upgrade() {
-                        overlay.queue_allocate();
-                    }
-                });
+                adjustment.connect_value_changed(weak::signal(overlay, WidgetExt::queue_allocate));
             }
         }
-        let binding = Rc::downgrade(self);
-        adw::StyleManager::default().connect_dark_notify(move |_| {
-            if let Some(binding) = binding.upgrade() {
-                binding.show_charts();
-            }
-        });
+        adw::StyleManager::default().connect_dark_notify(weak::signal(self, Binding::show_charts));
         self.charts.overlay.replace(Some(overlay.clone()));
         self.show_charts();
     }
@@ -83,9 +73,8 @@ impl Binding {
         if charts.is_empty() && shown.is_empty() {
             return;
         }
-        let gone: Vec<String> = shown.keys().filter(|id| !charts.contains_key(*id)).cloned().collect();
-        let gone: Vec<ChartView> =
-            gone.iter().filter_map(|id| shown.remove(id)).map(|gone| gone.view).collect();
+        let gone = shown.extract_if(.., |id, _| !charts.contains_key(id));
+        let gone: Vec<ChartView> = gone.map(|(_, chart)| chart.view).collect();
         for (id, (at, own)) in charts {
             let chart = shown.entry(id.clone()).or_insert_with(|| {
                 let view = self.new_chart_view(id);
@@ -103,24 +92,17 @@ impl Binding {
         }
         overlay.queue_allocate();
         if !self.charts.is_waiting.replace(true) {
-            let binding = Rc::downgrade(self);
-            glib::timeout_add_local_once(DRAW_WAIT, move || {
-                if let Some(binding) = binding.upgrade() {
-                    binding.charts.is_waiting.set(false);
-                    binding.draw_charts();
-                }
+            let draw = weak::callback(self, |binding| {
+                binding.charts.is_waiting.set(false);
+                binding.draw_charts();
             });
+            glib::timeout_add_local_once(DRAW_WAIT, draw);
         }
     }
 
     fn new_chart_view(self: &Rc<Self>, id: String) -> ChartView {
         let view: ChartView = with_accessible_name(tr("Chart"));
-        let binding = Rc::downgrade(self);
-        view.connect_event(move |event| {
-            if let Some(binding) = binding.upgrade() {
-                binding.handle_chart_event(&id, event);
-            }
-        });
+        view.connect_event(weak::handler(self, move |binding, event| binding.handle_chart_event(&id, event)));
         view
     }
 
@@ -149,7 +131,9 @@ impl Binding {
                 // The values may have changed in the meantime.
                 let newest = shown.get(&id).filter(|shown| shown.drawn == Some((plot, is_dark)));
                 if let (Some(ChartInstance { view, .. }), Ok(made)) = (newest, made) {
-                    view.show_content(content(made));
+                    view.show_content(
+                        made.map_or_else(ChartContent::Words, |it| ChartContent::Picture(it.texture())),
+                    );
                 }
             });
         }
@@ -215,14 +199,8 @@ impl Binding {
             }
             ChartEvent::Move(across, down) => {
                 let moved = self.parts.grid.read(|model| Position {
-                    row: nearest_index(
-                        &model.rows,
-                        model.rows.offset(at.row) + f64::from(chart.offset[1]) + down,
-                    ),
-                    col: nearest_index(
-                        &model.cols,
-                        model.cols.offset(at.col) + f64::from(chart.offset[0]) + across,
-                    ),
+                    row: nearest_index(&model.rows, at.row, chart.offset[1], down),
+                    col: nearest_index(&model.cols, at.col, chart.offset[0], across),
                 });
                 self.change_chart(id, ChartChange { at: Some(moved), ..ChartChange::default() });
             }
@@ -260,12 +238,9 @@ impl Binding {
     fn open_chart_dialog(self: &Rc<Self>, id: &str, chart: &Chart, range: Option<CellRange>) {
         let window = self.parts.grid.root().and_downcast::<adw::ApplicationWindow>();
         let Some(window) = window.filter(|_| self.editable.get()) else { return };
-        let (binding, id) = (Rc::downgrade(self), id.to_owned());
-        chart_dialog::show_dialog(&window, chart, range, move |change| {
-            if let Some(binding) = binding.upgrade() {
-                binding.change_chart(&id, change);
-            }
-        });
+        let id = id.to_owned();
+        let apply = weak::handler(self, move |binding, change| binding.change_chart(&id, change));
+        chart_dialog::show_dialog(&window, chart, range, apply);
     }
 
     fn open_chart_menu(self: &Rc<Self>, view: &ChartView, id: &str, (x, y): (f64, f64)) {
@@ -275,30 +250,17 @@ impl Binding {
         };
         let group = gio::SimpleActionGroup::new();
         for (name, event) in [("edit", ChartEvent::Edit), ("delete", ChartEvent::Delete)] {
-            let action = gio::SimpleAction::new(name, None);
-            let (binding, id) = (Rc::downgrade(self), id.to_owned());
-            action.connect_activate(move |_, _| {
-                if let Some(binding) = binding.upgrade() {
-                    binding.handle_chart_event(&id, event);
-                }
-            });
-            group.add_action(&action);
+            let id = id.to_owned();
+            let run = weak::callback(self, move |binding| binding.handle_chart_event(&id, event));
+            controls::add_action(&group, name, run);
         }
         grid.insert_action_group(GROUP, Some(&group));
         let entries = gio::Menu::new();
         entries.append(Some(tr("_Edit chart…")), Some(&format!("{GROUP}.edit")));
         entries.append(Some(tr("_Delete chart")), Some(&format!("{GROUP}.delete")));
         let menu = gtk::PopoverMenu::from_model(Some(&entries));
-        menu.set_has_arrow(false);
         menu.set_halign(gtk::Align::Start);
-        menu.set_pointing_to(Some(&gdk::Rectangle::new(x as i32, y as i32, 1, 1)));
-        menu.set_parent(grid);
-        menu.connect_closed(|menu| {
-            let menu = menu.clone();
-            // The action runs after the menu has closed.
-            glib::idle_add_local_once(move || controls::remove_popover(&menu));
-        });
-        menu.popup();
+        controls::popup_at(&menu, grid, x, y);
     }
 }
 
@@ -316,13 +278,6 @@ fn render_chart(plot: Result<Plot, PlotError>, is_dark: bool, scale: i32) -> Res
     Ok(Pixels::from_pixbuf(&picture))
 }
 
-fn content(made: Result<Pixels, String>) -> ChartContent {
-    match made {
-        Ok(pixels) => ChartContent::Picture(pixels.texture()),
-        Err(words) => ChartContent::Words(words),
-    }
-}
-
 /// A description of the chart, such as `Sales, Columns, 2 series`.
 fn describe_chart(plot: &Result<Plot, PlotError>) -> String {
     match plot {
@@ -337,8 +292,10 @@ fn describe_chart(plot: &Result<Plot, PlotError>) -> String {
     }
 }
 
-/// Returns the row or column whose leading edge is closest to the given pixel offset.
-fn nearest_index(lines: &Axis, pixels: f64) -> usize {
+/// Returns the row or column that starts nearest to a chart after it has been dragged by `distance` pixels.
+/// The chart was `offset` pixels past the start of `anchor`.
+fn nearest_index(lines: &Axis, anchor: usize, offset: u32, distance: f64) -> usize {
+    let pixels = lines.offset(anchor) + f64::from(offset) + distance;
     let line = lines.index_at(pixels).unwrap_or(0);
     let is_past = pixels - lines.offset(line) > lines.size(line) / 2.0;
     if is_past { (line + 1).min(lines.count().saturating_sub(1)) } else { line }

@@ -1,5 +1,6 @@
 //! Tests for charts in the desktop app, including concurrent remote edits.
 
+use relm4::gtk::gdk;
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
 
 use super::*;

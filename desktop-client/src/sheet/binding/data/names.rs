@@ -9,9 +9,11 @@ use rustidocs_sheet::SheetId;
 use rustidocs_sheet::data::names::is_valid_name;
 
 use crate::i18n::tr;
-use crate::sheet::binding::{Binding, BindingEvent};
+use crate::sheet::binding::Binding;
 use crate::sheet::selection::{CellRange, Position};
-use crate::ui::accessible::{icon_button, with_accessible_name};
+use crate::ui::accessible::{flat_icon_button, with_accessible_name};
+use crate::ui::weak;
+use crate::ui::widgets::scrolled_up_to;
 
 /// Maximum number of names listed. A longer list would be impractical.
 const LISTED_MAX: usize = 500;
@@ -36,17 +38,17 @@ impl Binding {
         } else if !is_known && self.editable.get() && is_valid_name(name) {
             self.run(Operation::NameCells { range: self.range_ref(), name: name.to_owned() });
             self.focus();
-            (self.report)(BindingEvent::Message(tr!("The selected range is now named “{name}”.", name)));
+            self.show_message(tr!("The selected range is now named “{name}”.", name));
         } else {
             // Keep the typed name so the user can correct it.
-            (self.report)(BindingEvent::Message(tr!("Couldn’t find the cell or range “{name}”.", name)));
+            self.show_message(tr!("Couldn’t find the cell or range “{name}”.", name));
         }
     }
 
     /// Selects a range on any sheet.
     pub(crate) fn go_to(self: &Rc<Self>, sheet: &SheetId, range: CellRange) {
         if !self.replica.borrow().workbook().is_visible(sheet) {
-            return (self.report)(BindingEvent::Message(tr("This range is on a hidden sheet.").into()));
+            return self.show_message(tr("This range is on a hidden sheet."));
         }
         let place = self.replica.borrow().workbook().sheets().iter().position(|other| other.id() == sheet);
         if let Some(place) = place {
@@ -73,14 +75,12 @@ impl Binding {
         name.set_placeholder_text(Some(tr("New name")));
         name.set_width_chars(12);
         cells.set_text(&format!("={}", self.range().name()));
-        let add = icon_button("list-add-symbolic", tr("Add named range"));
-        add.add_css_class("flat");
+        let add = flat_icon_button("list-add-symbolic", tr("Add named range"));
         rows.attach(&name, 0, row, 1, 1);
         rows.attach(&cells, 1, row, 1, 1);
         rows.attach(&add, 2, row, 1, 1);
         for entry in [&name, &cells] {
-            let add = add.downgrade();
-            entry.connect_activate(move |_| add.upgrade().iter().for_each(ButtonExt::emit_clicked));
+            entry.connect_activate(weak::signal(&add, ButtonExt::emit_clicked));
         }
         let (binding, popover) = (Rc::downgrade(self), popover.downgrade());
         add.connect_clicked(move |_| {
@@ -115,8 +115,7 @@ impl Binding {
             cells.set_text(&formula);
             cells.set_width_chars(22);
             cells.set_editable(self.editable.get());
-            let remove = icon_button("user-trash-symbolic", &tr!("Delete named range {name}", name));
-            remove.add_css_class("flat");
+            let remove = flat_icon_button("user-trash-symbolic", &tr!("Delete named range {name}", name));
             remove.set_sensitive(self.editable.get());
             let does = |act: fn(&Rc<Binding>, &str, &str)| {
                 let (binding, popover, name) = (Rc::downgrade(self), popover.downgrade(), name.clone());
@@ -144,12 +143,7 @@ impl Binding {
             rows.attach(&cells, 1, row, 1, 1);
             rows.attach(&remove, 2, row, 1, 1);
         }
-        let scroll = gtk::ScrolledWindow::builder()
-            .child(&rows)
-            .hscrollbar_policy(gtk::PolicyType::Never)
-            .propagate_natural_height(true)
-            .max_content_height(LIST_HEIGHT_MAX)
-            .build();
+        let scroll = scrolled_up_to(LIST_HEIGHT_MAX, &rows);
         popover.set_child(Some(&scroll));
         popover
     }

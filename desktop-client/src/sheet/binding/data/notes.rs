@@ -13,12 +13,13 @@ use rustidocs_sheet::data::notes::format_note;
 use rustidocs_sheet::{CellKey, CellRange, SheetId};
 
 use crate::i18n::tr;
+use crate::sheet::binding::Binding;
 use crate::sheet::binding::editing::background::{NOT_DONE, OrderSnapshot};
 use crate::sheet::binding::editing::typing::DELETED;
-use crate::sheet::binding::{Binding, BindingEvent};
 use crate::sheet::selection::Position;
 use crate::ui::accessible::with_accessible_name;
-use crate::ui::controls;
+use crate::ui::widgets::{scrolled_up_to, vbox};
+use crate::ui::{controls, weak};
 
 /// Size of the note field, in pixels.
 const NOTE_SIZE: (i32, i32) = (240, 90);
@@ -44,18 +45,14 @@ impl Binding {
             sheet.notes_in(all).into_iter().map(|(at, note)| (at, format_note(note).into())).collect()
         });
         let notes = notes.unwrap_or_default();
-        if self.parts.grid.read(|model| model.notes != notes) {
-            self.parts.grid.update(|model| model.notes = notes);
-        }
+        self.parts.grid.set_field(|model| &mut model.notes, notes);
         self.show_dropdown_indicator();
     }
 
     /// Updates whether the grid shows a drop-down on the active cell.
     pub(crate) fn show_dropdown_indicator(&self) {
         let choosable = self.editable.get() && self.has_choices();
-        if self.parts.grid.read(|model| model.choosable != choosable) {
-            self.parts.grid.update(|model| model.choosable = choosable);
-        }
+        self.parts.grid.set_field(|model| &mut model.choosable, choosable);
     }
 
     fn has_choices(&self) -> bool {
@@ -96,14 +93,12 @@ impl Binding {
         column.append(&own);
         column.append(&scroll);
         let popover = self.popover(at, &column);
-        let binding = Rc::downgrade(self);
         let text = field.buffer();
-        popover.connect_closed(move |_| {
-            let Some(binding) = binding.upgrade() else { return };
+        popover.connect_closed(weak::signal(self, move |binding| {
             let text = text.text(&text.start_iter(), &text.end_iter(), false);
             binding.store_note(&sheet, key, text.into());
             binding.focus();
-        });
+        }));
         popover.popup();
         field.grab_focus();
     }
@@ -115,16 +110,13 @@ impl Binding {
             let at = binding.replica.borrow().workbook().sheet(&sheet).and_then(|sheet| sheet.position(key));
             match at {
                 Some((row, col)) if binding.editable.get() => {
-                    binding.run_with_callback(
-                        &sheet,
-                        Operation::Note { at: Position { row, col }.into(), text },
-                        |_| {},
-                    );
+                    let at = Position { row, col }.into();
+                    binding.run_with_callback(&sheet, Operation::Note { at, text }, |_| {});
                 }
                 // The note editor is already closed, so show the user the unsaved text along with the error.
                 _ if !text.is_empty() => {
                     let why = if at.is_none() { tr(DELETED) } else { tr(NOT_DONE) };
-                    (binding.report)(BindingEvent::Message(tr!("{why} You wrote: {text}", why, text)));
+                    binding.show_message(tr!("{why} You wrote: {text}", why, text));
                 }
                 _ => {}
             }
@@ -157,13 +149,8 @@ impl Binding {
             let words = tr!("{more} more not shown. Type the value in the cell.", more);
             list.append(&gtk::Label::builder().label(words).css_classes(["dim-label"]).build());
         }
-        let scroll = gtk::ScrolledWindow::builder()
-            .child(&list)
-            .hscrollbar_policy(gtk::PolicyType::Never)
-            .propagate_natural_height(true)
-            .propagate_natural_width(true)
-            .max_content_height(LIST_HEIGHT_MAX)
-            .build();
+        let scroll = scrolled_up_to(LIST_HEIGHT_MAX, &list);
+        scroll.set_propagate_natural_width(true);
         let popover = self.popover(at, &scroll);
         popover.set_has_arrow(false);
         popover.set_halign(gtk::Align::Start);
@@ -181,8 +168,7 @@ impl Binding {
                 binding.run_with_callback(&sheet, Operation::Type { at, text }, |_| {});
             }
         });
-        let binding = Rc::downgrade(self);
-        popover.connect_closed(move |_| binding.upgrade().iter().for_each(|binding| binding.focus()));
+        popover.connect_closed(weak::signal(self, |binding| binding.focus()));
         popover.popup();
         if let Some(first) = list.row_at_index(0) {
             list.select_row(Some(&first));
@@ -208,11 +194,7 @@ impl Binding {
         let buttons = gtk::Box::builder().spacing(6).halign(gtk::Align::End).build();
         buttons.append(&remove);
         buttons.append(&set);
-        let column = gtk::Box::new(gtk::Orientation::Vertical, 8);
-        column.append(&words);
-        column.append(&hint);
-        column.append(&strict);
-        column.append(&buttons);
+        let column = vbox(8, &[&words, &hint, &strict, &buttons]);
         let popover = self.popover(self.selection().active, &column);
         let does = |keeps: bool| {
             let (binding, popover) = (Rc::downgrade(self), popover.downgrade());
@@ -260,10 +242,7 @@ impl Binding {
             }
         });
         popover.add_controller(keys);
-        popover.connect_closed(|popover| {
-            let popover = popover.clone();
-            glib::idle_add_local_once(move || controls::remove_popover(&popover));
-        });
+        controls::remove_when_closed(&popover);
         popover
     }
 }

@@ -22,6 +22,7 @@ use crate::sheet::grid::decorations::FilterHeader;
 use crate::sheet::grid::{DimensionEvent, DisplayCell, GridPart};
 use crate::sheet::selection::{Position, Selection};
 use crate::sheet::sort_dialog::{self, SortTable};
+use crate::ui::weak;
 
 /// Handlers for cell menu items.
 pub(crate) const ACTIONS: [(&str, ActionFn); 16] = [
@@ -81,13 +82,10 @@ impl Binding {
     /// Connects the filter bar.
     pub(crate) fn attach_filter(self: &Rc<Self>) {
         let change = |operation: TableOperation| {
-            let binding = Rc::downgrade(self);
-            move || {
+            weak::callback(self, move |binding| {
                 let operation = operation.clone();
-                if let Some(binding) = binding.upgrade() {
-                    binding.run_with_values(binding.selection(), |_| operation);
-                }
-            }
+                binding.run_with_values(binding.selection(), |_| operation);
+            })
         };
         self.parts.filter.connect(change(TableOperation::Again), change(TableOperation::ShowAll));
     }

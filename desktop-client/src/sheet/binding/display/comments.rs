@@ -12,9 +12,7 @@ impl Binding {
     /// Updates the grid with the current sheet's commented cells.
     pub(crate) fn show_comments(&self) {
         let cells = self.commented_cells().into_iter().map(|(at, _)| at).collect();
-        if self.parts.grid.read(|model| model.commented != cells) {
-            self.parts.grid.update(|model| model.commented = cells);
-        }
+        self.parts.grid.set_field(|model| &mut model.commented, cells);
     }
 
     fn commented_cells(&self) -> Vec<(Position, String)> {

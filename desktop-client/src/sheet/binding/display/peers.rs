@@ -43,9 +43,7 @@ impl Binding {
                 true
             });
         }
-        if self.parts.grid.read(|model| model.peers != shown) {
-            self.parts.grid.update(|model| model.peers = shown);
-        }
+        self.parts.grid.set_field(|model| &mut model.peers, shown);
     }
 
     /// Hides an idle user's name label after a delay, since it covers cells.

@@ -151,14 +151,14 @@ impl Binding {
     ) {
         self.when_idle(places, move |binding| match binding.editable.get() {
             true => act(binding),
-            false => (binding.report)(BindingEvent::Message(tr(NOT_DONE).into())),
+            false => binding.show_message(tr(NOT_DONE)),
         });
     }
 
     fn run_if_order_unchanged(self: &Rc<Self>, places: &OrderSnapshot, act: impl FnOnce(&Rc<Binding>)) {
         match self.is_order_unchanged(places) {
             true => act(self),
-            false => (self.report)(BindingEvent::Message(tr(MOVED).into())),
+            false => self.show_message(tr(MOVED)),
         }
     }
 

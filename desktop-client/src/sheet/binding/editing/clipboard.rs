@@ -12,7 +12,7 @@ use rustidocs_sheet::{CellRange, SheetId};
 
 use super::background::OrderSnapshot;
 use crate::i18n::{msgid, tr};
-use crate::sheet::binding::{Binding, BindingEvent};
+use crate::sheet::binding::Binding;
 use crate::sheet::selection::Selection;
 
 /// MIME type for tables on the clipboard.
@@ -47,9 +47,7 @@ impl Binding {
         let copied = self.copied.borrow();
         let range = self.with_sheet(|_, sheet| copied.as_ref()?.cut_range(sheet)).flatten();
         let cut = range.map(Selection::from);
-        if self.parts.grid.read(|model| model.cut != cut) {
-            self.parts.grid.update(|model| model.cut = cut);
-        }
+        self.parts.grid.set_field(|model| &mut model.cut, cut);
     }
 
     /// Pastes from the system clipboard. Prefers cells copied in this app, then an HTML table, then plain
@@ -79,7 +77,7 @@ impl Binding {
         self.await_external(read, move |binding, read| match read {
             Some(Some((text, html))) => binding.paste_into(sheet, range, places, text, html),
             Some(None) => {}
-            None => (binding.report)(BindingEvent::Message(tr(NO_ANSWER).into())),
+            None => binding.show_message(tr(NO_ANSWER)),
         });
     }
 

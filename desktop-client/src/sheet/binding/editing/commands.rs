@@ -123,7 +123,7 @@ impl Binding {
             let can_undo = matches!(notice, CommandNotice::Extended(_));
             match notice_message(notice) {
                 Some(words) if can_undo => self.offer_undo(&words),
-                Some(words) => (self.report)(BindingEvent::Message(words)),
+                Some(words) => self.show_message(words),
                 None => {}
             }
         }

@@ -13,32 +13,25 @@ use crate::sheet::binding::{Binding, BindingEvent};
 use crate::sheet::grid::{Grid, GridEvent, GridPart};
 use crate::sheet::selection::{Direction, Selection};
 use crate::sheet::tabs::TabEvent;
+use crate::ui::weak;
 
 impl Binding {
     /// Connects the widgets' signal handlers.
     pub(crate) fn attach(self: &Rc<Self>) {
-        let binding = Rc::downgrade(self);
-        self.parts.grid.connect_event(move |_, event| {
-            if let Some(binding) = binding.upgrade() {
-                binding.handle_grid_event(event);
-            }
-        });
+        self.parts.grid.connect_event(weak::handler(self, Binding::handle_grid_event));
         let binding = Rc::downgrade(self);
         self.parts.grid.connect_reference_pick(move |at| {
             binding.upgrade().is_some_and(|binding| binding.insert_reference(at))
         });
         self.attach_tools();
-        let binding = Rc::downgrade(self);
-        self.parts.tabs.connect_event(move |event| {
-            if let Some(binding) = binding.upgrade() {
-                binding.handle_tab_event(event);
-                // After picking a sheet, the user expects to type into it. A formula being edited keeps the
-                // focus.
-                if !binding.parts.editor.is_editing() {
-                    binding.focus();
-                }
+        self.parts.tabs.connect_event(weak::handler(self, |binding, event| {
+            binding.handle_tab_event(event);
+            // After picking a sheet, the user expects to type into it. A formula being edited keeps the
+            // focus.
+            if !binding.parts.editor.is_editing() {
+                binding.focus();
             }
-        });
+        }));
         let binding = Rc::downgrade(self);
         self.parts.bar.connect_navigate(move |name| {
             if let Some(binding) = binding.upgrade() {
@@ -47,15 +40,11 @@ impl Binding {
         });
         self.attach_filter();
         self.parts.bar.return_focus_to(&self.parts.grid);
-        let binding = Rc::downgrade(self);
         let keys = Rc::downgrade(self);
         let take =
             move |key, modifiers| keys.upgrade().is_some_and(|keys| keys.intercept_key(key, modifiers));
-        self.parts.editor.connect_outcome(self.parts.bar.content(), take, move |outcome| {
-            if let Some(binding) = binding.upgrade() {
-                binding.handle_edit_outcome(outcome);
-            }
-        });
+        let on_outcome = weak::handler(self, Binding::handle_edit_outcome);
+        self.parts.editor.connect_outcome(self.parts.bar.content(), take, on_outcome);
         self.attach_help();
         self.attach_names();
     }
@@ -134,8 +123,7 @@ impl Binding {
             TabEvent::Delete(place) => {
                 if let Some((id, name)) = self.sheet_at(place) {
                     self.run_with_callback(&id, Operation::DeleteSheet, move |binding| {
-                        let words = tr!("“{name}” was deleted. Undo to restore it.", name);
-                        (binding.report)(BindingEvent::Message(words));
+                        binding.show_message(tr!("“{name}” was deleted. Undo to restore it.", name));
                     });
                 }
             }

@@ -38,7 +38,7 @@ impl Binding {
             self.offered.take();
         } else if !self.parts.bar.content().is_editable() {
             let words = tr("This text is too long to edit here. Typing will replace it.");
-            return (self.report)(BindingEvent::Message(words.into()));
+            return self.show_message(words);
         }
         self.parts.editor.begin(typed);
         self.show_formula();
@@ -134,7 +134,7 @@ impl Binding {
         if is_new && !self.editable.get() {
             // Keep the cell editor open so the user can copy the text.
             self.parts.bar.set_error(Some(tr(NO_RIGHT)));
-            (self.report)(BindingEvent::Message(tr(NO_RIGHT).into()));
+            self.show_message(tr(NO_RIGHT));
             return false;
         }
         if is_new && self.is_busy() && typed.len() < ENTRY_BYTES_MAX {
@@ -198,9 +198,7 @@ impl Binding {
             match edited {
                 Ok(outcome) => binding.show_outcome(outcome),
                 // The cell editor is already closed, so show the user the unsaved text along with the error.
-                Err(why) => {
-                    (binding.report)(BindingEvent::Message(tr!("{why} You typed: {typed}", why, typed)))
-                }
+                Err(why) => binding.show_message(tr!("{why} You typed: {typed}", why, typed)),
             }
         });
         self.update_formula_bar();

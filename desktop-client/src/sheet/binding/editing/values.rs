@@ -12,7 +12,7 @@ use shared::limits::VALUES_WAIT_SECONDS_MAX;
 
 use super::background::{MOVED, OrderSnapshot};
 use crate::i18n::{msgid, tr};
-use crate::sheet::binding::{Binding, BindingEvent};
+use crate::sheet::binding::Binding;
 use crate::sheet::selection::Selection;
 
 /// Interval for polling the evaluator.
@@ -41,12 +41,12 @@ impl Binding {
             let computed = glib::future_with_timeout(limit, wait_until_computed(Rc::downgrade(self)));
             return self.await_external(computed, |binding, computed| match computed {
                 Ok(()) => binding.when_computed(cells, act),
-                Err(_) => (binding.report)(BindingEvent::Message(tr(TOO_SLOW).into())),
+                Err(_) => binding.show_message(tr(TOO_SLOW)),
             });
         };
         match self.with_sheet(|_, sheet| sheet.resolve_cursor(&cells)).flatten() {
             Some(cells) => act(self, &values, cells),
-            None => (self.report)(BindingEvent::Message(tr(MOVED).into())),
+            None => self.show_message(tr(MOVED)),
         }
     }
 

@@ -12,6 +12,7 @@ use rustidocs_sheet::formula::references::{ReferenceHighlight, reference_highlig
 use crate::sheet::binding::Binding;
 use crate::sheet::colors;
 use crate::sheet::selection::{Position, Selection};
+use crate::ui::weak;
 
 /// Maximum number of suggestions shown.
 const OFFERED_MAX: usize = 7;
@@ -89,9 +90,7 @@ impl Binding {
                 (Selection { active, extent: Position { row: range.last_row, col: range.last_col } }, *color)
             })
             .collect();
-        if self.parts.grid.read(|model| model.referred != referred) {
-            self.parts.grid.update(|model| model.referred = referred);
-        }
+        self.parts.grid.set_field(|model| &mut model.referred, referred);
     }
 
     fn update_help(self: &Rc<Self>, text: &str) {
@@ -134,13 +133,11 @@ impl Binding {
 
     fn show_suggestions(self: &Rc<Self>) {
         let helping = self.helping.borrow();
-        let binding = Rc::downgrade(self);
-        self.parts.help.suggest(&helping.names, helping.chosen, move |at| {
-            if let Some(binding) = binding.upgrade() {
-                binding.helping.borrow_mut().chosen = at;
-                binding.complete();
-            }
+        let choose = weak::handler(self, |binding, at| {
+            binding.helping.borrow_mut().chosen = at;
+            binding.complete();
         });
+        self.parts.help.suggest(&helping.names, helping.chosen, choose);
     }
 
     /// Hides the formula help until the text changes.

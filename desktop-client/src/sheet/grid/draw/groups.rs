@@ -1,13 +1,12 @@
 //! Row and column groups in the headers: brackets and collapse/expand buttons.
 
-use relm4::gtk;
 use rustidocs_sheet::Axis;
 use rustidocs_sheet::action::DimensionRange;
 use rustidocs_sheet::grid::outline::OutlineGroup;
 
 use super::super::decorations::LEVEL_WIDTH;
 use super::super::model::{HEADER_HEIGHT, Model, ROW_HEIGHT};
-use super::{Colors, GridFrame, Pane, fill, outline};
+use super::{GridFrame, Pane};
 use crate::sheet::grid::DimensionEvent;
 
 /// Button size in pixels.
@@ -65,7 +64,7 @@ impl Model {
 
 impl GridFrame<'_> {
     /// Draws the groups in one header pane.
-    pub(super) fn draw_groups(&self, snapshot: &gtk::Snapshot, colors: &Colors, axis: Axis, pane: &Pane) {
+    pub(super) fn draw_groups(&self, axis: Axis, pane: &Pane) {
         let lines = self.model.axis(axis);
         let (start, most) = match axis {
             Axis::Row => (self.y(0), self.height),
@@ -73,8 +72,8 @@ impl GridFrame<'_> {
         };
         // The first two arguments are the coordinates parallel and perpendicular to the axis.
         let draw = |along: f64, across: f64, long: f64, thick: f64| match axis {
-            Axis::Row => fill(snapshot, &colors.header_text, across, along, thick, long),
-            Axis::Col => fill(snapshot, &colors.header_text, along, across, long, thick),
+            Axis::Row => self.fill(&self.colors.header_text, across, along, thick, long),
+            Axis::Col => self.fill(&self.colors.header_text, along, across, long, thick),
         };
         let is_near =
             |group: &OutlineGroup| group.first <= pane.lines.end && pane.lines.start <= group.last + 1;
@@ -96,11 +95,11 @@ impl GridFrame<'_> {
                 }
             }
             let (x, y) = if axis == Axis::Row { (across, along) } else { (along, across) };
-            fill(snapshot, &colors.base, x, y, BUTTON, BUTTON);
-            outline(snapshot, &colors.header_text, (x, y, BUTTON, BUTTON), 1.0);
-            fill(snapshot, &colors.header_text, x + 3.0, y + 5.0, 5.0, 1.0);
+            self.fill(&self.colors.base, x, y, BUTTON, BUTTON);
+            self.outline(&self.colors.header_text, (x, y, BUTTON, BUTTON), 1.0);
+            self.fill(&self.colors.header_text, x + 3.0, y + 5.0, 5.0, 1.0);
             if group.collapsed {
-                fill(snapshot, &colors.header_text, x + 5.0, y + 3.0, 1.0, 5.0);
+                self.fill(&self.colors.header_text, x + 5.0, y + 3.0, 1.0, 5.0);
             }
         }
     }

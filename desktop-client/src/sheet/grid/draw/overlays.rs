@@ -2,15 +2,15 @@
 
 use std::ops::Range;
 
-use relm4::gtk;
 use relm4::gtk::prelude::*;
-use relm4::gtk::{gdk, graphene, gsk, pango};
+use relm4::gtk::{gdk, gsk, pango};
 use rustidocs_sheet as sheet;
 
-use super::{Colors, GridFrame, HEADER_HEIGHT, blend, fill, outline, rectangle, with_alpha};
+use super::{GridFrame, HEADER_HEIGHT, blend, rectangle};
 use crate::sheet::colors;
 use crate::sheet::grid::model::ARROW_WIDTH;
 use crate::sheet::selection::{Position, Selection};
+use crate::ui::widgets::draw_layout;
 
 /// Size of the note indicator in a cell's corner, in pixels.
 const CORNER: f64 = 7.0;
@@ -22,25 +22,19 @@ const NOTE_PADDING: f64 = 8.0;
 
 impl GridFrame<'_> {
     /// Highlights referenced cells in the same colors as in the formula text.
-    pub(super) fn draw_references(&self, widget: &gtk::Widget, snapshot: &gtk::Snapshot) {
+    pub(super) fn draw_references(&self) {
         for (cells, number) in &self.model.referred {
-            let color = colors::reference_color(widget, *number);
+            let color = colors::reference_color(self.widget, *number);
             let (x, y, width, height) = self.selection_rect(cells);
-            fill(snapshot, &with_alpha(&color, 0.10), x, y, width, height);
-            outline(snapshot, &color, (x - 1.0, y - 1.0, width + 1.0, height + 1.0), 2.0);
+            self.fill(&color.with_alpha(0.10), x, y, width, height);
+            self.outline(&color, (x - 1.0, y - 1.0, width + 1.0, height + 1.0), 2.0);
         }
     }
 
     /// Marks cells with notes or comments, and draws the drop-down arrow.
-    pub(super) fn draw_indicators(
-        &self,
-        snapshot: &gtk::Snapshot,
-        colors: &Colors,
-        rows: &Range<usize>,
-        cols: &Range<usize>,
-    ) {
+    pub(super) fn draw_indicators(&self, rows: &Range<usize>, cols: &Range<usize>) {
         if self.model.choosable {
-            self.draw_dropdown_arrow(snapshot, colors, self.model.selection.active);
+            self.draw_dropdown_arrow(self.model.selection.active);
         }
         let merges = self.merges(rows, cols);
         let start = |row: usize| Position { row, col: 0 };
@@ -57,29 +51,17 @@ impl GridFrame<'_> {
             for line in 0..CORNER as usize {
                 let line = line as f64;
                 if is_note {
-                    fill(
-                        snapshot,
-                        &colors.error,
-                        x + width - 1.0 - CORNER + line,
-                        y + line,
-                        CORNER - line,
-                        1.0,
-                    );
+                    let left = x + width - 1.0 - CORNER + line;
+                    self.fill(&self.colors.error, left, y + line, CORNER - line, 1.0);
                 } else {
-                    fill(snapshot, &COMMENTED, x + 1.0, y + 1.0 + line, CORNER - line, 1.0);
+                    self.fill(&COMMENTED, x + 1.0, y + 1.0 + line, CORNER - line, 1.0);
                 }
             }
         }
     }
 
     /// Shows the note of the active or hovered cell. `scroll` is the scroll position of the unfrozen cells.
-    pub(super) fn draw_open_note(
-        &mut self,
-        widget: &gtk::Widget,
-        snapshot: &gtk::Snapshot,
-        colors: &Colors,
-        scroll: (f64, f64),
-    ) {
+    pub(super) fn draw_open_note(&mut self, scroll: (f64, f64)) {
         let hovered = self.model.hovered.filter(|at| self.model.notes.contains_key(at));
         let shown = hovered.unwrap_or(self.model.selection.active);
         self.scroll = (
@@ -90,19 +72,12 @@ impl GridFrame<'_> {
         let ((left, top), (x, y, width, height)) =
             (self.model.pane_start(shown), self.selection_rect(&Selection::cell(shown)));
         if x + width > left && y + height > top && x < self.width && y < self.height {
-            self.draw_note(widget, snapshot, colors, shown, text);
+            self.draw_note(shown, text);
         }
     }
 
-    fn draw_note(
-        &self,
-        widget: &gtk::Widget,
-        snapshot: &gtk::Snapshot,
-        colors: &Colors,
-        at: Position,
-        text: &str,
-    ) {
-        let layout = pango::Layout::new(&widget.pango_context());
+    fn draw_note(&self, at: Position, text: &str) {
+        let layout = pango::Layout::new(&self.context);
         layout.set_text(text);
         layout.set_wrap(pango::WrapMode::WordChar);
         layout.set_width(NOTE_WIDTH * pango::SCALE);
@@ -115,28 +90,26 @@ impl GridFrame<'_> {
         let x = if right + width <= self.width { right } else { (left - width - 4.0).max(0.0) };
         let y = top.min(self.height - height - 4.0).max(HEADER_HEIGHT);
         let card = gsk::RoundedRect::from_rect(rectangle(x, y, width, height), 6.0);
-        snapshot.append_outset_shadow(&card, &with_alpha(&colors.text, 0.3), 0.0, 1.0, 1.0, 5.0);
-        snapshot.push_rounded_clip(&card);
-        fill(snapshot, &blend(&colors.base, &colors.text, 0.06), x, y, width, height);
-        snapshot.save();
-        snapshot.translate(&graphene::Point::new((x + NOTE_PADDING) as f32, (y + NOTE_PADDING) as f32));
-        snapshot.append_layout(&layout, &colors.text);
-        snapshot.restore();
-        snapshot.pop();
+        self.snapshot.append_outset_shadow(&card, &self.colors.text.with_alpha(0.3), 0.0, 1.0, 1.0, 5.0);
+        self.snapshot.push_rounded_clip(&card);
+        self.fill(&blend(&self.colors.base, &self.colors.text, 0.06), x, y, width, height);
+        let (left, top) = (x + NOTE_PADDING, y + NOTE_PADDING);
+        draw_layout(self.snapshot, &layout, &self.colors.text, left as f32, top as f32);
+        self.snapshot.pop();
     }
 
     /// Draws the drop-down arrow at the right of the active cell.
-    fn draw_dropdown_arrow(&self, snapshot: &gtk::Snapshot, colors: &Colors, active: Position) {
+    fn draw_dropdown_arrow(&self, active: Position) {
         let (x, y, width, height) = self.selection_rect(&Selection::cell(active));
         if height <= 0.0 {
             return;
         }
         let left = x + width - ARROW_WIDTH;
-        fill(snapshot, &colors.header, left, y + 1.0, ARROW_WIDTH - 2.0, height - 3.0);
+        self.fill(&self.colors.header, left, y + 1.0, ARROW_WIDTH - 2.0, height - 3.0);
         let (middle, top) = (left + (ARROW_WIDTH - 2.0) / 2.0, (y + height / 2.0 - 3.0).floor());
         for line in 0..5 {
             let half = 5.0 - f64::from(line);
-            fill(snapshot, &colors.text, middle - half, top + f64::from(line), 2.0 * half, 1.0);
+            self.fill(&self.colors.text, middle - half, top + f64::from(line), 2.0 * half, 1.0);
         }
     }
 }

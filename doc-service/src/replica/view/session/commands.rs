@@ -26,8 +26,12 @@ impl SheetSession {
         &mut self,
         from: SheetClientId,
         n: u64,
-        command: Command,
+        layout_id: Option<u64>,
+        mut command: Command,
     ) -> Result<(), RequestError> {
+        if let Some(seen) = layout_id {
+            self.layouts.rebase(&mut command, seen, self.document.workbook())?;
+        }
         if self.clients.get(&from).is_some_and(|client| client.user.can_write()) {
             self.check_capacity(&command.operation)?;
         }

@@ -328,7 +328,10 @@ impl SheetSession {
         if request.needs_values() {
             self.on_computed();
         }
-        let outcome = self.dispatch(from, n, layout_id, request);
+        let outcome = match request {
+            BrowserRequest::View(request) => self.query(from, layout_id, request).map_err(RequestError::from),
+            BrowserRequest::Command(command) => self.command(from, n, layout_id, command),
+        };
         self.report_result(from, n, outcome);
     }
 
@@ -343,24 +346,6 @@ impl SheetSession {
         if let Err(why) = outcome {
             self.broken |= matches!(why, RequestError::Refused(CommandRejection::Edit(EditError::Broken(_))));
             client.reject(n, &why);
-        }
-    }
-
-    fn dispatch(
-        &mut self,
-        from: SheetClientId,
-        n: u64,
-        layout_id: Option<u64>,
-        request: BrowserRequest,
-    ) -> Result<(), RequestError> {
-        match request {
-            BrowserRequest::View(request) => Ok(self.query(from, layout_id, request)?),
-            BrowserRequest::Command(mut command) => {
-                if let Some(seen) = layout_id {
-                    self.layouts.rebase(&mut command, seen, self.document.workbook())?;
-                }
-                self.command(from, n, command)
-            }
         }
     }
 
