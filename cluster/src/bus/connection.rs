@@ -144,7 +144,7 @@ pub(super) fn reserve_read_space(buffer: &mut BytesMut) {
 }
 
 async fn write(bus: &Arc<Bus>, link: &GossipLink, mut writer: WriteHalf<'_>) -> LinkCloseReason {
-    let (mut packets, mut buffer) = (Vec::new(), WriteBuffer::default());
+    let (mut packets, mut buffer) = (Vec::new(), Vec::new());
     while link.queue.take(&mut packets).await {
         if let Err(ended) =
             write_with_timeout(&mut writer, &mut packets, &mut buffer, bus.peer_timeout()).await
@@ -155,19 +155,16 @@ async fn write(bus: &Arc<Bus>, link: &GossipLink, mut writer: WriteHalf<'_>) -> 
     LinkCloseReason::Here
 }
 
-/// A buffer that coalesces small packets.
-#[derive(Default)]
-pub(super) struct WriteBuffer(Vec<u8>);
-
-/// Writes packets. Fails if the write makes no progress within the timeout.
+/// Writes packets, coalescing small ones in `buffer`. Fails if the write makes no progress within the
+/// timeout.
 pub(super) async fn write_with_timeout(
     writer: &mut WriteHalf<'_>,
     packets: &mut Vec<Bytes>,
-    buffer: &mut WriteBuffer,
+    buffer: &mut Vec<u8>,
     timeout: Duration,
 ) -> Result<(), LinkCloseReason> {
     let timeout = timeout.max(Duration::from_millis(WRITE_TIMEOUT_MS_MIN));
-    match time::timeout(timeout, write_all(writer, packets, &mut buffer.0)).await {
+    match time::timeout(timeout, write_all(writer, packets, buffer)).await {
         Ok(written) => Ok(written?),
         Err(_) => Err(LinkCloseReason::Stuck),
     }

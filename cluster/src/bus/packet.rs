@@ -20,8 +20,8 @@ use shared::node_id::NodeId;
 use shared::slot_set::SlotSet;
 
 use super::wire::{
-    PacketReader, put_address, put_epoch, put_hostname, put_in_sync_set, put_known_shards, put_shard,
-    put_terms,
+    PacketReader, put_address, put_epoch, put_hostname, put_in_sync_set, put_known_shards, put_optional,
+    put_shard, put_terms,
 };
 use crate::engine::{
     Claim, ClaimRequest, GossipEntry, GossipedHealth, Heartbeat, InSyncAck, Message, TransferQuery, Vote,
@@ -461,10 +461,7 @@ pub fn encode(sender: NodeId, message: &Message) -> Bytes {
 fn put_heartbeat(out: &mut Vec<u8>, heartbeat: &Heartbeat) {
     put_epoch(out, heartbeat.current_epoch);
     put_epoch(out, heartbeat.config_epoch);
-    out.push(u8::from(heartbeat.primary.is_some()));
-    if let Some(primary) = heartbeat.primary {
-        out.extend_from_slice(primary.as_bytes());
-    }
+    put_optional(out, heartbeat.primary, |out, primary| out.extend_from_slice(primary.as_bytes()));
     put_shard(out, heartbeat.shard);
     put_epoch(out, heartbeat.term);
     put_epoch(out, heartbeat.candidate_epoch);
@@ -486,10 +483,7 @@ fn put_heartbeat(out: &mut Vec<u8>, heartbeat: &Heartbeat) {
     out.extend_from_slice(&count.to_be_bytes());
     for rumor in heartbeat.rumors.iter().take(usize::from(count)) {
         out.extend_from_slice(rumor.node.as_bytes());
-        out.push(u8::from(rumor.address.is_some()));
-        if let Some(address) = rumor.address {
-            put_address(out, address);
-        }
+        put_optional(out, rumor.address, put_address);
         out.push(match rumor.health {
             GossipedHealth::Reachable => 0,
             GossipedHealth::Suspected => 1,
@@ -504,15 +498,9 @@ fn put_vote_request(out: &mut Vec<u8>, request: &VoteRequest) {
     out.extend_from_slice(request.store.as_bytes());
     out.extend_from_slice(&request.slots.to_wire());
     put_epoch(out, request.config_epoch);
-    out.push(u8::from(request.in_sync.is_some()));
-    if let Some(set) = &request.in_sync {
-        put_in_sync_set(out, set);
-    }
+    put_optional(out, request.in_sync.as_ref(), put_in_sync_set);
     out.push(u8::from(request.manual));
-    out.push(u8::from(request.resigned.is_some()));
-    if let Some(term) = request.resigned {
-        put_epoch(out, term);
-    }
+    put_optional(out, request.resigned, put_epoch);
 }
 
 /// Writes a packet header and reserves space for the body.

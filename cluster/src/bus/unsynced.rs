@@ -13,16 +13,11 @@ use tokio::sync::{Notify, watch};
 use crate::topology::nodes_conf::file::NodesConf;
 
 /// Tracks which `nodes.conf` revisions have been written and which have been synced.
+#[derive(Default)]
 pub struct UnsyncedChanges {
     written: AtomicU64,
     durable: watch::Sender<u64>,
     wanted: Notify,
-}
-
-impl Default for UnsyncedChanges {
-    fn default() -> UnsyncedChanges {
-        UnsyncedChanges { written: AtomicU64::new(0), durable: watch::Sender::new(0), wanted: Notify::new() }
-    }
 }
 
 impl UnsyncedChanges {

@@ -228,6 +228,14 @@ pub(super) fn put_epoch(out: &mut Vec<u8>, epoch: Epoch) {
     out.extend_from_slice(&epoch.0.to_be_bytes());
 }
 
+/// Appends a flag that says whether the value is present, followed by the value if it is.
+pub(super) fn put_optional<T>(out: &mut Vec<u8>, value: Option<T>, put: impl FnOnce(&mut Vec<u8>, T)) {
+    out.push(u8::from(value.is_some()));
+    if let Some(value) = value {
+        put(out, value);
+    }
+}
+
 fn put_map<K: Copy, V>(
     out: &mut Vec<u8>,
     map: &BTreeMap<K, V>,
@@ -248,17 +256,10 @@ pub(super) fn put_terms(out: &mut Vec<u8>, terms: &ShardTerms) {
 }
 
 pub(super) fn put_known_shards(out: &mut Vec<u8>, shards: &BTreeMap<ShardId, Shard>) {
-    put_map(
-        out,
-        shards,
-        |shard| shard.0,
-        |out, shard| {
-            put_epoch(out, shard.term);
-            put_map(out, &shard.votes, |candidate| candidate, |out, epoch| put_epoch(out, *epoch));
-            out.push(u8::from(shard.recorded.is_some()));
-            if let Some(recorded) = &shard.recorded {
-                put_in_sync_set(out, recorded);
-            }
-        },
-    );
+    let put = |out: &mut Vec<u8>, shard: &Shard| {
+        put_epoch(out, shard.term);
+        put_map(out, &shard.votes, |candidate| candidate, |out, epoch| put_epoch(out, *epoch));
+        put_optional(out, shard.recorded.as_ref(), put_in_sync_set);
+    };
+    put_map(out, shards, |shard| shard.0, put);
 }

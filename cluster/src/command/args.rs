@@ -2,7 +2,7 @@
 
 use std::ops::{Index, Range};
 
-use super::{CommandError, float};
+use super::{CommandError, Result, float};
 
 /// A request's arguments, starting with the command name. Cheap to copy.
 #[derive(Clone, Copy)]
@@ -56,12 +56,18 @@ impl<'a> Args<'a> {
         self.get(index).is_some_and(|w| w.eq_ignore_ascii_case(word.as_bytes()))
     }
 
+    /// Returns the value paired with the keyword at `index`, ignoring case.
+    #[inline]
+    pub fn choice<T: Copy>(&self, index: usize, choices: &[(&str, T)]) -> Option<T> {
+        choices.iter().find(|(word, _)| self.is_keyword(index, word)).map(|(_, value)| *value)
+    }
+
     /// Parses the argument at `index` as an integer, using the same strict rules as Redis.
     ///
     /// # Errors
     ///
     /// Returns [`CommandError::NotAnInteger`] if the argument is missing or is not a 64-bit integer.
-    pub fn int(&self, index: usize) -> Result<i64, CommandError> {
+    pub fn int(&self, index: usize) -> Result<i64> {
         self.get(index).and_then(parse_int).ok_or(CommandError::NotAnInteger)
     }
 
@@ -71,7 +77,7 @@ impl<'a> Args<'a> {
     ///
     /// Returns [`CommandError::NotAFloat`] if the argument is missing, non-numeric, NaN, or out of range for
     /// a double.
-    pub fn float(&self, index: usize) -> Result<f64, CommandError> {
+    pub fn float(&self, index: usize) -> Result<f64> {
         self.get(index).and_then(float::parse).ok_or(CommandError::NotAFloat)
     }
 

@@ -1,6 +1,6 @@
 //! Helpers for collection commands: SCAN options, random members, index ranges and counted key lists.
 
-use super::{Args, CommandError, Reply};
+use super::{Args, CommandError, KeyContext, Reply, Result};
 use crate::glob;
 use crate::keyspace::value::packed::Packed;
 use rustidocs_runtime::rng::Rng;
@@ -29,11 +29,7 @@ impl<'a> ScanOptions<'a> {
     ///
     /// Returns [`CommandError::Syntax`] for an unknown option, a missing value or a count below 1, and
     /// [`CommandError::NotAnInteger`] if the count is not an integer.
-    pub fn parse(
-        args: Args<'a>,
-        first: usize,
-        only_names: Option<&str>,
-    ) -> Result<ScanOptions<'a>, CommandError> {
+    pub fn parse(args: Args<'a>, first: usize, only_names: Option<&str>) -> Result<ScanOptions<'a>> {
         let mut options = ScanOptions { pattern: None, count: 10, only_names: false };
         let mut at = first;
         while at < args.len() {
@@ -44,9 +40,7 @@ impl<'a> ScanOptions<'a> {
             }
             let Some(value) = args.get(at + 1) else { return Err(CommandError::Syntax) };
             if args.is_keyword(at, "count") {
-                let count = args.int(at + 1)?;
-                options.count =
-                    usize::try_from(count).ok().filter(|count| *count > 0).ok_or(CommandError::Syntax)?;
+                options.count = parse_scan_count(args, at + 1)?;
             } else if args.is_keyword(at, "match") {
                 options.pattern = (value != b"*").then_some(value);
             } else {
@@ -68,9 +62,18 @@ impl<'a> ScanOptions<'a> {
 /// # Errors
 ///
 /// Fails if the argument is missing or is not an unsigned 64-bit integer.
-pub fn parse_cursor(args: Args<'_>, at: usize) -> Result<u64, CommandError> {
+pub fn parse_cursor(args: Args<'_>, at: usize) -> Result<u64> {
     let text = args.get(at).and_then(|text| std::str::from_utf8(text).ok());
     text.and_then(|text| text.parse().ok()).ok_or(CommandError::from_static("ERR invalid cursor"))
+}
+
+/// Parses the value of a scan's COUNT option.
+///
+/// # Errors
+///
+/// Fails if the argument is not a positive integer.
+pub fn parse_scan_count(args: Args<'_>, at: usize) -> Result<usize> {
+    usize::try_from(args.int(at)?).ok().filter(|count| *count > 0).ok_or(CommandError::Syntax)
 }
 
 /// Writes a SCAN reply: the next cursor and the entries.
@@ -84,6 +87,15 @@ pub fn scan_reply(reply: &mut Reply<'_>, cursor: u64, found: &Packed) {
 /// Writes the SCAN reply for a missing key.
 pub fn empty_scan_reply(reply: &mut Reply<'_>) {
     scan_reply(reply, 0, &Packed::new());
+}
+
+/// Replies with the number of members added or removed, and marks the key as changed unless it is 0.
+#[inline]
+pub(super) fn report_changes(context: &mut KeyContext<'_>, key: &[u8], count: usize, reply: &mut Reply<'_>) {
+    if count > 0 {
+        context.mark_changed(key);
+    }
+    reply.count(count);
 }
 
 /// Returns the valid indices from `start` to `end`, inclusive. Negative numbers count from the end.
@@ -116,7 +128,7 @@ impl Sample {
     /// # Errors
     ///
     /// Fails if the count is not an integer or equals `i64::MIN`.
-    pub fn parse(args: Args<'_>, at: usize) -> Result<Sample, CommandError> {
+    pub fn parse(args: Args<'_>, at: usize) -> Result<Sample> {
         let count = args.int(at)?;
         if count == i64::MIN {
             return Err(CommandError::from_static(
@@ -133,7 +145,7 @@ impl Sample {
     ///
     /// Fails if more than [`RANDOM_MEMBERS_MAX`] members are requested with repetition allowed. Redis does
     /// not limit the reply size, but no client could receive a reply that large.
-    pub fn indices(self, len: usize) -> Result<Vec<usize>, CommandError> {
+    pub fn indices(self, len: usize) -> Result<Vec<usize>> {
         match self {
             _ if len == 0 => Ok(vec![]),
             Sample::Repeated(count) if count > RANDOM_MEMBERS_MAX => {
@@ -176,7 +188,7 @@ fn distinct_random_indices(len: usize, count: usize) -> Vec<usize> {
 /// # Errors
 ///
 /// Fails if the number of entries would overflow the collection's index.
-pub fn check_capacity(len: usize, more: usize) -> Result<(), CommandError> {
+pub fn check_capacity(len: usize, more: usize) -> Result {
     if len.saturating_add(more) > COLLECTION_ENTRIES_MAX {
         return Err(CommandError::from_static("ERR the value would exceed the maximum number of entries"));
     }
@@ -190,14 +202,28 @@ pub fn check_capacity(len: usize, more: usize) -> Result<(), CommandError> {
 ///
 /// Fails if the number of keys is not a positive integer. Returns the `too_many` error if there are fewer
 /// arguments than keys.
-pub fn parse_numkeys(
-    args: Args<'_>,
-    at: usize,
-    too_many: CommandError,
-) -> Result<Range<usize>, CommandError> {
+pub fn parse_numkeys(args: Args<'_>, at: usize, too_many: CommandError) -> Result<Range<usize>> {
     let count = parse_positive(args, at, "ERR numkeys should be greater than 0")?;
     let first = at + 1;
     if count > args.len() - first { Err(too_many) } else { Ok(first..first + count) }
+}
+
+/// Parses `numkeys key [key …] end [COUNT count]` starting at argument `at`, for LMPOP and ZMPOP.
+pub(super) fn parse_multi_pop<End: Copy>(
+    args: Args<'_>,
+    at: usize,
+    ends: &[(&str, End)],
+) -> Result<(Range<usize>, End, usize)> {
+    let keys = parse_numkeys(args, at, CommandError::Syntax)?;
+    let end = args.choice(keys.end, ends).ok_or(CommandError::Syntax)?;
+    let mut count = None;
+    for option in (keys.end + 1..args.len()).step_by(2) {
+        if count.is_some() || !args.is_keyword(option, "count") || option + 1 >= args.len() {
+            return Err(CommandError::Syntax);
+        }
+        count = Some(parse_positive(args, option + 1, "ERR count should be greater than 0")?);
+    }
+    Ok((keys, end, count.unwrap_or(1)))
 }
 
 /// Parses the argument at `at` as a positive integer.
@@ -205,7 +231,7 @@ pub fn parse_numkeys(
 /// # Errors
 ///
 /// Fails with the message `text` if the argument is not a positive integer.
-pub fn parse_positive(args: Args<'_>, at: usize, text: &'static str) -> Result<usize, CommandError> {
+pub fn parse_positive(args: Args<'_>, at: usize, text: &'static str) -> Result<usize> {
     let number =
         args.int(at).ok().and_then(|number| usize::try_from(number).ok()).filter(|number| *number > 0);
     number.ok_or(CommandError::from_static(text))
@@ -216,7 +242,7 @@ pub fn parse_positive(args: Args<'_>, at: usize, text: &'static str) -> Result<u
 /// # Errors
 ///
 /// Fails with the message `text` if the argument is not a non-negative integer.
-pub fn parse_non_negative(args: Args<'_>, at: usize, text: &'static str) -> Result<usize, CommandError> {
+pub fn parse_non_negative(args: Args<'_>, at: usize, text: &'static str) -> Result<usize> {
     let number = args.int(at).ok().and_then(|number| usize::try_from(number).ok());
     number.ok_or(CommandError::from_static(text))
 }
@@ -226,7 +252,7 @@ pub fn parse_non_negative(args: Args<'_>, at: usize, text: &'static str) -> Resu
 /// # Errors
 ///
 /// Fails if the timeout is not a float, is negative, or is too large.
-pub fn parse_timeout_ms(args: Args<'_>, at: usize) -> Result<Option<u64>, CommandError> {
+pub fn parse_timeout_ms(args: Args<'_>, at: usize) -> Result<Option<u64>> {
     let range = CommandError::from_static("ERR timeout is not a float or out of range");
     let seconds = args.float(at).map_err(|_| range.clone())?;
     if seconds < 0.0 {
@@ -237,6 +263,14 @@ pub fn parse_timeout_ms(args: Args<'_>, at: usize) -> Result<Option<u64>, Comman
         return Err(CommandError::from_static("ERR timeout is out of range"));
     }
     Ok((ms > 0.0).then_some(ms as u64))
+}
+
+/// Parses a timeout given in whole milliseconds. Returns `None` for 0, which means no timeout.
+pub(crate) fn parse_integer_timeout_ms(args: Args<'_>, at: usize) -> Result<Option<u64>> {
+    let invalid = CommandError::from_static("ERR timeout is not an integer or out of range");
+    let ms = args.int(at).map_err(|_| invalid)?;
+    let ms = u64::try_from(ms).map_err(|_| CommandError::from_static("ERR timeout is negative"))?;
+    Ok((ms > 0).then_some(ms))
 }
 
 #[cfg(test)]

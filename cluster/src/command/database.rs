@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use super::{Args, CommandError, CommandSpec, KeySpec, OwnedRequest, flag};
+use super::{Args, CommandError, CommandSpec, KeySpec, OwnedRequest, Result, flag};
 use crate::keyspace::database::Database;
 
 impl Database {
@@ -11,7 +11,7 @@ impl Database {
     /// # Errors
     ///
     /// Fails if the argument is not an integer or the database does not exist.
-    pub fn parse(args: &Args<'_>, index: usize, count: usize) -> Result<Database, CommandError> {
+    pub fn parse(args: &Args<'_>, index: usize, count: usize) -> Result<Database> {
         const TOO_WIDE: &str = "ERR value is out of range, value must between -2147483648 and 2147483647";
         let number = i32::try_from(args.int(index)?).map_err(|_| CommandError::from_static(TOO_WIDE))?;
         let database = usize::try_from(number).ok().filter(|number| *number < count).and_then(Database::new);

@@ -7,6 +7,9 @@ use shared::slot::Slot;
 use crate::keyspace::cold::Unreadable;
 use crate::topology::Address;
 
+/// The result of a command handler or one of its helpers.
+pub type Result<T = (), E = CommandError> = std::result::Result<T, E>;
+
 /// An error reply. `Display` returns the text after the `-`.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CommandError {
@@ -104,6 +107,14 @@ impl CommandError {
         ))
     }
 
+    /// Creates the error for a subcommand with unsupported options or too many arguments.
+    pub fn subcommand_syntax(container: &str, sub: &[u8]) -> CommandError {
+        let (sub, container) = (String::from_utf8_lossy(sub), container.to_ascii_uppercase());
+        CommandError::owned(format!(
+            "ERR unknown subcommand or wrong number of arguments for '{sub}'. Try {container} HELP."
+        ))
+    }
+
     /// Returns true if the command was not executed because of a change in slot ownership or node role, or
     /// because it was sent to the wrong node. The client can retry on this node or another node.
     pub fn is_redirection(&self) -> bool {
@@ -116,7 +127,7 @@ impl CommandError {
     }
 
     /// Replaces [`CommandError::WrongType`] with a command's own result for a key of the wrong type.
-    pub(crate) fn if_wrong_type<T>(self, result: Result<T, CommandError>) -> Result<T, CommandError> {
+    pub(crate) fn if_wrong_type<T>(self, result: Result<T>) -> Result<T> {
         if self == CommandError::WrongType { result } else { Err(self) }
     }
 

@@ -1,6 +1,6 @@
 //! TTL arguments: relative or absolute, in seconds or milliseconds.
 
-use super::{Args, CommandError};
+use super::{Args, CommandError, Result};
 
 /// The unit of a time argument, and whether the time is relative or absolute.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -24,7 +24,7 @@ impl ExpiryFormat {
             ("exat", ExpiryFormat::UnixSeconds),
             ("pxat", ExpiryFormat::UnixMillis),
         ];
-        forms.into_iter().find_map(|(option, form)| args.is_keyword(index, option).then_some(form))
+        args.choice(index, &forms)
     }
 
     /// Converts a number to Unix milliseconds. The result may be in the past, or even negative.
@@ -32,7 +32,7 @@ impl ExpiryFormat {
     /// # Errors
     ///
     /// Returns [`CommandError::InvalidExpire`] if the time overflows 64 bits.
-    pub fn to_unix_ms(self, number: i64, now_ms: u64, command: &'static str) -> Result<i64, CommandError> {
+    pub fn to_unix_ms(self, number: i64, now_ms: u64, command: &'static str) -> Result<i64> {
         let invalid = CommandError::InvalidExpire(command);
         let millis = match self {
             ExpiryFormat::Seconds | ExpiryFormat::UnixSeconds => {
@@ -60,7 +60,7 @@ impl ExpiryFormat {
         index: usize,
         now_ms: u64,
         command: &'static str,
-    ) -> Result<u64, CommandError> {
+    ) -> Result<u64> {
         let number = args.int(index)?;
         if number <= 0 {
             return Err(CommandError::InvalidExpire(command));

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use super::expiry_format::ExpiryFormat;
-use super::{Args, CommandError};
+use super::{Args, CommandError, Result};
 
 /// An expiry option.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -35,12 +35,7 @@ impl ExpiryOptions {
     ///
     /// Returns [`CommandError::Syntax`] if an option is unknown, is missing its value, or conflicts with
     /// another option.
-    pub fn add(
-        &mut self,
-        args: &Args<'_>,
-        mut indices: Range<usize>,
-        flags: &[&str],
-    ) -> Result<(), CommandError> {
+    pub fn add(&mut self, args: &Args<'_>, mut indices: Range<usize>, flags: &[&str]) -> Result {
         while let Some(at) = indices.next() {
             let agrees = match flags.iter().copied().find(|flag| args.is_keyword(at, flag)) {
                 Some(flag @ ("nx" | "xx")) => set_exclusive(&mut self.key_exists, flag == "xx"),

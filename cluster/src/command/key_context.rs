@@ -11,7 +11,7 @@ use shared::slot::Slot;
 use super::notify::{self, KeyEffect, KeyspaceEvent};
 use super::pending_effects::{PendingEffects, WaitForKeys};
 use super::spec::KeysHandler;
-use super::{Args, Clock, CommandError, OwnedRequest, Reply, expired_fields};
+use super::{Args, Clock, CommandError, OwnedRequest, Reply, Result, expired_fields};
 use crate::keyspace::Partitions;
 use crate::keyspace::clock::Lfu;
 use crate::keyspace::entry::{KeyEntry, KeyExpiry, NEVER};
@@ -63,12 +63,7 @@ impl<'c> KeyContext<'c> {
     /// Runs a command, then recomputes the size of values modified in place, removes empty collections, and
     /// records events for subscribers.
     #[inline]
-    pub(crate) fn run(
-        mut self,
-        handler: KeysHandler,
-        args: Args<'_>,
-        reply: &mut Reply<'_>,
-    ) -> Result<(), CommandError> {
+    pub(crate) fn run(mut self, handler: KeysHandler, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
         let result = handler(&mut self, args, reply);
         let KeyContext { partitions, effects, clock, .. } = self;
         for ((slot, key), position) in effects.borrowed.iter().zip(&effects.positions) {
@@ -181,7 +176,7 @@ impl<'c> KeyContext<'c> {
     /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value, or
     /// [`CommandError::Unreadable`], which must not be treated as a missing value.
     #[inline]
-    pub fn string(&mut self, key: &[u8]) -> Result<Option<&[u8]>, CommandError> {
+    pub fn string(&mut self, key: &[u8]) -> Result<Option<&[u8]>> {
         let Some((slot, position)) = self.look_up(key, true) else { return Ok(None) };
         if self.is_cold((slot, position)) {
             return self.read_cold((slot, position), key, false).map(Some);
@@ -198,7 +193,7 @@ impl<'c> KeyContext<'c> {
     /// # Errors
     ///
     /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
-    pub fn string_len(&mut self, key: &[u8]) -> Result<Option<usize>, CommandError> {
+    pub fn string_len(&mut self, key: &[u8]) -> Result<Option<usize>> {
         match self.entry(key) {
             None => Ok(None),
             Some(KeyEntry::Str(string)) => Ok(Some(string.value_len())),
@@ -223,8 +218,8 @@ impl<'c> KeyContext<'c> {
     pub fn replace_string<T: AsRef<[u8]>>(
         &mut self,
         key: &[u8],
-        new: impl FnOnce(Option<&[u8]>) -> Result<T, CommandError>,
-    ) -> Result<T, CommandError> {
+        new: impl FnOnce(Option<&[u8]>) -> Result<T>,
+    ) -> Result<T> {
         let slot = self.slot_of(key);
         let found = self.locate_in(slot, key, true);
         let partition = self.partitions.partition(slot.partition());
@@ -292,7 +287,7 @@ impl<'c> KeyContext<'c> {
         key: &[u8],
         ranges: impl Iterator<Item = Range<usize>> + Clone,
         change: impl FnOnce(&mut [u8]) -> (R, bool),
-    ) -> Result<R, CommandError> {
+    ) -> Result<R> {
         let found = self.locate(key, true);
         if let Some(found) = found.filter(|found| self.is_cold(*found)) {
             self.read_cold(found, key, true)?;
@@ -302,12 +297,8 @@ impl<'c> KeyContext<'c> {
             Some(found) => found,
             None => {
                 let slot = self.slot_of(key);
-                let partition = self.partitions.partition(slot.partition());
-                partition.insert(slot, KeyEntry::string(key, b"", NEVER, self.clock.initial_access_clock()));
-                let position = partition.find(slot, key).ok_or(CommandError::NoSuchKey)?;
-                self.effects.record_creation(key);
-                self.record_key_effect(key, KeyEffect::Created);
-                (slot, position)
+                let entry = KeyEntry::string(key, b"", NEVER, self.clock());
+                (slot, self.create(slot, key, entry)?)
             }
         };
         let edit = |entry: &mut KeyEntry| match entry {
@@ -339,7 +330,7 @@ impl<'c> KeyContext<'c> {
     ///
     /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
     #[inline]
-    pub fn hash(&mut self, key: &[u8]) -> Result<Option<LiveHash<'_>>, CommandError> {
+    pub fn hash(&mut self, key: &[u8]) -> Result<Option<LiveHash<'_>>> {
         let now_ms = self.clock.now_ms;
         Ok(self.find(key)?.map(|hash| LiveHash::new(hash, now_ms)))
     }
@@ -349,7 +340,7 @@ impl<'c> KeyContext<'c> {
     /// # Errors
     ///
     /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
-    pub fn find<C: Collection>(&mut self, key: &[u8]) -> Result<Option<&C>, CommandError> {
+    pub fn find<C: Collection>(&mut self, key: &[u8]) -> Result<Option<&C>> {
         match self.entry(key) {
             None => Ok(None),
             Some(entry) => entry.as_object().and_then(C::of).map(Some).ok_or(CommandError::WrongType),
@@ -362,7 +353,7 @@ impl<'c> KeyContext<'c> {
     /// # Errors
     ///
     /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
-    pub fn find_mut<C: Collection>(&mut self, key: &[u8]) -> Result<Option<Edit<'_, C>>, CommandError> {
+    pub fn find_mut<C: Collection>(&mut self, key: &[u8]) -> Result<Option<Edit<'_, C>>> {
         match self.locate(key, true) {
             Some((slot, position)) => self.collection_at_mut(slot, position, key).map(Some),
             None => Ok(None),
@@ -374,22 +365,26 @@ impl<'c> KeyContext<'c> {
     /// # Errors
     ///
     /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
-    pub fn find_or_create<C: Collection>(&mut self, key: &[u8]) -> Result<Edit<'_, C>, CommandError> {
+    pub fn find_or_create<C: Collection>(&mut self, key: &[u8]) -> Result<Edit<'_, C>> {
         let slot = self.slot_of(key);
         let position = match self.locate_in(slot, key, true) {
             Some(position) => position,
             None => {
-                let entry =
-                    KeyEntry::object(key, C::default().into(), NEVER, self.clock.initial_access_clock());
-                let partition = self.partitions.partition(slot.partition());
-                partition.insert(slot, entry);
-                let position = partition.find(slot, key).ok_or(CommandError::NoSuchKey)?;
-                self.effects.record_creation(key);
-                self.record_key_effect(key, KeyEffect::Created);
-                position
+                self.create(slot, key, KeyEntry::object(key, C::default().into(), NEVER, self.clock()))?
             }
         };
         self.collection_at_mut(slot, position, key)
+    }
+
+    /// Inserts the entry for a key that does not exist yet, and returns its position.
+    #[inline]
+    fn create(&mut self, slot: Slot, key: &[u8], entry: KeyEntry) -> Result<EntryPosition> {
+        let partition = self.partitions.partition(slot.partition());
+        partition.insert(slot, entry);
+        let position = partition.find(slot, key).ok_or(CommandError::NoSuchKey)?;
+        self.effects.record_creation(key);
+        self.record_key_effect(key, KeyEffect::Created);
+        Ok(position)
     }
 
     /// Returns a mutable reference to the collection at the given position.
@@ -398,7 +393,7 @@ impl<'c> KeyContext<'c> {
         slot: Slot,
         position: EntryPosition,
         key: &[u8],
-    ) -> Result<Edit<'_, C>, CommandError> {
+    ) -> Result<Edit<'_, C>> {
         self.effects.record_borrow(slot, position, key);
         let entry = self.partitions.partition(slot.partition()).at_mut(slot, position);
         entry.and_then(|entry| Edit::of(entry, self.effects.undo.as_mut())).ok_or(CommandError::WrongType)
@@ -504,10 +499,7 @@ impl<'c> KeyContext<'c> {
     /// # Errors
     ///
     /// Returns the error in `found`, unless the key is skipped.
-    pub fn skip_wrong_type_if_unblocked<T>(
-        &self,
-        found: Result<Option<T>, CommandError>,
-    ) -> Result<Option<T>, CommandError> {
+    pub fn skip_wrong_type_if_unblocked<T>(&self, found: Result<Option<T>>) -> Result<Option<T>> {
         match found {
             Err(CommandError::WrongType) if self.effects.serves => Ok(None),
             found => found,

@@ -42,7 +42,7 @@ pub mod table;
 
 pub use args::{Args, OwnedRequest};
 pub use clock::Clock;
-pub use error::CommandError;
+pub use error::{CommandError, Result};
 pub use key_context::KeyContext;
 pub use reply::Reply;
 pub use spec::{CommandGroup, CommandSpec, KeySpec, KeysCommand, flag};

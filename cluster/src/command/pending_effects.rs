@@ -285,9 +285,6 @@ impl PendingEffects {
 
     /// Appends a request to the pending log payload.
     pub(crate) fn encode(&mut self, words: &[&[u8]]) {
-        write::array(&mut self.payload, words.len());
-        for word in words {
-            write::bulk(&mut self.payload, word);
-        }
+        write::request(&mut self.payload, words);
     }
 }

@@ -54,10 +54,23 @@ impl<'o> Reply<'o> {
         write::simple(self.out, text);
     }
 
+    /// Appends the lines of a HELP reply.
+    pub fn help(&mut self, lines: &[&str]) {
+        self.array(lines.len());
+        lines.iter().for_each(|line| self.simple(line));
+    }
+
     /// Appends a bulk string.
     #[inline]
     pub fn bulk(&mut self, bytes: &[u8]) {
         write::bulk(self.out, bytes);
+    }
+
+    /// Appends an array of bulk strings.
+    pub fn bulks(&mut self, items: impl IntoIterator<Item: AsRef<[u8]>, IntoIter: ExactSizeIterator>) {
+        let items = items.into_iter();
+        self.array(items.len());
+        items.for_each(|item| self.bulk(item.as_ref()));
     }
 
     /// Appends a stored key without its database prefix.
@@ -95,6 +108,11 @@ impl<'o> Reply<'o> {
         self.int(i64::try_from(count).unwrap_or(i64::MAX));
     }
 
+    /// Appends an unsigned integer, capped at `i64::MAX`.
+    pub fn unsigned(&mut self, value: u64) {
+        self.int(i64::try_from(value).unwrap_or(i64::MAX));
+    }
+
     /// Appends 1 for true and 0 for false.
     #[inline]
     pub fn flag(&mut self, value: bool) {
@@ -120,6 +138,13 @@ impl<'o> Reply<'o> {
     /// Starts a map. Must be followed by `pairs` key-value pairs.
     pub fn map(&mut self, pairs: usize) {
         write::map(self.out, self.protocol, pairs);
+    }
+
+    /// Appends the name of a map field. Must be followed by its value.
+    #[must_use]
+    pub fn field(&mut self, name: &str) -> &mut Self {
+        self.bulk(name.as_bytes());
+        self
     }
 
     /// Starts a set. Must be followed by `len` values.

@@ -1,6 +1,6 @@
 //! Command table metadata.
 
-use super::{Args, CommandError, KeyContext, Reply};
+use super::{Args, KeyContext, Reply, Result};
 
 /// Bit flags for [`CommandSpec::flags`].
 pub mod flag {
@@ -228,7 +228,7 @@ impl CommandGroup {
 }
 
 /// A key command handler. Runs under the partition lock and never awaits.
-pub type KeysHandler = fn(&mut KeyContext<'_>, Args<'_>, &mut Reply<'_>) -> Result<(), CommandError>;
+pub type KeysHandler = fn(&mut KeyContext<'_>, Args<'_>, &mut Reply<'_>) -> Result;
 
 /// A key command and its handler.
 pub struct KeysCommand {

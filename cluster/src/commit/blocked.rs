@@ -16,6 +16,7 @@ use crate::keyspace::database::Database;
 use crate::keyspace::tracking::NO_CLIENT;
 use crate::keyspace::{Keyspace, PartitionLocks, Partitions};
 use crate::node::Node;
+use crate::node::stats::Counter;
 
 /// A handle that a connection uses to wait while its client is blocked on keys.
 pub struct KeyWait {
@@ -128,7 +129,7 @@ fn serve_one(
         node.stats.record_error(&error);
     }
     record_effects(node, locks, effects, (&command.spec, args));
-    node.stats.record_unblocked();
+    node.stats.increment(Counter::UnblockedClients, 1);
     effects.served.push((Arc::clone(client), out));
     true
 }

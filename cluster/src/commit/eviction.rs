@@ -22,6 +22,7 @@ use crate::keyspace::entry::{KeyEntry, NEVER};
 use crate::keyspace::partition::PartitionStats;
 use crate::keyspace::sieve::TICKET_BYTES;
 use crate::node::Node;
+use crate::node::stats::Counter;
 
 /// Bytes per entry in a slot table, including the amortized cost of unused capacity.
 pub const TABLE_ENTRY_BYTES: usize = 26;
@@ -90,7 +91,7 @@ pub fn evict_until_under_limit(
             }
         }
     };
-    node.stats.record_evictions(evicted as u64);
+    node.stats.increment(Counter::EvictedKeys, evicted as u64);
     if let Some(began) = began {
         node.latency.record("eviction-cycle", began.elapsed(), config);
     }

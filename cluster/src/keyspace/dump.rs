@@ -44,14 +44,10 @@ pub fn restore(key: &[u8], dumped: &[u8], deadline: u64, clock: u32) -> Result<K
 /// key has an expiry, or `RESTORE key deadline dump REPLACE ABSTTL`, where a deadline of 0 means no expiry.
 pub(crate) fn write_restore(entry: &KeyEntry, out: &mut Vec<u8>) -> Result<(), Unreadable> {
     if let KeyEntry::Str(string) = entry {
-        let expires = entry.expiry() != NEVER;
-        write::array(out, if expires { 5 } else { 3 });
-        write::bulk(out, b"SET");
-        write::bulk(out, string.key());
-        write::bulk(out, &string.value());
-        if expires {
-            write::bulk(out, b"PXAT");
-            write::bulk(out, entry.expiry().to_string().as_bytes());
+        let (key, value) = (string.key(), &*string.value());
+        match entry.expiry() {
+            NEVER => write::request(out, &[b"SET", key, value]),
+            at => write::request(out, &[b"SET", key, value, b"PXAT", at.to_string().as_bytes()]),
         }
         return Ok(());
     }
@@ -64,13 +60,8 @@ pub(crate) fn write_restore(entry: &KeyEntry, out: &mut Vec<u8>) -> Result<(), U
 /// Appends the command that restores a key from a dump. Pass [`NEVER`] for no expiry.
 pub fn write_restore_from_dump(key: &[u8], deadline: u64, dumped: Vec<u8>, out: &mut Vec<u8>) {
     let deadline = if deadline == NEVER { 0 } else { deadline };
-    write::array(out, 6);
-    write::bulk(out, b"RESTORE");
-    write::bulk(out, key);
-    write::bulk(out, deadline.to_string().as_bytes());
-    write::bulk(out, &with_checksum(dumped));
-    write::bulk(out, b"REPLACE");
-    write::bulk(out, b"ABSTTL");
+    let (deadline, dumped) = (deadline.to_string(), with_checksum(dumped));
+    write::request(out, &[b"RESTORE", key, deadline.as_bytes(), &dumped, b"REPLACE", b"ABSTTL"]);
 }
 
 /// Appends a CRC-16 checksum to a dump, as required by RESTORE.

@@ -81,10 +81,7 @@ impl SlotTable {
     /// Returns the position of a key.
     #[inline]
     pub fn find(&self, hash: u64, key: &[u8]) -> Option<EntryPosition> {
-        let (leaf, table) = match &self.0 {
-            TableLayout::One(table) => (0, table),
-            TableLayout::Many(directory) => directory.leaf(hash),
-        };
+        let (leaf, table) = self.leaf_for(hash);
         let index = table.find(hash, |entry| entry.key() == key)?;
         Some(EntryPosition { leaf, index })
     }
@@ -92,21 +89,21 @@ impl SlotTable {
     /// Prefetches the cache line for a key with this hash.
     #[inline]
     pub fn prefetch_line(&self, hash: u64) {
-        self.table(hash).prefetch_line(hash);
+        self.leaf_for(hash).1.prefetch_line(hash);
     }
 
     /// Prefetches the entry with this hash, if there is one. Returns true if it may be a cold value.
     #[inline]
     pub fn prefetch_entry(&self, hash: u64) -> bool {
-        self.table(hash).prefetch_entry(hash)
+        self.leaf_for(hash).1.prefetch_entry(hash)
     }
 
     /// Returns the table for keys with this hash.
     #[inline]
-    fn table(&self, hash: u64) -> &CacheLineTable {
+    fn leaf_for(&self, hash: u64) -> (usize, &CacheLineTable) {
         match &self.0 {
-            TableLayout::One(table) => table,
-            TableLayout::Many(directory) => directory.leaf(hash).1,
+            TableLayout::One(table) => (0, table),
+            TableLayout::Many(directory) => directory.leaf(hash),
         }
     }
 
@@ -195,10 +192,7 @@ impl SlotTable {
 
     /// Returns the positions of keys with this hash. There is at most one, unless two 64-bit hashes collide.
     pub fn find_hash(&self, hash: u64, hasher: KeyHasher) -> impl Iterator<Item = EntryPosition> {
-        let (leaf, table) = match &self.0 {
-            TableLayout::One(table) => (0, table),
-            TableLayout::Many(directory) => directory.leaf(hash),
-        };
+        let (leaf, table) = self.leaf_for(hash);
         table
             .matching(hash)
             .filter(move |&index| table.get(index).is_some_and(|entry| hasher.hash(entry.key()) == hash))

@@ -148,6 +148,7 @@ pub struct ClientPause {
 }
 
 /// The node's connected clients.
+#[derive(Default)]
 pub struct Clients {
     by_id: DashMap<u64, Arc<ClientInfo>, foldhash::fast::RandomState>,
     last_id: AtomicU64,
@@ -156,19 +157,6 @@ pub struct Clients {
     gone: Mutex<Traffic>,
     pausing: AtomicBool,
     pause: watch::Sender<Option<ClientPause>>,
-}
-
-impl Default for Clients {
-    fn default() -> Clients {
-        Clients {
-            by_id: DashMap::default(),
-            last_id: AtomicU64::new(0),
-            count: AtomicUsize::new(0),
-            gone: Mutex::default(),
-            pausing: AtomicBool::new(false),
-            pause: watch::Sender::new(None),
-        }
-    }
 }
 
 impl Clients {

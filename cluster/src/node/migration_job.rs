@@ -86,20 +86,12 @@ pub struct MigrationJob {
     pub target: NodeId,
     /// Request time, in Unix milliseconds.
     pub created_ms: u64,
-    progress: Mutex<Progress>,
+    progress: Mutex<MigrationStatus>,
     /// Number of slots whose entries were sent or received.
     pub slots_done: AtomicU64,
     /// Lower bound on the bytes written locally but not yet acknowledged by the other node.
     pub remaining_bytes: AtomicU64,
     cancelled: watch::Sender<bool>,
-}
-
-#[derive(Debug)]
-struct Progress {
-    state: MigrationState,
-    message: String,
-    updated_ms: u64,
-    acked_ms: u64,
 }
 
 /// The status of a migration.
@@ -125,8 +117,12 @@ impl MigrationJob {
         target: NodeId,
     ) -> MigrationJob {
         let now = time::now_ms();
-        let progress =
-            Progress { state: MigrationState::Waiting, message: String::new(), updated_ms: now, acked_ms: 0 };
+        let progress = MigrationStatus {
+            state: MigrationState::Waiting,
+            message: String::new(),
+            updated_ms: now,
+            acked_ms: 0,
+        };
         MigrationJob {
             id,
             operation,
@@ -148,13 +144,7 @@ impl MigrationJob {
 
     /// The current status.
     pub fn status(&self) -> MigrationStatus {
-        let Progress { state, message, updated_ms, acked_ms } = &*self.progress.lock();
-        MigrationStatus {
-            state: *state,
-            message: message.clone(),
-            updated_ms: *updated_ms,
-            acked_ms: *acked_ms,
-        }
+        self.progress.lock().clone()
     }
 
     /// Enters a new state.

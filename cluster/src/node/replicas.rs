@@ -109,7 +109,7 @@ pub struct Feeds {
 }
 
 /// The replica links, and the set of replicas that must persist a write before it counts as saved.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct FeedList {
     next: u64,
     links: BTreeMap<u64, Arc<Feed>>,
@@ -159,13 +159,7 @@ impl Feeds {
     pub fn new(cluster: bool) -> Feeds {
         let waited_for = if cluster { None } else { Some(BTreeSet::new()) };
         Feeds {
-            list: Mutex::new(FeedList {
-                next: 0,
-                links: BTreeMap::new(),
-                waited_for,
-                floor: 0,
-                waiting: BTreeMap::new(),
-            }),
+            list: Mutex::new(FeedList { waited_for, ..FeedList::default() }),
             acks: watch::Sender::new(0),
             wanted: watch::Sender::new(0),
             ended: watch::Sender::new(0),

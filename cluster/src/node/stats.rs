@@ -22,11 +22,8 @@ const ERROR_CODES_MAX: usize = 128;
 const FURTHER_CODES: &str = "ERRORSTATS_OVERFLOW";
 
 /// Counters since startup or the last CONFIG RESETSTAT.
+#[derive(Default)]
 pub struct Stats {
-    connections: AtomicU64,
-    rejected: AtomicU64,
-    unblocked: AtomicU64,
-    evicted: AtomicU64,
     counters: [AtomicU64; Counter::COUNT],
     by_command: Box<[CommandStats]>,
     /// The `latency-tracking` setting.
@@ -46,9 +43,17 @@ pub struct Stats {
     pub http: HttpStats,
 }
 
-/// Counters that are used only by INFO.
+/// Counters that are reported by INFO and the metrics endpoint.
 #[derive(Debug, Clone, Copy)]
 pub enum Counter {
+    /// Accepted connections.
+    Connections,
+    /// Connections rejected due to limits or protected mode.
+    RejectedConnections,
+    /// Blocked clients that were served.
+    UnblockedClients,
+    /// Keys evicted due to `maxmemory`.
+    EvictedKeys,
     /// Clients disconnected for exceeding `client-query-buffer-limit`.
     QueryLimitDisconnections,
     /// Clients disconnected for not reading their output.
@@ -113,22 +118,8 @@ pub struct CommandCalls {
 impl Stats {
     /// Creates counters with one row per command and subcommand.
     pub fn new(names: impl Iterator<Item = &'static str>) -> Stats {
-        Stats {
-            connections: AtomicU64::new(0),
-            rejected: AtomicU64::new(0),
-            unblocked: AtomicU64::new(0),
-            evicted: AtomicU64::new(0),
-            counters: Default::default(),
-            tracks_latency: AtomicBool::new(false),
-            traffic_before: Mutex::default(),
-            rates: Mutex::default(),
-            peak_bytes: AtomicU64::new(0),
-            by_command: names.map(|name| CommandStats { name, ..CommandStats::default() }).collect(),
-            lookups_before: Mutex::default(),
-            errors: Mutex::default(),
-            command_durations: Histogram::default(),
-            http: HttpStats::default(),
-        }
+        let by_command = names.map(|name| CommandStats { name, ..CommandStats::default() }).collect();
+        Stats { by_command, ..Stats::default() }
     }
 }
 
@@ -184,16 +175,6 @@ impl KeyspaceCounters {
 }
 
 impl Stats {
-    /// Counts an accepted client.
-    pub fn record_connection(&self) {
-        self.connections.fetch_add(1, Ordering::Relaxed);
-    }
-
-    /// Counts a client rejected due to `maxclients`.
-    pub fn record_rejected_connection(&self) {
-        self.rejected.fetch_add(1, Ordering::Relaxed);
-    }
-
     /// Adds to a counter.
     pub fn increment(&self, counter: Counter, more: u64) {
         self.counters[counter as usize].fetch_add(more, Ordering::Relaxed);
@@ -217,16 +198,6 @@ impl Stats {
     /// Total client traffic since the last reset.
     pub fn traffic(&self, clients: &Clients) -> Traffic {
         clients.traffic().since(*self.traffic_before.lock())
-    }
-
-    /// Records that a blocked client was served.
-    pub fn record_unblocked(&self) {
-        self.unblocked.fetch_add(1, Ordering::Relaxed);
-    }
-
-    /// Counts evicted keys.
-    pub fn record_evictions(&self, keys: u64) {
-        self.evicted.fetch_add(keys, Ordering::Relaxed);
     }
 
     /// Records calls to the command or subcommand in `row`, using the mean duration for each call. No
@@ -263,13 +234,6 @@ impl Stats {
         let mut errors = self.errors.lock();
         let is_counted = errors.len() < ERROR_CODES_MAX || errors.contains_key(&code);
         *errors.entry(if is_counted { code } else { FURTHER_CODES.to_owned() }).or_default() += 1;
-    }
-
-    /// Returns the total number of connections, rejected connections, blocked clients that were served, and
-    /// evicted keys.
-    pub fn totals(&self) -> [u64; 4] {
-        [&self.connections, &self.rejected, &self.unblocked, &self.evicted]
-            .map(|counter| counter.load(Ordering::Relaxed))
     }
 
     /// Counters for each command and subcommand, in row order.
@@ -314,11 +278,10 @@ impl Stats {
         *self.traffic_before.lock() = clients.traffic();
         self.by_command.iter().filter_map(|stats| stats.durations.get()).for_each(Distribution::clear);
         *self.lookups_before.lock() = KeyspaceCounters::from_keyspace(keyspace);
-        let totals = [&self.connections, &self.rejected, &self.unblocked, &self.evicted];
         let by_command = self.by_command.iter();
         let by_command =
             by_command.flat_map(|stats| [&stats.calls, &stats.nanos, &stats.rejected, &stats.failed]);
-        let all = totals.into_iter().chain(&self.counters).chain(by_command);
+        let all = self.counters.iter().chain(by_command);
         all.for_each(|counter| counter.store(0, Ordering::Relaxed));
         self.errors.lock().clear();
     }

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::Arc;
 
-use rustidocs_runtime::time::Instant;
+use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::slot::Slot;
 
 use super::scripting::slow::SlowScriptGuard;
@@ -55,5 +55,13 @@ impl BlockReason {
                 | Self::OwnThread(_)
                 | Self::ColdValues(_)
         )
+    }
+}
+
+/// Sleeps until the timeout expires, or forever if there is none.
+pub(super) async fn wait_for_timeout(timeout: Option<Duration>) {
+    match timeout {
+        Some(timeout) => time::sleep(timeout).await,
+        None => std::future::pending().await,
     }
 }

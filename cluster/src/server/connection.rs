@@ -82,7 +82,7 @@ pub(super) async fn serve(node: Arc<Node>, stream: DetachedStream, peer: SocketA
         Err(error) => return tracing::warn!(%error, "cannot register a connection"),
     };
     if let Some(refusal) = rejection_reason(&node, peer) {
-        node.stats.record_rejected_connection();
+        node.stats.increment(Counter::RejectedConnections, 1);
         // Do not wait for a client that is not reading the message.
         let mut stream = stream;
         let written = stream.write_all(refusal);
@@ -104,7 +104,7 @@ pub(super) async fn serve(node: Arc<Node>, stream: DetachedStream, peer: SocketA
 
 /// Registers an accepted client, and returns its session.
 fn new_session(node: &Node, peer: SocketAddr, local: SocketAddr, encrypted: bool) -> Session {
-    node.stats.record_connection();
+    node.stats.increment(Counter::Connections, 1);
     let client = node.clients.add(peer, local, encrypted, time::now_ms());
     Session::new(client, access::is_passwordless(node))
 }

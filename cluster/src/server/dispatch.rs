@@ -23,7 +23,7 @@ use super::scripting::slow;
 use super::session::{ReplyMode, Session};
 use super::timing::CommandTiming;
 use crate::command::pending_effects::PendingEffects;
-use crate::command::{Args, Clock, CommandError, CommandSpec, OwnedRequest, Reply, flag, stream};
+use crate::command::{Args, Clock, CommandError, CommandSpec, OwnedRequest, Reply, Result, flag, stream};
 use crate::commit::route::{self, ClientFlags, Route};
 use crate::commit::{self, CommandOutcome, eviction};
 use crate::config::Config;
@@ -302,7 +302,7 @@ impl<'b> RequestBatch<'b> {
         session: &mut Session,
         effects: &mut PendingEffects,
         reply: &mut Reply<'_>,
-    ) -> Result<RequestOutcome, CommandError> {
+    ) -> Result<RequestOutcome> {
         let is_monitored = self.node.monitors.is_active();
         if is_monitored && !monitor::is_reported_after_run(found) {
             monitor::feed(self.node, session, found, &args, Caller::Client);
@@ -384,7 +384,7 @@ impl<'b> RequestBatch<'b> {
         args: &Args<'_>,
         session: &mut Session,
         reply: &mut Reply<'_>,
-    ) -> Result<RequestOutcome, CommandError> {
+    ) -> Result<RequestOutcome> {
         let Some(transaction) = &mut session.transaction else { return Ok(RequestOutcome::Done) };
         if found.spec.has(flag::NO_MULTI) {
             transaction.failed = true;
@@ -411,11 +411,7 @@ impl<'b> RequestBatch<'b> {
 
     /// If a slow script is blocking this request, returns the time until which the request should wait.
     #[inline]
-    fn blocked_by_script_until(
-        &self,
-        args: &Args<'_>,
-        session: &Session,
-    ) -> Result<Option<Instant>, CommandError> {
+    fn blocked_by_script_until(&self, args: &Args<'_>, session: &Session) -> Result<Option<Instant>> {
         // An unauthenticated client receives NOAUTH immediately.
         match self.is_held_back.then(|| table::find(args.at(0))).flatten() {
             Some(found) if session.authenticated => {
@@ -455,11 +451,7 @@ impl<'b> RequestBatch<'b> {
 
     /// Frees memory if the command requires it. This is done at most once per batch.
     #[inline]
-    pub(super) fn ensure_memory(
-        &mut self,
-        spec: &CommandSpec,
-        effects: &mut PendingEffects,
-    ) -> Result<(), CommandError> {
+    pub(super) fn ensure_memory(&mut self, spec: &CommandSpec, effects: &mut PendingEffects) -> Result {
         if self.config.maxmemory == 0 || self.has_room || !spec.has(flag::DENY_OOM) {
             return Ok(());
         }
@@ -476,7 +468,7 @@ impl<'b> RequestBatch<'b> {
         args: &Args<'_>,
         session: &Session,
         effects: &mut PendingEffects,
-    ) -> Result<(ResolvedCommand, Route), CommandError> {
+    ) -> Result<(ResolvedCommand, Route)> {
         let found = table::find(args.at(0)).ok_or_else(|| unknown_command_error(args))?;
         let allowed = self.route(found, args, session).and_then(|route| {
             match self.ensure_memory(found.spec, effects) {
@@ -500,12 +492,7 @@ impl<'b> RequestBatch<'b> {
 
     /// Returns a request's route, if the session can currently run it.
     #[inline]
-    pub(super) fn route(
-        &self,
-        found: ResolvedCommand,
-        args: &Args<'_>,
-        session: &Session,
-    ) -> Result<Route, CommandError> {
+    pub(super) fn route(&self, found: ResolvedCommand, args: &Args<'_>, session: &Session) -> Result<Route> {
         let spec = found.spec;
         if !spec.accepts_arity(args.len()) {
             return Err(CommandError::Arity(spec.name.to_owned()));

@@ -14,7 +14,7 @@ use super::dispatch::{RequestBatch, RequestOutcome};
 use super::scripting::eval;
 use super::session::{ReplyMode, Session};
 use crate::command::pending_effects::PendingEffects;
-use crate::command::{Args, CommandError, CommandSpec, OwnedRequest, Reply, flag};
+use crate::command::{Args, CommandError, CommandSpec, OwnedRequest, Reply, Result, flag};
 use crate::commit;
 use crate::commit::route::Route;
 use crate::proxy::batch::ForwardBatch;
@@ -64,7 +64,7 @@ impl RequestBatch<'_> {
         session: &mut Session,
         effects: &mut PendingEffects,
         reply: &mut Reply<'_>,
-    ) -> Result<RequestOutcome, CommandError> {
+    ) -> Result<RequestOutcome> {
         let crosses = refusal == CommandError::CrossSlot;
         let settles = matches!(refusal, CommandError::InTransfer(_));
         if !self.should_forward(session) || settles || !crosses && !refusal.is_redirection() {
@@ -172,7 +172,7 @@ impl RequestBatch<'_> {
         session: &mut Session,
         effects: &mut PendingEffects,
         reply: &mut Reply<'_>,
-    ) -> Result<RequestOutcome, CommandError> {
+    ) -> Result<RequestOutcome> {
         let split = Split::for_command(found.spec).ok_or(CommandError::CrossSlot)?;
         let arity = || CommandError::Arity(found.spec.name.to_owned());
         let shares = split.by_slot(args).ok_or_else(arity)?;
@@ -233,11 +233,7 @@ impl RequestBatch<'_> {
 
     /// Rejects a keyspace-wide command if other nodes also store keys, because a proxy client would mistake
     /// this node's keys for the entire keyspace.
-    pub(super) fn check_all_keys_local(
-        &self,
-        spec: &CommandSpec,
-        session: &Session,
-    ) -> Result<(), CommandError> {
+    pub(super) fn check_all_keys_local(&self, spec: &CommandSpec, session: &Session) -> Result {
         if !self.should_forward(session)
             || spec.name == "memory"
             || Slot::all().all(|slot| self.has_all_keys(slot))
@@ -263,7 +259,7 @@ impl RequestBatch<'_> {
         args: &Args<'_>,
         session: &mut Session,
         reply: &mut Reply<'_>,
-    ) -> Result<RequestOutcome, CommandError> {
+    ) -> Result<RequestOutcome> {
         let watch = session.watch.remote.take();
         let others = session.watch.keys.iter().map(|key| Slot::for_key(key));
         if others.chain(watch.as_ref().map(|watch| watch.slot)).any(|other| other != slot) {
@@ -291,7 +287,7 @@ impl RequestBatch<'_> {
         args: &Args<'_>,
         session: &mut Session,
         reply: &mut Reply<'_>,
-    ) -> Result<Option<RequestOutcome>, CommandError> {
+    ) -> Result<Option<RequestOutcome>> {
         match spec.name {
             "wait" | "waitaof" if !session.written.is_empty() => Ok(self.forward_wait(args, session)),
             "watch" if session.transaction.is_none() => self.watch_local(args, session, reply),
@@ -317,7 +313,7 @@ impl RequestBatch<'_> {
         args: &Args<'_>,
         session: &mut Session,
         reply: &mut Reply<'_>,
-    ) -> Result<Option<RequestOutcome>, CommandError> {
+    ) -> Result<Option<RequestOutcome>> {
         let Some(watch) = &mut session.watch.remote else { return Ok(None) };
         if args.from(1).any(|key| Slot::for_key(key) != watch.slot) {
             return Err(CommandError::CrossSlot);
@@ -329,11 +325,7 @@ impl RequestBatch<'_> {
     }
 
     /// Forwards the entire transaction on EXEC if its slot belongs to another node.
-    fn exec(
-        &mut self,
-        session: &mut Session,
-        reply: &mut Reply<'_>,
-    ) -> Result<Option<RequestOutcome>, CommandError> {
+    fn exec(&mut self, session: &mut Session, reply: &mut Reply<'_>) -> Result<Option<RequestOutcome>> {
         let Some(transaction) = session.transaction.as_ref().filter(|transaction| !transaction.failed) else {
             return Ok(None);
         };

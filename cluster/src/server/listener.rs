@@ -116,40 +116,34 @@ pub fn start_unix(node: &Arc<Node>, listener: Option<UnixListener>, tcp: Option<
 
 async fn accept_unix(node: Arc<Node>, listener: UnixListener, local: SocketAddr) {
     let path = node.config().unix_socket.clone().unwrap_or_default().display().to_string();
-    let mut stopping = node.workers.shutdown_signal();
-    loop {
-        let accepted = tokio::select! {
-            biased;
-            _ = stopping.wait_for(|stopping| *stopping) => return,
-            accepted = listener.accept() => accepted,
-        };
-        match accepted {
-            Ok(stream) => {
-                node.workers.spawn(connection::unix::serve(Arc::clone(&node), stream, path.clone(), local));
-            }
-            Err(error) => {
-                tracing::warn!(%error, "failed to accept a connection");
-                time::sleep(Duration::from_millis(ACCEPT_PAUSE_MS)).await;
-            }
-        }
+    while let Some(stream) = next_connection(&node, || listener.accept()).await {
+        node.workers.spawn(connection::unix::serve(Arc::clone(&node), stream, path.clone(), local));
     }
 }
 
 async fn accept(node: Arc<Node>, listener: TcpListener, transport: Transport) {
+    while let Some((stream, peer)) = next_connection(&node, || listener.accept()).await {
+        assign_to_worker(&node, stream, peer, transport);
+    }
+}
+
+/// Calls `accept` until it succeeds. Returns `None` once the node is shutting down.
+async fn next_connection<T, F: Future<Output = std::io::Result<T>>>(
+    node: &Node,
+    accept: impl Fn() -> F,
+) -> Option<T> {
     let mut stopping = node.workers.shutdown_signal();
     loop {
         let accepted = tokio::select! {
             biased;
-            _ = stopping.wait_for(|stopping| *stopping) => return,
-            accepted = listener.accept() => accepted,
+            _ = stopping.wait_for(|stopping| *stopping) => return None,
+            accepted = accept() => accepted,
         };
         match accepted {
-            Ok((stream, peer)) => assign_to_worker(&node, stream, peer, transport),
-            Err(error) => {
-                tracing::warn!(%error, "failed to accept a connection");
-                time::sleep(Duration::from_millis(ACCEPT_PAUSE_MS)).await;
-            }
+            Ok(connection) => return Some(connection),
+            Err(error) => tracing::warn!(%error, "failed to accept a connection"),
         }
+        time::sleep(Duration::from_millis(ACCEPT_PAUSE_MS)).await;
     }
 }
 

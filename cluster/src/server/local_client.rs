@@ -16,6 +16,7 @@ use super::session::Session;
 use super::{access, connection};
 use crate::config::Consistency;
 use crate::node::Node;
+use crate::node::stats::Counter;
 
 /// The reason a call failed.
 #[derive(Debug, thiserror::Error)]
@@ -65,7 +66,7 @@ impl LocalClient {
         user: Option<&[u8]>,
     ) -> Result<LocalClient, CallError> {
         if let Some(refusal) = connection::rejection_reason(node, peer) {
-            node.stats.record_rejected_connection();
+            node.stats.increment(Counter::RejectedConnections, 1);
             return Err(CallError::Refused(ServerError::new(refusal[1..].trim_ascii_end())));
         }
         let (stream, other_end) = duplex(LOCAL_CLIENT_BUFFER_BYTES);

@@ -2,7 +2,7 @@
 
 use super::command::{ResolvedCommand, SessionContext, metadata};
 use super::session::Session;
-use crate::command::{Args, CommandError, Reply};
+use crate::command::{Args, CommandError, Reply, Result};
 use crate::node::{Node, redaction};
 
 /// The sender of a request.
@@ -19,11 +19,7 @@ pub enum Caller {
 /// # Errors
 ///
 /// Fails if called inside a transaction.
-pub fn monitor(
-    context: &mut SessionContext<'_>,
-    _: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> Result<(), CommandError> {
+pub fn monitor(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if context.in_transaction() {
         return Err(CommandError::from_static("ERR MONITOR isn't allowed for DENY BLOCKING client"));
     }

@@ -14,9 +14,7 @@ use tokio::io::AsyncReadExt as _;
 use tokio::sync::watch;
 
 use super::super::bus::Bus;
-use super::super::connection::{
-    LinkCloseReason, READ_BYTES, WriteBuffer, reserve_read_space, write_with_timeout,
-};
+use super::super::connection::{LinkCloseReason, READ_BYTES, reserve_read_space, write_with_timeout};
 use super::super::packet::{self, PacketError, PacketKind};
 use super::link_packet::{self, LinkPacket};
 
@@ -135,7 +133,7 @@ async fn write(bus: &Bus, mut writer: WriteHalf<'_>) -> LinkCloseReason {
     let interest = &bus.pubsub().interest;
     let mut versions = interest.watch_version();
     let mut told = None;
-    let (mut packets, mut buffer): (Vec<Bytes>, _) = (Vec::new(), WriteBuffer::default());
+    let (mut packets, mut buffer): (Vec<Bytes>, _) = (Vec::new(), Vec::new());
     loop {
         if let Some((version, update)) = interest.changes_since(told) {
             told = Some(version);

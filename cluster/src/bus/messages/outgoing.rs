@@ -11,7 +11,7 @@ use tokio::io::AsyncReadExt as _;
 use tokio::sync::{Notify, watch};
 
 use super::super::bus::Bus;
-use super::super::connection::{LinkCloseReason, WriteBuffer, write_with_timeout};
+use super::super::connection::{LinkCloseReason, write_with_timeout};
 use super::super::packet::{self, PacketError, PacketKind};
 use super::super::queue::SendQueue;
 use super::link_packet::{self, LinkPacket};
@@ -138,7 +138,7 @@ async fn write(
     mut writer: WriteHalf<'_>,
     mut heard: watch::Receiver<Option<u64>>,
 ) -> LinkCloseReason {
-    let mut buffer = WriteBuffer::default();
+    let mut buffer = Vec::new();
     let mut packets: Vec<Bytes> = vec![link_packet::encode_handshake(bus.my_id(), link.peer)];
     bus.counters.record_sent(PacketKind::Publisher, 1);
     loop {

@@ -17,11 +17,10 @@ use self::point::{LATITUDE, LONGITUDE, Point};
 use super::flag::{DENY_OOM, MOVABLE_KEYS, READ, WRITE};
 use super::spec::ONE_KEY;
 use super::{
-    Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, OwnedRequest, Reply, sorted_set,
+    Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, OwnedRequest, Reply, Result,
+    sorted_set,
 };
 use crate::keyspace::value::SortedSet;
-
-type CommandResult = Result<(), CommandError>;
 
 const TWO_KEYS: KeySpec = KeySpec::Span { first: 1, last: 2, step: 1 };
 const AROUND_POINT: KeySpec = KeySpec::Found { find: |args, found| search::keys(args, 6, found), shown: 1 };
@@ -47,7 +46,7 @@ pub const COMMANDS: &[KeysCommand] = &[
 ];
 
 /// `GEOADD key [NX | XX] [CH] longitude latitude member…`: executed and logged as ZADD.
-fn geoadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn geoadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let is_option = |at: &usize| ["nx", "xx", "ch"].iter().any(|option| args.is_keyword(*at, option));
     let first = 2 + (2..args.len()).take_while(is_option).count();
     let has = |option| (2..first).any(|at| args.is_keyword(at, option));
@@ -56,7 +55,7 @@ fn geoadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
     }
     let places = (first..args.len()).step_by(3);
     let scores = places.clone().map(|at| Ok(parse_point(&args, at)?.score().to_string()));
-    let scores = scores.collect::<Result<Vec<_>, CommandError>>()?;
+    let scores = scores.collect::<Result<Vec<_>>>()?;
     let mut words: Vec<&[u8]> = vec![b"ZADD"];
     words.extend((1..first).map(|at| args.at(at)));
     words.extend(scores.iter().zip(places).flat_map(|(score, at)| [score.as_bytes(), args.at(at + 2)]));
@@ -68,7 +67,7 @@ fn geoadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
 }
 
 /// `GEOPOS key member…`
-fn geopos(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn geopos(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let set = context.find(args.at(1))?;
     reply.array(args.len() - 2);
     for member in args.from(2) {
@@ -81,7 +80,7 @@ fn geopos(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
 }
 
 /// `GEOHASH key member…`
-fn geohash(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn geohash(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let set = context.find(args.at(1))?;
     reply.array(args.len() - 2);
     for member in args.from(2) {
@@ -93,7 +92,7 @@ fn geohash(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
 }
 
 /// `GEODIST key member member [M | KM | FT | MI]`
-fn geodist(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn geodist(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let unit_m = match args.len() {
         4 => 1.0,
         5 => parse_unit(&args, 4)?,
@@ -112,7 +111,7 @@ fn member_position(set: Option<&SortedSet>, member: &[u8]) -> Option<Point> {
 }
 
 /// Parses the longitude at `at`, and the latitude after it.
-fn parse_point(args: &Args<'_>, at: usize) -> Result<Point, CommandError> {
+fn parse_point(args: &Args<'_>, at: usize) -> Result<Point> {
     let (longitude, latitude) = (args.float(at)?, args.float(at + 1)?);
     if longitude.abs() > LONGITUDE.limit || latitude.abs() > LATITUDE.limit {
         let text = format!("ERR invalid longitude,latitude pair {longitude:.6},{latitude:.6}");
@@ -122,9 +121,8 @@ fn parse_point(args: &Args<'_>, at: usize) -> Result<Point, CommandError> {
 }
 
 /// Parses a distance unit and returns the number of meters per unit.
-fn parse_unit(args: &Args<'_>, at: usize) -> Result<f64, CommandError> {
-    let units = [("m", 1.0), ("km", 1_000.0), ("ft", 0.3048), ("mi", 1_609.34)];
-    let found = units.into_iter().find_map(|(name, metres)| args.is_keyword(at, name).then_some(metres));
+fn parse_unit(args: &Args<'_>, at: usize) -> Result<f64> {
+    let found = args.choice(at, &[("m", 1.0), ("km", 1_000.0), ("ft", 0.3048), ("mi", 1_609.34)]);
     found.ok_or(CommandError::from_static("ERR unsupported unit provided. please use M, KM, FT, MI"))
 }
 

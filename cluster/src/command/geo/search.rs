@@ -4,8 +4,8 @@ use shared::resp::double;
 
 use super::area::{Area, GeoShape, polygon_center};
 use super::point::Point;
-use super::{CommandResult, member_position, parse_point, parse_unit, reply_distance, reply_point};
-use crate::command::{Args, CommandError, KeyContext, Reply, sorted_set};
+use super::{member_position, parse_point, parse_unit, reply_distance, reply_point};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result, sorted_set};
 use crate::keyspace::value::SortedSet;
 use crate::keyspace::value::sorted_set::SortedSetEntry;
 use crate::keyspace::value::sorted_set::range::ScoreRange;
@@ -50,35 +50,19 @@ struct Query<'a> {
     stores_distances: bool,
 }
 
-pub(super) fn geosearch(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn geosearch(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     search(context, args, reply, SearchVariant::Search)
 }
 
-pub(super) fn geosearchstore(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn geosearchstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     search(context, args, reply, SearchVariant::SearchStore)
 }
 
-pub(super) fn georadius(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn georadius(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     search(context, args, reply, SearchVariant::Radius { by_member: false, may_store: true })
 }
 
-pub(super) fn georadius_ro(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn georadius_ro(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     search(context, args, reply, SearchVariant::Radius { by_member: false, may_store: false })
 }
 
@@ -86,7 +70,7 @@ pub(super) fn georadiusbymember(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
     reply: &mut Reply<'_>,
-) -> CommandResult {
+) -> Result {
     search(context, args, reply, SearchVariant::Radius { by_member: true, may_store: true })
 }
 
@@ -94,7 +78,7 @@ pub(super) fn georadiusbymember_ro(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
     reply: &mut Reply<'_>,
-) -> CommandResult {
+) -> Result {
     search(context, args, reply, SearchVariant::Radius { by_member: true, may_store: false })
 }
 
@@ -116,7 +100,7 @@ fn search(
     args: Args<'_>,
     reply: &mut Reply<'_>,
     form: SearchVariant,
-) -> CommandResult {
+) -> Result {
     context.set_lookup_counting(true);
     let set = context.find::<SortedSet>(args.at(if form == SearchVariant::SearchStore { 2 } else { 1 }))?;
     let mut query = Query::parse(&args, form, set)?;
@@ -151,11 +135,7 @@ fn log_members(context: &mut KeyContext<'_>, key: &[u8], members: &SortedSet) {
 
 impl<'a> Query<'a> {
     /// Parses a request. If the center is specified as a member, it is looked up in `set`.
-    fn parse(
-        args: &Args<'a>,
-        form: SearchVariant,
-        set: Option<&SortedSet>,
-    ) -> Result<Query<'a>, CommandError> {
+    fn parse(args: &Args<'a>, form: SearchVariant, set: Option<&SortedSet>) -> Result<Query<'a>> {
         let mut query = Query { unit_m: 1.0, ..Query::default() };
         let mut at = match form {
             SearchVariant::Search => 2,
@@ -190,7 +170,7 @@ impl<'a> Query<'a> {
         at: usize,
         form: SearchVariant,
         set: Option<&SortedSet>,
-    ) -> Result<usize, CommandError> {
+    ) -> Result<usize> {
         let is = |word, arguments: usize| args.is_keyword(at, word) && at + arguments < args.len();
         let may_store = matches!(form, SearchVariant::Radius { may_store: true, .. });
         match () {
@@ -217,12 +197,7 @@ impl<'a> Query<'a> {
 
     /// Parses an option that specifies the center or shape of the search area. An option can only override an
     /// earlier option of the same kind.
-    fn parse_area_option(
-        &mut self,
-        args: &Args<'_>,
-        at: usize,
-        set: Option<&SortedSet>,
-    ) -> Result<usize, CommandError> {
+    fn parse_area_option(&mut self, args: &Args<'_>, at: usize, set: Option<&SortedSet>) -> Result<usize> {
         let is = |word, arguments: usize| args.is_keyword(at, word) && at + arguments < args.len();
         match (self.origin, &self.shape) {
             (None | Some(Origin::Member), _) if is("frommember", 1) => {
@@ -248,7 +223,7 @@ impl<'a> Query<'a> {
     }
 
     /// Parses `radius unit`.
-    fn parse_circle(&mut self, args: &Args<'_>, at: usize) -> CommandResult {
+    fn parse_circle(&mut self, args: &Args<'_>, at: usize) -> Result {
         let radius = args.float(at).map_err(|_| CommandError::from_static("ERR need numeric radius"))?;
         if radius < 0.0 {
             return Err(CommandError::from_static("ERR radius cannot be negative"));
@@ -259,7 +234,7 @@ impl<'a> Query<'a> {
     }
 
     /// Parses `width height unit`.
-    fn parse_box(&mut self, args: &Args<'_>, at: usize) -> CommandResult {
+    fn parse_box(&mut self, args: &Args<'_>, at: usize) -> Result {
         let width = args.float(at).map_err(|_| CommandError::from_static("ERR need numeric width"))?;
         let height = args.float(at + 1).map_err(|_| CommandError::from_static("ERR need numeric height"))?;
         if width < 0.0 || height < 0.0 {
@@ -272,7 +247,7 @@ impl<'a> Query<'a> {
     }
 
     /// Parses `count longitude latitude…`. Returns the number of arguments consumed.
-    fn parse_polygon(&mut self, args: &Args<'_>, at: usize) -> Result<usize, CommandError> {
+    fn parse_polygon(&mut self, args: &Args<'_>, at: usize) -> Result<usize> {
         let count = args.int(at).map_err(|_| CommandError::from_static("ERR invalid number of vertices"))?;
         let count =
             usize::try_from(count).ok().filter(|count| (3..=(args.len() - at - 1) / 2).contains(count));
@@ -285,7 +260,7 @@ impl<'a> Query<'a> {
         Ok(1 + 2 * count)
     }
 
-    fn check(&self, args: &Args<'_>, form: SearchVariant) -> CommandResult {
+    fn check(&self, args: &Args<'_>, form: SearchVariant) -> Result {
         let is_radius = matches!(form, SearchVariant::Radius { .. });
         let name = String::from_utf8_lossy(args.at(0));
         Err(CommandError::owned(match () {
@@ -352,7 +327,7 @@ impl<'a> Query<'a> {
 
 /// Returns the position of the member used as the search center, or an arbitrary point if the key does not
 /// exist.
-fn center_from_member(set: Option<&SortedSet>, member: &[u8]) -> Result<Point, CommandError> {
+fn center_from_member(set: Option<&SortedSet>, member: &[u8]) -> Result<Point> {
     let found = if set.is_some() { member_position(set, member) } else { Some(Point::default()) };
     found.ok_or(CommandError::from_static("ERR could not decode requested zset member"))
 }

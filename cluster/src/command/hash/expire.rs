@@ -3,14 +3,13 @@
 //! Only the outcome for each field is logged: times are converted to absolute timestamps, and conditions are
 //! omitted.
 
-use super::CommandResult;
 use super::field_list::{self, WRONG_COUNT};
 use crate::command::collection::check_capacity;
 use crate::command::expiry_format::ExpiryFormat;
 use crate::command::expiry_options::{Expiry, ExpiryOptions};
 use crate::command::keys::expire::Conditions;
 use crate::command::notify::KeyspaceEvent;
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::entry::NEVER;
 use crate::keyspace::undo::Edit;
 use crate::keyspace::value::Hash;
@@ -76,34 +75,26 @@ fn parse_expiry(
     args: &Args<'_>,
     now_ms: u64,
     command: &'static str,
-) -> Result<u64, CommandError> {
+) -> Result<u64> {
     match args.int(index)? {
         ..0 => Err(CommandError::InvalidExpire(command)),
         number => Ok(form.to_unix_ms(number, now_ms, command)?.unsigned_abs()),
     }
 }
 
-pub(super) fn hexpire(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn hexpire(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     expire(context, args, reply, ExpiryFormat::Seconds, "hexpire")
 }
 
-pub(super) fn hpexpire(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn hpexpire(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     expire(context, args, reply, ExpiryFormat::Millis, "hpexpire")
 }
 
-pub(super) fn hexpireat(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn hexpireat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     expire(context, args, reply, ExpiryFormat::UnixSeconds, "hexpireat")
 }
 
-pub(super) fn hpexpireat(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn hpexpireat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     expire(context, args, reply, ExpiryFormat::UnixMillis, "hpexpireat")
 }
 
@@ -115,7 +106,7 @@ fn expire(
     reply: &mut Reply<'_>,
     form: ExpiryFormat,
     command: &'static str,
-) -> CommandResult {
+) -> Result {
     let (key, now_ms) = (args.at(1), context.now_ms());
     let mut conditions = Conditions::default();
     let fields = field_list::parse_with_options(&args, 3, 1, |indices| conditions.add(&args, indices))?;
@@ -139,7 +130,7 @@ fn expire(
 }
 
 /// `HPERSIST key FIELDS count field…`
-pub(super) fn hpersist(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn hpersist(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let fields = field_list::parse_without_options(&args, WRONG_COUNT)?;
     let (mut hash, mut changed) = (context.find_mut::<Hash>(args.at(1))?, Vec::new());
     reply.array(fields.len());
@@ -153,27 +144,19 @@ pub(super) fn hpersist(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut
     Ok(())
 }
 
-pub(super) fn httl(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn httl(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply_expiries(context, args, reply, |at, now_ms| (at - now_ms + 500) / 1_000)
 }
 
-pub(super) fn hpttl(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn hpttl(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply_expiries(context, args, reply, |at, now_ms| at - now_ms)
 }
 
-pub(super) fn hexpiretime(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn hexpiretime(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply_expiries(context, args, reply, |at, _| at.saturating_add(500) / 1_000)
 }
 
-pub(super) fn hpexpiretime(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn hpexpiretime(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply_expiries(context, args, reply, |at, _| at)
 }
 
@@ -184,7 +167,7 @@ fn reply_expiries(
     args: Args<'_>,
     reply: &mut Reply<'_>,
     form: fn(u64, u64) -> u64,
-) -> CommandResult {
+) -> Result {
     let fields = field_list::parse_without_options(&args, CommandError::Syntax)?;
     let now_ms = context.now_ms();
     let hash = context.hash(args.at(1))?;
@@ -200,7 +183,7 @@ fn reply_expiries(
 }
 
 /// `HGETEX key [EX s | PX ms | EXAT s | PXAT ms | PERSIST] FIELDS count field…`
-pub(super) fn hgetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn hgetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (key, now_ms) = (args.at(1), context.now_ms());
     let mut options = ExpiryOptions::default();
     let fields =
@@ -230,7 +213,7 @@ pub(super) fn hgetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
 
 /// `HSETEX key [NX | XX] [FNX | FXX] [EX s | PX ms | EXAT s | PXAT ms | KEEPTTL] FIELDS count field value…`:
 /// sets all fields, or none.
-pub(super) fn hsetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn hsetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     const FLAGS: &[&str] = &["nx", "xx", "fnx", "fxx", "keepttl"];
     let (key, now_ms) = (args.at(1), context.now_ms());
     let mut options = ExpiryOptions::default();
@@ -285,7 +268,7 @@ pub(super) fn hsetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
 
 /// Handles setting fields whose expiry is already in the past. The fields are removed, but subscribers still
 /// receive keyspace events for every step.
-fn set_already_expired(context: &mut KeyContext<'_>, key: &[u8], names: &[&[u8]]) -> CommandResult {
+fn set_already_expired(context: &mut KeyContext<'_>, key: &[u8], names: &[&[u8]]) -> Result {
     let Some(mut hash) = context.find_mut::<Hash>(key)? else {
         for event in [
             KeyspaceEvent::NEW,

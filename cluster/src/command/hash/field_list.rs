@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use crate::command::{Args, CommandError};
+use crate::command::{Args, CommandError, Result};
 
 /// Error for a count that does not match the number of fields.
 pub(super) const WRONG_COUNT: CommandError = CommandError::from_static(
@@ -10,10 +10,7 @@ pub(super) const WRONG_COUNT: CommandError = CommandError::from_static(
 );
 
 /// Parses `key FIELDS count field…`. Returns the indices of the fields.
-pub(super) fn parse_without_options(
-    args: &Args<'_>,
-    wrong_count: CommandError,
-) -> Result<Range<usize>, CommandError> {
+pub(super) fn parse_without_options(args: &Args<'_>, wrong_count: CommandError) -> Result<Range<usize>> {
     if usize::try_from(args.int(3)?) != Ok(args.len() - 4) {
         return Err(wrong_count);
     }
@@ -30,8 +27,8 @@ pub(super) fn parse_with_options(
     args: &Args<'_>,
     first: usize,
     width: usize,
-    mut options: impl FnMut(Range<usize>) -> Result<(), CommandError>,
-) -> Result<Range<usize>, CommandError> {
+    mut options: impl FnMut(Range<usize>) -> Result,
+) -> Result<Range<usize>> {
     let keyword = (first..args.len() - 1).find(|&at| args.is_keyword(at, "fields")).ok_or(WRONG_COUNT)?;
     options(first..keyword)?;
     let count = usize::try_from(args.int(keyword + 1)?).ok().filter(|count| *count > 0);

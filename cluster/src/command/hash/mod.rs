@@ -8,17 +8,16 @@ mod expire;
 mod field_list;
 
 use super::collection::{
-    Sample, ScanOptions, check_capacity, empty_scan_reply, parse_cursor, random_index, scan_reply,
+    Sample, ScanOptions, check_capacity, empty_scan_reply, parse_cursor, random_index, report_changes,
+    scan_reply,
 };
 use super::flag::{DENY_OOM, FAST, READ, WRITE};
 use super::long_double::LongDouble;
 use super::spec::ONE_KEY;
-use super::{Args, CommandError, CommandGroup, KeyContext, KeysCommand, Reply};
+use super::{Args, CommandError, CommandGroup, KeyContext, KeysCommand, Reply, Result};
 use crate::keyspace::entry::NEVER;
 use crate::keyspace::value::packed::Packed;
 use crate::keyspace::value::{Hash, LiveHash};
-
-type CommandResult = Result<(), CommandError>;
 
 const HASH: CommandGroup = CommandGroup::Hash;
 
@@ -55,7 +54,7 @@ pub const COMMANDS: &[KeysCommand] = &[
     HASH.row("hpexpiretime", -5, READ | FAST, ONE_KEY, "9.0.0", "Returns the expiration time of fields as a Unix timestamp in milliseconds.", expire::hpexpiretime),
 ];
 
-fn set_fields(context: &mut KeyContext<'_>, args: Args<'_>, name: &str) -> Result<usize, CommandError> {
+fn set_fields(context: &mut KeyContext<'_>, args: Args<'_>, name: &str) -> Result<usize> {
     if !args.len().is_multiple_of(2) {
         return Err(CommandError::Arity(name.to_owned()));
     }
@@ -66,18 +65,18 @@ fn set_fields(context: &mut KeyContext<'_>, args: Args<'_>, name: &str) -> Resul
     Ok(new)
 }
 
-fn hset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn hset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply.count(set_fields(context, args, "hset")?);
     Ok(())
 }
 
-fn hmset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn hmset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     set_fields(context, args, "hmset")?;
     reply.ok();
     Ok(())
 }
 
-fn hsetnx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn hsetnx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let mut hash = context.find_or_create::<Hash>(args.at(1))?;
     let new = hash.get(args.at(2)).is_none();
     if new {
@@ -89,20 +88,20 @@ fn hsetnx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
     Ok(())
 }
 
-fn hget(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn hget(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let hash = context.hash(args.at(1))?;
     reply.bulk_or_null(hash.and_then(|hash| hash.get(args.at(2))));
     Ok(())
 }
 
-fn hmget(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn hmget(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let hash = context.hash(args.at(1))?;
     reply.array(args.len() - 2);
     args.from(2).for_each(|name| reply.bulk_or_null(hash.and_then(|hash| hash.get(name))));
     Ok(())
 }
 
-fn hgetall(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn hgetall(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let hash = context.hash(args.at(1))?;
     reply.map(hash.map_or(0, LiveHash::len));
     for (name, value) in hash.iter().flat_map(|hash| hash.iter()) {
@@ -112,34 +111,29 @@ fn hgetall(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     Ok(())
 }
 
-fn hkeys(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn hkeys(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let hash = context.hash(args.at(1))?;
     reply.array(hash.map_or(0, LiveHash::len));
     hash.iter().flat_map(|hash| hash.iter()).for_each(|(name, _)| reply.bulk(name));
     Ok(())
 }
 
-fn hvals(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn hvals(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let hash = context.hash(args.at(1))?;
     reply.array(hash.map_or(0, LiveHash::len));
     hash.iter().flat_map(|hash| hash.iter()).for_each(|(_, value)| reply.bulk(value));
     Ok(())
 }
 
-fn hdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    let removed = match context.find_mut::<Hash>(args.at(1))? {
-        Some(mut hash) => args.from(2).filter(|name| hash.remove(name)).count(),
-        None => 0,
-    };
-    if removed > 0 {
-        context.mark_changed(args.at(1));
-    }
-    reply.count(removed);
+fn hdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let hash = context.find_mut::<Hash>(args.at(1))?;
+    let removed = hash.map_or(0, |mut hash| args.from(2).filter(|name| hash.remove(name)).count());
+    report_changes(context, args.at(1), removed, reply);
     Ok(())
 }
 
 /// `HGETDEL key FIELDS count field…`
-fn hgetdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn hgetdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let fields = field_list::parse_without_options(&args, field_list::WRONG_COUNT)?;
     let mut hash = context.find_mut::<Hash>(args.at(1))?;
     let mut removed = false;
@@ -154,24 +148,24 @@ fn hgetdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     Ok(())
 }
 
-fn hlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn hlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply.count(context.hash(args.at(1))?.map_or(0, LiveHash::len));
     Ok(())
 }
 
-fn hstrlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn hstrlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let hash = context.hash(args.at(1))?;
     reply.count(hash.and_then(|hash| hash.get(args.at(2))).map_or(0, <[u8]>::len));
     Ok(())
 }
 
-fn hexists(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn hexists(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let hash = context.hash(args.at(1))?;
     reply.flag(hash.is_some_and(|hash| hash.get(args.at(2)).is_some()));
     Ok(())
 }
 
-fn hincrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn hincrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let increment = args.int(3)?;
     let hash = context.hash(args.at(1))?;
     let old = match hash.and_then(|hash| hash.get(args.at(2))) {
@@ -186,7 +180,7 @@ fn hincrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     Ok(())
 }
 
-fn hincrbyfloat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn hincrbyfloat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let increment = LongDouble::parse(args.at(3)).ok_or(CommandError::NotAFloat)?;
     if !increment.is_finite() {
         return Err(CommandError::from_static("ERR value is NaN or Infinity"));
@@ -206,7 +200,7 @@ fn hincrbyfloat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
 }
 
 /// Sets the field specified by argument 2, leaving its expiry unchanged. Returns the expiry.
-fn set_field(context: &mut KeyContext<'_>, args: Args<'_>, value: &[u8]) -> Result<u64, CommandError> {
+fn set_field(context: &mut KeyContext<'_>, args: Args<'_>, value: &[u8]) -> Result<u64> {
     let mut hash = context.find_or_create::<Hash>(args.at(1))?;
     check_capacity(hash.len(), 1)?;
     let deadline = hash.expiry(args.at(2));
@@ -218,7 +212,7 @@ fn set_field(context: &mut KeyContext<'_>, args: Args<'_>, value: &[u8]) -> Resu
     Ok(deadline)
 }
 
-fn hscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn hscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let cursor = parse_cursor(args, 2)?;
     let Some(hash) = context.hash(args.at(1))? else {
         empty_scan_reply(reply);
@@ -238,7 +232,7 @@ fn hscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
     Ok(())
 }
 
-fn hrandfield(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn hrandfield(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.len() == 2 {
         let hash = context.hash(args.at(1))?;
         let index = hash.and_then(|hash| random_index(hash.len()));

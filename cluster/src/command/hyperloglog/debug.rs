@@ -1,14 +1,14 @@
 //! PFDEBUG and PFSELFTEST.
 
 use super::estimator::{estimate, register_and_rank};
-use super::{CommandResult, find, format, sparse};
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use super::{find, format, sparse};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::entry::KeyExpiry;
 
 /// Cardinalities checked by PFSELFTEST. The list is short because the command blocks other clients.
 const CHECKPOINTS: [i64; 6] = [1, 10, 100, 1_000, 10_000, 100_000];
 
-pub(super) fn pfdebug(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn pfdebug(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let value = find(context, args.at(2))?
         .ok_or(CommandError::from_static("ERR The specified key does not exist"))?;
     let dense = format::is_dense(value);
@@ -40,7 +40,7 @@ pub(super) fn pfdebug(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut 
 }
 
 /// Describes the register runs in a sparse HyperLogLog.
-fn describe(value: &[u8]) -> Result<String, CommandError> {
+fn describe(value: &[u8]) -> Result<String> {
     let mut runs = Vec::new();
     sparse::for_each_run(value, |_, run| {
         runs.push(match (run.rank, run.bytes) {
@@ -54,7 +54,7 @@ fn describe(value: &[u8]) -> Result<String, CommandError> {
 
 /// Adds the same elements to a sparse and a dense HyperLogLog, then checks that their registers are identical
 /// and that the estimate is accurate to within 5%.
-pub(super) fn pfselftest(_: &mut KeyContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn pfselftest(_: &mut KeyContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (mut sparse, mut dense) = (format::empty(), format::empty());
     format::make_dense(&mut dense)?;
     let mut added = 0_i64;

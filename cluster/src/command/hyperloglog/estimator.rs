@@ -7,7 +7,7 @@
 use std::f64::consts::LN_2;
 
 use super::CORRUPT;
-use crate::command::CommandError;
+use crate::command::Result;
 
 /// Number of hash bits that select the register.
 const REGISTER_BITS: u32 = 14;
@@ -50,7 +50,7 @@ fn murmur_64a(bytes: &[u8]) -> u64 {
 /// # Errors
 ///
 /// Fails if a rank is invalid or the estimate is too large for an integer reply.
-pub(super) fn estimate(ranks: &[u8]) -> Result<i64, CommandError> {
+pub(super) fn estimate(ranks: &[u8]) -> Result<i64> {
     let mut histogram = [0_u32; 256];
     for rank in ranks {
         histogram[usize::from(*rank)] += 1;

@@ -9,7 +9,7 @@
 use super::HEADER_BYTES;
 use super::estimator::REGISTERS;
 use super::sparse::{self, RegisterUpdateOutcome};
-use crate::command::CommandError;
+use crate::command::Result;
 
 const MAGIC: &[u8] = b"HYLL";
 const FORM_AT: usize = 4;
@@ -56,13 +56,13 @@ pub(super) fn invalidate(value: &mut [u8]) {
 }
 
 /// Returns all register ranks. Fails if the value is corrupt.
-pub(super) fn ranks(value: &[u8]) -> Result<Vec<u8>, CommandError> {
+pub(super) fn ranks(value: &[u8]) -> Result<Vec<u8>> {
     let mut ranks = vec![0; REGISTERS];
     merge_into(value, &mut ranks).map(|()| ranks)
 }
 
 /// Merges a value into `ranks`, keeping each register's maximum. Fails if the value is corrupt.
-pub(super) fn merge_into(value: &[u8], ranks: &mut [u8]) -> Result<(), CommandError> {
+pub(super) fn merge_into(value: &[u8], ranks: &mut [u8]) -> Result {
     if !is_dense(value) {
         return sparse::merge_into(value, ranks);
     }
@@ -81,7 +81,7 @@ pub(super) fn merge_into(value: &[u8], ranks: &mut [u8]) -> Result<(), CommandEr
 
 /// Increases a register to at least `rank`. Returns true if the register changed. Fails if the value is
 /// corrupt.
-pub(super) fn update_register(value: &mut Vec<u8>, register: usize, rank: u8) -> Result<bool, CommandError> {
+pub(super) fn update_register(value: &mut Vec<u8>, register: usize, rank: u8) -> Result<bool> {
     if !is_dense(value) {
         match sparse::update_register(value, register, rank)? {
             RegisterUpdateOutcome::Not => return Ok(false),
@@ -115,7 +115,7 @@ fn set_if_higher(dense: &mut [u8], register: usize, rank: u8) -> bool {
 }
 
 /// Converts a value to the dense encoding. Fails if it is corrupt.
-pub(super) fn make_dense(value: &mut Vec<u8>) -> Result<(), CommandError> {
+pub(super) fn make_dense(value: &mut Vec<u8>) -> Result {
     if is_dense(value) {
         return Ok(());
     }

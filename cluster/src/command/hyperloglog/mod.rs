@@ -16,10 +16,8 @@ mod sparse;
 use self::estimator::{REGISTERS, estimate, register_and_rank};
 use super::flag::{ADMIN, DENY_OOM, FAST, READ, WRITE};
 use super::spec::{ALL_KEYS, ONE_KEY};
-use super::{Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply};
+use super::{Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply, Result};
 use crate::keyspace::entry::KeyExpiry;
-
-type CommandResult = Result<(), CommandError>;
 
 const SECOND: KeySpec = KeySpec::Span { first: 2, last: 2, step: 1 };
 
@@ -41,7 +39,7 @@ const HEADER_BYTES: usize = 16;
 const CORRUPT: CommandError = CommandError::from_static("INVALIDOBJ Corrupted HLL object detected");
 
 /// Returns a key's value after validating its header.
-fn find<'c>(context: &'c mut KeyContext<'_>, key: &[u8]) -> Result<Option<&'c [u8]>, CommandError> {
+fn find<'c>(context: &'c mut KeyContext<'_>, key: &[u8]) -> Result<Option<&'c [u8]>> {
     match context.string(key)? {
         Some(value) if !format::is_valid(value) => {
             Err(CommandError::from_static("WRONGTYPE Key is not a valid HyperLogLog string value."))
@@ -50,7 +48,7 @@ fn find<'c>(context: &'c mut KeyContext<'_>, key: &[u8]) -> Result<Option<&'c [u
     }
 }
 
-fn pfadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn pfadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (key, observed) = (args.at(1), args.from(2).map(register_and_rank));
     let changed = match find(context, key)? {
         Some(value) if format::is_dense(value) => {
@@ -81,7 +79,7 @@ fn pfadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
 
 /// Returns each register's maximum rank across the request's keys, and whether any key uses the dense
 /// encoding.
-fn union(context: &mut KeyContext<'_>, args: Args<'_>) -> Result<(Vec<u8>, bool), CommandError> {
+fn union(context: &mut KeyContext<'_>, args: Args<'_>) -> Result<(Vec<u8>, bool)> {
     let (mut ranks, mut dense) = (vec![0; REGISTERS], false);
     for key in args.from(1) {
         if let Some(value) = find(context, key)? {
@@ -92,7 +90,7 @@ fn union(context: &mut KeyContext<'_>, args: Args<'_>) -> Result<(Vec<u8>, bool)
     Ok((ranks, dense))
 }
 
-fn pfcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn pfcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let count =
         if args.len() > 2 { estimate(&union(context, args)?.0)? } else { count(context, args.at(1))? };
     reply.int(count);
@@ -101,7 +99,7 @@ fn pfcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
 
 /// Returns the cardinality estimate for one key and caches it in the value. The cached bytes are visible to
 /// clients, so the update is logged as a regular write.
-fn count(context: &mut KeyContext<'_>, key: &[u8]) -> Result<i64, CommandError> {
+fn count(context: &mut KeyContext<'_>, key: &[u8]) -> Result<i64> {
     let Some(value) = find(context, key)? else { return Ok(0) };
     if let Some(count) = format::cached_estimate(value) {
         return Ok(count);
@@ -113,7 +111,7 @@ fn count(context: &mut KeyContext<'_>, key: &[u8]) -> Result<i64, CommandError> 
     Ok(count)
 }
 
-fn pfmerge(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn pfmerge(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     context.set_lookup_counting(true);
     let (ranks, dense) = union(context, args)?;
     context.set_lookup_counting(false);

@@ -10,7 +10,7 @@
 
 use super::estimator::REGISTERS;
 use super::{CORRUPT, HEADER_BYTES};
-use crate::command::CommandError;
+use crate::command::Result;
 
 /// Maximum size of the sparse encoding, in bytes. This is Redis's default for `hll-sparse-max-bytes`. It is
 /// not configurable, because replaying the log must produce identical bytes on every node.
@@ -59,10 +59,7 @@ pub(super) fn append_run(out: &mut Vec<u8>, rank: u8, registers: usize) {
 
 /// Calls the visitor with each run and the index of its first register. Fails unless the runs cover all
 /// registers exactly.
-pub(super) fn for_each_run(
-    value: &[u8],
-    mut each: impl FnMut(usize, RegisterRun),
-) -> Result<(), CommandError> {
+pub(super) fn for_each_run(value: &[u8], mut each: impl FnMut(usize, RegisterRun)) -> Result {
     let (mut at, mut first) = (HEADER_BYTES, 0);
     while let Some(run) = run_at(value, at) {
         if first + run.registers > REGISTERS {
@@ -75,7 +72,7 @@ pub(super) fn for_each_run(
 }
 
 /// Merges a value into `ranks`, keeping each register's maximum. Fails if the value is corrupt.
-pub(super) fn merge_into(value: &[u8], ranks: &mut [u8]) -> Result<(), CommandError> {
+pub(super) fn merge_into(value: &[u8], ranks: &mut [u8]) -> Result {
     for_each_run(value, |first, run| {
         if run.rank > 0 {
             ranks[first..first + run.registers].iter_mut().for_each(|rank| *rank = run.rank.max(*rank));
@@ -99,7 +96,7 @@ pub(super) fn update_register(
     value: &mut Vec<u8>,
     register: usize,
     rank: u8,
-) -> Result<RegisterUpdateOutcome, CommandError> {
+) -> Result<RegisterUpdateOutcome> {
     if rank > RANK_MAX {
         return Ok(RegisterUpdateOutcome::NeedsDense);
     }

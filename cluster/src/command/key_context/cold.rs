@@ -3,7 +3,7 @@
 use shared::slot::Slot;
 
 use super::KeyContext;
-use crate::command::CommandError;
+use crate::command::{CommandError, Result};
 use crate::keyspace::entry::{KeyEntry, KeyExpiry};
 use crate::keyspace::slot_table::EntryPosition;
 
@@ -13,7 +13,7 @@ impl KeyContext<'_> {
     /// # Errors
     ///
     /// Returns [`CommandError::Unreadable`] if the value is damaged.
-    pub fn move_to_memory(&mut self, key: &[u8]) -> Result<(), CommandError> {
+    pub fn move_to_memory(&mut self, key: &[u8]) -> Result {
         match self.locate(key, false) {
             Some(found) if self.is_cold(found) => self.read_cold(found, key, true).map(drop),
             _ => Ok(()),
@@ -32,7 +32,7 @@ impl KeyContext<'_> {
         (slot, position): (Slot, EntryPosition),
         key: &[u8],
         must_move: bool,
-    ) -> Result<&[u8], CommandError> {
+    ) -> Result<&[u8]> {
         let partition = self.partitions.partition(slot.partition());
         let entry = partition.at(slot, position).ok_or(CommandError::NoSuchKey)?;
         let (cold, clock) = (entry.as_cold().ok_or(CommandError::WrongType)?, entry.clock());

@@ -4,7 +4,7 @@ use shared::limits::PARTITIONS;
 use shared::slot::Slot;
 
 use super::KeyContext;
-use crate::command::{Args, CommandError};
+use crate::command::{Args, Result};
 use crate::keyspace::database::Database;
 
 impl KeyContext<'_> {
@@ -20,7 +20,7 @@ impl KeyContext<'_> {
     /// # Errors
     ///
     /// Fails if the argument is not an integer or the database does not exist.
-    pub fn parse_database(&self, args: &Args<'_>, index: usize) -> Result<Database, CommandError> {
+    pub fn parse_database(&self, args: &Args<'_>, index: usize) -> Result<Database> {
         Database::parse(args, index, self.clock.databases.into())
     }
 

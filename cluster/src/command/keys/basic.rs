@@ -1,9 +1,7 @@
 //! Key existence, type and deletion.
 
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::command::{Args, KeyContext, Reply, Result};
 use crate::keyspace::entry::KeyEntry;
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// `DEL key…`, `UNLINK key…`
 ///

@@ -2,10 +2,8 @@
 
 use shared::limits::PARTITIONS;
 
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::database::Database;
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// `MOVE key database`
 ///

@@ -3,10 +3,8 @@
 use std::ops::Range;
 
 use crate::command::expiry_format::ExpiryFormat;
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::entry::{KeyEntry, NEVER};
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// `EXPIRE key seconds [NX | XX | GT | LT]`
 ///
@@ -101,28 +99,27 @@ fn set_expiry(
     let mut conditions = Conditions::default();
     conditions.add(args, 3..args.len())?;
     let now = context.now_ms();
-    let at = form.to_unix_ms(args.int(2)?, now, name)?;
+    let at = u64::try_from(form.to_unix_ms(args.int(2)?, now, name)?).unwrap_or(0);
     // This lookup counts as an access. Reading an expiry does not.
-    let Some(old) = context.entry(key).map(KeyEntry::expiry) else {
-        reply.int(0);
-        return Ok(());
-    };
-    if !conditions.are_met(old, u64::try_from(at).unwrap_or(0)) {
+    let old = context.entry(key).map(KeyEntry::expiry);
+    if !old.is_some_and(|old| conditions.are_met(old, at)) {
         reply.int(0);
         return Ok(());
     }
-    match u64::try_from(at) {
-        Ok(at) if at > now => {
-            context.set_expiry(key, at);
-            context.log_effect(&[b"PEXPIREAT", key, at.to_string().as_bytes()]);
-        }
-        _ => {
-            context.remove(key);
-            context.log_effect(&[b"DEL", key]);
-        }
-    }
+    expire_at(context, key, at);
     reply.int(1);
     Ok(())
+}
+
+/// Sets a key's expiry, or removes the key if that time has passed, and logs the effect.
+pub(in crate::command) fn expire_at(context: &mut KeyContext<'_>, key: &[u8], at: u64) {
+    if at > context.now_ms() {
+        context.set_expiry(key, at);
+        context.log_effect(&[b"PEXPIREAT", key, at.to_string().as_bytes()]);
+    } else {
+        context.remove(key);
+        context.log_effect(&[b"DEL", key]);
+    }
 }
 
 /// `PERSIST key`

@@ -1,9 +1,7 @@
 //! FLUSHALL and FLUSHDB. Both lock all partitions at once, so the flush is atomic across all slots. With
 //! either `SYNC` or `ASYNC`, memory is freed after the locks are released.
 
-use crate::command::{Args, CommandError, KeyContext, Reply};
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 
 /// `FLUSHALL [ASYNC | SYNC]`
 ///

@@ -1,10 +1,8 @@
 //! OBJECT: the internal representation of a value.
 
 use crate::command::args::parse_int;
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::entry::KeyEntry;
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// Maximum size in bytes of a string that Redis embeds in its header (`embstr` in OBJECT ENCODING).
 const EMBEDDED_BYTES_MAX: usize = 44;
@@ -38,8 +36,7 @@ const HELP: &[&str] = &[
 /// eviction policy is LFU, and `IDLETIME` fails if it is LFU or SIEVE.
 pub fn object(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.is_keyword(1, "help") && args.len() == 2 {
-        reply.array(HELP.len());
-        HELP.iter().for_each(|line| reply.simple(line));
+        reply.help(HELP);
         return Ok(());
     }
     let known = ["encoding", "freq", "idletime", "refcount"];

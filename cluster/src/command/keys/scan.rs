@@ -11,14 +11,13 @@
 use shared::limits::{INVALIDATION_KEYS_PER_STEP, PARTITIONS, SLOTS};
 use shared::slot::Slot;
 
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::command::collection::{parse_cursor, parse_scan_count};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::glob;
 use crate::keyspace::Partition;
 use crate::keyspace::database::Database;
 use crate::keyspace::entry::KeyEntry;
 use crate::keyspace::slot_table::ORDER_BITS;
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// Default COUNT for SCAN.
 const COUNT_DEFAULT: usize = 10;
@@ -55,8 +54,7 @@ impl Filter<'_> {
 /// Fails if the cursor is invalid, an option is unknown or has no value, or the count is not a positive
 /// integer.
 pub fn scan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let cursor = std::str::from_utf8(args.at(1)).ok().and_then(|text| text.parse().ok());
-    let cursor: u64 = cursor.ok_or(CommandError::from_static("ERR invalid cursor"))?;
+    let cursor = parse_cursor(args, 1)?;
     let database = context.database();
     let mut filter = Filter { database, pattern: None, type_name: None, now_ms: context.now_ms() };
     let mut count = COUNT_DEFAULT;
@@ -68,10 +66,7 @@ pub fn scan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
         } else if args.is_keyword(at, "type") {
             filter.type_name = Some(String::from_utf8_lossy(args.at(at + 1)).to_lowercase());
         } else if args.is_keyword(at, "count") {
-            count = usize::try_from(args.int(at + 1)?)
-                .ok()
-                .filter(|&count| count > 0)
-                .ok_or(CommandError::Syntax)?;
+            count = parse_scan_count(args, at + 1)?;
         } else {
             return Err(CommandError::Syntax);
         }

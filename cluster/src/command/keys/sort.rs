@@ -9,12 +9,10 @@ use std::cmp::Ordering;
 
 use shared::slot::Slot;
 
-use crate::command::{Args, CommandError, KeyContext, Reply, float};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result, float};
 use crate::keyspace::database::Database;
 use crate::keyspace::value::list::ListEnd;
 use crate::keyspace::value::{Collection, Hash, List, Set, SortedSet};
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// Maximum number of elements in each command that STORE writes to the log. Logged requests can only have a
 /// limited number of arguments.

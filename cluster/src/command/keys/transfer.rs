@@ -5,13 +5,11 @@ use std::borrow::Cow;
 use shared::limits::BULK_BYTES_MAX;
 
 use crate::command::expiry_format::ExpiryFormat;
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::database::Database;
 use crate::keyspace::entry::NEVER;
 use crate::keyspace::{clock, dump};
 use crate::rdb;
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 const BAD_ENVELOPE: CommandError =
     CommandError::from_static("ERR DUMP payload version or checksum are wrong");

@@ -4,16 +4,14 @@
 
 mod transfer;
 
-use super::collection::{MUST_BE_POSITIVE, absolute_index, index_range, parse_non_negative};
+use super::collection::{MUST_BE_POSITIVE, absolute_index, index_range, parse_non_negative, report_changes};
 use super::flag::{BLOCKING, DENY_OOM, FAST, MOVABLE_KEYS, READ, WRITE};
 use super::spec::ONE_KEY;
-use super::{Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply};
+use super::{Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply, Result};
 use crate::keyspace::undo::Edit;
 use crate::keyspace::value::List;
 use crate::keyspace::value::list::ListEnd;
 use transfer::{blmove, blmpop, blpop, brpop, brpoplpush, lmove, lmpop, rpoplpush};
-
-type CommandResult = Result<(), CommandError>;
 
 const TWO_KEYS: KeySpec = KeySpec::Span { first: 1, last: 2, step: 1 };
 const ALL_BUT_LAST: KeySpec = KeySpec::Span { first: 1, last: -2, step: 1 };
@@ -51,7 +49,7 @@ pub const COMMANDS: &[KeysCommand] = &[
     LIST.row("blmpop", -5, WAITS | MOVABLE_KEYS, COUNTED_SECOND, "7.0.0", "Pops elements from a list, blocking if empty.", blmpop),
 ];
 
-fn push(context: &mut KeyContext<'_>, args: Args<'_>, end: ListEnd, reply: &mut Reply<'_>) -> CommandResult {
+fn push(context: &mut KeyContext<'_>, args: Args<'_>, end: ListEnd, reply: &mut Reply<'_>) -> Result {
     let mut list = context.find_or_create::<List>(args.at(1))?;
     args.from(2).for_each(|element| list.push(end, element));
     reply.count(list.len());
@@ -60,11 +58,11 @@ fn push(context: &mut KeyContext<'_>, args: Args<'_>, end: ListEnd, reply: &mut 
     Ok(())
 }
 
-fn lpush(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn lpush(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     push(context, args, ListEnd::Left, reply)
 }
 
-fn rpush(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn rpush(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     push(context, args, ListEnd::Right, reply)
 }
 
@@ -73,7 +71,7 @@ fn push_if_exists(
     args: Args<'_>,
     end: ListEnd,
     reply: &mut Reply<'_>,
-) -> CommandResult {
+) -> Result {
     if context.find::<List>(args.at(1))?.is_some() {
         return push(context, args, end, reply);
     }
@@ -81,11 +79,11 @@ fn push_if_exists(
     Ok(())
 }
 
-fn lpushx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn lpushx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     push_if_exists(context, args, ListEnd::Left, reply)
 }
 
-fn rpushx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn rpushx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     push_if_exists(context, args, ListEnd::Right, reply)
 }
 
@@ -94,14 +92,11 @@ fn pop(
     args: Args<'_>,
     (name, end): (&str, ListEnd),
     reply: &mut Reply<'_>,
-) -> CommandResult {
+) -> Result {
     if args.len() > 3 {
         return Err(CommandError::Arity(name.to_owned()));
     }
-    let count = match args.get(2) {
-        None => None,
-        Some(_) => Some(parse_non_negative(args, 2, MUST_BE_POSITIVE)?),
-    };
+    let count = (args.len() > 2).then(|| parse_non_negative(args, 2, MUST_BE_POSITIVE)).transpose()?;
     let Some(mut list) = context.find_mut::<List>(args.at(1))? else {
         if count.is_some() {
             reply.null_array()
@@ -110,23 +105,21 @@ fn pop(
         }
         return Ok(());
     };
-    match count {
-        None => {
-            reply.bulk_or_null(list.peek(end));
-            list.drop_from_end(end, 1);
-        }
-        Some(0) => {
-            reply.array(0);
-            return Ok(());
-        }
-        Some(count) => pop_many(&mut list, end, count, reply),
+    if count == Some(0) {
+        reply.array(0);
+        return Ok(());
     }
+    pop_elements(&mut list, end, count, reply);
     context.mark_changed(args.at(1));
     Ok(())
 }
 
-/// Removes up to `count` elements and replies with them as an array.
-fn pop_many(list: &mut Edit<'_, List>, end: ListEnd, count: usize, reply: &mut Reply<'_>) {
+/// Pops up to `count` elements and replies with an array, or with a single element if there is no count.
+fn pop_elements(list: &mut Edit<'_, List>, end: ListEnd, count: Option<usize>, reply: &mut Reply<'_>) {
+    let Some(count) = count else {
+        reply.bulk_or_null(list.peek(end));
+        return list.drop_from_end(end, 1);
+    };
     let count = count.min(list.len());
     reply.array(count);
     match end {
@@ -136,20 +129,20 @@ fn pop_many(list: &mut Edit<'_, List>, end: ListEnd, count: usize, reply: &mut R
     list.drop_from_end(end, count);
 }
 
-fn lpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn lpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     pop(context, args, ("lpop", ListEnd::Left), reply)
 }
 
-fn rpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn rpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     pop(context, args, ("rpop", ListEnd::Right), reply)
 }
 
-fn llen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn llen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply.count(context.find(args.at(1))?.map_or(0, List::len));
     Ok(())
 }
 
-fn lindex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn lindex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let Some(list) = context.find::<List>(args.at(1))? else {
         reply.null();
         return Ok(());
@@ -159,7 +152,7 @@ fn lindex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
     Ok(())
 }
 
-fn lrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn lrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (start, end) = (args.int(2)?, args.int(3)?);
     let Some(list) = context.find::<List>(args.at(1))? else {
         reply.array(0);
@@ -171,7 +164,7 @@ fn lrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
     Ok(())
 }
 
-fn lset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn lset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let mut list = context.find_mut::<List>(args.at(1))?.ok_or(CommandError::NoSuchKey)?;
     let index = absolute_index(args.int(2)?, list.len());
     if !index.is_some_and(|index| list.set(index, args.at(3))) {
@@ -182,12 +175,8 @@ fn lset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
     Ok(())
 }
 
-fn linsert(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    let behind = match () {
-        () if args.is_keyword(2, "after") => 1,
-        () if args.is_keyword(2, "before") => 0,
-        () => return Err(CommandError::Syntax),
-    };
+fn linsert(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let behind = args.choice(2, &[("before", 0), ("after", 1)]).ok_or(CommandError::Syntax)?;
     let Some(mut list) = context.find_mut::<List>(args.at(1))? else {
         reply.int(0);
         return Ok(());
@@ -202,7 +191,7 @@ fn linsert(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     Ok(())
 }
 
-fn lrem(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn lrem(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let count = args.int(2)?;
     let from = if count < 0 { ListEnd::Right } else { ListEnd::Left };
     let limit = match count {
@@ -211,14 +200,11 @@ fn lrem(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
     };
     let list = context.find_mut::<List>(args.at(1))?;
     let removed = list.map_or(0, |mut list| list.remove_matching(args.at(3), limit, from));
-    if removed > 0 {
-        context.mark_changed(args.at(1));
-    }
-    reply.count(removed);
+    report_changes(context, args.at(1), removed, reply);
     Ok(())
 }
 
-fn ltrim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn ltrim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (start, end) = (args.int(2)?, args.int(3)?);
     if let Some(mut list) = context.find_mut::<List>(args.at(1))? {
         let range = index_range(start, end, list.len());
@@ -233,7 +219,7 @@ fn ltrim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
 /// LPOS options.
 struct LposOptions {
     /// Number of matches to skip.
-    skip: u64,
+    skip: usize,
     from: ListEnd,
     /// Number of indices in the reply. `None` means a single index instead of an array.
     count: Option<usize>,
@@ -242,10 +228,9 @@ struct LposOptions {
 }
 
 impl LposOptions {
-    fn parse(args: Args<'_>) -> Result<LposOptions, CommandError> {
+    fn parse(args: Args<'_>) -> Result<LposOptions> {
         let mut search = LposOptions { skip: 0, from: ListEnd::Left, count: None, most: usize::MAX };
-        let mut at = 3;
-        while at < args.len() {
+        for at in (3..args.len()).step_by(2) {
             if args.get(at + 1).is_none() {
                 return Err(CommandError::Syntax);
             }
@@ -262,12 +247,11 @@ impl LposOptions {
             } else {
                 return Err(CommandError::Syntax);
             }
-            at += 2;
         }
         Ok(search)
     }
 
-    fn set_rank(&mut self, rank: i64) -> CommandResult {
+    fn set_rank(&mut self, rank: i64) -> Result {
         if rank == i64::MIN {
             return Err(CommandError::from_static(
                 "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807",
@@ -279,32 +263,18 @@ impl LposOptions {
                  or use negative to start from the end of the list",
             ));
         }
-        self.skip = rank.unsigned_abs() - 1;
+        self.skip = usize::try_from(rank.unsigned_abs() - 1).unwrap_or(usize::MAX);
         self.from = if rank < 0 { ListEnd::Right } else { ListEnd::Left };
         Ok(())
     }
 
     fn matches<'l>(&self, elements: impl Iterator<Item = &'l [u8]>, wanted: &[u8]) -> Vec<usize> {
-        let mut skip = self.skip;
-        let mut found = vec![];
-        for (index, element) in elements.take(self.most).enumerate() {
-            if element != wanted {
-                continue;
-            }
-            if skip > 0 {
-                skip -= 1;
-                continue;
-            }
-            found.push(index);
-            if found.len() >= self.count.unwrap_or(1) {
-                break;
-            }
-        }
-        found
+        let found = elements.take(self.most).enumerate().filter(|(_, element)| *element == wanted);
+        found.map(|(index, _)| index).skip(self.skip).take(self.count.unwrap_or(1)).collect()
     }
 }
 
-fn lpos(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn lpos(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let search = LposOptions::parse(args)?;
     let mut found = match context.find::<List>(args.at(1))? {
         None => vec![],

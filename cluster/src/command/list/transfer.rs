@@ -1,20 +1,17 @@
 //! Blocking and non-blocking commands that pop list elements or move them between lists.
 
-use super::pop_many;
-use crate::command::collection::{parse_numkeys, parse_positive, parse_timeout_ms};
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use super::pop_elements;
+use crate::command::collection::{parse_multi_pop, parse_timeout_ms};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::value::List;
 use crate::keyspace::value::list::ListEnd;
 use std::ops::Range;
 
-type CommandResult = Result<(), CommandError>;
+const ENDS: &[(&str, ListEnd)] = &[("left", ListEnd::Left), ("right", ListEnd::Right)];
 
-fn parse_end(args: Args<'_>, at: usize) -> Result<ListEnd, CommandError> {
-    match () {
-        () if args.is_keyword(at, "left") => Ok(ListEnd::Left),
-        () if args.is_keyword(at, "right") => Ok(ListEnd::Right),
-        () => Err(CommandError::Syntax),
-    }
+/// Parses the source and destination ends of LMOVE and BLMOVE.
+fn parse_ends(args: Args<'_>) -> Result<(ListEnd, ListEnd)> {
+    args.choice(3, ENDS).zip(args.choice(4, ENDS)).ok_or(CommandError::Syntax)
 }
 
 const fn pop_command_name(end: ListEnd) -> &'static [u8] {
@@ -41,10 +38,11 @@ const fn end_name(end: ListEnd) -> &'static [u8] {
 /// Moves one element and replies with it. Returns false without replying if the source list is empty.
 fn move_one(
     context: &mut KeyContext<'_>,
-    (source, destination): (&[u8], &[u8]),
+    args: Args<'_>,
     (from, to): (ListEnd, ListEnd),
     reply: &mut Reply<'_>,
-) -> Result<bool, CommandError> {
+) -> Result<bool> {
+    let (source, destination) = (args.at(1), args.at(2));
     let there = context.find::<List>(source).map(|list| list.map(List::len));
     if context.skip_wrong_type_if_unblocked(there)?.is_none() {
         return Ok(false);
@@ -67,20 +65,15 @@ fn move_one(
     Ok(true)
 }
 
-pub(super) fn lmove(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    let ends = (parse_end(args, 3)?, parse_end(args, 4)?);
-    if !move_one(context, (args.at(1), args.at(2)), ends, reply)? {
+pub(super) fn lmove(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    if !move_one(context, args, parse_ends(args)?, reply)? {
         reply.null();
     }
     Ok(())
 }
 
-pub(super) fn rpoplpush(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
-    if !move_one(context, (args.at(1), args.at(2)), (ListEnd::Right, ListEnd::Left), reply)? {
+pub(super) fn rpoplpush(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    if !move_one(context, args, (ListEnd::Right, ListEnd::Left), reply)? {
         reply.null();
     }
     Ok(())
@@ -92,8 +85,8 @@ fn move_or_block(
     ends: (ListEnd, ListEnd),
     timeout: Option<u64>,
     reply: &mut Reply<'_>,
-) -> CommandResult {
-    if move_one(context, (args.at(1), args.at(2)), ends, reply)? {
+) -> Result {
+    if move_one(context, args, ends, reply)? {
         return Ok(());
     }
     if context.may_block() {
@@ -104,16 +97,11 @@ fn move_or_block(
     Ok(())
 }
 
-pub(super) fn blmove(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    let ends = (parse_end(args, 3)?, parse_end(args, 4)?);
-    move_or_block(context, args, ends, parse_timeout_ms(args, 5)?, reply)
+pub(super) fn blmove(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    move_or_block(context, args, parse_ends(args)?, parse_timeout_ms(args, 5)?, reply)
 }
 
-pub(super) fn brpoplpush(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn brpoplpush(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     move_or_block(context, args, (ListEnd::Right, ListEnd::Left), parse_timeout_ms(args, 3)?, reply)
 }
 
@@ -124,7 +112,7 @@ fn pop_first_non_empty(
     keys: Range<usize>,
     (from, count): (ListEnd, Option<usize>),
     reply: &mut Reply<'_>,
-) -> Result<bool, CommandError> {
+) -> Result<bool> {
     for key in keys.map(|at| args.at(at)) {
         let there = context.find::<List>(key).map(|list| list.map(List::len));
         if context.skip_wrong_type_if_unblocked(there)?.is_none() {
@@ -134,13 +122,7 @@ fn pop_first_non_empty(
         reply.array(2);
         reply.key(key);
         let taken = count.unwrap_or(1).min(list.len());
-        match count {
-            Some(count) => pop_many(&mut list, from, count, reply),
-            None => {
-                reply.bulk_or_null(list.peek(from));
-                list.drop_from_end(from, 1);
-            }
-        }
+        pop_elements(&mut list, from, count, reply);
         context.mark_changed(key);
         context.log_effect(&[pop_command_name(from), key, taken.to_string().as_bytes()]);
         return Ok(true);
@@ -155,7 +137,7 @@ fn pop_or_block(
     what: (ListEnd, Option<usize>),
     timeout: Option<u64>,
     reply: &mut Reply<'_>,
-) -> CommandResult {
+) -> Result {
     if pop_first_non_empty(context, args, keys.clone(), what, reply)? {
         return Ok(());
     }
@@ -167,41 +149,25 @@ fn pop_or_block(
     Ok(())
 }
 
-pub(super) fn blpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn blpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let last = args.len() - 1;
     pop_or_block(context, args, 1..last, (ListEnd::Left, None), parse_timeout_ms(args, last)?, reply)
 }
 
-pub(super) fn brpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn brpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let last = args.len() - 1;
     pop_or_block(context, args, 1..last, (ListEnd::Right, None), parse_timeout_ms(args, last)?, reply)
 }
 
-/// Parses `numkeys key [key …] LEFT|RIGHT [COUNT count]` starting at argument `at`.
-fn parse_multi_pop(args: Args<'_>, at: usize) -> Result<(Range<usize>, ListEnd, usize), CommandError> {
-    let keys = parse_numkeys(args, at, CommandError::Syntax)?;
-    let from = parse_end(args, keys.end)?;
-    let mut count = None;
-    let mut option = keys.end + 1;
-    while option < args.len() {
-        if count.is_some() || !args.is_keyword(option, "count") || option + 1 >= args.len() {
-            return Err(CommandError::Syntax);
-        }
-        count = Some(parse_positive(args, option + 1, "ERR count should be greater than 0")?);
-        option += 2;
-    }
-    Ok((keys, from, count.unwrap_or(1)))
-}
-
-pub(super) fn lmpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    let (keys, from, count) = parse_multi_pop(args, 1)?;
+pub(super) fn lmpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let (keys, from, count) = parse_multi_pop(args, 1, ENDS)?;
     if !pop_first_non_empty(context, args, keys, (from, Some(count)), reply)? {
         reply.null_array();
     }
     Ok(())
 }
 
-pub(super) fn blmpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    let (keys, from, count) = parse_multi_pop(args, 2)?;
+pub(super) fn blmpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let (keys, from, count) = parse_multi_pop(args, 2, ENDS)?;
     pop_or_block(context, args, keys, (from, Some(count)), parse_timeout_ms(args, 1)?, reply)
 }

@@ -3,12 +3,10 @@
 //! Sets are read one at a time, so only one slot lock is needed and no set is borrowed twice.
 
 use crate::command::collection::{parse_non_negative, parse_numkeys};
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::value::Set;
 use crate::keyspace::value::packed::Packed;
 use std::ops::Range;
-
-type CommandResult = Result<(), CommandError>;
 
 /// Returns up to `limit` members common to all sets. Starts with the smallest set and removes members missing
 /// from the others.
@@ -17,17 +15,14 @@ fn intersection(
     args: Args<'_>,
     keys: Range<usize>,
     limit: usize,
-) -> Result<Packed, CommandError> {
+) -> Result<Packed> {
     let mut sizes = Vec::with_capacity(keys.len());
-    let mut missing = false;
     context.set_lookup_counting(true);
     for at in keys {
-        let size = context.find(args.at(at))?.map_or(0, Set::len);
-        missing |= size == 0;
-        sizes.push((size, at));
+        sizes.push((context.find(args.at(at))?.map_or(0, Set::len), at));
     }
     context.set_lookup_counting(false);
-    if missing {
+    if sizes.iter().any(|(size, _)| *size == 0) {
         return Ok(Packed::new());
     }
     sizes.sort_unstable();
@@ -37,19 +32,17 @@ fn intersection(
     if let Some(set) = context.find::<Set>(args.at(smallest))? {
         // This is the last set, so members beyond the limit are not needed.
         let most = if rest.peek().is_none() { limit } else { usize::MAX };
-        found.extend(set.iter().take(most));
+        found = set.iter().take(most).collect();
     }
     while let Some(at) = rest.next() {
         let most = if rest.peek().is_none() { limit } else { usize::MAX };
         let Some(set) = context.find::<Set>(args.at(at))? else { return Ok(Packed::new()) };
-        let mut both = Packed::new();
-        both.extend(found.iter().filter(|member| set.contains(member)).take(most));
-        found = both;
+        found = found.iter().filter(|member| set.contains(member)).take(most).collect();
     }
     Ok(found)
 }
 
-fn union(context: &mut KeyContext<'_>, args: Args<'_>, keys: Range<usize>) -> Result<Set, CommandError> {
+fn union(context: &mut KeyContext<'_>, args: Args<'_>, keys: Range<usize>) -> Result<Set> {
     let mut all = Set::new();
     context.set_lookup_counting(true);
     for at in keys {
@@ -63,7 +56,7 @@ fn union(context: &mut KeyContext<'_>, args: Args<'_>, keys: Range<usize>) -> Re
 /// Returns the members that are only in the first set. Chooses between two algorithms based on their
 /// estimated cost. Both the algorithms and the selection rule match Redis, because they affect the result's
 /// encoding.
-fn difference(context: &mut KeyContext<'_>, args: Args<'_>, keys: Range<usize>) -> Result<Set, CommandError> {
+fn difference(context: &mut KeyContext<'_>, args: Args<'_>, keys: Range<usize>) -> Result<Set> {
     let mut sizes = Vec::with_capacity(keys.len());
     context.set_lookup_counting(true);
     for at in keys.clone() {
@@ -72,14 +65,11 @@ fn difference(context: &mut KeyContext<'_>, args: Args<'_>, keys: Range<usize>) 
     context.set_lookup_counting(false);
     let Some(first) = context.find::<Set>(args.at(keys.start))? else { return Ok(Set::new()) };
     let by_members = first.len() * sizes.len() / 2 <= sizes.iter().sum();
-    let mut left = Packed::new();
-    left.extend(first.iter());
+    let mut left: Packed = first.iter().collect();
     if by_members {
         for at in keys.skip(1) {
             let Some(other) = context.find::<Set>(args.at(at))? else { continue };
-            let mut rest = Packed::new();
-            rest.extend(left.iter().filter(|member| !other.contains(member)));
-            left = rest;
+            left = left.iter().filter(|member| !other.contains(member)).collect();
         }
         return Ok(collect_set(&left));
     }
@@ -115,7 +105,7 @@ fn collect_set(members: &Packed) -> Set {
     set
 }
 
-pub(super) fn smembers(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn smembers(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     match context.find::<Set>(args.at(1))? {
         Some(set) => reply_members(set, reply),
         None => reply.set(0),
@@ -123,18 +113,14 @@ pub(super) fn smembers(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut
     Ok(())
 }
 
-pub(super) fn sinter(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn sinter(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let members = intersection(context, args, 1..args.len(), usize::MAX)?;
     reply.set(members.len());
     members.iter().for_each(|member| reply.bulk(member));
     Ok(())
 }
 
-pub(super) fn sintercard(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn sintercard(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let too_many = CommandError::from_static("ERR Number of keys can't be greater than number of args");
     let keys = parse_numkeys(args, 1, too_many)?;
     let limit = parse_limit(args, keys.end)?;
@@ -142,10 +128,10 @@ pub(super) fn sintercard(
     Ok(())
 }
 
-/// Parses `[LIMIT limit]` starting at argument `at`. 0 means no limit.
-pub(in crate::command) fn parse_limit(args: Args<'_>, mut at: usize) -> Result<usize, CommandError> {
+/// Parses `[LIMIT limit]` starting at argument `first`. 0 means no limit.
+pub(in crate::command) fn parse_limit(args: Args<'_>, first: usize) -> Result<usize> {
     let mut limit = usize::MAX;
-    while at < args.len() {
+    for at in (first..args.len()).step_by(2) {
         if !args.is_keyword(at, "limit") || at + 1 >= args.len() {
             return Err(CommandError::Syntax);
         }
@@ -153,46 +139,33 @@ pub(in crate::command) fn parse_limit(args: Args<'_>, mut at: usize) -> Result<u
             0 => usize::MAX,
             limit => limit,
         };
-        at += 2;
     }
     Ok(limit)
 }
 
-pub(super) fn sunion(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn sunion(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply_members(&union(context, args, 1..args.len())?, reply);
     Ok(())
 }
 
-pub(super) fn sdiff(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn sdiff(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply_members(&difference(context, args, 1..args.len())?, reply);
     Ok(())
 }
 
-pub(super) fn sinterstore(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn sinterstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let members = collect_set(&intersection(context, args, 2..args.len(), usize::MAX)?);
     store(context, args.at(1), members, reply);
     Ok(())
 }
 
-pub(super) fn sunionstore(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn sunionstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let members = union(context, args, 2..args.len())?;
     store(context, args.at(1), members, reply);
     Ok(())
 }
 
-pub(super) fn sdiffstore(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn sdiffstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let members = difference(context, args, 2..args.len())?;
     store(context, args.at(1), members, reply);
     Ok(())

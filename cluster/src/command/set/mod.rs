@@ -6,16 +6,14 @@ pub(super) mod algebra;
 
 use super::collection::{
     MUST_BE_POSITIVE, Sample, ScanOptions, check_capacity, empty_scan_reply, parse_cursor,
-    parse_non_negative, random_index, scan_reply,
+    parse_non_negative, random_index, report_changes, scan_reply,
 };
 use super::flag::{DENY_OOM, FAST, MOVABLE_KEYS, READ, WRITE};
 use super::spec::{ALL_KEYS, ONE_KEY};
-use super::{Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply};
+use super::{Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply, Result};
 use crate::keyspace::value::Set;
 use crate::keyspace::value::packed::Packed;
 use algebra::{sdiff, sdiffstore, sinter, sintercard, sinterstore, smembers, sunion, sunionstore};
-
-type CommandResult = Result<(), CommandError>;
 
 const TWO_KEYS: KeySpec = KeySpec::Span { first: 1, last: 2, step: 1 };
 const COUNTED: KeySpec = KeySpec::Counted { count: 1, destination: 0 };
@@ -45,55 +43,44 @@ pub const COMMANDS: &[KeysCommand] = &[
     SET.row("sscan", -3, READ, ONE_KEY, "2.8.0", "Iterates over the members of a set.", sscan),
 ];
 
-fn sadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn sadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let mut set = context.find_or_create::<Set>(args.at(1))?;
     check_capacity(set.len(), args.len())?;
     let new = args.from(2).filter(|member| set.add(member)).count();
-    if new > 0 {
-        context.mark_changed(args.at(1));
-    }
-    reply.count(new);
+    report_changes(context, args.at(1), new, reply);
     Ok(())
 }
 
-fn srem(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    let removed = match context.find_mut::<Set>(args.at(1))? {
-        Some(mut set) => args.from(2).filter(|member| set.remove(member)).count(),
-        None => 0,
-    };
-    if removed > 0 {
-        context.mark_changed(args.at(1));
-    }
-    reply.count(removed);
+fn srem(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let set = context.find_mut::<Set>(args.at(1))?;
+    let removed = set.map_or(0, |mut set| args.from(2).filter(|member| set.remove(member)).count());
+    report_changes(context, args.at(1), removed, reply);
     Ok(())
 }
 
-fn sismember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn sismember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let set: Option<&Set> = context.find(args.at(1))?;
     reply.flag(set.is_some_and(|set| set.contains(args.at(2))));
     Ok(())
 }
 
-fn smismember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn smismember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let set: Option<&Set> = context.find(args.at(1))?;
     reply.array(args.len() - 2);
     args.from(2).for_each(|member| reply.flag(set.is_some_and(|set| set.contains(member))));
     Ok(())
 }
 
-fn scard(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn scard(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply.count(context.find(args.at(1))?.map_or(0, Set::len));
     Ok(())
 }
 
-fn spop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn spop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.len() > 3 {
         return Err(CommandError::Syntax);
     }
-    let count = match args.get(2) {
-        None => None,
-        Some(_) => Some(parse_non_negative(args, 2, MUST_BE_POSITIVE)?),
-    };
+    let count = (args.len() > 2).then(|| parse_non_negative(args, 2, MUST_BE_POSITIVE)).transpose()?;
     let set = context.find_mut::<Set>(args.at(1))?;
     let Some(mut set) = set.filter(|_| count != Some(0)) else {
         if count.is_some() {
@@ -103,10 +90,8 @@ fn spop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
         }
         return Ok(());
     };
-    let mut taken = Packed::new();
-    for index in Sample::Distinct(count.unwrap_or(1)).indices(set.len())? {
-        taken.extend(set.at(index));
-    }
+    let indices = Sample::Distinct(count.unwrap_or(1)).indices(set.len())?;
+    let taken: Packed = indices.into_iter().filter_map(|index| set.at(index)).collect();
     let all = taken.len() == set.len();
     taken.iter().for_each(|member| {
         set.remove(member);
@@ -125,7 +110,7 @@ fn spop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
     Ok(())
 }
 
-fn srandmember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn srandmember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.len() > 3 {
         return Err(CommandError::Syntax);
     }
@@ -146,7 +131,7 @@ fn srandmember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
     Ok(())
 }
 
-fn smove(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn smove(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (source, destination, member) = (args.at(1), args.at(2), args.at(3));
     // Look up both keys before reporting a type error, because both lookups count as accesses.
     let there = context.find::<Set>(source).map(|set| set.map(|set| set.contains(member)));
@@ -170,7 +155,7 @@ fn smove(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
     Ok(())
 }
 
-fn sscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn sscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let cursor = parse_cursor(args, 2)?;
     let Some(set) = context.find::<Set>(args.at(1))? else {
         empty_scan_reply(reply);

@@ -1,8 +1,8 @@
 //! ZADD and ZINCRBY.
 
-use super::{CommandResult, reply_score_or_null};
+use super::reply_score_or_null;
 use crate::command::collection::check_capacity;
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::value::SortedSet;
 use crate::keyspace::value::sorted_set::InsertOutcome;
 use shared::resp::double;
@@ -22,7 +22,7 @@ struct Options {
 
 impl Options {
     /// Parses the options. Also returns the index of the first score.
-    fn parse(args: Args<'_>) -> Result<(Options, usize), CommandError> {
+    fn parse(args: Args<'_>) -> Result<(Options, usize)> {
         let mut options = Options::default();
         let mut at = 2;
         loop {
@@ -42,7 +42,7 @@ impl Options {
         Ok((options, at))
     }
 
-    fn check(&self, words: usize) -> CommandResult {
+    fn check(&self, words: usize) -> Result {
         let fault = match () {
             () if words == 0 || !words.is_multiple_of(2) => return Err(CommandError::Syntax),
             () if self.only_new && self.only_there => {
@@ -60,7 +60,7 @@ impl Options {
     }
 
     /// Returns the new score of a member, or `None` if the options leave it unchanged.
-    fn resolve_score(&self, old: Option<f64>, given: f64) -> Result<Option<f64>, CommandError> {
+    fn resolve_score(&self, old: Option<f64>, given: f64) -> Result<Option<f64>> {
         let Some(old) = old else { return Ok((!self.only_there).then_some(given)) };
         if self.only_new {
             return Ok(None);
@@ -78,7 +78,7 @@ pub(in crate::command) fn zadd(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
     reply: &mut Reply<'_>,
-) -> CommandResult {
+) -> Result {
     let (options, first) = Options::parse(args)?;
     if options.increment {
         let score = increment_score(context, options, (args.at(1), args.float(first)?, args.at(first + 1)))?;
@@ -119,7 +119,7 @@ pub(in crate::command) fn zadd(
     Ok(())
 }
 
-pub(super) fn zincrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn zincrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let options = Options { increment: true, ..Options::default() };
     let score = increment_score(context, options, (args.at(1), args.float(2)?, args.at(3)))?;
     reply_score_or_null(score, reply);
@@ -131,7 +131,7 @@ fn increment_score(
     context: &mut KeyContext<'_>,
     options: Options,
     (key, increment, member): (&[u8], f64, &[u8]),
-) -> Result<Option<f64>, CommandError> {
+) -> Result<Option<f64>> {
     let old = context.find::<SortedSet>(key)?.and_then(|set| set.score(member));
     let Some(score) = options.resolve_score(old, increment)? else { return Ok(None) };
     let mut set = context.find_or_create::<SortedSet>(key)?;

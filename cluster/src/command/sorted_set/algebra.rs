@@ -3,9 +3,9 @@
 //! Sets are read one at a time, so only one slot lock is needed and no set is borrowed twice.
 
 use super::range::store;
-use super::{CommandResult, reply_members};
+use super::reply_members;
 use crate::command::set::algebra::parse_limit;
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::value::sorted_set::SortedSetEntry;
 use crate::keyspace::value::{Set, SortedSet, Value};
 use std::ops::Range;
@@ -18,6 +18,9 @@ enum Aggregate {
     Highest,
 }
 
+const AGGREGATES: &[(&str, Aggregate)] =
+    &[("sum", Aggregate::Sum), ("min", Aggregate::Lowest), ("max", Aggregate::Highest)];
+
 impl Aggregate {
     fn combine(self, a: f64, b: f64) -> f64 {
         match self {
@@ -26,20 +29,9 @@ impl Aggregate {
             Aggregate::Sum => a + b,
             // `min` and `max` would differ from Redis, where the first score wins for 0 vs. -0, or if either
             // is NaN.
-            Aggregate::Lowest => {
-                if b < a {
-                    b
-                } else {
-                    a
-                }
-            }
-            Aggregate::Highest => {
-                if b > a {
-                    b
-                } else {
-                    a
-                }
-            }
+            Aggregate::Lowest if b < a => b,
+            Aggregate::Highest if b > a => b,
+            Aggregate::Lowest | Aggregate::Highest => a,
         }
     }
 }
@@ -66,7 +58,7 @@ impl Query {
         args: Args<'_>,
         count: usize,
         (operation, stores): (Operation, bool),
-    ) -> Result<Query, CommandError> {
+    ) -> Result<Query> {
         let keys = input_keys(context, args, count)?;
         let mut query =
             Query { keys: keys.clone(), weights: None, aggregate: Aggregate::Sum, with_scores: false };
@@ -80,12 +72,7 @@ impl Query {
                 query.weights = Some((at + 1..=at + keys.len()).map(weight).collect::<Result<_, _>>()?);
                 at += keys.len();
             } else if operation != Operation::Difference && left >= 1 && args.is_keyword(at, "aggregate") {
-                query.aggregate = match () {
-                    () if args.is_keyword(at + 1, "sum") => Aggregate::Sum,
-                    () if args.is_keyword(at + 1, "min") => Aggregate::Lowest,
-                    () if args.is_keyword(at + 1, "max") => Aggregate::Highest,
-                    () => return Err(CommandError::Syntax),
-                };
+                query.aggregate = args.choice(at + 1, AGGREGATES).ok_or(CommandError::Syntax)?;
                 at += 1;
             } else if !stores && args.is_keyword(at, "withscores") {
                 query.with_scores = true;
@@ -103,11 +90,7 @@ impl Query {
 }
 
 /// Returns the key indices. Type errors are reported before options are parsed.
-fn input_keys(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    count: usize,
-) -> Result<Range<usize>, CommandError> {
+fn input_keys(context: &mut KeyContext<'_>, args: Args<'_>, count: usize) -> Result<Range<usize>> {
     let number = args.int(count)?;
     let name = String::from_utf8_lossy(args.at(0)).to_ascii_lowercase();
     let number = usize::try_from(number).ok().filter(|number| *number > 0);
@@ -134,7 +117,7 @@ enum Input<'c> {
 }
 
 impl<'c> Input<'c> {
-    fn find(context: &'c mut KeyContext<'_>, key: &[u8]) -> Result<Input<'c>, CommandError> {
+    fn find(context: &'c mut KeyContext<'_>, key: &[u8]) -> Result<Input<'c>> {
         let Some(entry) = context.entry(key) else { return Ok(Input::Nothing) };
         match entry.as_object() {
             Some(Value::Set(set)) => Ok(Input::Plain(set)),
@@ -179,7 +162,7 @@ fn compute(
     args: Args<'_>,
     operation: Operation,
     query: &Query,
-) -> Result<SortedSet, CommandError> {
+) -> Result<SortedSet> {
     match operation {
         Operation::Union => union(context, args, query),
         Operation::Intersection => intersection(context, args, query),
@@ -187,7 +170,7 @@ fn compute(
     }
 }
 
-fn union(context: &mut KeyContext<'_>, args: Args<'_>, query: &Query) -> Result<SortedSet, CommandError> {
+fn union(context: &mut KeyContext<'_>, args: Args<'_>, query: &Query) -> Result<SortedSet> {
     let mut all = SortedSet::new();
     for (nth, at) in query.keys.clone().enumerate() {
         Input::find(context, args.at(at))?.for_each(|member, score| {
@@ -199,11 +182,7 @@ fn union(context: &mut KeyContext<'_>, args: Args<'_>, query: &Query) -> Result<
     Ok(all)
 }
 
-fn intersection(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    query: &Query,
-) -> Result<SortedSet, CommandError> {
+fn intersection(context: &mut KeyContext<'_>, args: Args<'_>, query: &Query) -> Result<SortedSet> {
     let mut order = Vec::with_capacity(query.keys.len());
     for (nth, at) in query.keys.clone().enumerate() {
         order.push((Input::find(context, args.at(at))?.len(), nth, at));
@@ -228,11 +207,7 @@ fn intersection(
     Ok(found)
 }
 
-fn difference(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    query: &Query,
-) -> Result<SortedSet, CommandError> {
+fn difference(context: &mut KeyContext<'_>, args: Args<'_>, query: &Query) -> Result<SortedSet> {
     let mut left = SortedSet::new();
     Input::find(context, args.at(query.keys.start))?.for_each(|member, score| {
         left.insert(member, score);
@@ -255,7 +230,7 @@ fn compute_and_reply(
     args: Args<'_>,
     operation: Operation,
     reply: &mut Reply<'_>,
-) -> CommandResult {
+) -> Result {
     let query = Query::parse(context, args, 1, (operation, false))?;
     let found = compute(context, args, operation, &query)?;
     reply_members(found.iter(), found.len(), query.with_scores, reply);
@@ -267,54 +242,38 @@ fn compute_and_store(
     args: Args<'_>,
     operation: Operation,
     reply: &mut Reply<'_>,
-) -> CommandResult {
+) -> Result {
     let query = Query::parse(context, args, 2, (operation, true))?;
     let found = compute(context, args, operation, &query)?;
     store(context, args.at(1), found, reply);
     Ok(())
 }
 
-pub(super) fn zunion(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn zunion(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     compute_and_reply(context, args, Operation::Union, reply)
 }
 
-pub(super) fn zinter(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn zinter(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     compute_and_reply(context, args, Operation::Intersection, reply)
 }
 
-pub(super) fn zdiff(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn zdiff(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     compute_and_reply(context, args, Operation::Difference, reply)
 }
 
-pub(super) fn zunionstore(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn zunionstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     compute_and_store(context, args, Operation::Union, reply)
 }
 
-pub(super) fn zinterstore(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn zinterstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     compute_and_store(context, args, Operation::Intersection, reply)
 }
 
-pub(super) fn zdiffstore(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn zdiffstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     compute_and_store(context, args, Operation::Difference, reply)
 }
 
-pub(super) fn zintercard(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn zintercard(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let keys = input_keys(context, args, 1)?;
     let limit = parse_limit(args, keys.end)?;
     let query = Query { keys, weights: None, aggregate: Aggregate::Sum, with_scores: false };

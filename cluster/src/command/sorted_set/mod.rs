@@ -12,16 +12,16 @@ mod algebra;
 mod pop;
 pub(super) mod range;
 
-use super::collection::{Sample, ScanOptions, empty_scan_reply, parse_cursor, random_index, scan_reply};
+use super::collection::{
+    Sample, ScanOptions, empty_scan_reply, parse_cursor, random_index, report_changes, scan_reply,
+};
 use super::flag::{BLOCKING, DENY_OOM, FAST, MOVABLE_KEYS, READ, WRITE};
 use super::spec::ONE_KEY;
-use super::{Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply};
+use super::{Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply, Result};
 use crate::keyspace::value::SortedSet;
 use crate::keyspace::value::packed::Packed;
 use crate::keyspace::value::sorted_set::SortedSetEntry;
 use shared::resp::double;
-
-type CommandResult = Result<(), CommandError>;
 
 const TWO_KEYS: KeySpec = KeySpec::Span { first: 1, last: 2, step: 1 };
 const ALL_BUT_LAST: KeySpec = KeySpec::Span { first: 1, last: -2, step: 1 };
@@ -96,15 +96,10 @@ fn reply_members<'s>(
     }
 }
 
-fn zrem(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    let removed = match context.find_mut::<SortedSet>(args.at(1))? {
-        Some(mut set) => args.from(2).filter(|member| set.remove(member).is_some()).count(),
-        None => 0,
-    };
-    if removed > 0 {
-        context.mark_changed(args.at(1));
-    }
-    reply.count(removed);
+fn zrem(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let set = context.find_mut::<SortedSet>(args.at(1))?;
+    let removed = set.map_or(0, |mut set| args.from(2).filter(|member| set.remove(member).is_some()).count());
+    report_changes(context, args.at(1), removed, reply);
     Ok(())
 }
 
@@ -115,26 +110,26 @@ fn reply_score_or_null(score: Option<f64>, reply: &mut Reply<'_>) {
     }
 }
 
-fn zscore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn zscore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let set: Option<&SortedSet> = context.find(args.at(1))?;
     reply_score_or_null(set.and_then(|set| set.score(args.at(2))), reply);
     Ok(())
 }
 
-fn zmscore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn zmscore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let set: Option<&SortedSet> = context.find(args.at(1))?;
     reply.array(args.len() - 2);
     args.from(2).for_each(|member| reply_score_or_null(set.and_then(|set| set.score(member)), reply));
     Ok(())
 }
 
-fn zcard(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn zcard(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply.count(context.find(args.at(1))?.map_or(0, SortedSet::len));
     Ok(())
 }
 
 /// `ZRANK key member [WITHSCORE]`
-fn rank(context: &mut KeyContext<'_>, args: Args<'_>, reverse: bool, reply: &mut Reply<'_>) -> CommandResult {
+fn rank(context: &mut KeyContext<'_>, args: Args<'_>, reverse: bool, reply: &mut Reply<'_>) -> Result {
     let with_score = args.is_keyword(3, "withscore");
     if args.len() > 4 {
         return Err(CommandError::Arity(if reverse { "zrevrank" } else { "zrank" }.into()));
@@ -158,15 +153,15 @@ fn rank(context: &mut KeyContext<'_>, args: Args<'_>, reverse: bool, reply: &mut
     Ok(())
 }
 
-fn zrank(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn zrank(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     rank(context, args, false, reply)
 }
 
-fn zrevrank(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn zrevrank(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     rank(context, args, true, reply)
 }
 
-fn zrandmember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn zrandmember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.len() == 2 {
         let set: Option<&SortedSet> = context.find(args.at(1))?;
         let index = set.and_then(|set| random_index(set.len()));
@@ -189,7 +184,7 @@ fn zrandmember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
     Ok(())
 }
 
-fn zscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn zscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let cursor = parse_cursor(args, 2)?;
     let Some(set) = context.find::<SortedSet>(args.at(1))? else {
         empty_scan_reply(reply);

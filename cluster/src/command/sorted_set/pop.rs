@@ -1,10 +1,8 @@
 //! Blocking and non-blocking commands that pop a sorted set's lowest or highest members.
 
-use super::{CommandResult, reply_members};
-use crate::command::collection::{
-    MUST_BE_POSITIVE, parse_non_negative, parse_numkeys, parse_positive, parse_timeout_ms,
-};
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use super::reply_members;
+use crate::command::collection::{MUST_BE_POSITIVE, parse_multi_pop, parse_non_negative, parse_timeout_ms};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::value::SortedSet;
 use crate::keyspace::value::packed::Packed;
 use std::ops::Range;
@@ -15,6 +13,8 @@ enum PopEnd {
     Lowest,
     Highest,
 }
+
+const ENDS: &[(&str, PopEnd)] = &[("min", PopEnd::Lowest), ("max", PopEnd::Highest)];
 
 /// Reply format for popped members.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,13 +36,12 @@ fn pop_members(
     (extreme, count): (PopEnd, usize),
     form: ReplyFormat,
     reply: &mut Reply<'_>,
-) -> CommandResult {
+) -> Result {
     let Some(mut set) = context.find_mut::<SortedSet>(key)? else { return Ok(()) };
     let len = set.len();
     let count = count.min(len);
     let ranks = if extreme == PopEnd::Lowest { 0..count } else { len - count..len };
-    let mut effect = Packed::new();
-    effect.extend(set.range_by_rank(ranks.clone()).map(|entry| entry.member));
+    let effect: Packed = set.range_by_rank(ranks.clone()).map(|entry| entry.member).collect();
     let mut entries: Vec<_> = set.range_by_rank(ranks.clone()).collect();
     if extreme == PopEnd::Highest {
         entries.reverse();
@@ -77,12 +76,7 @@ fn pop_members(
     Ok(())
 }
 
-fn pop(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    extreme: PopEnd,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+fn pop(context: &mut KeyContext<'_>, args: Args<'_>, extreme: PopEnd, reply: &mut Reply<'_>) -> Result {
     if args.len() > 3 {
         return Err(CommandError::Syntax);
     }
@@ -97,11 +91,11 @@ fn pop(
     pop_members(context, args.at(1), (extreme, count), form, reply)
 }
 
-pub(super) fn zpopmin(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn zpopmin(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     pop(context, args, PopEnd::Lowest, reply)
 }
 
-pub(super) fn zpopmax(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn zpopmax(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     pop(context, args, PopEnd::Highest, reply)
 }
 
@@ -113,7 +107,7 @@ fn pop_first_non_empty(
     what: (PopEnd, usize),
     form: ReplyFormat,
     reply: &mut Reply<'_>,
-) -> Result<bool, CommandError> {
+) -> Result<bool> {
     for key in keys.map(|at| args.at(at)) {
         let there = context.find::<SortedSet>(key).map(|set| set.map(SortedSet::len));
         if context.skip_wrong_type_if_unblocked(there)?.is_some() {
@@ -131,7 +125,7 @@ fn pop_or_block(
     what: (PopEnd, usize),
     (form, timeout): (ReplyFormat, Option<u64>),
     reply: &mut Reply<'_>,
-) -> CommandResult {
+) -> Result {
     if pop_first_non_empty(context, args, keys.clone(), what, form, reply)? {
         return Ok(());
     }
@@ -148,49 +142,30 @@ fn blocking_pop(
     args: Args<'_>,
     extreme: PopEnd,
     reply: &mut Reply<'_>,
-) -> CommandResult {
+) -> Result {
     let last = args.len() - 1;
     let timeout = parse_timeout_ms(args, last)?;
     pop_or_block(context, args, 1..last, (extreme, 1), (ReplyFormat::WithKey, timeout), reply)
 }
 
-pub(super) fn bzpopmin(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn bzpopmin(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     blocking_pop(context, args, PopEnd::Lowest, reply)
 }
 
-pub(super) fn bzpopmax(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn bzpopmax(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     blocking_pop(context, args, PopEnd::Highest, reply)
 }
 
-/// Parses `numkeys key [key …] MIN|MAX [COUNT count]` starting at argument `at`.
-fn parse_multi_pop(args: Args<'_>, at: usize) -> Result<(Range<usize>, (PopEnd, usize)), CommandError> {
-    let keys = parse_numkeys(args, at, CommandError::Syntax)?;
-    let extreme = match () {
-        () if args.is_keyword(keys.end, "min") => PopEnd::Lowest,
-        () if args.is_keyword(keys.end, "max") => PopEnd::Highest,
-        () => return Err(CommandError::Syntax),
-    };
-    let mut count = None;
-    let mut option = keys.end + 1;
-    while option < args.len() {
-        if count.is_some() || !args.is_keyword(option, "count") || option + 1 >= args.len() {
-            return Err(CommandError::Syntax);
-        }
-        count = Some(parse_positive(args, option + 1, "ERR count should be greater than 0")?);
-        option += 2;
-    }
-    Ok((keys, (extreme, count.unwrap_or(1))))
-}
-
-pub(super) fn zmpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    let (keys, what) = parse_multi_pop(args, 1)?;
-    if !pop_first_non_empty(context, args, keys, what, ReplyFormat::KeyAndPairs, reply)? {
+pub(super) fn zmpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let (keys, end, count) = parse_multi_pop(args, 1, ENDS)?;
+    if !pop_first_non_empty(context, args, keys, (end, count), ReplyFormat::KeyAndPairs, reply)? {
         reply.null_array();
     }
     Ok(())
 }
 
-pub(super) fn bzmpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    let (keys, what) = parse_multi_pop(args, 2)?;
-    pop_or_block(context, args, keys, what, (ReplyFormat::KeyAndPairs, parse_timeout_ms(args, 1)?), reply)
+pub(super) fn bzmpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let (keys, end, count) = parse_multi_pop(args, 2, ENDS)?;
+    let timeout = parse_timeout_ms(args, 1)?;
+    pop_or_block(context, args, keys, (end, count), (ReplyFormat::KeyAndPairs, timeout), reply)
 }

@@ -1,8 +1,8 @@
 //! Commands that read, count, store or remove sorted set ranges by rank, score or member.
 
-use super::{CommandResult, reply_members};
-use crate::command::collection::index_range;
-use crate::command::{Args, CommandError, KeyContext, Reply, float};
+use super::reply_members;
+use crate::command::collection::{index_range, report_changes};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result, float};
 use crate::keyspace::value::SortedSet;
 use crate::keyspace::value::sorted_set::SortedSetEntry;
 use crate::keyspace::value::sorted_set::range::{LexBound, LexRange, ScoreRange};
@@ -55,7 +55,7 @@ impl<'a> Query<'a> {
         first: usize,
         (by, reverse): (Option<RangeKind>, Option<bool>),
         stores: bool,
-    ) -> Result<Query<'a>, CommandError> {
+    ) -> Result<Query<'a>> {
         let (mut by, mut reverse, mut with_scores, mut limit) = (by, reverse, false, None);
         let mut at = first + 2;
         while at < args.len() {
@@ -111,7 +111,7 @@ impl<'a> Query<'a> {
 }
 
 /// Parses two score bounds. A leading `(` makes a bound exclusive.
-fn parse_score_range(min: &[u8], max: &[u8]) -> Result<ScoreRange, CommandError> {
+fn parse_score_range(min: &[u8], max: &[u8]) -> Result<ScoreRange> {
     let bound = |text: &[u8]| {
         let (text, exclusive) = text.strip_prefix(b"(").map_or((text, false), |rest| (rest, true));
         float::parse_bound(text).map(|score| (score, exclusive))
@@ -122,7 +122,7 @@ fn parse_score_range(min: &[u8], max: &[u8]) -> Result<ScoreRange, CommandError>
 }
 
 /// Parses two lexicographic bounds: `-`, `+`, `[member` or `(member`.
-fn parse_lex_range<'a>(min: &'a [u8], max: &'a [u8]) -> Result<LexRange<'a>, CommandError> {
+fn parse_lex_range<'a>(min: &'a [u8], max: &'a [u8]) -> Result<LexRange<'a>> {
     let bound = |text: &'a [u8]| match text {
         b"-" => Some(LexBound::Lowest),
         b"+" => Some(LexBound::Highest),
@@ -135,13 +135,15 @@ fn parse_lex_range<'a>(min: &'a [u8], max: &'a [u8]) -> Result<LexRange<'a>, Com
     Ok(LexRange { min, max })
 }
 
+/// `implied` holds the kind of range and whether it is reversed, if the command's name determines them.
 fn reply_range(
     context: &mut KeyContext<'_>,
-    key: &[u8],
-    query: Query<'_>,
+    args: Args<'_>,
+    implied: (Option<RangeKind>, Option<bool>),
     reply: &mut Reply<'_>,
-) -> CommandResult {
-    let Some(set) = context.find::<SortedSet>(key)? else {
+) -> Result {
+    let query = Query::parse(args, 2, implied, false)?;
+    let Some(set) = context.find::<SortedSet>(args.at(1))? else {
         reply.array(0);
         return Ok(());
     };
@@ -155,80 +157,35 @@ fn reply_range(
     Ok(())
 }
 
-pub(super) fn zrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    reply_range(context, args.at(1), Query::parse(args, 2, (None, None), false)?, reply)
+pub(super) fn zrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    reply_range(context, args, (None, None), reply)
 }
 
-pub(super) fn zrevrange(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
-    reply_range(
-        context,
-        args.at(1),
-        Query::parse(args, 2, (Some(RangeKind::Rank), Some(true)), false)?,
-        reply,
-    )
+pub(super) fn zrevrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    reply_range(context, args, (Some(RangeKind::Rank), Some(true)), reply)
 }
 
-pub(super) fn zrangebyscore(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
-    reply_range(
-        context,
-        args.at(1),
-        Query::parse(args, 2, (Some(RangeKind::Score), Some(false)), false)?,
-        reply,
-    )
+pub(super) fn zrangebyscore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    reply_range(context, args, (Some(RangeKind::Score), Some(false)), reply)
 }
 
 pub(super) fn zrevrangebyscore(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
     reply: &mut Reply<'_>,
-) -> CommandResult {
-    reply_range(
-        context,
-        args.at(1),
-        Query::parse(args, 2, (Some(RangeKind::Score), Some(true)), false)?,
-        reply,
-    )
+) -> Result {
+    reply_range(context, args, (Some(RangeKind::Score), Some(true)), reply)
 }
 
-pub(super) fn zrangebylex(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
-    reply_range(
-        context,
-        args.at(1),
-        Query::parse(args, 2, (Some(RangeKind::Member), Some(false)), false)?,
-        reply,
-    )
+pub(super) fn zrangebylex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    reply_range(context, args, (Some(RangeKind::Member), Some(false)), reply)
 }
 
-pub(super) fn zrevrangebylex(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
-    reply_range(
-        context,
-        args.at(1),
-        Query::parse(args, 2, (Some(RangeKind::Member), Some(true)), false)?,
-        reply,
-    )
+pub(super) fn zrevrangebylex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    reply_range(context, args, (Some(RangeKind::Member), Some(true)), reply)
 }
 
-pub(super) fn zrangestore(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn zrangestore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let query = Query::parse(args, 3, (None, None), true)?;
     let mut found = SortedSet::new();
     context.set_lookup_counting(true);
@@ -257,51 +214,28 @@ pub(in crate::command) fn store(
     }
 }
 
-fn count(
-    context: &mut KeyContext<'_>,
-    key: &[u8],
-    bounds: Bounds<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+fn count(context: &mut KeyContext<'_>, key: &[u8], bounds: Bounds<'_>, reply: &mut Reply<'_>) -> Result {
     let set: Option<&SortedSet> = context.find(key)?;
     reply.count(set.map_or(0, |set| bounds.ranks(set, false).len()));
     Ok(())
 }
 
-pub(super) fn zcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn zcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     count(context, args.at(1), Bounds::Score(parse_score_range(args.at(2), args.at(3))?), reply)
 }
 
-pub(super) fn zlexcount(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn zlexcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     count(context, args.at(1), Bounds::Member(parse_lex_range(args.at(2), args.at(3))?), reply)
 }
 
-fn remove(
-    context: &mut KeyContext<'_>,
-    key: &[u8],
-    bounds: Bounds<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
-    let removed = match context.find_mut::<SortedSet>(key)? {
-        Some(mut set) => set.remove_ranks(bounds.ranks(&set, false)),
-        None => 0,
-    };
-    if removed > 0 {
-        context.mark_changed(key);
-    }
-    reply.count(removed);
+fn remove(context: &mut KeyContext<'_>, key: &[u8], bounds: Bounds<'_>, reply: &mut Reply<'_>) -> Result {
+    let set = context.find_mut::<SortedSet>(key)?;
+    let removed = set.map_or(0, |mut set| set.remove_ranks(bounds.ranks(&set, false)));
+    report_changes(context, key, removed, reply);
     Ok(())
 }
 
-pub(super) fn zremrangebyrank(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn zremrangebyrank(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     remove(context, args.at(1), Bounds::Rank(args.int(2)?, args.int(3)?), reply)
 }
 
@@ -309,14 +243,10 @@ pub(super) fn zremrangebyscore(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
     reply: &mut Reply<'_>,
-) -> CommandResult {
+) -> Result {
     remove(context, args.at(1), Bounds::Score(parse_score_range(args.at(2), args.at(3))?), reply)
 }
 
-pub(super) fn zremrangebylex(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn zremrangebylex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     remove(context, args.at(1), Bounds::Member(parse_lex_range(args.at(2), args.at(3))?), reply)
 }

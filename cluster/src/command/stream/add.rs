@@ -3,9 +3,9 @@
 //! Nondeterministic inputs (`*`, `~` and the clock) are resolved before logging, so the log records the new
 //! entry's actual ID and the length after trimming.
 
-use super::{CommandResult, INVALID_ID, parse_id, reply_id};
+use super::{INVALID_ID, parse_id, reply_id};
 use crate::command::notify::KeyspaceEvent;
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::undo::Edit;
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::id::parse_decimal;
@@ -54,7 +54,7 @@ struct Options {
 }
 
 impl Options {
-    fn parse(args: Args<'_>, adds: bool) -> Result<Options, CommandError> {
+    fn parse(args: Args<'_>, adds: bool) -> Result<Options> {
         let mut options = Options { trim: None, only_there: false, id: None, rest: args.len() };
         let mut limit = None;
         let mut at = 2;
@@ -94,7 +94,7 @@ impl Options {
         Ok(options)
     }
 
-    fn set_limit(&mut self, limit: Option<u64>, adds: bool) -> CommandResult {
+    fn set_limit(&mut self, limit: Option<u64>, adds: bool) -> Result {
         let fault = match &mut self.trim {
             None if limit.is_some_and(|limit| limit > 0) => {
                 "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy"
@@ -113,7 +113,7 @@ impl Options {
     }
 }
 
-fn parse_threshold(args: Args<'_>, option: usize, at: usize) -> Result<TrimStrategy, CommandError> {
+fn parse_threshold(args: Args<'_>, option: usize, at: usize) -> Result<TrimStrategy> {
     if args.is_keyword(option, "minid") {
         return parse_id(args, at, 0).map(TrimStrategy::From);
     }
@@ -123,7 +123,7 @@ fn parse_threshold(args: Args<'_>, option: usize, at: usize) -> Result<TrimStrat
         .map_err(|_| CommandError::from_static("ERR The MAXLEN argument must be >= 0."))
 }
 
-fn parse_requested_id(text: &[u8]) -> Result<RequestedId, CommandError> {
+fn parse_requested_id(text: &[u8]) -> Result<RequestedId> {
     let wanted = match text.strip_suffix(b"-*") {
         Some(ms) => parse_decimal(ms).map(RequestedId::NextOf),
         None => StreamId::parse(text, 0).map(RequestedId::This),
@@ -139,12 +139,7 @@ struct AddResult {
 }
 
 impl Options {
-    fn append(
-        &self,
-        stream: &mut Edit<'_, Stream>,
-        args: Args<'_>,
-        now_ms: u64,
-    ) -> Result<AddResult, CommandError> {
+    fn append(&self, stream: &mut Edit<'_, Stream>, args: Args<'_>, now_ms: u64) -> Result<AddResult> {
         let not_above = CommandError::from_static(
             "ERR The ID specified in XADD is equal or smaller than the target stream top item",
         );
@@ -170,7 +165,7 @@ impl Options {
     }
 }
 
-pub(super) fn xadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn xadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let options = Options::parse(args, true)?;
     let words = args.len() - options.rest;
     if words < 2 || !words.is_multiple_of(2) {
@@ -228,7 +223,7 @@ fn log_xadd(context: &mut KeyContext<'_>, args: Args<'_>, options: &Options, add
     context.log_effect(&words);
 }
 
-pub(super) fn xtrim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn xtrim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let options = Options::parse(args, false)?;
     let mut removed = 0;
     if let (Some(mut stream), Some(trim)) = (context.find_mut::<Stream>(args.at(1))?, options.trim) {
@@ -239,6 +234,6 @@ pub(super) fn xtrim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Re
             context.log_effect(&[b"XTRIM", args.at(1), b"MAXLEN", b"=", len.as_bytes()]);
         }
     }
-    reply.int(i64::try_from(removed).unwrap_or(i64::MAX));
+    reply.unsigned(removed);
     Ok(())
 }

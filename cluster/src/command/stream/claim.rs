@@ -2,8 +2,8 @@
 
 use super::delivery::Delivery;
 use super::read::parse_range;
-use super::{CommandResult, find_group, parse_id, reply_entries, reply_id};
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use super::{find_group, parse_id, reply_entries, reply_id};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::StreamId;
 
@@ -17,6 +17,7 @@ const ATTEMPTS_PER_ENTRY: usize = 10;
 const AUTOCLAIM_ENTRIES_MAX: i64 = i64::MAX / 16;
 
 /// XCLAIM options.
+#[derive(Default)]
 struct Options {
     /// FORCE: claim stream entries even if they are not pending.
     forces: bool,
@@ -31,14 +32,8 @@ struct Options {
 }
 
 impl Options {
-    fn parse(args: Args<'_>, mut at: usize, now_ms: u64) -> Result<Options, CommandError> {
-        let mut options = Options {
-            forces: false,
-            only_ids: false,
-            delivered_ms: now_ms,
-            deliveries: None,
-            last_id: StreamId::MIN,
-        };
+    fn parse(args: Args<'_>, mut at: usize, now_ms: u64) -> Result<Options> {
+        let mut options = Options { delivered_ms: now_ms, ..Options::default() };
         while at < args.len() {
             let takes = |name: &str| args.is_keyword(at, name) && at + 1 < args.len();
             let number = |name: &str| {
@@ -77,12 +72,12 @@ impl Options {
 }
 
 /// Parses the minimum idle time in milliseconds.
-fn parse_min_idle_ms(args: Args<'_>, command: &str) -> Result<u64, CommandError> {
+fn parse_min_idle_ms(args: Args<'_>, command: &str) -> Result<u64> {
     let invalid = |_| CommandError::owned(format!("ERR Invalid min-idle-time argument for {command}"));
     Ok(u64::try_from(args.int(4).map_err(invalid)?).unwrap_or(0))
 }
 
-pub(super) fn xclaim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn xclaim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let now_ms = context.now_ms();
     let (stream, group) = find_group(context, args.at(1), args.at(2), "")?;
     let idle_ms = parse_min_idle_ms(args, "XCLAIM")?;
@@ -115,11 +110,7 @@ pub(super) fn xclaim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
     delivery.commit(context)
 }
 
-pub(super) fn xautoclaim(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn xautoclaim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let idle_ms = parse_min_idle_ms(args, "XAUTOCLAIM")?;
     let (start, _) = parse_range(args.at(5), b"+")?;
     let (most, only_ids) = parse_autoclaim_options(args)?;
@@ -146,7 +137,7 @@ pub(super) fn xautoclaim(
 }
 
 /// Parses `[COUNT count] [JUSTID]`.
-fn parse_autoclaim_options(args: Args<'_>) -> Result<(usize, bool), CommandError> {
+fn parse_autoclaim_options(args: Args<'_>) -> Result<(usize, bool)> {
     let (mut most, mut only_ids) = (AUTOCLAIM_ENTRIES, false);
     let mut at = 6;
     while at < args.len() {

@@ -12,9 +12,9 @@
 
 use std::collections::BTreeMap;
 
-use super::{CommandResult, parse_id};
+use super::parse_id;
 use crate::command::notify::KeyspaceEvent;
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::id::parse_decimal;
 use crate::keyspace::value::stream::{ConsumerGroup, StreamId};
@@ -66,7 +66,7 @@ impl<'a> Delivery<'a> {
 
     /// Applies and logs the result. Nothing is logged if only the consumer's last-seen time changed, so
     /// polling causes no disk writes.
-    pub(super) fn commit(&self, context: &mut KeyContext<'_>) -> CommandResult {
+    pub(super) fn commit(&self, context: &mut KeyContext<'_>) -> Result {
         if !self.apply(context)? {
             return Ok(());
         }
@@ -97,7 +97,7 @@ impl<'a> Delivery<'a> {
     }
 
     /// Updates the group. Returns true if anything other than the consumer's seen time changed.
-    fn apply(&self, context: &mut KeyContext<'_>) -> Result<bool, CommandError> {
+    fn apply(&self, context: &mut KeyContext<'_>) -> Result<bool> {
         let change = |group: &mut ConsumerGroup| {
             let moved = group.last_id != self.last_id;
             (group.last_id, group.entries_read) = (self.last_id, self.entries_read);
@@ -128,11 +128,7 @@ fn log(context: &mut KeyContext<'_>, names: &[&[u8]], texts: &[String]) {
 }
 
 /// Applies a delivery from the log.
-pub(super) fn xdelivered(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn xdelivered(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let number = |at: usize| args.get(at).and_then(parse_decimal).ok_or(CommandError::NotAnInteger);
     let entries = (HEAD_WORDS..args.len()).step_by(2).map(|at| Ok((parse_id(args, at, 0)?, number(at + 1)?)));
     let delivery = Delivery {
@@ -144,7 +140,7 @@ pub(super) fn xdelivered(
         last_id: parse_id(args, 6, 0)?,
         entries_read: parse_decimal(args.at(7)),
         delivered_ms: number(8)?,
-        pending: entries.collect::<Result<_, CommandError>>()?,
+        pending: entries.collect::<Result<_>>()?,
         lost: Vec::new(),
     };
     delivery.apply(context)?;

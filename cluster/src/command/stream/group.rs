@@ -2,9 +2,9 @@
 
 use super::delivery::Delivery;
 use super::read::parse_bound;
-use super::{CommandResult, invalid_options_error, missing_group_error, parse_id, reply_help};
+use super::{missing_group_error, parse_id, reply_help};
 use crate::command::notify::KeyspaceEvent;
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::undo::Edit;
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::{ConsumerGroup, StreamId};
@@ -30,7 +30,7 @@ const NO_KEY: CommandError = CommandError::from_static(
      MKSTREAM option to create an empty stream automatically.",
 );
 
-pub(super) fn xgroup(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn xgroup(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let name = String::from_utf8_lossy(args.at(1)).to_ascii_lowercase();
     match (name.as_str(), args.len()) {
         ("create", 5..) => create(context, args, reply),
@@ -47,7 +47,7 @@ pub(super) fn xgroup(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
 }
 
 /// Parses the options after the ID. Returns whether MKSTREAM is set, and the ENTRIESREAD value.
-fn parse_options(args: Args<'_>, creates: bool) -> Result<(bool, Option<u64>), CommandError> {
+fn parse_options(args: Args<'_>, creates: bool) -> Result<(bool, Option<u64>)> {
     let (mut makes_stream, mut entries_read) = (false, None);
     let mut at = 5;
     while at < args.len() {
@@ -64,7 +64,7 @@ fn parse_options(args: Args<'_>, creates: bool) -> Result<(bool, Option<u64>), C
                 count => u64::try_from(count).ok(),
             };
         } else {
-            return Err(invalid_options_error("XGROUP", args));
+            return Err(CommandError::subcommand_syntax("xgroup", args.at(1)));
         }
         at += 1;
     }
@@ -72,10 +72,7 @@ fn parse_options(args: Args<'_>, creates: bool) -> Result<(bool, Option<u64>), C
 }
 
 /// Returns the stream named in the request, provided that the consumer group exists.
-fn stream_with_group<'c>(
-    context: &'c mut KeyContext<'_>,
-    args: Args<'_>,
-) -> Result<Edit<'c, Stream>, CommandError> {
+fn stream_with_group<'c>(context: &'c mut KeyContext<'_>, args: Args<'_>) -> Result<Edit<'c, Stream>> {
     let stream = context.find_mut::<Stream>(args.at(2))?.ok_or(NO_KEY)?;
     if stream.groups().contains_key(args.at(3)) {
         Ok(stream)
@@ -90,7 +87,7 @@ fn report_change(context: &mut KeyContext<'_>, args: Args<'_>, event: &'static s
     context.add_event(args.at(2), KeyspaceEvent::stream(event));
 }
 
-fn create(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn create(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (makes_stream, entries_read) = parse_options(args, true)?;
     let key = args.at(2);
     let last_id = context.find::<Stream>(key)?.map(Stream::last_id);
@@ -98,7 +95,7 @@ fn create(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
         return Err(NO_KEY);
     }
     if args.len() > 8 {
-        return Err(invalid_options_error("XGROUP", args));
+        return Err(CommandError::subcommand_syntax("xgroup", args.at(1)));
     }
     let after = if args.at(4) == b"$" { last_id.unwrap_or(StreamId::MIN) } else { parse_id(args, 4, 0)? };
     if !context.find_or_create::<Stream>(key)?.add_group(args.at(3), ConsumerGroup::new(after, entries_read))
@@ -113,11 +110,11 @@ fn create(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
     Ok(())
 }
 
-fn set_id(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn set_id(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (_, entries_read) = parse_options(args, false)?;
     let mut stream = stream_with_group(context, args)?;
     if args.len() > 7 {
-        return Err(invalid_options_error("XGROUP", args));
+        return Err(CommandError::subcommand_syntax("xgroup", args.at(1)));
     }
     let after = match args.at(4) {
         b"$" => stream.last_id(),
@@ -132,7 +129,7 @@ fn set_id(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
     Ok(())
 }
 
-fn destroy(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn destroy(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let existed = context.find_mut::<Stream>(args.at(2))?.ok_or(NO_KEY)?.remove_group(args.at(3));
     if existed {
         report_change(context, args, "xgroup-destroy");
@@ -143,7 +140,7 @@ fn destroy(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     Ok(())
 }
 
-fn create_consumer(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn create_consumer(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (names, now_ms) = ([args.at(2), args.at(3), args.at(4)], context.now_ms());
     let stream = stream_with_group(context, args)?;
     let group = stream.groups().get(args.at(3));
@@ -156,7 +153,7 @@ fn create_consumer(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Rep
     Ok(())
 }
 
-fn delete_consumer(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn delete_consumer(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let mut stream = stream_with_group(context, args)?;
     let (group, name) = (args.at(3), args.at(4));
     let consumer = stream.groups().get(group).and_then(|group| group.consumers().get(name));

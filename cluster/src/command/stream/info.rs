@@ -1,10 +1,7 @@
 //! The XINFO command.
 
-use super::{
-    CommandResult, invalid_options_error, missing_group_error, reply_entries, reply_entry, reply_help,
-    reply_id, reply_number,
-};
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use super::{missing_group_error, reply_entries, reply_entry, reply_help, reply_id};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::{ConsumerGroup, StreamEntry, StreamId};
 
@@ -23,7 +20,7 @@ const HELP: &[&str] = &[
     "    Print this help.",
 ];
 
-pub(super) fn xinfo(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn xinfo(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (sub, words) = (args.at(1), args.len());
     match () {
         () if args.is_keyword(1, "help") && words == 2 => reply_help(HELP, reply),
@@ -37,50 +34,37 @@ pub(super) fn xinfo(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Re
     }
 }
 
-fn require_stream<'c>(context: &'c mut KeyContext<'_>, args: Args<'_>) -> Result<&'c Stream, CommandError> {
+fn require_stream<'c>(context: &'c mut KeyContext<'_>, args: Args<'_>) -> Result<&'c Stream> {
     context.find(args.at(2))?.ok_or(CommandError::NoSuchKey)
 }
 
-fn stream(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn stream(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let stream = require_stream(context, args)?;
     let full = parse_full(args)?;
     reply.map(if full.is_some() { 9 } else { 10 });
     let keys = stream.block_count() as u64;
     // Redis reports the number of radix tree nodes here. We use a ring of blocks instead, so report the block
     // count plus one for the head.
-    for (name, value) in [("length", stream.len()), ("radix-tree-keys", keys), ("radix-tree-nodes", keys + 1)]
-    {
-        reply.bulk(name.as_bytes());
-        reply_number(value, reply);
-    }
-    for (name, id) in
-        [("last-generated-id", stream.last_id()), ("max-deleted-entry-id", stream.max_deleted_id())]
-    {
-        reply.bulk(name.as_bytes());
-        reply_id(id, reply);
-    }
-    reply.bulk(b"entries-added");
-    reply_number(stream.entries_added(), reply);
-    reply.bulk(b"recorded-first-entry-id");
-    reply_id(stream.first_id(), reply);
+    reply.field("length").unsigned(stream.len());
+    reply.field("radix-tree-keys").unsigned(keys);
+    reply.field("radix-tree-nodes").unsigned(keys + 1);
+    reply_id(stream.last_id(), reply.field("last-generated-id"));
+    reply_id(stream.max_deleted_id(), reply.field("max-deleted-entry-id"));
+    reply.field("entries-added").unsigned(stream.entries_added());
+    reply_id(stream.first_id(), reply.field("recorded-first-entry-id"));
     match full {
         Some(count) => {
-            reply.bulk(b"entries");
-            reply_entries(stream.range(StreamId::MIN, StreamId::MAX).take(count), reply);
-            reply.bulk(b"groups");
-            reply.array(stream.groups().len());
+            reply_entries(stream.range(StreamId::MIN, StreamId::MAX).take(count), reply.field("entries"));
+            reply.field("groups").array(stream.groups().len());
             stream
                 .groups()
                 .iter()
                 .for_each(|(name, group)| reply_full_group(stream, (name, group), count, reply));
         }
         None => {
-            reply.bulk(b"groups");
-            reply.count(stream.groups().len());
-            reply.bulk(b"first-entry");
-            reply_entry_or_null(stream.first(), reply);
-            reply.bulk(b"last-entry");
-            reply_entry_or_null(stream.last(), reply);
+            reply.field("groups").count(stream.groups().len());
+            reply_entry_or_null(stream.first(), reply.field("first-entry"));
+            reply_entry_or_null(stream.last(), reply.field("last-entry"));
         }
     }
     Ok(())
@@ -94,7 +78,7 @@ fn reply_entry_or_null(entry: Option<StreamEntry<'_>>, reply: &mut Reply<'_>) {
 }
 
 /// Parses `[FULL [COUNT count]]`. Returns the number of entries to show, or `None` without FULL.
-fn parse_full(args: Args<'_>) -> Result<Option<usize>, CommandError> {
+fn parse_full(args: Args<'_>) -> Result<Option<usize>> {
     match args.len() {
         3 => Ok(None),
         4 if args.is_keyword(3, "full") => Ok(Some(FULL_ENTRIES)),
@@ -102,33 +86,32 @@ fn parse_full(args: Args<'_>) -> Result<Option<usize>, CommandError> {
             0 => Ok(Some(usize::MAX)),
             count => Ok(Some(usize::try_from(count).unwrap_or(FULL_ENTRIES))),
         },
-        _ => Err(invalid_options_error("XINFO", args)),
+        _ => Err(CommandError::subcommand_syntax("xinfo", args.at(1))),
     }
 }
 
-fn groups(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn groups(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let stream = require_stream(context, args)?;
     reply.array(stream.groups().len());
     for (name, group) in stream.groups() {
-        begin_named_map(name, 6, reply);
-        reply.bulk(b"consumers");
-        reply.count(group.consumers().len());
-        reply.bulk(b"pending");
-        reply.count(group.pending().len());
+        reply.map(6);
+        reply.field("name").bulk(name);
+        reply.field("consumers").count(group.consumers().len());
+        reply.field("pending").count(group.pending().len());
         reply_progress(stream, group, reply);
     }
     Ok(())
 }
 
-fn consumers(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn consumers(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let now_ms = context.now_ms();
     let group = require_stream(context, args)?.groups().get(args.at(3));
     let group = group.ok_or_else(|| missing_group_error(args.at(2), args.at(3)))?;
     reply.array(group.consumers().len());
     for (name, consumer) in group.consumers() {
-        begin_named_map(name, 4, reply);
-        reply.bulk(b"pending");
-        reply.count(consumer.pending().len());
+        reply.map(4);
+        reply.field("name").bulk(name);
+        reply.field("pending").count(consumer.pending().len());
         reply_time("idle", Some(now_ms.saturating_sub(consumer.seen_ms)), reply);
         reply_time("inactive", consumer.active_ms.map(|ms| now_ms.saturating_sub(ms)), reply);
     }
@@ -143,25 +126,24 @@ fn reply_full_group(
     reply: &mut Reply<'_>,
 ) {
     let begin_pending = |count: usize, reply: &mut Reply<'_>| {
-        reply.bulk(b"pel-count");
-        reply.count(count);
-        reply.bulk(b"pending");
-        reply.array(count.min(most));
+        reply.field("pel-count").count(count);
+        reply.field("pending").array(count.min(most));
     };
-    begin_named_map(name, 7, reply);
+    reply.map(7);
+    reply.field("name").bulk(name);
     reply_progress(stream, group, reply);
     begin_pending(group.pending().len(), reply);
     for (id, pending) in group.pending().iter().take(most) {
         reply.array(4);
         reply_id(*id, reply);
         reply.bulk(&pending.consumer);
-        reply_number(pending.delivered_ms, reply);
-        reply_number(pending.deliveries, reply);
+        reply.unsigned(pending.delivered_ms);
+        reply.unsigned(pending.deliveries);
     }
-    reply.bulk(b"consumers");
-    reply.array(group.consumers().len());
+    reply.field("consumers").array(group.consumers().len());
     for (name, consumer) in group.consumers() {
-        begin_named_map(name, 5, reply);
+        reply.map(5);
+        reply.field("name").bulk(name);
         reply_time("seen-time", Some(consumer.seen_ms), reply);
         reply_time("active-time", consumer.active_ms, reply);
         begin_pending(consumer.pending().len(), reply);
@@ -170,23 +152,15 @@ fn reply_full_group(
         {
             reply.array(3);
             reply_id(*id, reply);
-            reply_number(pending.delivered_ms, reply);
-            reply_number(pending.deliveries, reply);
+            reply.unsigned(pending.delivered_ms);
+            reply.unsigned(pending.deliveries);
         }
     }
 }
 
-/// Starts a map with `fields` fields and writes the name as the first field.
-fn begin_named_map(name: &[u8], fields: usize, reply: &mut Reply<'_>) {
-    reply.map(fields);
-    reply.bulk(b"name");
-    reply.bulk(name);
-}
-
 /// Adds the three fields that describe a group's read progress.
 fn reply_progress(stream: &Stream, group: &ConsumerGroup, reply: &mut Reply<'_>) {
-    reply.bulk(b"last-delivered-id");
-    reply_id(group.last_id, reply);
+    reply_id(group.last_id, reply.field("last-delivered-id"));
     for (name, count) in
         [("entries-read", group.entries_read.map(u64::cast_signed)), ("lag", stream.lag(group))]
     {
@@ -200,6 +174,5 @@ fn reply_progress(stream: &Stream, group: &ConsumerGroup, reply: &mut Reply<'_>)
 
 /// Adds a field containing a time in milliseconds, or -1 if the event has never occurred.
 fn reply_time(name: &str, ms: Option<u64>, reply: &mut Reply<'_>) {
-    reply.bulk(name.as_bytes());
-    reply.int(ms.map_or(-1, u64::cast_signed));
+    reply.field(name).int(ms.map_or(-1, u64::cast_signed));
 }

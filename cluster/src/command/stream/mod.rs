@@ -19,12 +19,11 @@ mod read_group;
 
 use super::flag::{BLOCKING, DENY_OOM, FAST, MOVABLE_KEYS, READ, WRITE};
 use super::spec::ONE_KEY;
-use super::{Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply};
+use super::{Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply, Result};
+use crate::command::collection::report_changes;
 use crate::keyspace::database::Database;
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::{self, StreamEntry, StreamId};
-
-type CommandResult = Result<(), CommandError>;
 
 const SECOND: KeySpec = KeySpec::Span { first: 2, last: 2, step: 1 };
 const ADD: u32 = WRITE | DENY_OOM | FAST;
@@ -69,7 +68,7 @@ const INVALID_ID: CommandError =
     CommandError::from_static("ERR Invalid stream ID specified as stream command argument");
 
 /// Parses the argument at `at` as an ID. `missing` is the default sequence number.
-fn parse_id(args: Args<'_>, at: usize, missing: u64) -> Result<StreamId, CommandError> {
+fn parse_id(args: Args<'_>, at: usize, missing: u64) -> Result<StreamId> {
     args.get(at).and_then(|text| StreamId::parse(text, missing)).ok_or(INVALID_ID)
 }
 
@@ -80,7 +79,7 @@ fn find_group<'c>(
     key: &[u8],
     name: &[u8],
     ending: &str,
-) -> Result<(&'c Stream, &'c stream::ConsumerGroup), CommandError> {
+) -> Result<(&'c Stream, &'c stream::ConsumerGroup)> {
     let found = context.find::<Stream>(key)?.and_then(|stream| Some((stream, stream.groups().get(name)?)));
     found.ok_or_else(|| missing_key_or_group_error(key, name, ending))
 }
@@ -95,22 +94,9 @@ fn missing_group_error(key: &[u8], group: &[u8]) -> CommandError {
     CommandError::owned(format!("NOGROUP No such consumer group '{group}' for key name '{key}'"))
 }
 
-/// Returns the error for unsupported subcommand options.
-fn invalid_options_error(container: &str, args: Args<'_>) -> CommandError {
-    let name = String::from_utf8_lossy(args.at(1));
-    CommandError::owned(format!(
-        "ERR unknown subcommand or wrong number of arguments for '{name}'. Try {container} HELP."
-    ))
-}
-
-fn reply_help(lines: &[&str], reply: &mut Reply<'_>) -> CommandResult {
-    reply.array(lines.len());
-    lines.iter().for_each(|line| reply.simple(line));
+fn reply_help(lines: &[&str], reply: &mut Reply<'_>) -> Result {
+    reply.help(lines);
     Ok(())
-}
-
-fn reply_number(number: u64, reply: &mut Reply<'_>) {
-    reply.int(i64::try_from(number).unwrap_or(i64::MAX));
 }
 
 fn reply_entry(entry: StreamEntry<'_>, reply: &mut Reply<'_>) {
@@ -135,12 +121,12 @@ fn reply_entries<'s>(entries: impl Iterator<Item = StreamEntry<'s>>, reply: &mut
     entries.into_iter().for_each(|entry| reply_entry(entry, reply));
 }
 
-fn xlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    reply_number(context.find(args.at(1))?.map_or(0, Stream::len), reply);
+fn xlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    reply.unsigned(context.find(args.at(1))?.map_or(0, Stream::len));
     Ok(())
 }
 
-fn xdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn xdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let mut removed = 0;
     if let Some(mut stream) = context.find_mut::<Stream>(args.at(1))? {
         // Validate all IDs before removing any entries.
@@ -151,18 +137,14 @@ fn xdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
             removed += usize::from(stream.delete(parse_id(args, at, 0)?));
         }
     }
-    if removed > 0 {
-        context.mark_changed(args.at(1));
-    }
-    reply.count(removed);
+    report_changes(context, args.at(1), removed, reply);
     Ok(())
 }
 
-fn xsetid(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn xsetid(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let last_id = parse_id(args, 2, 0)?;
     let (mut entries_added, mut max_deleted) = (None, None);
-    let mut at = 3;
-    while at < args.len() {
+    for at in (3..args.len()).step_by(2) {
         let more = at + 1 < args.len();
         if more && args.is_keyword(at, "entriesadded") {
             let count = u64::try_from(args.int(at + 1)?);
@@ -179,7 +161,6 @@ fn xsetid(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
         } else {
             return Err(CommandError::Syntax);
         }
-        at += 2;
     }
     let is_replay = context.now_ms() == 0;
     let mut stream = context.find_mut::<Stream>(args.at(1))?.ok_or(CommandError::NoSuchKey)?;
@@ -197,7 +178,7 @@ fn xsetid(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
 }
 
 /// Validates XSETID's new metadata against the stream's entries.
-fn validate_metadata(stream: &Stream, last_id: StreamId, entries_added: Option<u64>) -> CommandResult {
+fn validate_metadata(stream: &Stream, last_id: StreamId, entries_added: Option<u64>) -> Result {
     let top = stream.last().map(|entry| entry.id);
     let fault = match () {
         () if top.is_some_and(|top| last_id < top) => {

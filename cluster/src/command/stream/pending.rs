@@ -1,13 +1,13 @@
 //! XACK and XPENDING, which operate on entries that have been delivered but not yet acknowledged.
 
 use super::read::parse_range;
-use super::{CommandResult, find_group, parse_id, reply_id, reply_number};
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use super::{find_group, parse_id, reply_id};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::{ConsumerGroup, PendingEntry, StreamId};
 
-pub(super) fn xack(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    let acknowledge = |group: &mut ConsumerGroup| -> Result<usize, CommandError> {
+pub(super) fn xack(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let acknowledge = |group: &mut ConsumerGroup| -> Result<usize> {
         // Validate all IDs before acknowledging any entries.
         let ids = (3..args.len()).map(|at| parse_id(args, at, 0)).collect::<Result<Vec<_>, _>>()?;
         Ok(ids.into_iter().filter(|id| group.acknowledge(*id)).count())
@@ -23,7 +23,7 @@ pub(super) fn xack(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Rep
     Ok(())
 }
 
-pub(super) fn xpending(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn xpending(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.len() == 3 {
         reply_summary(find_group(context, args.at(1), args.at(2), "")?.1, reply);
         return Ok(());
@@ -55,8 +55,8 @@ pub(super) fn xpending(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut
         reply.array(4);
         reply_id(*id, reply);
         reply.bulk(&pending.consumer);
-        reply_number(idle(pending), reply);
-        reply_number(pending.deliveries, reply);
+        reply.unsigned(idle(pending));
+        reply.unsigned(pending.deliveries);
     }
     Ok(())
 }

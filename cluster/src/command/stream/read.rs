@@ -2,13 +2,14 @@
 
 use std::ops::Range;
 
-use super::{CommandResult, INVALID_ID, parse_id, reply_entries};
-use crate::command::{Args, CommandError, KeyContext, OwnedRequest, Reply};
+use super::{INVALID_ID, parse_id, reply_entries};
+use crate::command::collection::parse_integer_timeout_ms;
+use crate::command::{Args, CommandError, KeyContext, OwnedRequest, Reply, Result};
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::StreamId;
 
 /// Parses a range bound: an ID, `-` or `+`. Also returns whether a leading `(` makes it exclusive.
-pub(super) fn parse_bound(text: &[u8], missing: u64) -> Result<(StreamId, bool), CommandError> {
+pub(super) fn parse_bound(text: &[u8], missing: u64) -> Result<(StreamId, bool)> {
     match text {
         b"-" => Ok((StreamId::MIN, false)),
         b"+" => Ok((StreamId::MAX, false)),
@@ -20,7 +21,7 @@ pub(super) fn parse_bound(text: &[u8], missing: u64) -> Result<(StreamId, bool),
 }
 
 /// Parses both range bounds. Returns the first and last IDs, inclusive.
-pub(super) fn parse_range(start: &[u8], end: &[u8]) -> Result<(StreamId, StreamId), CommandError> {
+pub(super) fn parse_range(start: &[u8], end: &[u8]) -> Result<(StreamId, StreamId)> {
     let (start, start_exclusive) = parse_bound(start, 0)?;
     let start = if start_exclusive { start.next() } else { Some(start) };
     let start = start.ok_or(CommandError::from_static("ERR invalid start ID for the interval"))?;
@@ -30,22 +31,15 @@ pub(super) fn parse_range(start: &[u8], end: &[u8]) -> Result<(StreamId, StreamI
     Ok((start, end))
 }
 
-fn range(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reverse: bool,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+fn range(context: &mut KeyContext<'_>, args: Args<'_>, reverse: bool, reply: &mut Reply<'_>) -> Result {
     let (low, high) = if reverse { (3, 2) } else { (2, 3) };
     let (start, end) = parse_range(args.at(low), args.at(high))?;
     let mut count = None;
-    let mut at = 4;
-    while at < args.len() {
+    for at in (4..args.len()).step_by(2) {
         if !args.is_keyword(at, "count") || at + 1 >= args.len() {
             return Err(CommandError::Syntax);
         }
         count = Some(usize::try_from(args.int(at + 1)?).unwrap_or(0));
-        at += 2;
     }
     let Some(stream) = context.find::<Stream>(args.at(1))? else {
         reply.array(0);
@@ -60,15 +54,11 @@ fn range(
     Ok(())
 }
 
-pub(super) fn xrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn xrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     range(context, args, false, reply)
 }
 
-pub(super) fn xrevrange(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn xrevrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     range(context, args, true, reply)
 }
 
@@ -91,14 +81,14 @@ pub(super) struct StreamReadQuery {
 
 impl StreamReadQuery {
     /// Parses the arguments. `in_group` is true for XREADGROUP.
-    pub(super) fn parse(args: Args<'_>, in_group: bool) -> Result<StreamReadQuery, CommandError> {
+    pub(super) fn parse(args: Args<'_>, in_group: bool) -> Result<StreamReadQuery> {
         let mut query =
             StreamReadQuery { count: 0, block: None, first: 0, streams: 0, group: None, acknowledges: true };
         let mut at = 1;
         while at < args.len() {
             let more = args.len() - 1 - at;
             if more > 0 && args.is_keyword(at, "block") {
-                query.block = Some(parse_timeout(args, at + 1)?);
+                query.block = Some(parse_integer_timeout_ms(args, at + 1)?);
                 at += 1;
             } else if more > 0 && args.is_keyword(at, "count") {
                 query.count = usize::try_from(args.int(at + 1)?).unwrap_or(0);
@@ -119,14 +109,11 @@ impl StreamReadQuery {
                 at += 2;
             } else if in_group && args.is_keyword(at, "noack") {
                 query.acknowledges = false;
-            } else if more > 1 && args.is_keyword(at, "group") {
-                return Err(CommandError::from_static(
-                    "ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.",
-                ));
-            } else if args.is_keyword(at, "noack") {
-                return Err(CommandError::from_static(
-                    "ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead.",
-                ));
+            } else if more > 1 && args.is_keyword(at, "group") || args.is_keyword(at, "noack") {
+                let option = String::from_utf8_lossy(args.at(at)).to_ascii_uppercase();
+                return Err(CommandError::owned(format!(
+                    "ERR The {option} option is only supported by XREADGROUP. You called XREAD instead."
+                )));
             } else {
                 return Err(CommandError::Syntax);
             }
@@ -147,7 +134,7 @@ impl StreamReadQuery {
 
     /// Returns the ID after which to start reading each stream. `$` resolves to the stream's current last ID,
     /// and `+` to the preceding ID.
-    fn ids(&self, context: &mut KeyContext<'_>, args: Args<'_>) -> Result<Vec<StreamId>, CommandError> {
+    fn ids(&self, context: &mut KeyContext<'_>, args: Args<'_>) -> Result<Vec<StreamId>> {
         let mut ids = Vec::with_capacity(self.streams);
         for key in self.keys() {
             let at = key + self.streams;
@@ -168,14 +155,6 @@ impl StreamReadQuery {
     }
 }
 
-fn parse_timeout(args: Args<'_>, at: usize) -> Result<Option<u64>, CommandError> {
-    let ms = args
-        .int(at)
-        .map_err(|_| CommandError::from_static("ERR timeout is not an integer or out of range"))?;
-    let ms = u64::try_from(ms).map_err(|_| CommandError::from_static("ERR timeout is negative"))?;
-    Ok((ms > 0).then_some(ms))
-}
-
 /// Finds the keys of XREAD and XREADGROUP: the first half of the arguments after STREAMS.
 pub(super) fn keys(args: &Args<'_>, found: &mut dyn FnMut(usize)) {
     let mut at = 1;
@@ -185,15 +164,11 @@ pub(super) fn keys(args: &Args<'_>, found: &mut dyn FnMut(usize)) {
             return (at + 1..=at + streams).for_each(found);
         }
         // An option's value can be anything, even STREAMS.
-        at += match () {
-            () if args.is_keyword(at, "group") => 3,
-            () if args.is_keyword(at, "block") || args.is_keyword(at, "count") => 2,
-            () => 1,
-        };
+        at += args.choice(at, &[("group", 3), ("block", 2), ("count", 2)]).unwrap_or(1);
     }
 }
 
-pub(super) fn xread(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn xread(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let query = StreamReadQuery::parse(args, false)?;
     let ids = query.ids(context, args)?;
     let mut ready = Vec::with_capacity(query.streams);

@@ -4,8 +4,8 @@ use std::ops::Bound;
 
 use super::delivery::Delivery;
 use super::read::{StreamReadQuery, begin_streams_reply, reply_stream_key};
-use super::{CommandResult, find_group, parse_id, reply_entries, reply_entry, reply_id};
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use super::{find_group, parse_id, reply_entries, reply_entry, reply_id};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::{ConsumerGroup, StreamId};
 
@@ -22,7 +22,7 @@ enum ReadMode {
 }
 
 impl ReadMode {
-    fn parse(args: Args<'_>, at: usize) -> Result<ReadMode, CommandError> {
+    fn parse(args: Args<'_>, at: usize) -> Result<ReadMode> {
         match args.at(at) {
             b">" => Ok(ReadMode::New),
             &[sign @ (b'$' | b'+')] => Err(CommandError::owned(format!(
@@ -36,11 +36,7 @@ impl ReadMode {
     }
 }
 
-pub(super) fn xreadgroup(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn xreadgroup(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let query = StreamReadQuery::parse(args, true)?;
     let at = query.group.ok_or(CommandError::from_static("ERR Missing GROUP option for XREADGROUP"))?;
     let (name, consumer, now_ms) = (args.at(at), args.at(at + 1), context.now_ms());

@@ -3,9 +3,7 @@
 use std::ops::RangeInclusive;
 
 use super::bits::parse_bit_offset;
-use crate::command::{Args, CommandError, KeyContext, Reply};
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 
 /// An integer's width and signedness.
 #[derive(Clone, Copy)]
@@ -99,12 +97,9 @@ fn parse(args: &Args<'_>) -> Result<Vec<Operation>> {
     while at < args.len() {
         let behind = args.len() - at - 1;
         if args.is_keyword(at, "overflow") && behind >= 1 {
-            overflow = match () {
-                () if args.is_keyword(at + 1, "wrap") => Overflow::Wrap,
-                () if args.is_keyword(at + 1, "sat") => Overflow::Saturate,
-                () if args.is_keyword(at + 1, "fail") => Overflow::Fail,
-                () => return Err(CommandError::from_static("ERR Invalid OVERFLOW type specified")),
-            };
+            let modes = [("wrap", Overflow::Wrap), ("sat", Overflow::Saturate), ("fail", Overflow::Fail)];
+            let mode = args.choice(at + 1, &modes);
+            overflow = mode.ok_or(CommandError::from_static("ERR Invalid OVERFLOW type specified"))?;
             at += 2;
             continue;
         }
@@ -120,10 +115,7 @@ fn parse(args: &Args<'_>) -> Result<Vec<Operation>> {
             [b'#', index @ ..] => parse_bit_offset(index, width.bits)?,
             offset => parse_bit_offset(offset, 1)?,
         };
-        let change = match change {
-            None => None,
-            Some(change) => Some(change(args.int(at + 3)?)),
-        };
+        let change = change.map(|change| args.int(at + 3).map(change)).transpose()?;
         at += if change.is_some() { 4 } else { 3 };
         operations.push(Operation { width, offset, change, overflow });
     }

@@ -4,14 +4,8 @@ use shared::limits::BULK_BYTES_MAX;
 
 use super::range::{clamped_byte_range, is_inverted_range};
 use crate::command::args::parse_int;
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::entry::{KeyExpiry, NEVER};
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
-
-fn offset(args: &Args<'_>) -> Result<usize> {
-    parse_bit_offset(args.at(2), 1)
-}
 
 /// Parses a bit offset, in units of `unit` bits.
 pub(super) fn parse_bit_offset(word: &[u8], unit: usize) -> Result<usize> {
@@ -27,7 +21,7 @@ pub(super) fn parse_bit_offset(word: &[u8], unit: usize) -> Result<usize> {
 /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value. Also fails if the offset is
 /// out of range or the value is not 0 or 1.
 pub fn setbit(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let offset = offset(&args)?;
+    let offset = parse_bit_offset(args.at(2), 1)?;
     let bit = match args.int(3) {
         Ok(bit @ (0 | 1)) => bit as u8,
         _ => return Err(CommandError::from_static("ERR bit is not an integer or out of range")),
@@ -49,7 +43,7 @@ pub fn setbit(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value. Also fails on a non-integer
 /// or out-of-range offset.
 pub fn getbit(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let offset = offset(&args)?;
+    let offset = parse_bit_offset(args.at(2), 1)?;
     let value = context.string(args.at(1))?.unwrap_or_default();
     reply.int(i64::from(value.get(offset >> 3).map_or(0, |byte| byte >> (7 - (offset & 7)) & 1)));
     Ok(())
@@ -98,9 +92,7 @@ pub fn bitop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
 fn is_bit_unit(args: &Args<'_>, index: usize) -> Result<bool> {
     match args.get(index) {
         None => Ok(false),
-        Some(_) if args.is_keyword(index, "bit") => Ok(true),
-        Some(_) if args.is_keyword(index, "byte") => Ok(false),
-        Some(_) => Err(CommandError::Syntax),
+        Some(_) => args.choice(index, &[("bit", true), ("byte", false)]).ok_or(CommandError::Syntax),
     }
 }
 

@@ -4,9 +4,7 @@
 
 use twox_hash::XxHash3_64;
 
-use crate::command::{Args, CommandError, KeyContext, Reply};
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 
 /// Digest length in hex digits.
 const DIGEST_DIGITS: usize = 16;

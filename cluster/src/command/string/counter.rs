@@ -4,10 +4,8 @@ use shared::resp::write::Digits;
 
 use crate::command::args::parse_int;
 use crate::command::long_double::LongDouble;
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::entry::KeyExpiry;
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// `INCR key`
 ///

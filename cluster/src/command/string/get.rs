@@ -1,10 +1,9 @@
 //! Commands that return a string, optionally removing the key or changing its expiry.
 
 use crate::command::expiry_format::ExpiryFormat;
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::command::keys::expire::expire_at;
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::entry::NEVER;
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// `GET key`
 ///
@@ -64,14 +63,7 @@ pub fn getex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
             context.set_expiry(key, NEVER);
             context.log_effect(&[b"PERSIST", key]);
         }
-        (Some(at), _) if at <= now => {
-            context.remove(key);
-            context.log_effect(&[b"DEL", key]);
-        }
-        (Some(at), _) => {
-            context.set_expiry(key, at);
-            context.log_effect(&[b"PEXPIREAT", key, at.to_string().as_bytes()]);
-        }
+        (Some(at), _) => expire_at(context, key, at),
     }
     Ok(())
 }

@@ -1,8 +1,6 @@
 //! LCS: the longest common subsequence of two strings.
 
-use crate::command::{Args, CommandError, KeyContext, Reply};
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 
 /// Maximum table size in cells. Larger inputs are rejected, because they would hold the lock for seconds.
 const CELLS_MAX: usize = 32 * 1024 * 1024;
@@ -21,15 +19,9 @@ struct CommonRun {
 pub fn lcs(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     const NOT_STRINGS: CommandError =
         CommandError::from_static("ERR The specified keys must contain string values");
-    let a = context
-        .string(args.at(1))
-        .or_else(|error| error.if_wrong_type(Err(NOT_STRINGS)))?
-        .unwrap_or_default()
-        .to_vec();
-    let b = context
-        .string(args.at(2))
-        .or_else(|error| error.if_wrong_type(Err(NOT_STRINGS)))?
-        .unwrap_or_default();
+    let not_strings = |error| if error == CommandError::WrongType { NOT_STRINGS } else { error };
+    let a = context.string(args.at(1)).map_err(not_strings)?.unwrap_or_default().to_vec();
+    let b = context.string(args.at(2)).map_err(not_strings)?.unwrap_or_default();
     let (mut len_only, mut index, mut with_len, mut min) = (false, false, false, 0);
     let mut at = 3;
     while at < args.len() {
@@ -59,8 +51,7 @@ pub fn lcs(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     if index {
         let runs: Vec<_> = runs.iter().filter(|run| run.a.1 - run.a.0 + 1 >= min).collect();
         reply.map(2);
-        reply.bulk(b"matches");
-        reply.array(runs.len());
+        reply.field("matches").array(runs.len());
         for run in runs {
             reply.array(if with_len { 3 } else { 2 });
             for (first, last) in [run.a, run.b] {
@@ -72,8 +63,7 @@ pub fn lcs(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
                 reply.count(run.a.1 - run.a.0 + 1);
             }
         }
-        reply.bulk(b"len");
-        reply.count(text.len());
+        reply.field("len").count(text.len());
     } else if len_only {
         reply.count(text.len());
     } else {

@@ -4,10 +4,8 @@ use super::set::store;
 use crate::command::expiry_options::{Expiry, ExpiryOptions};
 use crate::command::key_context::PREFETCHED_KEYS;
 use crate::command::notify::KeyspaceEvent;
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::entry::{KeyExpiry, NEVER};
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// `MGET key…`: returns null for missing or non-string keys.
 ///

@@ -2,10 +2,8 @@
 
 use shared::limits::BULK_BYTES_MAX;
 
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::entry::{KeyExpiry, NEVER};
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// `APPEND key value`
 ///

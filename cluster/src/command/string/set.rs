@@ -2,10 +2,8 @@
 
 use super::condition::Condition;
 use crate::command::expiry_format::ExpiryFormat;
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::entry::{KeyExpiry, NEVER};
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// SET options.
 #[derive(Default)]
@@ -87,12 +85,8 @@ pub fn set(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
         }
         return Ok(());
     }
-    store(
-        context,
-        key,
-        value,
-        if options.keep { KeyExpiry::Keep } else { KeyExpiry::At(at.unwrap_or(NEVER)) },
-    );
+    let deadline = if options.keep { KeyExpiry::Keep } else { KeyExpiry::At(at.unwrap_or(NEVER)) };
+    store(context, key, value, deadline);
     if !options.get {
         reply.ok();
     }

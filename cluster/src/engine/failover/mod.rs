@@ -85,7 +85,7 @@ pub struct ConnectedReplica {
 
 /// The engine's in-memory failover state. It does not include state that is stored in the topology or on
 /// disk.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Failover {
     log: LogStatus,
     /// True once the log is open. Until then, the state of the local data is unknown.
@@ -139,34 +139,7 @@ pub(crate) struct Failover {
 
 impl Failover {
     pub(crate) fn new(now: MonotonicTime, node_timeout_ms: u64) -> Failover {
-        Failover {
-            log: LogStatus::default(),
-            opened: false,
-            owns_log: false,
-            votes_from: now.after(node_timeout_ms),
-            promises: BTreeMap::new(),
-            voted: None,
-            old_promises_until: MonotonicTime::default(),
-            lease: BTreeMap::new(),
-            lease_asked: MonotonicTime::default(),
-            overruled_by: BTreeSet::new(),
-            recorded_by: BTreeMap::new(),
-            joining: BTreeSet::new(),
-            absent: BTreeMap::new(),
-            first_tick: None,
-            shrink_wanted_since: None,
-            waited_for: None,
-            candidate_at: None,
-            candidacy: None,
-            reported_obstacle: None,
-            asked_in_sync: MonotonicTime::default(),
-            manual: None,
-            handing: None,
-            resigned_at: MonotonicTime::default(),
-            replicas_ahead: BTreeSet::new(),
-            is_stopping: false,
-            orphans: BTreeMap::new(),
-        }
+        Failover { votes_from: now.after(node_timeout_ms), ..Failover::default() }
     }
 }
 

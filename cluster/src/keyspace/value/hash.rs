@@ -136,9 +136,7 @@ impl Hash {
     /// Sets a field and clears its expiry. Returns true if the field is new.
     pub fn set(&mut self, name: &[u8], value: &[u8]) -> bool {
         if let Repr::Packed(packed) = &mut self.repr {
-            if name.len() > HASH_PACKED_BYTES_MAX || value.len() > HASH_PACKED_BYTES_MAX {
-                self.convert_to_indexed();
-            } else {
+            if name.len() <= HASH_PACKED_BYTES_MAX && value.len() <= HASH_PACKED_BYTES_MAX {
                 if let Some((_, at)) = packed.find(name, 2).and_then(|at| packed.entry(at)) {
                     packed.replace(at, value);
                     return false;
@@ -148,8 +146,8 @@ impl Hash {
                     packed.push_back(value);
                     return true;
                 }
-                self.convert_to_indexed();
             }
+            self.convert_to_indexed();
         }
         let (dense, deadlines) = match &mut self.repr {
             Repr::Packed(_) => return false,
@@ -175,13 +173,7 @@ impl Hash {
     /// Removes a field. Returns true if it existed.
     pub fn remove(&mut self, name: &[u8]) -> bool {
         match &mut self.repr {
-            Repr::Packed(packed) => match packed.find(name, 2) {
-                Some(at) => {
-                    packed.remove(at, 2);
-                    true
-                }
-                None => false,
-            },
+            Repr::Packed(packed) => packed.find(name, 2).map(|at| packed.remove(at, 2)).is_some(),
             Repr::Indexed(dense) => dense.remove(name).is_some(),
             Repr::Expiring(expiring) => {
                 let Some(removed) = expiring.fields.remove(name) else { return false };
@@ -262,13 +254,11 @@ impl Hash {
     }
 
     /// Returns fields and values, in the same order on every node.
-    pub fn iter(&self) -> HashIter<'_> {
-        HashIter {
-            source: match &self.repr {
-                Repr::Packed(packed) => IterInner::Packed(packed.iter()),
-                Repr::Indexed(dense) => IterInner::Indexed(dense.as_slice().iter()),
-                Repr::Expiring(expiring) => IterInner::Indexed(expiring.fields.as_slice().iter()),
-            },
+    pub fn iter(&self) -> impl Iterator<Item = (&[u8], &[u8])> {
+        match &self.repr {
+            Repr::Packed(packed) => HashIter::Packed(packed.iter()),
+            Repr::Indexed(dense) => HashIter::Indexed(dense.as_slice().iter()),
+            Repr::Expiring(expiring) => HashIter::Indexed(expiring.fields.as_slice().iter()),
         }
     }
 
@@ -371,12 +361,7 @@ impl Hash {
 
 /// An iterator over a [`Hash`]'s fields and values.
 #[derive(Debug, Clone)]
-pub struct HashIter<'a> {
-    source: IterInner<'a>,
-}
-
-#[derive(Debug, Clone)]
-enum IterInner<'a> {
+enum HashIter<'a> {
     Packed(super::packed::PackedIter<'a, false>),
     Indexed(std::slice::Iter<'a, Field>),
 }
@@ -385,9 +370,9 @@ impl<'a> Iterator for HashIter<'a> {
     type Item = (&'a [u8], &'a [u8]);
 
     fn next(&mut self) -> Option<Self::Item> {
-        match &mut self.source {
-            IterInner::Packed(packed) => Some((packed.next()?, packed.next()?)),
-            IterInner::Indexed(fields) => fields.next().map(Field::parts),
+        match self {
+            HashIter::Packed(packed) => Some((packed.next()?, packed.next()?)),
+            HashIter::Indexed(fields) => fields.next().map(Field::parts),
         }
     }
 }

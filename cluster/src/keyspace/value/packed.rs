@@ -301,9 +301,11 @@ impl Packed {
     }
 }
 
-impl<M: std::ops::Deref<Target = [u8]>, const TWO_WAY: bool> Extend<M> for PackedStrings<TWO_WAY> {
-    fn extend<I: IntoIterator<Item = M>>(&mut self, entries: I) {
-        entries.into_iter().for_each(|entry| self.push_back(&entry));
+impl<M: std::ops::Deref<Target = [u8]>, const TWO_WAY: bool> FromIterator<M> for PackedStrings<TWO_WAY> {
+    fn from_iter<I: IntoIterator<Item = M>>(entries: I) -> Self {
+        let mut packed = Self::new();
+        entries.into_iter().for_each(|entry| packed.push_back(&entry));
+        packed
     }
 }
 

@@ -6,6 +6,7 @@ use super::dense::DenseTable;
 use super::int_set::IntSet;
 use super::packed::ForwardPacked;
 use shared::limits::{SET_INTEGERS_MAX, SET_PACKED_BYTES_MAX, SET_PACKED_ENTRIES_MAX};
+use shared::resp::write::Digits;
 use std::ops::Deref;
 
 /// A set of unique strings.
@@ -119,32 +120,26 @@ impl Set {
             Repr::Integers(integers) => {
                 parse_canonical_integer(member).is_some_and(|number| integers.remove(number))
             }
-            Repr::Packed(packed) => match packed.find(member, 1) {
-                Some(at) => {
-                    packed.remove(at, 1);
-                    true
-                }
-                None => false,
-            },
+            Repr::Packed(packed) => packed.find(member, 1).map(|at| packed.remove(at, 1)).is_some(),
             Repr::Indexed(dense) => dense.remove(member).is_some(),
         }
     }
 
     /// Returns the members, in the same order on every node.
-    pub fn iter(&self) -> SetIter<'_> {
+    pub fn iter(&self) -> impl Iterator<Item = SetMember<'_>> {
         match &self.repr {
-            Repr::Integers(integers) => SetIter { source: IterInner::Integers(integers, 0) },
-            Repr::Packed(packed) => SetIter { source: IterInner::Packed(packed.iter()) },
-            Repr::Indexed(dense) => SetIter { source: IterInner::Indexed(dense.as_slice().iter()) },
+            Repr::Integers(integers) => SetIter::Integers(integers, 0),
+            Repr::Packed(packed) => SetIter::Packed(packed.iter()),
+            Repr::Indexed(dense) => SetIter::Indexed(dense.as_slice().iter()),
         }
     }
 
     /// Returns the member at `index` in [`Set::iter`] order.
     pub fn at(&self, index: usize) -> Option<SetMember<'_>> {
         match &self.repr {
-            Repr::Integers(integers) => integers.at(index).map(SetMember::integer),
-            Repr::Packed(packed) => packed.get(index).map(SetMember::string),
-            Repr::Indexed(dense) => dense.at(index).map(|member| SetMember::string(member)),
+            Repr::Integers(integers) => integers.at(index).map(Digits::new).map(SetMember::Integer),
+            Repr::Packed(packed) => packed.get(index).map(SetMember::String),
+            Repr::Indexed(dense) => dense.at(index).map(|member| SetMember::String(member)),
         }
     }
 
@@ -193,8 +188,7 @@ impl Set {
         if !fits {
             return self.convert_to_indexed();
         }
-        let mut packed = ForwardPacked::new();
-        self.iter().for_each(|member| packed.push_back(&member));
+        let packed = self.iter().collect();
         self.repr = Repr::Packed(packed);
     }
 
@@ -207,60 +201,27 @@ impl Set {
 
 /// A set member as bytes, either borrowed from the set or formatted from an integer.
 #[derive(Debug, Clone, Copy)]
-pub struct SetMember<'a> {
-    form: MemberRepr<'a>,
-}
-
-#[derive(Debug, Clone, Copy)]
-enum MemberRepr<'a> {
+pub enum SetMember<'a> {
+    /// A member that is stored as a string.
     String(&'a [u8]),
-    Integer { digits: [u8; 20], begin: u8 },
-}
-
-impl<'a> SetMember<'a> {
-    const fn string(bytes: &'a [u8]) -> SetMember<'a> {
-        SetMember { form: MemberRepr::String(bytes) }
-    }
-
-    fn integer(number: i64) -> SetMember<'a> {
-        let mut digits = [0; 20];
-        let mut begin = digits.len();
-        let mut rest = number.unsigned_abs();
-        loop {
-            begin -= 1;
-            digits[begin] = b'0' + (rest % 10) as u8;
-            rest /= 10;
-            if rest == 0 {
-                break;
-            }
-        }
-        if number < 0 {
-            begin -= 1;
-            digits[begin] = b'-';
-        }
-        SetMember { form: MemberRepr::Integer { digits, begin: begin as u8 } }
-    }
+    /// A member of an integer set.
+    Integer(Digits),
 }
 
 impl Deref for SetMember<'_> {
     type Target = [u8];
 
     fn deref(&self) -> &[u8] {
-        match &self.form {
-            MemberRepr::String(bytes) => bytes,
-            MemberRepr::Integer { digits, begin } => &digits[usize::from(*begin)..],
+        match self {
+            SetMember::String(bytes) => bytes,
+            SetMember::Integer(digits) => digits.as_ref(),
         }
     }
 }
 
 /// An iterator over a [`Set`].
 #[derive(Debug, Clone)]
-pub struct SetIter<'a> {
-    source: IterInner<'a>,
-}
-
-#[derive(Debug, Clone)]
-enum IterInner<'a> {
+enum SetIter<'a> {
     Integers(&'a IntSet, usize),
     Packed(super::packed::PackedIter<'a, false>),
     Indexed(std::slice::Iter<'a, Box<[u8]>>),
@@ -270,14 +231,14 @@ impl<'a> Iterator for SetIter<'a> {
     type Item = SetMember<'a>;
 
     fn next(&mut self) -> Option<SetMember<'a>> {
-        match &mut self.source {
-            IterInner::Integers(integers, index) => {
+        match self {
+            SetIter::Integers(integers, index) => {
                 let number = integers.at(*index)?;
                 *index += 1;
-                Some(SetMember::integer(number))
+                Some(SetMember::Integer(Digits::new(number)))
             }
-            IterInner::Packed(packed) => packed.next().map(SetMember::string),
-            IterInner::Indexed(members) => members.next().map(|member| SetMember::string(member)),
+            SetIter::Packed(packed) => packed.next().map(SetMember::String),
+            SetIter::Indexed(members) => members.next().map(|member| SetMember::String(member)),
         }
     }
 }
@@ -288,7 +249,7 @@ fn parse_canonical_integer(bytes: &[u8]) -> Option<i64> {
         return None;
     }
     let number: i64 = std::str::from_utf8(bytes).ok()?.parse().ok()?;
-    (*SetMember::integer(number) == *bytes).then_some(number)
+    (Digits::new(number).as_ref() == bytes).then_some(number)
 }
 
 #[cfg(test)]
@@ -340,7 +301,7 @@ mod tests {
         #[test]
         fn integers_are_formatted_as_decimal(number: i64) {
             let text = number.to_string();
-            prop_assert_eq!(&*SetMember::integer(number), text.as_bytes());
+            prop_assert_eq!(&*SetMember::Integer(Digits::new(number)), text.as_bytes());
             prop_assert_eq!(parse_canonical_integer(text.as_bytes()), Some(number));
         }
 

@@ -18,7 +18,7 @@ use super::session::Session;
 use crate::acl::acl_file::UserTable;
 use crate::acl::log::{DenialReason, DeniedAttempt};
 use crate::acl::user::{AclUser, DEFAULT};
-use crate::command::{Args, CommandError, CommandGroup, CommandSpec, OwnedRequest};
+use crate::command::{Args, CommandError, CommandGroup, CommandSpec, OwnedRequest, Result};
 use crate::node::Node;
 use crate::node::clients::ClientInfo;
 use crate::pubsub::SubscriptionKind;
@@ -47,7 +47,7 @@ pub fn check(
     found: ResolvedCommand,
     args: &Args<'_>,
     context: Context,
-) -> Result<(), CommandError> {
+) -> Result {
     let Some(user) = &session.rights else { return Ok(()) };
     requirements::check(user, found, args, session.next_database())
         .map_err(|denial| deny(node, session, user, denial, context))
@@ -59,7 +59,7 @@ pub fn check(
 ///
 /// Fails if the request is a script from a restricted user, because only this node can check permissions for
 /// the commands that the script calls.
-pub(super) fn check_forwarded(session: &Session, spec: &CommandSpec) -> Result<(), CommandError> {
+pub(super) fn check_forwarded(session: &Session, spec: &CommandSpec) -> Result {
     if session.rights.is_some() && spec.group == CommandGroup::Scripting {
         return Err(CommandError::from_static(
             "NOPERM cluster-proxy: scripts from users with restricted permissions are not forwarded. Send \

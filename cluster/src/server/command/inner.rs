@@ -4,7 +4,7 @@ use rustidocs_runtime::time::Instant;
 
 use super::{Handler, ResolvedCommand, SessionContext};
 use crate::bus::PUBLISHED_BYTES_MAX;
-use crate::command::{Args, CommandError, OwnedRequest, Reply};
+use crate::command::{Args, OwnedRequest, Reply, Result};
 use crate::commit::Transaction;
 use crate::server::monitor::{self, Caller};
 use crate::server::timing;
@@ -19,7 +19,7 @@ pub fn run(
     running: &mut Transaction<'_>,
     (found, args): (ResolvedCommand, Args<'_>),
     reply: &mut Reply<'_>,
-) -> Result<(), CommandError> {
+) -> Result {
     match found.handler {
         Handler::Keys(handler) => {
             let stored = context.session.database.stored_request(found.spec, &args);
@@ -56,7 +56,7 @@ pub fn run_instrumented<'c>(
     (found, args): (ResolvedCommand, Args<'_>),
     caller: Caller,
     reply: &mut Reply<'_>,
-    run: impl FnOnce(&mut SessionContext<'c>, &mut Reply<'_>) -> Result<(), CommandError>,
+    run: impl FnOnce(&mut SessionContext<'c>, &mut Reply<'_>) -> Result,
 ) {
     let (node, began) = (context.node, Instant::now());
     let is_shown_late = node.monitors.is_active() && monitor::is_reported_after_run(found);

@@ -4,17 +4,13 @@
 use std::sync::Arc;
 
 use rustidocs_runtime::time::Duration;
-use shared::resp::write;
 use tokio::sync::oneshot;
 
 use super::{CommandEntry, Handler, SessionContext};
 use crate::command::flag::{ASKING, MOVABLE_KEYS, NO_MULTI, SECRET, WRITE};
-use crate::command::{Args, CommandError, CommandGroup, KeySpec, Reply};
+use crate::command::{Args, CommandError, CommandGroup, KeySpec, Reply, Result};
 use crate::peer::MigrationTarget;
-use crate::server::blocked::BlockReason;
 use crate::slot_migration::migrate_keys::{Migration, migrate as run};
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// Default per-step timeout, in milliseconds.
 const TIMEOUT_MS: i64 = 1_000;
@@ -52,16 +48,9 @@ fn migrate(context: &mut SessionContext<'_>, args: Args<'_>, _: &mut Reply<'_>) 
     context.node.workers.spawn(async move {
         run(&node, migration, done).await;
     });
-    context.block_on(BlockReason::Reply(Box::pin(async move {
-        let mut reply = Vec::new();
-        match migrated.await {
-            Ok(Ok(0)) => write::simple(&mut reply, "NOKEY"),
-            Ok(Ok(_)) => write::simple(&mut reply, "OK"),
-            Ok(Err(error)) => write::error(&mut reply, &error.to_string()),
-            Err(_) => write::error(&mut reply, "IOERR the node is shutting down"),
-        }
-        reply
-    })));
+    let stopped = Err(CommandError::from_static("IOERR the node is shutting down"));
+    let migrated = async move { migrated.await.unwrap_or(stopped) };
+    context.reply_later(migrated, |reply, keys| reply.simple(if keys == 0 { "NOKEY" } else { "OK" }));
     Ok(())
 }
 

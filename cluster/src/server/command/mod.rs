@@ -22,11 +22,11 @@ pub mod transaction;
 
 pub use self::session_context::SessionContext;
 use crate::command::spec::KeysHandler;
-use crate::command::{Args, CommandError, CommandGroup, CommandSpec, KeySpec, Reply, flag};
+use crate::command::{Args, CommandGroup, CommandSpec, KeySpec, Reply, Result, flag};
 
 /// A handler for a connection or server command. It may run inside EXEC with partitions locked, so it must
 /// not access keys unless its spec has [`flag::NO_MULTI`].
-pub type SessionHandler = fn(&mut SessionContext<'_>, Args<'_>, &mut Reply<'_>) -> Result<(), CommandError>;
+pub type SessionHandler = fn(&mut SessionContext<'_>, Args<'_>, &mut Reply<'_>) -> Result;
 
 /// A command handler.
 #[derive(Clone, Copy)]
@@ -43,6 +43,21 @@ pub struct CommandEntry {
     pub spec: CommandSpec,
     /// The handler.
     pub handler: Handler,
+}
+
+impl CommandEntry {
+    /// Sets the positions of the command's keys.
+    const fn with_keys(mut self, keys: KeySpec) -> CommandEntry {
+        self.spec.keys = keys;
+        self
+    }
+}
+
+impl CommandSpec {
+    /// Creates the command table entry for a connection or server command.
+    pub const fn handled_by(self, handler: SessionHandler) -> CommandEntry {
+        CommandEntry { spec: self, handler: Handler::Session(handler) }
+    }
 }
 
 /// A command with its index in the table.
@@ -83,9 +98,6 @@ impl CommandGroup {
         handler: SessionHandler,
     ) -> CommandEntry {
         let flags = flags | flag::LOADING | flag::STALE;
-        CommandEntry {
-            spec: self.spec(name, arity, flags, KeySpec::None, since, summary),
-            handler: Handler::Session(handler),
-        }
+        self.spec(name, arity, flags, KeySpec::None, since, summary).handled_by(handler)
     }
 }

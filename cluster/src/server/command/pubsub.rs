@@ -9,178 +9,87 @@ use super::subcommand::{self, Subcommand};
 use super::{CommandEntry, Handler, SessionContext};
 use crate::command::flag::{CHANNEL_KEYS, FAST, LOADING, PUBSUB, STALE, WHILE_SUBSCRIBED};
 use crate::command::spec::{ALL_KEYS, ONE_KEY};
-use crate::command::{Args, CommandError, CommandGroup, KeyContext, KeySpec, Reply};
+use crate::command::{Args, CommandError, CommandGroup, KeyContext, Reply, Result};
 use crate::commit::route::{self, ClientFlags};
 use crate::pubsub::{Subscription, SubscriptionKind};
 
-const fn row(
-    name: &'static str,
-    arity: i16,
-    flags: u32,
-    keys: KeySpec,
-    since: &'static str,
-    summary: &'static str,
-    handler: Handler,
-) -> CommandEntry {
-    let flags = flags | PUBSUB | LOADING | STALE;
-    CommandEntry { spec: CommandGroup::PubSub.spec(name, arity, flags, keys, since, summary), handler }
-}
+const GROUP: CommandGroup = CommandGroup::PubSub;
 
-const LISTEN: u32 = WHILE_SUBSCRIBED;
+const LISTEN: u32 = PUBSUB | WHILE_SUBSCRIBED;
+const SHARDED: u32 = LISTEN | CHANNEL_KEYS;
+const SPUBLISH: u32 = PUBSUB | LOADING | STALE | FAST | CHANNEL_KEYS;
 
 /// This module's commands.
 pub const COMMANDS: &[CommandEntry] = &[
-    row(
-        "subscribe",
-        -2,
-        LISTEN,
-        KeySpec::None,
-        "2.0.0",
-        "Subscribes to channels.",
-        Handler::Session(subscribe),
-    ),
-    row(
-        "unsubscribe",
-        -1,
-        LISTEN,
-        KeySpec::None,
-        "2.0.0",
-        "Unsubscribes from channels.",
-        Handler::Session(unsubscribe),
-    ),
-    row(
+    GROUP.session_row("subscribe", -2, LISTEN, "2.0.0", "Subscribes to channels.", subscribe),
+    GROUP.session_row("unsubscribe", -1, LISTEN, "2.0.0", "Unsubscribes from channels.", unsubscribe),
+    GROUP.session_row(
         "psubscribe",
         -2,
         LISTEN,
-        KeySpec::None,
         "2.0.0",
         "Subscribes to channels whose names match patterns.",
-        Handler::Session(psubscribe),
+        psubscribe,
     ),
-    row(
-        "punsubscribe",
-        -1,
-        LISTEN,
-        KeySpec::None,
-        "2.0.0",
-        "Unsubscribes from patterns.",
-        Handler::Session(punsubscribe),
-    ),
-    row(
-        "ssubscribe",
-        -2,
-        LISTEN | CHANNEL_KEYS,
-        ALL_KEYS,
-        "7.0.0",
-        "Subscribes to sharded channels.",
-        Handler::Session(ssubscribe),
-    ),
-    row(
-        "sunsubscribe",
-        -1,
-        LISTEN | CHANNEL_KEYS,
-        ALL_KEYS,
-        "7.0.0",
-        "Unsubscribes from sharded channels.",
-        Handler::Session(sunsubscribe),
-    ),
-    row(
-        "publish",
-        3,
-        FAST,
-        KeySpec::None,
-        "2.0.0",
-        "Sends a message to a channel.",
-        Handler::Session(publish),
-    ),
-    row(
-        "spublish",
-        3,
-        FAST | CHANNEL_KEYS,
-        ONE_KEY,
-        "7.0.0",
-        "Sends a message to a sharded channel.",
-        Handler::Keys(spublish),
-    ),
-    row(
-        "pubsub",
-        -2,
-        0,
-        KeySpec::None,
-        "2.8.0",
-        "Inspects channels and their subscribers.",
-        Handler::Session(pubsub),
-    ),
+    GROUP.session_row("punsubscribe", -1, LISTEN, "2.0.0", "Unsubscribes from patterns.", punsubscribe),
+    GROUP
+        .session_row("ssubscribe", -2, SHARDED, "7.0.0", "Subscribes to sharded channels.", ssubscribe)
+        .with_keys(ALL_KEYS),
+    GROUP
+        .session_row(
+            "sunsubscribe",
+            -1,
+            SHARDED,
+            "7.0.0",
+            "Unsubscribes from sharded channels.",
+            sunsubscribe,
+        )
+        .with_keys(ALL_KEYS),
+    GROUP.session_row("publish", 3, PUBSUB | FAST, "2.0.0", "Sends a message to a channel.", publish),
+    CommandEntry {
+        spec: GROUP.spec("spublish", 3, SPUBLISH, ONE_KEY, "7.0.0", "Sends a message to a sharded channel."),
+        handler: Handler::Keys(spublish),
+    },
+    GROUP.session_row("pubsub", -2, PUBSUB, "2.8.0", "Inspects channels and their subscribers.", pubsub),
 ];
 
 const MEMBERS: &[Subcommand] = &[
-    Subcommand {
-        name: "channels",
-        arity: -2,
-        handler: channels,
-        help: &[
-            "CHANNELS [<pattern>]",
-            "    Return the currently active channels matching a <pattern> (default: '*').",
-        ],
-    },
-    Subcommand {
-        name: "numpat",
-        arity: 2,
-        handler: numpat,
-        help: &["NUMPAT", "    Return number of subscriptions to patterns."],
-    },
-    Subcommand {
-        name: "numsub",
-        arity: -2,
-        handler: numsub,
-        help: &[
-            "NUMSUB [<channel> ...]",
-            "    Return the number of subscribers for the specified channels, excluding",
-            "    pattern subscriptions(default: no channels).",
-        ],
-    },
-    Subcommand {
-        name: "shardchannels",
-        arity: -2,
-        handler: shardchannels,
-        help: &[
-            "SHARDCHANNELS [<pattern>]",
-            "    Return the currently active shard level channels matching a <pattern> (default: '*').",
-        ],
-    },
-    Subcommand {
-        name: "shardnumsub",
-        arity: -2,
-        handler: shardnumsub,
-        help: &[
-            "SHARDNUMSUB [<shardchannel> ...]",
-            "    Return the number of subscribers for the specified shard level channel(s)",
-        ],
-    },
+    Subcommand::new("channels", -2, channels).with_help(&[
+        "CHANNELS [<pattern>]",
+        "    Return the currently active channels matching a <pattern> (default: '*').",
+    ]),
+    Subcommand::new("numpat", 2, numpat)
+        .with_help(&["NUMPAT", "    Return number of subscriptions to patterns."]),
+    Subcommand::new("numsub", -2, numsub).with_help(&[
+        "NUMSUB [<channel> ...]",
+        "    Return the number of subscribers for the specified channels, excluding",
+        "    pattern subscriptions(default: no channels).",
+    ]),
+    Subcommand::new("shardchannels", -2, shardchannels).with_help(&[
+        "SHARDCHANNELS [<pattern>]",
+        "    Return the currently active shard level channels matching a <pattern> (default: '*').",
+    ]),
+    Subcommand::new("shardnumsub", -2, shardnumsub).with_help(&[
+        "SHARDNUMSUB [<shardchannel> ...]",
+        "    Return the number of subscribers for the specified shard level channel(s)",
+    ]),
 ];
 
-type CommandResult = Result<(), CommandError>;
-
-fn subscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn subscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     subscribe_generic(context, SubscriptionKind::Channel, "subscribe", args, reply);
     Ok(())
 }
 
-fn psubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn psubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     subscribe_generic(context, SubscriptionKind::Pattern, "psubscribe", args, reply);
     Ok(())
 }
 
-fn ssubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn ssubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     subscribe_generic(context, SubscriptionKind::Shard, "ssubscribe", args, reply);
     // The slot may have moved between the check and the subscribe, leaving a stale subscription.
-    let moved = route::check_slot(
-        context.config,
-        &context.node.view,
-        Slot::for_key(args.at(1)),
-        CHANNEL_KEYS,
-        ClientFlags::default(),
-    );
+    let (view, slot) = (&context.node.view, Slot::for_key(args.at(1)));
+    let moved = route::check_slot(context.config, view, slot, CHANNEL_KEYS, ClientFlags::default());
     if let (Err(error), Some(subscription)) = (moved, &context.session.subscription) {
         for name in args.from(1) {
             subscription.unsubscribe(SubscriptionKind::Shard, name);
@@ -216,17 +125,17 @@ fn subscribe_generic(
     }
 }
 
-fn unsubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn unsubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     unsubscribe_generic(context, SubscriptionKind::Channel, "unsubscribe", args, reply);
     Ok(())
 }
 
-fn punsubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn punsubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     unsubscribe_generic(context, SubscriptionKind::Pattern, "punsubscribe", args, reply);
     Ok(())
 }
 
-fn sunsubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn sunsubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     unsubscribe_generic(context, SubscriptionKind::Shard, "sunsubscribe", args, reply);
     Ok(())
 }
@@ -268,7 +177,7 @@ fn reply_confirmation(reply: &mut Reply<'_>, kind: &str, name: Option<&[u8]>, co
     reply.count(count);
 }
 
-fn publish(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn publish(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (channel, message) = (args.at(1), args.at(2));
     if let Some(bus) = &context.node.bus {
         bus.publish(channel, message).map_err(|error| CommandError::owned(format!("ERR {error}")))?;
@@ -277,20 +186,20 @@ fn publish(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'
     Ok(())
 }
 
-fn spublish(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn spublish(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply.count(context.publish(args.at(1), args.at(2)));
     Ok(())
 }
 
-fn pubsub(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn pubsub(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     subcommand::run("pubsub", MEMBERS, context, args, reply)
 }
 
-fn channels(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn channels(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     write_active_channels(context, SubscriptionKind::Channel, args, reply)
 }
 
-fn shardchannels(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn shardchannels(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     write_active_channels(context, SubscriptionKind::Shard, args, reply)
 }
 
@@ -299,22 +208,21 @@ fn write_active_channels(
     scope: SubscriptionKind,
     args: Args<'_>,
     reply: &mut Reply<'_>,
-) -> CommandResult {
+) -> Result {
     if args.len() > 3 {
-        return Err(subcommand::syntax_error("pubsub", args.at(1)));
+        return Err(CommandError::subcommand_syntax("pubsub", args.at(1)));
     }
     let names = context.node.pubsub.active_channels(scope, args.get(2));
-    reply.array(names.len());
-    names.iter().for_each(|name| reply.bulk(name));
+    reply.bulks(names);
     Ok(())
 }
 
-fn numsub(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn numsub(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     write_subscriber_counts(context, SubscriptionKind::Channel, args, reply);
     Ok(())
 }
 
-fn shardnumsub(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn shardnumsub(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     write_subscriber_counts(context, SubscriptionKind::Shard, args, reply);
     Ok(())
 }
@@ -333,7 +241,7 @@ fn write_subscriber_counts(
     }
 }
 
-fn numpat(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn numpat(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply.count(context.node.pubsub.pattern_count());
     Ok(())
 }

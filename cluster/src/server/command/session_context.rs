@@ -2,8 +2,10 @@
 
 use std::sync::Arc;
 
+use futures_util::FutureExt;
+
 use crate::command::pending_effects::PendingEffects;
-use crate::command::{Clock, CommandError};
+use crate::command::{Clock, Reply, Result};
 use crate::commit::{self, eviction};
 use crate::config::Config;
 use crate::keyspace::globals::Global;
@@ -58,11 +60,7 @@ impl<'c> SessionContext<'c> {
     /// # Errors
     ///
     /// See [`commit::update_global`].
-    pub fn update_global(
-        &mut self,
-        global: Global,
-        change: impl FnOnce(&[u8]) -> Result<Vec<u8>, CommandError>,
-    ) -> Result<(), CommandError> {
+    pub fn update_global(&mut self, global: Global, change: impl FnOnce(&[u8]) -> Result<Vec<u8>>) -> Result {
         let mut own = PendingEffects::default();
         commit::update_global(self.node, self.effects.as_deref_mut().unwrap_or(&mut own), global, change)?;
         if let Some(appended) = own.appended {
@@ -79,6 +77,29 @@ impl<'c> SessionContext<'c> {
     /// Blocks the client until an event occurs. The reply is produced at that point.
     pub fn block_on(&mut self, event: BlockReason) {
         self.blocked_on = Some(event);
+    }
+
+    /// Blocks until `outcome` resolves, then replies with its error or passes its value to `write`.
+    pub fn reply_later<T: 'static>(
+        &mut self,
+        outcome: impl Future<Output = Result<T>> + Send + 'static,
+        write: fn(&mut Reply<'_>, T),
+    ) {
+        let protocol = self.session.protocol;
+        self.block_on(BlockReason::Reply(Box::pin(outcome.map(move |outcome| {
+            let mut out = Vec::new();
+            let mut reply = Reply::new(&mut out, protocol);
+            match outcome {
+                Ok(value) => write(&mut reply, value),
+                Err(error) => reply.error(&error),
+            }
+            out
+        }))));
+    }
+
+    /// Blocks the client until `outcome` resolves, then replies with its error or `+OK`.
+    pub fn reply_ok_later(&mut self, outcome: impl Future<Output = Result> + Send + 'static) {
+        self.reply_later(outcome, |reply, ()| reply.ok());
     }
 
     /// Returns whether the connection should be closed, along with the event that the client is blocked on,

@@ -1,7 +1,7 @@
 //! Commands with subcommands, such as `CLUSTER INFO` and `PUBSUB CHANNELS`.
 
 use super::{SessionContext, SessionHandler};
-use crate::command::{Args, CommandError, Reply};
+use crate::command::{Args, CommandError, Reply, Result};
 
 /// A subcommand.
 pub struct Subcommand {
@@ -15,6 +15,18 @@ pub struct Subcommand {
     pub help: &'static [&'static str],
 }
 
+impl Subcommand {
+    /// Creates a subcommand that is not listed by HELP.
+    pub const fn new(name: &'static str, arity: i16, handler: SessionHandler) -> Subcommand {
+        Subcommand { name, arity, handler, help: &[] }
+    }
+
+    /// Sets the lines that HELP shows for this subcommand.
+    pub const fn with_help(self, help: &'static [&'static str]) -> Subcommand {
+        Subcommand { help, ..self }
+    }
+}
+
 /// Runs the subcommand given by argument 1.
 ///
 /// # Errors
@@ -26,7 +38,7 @@ pub fn run(
     context: &mut SessionContext<'_>,
     args: Args<'_>,
     reply: &mut Reply<'_>,
-) -> Result<(), CommandError> {
+) -> Result {
     if args.is_keyword(1, "help") {
         if args.len() != 2 {
             return Err(CommandError::Arity(format!("{family}|help")));
@@ -42,15 +54,6 @@ pub fn run(
         return Err(CommandError::Arity(format!("{family}|{}", member.name)));
     }
     (member.handler)(context, args, reply)
-}
-
-/// Returns the error for a subcommand that has the right number of arguments but invalid syntax.
-pub fn syntax_error(family: &str, member: &[u8]) -> CommandError {
-    CommandError::owned(format!(
-        "ERR unknown subcommand or wrong number of arguments for '{}'. Try {} HELP.",
-        String::from_utf8_lossy(member),
-        family.to_ascii_uppercase()
-    ))
 }
 
 fn help(family: &str, members: &[Subcommand], reply: &mut Reply<'_>) {

@@ -4,10 +4,10 @@ use std::sync::atomic::Ordering;
 
 use shared::slot::Slot;
 
-use super::{CommandEntry, Handler, ResolvedCommand, SessionContext, SessionHandler, inner};
-use crate::command::flag::{self, FAST, LOADING, NOT_QUEUED, STALE};
+use super::{CommandEntry, Handler, ResolvedCommand, SessionContext, inner};
+use crate::command::flag::{self, FAST, NOT_QUEUED};
 use crate::command::spec::ALL_KEYS;
-use crate::command::{Args, CommandError, CommandGroup, KeySpec, OwnedRequest, Reply};
+use crate::command::{Args, CommandError, CommandGroup, OwnedRequest, Reply, Result};
 use crate::commit;
 use crate::commit::route::{self, Route};
 use crate::config::Config;
@@ -19,32 +19,24 @@ use crate::server::scripting::eval::{self, Rollback, ScriptEnv};
 use crate::server::scripting::slow::SlowScriptGuard;
 use crate::server::session::{Transaction, Watch};
 
-type Result<T = ()> = std::result::Result<T, CommandError>;
-
-const fn row(
-    name: &'static str,
-    arity: i16,
-    flags: u32,
-    keys: KeySpec,
-    since: &'static str,
-    summary: &'static str,
-    handler: SessionHandler,
-) -> CommandEntry {
-    let flags = flags | LOADING | STALE | NOT_QUEUED;
-    CommandEntry {
-        spec: CommandGroup::Transactions.spec(name, arity, flags, keys, since, summary),
-        handler: Handler::Session(handler),
-    }
-}
+const GROUP: CommandGroup = CommandGroup::Transactions;
 
 /// This module's commands.
-#[rustfmt::skip]
 pub const COMMANDS: &[CommandEntry] = &[
-    row("multi", 1, FAST, KeySpec::None, "1.2.0", "Begins a transaction.", multi),
-    row("exec", 1, 0, KeySpec::None, "1.2.0", "Runs a transaction.", exec),
-    row("discard", 1, FAST, KeySpec::None, "2.0.0", "Discards a transaction.", discard),
-    row("watch", -2, FAST, ALL_KEYS, "2.2.0", "Watches keys and aborts the next transaction if they change.", watch),
-    row("unwatch", 1, FAST, KeySpec::None, "2.2.0", "Stops watching all keys.", unwatch),
+    GROUP.session_row("multi", 1, FAST | NOT_QUEUED, "1.2.0", "Begins a transaction.", multi),
+    GROUP.session_row("exec", 1, NOT_QUEUED, "1.2.0", "Runs a transaction.", exec),
+    GROUP.session_row("discard", 1, FAST | NOT_QUEUED, "2.0.0", "Discards a transaction.", discard),
+    GROUP
+        .session_row(
+            "watch",
+            -2,
+            FAST | NOT_QUEUED,
+            "2.2.0",
+            "Watches keys and aborts the next transaction if they change.",
+            watch,
+        )
+        .with_keys(ALL_KEYS),
+    GROUP.session_row("unwatch", 1, FAST | NOT_QUEUED, "2.2.0", "Stops watching all keys.", unwatch),
 ];
 
 fn multi(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {

@@ -24,7 +24,7 @@ use crate::proxy::forwarded_wait::ForwardedWrites;
 use crate::pubsub::outbox::OutboxPoll;
 use crate::replication::feed::{self, ReplicaState};
 use crate::server::barrier::{self, Barrier, ReplyDependencies};
-use crate::server::blocked::BlockReason;
+use crate::server::blocked::{BlockReason, wait_for_timeout};
 use crate::server::command::table;
 use crate::server::dispatch::BatchOutcome;
 use crate::server::relay;
@@ -59,12 +59,8 @@ enum WaitOutcome {
 impl Connection {
     /// Waits for the reply barriers, and then for the event that the last request is blocked on.
     pub(super) async fn wait(&mut self, suspend: Suspension) -> Result<(), CloseReason> {
-        let Suspension {
-            outcome: BatchOutcome { mut barriers, forwarded, promotions, .. },
-            own,
-            blocked_on,
-            ..
-        } = suspend;
+        let Suspension { outcome, own, blocked_on, .. } = suspend;
+        let BatchOutcome { mut barriers, forwarded, promotions, .. } = outcome;
         if let Some(forwarded) = forwarded {
             self.forward(*forwarded, own).await?;
             // The wait may have been long, so check the lease.
@@ -242,17 +238,11 @@ impl Connection {
         let began = *self.session.blocked_since.get_or_insert_with(Instant::now);
         let timeout = timeout.map(|timeout| timeout.saturating_sub(began.elapsed()));
         let woken = async {
-            let late = async {
-                match timeout {
-                    Some(timeout) => time::sleep(timeout).await,
-                    None => std::future::pending().await,
-                }
-            };
             tokio::select! {
                 biased;
                 woken = &mut wait.woken => WaitOutcome::By(woken.ok()),
                 with_error = unblocked => WaitOutcome::Unblocked(with_error.unwrap_or(false)),
-                () = late => WaitOutcome::Unblocked(false),
+                () = wait_for_timeout(timeout) => WaitOutcome::Unblocked(false),
             }
         };
         let woken = self.drive_until(woken).await;
@@ -292,11 +282,7 @@ impl Connection {
                 input.append(&mut self.input);
                 (self.input, self.needed) = (input, 0);
             }
-            None if with_error => {
-                let mut reply = Vec::new();
-                write::error(&mut reply, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
-                self.reply(&reply);
-            }
+            None if with_error => self.reply(b"-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n"),
             None => {
                 let mut reply = Vec::new();
                 write::null_array(&mut reply, self.session.protocol);

@@ -9,6 +9,7 @@ use tokio::io::AsyncWriteExt;
 
 use super::{Connection, REFUSAL_MS, Socket, new_session, rejection_reason};
 use crate::node::Node;
+use crate::node::stats::Counter;
 
 /// Placeholder address for Unix socket clients. It is a local address, so protected mode allows it.
 const PEER: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
@@ -25,7 +26,7 @@ pub(in crate::server) async fn serve(
         Err(error) => return tracing::warn!(%error, "cannot register a connection"),
     };
     if let Some(refusal) = rejection_reason(&node, PEER) {
-        node.stats.record_rejected_connection();
+        node.stats.increment(Counter::RejectedConnections, 1);
         let _written = time::timeout(Duration::from_millis(REFUSAL_MS), stream.write_all(refusal)).await;
         return;
     }

@@ -16,6 +16,7 @@ use crate::commit::eviction;
 use crate::node::Node;
 use crate::node::histogram::Histogram;
 use crate::node::role::LinkState;
+use crate::node::stats::Counter;
 use crate::system;
 
 /// Renders all metrics.
@@ -38,15 +39,11 @@ impl fmt::Debug for NodeMetrics {
 impl Collector for NodeMetrics {
     fn encode(&self, encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let mut out = MetricWriter(encoder);
-        [
-            write_process_metrics,
-            write_key_metrics,
-            write_disk_metrics,
-            write_request_metrics,
-            write_replication_metrics,
-        ]
-        .iter()
-        .try_for_each(|part| part(&self.0, &mut out))
+        write_process_metrics(&self.0, &mut out)?;
+        write_key_metrics(&self.0, &mut out)?;
+        write_disk_metrics(&self.0, &mut out)?;
+        write_request_metrics(&self.0, &mut out)?;
+        write_replication_metrics(&self.0, &mut out)
     }
 }
 
@@ -66,7 +63,8 @@ fn write_process_metrics(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result
 
 fn write_key_metrics(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
     let expiring: usize = node.keyspace.stats().map(|stats| stats.volatile_key_count()).sum();
-    let (lookups, [.., evicted]) = (node.stats.lookups(&node.keyspace), node.stats.totals());
+    let lookups = node.stats.lookups(&node.keyspace);
+    let evicted = node.stats.counter_value(Counter::EvictedKeys);
     out.gauge(
         "memory_used_bytes",
         "Memory used by data, as counted toward maxmemory.",
@@ -95,7 +93,7 @@ fn write_disk_metrics(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
 }
 
 fn write_request_metrics(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
-    let (stats, [_, refused, ..]) = (&node.stats, node.stats.totals());
+    let (stats, refused) = (&node.stats, node.stats.counter_value(Counter::RejectedConnections));
     out.gauge("clients", "Connected clients.", node.clients.len() as u64)?;
     out.gauge("clients_max", "The maxclients setting.", node.config().maxclients as u64)?;
     out.counter("refused_connections", "Connections rejected due to limits or protected mode.", refused)?;

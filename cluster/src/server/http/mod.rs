@@ -40,6 +40,7 @@ use tokio::sync::Notify;
 use self::exchange::{HttpError, RequestContext, Response};
 use crate::acl::user::DEFAULT;
 use crate::node::Node;
+use crate::node::stats::Counter;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_millis(NODE_HTTP_REQUEST_MS_MAX);
 
@@ -57,7 +58,7 @@ pub(super) async fn serve(node: Arc<Node>, stream: DetachedStream, peer: SocketA
     let others = node.stats.http.connections.fetch_add(1, Ordering::Relaxed);
     let _counted = ConnectionGuard(&node);
     if others >= NODE_HTTP_CONNECTIONS_MAX {
-        node.stats.record_rejected_connection();
+        node.stats.increment(Counter::RejectedConnections, 1);
         return tracing::debug!(%peer, "closing an HTTP connection: connection limit reached");
     }
     let stream = match stream.attach() {

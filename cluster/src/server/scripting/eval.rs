@@ -9,15 +9,13 @@ use shared::slot::Slot;
 use super::host::ScriptHost;
 use super::interpreters::{error, with_libraries, with_script};
 use super::slow::{SlowScriptGuard, Timer};
-use crate::command::{Args, Clock, CommandError, CommandSpec, OwnedRequest, Reply, flag};
+use crate::command::{Args, Clock, CommandError, CommandSpec, OwnedRequest, Reply, Result, flag};
 use crate::commit::route::Route;
 use crate::commit::{self, Transaction};
 use crate::node::Node;
 use crate::node::scripts::Script;
 use crate::server::blocked::BlockReason;
 use crate::server::command::{ResolvedCommand, SessionContext, table};
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// The error for an unknown SHA-1.
 pub(super) const NO_SCRIPT: CommandError =

@@ -7,14 +7,12 @@ use rustidocs_lua::header;
 
 use super::interpreters::{Libraries, Library, error, with_libraries};
 use super::slow;
-use crate::command::{Args, CommandError, Reply};
+use crate::command::{Args, CommandError, Reply, Result};
 use crate::keyspace::globals::Global;
 use crate::rdb::libraries;
 use crate::server::command::SessionContext;
 use crate::server::command::subcommand::{self, Subcommand};
 use crate::{glob, rdb};
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 #[rustfmt::skip]
 const MEMBERS: &[Subcommand] = &[
@@ -88,7 +86,7 @@ fn load(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 
 fn restore(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let policy = match args.len() {
-        5.. => return Err(subcommand::syntax_error("function", args.at(1))),
+        5.. => return Err(CommandError::subcommand_syntax("function", args.at(1))),
         3 => Policy::Append,
         _ if args.is_keyword(3, "append") => Policy::Append,
         _ if args.is_keyword(3, "replace") => Policy::Replace,
@@ -124,7 +122,7 @@ fn delete(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 
 fn flush(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.len() > 3 {
-        return Err(subcommand::syntax_error("function", args.at(1)));
+        return Err(CommandError::subcommand_syntax("function", args.at(1)));
     }
     if args.len() == 3 && !args.is_keyword(2, "sync") && !args.is_keyword(2, "async") {
         return Err(error("FUNCTION FLUSH only supports SYNC|ASYNC option".into()));
@@ -159,23 +157,18 @@ fn list(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 
 fn describe(library: &Library, with_code: bool, reply: &mut Reply<'_>) {
     reply.map(3 + usize::from(with_code));
-    for word in ["library_name", &library.name, "engine", "LUA", "functions"] {
-        reply.bulk(word.as_bytes());
-    }
-    reply.array(library.functions.len());
+    reply.field("library_name").bulk(library.name.as_bytes());
+    reply.field("engine").bulk(b"LUA");
+    reply.field("functions").array(library.functions.len());
     for function in &library.functions {
         reply.map(3);
-        for word in ["name", &function.name, "description"] {
-            reply.bulk(word.as_bytes());
-        }
-        reply.bulk_or_null(function.description.as_ref().map(String::as_bytes));
-        reply.bulk(b"flags");
-        reply.set(function.flags.names().count());
+        reply.field("name").bulk(function.name.as_bytes());
+        reply.field("description").bulk_or_null(function.description.as_ref().map(String::as_bytes));
+        reply.field("flags").set(function.flags.names().count());
         function.flags.names().for_each(|name| reply.simple(name));
     }
     if with_code {
-        reply.bulk(b"library_code");
-        reply.bulk(&library.source);
+        reply.field("library_code").bulk(&library.source);
     }
 }
 
@@ -186,23 +179,18 @@ fn stats(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -
     match slow.as_ref().and_then(|script| Some((script, script.call.as_ref()?))) {
         Some((script, call)) => {
             reply.map(3);
-            ["name", &script.name, "command"].iter().for_each(|word| reply.bulk(word.as_bytes()));
-            reply.array(call.len());
-            call.iter().for_each(|word| reply.bulk(word));
-            reply.bulk(b"duration_ms");
-            reply.count(script.began.elapsed().as_millis() as usize);
+            reply.field("name").bulk(script.name.as_bytes());
+            reply.field("command").bulks(call);
+            reply.field("duration_ms").count(script.began.elapsed().as_millis() as usize);
         }
         None => reply.null(),
     }
-    reply.bulk(b"engines");
-    reply.map(1);
-    reply.bulk(b"LUA");
-    reply.map(2);
+    reply.field("engines").map(1);
+    reply.field("LUA").map(2);
     with_libraries(context.node, |libraries| {
-        reply.bulk(b"libraries_count");
-        reply.count(libraries.loaded.len());
-        reply.bulk(b"functions_count");
-        reply.count(libraries.loaded.iter().map(|library| library.functions.len()).sum());
+        reply.field("libraries_count").count(libraries.loaded.len());
+        let functions = libraries.loaded.iter().map(|library| library.functions.len()).sum();
+        reply.field("functions_count").count(functions);
         Ok(())
     })
 }

@@ -7,7 +7,7 @@ use shared::resp::Protocol;
 use shared::slot::Slot;
 
 use super::slow::Timer;
-use crate::command::{Args, CommandError, CommandSpec, OwnedRequest, Reply, flag, stream};
+use crate::command::{Args, CommandError, CommandSpec, OwnedRequest, Reply, Result, flag, stream};
 use crate::commit::Transaction;
 use crate::commit::route::{self, Route};
 use crate::server::access::{self, Context, requirements};
@@ -87,7 +87,7 @@ impl rustidocs_lua::ScriptHost for ScriptHost<'_, '_, '_> {
 
 impl ScriptHost<'_, '_, '_> {
     /// Checks that the script is allowed to run a command, and acquires a lock for that command.
-    fn admit(&mut self, found: ResolvedCommand, args: &Args<'_>) -> Result<(), CommandError> {
+    fn admit(&mut self, found: ResolvedCommand, args: &Args<'_>) -> Result {
         let (node, config, spec) = (self.context.node, self.context.config, found.spec);
         if !spec.accepts_arity(args.len()) {
             return Err(CommandError::from_static(
@@ -140,7 +140,7 @@ impl ScriptHost<'_, '_, '_> {
     }
 
     /// Returns a command's route, provided that the script can acquire the locks that the command needs.
-    fn route(&mut self, spec: &CommandSpec, args: &Args<'_>) -> Result<Route, CommandError> {
+    fn route(&mut self, spec: &CommandSpec, args: &Args<'_>) -> Result<Route> {
         let SessionContext { node, config, session, .. } = &*self.context;
         // The script may have locked its slot before the migration started.
         let mut is_in_slot = None;
@@ -173,12 +173,7 @@ impl ScriptHost<'_, '_, '_> {
     }
 
     /// Checks that a command's keys are local. Their slot may be migrating key by key.
-    fn check_keys_local(
-        &mut self,
-        slot: Slot,
-        spec: &CommandSpec,
-        args: &Args<'_>,
-    ) -> Result<(), CommandError> {
+    fn check_keys_local(&mut self, slot: Slot, spec: &CommandSpec, args: &Args<'_>) -> Result {
         if !self.context.node.view.serves_slot(slot) && !self.is_alone && self.are_keys_declared(spec, args) {
             return Ok(());
         }

@@ -10,7 +10,7 @@ use rustidocs_runtime::rng;
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::resp::Protocol;
 
-use crate::command::CommandError;
+use crate::command::{CommandError, Result};
 use crate::keyspace::globals::Global;
 use crate::node::Node;
 use crate::node::scripts::Script;
@@ -40,7 +40,7 @@ pub(super) fn error(text: String) -> CommandError {
     CommandError::owned(format!("ERR {text}"))
 }
 
-fn interpreter() -> Result<Interpreter, CommandError> {
+fn interpreter() -> Result<Interpreter> {
     Interpreter::new(rng::random_u64()).map_err(error)
 }
 
@@ -75,8 +75,8 @@ struct CompiledScripts {
 /// Fails if the script cannot be compiled or `work` returns an error.
 pub(super) fn with_script<T>(
     script: &Script,
-    work: impl FnOnce(&mut Interpreter, Function) -> Result<T, CommandError>,
-) -> Result<T, CommandError> {
+    work: impl FnOnce(&mut Interpreter, Function) -> Result<T>,
+) -> Result<T> {
     SCRIPTS.with_borrow_mut(|kept| {
         if let Some(CompiledScripts { interpreter, scripts, .. }) = kept
             && let Some(function) = scripts.get(&script.sha)
@@ -128,7 +128,7 @@ impl Libraries {
     /// # Errors
     ///
     /// Fails if no interpreter is available.
-    pub(super) fn load(stored: Arc<[u8]>) -> Result<Libraries, CommandError> {
+    pub(super) fn load(stored: Arc<[u8]>) -> Result<Libraries> {
         let (loaded, places) = Default::default();
         let mut all = Libraries {
             stored: Arc::clone(&stored),
@@ -151,7 +151,7 @@ impl Libraries {
     /// # Errors
     ///
     /// Fails if the library is malformed, raises an error, or reuses an existing function name.
-    pub(super) fn add(&mut self, source: &[u8]) -> Result<(), CommandError> {
+    pub(super) fn add(&mut self, source: &[u8]) -> Result {
         self.add_with_timeout(source, LOAD_TIME_MAX).map_err(error)
     }
 
@@ -180,10 +180,7 @@ impl Libraries {
 /// # Errors
 ///
 /// Fails if no interpreter is available or `work` returns an error.
-pub(super) fn with_libraries<T>(
-    node: &Node,
-    work: impl FnOnce(&mut Libraries) -> Result<T, CommandError>,
-) -> Result<T, CommandError> {
+pub(super) fn with_libraries<T>(node: &Node, work: impl FnOnce(&mut Libraries) -> Result<T>) -> Result<T> {
     let stored = node.keyspace.globals.get(Global::Functions);
     LIBRARIES.with_borrow_mut(|kept| {
         kept.take_if(|kept| !Arc::ptr_eq(&kept.stored, &stored));

@@ -14,7 +14,7 @@ mod interpreters;
 mod script;
 pub mod slow;
 
-use super::command::{CommandEntry, Handler, SessionHandler};
+use super::command::{CommandEntry, SessionHandler};
 use crate::command::flag::{READ, SCRIPT, STALE};
 use crate::command::{CommandGroup, KeySpec};
 
@@ -25,10 +25,7 @@ const fn eval_command(
     summary: &'static str,
 ) -> CommandEntry {
     const KEYS: KeySpec = KeySpec::Counted { count: 2, destination: 0 };
-    CommandEntry {
-        spec: CommandGroup::Scripting.spec(name, -3, flags | SCRIPT, KEYS, since, summary),
-        handler: Handler::Session(eval::eval),
-    }
+    CommandGroup::Scripting.spec(name, -3, flags | SCRIPT, KEYS, since, summary).handled_by(eval::eval)
 }
 
 const fn container_command(
@@ -37,10 +34,7 @@ const fn container_command(
     summary: &'static str,
     run: SessionHandler,
 ) -> CommandEntry {
-    CommandEntry {
-        spec: CommandGroup::Scripting.spec(name, -2, STALE, KeySpec::None, since, summary),
-        handler: Handler::Session(run),
-    }
+    CommandGroup::Scripting.spec(name, -2, STALE, KeySpec::None, since, summary).handled_by(run)
 }
 
 /// This module's commands.

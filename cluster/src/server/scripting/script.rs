@@ -2,11 +2,9 @@
 
 use super::eval::{self, NO_SCRIPT};
 use super::slow;
-use crate::command::{Args, CommandError, Reply};
+use crate::command::{Args, CommandError, Reply, Result};
 use crate::server::command::SessionContext;
 use crate::server::command::subcommand::{self, Subcommand};
-
-type Result = std::result::Result<(), CommandError>;
 
 #[rustfmt::skip]
 const MEMBERS: &[Subcommand] = &[

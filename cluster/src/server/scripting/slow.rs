@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::{LOCK_STALL_MS, SCRIPT_WRITES_BYTES_MAX};
 
-use crate::command::{Args, CommandError, CommandSpec};
+use crate::command::{Args, CommandError, CommandSpec, Result};
 use crate::commit::Transaction;
 use crate::config::Config;
 use crate::node::Node;
@@ -168,7 +168,7 @@ pub fn blocked_until(
     node: &Node,
     config: &Config,
     (spec, args): (&CommandSpec, &Args<'_>),
-) -> Result<Option<Instant>, CommandError> {
+) -> Result<Option<Instant>> {
     // Replicas must be able to connect, or the script's writes would go unreplicated.
     // WATCH has to wait, because it needs a lock that the script may be holding.
     if spec.name == "replconf" || spec.name != "watch" && metadata::has_flag(spec.name, args, "allow_busy") {
@@ -185,7 +185,7 @@ pub fn blocked_until(
 /// # Errors
 ///
 /// Fails if no slow script of the given kind is running.
-pub(super) fn kill(node: &Node, is_function: bool) -> Result<(), CommandError> {
+pub(super) fn kill(node: &Node, is_function: bool) -> Result {
     let script = node
         .scripts
         .oldest_slow_script()

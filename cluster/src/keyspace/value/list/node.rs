@@ -52,10 +52,8 @@ pub(super) fn remove_matching(
         ListEnd::Left => node.iter().for_each(&mut keep),
         ListEnd::Right => node.iter().rev().for_each(&mut keep),
     }
-    let mut rest = Packed::new();
-    match from {
-        ListEnd::Left => kept.iter().for_each(|entry| rest.push_back(entry)),
-        ListEnd::Right => kept.iter().rev().for_each(|entry| rest.push_back(entry)),
+    if from == ListEnd::Right {
+        kept.reverse();
     }
-    *node = rest;
+    *node = kept.into_iter().collect();
 }

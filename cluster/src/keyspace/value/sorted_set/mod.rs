@@ -253,16 +253,12 @@ impl SortedSet {
     }
 
     /// Iterates over a rank range in descending score order.
-    pub fn range_by_rank_rev(&self, ranks: Range<usize>) -> RevRankIter<'_> {
+    pub fn range_by_rank_rev(&self, ranks: Range<usize>) -> impl Iterator<Item = SortedSetEntry<'_>> {
         let end = ranks.end.min(self.len());
         let start = ranks.start.min(end);
         match &self.repr {
-            Repr::Compact(_) => {
-                RevRankIter { source: RevIterInner::Compact(self.range_by_rank(start..end).collect()) }
-            }
-            Repr::Indexed(indexed) => {
-                RevRankIter { source: RevIterInner::Indexed { indexed, run: None, from: start, to: end } }
-            }
+            Repr::Compact(_) => RevRankIter::Compact(self.range_by_rank(start..end).collect()),
+            Repr::Indexed(indexed) => RevRankIter::Indexed { indexed, run: None, from: start, to: end },
         }
     }
 
@@ -434,12 +430,7 @@ impl<'a> Iterator for RankIter<'a> {
 
 /// An iterator over a rank range in descending score order.
 #[derive(Debug, Clone)]
-pub struct RevRankIter<'a> {
-    source: RevIterInner<'a>,
-}
-
-#[derive(Debug, Clone)]
-enum RevIterInner<'a> {
+enum RevRankIter<'a> {
     /// Remaining members in ascending score order.
     Compact(Vec<SortedSetEntry<'a>>),
     Indexed {
@@ -454,9 +445,9 @@ impl<'a> Iterator for RevRankIter<'a> {
     type Item = SortedSetEntry<'a>;
 
     fn next(&mut self) -> Option<SortedSetEntry<'a>> {
-        match &mut self.source {
-            RevIterInner::Compact(left) => left.pop(),
-            RevIterInner::Indexed { indexed, run, from, to } => {
+        match self {
+            RevRankIter::Compact(left) => left.pop(),
+            RevRankIter::Indexed { indexed, run, from, to } => {
                 if from >= to {
                     return None;
                 }

@@ -98,8 +98,8 @@ impl StreamBlock {
     }
 
     /// Iterates over the live entries.
-    pub(super) fn entries(&self) -> Entries<'_> {
-        Entries { walk: self.raw_entries() }
+    pub(super) fn entries(&self) -> impl Iterator<Item = StreamEntry<'_>> {
+        self.raw_entries().filter(|step| !step.deleted).map(|step| step.entry)
     }
 
     /// Deletes an entry. Returns true if it existed.
@@ -268,20 +268,6 @@ fn take<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
     let taken = bytes_at(bytes, &mut at)?;
     *bytes = &bytes[at..];
     Some(taken)
-}
-
-/// An iterator over a block's live entries.
-#[derive(Debug, Clone)]
-pub(super) struct Entries<'a> {
-    walk: RawEntries<'a>,
-}
-
-impl<'a> Iterator for Entries<'a> {
-    type Item = StreamEntry<'a>;
-
-    fn next(&mut self) -> Option<StreamEntry<'a>> {
-        self.walk.find(|step| !step.deleted).map(|step| step.entry)
-    }
 }
 
 /// An entry with its offsets in the block.

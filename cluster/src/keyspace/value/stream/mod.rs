@@ -221,24 +221,26 @@ impl Stream {
             self.modify_block(self.blocks.len() - 1, |block| block.rebuild(StreamId::MIN));
         }
         self.last_id = last_id;
-        if let Some(count) = entries_added {
-            self.entries_added = count;
-        }
-        if let Some(id) = max_deleted_id {
-            self.max_deleted_id = id;
-        }
+        self.entries_added = entries_added.unwrap_or(self.entries_added);
+        self.max_deleted_id = max_deleted_id.unwrap_or(self.max_deleted_id);
     }
 
     /// Iterates from `start` to `end`, inclusive.
-    pub fn range(&self, start: StreamId, end: StreamId) -> Range<'_> {
+    pub fn range(&self, start: StreamId, end: StreamId) -> impl Iterator<Item = StreamEntry<'_>> {
         let at = self.blocks.partition_point(|block| block.last() < start);
-        Range { blocks: self.blocks.range(at..), entries: None, start, end }
+        between(self.blocks.range(at..).flat_map(StreamBlock::entries), start, end)
     }
 
     /// Iterates backward from `end` to `start`, inclusive.
-    pub fn range_rev(&self, start: StreamId, end: StreamId) -> RevRange<'_> {
+    pub fn range_rev(&self, start: StreamId, end: StreamId) -> impl Iterator<Item = StreamEntry<'_>> {
         let behind = self.blocks.partition_point(|block| block.base_id() <= end);
-        RevRange { blocks: self.blocks.range(..behind), left: vec![], start, end }
+        let blocks = self.blocks.range(..behind).rev().take_while(move |block| block.last() >= start);
+        blocks.flat_map(move |block| {
+            // A block can only be decoded from the front.
+            let mut entries = Vec::with_capacity(block.len());
+            entries.extend(between(block.entries(), start, end));
+            entries.into_iter().rev()
+        })
     }
 
     /// Appends the encoded stream: version, IDs and counters, each block, then the groups.
@@ -316,58 +318,13 @@ impl Stream {
     }
 }
 
-/// An iterator over stream entries.
-#[derive(Debug, Clone)]
-pub struct Range<'a> {
-    blocks: std::collections::vec_deque::Iter<'a, StreamBlock>,
-    entries: Option<block::Entries<'a>>,
+/// Limits entries in ascending order to those from `start` to `end`, inclusive.
+fn between<'s>(
+    entries: impl Iterator<Item = StreamEntry<'s>>,
     start: StreamId,
     end: StreamId,
-}
-
-impl<'a> Iterator for Range<'a> {
-    type Item = StreamEntry<'a>;
-
-    fn next(&mut self) -> Option<StreamEntry<'a>> {
-        loop {
-            for entry in self.entries.iter_mut().flatten() {
-                if entry.id > self.end {
-                    return None;
-                }
-                if entry.id >= self.start {
-                    return Some(entry);
-                }
-            }
-            self.entries = Some(self.blocks.next()?.entries());
-        }
-    }
-}
-
-/// A reverse iterator over stream entries.
-#[derive(Debug, Clone)]
-pub struct RevRange<'a> {
-    blocks: std::collections::vec_deque::Iter<'a, StreamBlock>,
-    /// The current block's remaining entries, which are stored in order and popped from the end.
-    left: Vec<StreamEntry<'a>>,
-    start: StreamId,
-    end: StreamId,
-}
-
-impl<'a> Iterator for RevRange<'a> {
-    type Item = StreamEntry<'a>;
-
-    fn next(&mut self) -> Option<StreamEntry<'a>> {
-        loop {
-            if let Some(entry) = self.left.pop() {
-                return Some(entry);
-            }
-            let block = self.blocks.next_back().filter(|block| block.last() >= self.start)?;
-            let (start, end) = (self.start, self.end);
-            self.left.extend(
-                block.entries().skip_while(|entry| entry.id < start).take_while(|entry| entry.id <= end),
-            );
-        }
-    }
+) -> impl Iterator<Item = StreamEntry<'s>> {
+    entries.take_while(move |entry| entry.id <= end).filter(move |entry| entry.id >= start)
 }
 
 #[cfg(test)]

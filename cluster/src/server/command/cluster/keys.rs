@@ -7,9 +7,10 @@ use shared::limits::SLOTS;
 use shared::slot::Slot;
 
 use super::slots::parse_slot;
-use super::{Args, CommandError, CommandResult, Reply, SessionContext, bus, subcommand};
+use super::{Args, CommandError, Reply, SessionContext, bus};
+use crate::command::collection::parse_scan_count;
 use crate::command::flag::{WHOLE_SLOT, WRITE};
-use crate::command::{CommandGroup, CommandSpec, KeyContext, KeySpec};
+use crate::command::{CommandGroup, CommandSpec, KeyContext, KeySpec, Result};
 use crate::commit::route::Route;
 use crate::keyspace::database::Database;
 use crate::keyspace::entry::KeyEntry;
@@ -65,7 +66,7 @@ struct ScanOptions<'a> {
 }
 
 impl<'a> ScanOptions<'a> {
-    fn parse(args: &Args<'a>) -> Result<ScanOptions<'a>, CommandError> {
+    fn parse(args: &Args<'a>) -> Result<ScanOptions<'a>> {
         let mut options =
             ScanOptions { pattern: None, type_name: None, count: SCAN_COUNT_DEFAULT, slot: None };
         for at in (2..args.len()).step_by(2) {
@@ -80,8 +81,7 @@ impl<'a> ScanOptions<'a> {
                 }
                 options.type_name = Some(value);
             } else if args.is_keyword(at, "count") {
-                let count = usize::try_from(args.int(at + 1)?).ok();
-                options.count = count.filter(|count| *count > 0).ok_or(CommandError::Syntax)?;
+                options.count = parse_scan_count(*args, at + 1)?;
             } else if !args.is_keyword(at, "slot") {
                 return Err(CommandError::Syntax);
             } else if options.slot.replace(parse_slot(value)?).is_some() {
@@ -106,11 +106,7 @@ impl<'a> ScanOptions<'a> {
 /// A cursor has the form `order-{tag}-position`. The tag routes the client to the slot's owner. Key order
 /// within a slot differs between processes, so a cursor issued by another process restarts the scan of that
 /// slot. This ensures that no keys are missed when a slot moves.
-pub(super) fn clusterscan(
-    context: &mut SessionContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn clusterscan(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     bus(context)?;
     let (node, options) = (context.node, ScanOptions::parse(&args)?);
     let order = node.keyspace.hasher().hash(b"order") >> 32;
@@ -153,7 +149,7 @@ fn scan_local_slots(
     (first, mut from): (Slot, u64),
     options: &ScanOptions<'_>,
     visit: &mut dyn FnMut(&KeyEntry),
-) -> Result<Option<(Slot, u64)>, CommandError> {
+) -> Result<Option<(Slot, u64)>> {
     let (mut slot, mut visited) = (first, 0);
     while visited < options.count {
         let partition = node.keyspace.lock(slot.partition());
@@ -178,11 +174,7 @@ fn scan_local_slots(
 
 /// `CLUSTER SLOT-STATS SLOTSRANGE first last | ORDERBY key-count [LIMIT count] [ASC | DESC]`: counts keys in
 /// this shard's slots across all databases.
-pub(super) fn stats(
-    context: &mut SessionContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn stats(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     bus(context)?;
     let node = context.node;
     let own = Slot::all().filter(|slot| has_all_keys(node, *slot) || node.view.is_migrating(*slot));
@@ -206,21 +198,20 @@ pub(super) fn stats(
         rows.truncate(limit);
         rows
     } else {
-        return Err(subcommand::syntax_error("cluster", args.at(1)));
+        return Err(CommandError::subcommand_syntax("cluster", args.at(1)));
     };
     reply.array(rows.len());
     for (slot, keys) in rows {
         reply.array(2);
         reply.count(slot.index());
         reply.map(1);
-        reply.bulk(b"key-count");
-        reply.count(keys);
+        reply.field("key-count").count(keys);
     }
     Ok(())
 }
 
 /// Parses the ORDERBY arguments. Returns the slot limit and whether the order is ascending.
-fn parse_order_by(args: &Args<'_>) -> Result<(usize, bool), CommandError> {
+fn parse_order_by(args: &Args<'_>) -> Result<(usize, bool)> {
     if !args.is_keyword(3, "key-count") {
         return Err(CommandError::from_static("ERR Unrecognized sort metric for ORDERBY."));
     }
@@ -247,11 +238,7 @@ const FLUSHSLOT: CommandSpec =
     CommandGroup::Cluster.spec("cluster", -3, WRITE | WHOLE_SLOT, KeySpec::None, "", "");
 
 /// `CLUSTER FLUSHSLOT slot [ASYNC | SYNC]`: deletes a local slot's keys from all databases.
-pub(super) fn flush(
-    context: &mut SessionContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn flush(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     bus(context)?;
     let (node, route) = (context.node, Route::Slot(parse_slot(args.at(2))?));
     if args.len() > 4 || args.len() == 4 && !args.is_keyword(3, "async") && !args.is_keyword(3, "sync") {
@@ -267,7 +254,7 @@ pub(super) fn flush(
     commit::run(node, effects, (&FLUSHSLOT, clear_slot, args), &route, context.clock, reply).map(drop)
 }
 
-fn clear_slot(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn clear_slot(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let slot = parse_slot(args.at(2))?;
     drop(context.partitions().partition(slot.partition()).take_slot(slot));
     // In a slot's log, this flushes only that slot.

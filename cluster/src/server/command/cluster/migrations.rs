@@ -4,11 +4,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use shared::node_id::NodeId;
-use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 
-use super::slots::parse_slot;
-use super::{Args, CommandError, CommandResult, Reply, SessionContext, bus, rejection_error};
+use super::slots::parse_range;
+use super::{Args, CommandError, Reply, Result, SessionContext, bus, rejection_error};
 use crate::bus::bus::random_node_id;
 use crate::node::migration_job::{MigrationDirection, MigrationJob};
 use crate::server::blocked::BlockReason;
@@ -18,11 +17,7 @@ use crate::topology::TransferId;
 use crate::topology::transfer::{describe_slots, parse_slots};
 
 /// `CLUSTER MIGRATESLOTS SLOTSRANGE first last [first last …] NODE node [SLOTSRANGE … NODE node …]`
-pub(super) fn migrate(
-    context: &mut SessionContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn migrate(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bus = bus(context)?;
     let migrations = &context.node.slot_migrations;
     if context.node.log.store().is_none() {
@@ -47,23 +42,13 @@ pub(super) fn migrate(
 
 /// Parses one `SLOTSRANGE … NODE …` group starting at `at`. Returns its slots, its node, and the next group's
 /// index.
-fn parse_group(
-    args: &Args<'_>,
-    at: usize,
-    all: &mut SlotSet,
-) -> Result<(SlotSet, NodeId, usize), CommandError> {
+fn parse_group(args: &Args<'_>, at: usize, all: &mut SlotSet) -> Result<(SlotSet, NodeId, usize)> {
     if !args.is_keyword(at, "slotsrange") {
         return Err(CommandError::Syntax);
     }
     let (mut slots, mut at) = (SlotSet::new(), at + 1);
     while at + 1 < args.len() && !args.is_keyword(at, "node") {
-        let (first, last) = (parse_slot(args.at(at))?, parse_slot(args.at(at + 1))?);
-        if first > last {
-            return Err(CommandError::owned(format!(
-                "ERR start slot number {first} is greater than end slot number {last}"
-            )));
-        }
-        for slot in (first.number()..=last.number()).filter_map(Slot::new) {
+        for slot in parse_range(args, at)? {
             if !all.insert(slot) {
                 return Err(CommandError::owned(format!("ERR Slot {slot} specified multiple times")));
             }
@@ -80,7 +65,7 @@ fn parse_group(
 }
 
 /// `CLUSTER CANCELSLOTMIGRATIONS`: cancels outgoing migrations. Handovers already in progress continue.
-pub(super) fn cancel(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn cancel(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     bus(context)?;
     let active =
         |job: &Arc<MigrationJob>| job.operation == MigrationDirection::Export && job.state().is_active();
@@ -90,35 +75,27 @@ pub(super) fn cancel(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut 
 }
 
 /// `CLUSTER GETSLOTMIGRATIONS`: returns active and recently finished migrations.
-pub(super) fn show(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn show(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     bus(context)?;
     let jobs = context.node.slot_migrations.all();
     reply.array(jobs.len());
     for job in jobs {
         let status = job.status();
         reply.map(13);
-        let mut text = |name: &str, value: &str| {
-            reply.bulk(name.as_bytes());
-            reply.bulk(value.as_bytes());
-        };
-        text("name", &job.id.to_string());
-        text("operation", job.operation.name());
-        text("slot_ranges", &describe_slots(&job.slots, " "));
-        text("target_node", &job.target.to_string());
-        text("source_node", &job.source.to_string());
-        text("state", status.state.name());
-        text("message", &status.message);
-        let mut number = |name: &str, value: u64| {
-            reply.bulk(name.as_bytes());
-            reply.int(i64::try_from(value).unwrap_or(i64::MAX));
-        };
-        number("create_time", job.created_ms / 1_000);
-        number("last_update_time", status.updated_ms / 1_000);
-        number("last_ack_time", status.acked_ms / 1_000);
+        reply.field("name").bulk(job.id.to_string().as_bytes());
+        reply.field("operation").bulk(job.operation.name().as_bytes());
+        reply.field("slot_ranges").bulk(describe_slots(&job.slots, " ").as_bytes());
+        reply.field("target_node").bulk(job.target.to_string().as_bytes());
+        reply.field("source_node").bulk(job.source.to_string().as_bytes());
+        reply.field("state").bulk(status.state.name().as_bytes());
+        reply.field("message").bulk(status.message.as_bytes());
+        reply.field("create_time").unsigned(job.created_ms / 1_000);
+        reply.field("last_update_time").unsigned(status.updated_ms / 1_000);
+        reply.field("last_ack_time").unsigned(status.acked_ms / 1_000);
         // This node never forks, so there is no copy-on-write.
-        number("cow_size", 0);
-        number("remaining_repl_size", job.remaining_bytes.load(Ordering::Relaxed));
-        number("slots_sent", job.slots_done.load(Ordering::Relaxed));
+        reply.field("cow_size").unsigned(0);
+        reply.field("remaining_repl_size").unsigned(job.remaining_bytes.load(Ordering::Relaxed));
+        reply.field("slots_sent").unsigned(job.slots_done.load(Ordering::Relaxed));
     }
     Ok(())
 }
@@ -130,7 +107,7 @@ pub(super) fn show(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Re
 ///
 /// Fails if the version does not match or an argument is malformed. Also fails if this node is not in a
 /// cluster, has no log, or cannot currently accept these slots.
-pub fn slotsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub fn slotsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bus = bus(context)?;
     if args.int(1)? != VERSION as i64 {
         return Err(CommandError::owned(format!("ERR this node only supports SLOTSYNC version {VERSION}")));

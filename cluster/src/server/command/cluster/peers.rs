@@ -4,9 +4,8 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use shared::node_id::NodeId;
-use shared::resp::write;
 
-use super::{Args, CommandError, CommandResult, Reply, SessionContext, bus, rejection_error, save_error};
+use super::{Args, CommandError, Reply, Result, SessionContext, bus, rejection_error, save_error};
 use crate::bus::bus::random_node_id;
 use crate::bus::ports::BUS_PORT_OFFSET;
 use crate::command::args::parse_int;
@@ -14,13 +13,12 @@ use crate::commit;
 use crate::engine::admin::{BumpResult, ClusterAdminError};
 use crate::engine::failover::handover::FailoverMode;
 use crate::server::blocked::BlockReason;
-use crate::server::command::subcommand;
 use crate::topology::{Member, describe};
 
-pub(super) fn meet(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn meet(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bus = bus(context)?;
     if args.len() > 5 {
-        return Err(subcommand::syntax_error("cluster", args.at(1)));
+        return Err(CommandError::subcommand_syntax("cluster", args.at(1)));
     }
     let number = |index: usize, what: &str| {
         parse_int(args.at(index)).ok_or_else(|| {
@@ -41,11 +39,7 @@ pub(super) fn meet(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut
     Ok(())
 }
 
-pub(super) fn forget(
-    context: &mut SessionContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn forget(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bus = bus(context)?;
     let id = parse_node_id(args.at(2))?;
     bus.execute(|engine, now, _| engine.forget(id, now)).map_err(save_error)?.map_err(rejection_error)?;
@@ -54,11 +48,7 @@ pub(super) fn forget(
 }
 
 /// `CLUSTER REPLICAS node`
-pub(super) fn replicas(
-    context: &mut SessionContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn replicas(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let id = parse_known_node(context, args)?;
     let bus = bus(context)?;
     let (clock, encrypted) = (bus.clock(), context.session.client.encrypted);
@@ -68,20 +58,13 @@ pub(super) fn replicas(
             return Err(CommandError::from_static("ERR The specified node is not a master"));
         }
         let replicas: Vec<_> = topology.replicas(id).collect();
-        reply.array(replicas.len());
-        for member in replicas {
-            reply.bulk(describe::node(topology, member, clock, encrypted).as_bytes());
-        }
+        reply.bulks(replicas.into_iter().map(|member| describe::node(topology, member, clock, encrypted)));
         Ok(())
     })
 }
 
 /// `CLUSTER REPLICATE node`
-pub(super) fn replicate(
-    context: &mut SessionContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn replicate(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bus = bus(context)?;
     let id = parse_node_id(args.at(2))?;
     if context.node.log.store().is_none() {
@@ -99,14 +82,10 @@ pub(super) fn replicate(
 }
 
 /// `CLUSTER FAILOVER [FORCE|TAKEOVER]`
-pub(super) fn failover(
-    context: &mut SessionContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn failover(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bus = bus(context)?;
     if args.len() > 3 {
-        return Err(subcommand::syntax_error("cluster", args.at(1)));
+        return Err(CommandError::subcommand_syntax("cluster", args.at(1)));
     }
     let mode = match args.get(2) {
         None => FailoverMode::HandOver,
@@ -125,7 +104,7 @@ pub(super) fn count_failure_reports(
     context: &mut SessionContext<'_>,
     args: Args<'_>,
     reply: &mut Reply<'_>,
-) -> CommandResult {
+) -> Result {
     let id = parse_known_node(context, args)?;
     let bus = bus(context)?;
     let now = bus.now();
@@ -133,11 +112,7 @@ pub(super) fn count_failure_reports(
     Ok(())
 }
 
-pub(super) fn bump_epoch(
-    context: &mut SessionContext<'_>,
-    _: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn bump_epoch(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     match bus(context)?.execute(|engine, _, _| engine.bump_epoch()).map_err(save_error)? {
         BumpResult::To(epoch) => reply.simple(&format!("BUMPED {epoch}")),
         BumpResult::Still(epoch) => reply.simple(&format!("STILL {epoch}")),
@@ -149,7 +124,7 @@ pub(super) fn set_config_epoch(
     context: &mut SessionContext<'_>,
     args: Args<'_>,
     reply: &mut Reply<'_>,
-) -> CommandResult {
+) -> Result {
     let bus = bus(context)?;
     let epoch = args.int(2)?;
     bus.execute(|engine, _, _| engine.set_config_epoch(epoch))
@@ -159,30 +134,20 @@ pub(super) fn set_config_epoch(
     Ok(())
 }
 
-pub(super) fn save_config(
-    context: &mut SessionContext<'_>,
-    _: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn save_config(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     bus(context)?.save_config().map_err(save_error)?;
     reply.ok();
     Ok(())
 }
 
-pub(super) fn reset(
-    context: &mut SessionContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn reset(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bus = bus(context)?;
     if args.len() > 3 {
-        return Err(subcommand::syntax_error("cluster", args.at(1)));
+        return Err(CommandError::subcommand_syntax("cluster", args.at(1)));
     }
     let hard = match args.get(2) {
         None => false,
-        Some(_) if args.is_keyword(2, "soft") => false,
-        Some(_) if args.is_keyword(2, "hard") => true,
-        Some(_) => return Err(CommandError::Syntax),
+        Some(_) => args.choice(2, &[("soft", false), ("hard", true)]).ok_or(CommandError::Syntax)?,
     };
     let replica = context.node.replication.is_replica();
     if !replica && !context.node.keyspace.is_empty() {
@@ -200,18 +165,16 @@ pub(super) fn reset(
     }
     // A replica's data is only a copy of its primary's data, so delete all of it.
     let node = Arc::clone(context.node);
-    context.block_on(BlockReason::Reply(Box::pin(async move {
+    context.reply_ok_later(async move {
         node.replication.promote();
         node.replication.wait_until_primary().await;
         commit::remove_all_keys(&node);
-        let mut reply = Vec::new();
-        write::simple(&mut reply, "OK");
-        reply
-    })));
+        Ok(())
+    });
     Ok(())
 }
 
-fn parse_known_node(context: &SessionContext<'_>, args: Args<'_>) -> Result<NodeId, CommandError> {
+fn parse_known_node(context: &SessionContext<'_>, args: Args<'_>) -> Result<NodeId> {
     let bus = bus(context)?;
     let id = parse_node_id(args.at(2))?;
     if bus.read(|engine| engine.topology().member(id).is_none()) {
@@ -220,13 +183,13 @@ fn parse_known_node(context: &SessionContext<'_>, args: Args<'_>) -> Result<Node
     Ok(id)
 }
 
-fn parse_node_id(word: &[u8]) -> Result<NodeId, CommandError> {
+fn parse_node_id(word: &[u8]) -> Result<NodeId> {
     let text = String::from_utf8_lossy(word);
     text.parse().map_err(|_| rejection_error(ClusterAdminError::UnknownNode(text.into_owned())))
 }
 
 /// `CLUSTER RELAY host port`: the address must be the client address of a member that this node can reach.
-pub(super) fn relay(context: &mut SessionContext<'_>, args: Args<'_>, _: &mut Reply<'_>) -> CommandResult {
+pub(super) fn relay(context: &mut SessionContext<'_>, args: Args<'_>, _: &mut Reply<'_>) -> Result {
     if context.in_transaction() {
         return Err(CommandError::from_static("ERR Command not allowed inside a transaction"));
     }

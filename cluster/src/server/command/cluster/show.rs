@@ -5,21 +5,19 @@ use std::sync::Arc;
 
 use rustidocs_runtime::time::{self, Duration};
 use shared::node_id::NodeId;
-use shared::resp::write;
 use shared::slot::Slot;
 
-use super::{Args, CommandResult, Reply, SessionContext, bus, endpoint};
+use super::{Args, Reply, Result, SessionContext, bus, endpoint};
 use crate::bus::Bus;
 use crate::config::validated::EndpointType;
 use crate::engine::{Engine, LinkId};
-use crate::server::blocked::BlockReason;
 use crate::topology::{Health, Member, describe};
 
 /// Maximum time that CLUSTER NODES waits for pending ownership claims on manually migrated slots, in
 /// milliseconds.
 const CLAIMS_MS: u64 = 100;
 
-pub(super) fn info(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn info(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bus = bus(context)?;
     let mut text = bus.read(state);
     write_message_stats(&bus, &mut text);
@@ -62,7 +60,7 @@ fn write_message_stats(bus: &Bus, text: &mut String) {
     let _ = write!(text, "total_cluster_links_buffer_limit_exceeded:{}\r\n", bus.counters.overflows());
 }
 
-pub(super) fn nodes(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn nodes(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bus = bus(context)?;
     let encrypted = context.session.client.encrypted;
     let nodes =
@@ -72,36 +70,31 @@ pub(super) fn nodes(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut R
         return Ok(());
     }
     // `redis-cli --cluster check` and similar tools expect to see the slots they just moved manually.
-    let (node, protocol) = (Arc::clone(context.node), context.session.protocol);
-    context.block_on(BlockReason::Reply(Box::pin(async move {
+    let node = Arc::clone(context.node);
+    let text = async move {
         let mut changes = node.view.watch_changes();
         let claimed =
             async { while bus.read(Engine::is_awaiting_claims) && changes.changed().await.is_ok() {} };
         time::timeout(Duration::from_millis(CLAIMS_MS), claimed).await.ok();
-        let mut text = Vec::new();
-        write::verbatim(&mut text, protocol, *b"txt", nodes(&bus).as_bytes());
-        text
-    })));
+        Ok(nodes(&bus))
+    };
+    context.reply_later(text, |reply, text| reply.verbatim(&text));
     Ok(())
 }
 
-pub(super) fn my_id(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn my_id(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let id = bus(context)?.read(|engine| engine.topology().my_id());
     reply.bulk(id.to_string().as_bytes());
     Ok(())
 }
 
-pub(super) fn my_shard_id(
-    context: &mut SessionContext<'_>,
-    _: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn my_shard_id(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let id = bus(context)?.read(|engine| engine.topology().me().shard);
     reply.bulk(id.to_string().as_bytes());
     Ok(())
 }
 
-pub(super) fn slots(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn slots(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let preferred = context.config.cluster_preferred_endpoint;
     let encrypted = context.session.client.encrypted;
     bus(context)?.read(|engine| {
@@ -124,8 +117,7 @@ pub(super) fn slots(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut R
                 let name = name.map(|name| ("hostname", name.to_owned()));
                 reply.map(ip.iter().chain(&name).count());
                 for (name, value) in ip.iter().chain(&name) {
-                    reply.bulk(name.as_bytes());
-                    reply.bulk(value.as_bytes());
+                    reply.field(name).bulk(value.as_bytes());
                 }
             }
         }
@@ -148,7 +140,7 @@ fn owner_ranges(engine: &Engine) -> Vec<(Slot, Slot, &Member)> {
     runs
 }
 
-pub(super) fn shards(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn shards(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let preferred = context.config.cluster_preferred_endpoint;
     bus(context)?.read(|engine| {
         let primaries: Vec<&Member> = engine.topology().members().filter(|m| m.is_primary()).collect();
@@ -181,30 +173,22 @@ fn write_shard_node(member: &Member, offset: u64, preferred: EndpointType, reply
     let ports = [("port", port, port != 0 || tls_port == 0), ("tls-port", tls_port, tls_port != 0)];
     let ports = ports.iter().filter(|(.., is_there)| *is_there);
     reply.map(6 + ports.clone().count() + usize::from(member.hostname.get().is_some()));
-    reply.bulk(b"id");
-    reply.bulk(member.id.to_string().as_bytes());
+    reply.field("id").bulk(member.id.to_string().as_bytes());
     for (name, port, _) in ports {
-        reply.bulk(name.as_bytes());
-        reply.int(i64::from(*port));
+        reply.field(name).int(i64::from(*port));
     }
-    reply.bulk(b"ip");
-    reply.bulk(endpoint::ip(member).as_bytes());
-    reply.bulk(b"endpoint");
-    reply.bulk(endpoint::for_member(member, preferred).unwrap_or_default().as_bytes());
+    reply.field("ip").bulk(endpoint::ip(member).as_bytes());
+    reply.field("endpoint").bulk(endpoint::for_member(member, preferred).unwrap_or_default().as_bytes());
     if let Some(name) = member.hostname.get() {
-        reply.bulk(b"hostname");
-        reply.bulk(name.as_bytes());
+        reply.field("hostname").bulk(name.as_bytes());
     }
-    reply.bulk(b"role");
-    reply.bulk(if member.primary.is_none() { b"master" } else { b"replica" });
-    reply.bulk(b"replication-offset");
-    reply.int(i64::try_from(offset).unwrap_or(i64::MAX));
-    reply.bulk(b"health");
-    reply.bulk(if member.is_reachable() { b"online" } else { b"fail" });
+    reply.field("role").bulk(if member.primary.is_none() { b"master" } else { b"replica" });
+    reply.field("replication-offset").unsigned(offset);
+    reply.field("health").bulk(if member.is_reachable() { b"online" } else { b"fail" });
 }
 
 /// `CLUSTER LINKS`: lists the gossip links, sorted by peer, followed by the message links.
-pub(super) fn links(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn links(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bus = bus(context)?;
     let outgoing = |number: u64| {
         bus.read(|engine| {
@@ -240,16 +224,10 @@ pub(super) fn links(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut R
 
 fn write_link((peer, direction): (NodeId, &str), since_unix_ms: u64, waiting: usize, reply: &mut Reply<'_>) {
     reply.map(6);
-    reply.bulk(b"direction");
-    reply.bulk(direction.as_bytes());
-    reply.bulk(b"node");
-    reply.bulk(peer.to_string().as_bytes());
-    reply.bulk(b"create-time");
-    reply.int(i64::try_from(since_unix_ms).unwrap_or(i64::MAX));
-    reply.bulk(b"events");
-    reply.bulk(if waiting > 0 { b"rw" } else { b"r" });
-    reply.bulk(b"send-buffer-allocated");
-    reply.count(waiting);
-    reply.bulk(b"send-buffer-used");
-    reply.count(waiting);
+    reply.field("direction").bulk(direction.as_bytes());
+    reply.field("node").bulk(peer.to_string().as_bytes());
+    reply.field("create-time").unsigned(since_unix_ms);
+    reply.field("events").bulk(if waiting > 0 { b"rw" } else { b"r" });
+    reply.field("send-buffer-allocated").count(waiting);
+    reply.field("send-buffer-used").count(waiting);
 }

@@ -4,19 +4,17 @@ use std::sync::Arc;
 
 use rustidocs_runtime::time;
 use shared::node_id::NodeId;
-use shared::resp::write;
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 use tokio::sync::OwnedSemaphorePermit;
 
-use super::{Args, CommandError, CommandResult, Reply, SessionContext, bus, rejection_error, save_error};
+use super::{Args, CommandError, Reply, Result, SessionContext, bus, rejection_error, save_error};
 use crate::bus::Bus;
 use crate::bus::bus::random_node_id;
 use crate::command::args::parse_int;
 use crate::engine::Engine;
 use crate::engine::admin::ClusterAdminError;
 use crate::node::Node;
-use crate::server::blocked::BlockReason;
 use crate::slot_migration;
 use crate::topology::TransferId;
 use crate::topology::view::Ownership;
@@ -31,25 +29,17 @@ enum SlotOperation {
     Delete,
 }
 
-pub(super) fn add(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn add(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let slots = args.from(2).map(parse_slot).collect::<Result<Vec<_>, _>>()?;
     update_slots(context, &slots, SlotOperation::Add, reply)
 }
 
-pub(super) fn delete(
-    context: &mut SessionContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn delete(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let slots = args.from(2).map(parse_slot).collect::<Result<Vec<_>, _>>()?;
     update_slots(context, &slots, SlotOperation::Delete, reply)
 }
 
-pub(super) fn add_range(
-    context: &mut SessionContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn add_range(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let slots = parse_ranges(args, "cluster|addslotsrange")?;
     update_slots(context, &slots, SlotOperation::Add, reply)
 }
@@ -58,7 +48,7 @@ pub(super) fn delete_range(
     context: &mut SessionContext<'_>,
     args: Args<'_>,
     reply: &mut Reply<'_>,
-) -> CommandResult {
+) -> Result {
     let slots = parse_ranges(args, "cluster|delslotsrange")?;
     update_slots(context, &slots, SlotOperation::Delete, reply)
 }
@@ -68,7 +58,7 @@ fn update_slots(
     slots: &[Slot],
     change: SlotOperation,
     reply: &mut Reply<'_>,
-) -> CommandResult {
+) -> Result {
     let ordered = bus(context)?.execute(|engine, _, _| {
         let mut set = SlotSet::new();
         for &slot in slots {
@@ -97,7 +87,7 @@ fn update_slots(
 }
 
 /// `CLUSTER SETSLOT slot (MIGRATING node | IMPORTING node | STABLE | NODE node)`
-pub(super) fn set(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn set(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bus = bus(context)?;
     let slot = parse_slot(args.at(2))?;
     let is_claiming = || bus.read(|engine| engine.topology().pending_claims().any(|at| at == slot));
@@ -149,7 +139,7 @@ fn assign(
     slot: Slot,
     to: &[u8],
     reply: &mut Reply<'_>,
-) -> CommandResult {
+) -> Result {
     let node = Arc::clone(context.node);
     let imports = |to| bus.read(|engine| engine.is_import_target(slot, to));
     if !String::from_utf8_lossy(to).parse().is_ok_and(imports) {
@@ -159,19 +149,13 @@ fn assign(
     } else if context.in_transaction() {
         return Err(rejection_error(ClusterAdminError::TooManyTransfers));
     } else {
-        context.block_on(BlockReason::Reply(Box::pin(async move {
+        context.reply_ok_later(async move {
             let room = node.slot_migrations.claims.permits().acquire_owned();
-            let claimed = match time::timeout(node.config().peer_timeout(), room).await {
+            match time::timeout(node.config().peer_timeout(), room).await {
                 Ok(Ok(room)) => claim(&node, &bus, slot, room),
                 _ => Err(rejection_error(ClusterAdminError::TooManyTransfers)),
-            };
-            let mut reply = Vec::new();
-            match claimed {
-                Ok(()) => write::simple(&mut reply, "OK"),
-                Err(why) => write::error(&mut reply, &why.to_string()),
             }
-            reply
-        })));
+        });
         return Ok(());
     }
     reply.ok();
@@ -179,7 +163,7 @@ fn assign(
 }
 
 /// Claims a slot that this node has imported.
-fn claim(node: &Node, bus: &Bus, slot: Slot, room: OwnedSemaphorePermit) -> CommandResult {
+fn claim(node: &Node, bus: &Bus, slot: Slot, room: OwnedSemaphorePermit) -> Result {
     let id = TransferId(random_node_id());
     let recorded = bus.execute(|engine, _, _| {
         check_no_atomic_migration(node, slot)?;
@@ -199,7 +183,7 @@ fn claim(node: &Node, bus: &Bus, slot: Slot, room: OwnedSemaphorePermit) -> Comm
 }
 
 /// Assigns a slot to the given node.
-fn hand_over(node: &Node, bus: &Bus, slot: Slot, to: &[u8]) -> CommandResult {
+fn hand_over(node: &Node, bus: &Bus, slot: Slot, to: &[u8]) -> Result {
     // Keep the partition locked until this node no longer owns the slot, so that no key is added in between.
     // Take the partition lock after the bus lock, matching the order used when a node changes shards and
     // locks all partitions.
@@ -217,13 +201,13 @@ fn send_to_engine(
     name: &[u8],
     unknown: fn(String) -> ClusterAdminError,
     order: impl FnOnce(&mut Engine, NodeId) -> Result<(), ClusterAdminError>,
-) -> CommandResult {
+) -> Result {
     let name = String::from_utf8_lossy(name).into_owned();
     let node: NodeId = name.parse().map_err(|_| rejection_error(unknown(name)))?;
     bus.execute(|engine, _, _| order(engine, node)).map_err(save_error)?.map_err(rejection_error)
 }
 
-pub(super) fn flush(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn flush(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bus = bus(context)?;
     if !context.node.keyspace.is_empty() {
         return Err(CommandError::from_static("ERR DB must be empty to perform CLUSTER FLUSHSLOTS."));
@@ -233,7 +217,7 @@ pub(super) fn flush(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut R
     Ok(())
 }
 
-pub(super) fn keyslot(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn keyslot(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply.int(i64::from(Slot::for_key(args.at(2)).number()));
     Ok(())
 }
@@ -244,11 +228,7 @@ pub(super) fn keyslot(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
 /// redis-server also counts keys that are being imported, so `redis-cli --cluster fix` treats both nodes as
 /// owners and makes one node's keys unreachable. Keys left behind in a slot that is not marked as importing
 /// are counted, so that `fix` finds them.
-pub(super) fn count_keys(
-    context: &mut SessionContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> CommandResult {
+pub(super) fn count_keys(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let number = args.int(2)?;
     let slot = slot_from_number(number).ok_or(CommandError::from_static("ERR Invalid slot"))?;
     let imports = bus(context)?.read(|engine| engine.topology().moves.importing.contains_key(&slot));
@@ -260,7 +240,7 @@ pub(super) fn count_keys(
     Ok(())
 }
 
-pub(super) fn keys(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn keys(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     bus(context)?;
     let (number, limit) = (args.int(2)?, args.int(3)?);
     let (Some(slot), Ok(limit)) = (slot_from_number(number), usize::try_from(limit.min(KEYS_ANSWERED_MAX)))
@@ -268,8 +248,7 @@ pub(super) fn keys(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut
         return Err(CommandError::from_static("ERR Invalid slot or number of keys"));
     };
     let keys = context.node.keyspace.keys_in_slot(slot, context.session.database, limit);
-    reply.array(keys.len());
-    keys.iter().for_each(|key| reply.bulk(key));
+    reply.bulks(keys);
     Ok(())
 }
 
@@ -277,24 +256,29 @@ fn slot_from_number(number: i64) -> Option<Slot> {
     u16::try_from(number).ok().and_then(Slot::new)
 }
 
-pub(super) fn parse_slot(word: &[u8]) -> Result<Slot, CommandError> {
+pub(super) fn parse_slot(word: &[u8]) -> Result<Slot> {
     let bad = CommandError::from_static("ERR Invalid or out of range slot");
     parse_int(word).and_then(slot_from_number).ok_or(bad)
 }
 
-fn parse_ranges(args: Args<'_>, name: &str) -> Result<Vec<Slot>, CommandError> {
+/// Parses the first and last slot of a range, starting at argument `at`.
+pub(super) fn parse_range(args: &Args<'_>, at: usize) -> Result<impl Iterator<Item = Slot>> {
+    let (first, last) = (parse_slot(args.at(at))?, parse_slot(args.at(at + 1))?);
+    if first > last {
+        return Err(CommandError::owned(format!(
+            "ERR start slot number {first} is greater than end slot number {last}"
+        )));
+    }
+    Ok((first.number()..=last.number()).filter_map(Slot::new))
+}
+
+fn parse_ranges(args: Args<'_>, name: &str) -> Result<Vec<Slot>> {
     if !args.len().is_multiple_of(2) {
         return Err(CommandError::Arity(name.to_owned()));
     }
     let mut slots = Vec::new();
     for pair in (2..args.len()).step_by(2) {
-        let (first, last) = (parse_slot(args.at(pair))?, parse_slot(args.at(pair + 1))?);
-        if first > last {
-            return Err(CommandError::owned(format!(
-                "ERR start slot number {first} is greater than end slot number {last}"
-            )));
-        }
-        slots.extend((first.number()..=last.number()).filter_map(Slot::new));
+        slots.extend(parse_range(&args, pair)?);
     }
     Ok(slots)
 }

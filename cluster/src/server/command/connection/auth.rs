@@ -4,11 +4,9 @@ use shared::resp::Protocol;
 
 use crate::acl::log::{DenialReason, DeniedAttempt};
 use crate::acl::user::DEFAULT;
-use crate::command::{Args, CommandError, Reply};
+use crate::command::{Args, CommandError, Reply, Result};
 use crate::server::access;
 use crate::server::command::SessionContext;
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// The Redis version the node reports, which clients use to enable features. Commands and replies match this
 /// version.
@@ -48,11 +46,8 @@ fn authenticate(context: &mut SessionContext<'_>, command: &[u8], user: &[u8], p
             object: command.to_vec(),
             user: user.to_vec(),
         };
-        access::record_denial(
-            node,
-            super::list::format_line(node, &context.session.client, context.clock.now_ms),
-            refusal,
-        );
+        let client = super::list::format_line(node, &context.session.client, context.clock.now_ms);
+        access::record_denial(node, client, refusal);
         return Err(CommandError::from_static(
             "WRONGPASS invalid username-password pair or user is disabled.",
         ));
@@ -123,19 +118,12 @@ pub fn hello(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply
     let mode: &[u8] = if context.config.cluster_enabled { b"cluster" } else { b"standalone" };
     let mut reply = reply.nested(protocol);
     reply.map(7);
-    reply.bulk(b"server");
-    reply.bulk(b"redis");
-    reply.bulk(b"version");
-    reply.bulk(REDIS_VERSION.as_bytes());
-    reply.bulk(b"proto");
-    reply.int(if protocol == Protocol::Resp3 { 3 } else { 2 });
-    reply.bulk(b"id");
-    reply.int(context.session.client.id as i64);
-    reply.bulk(b"mode");
-    reply.bulk(mode);
-    reply.bulk(b"role");
-    reply.bulk(b"master");
-    reply.bulk(b"modules");
-    reply.array(0);
+    reply.field("server").bulk(b"redis");
+    reply.field("version").bulk(REDIS_VERSION.as_bytes());
+    reply.field("proto").int(if protocol == Protocol::Resp3 { 3 } else { 2 });
+    reply.field("id").int(context.session.client.id as i64);
+    reply.field("mode").bulk(mode);
+    reply.field("role").bulk(b"master");
+    reply.field("modules").array(0);
     Ok(())
 }

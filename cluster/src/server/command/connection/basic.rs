@@ -4,14 +4,12 @@ use std::sync::atomic::Ordering;
 
 use shared::resp::Protocol;
 
-use crate::command::{Args, CommandError, Reply};
+use crate::command::{Args, CommandError, Reply, Result};
 use crate::commit::route::ClientFlags;
 use crate::keyspace::database::Database;
 use crate::server::access;
 use crate::server::command::SessionContext;
 use crate::server::session::ReplyMode;
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// `PING [message]`
 ///

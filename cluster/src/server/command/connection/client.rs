@@ -5,15 +5,13 @@ use std::sync::atomic::Ordering;
 use rustidocs_runtime::time::{Duration, Instant};
 
 use super::{list, proxy, tracking};
-use crate::command::{Args, CommandError, CommandSpec, Reply, flag};
+use crate::command::{Args, CommandError, CommandSpec, Reply, Result, flag};
 use crate::config::Consistency;
 use crate::node::Node;
 use crate::node::role::ReplicationRole;
 use crate::server::command::SessionContext;
 use crate::server::command::subcommand::{self, Subcommand};
 use crate::server::session::{ReplyMode, Session};
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// Maximum client or library name length, in bytes. Names are visible to other clients.
 const NAME_BYTES_MAX: usize = 1_024;
@@ -133,12 +131,8 @@ pub fn redirect_to_primary(node: &Node, spec: &CommandSpec, session: &Session) -
 }
 
 fn reply_mode(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let replies = match () {
-        () if args.is_keyword(2, "on") => ReplyMode::On,
-        () if args.is_keyword(2, "off") => ReplyMode::Off,
-        () if args.is_keyword(2, "skip") => ReplyMode::SkipNext,
-        () => return Err(CommandError::Syntax),
-    };
+    let modes = [("on", ReplyMode::On), ("off", ReplyMode::Off), ("skip", ReplyMode::SkipNext)];
+    let replies = args.choice(2, &modes).ok_or(CommandError::Syntax)?;
     if replies != ReplyMode::On && context.in_transaction() {
         // The client would mistake a later reply for the missing one.
         return Err(CommandError::from_static(
@@ -156,11 +150,7 @@ fn reply_mode(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Repl
 }
 
 fn parse_on_off(args: &Args<'_>) -> Result<bool> {
-    match (args.is_keyword(2, "on"), args.is_keyword(2, "off")) {
-        (true, _) => Ok(true),
-        (_, true) => Ok(false),
-        _ => Err(CommandError::Syntax),
-    }
+    args.choice(2, &[("on", true), ("off", false)]).ok_or(CommandError::Syntax)
 }
 
 fn no_evict(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {

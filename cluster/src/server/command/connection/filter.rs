@@ -3,11 +3,9 @@
 use std::sync::atomic::Ordering;
 
 use super::list::flags;
-use crate::command::{Args, CommandError};
+use crate::command::{Args, CommandError, Result};
 use crate::node::clients::ClientInfo;
 use crate::server::command::SessionContext;
-
-type Result<T> = std::result::Result<T, CommandError>;
 
 /// The characters accepted by the FLAGS filter. This server only ever sets some of these flags.
 const FLAGS: &[u8] = b"OSMPxbtRBdcuAUreTIiEN";

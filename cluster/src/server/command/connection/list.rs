@@ -3,13 +3,11 @@
 use std::sync::atomic::Ordering;
 
 use super::filter::Filter;
-use crate::command::{Args, CommandError, Reply};
+use crate::command::{Args, CommandError, Reply, Result};
 use crate::node::Node;
 use crate::node::clients::ClientInfo;
 use crate::node::traffic::Traffic;
 use crate::server::command::SessionContext;
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// Returns a client's flag characters.
 pub(super) fn flags(client: &ClientInfo) -> String {

@@ -2,7 +2,7 @@
 
 use persistence::Store;
 
-use crate::command::{Args, CommandError, Reply};
+use crate::command::{Args, CommandError, Reply, Result};
 use crate::proxy::forwarded_session::{self, ForwardedSession};
 use crate::server::command::SessionContext;
 
@@ -17,11 +17,7 @@ use crate::server::command::SessionContext;
 ///
 /// Returns [`CommandError::Syntax`] for any other form. `CLAIM` also fails if the node does not accept the
 /// token.
-pub fn proxy(
-    context: &mut SessionContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> Result<(), CommandError> {
+pub fn proxy(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (node, session) = (context.node, &mut *context.session);
     let is_shared = args.is_keyword(2, "shared");
     match args.len() {

@@ -2,11 +2,9 @@
 
 use std::sync::atomic::Ordering;
 
-use crate::command::{Args, CommandError, Reply};
+use crate::command::{Args, CommandError, Reply, Result};
 use crate::server::command::SessionContext;
 use crate::server::tracking::{Tracking, TrackingMode};
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// Maximum number of prefixes per client.
 const PREFIXES_MAX: usize = 1_024;
@@ -195,14 +193,10 @@ pub(super) fn info(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut
     });
     let prefixes = prefixes(tracking);
     reply.map(3);
-    reply.bulk(b"flags");
-    reply.set(flags.len());
+    reply.field("flags").set(flags.len());
     flags.iter().for_each(|flag| reply.bulk(flag.as_bytes()));
-    reply.bulk(b"redirect");
-    getredir(context, args, reply)?;
-    reply.bulk(b"prefixes");
-    reply.array(prefixes.len());
-    prefixes.iter().for_each(|prefix| reply.bulk(prefix));
+    getredir(context, args, reply.field("redirect"))?;
+    reply.field("prefixes").bulks(prefixes);
     Ok(())
 }
 

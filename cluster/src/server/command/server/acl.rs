@@ -7,12 +7,10 @@ use crate::acl::catalog::CATEGORIES;
 use crate::acl::log::DenialReason;
 use crate::acl::selector::Selector;
 use crate::acl::user::hex;
-use crate::command::{Args, CommandError, Reply};
+use crate::command::{Args, CommandError, Reply, Result};
 use crate::server::access::{self, requirements};
 use crate::server::command::subcommand::{self, Subcommand};
 use crate::server::command::{SessionContext, metadata, table};
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// Default and maximum GENPASS password length, in bits.
 const PASSWORD_BITS: i64 = 256;
@@ -53,15 +51,13 @@ fn whoami(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) 
 
 fn names(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let users = context.node.users.all(&context.node.keyspace.globals);
-    reply.array(users.len());
-    users.keys().for_each(|name| reply.bulk(name));
+    reply.bulks(users.keys());
     Ok(())
 }
 
 fn list(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let users = context.node.users.all(&context.node.keyspace.globals);
-    reply.array(users.len());
-    users.values().for_each(|user| reply.bulk(&user.to_acl_line()));
+    reply.bulks(users.values().map(|user| user.to_acl_line()));
     Ok(())
 }
 
@@ -72,19 +68,15 @@ fn getuser(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'
         return Ok(());
     };
     write_selector(root, 3, reply, |reply| {
-        reply.bulk(b"flags");
-        reply.set(1 + usize::from(user.passwords().is_none()));
+        reply.field("flags").set(1 + usize::from(user.passwords().is_none()));
         reply.bulk(if user.is_enabled() { b"on" } else { b"off" });
         if user.passwords().is_none() {
             reply.bulk(b"nopass");
         }
         let passwords = user.passwords().unwrap_or_default();
-        reply.bulk(b"passwords");
-        reply.array(passwords.len());
-        passwords.iter().for_each(|hash| reply.bulk(hash));
+        reply.field("passwords").bulks(passwords);
     });
-    reply.bulk(b"selectors");
-    reply.array(others.len());
+    reply.field("selectors").array(others.len());
     others.iter().for_each(|other| write_selector(other, 0, reply, |_| {}));
     Ok(())
 }
@@ -106,15 +98,14 @@ fn write_selector(
     reply.map(more + fields.len());
     first(reply);
     for (name, rules) in fields {
-        reply.bulk(name.as_bytes());
-        reply.bulk(&rules.join(&b' '));
+        reply.field(name).bulk(&rules.join(&b' '));
     }
 }
 
 fn cat(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let names: Vec<&str> = match args.get(2) {
         None => CATEGORIES.to_vec(),
-        Some(_) if args.len() > 3 => return Err(subcommand::syntax_error("acl", args.at(1))),
+        Some(_) if args.len() > 3 => return Err(CommandError::subcommand_syntax("acl", args.at(1))),
         Some(category) if CATEGORIES.iter().any(|known| args.is_keyword(2, known)) => metadata::all()
             .iter()
             .filter(|facts| facts.is_in_category(category))
@@ -124,8 +115,7 @@ fn cat(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Res
             return Err(CommandError::owned(format!("ERR Unknown category '{}'", quoted(category))));
         }
     };
-    reply.array(names.len());
-    names.iter().for_each(|name| reply.bulk(name.as_bytes()));
+    reply.bulks(names);
     Ok(())
 }
 
@@ -133,7 +123,7 @@ fn genpass(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
     let bits = match args.len() {
         2 => PASSWORD_BITS,
         3 => args.int(2)?,
-        _ => return Err(subcommand::syntax_error("acl", args.at(1))),
+        _ => return Err(CommandError::subcommand_syntax("acl", args.at(1))),
     };
     if !(1..=PASSWORD_BITS_MAX).contains(&bits) {
         return Err(CommandError::owned(format!(
@@ -185,36 +175,24 @@ fn log(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
             return Ok(());
         }
         3 => args.int(2)?,
-        _ => return Err(subcommand::syntax_error("acl", args.at(1))),
+        _ => return Err(CommandError::subcommand_syntax("acl", args.at(1))),
     };
     let entries = context.node.users.log.newest(usize::try_from(count).unwrap_or(0));
     reply.array(entries.len());
     for entry in entries {
         let refusal = &entry.refusal;
         reply.map(10);
-        reply.bulk(b"count");
-        reply.int(entry.count as i64);
-        for (name, text) in [
-            ("reason", refusal.denied.name().as_bytes()),
-            ("context", refusal.context.as_bytes()),
-            ("object", &refusal.object),
-            ("username", &refusal.user),
-        ] {
-            reply.bulk(name.as_bytes());
-            reply.bulk(text);
-        }
-        reply.bulk(b"age-seconds");
-        reply.double(context.clock.now_ms.saturating_sub(entry.last_ms) as f64 / 1_000.0);
-        reply.bulk(b"client-info");
-        reply.bulk(entry.client.as_bytes());
-        for (name, number) in [
-            ("entry-id", entry.id),
-            ("timestamp-created", entry.first_ms),
-            ("timestamp-last-updated", entry.last_ms),
-        ] {
-            reply.bulk(name.as_bytes());
-            reply.int(number as i64);
-        }
+        reply.field("count").int(entry.count as i64);
+        reply.field("reason").bulk(refusal.denied.name().as_bytes());
+        reply.field("context").bulk(refusal.context.as_bytes());
+        reply.field("object").bulk(&refusal.object);
+        reply.field("username").bulk(&refusal.user);
+        let age_ms = context.clock.now_ms.saturating_sub(entry.last_ms);
+        reply.field("age-seconds").double(age_ms as f64 / 1_000.0);
+        reply.field("client-info").bulk(entry.client.as_bytes());
+        reply.field("entry-id").unsigned(entry.id);
+        reply.field("timestamp-created").unsigned(entry.first_ms);
+        reply.field("timestamp-last-updated").unsigned(entry.last_ms);
     }
     Ok(())
 }

@@ -1,13 +1,11 @@
 //! COMMAND: command metadata for clients.
 
-use crate::command::{Args, CommandError, CommandSpec, KeySpec, Reply};
+use crate::command::{Args, CommandError, CommandSpec, KeySpec, Reply, Result};
 use crate::glob;
 use crate::server::command::SessionContext;
 use crate::server::command::metadata::{self, Argument, CommandMetadata, KeyMetadata, access};
 use crate::server::command::subcommand::{self, Subcommand};
 use crate::server::command::table;
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 #[rustfmt::skip]
 const MEMBERS: &[Subcommand] = &[
@@ -26,9 +24,7 @@ const MEMBERS: &[Subcommand] = &[
 /// Fails if the subcommand is unknown, has the wrong number of arguments, or returns an error.
 pub fn command(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.len() == 1 {
-        reply.array(table::all().len());
-        table::all().for_each(|spec| write_command(spec, reply));
-        return Ok(());
+        return info(context, args, reply);
     }
     subcommand::run("command", MEMBERS, context, args, reply)
 }
@@ -75,8 +71,7 @@ fn write_names(names: &[&str], reply: &mut Reply<'_>) {
 /// Writes key positions in the Redis 7.0+ format.
 fn write_key_spec(keys: &KeyMetadata, reply: &mut Reply<'_>) {
     reply.map(3);
-    reply.bulk(b"flags");
-    write_names(&keys.flags, reply);
+    write_names(&keys.flags, reply.field("flags"));
     for (name, parts) in [("begin_search", &keys.begin), ("find_keys", &keys.find)] {
         let (kind, values) = parts.split_first().unwrap_or((&"unknown", &[]));
         let fields: &[&str] = match *kind {
@@ -86,12 +81,9 @@ fn write_key_spec(keys: &KeyMetadata, reply: &mut Reply<'_>) {
             "keynum" => &["keynumidx", "firstkey", "keystep"],
             _ => &[],
         };
-        reply.bulk(name.as_bytes());
-        reply.map(2);
-        reply.bulk(b"type");
-        reply.bulk(kind.as_bytes());
-        reply.bulk(b"spec");
-        reply.map(fields.len());
+        reply.field(name).map(2);
+        reply.field("type").bulk(kind.as_bytes());
+        reply.field("spec").map(fields.len());
         for (field, value) in fields.iter().zip(values) {
             reply.bulk(field.as_bytes());
             match value.parse() {
@@ -113,7 +105,7 @@ fn find_metadata(name: &[u8]) -> Option<&'static CommandMetadata> {
 }
 
 fn info(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    if args.len() == 2 {
+    if args.len() <= 2 {
         reply.array(table::all().len());
         table::all().for_each(|spec| write_command(spec, reply));
         return Ok(());
@@ -155,24 +147,19 @@ fn write_docs(facts: &CommandMetadata, reply: &mut Reply<'_>) {
     ];
     reply.map(3 + more.into_iter().filter(|has| *has).count());
     for (name, text) in [("summary", summary), ("since", facts.since), ("group", spec.group.name())] {
-        reply.bulk(name.as_bytes());
-        reply.bulk(text.as_bytes());
+        reply.field(name).bulk(text.as_bytes());
     }
     if !facts.doc_flags.is_empty() {
-        reply.bulk(b"doc_flags");
-        write_names(&facts.doc_flags, reply);
+        write_names(&facts.doc_flags, reply.field("doc_flags"));
     }
     if let Some(since) = facts.deprecated_since {
-        reply.bulk(b"deprecated_since");
-        reply.bulk(since.as_bytes());
+        reply.field("deprecated_since").bulk(since.as_bytes());
     }
     if !facts.arguments.is_empty() {
-        reply.bulk(b"arguments");
-        write_arguments(&facts.arguments, reply);
+        write_arguments(&facts.arguments, reply.field("arguments"));
     }
     if !members.is_empty() {
-        reply.bulk(b"subcommands");
-        reply.map(members.len());
+        reply.field("subcommands").map(members.len());
         members.into_iter().for_each(|member| write_docs(member, reply));
     }
 }
@@ -188,27 +175,21 @@ fn write_arguments(arguments: &[Argument], reply: &mut Reply<'_>) {
         let shown = texts.iter().filter(|(_, text)| text.is_some()).count();
         let more = [argument.key.is_some(), !argument.flags.is_empty(), !argument.parts.is_empty()];
         reply.map(2 + shown + more.into_iter().filter(|has| *has).count());
-        reply.bulk(b"name");
-        reply.bulk(argument.name.as_bytes());
-        reply.bulk(b"type");
-        reply.bulk(argument.kind.as_bytes());
+        reply.field("name").bulk(argument.name.as_bytes());
+        reply.field("type").bulk(argument.kind.as_bytes());
         if let Some(key) = argument.key {
-            reply.bulk(b"key_spec_index");
-            reply.int(key);
+            reply.field("key_spec_index").int(key);
         }
         for (name, text) in texts {
             if let Some(text) = text {
-                reply.bulk(name.as_bytes());
-                reply.bulk(text.as_bytes());
+                reply.field(name).bulk(text.as_bytes());
             }
         }
         if !argument.flags.is_empty() {
-            reply.bulk(b"flags");
-            write_names(&argument.flags, reply);
+            write_names(&argument.flags, reply.field("flags"));
         }
         if !argument.parts.is_empty() {
-            reply.bulk(b"arguments");
-            write_arguments(&argument.parts, reply);
+            write_arguments(&argument.parts, reply.field("arguments"));
         }
     }
 }
@@ -233,15 +214,13 @@ fn list(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Re
         }
         _ => return Err(CommandError::Syntax),
     }
-    reply.array(shown.len());
-    shown.iter().for_each(|facts| reply.bulk(facts.name.as_bytes()));
+    reply.bulks(shown.iter().map(|facts| facts.name));
     Ok(())
 }
 
 fn getkeys(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (inner, keys) = (args.subrequest(2), key_positions(&args.subrequest(2))?);
-    reply.array(keys.len());
-    keys.iter().for_each(|index| reply.bulk(inner.at(*index)));
+    reply.bulks(keys.iter().map(|index| inner.at(*index)));
     Ok(())
 }
 

@@ -1,11 +1,9 @@
 //! The COMMANDLOG command, and SLOWLOG, which is the legacy name for the slow command log.
 
-use crate::command::{Args, CommandError, Reply};
+use crate::command::{Args, CommandError, Reply, Result};
 use crate::node::command_log::CommandLog;
 use crate::server::command::SessionContext;
 use crate::server::command::subcommand::{self, Subcommand};
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// Default count for SLOWLOG GET.
 const COUNT_DEFAULT: i64 = 10;
@@ -69,8 +67,7 @@ fn get(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     for entry in entries {
         reply.array(6);
         [entry.id, entry.at_s, entry.measure].into_iter().for_each(|number| reply.int(number as i64));
-        reply.array(entry.words.len());
-        entry.words.iter().for_each(|word| reply.bulk(word));
+        reply.bulks(entry.words);
         reply.bulk(entry.peer.as_bytes());
         reply.bulk(entry.name.as_bytes());
     }

@@ -5,14 +5,12 @@ use std::collections::BTreeMap;
 use rustidocs_runtime::fs;
 
 use super::users;
-use crate::command::{Args, CommandError, Reply};
+use crate::command::{Args, CommandError, Reply, Result};
 use crate::commit::eviction;
 use crate::config::rewrite;
 use crate::node::role::ReplicationRole;
 use crate::server::command::SessionContext;
 use crate::server::command::subcommand::{self, Subcommand};
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 #[rustfmt::skip]
 const MEMBERS: &[Subcommand] = &[

@@ -4,16 +4,12 @@ use std::sync::Arc;
 
 use persistence::Store;
 use rustidocs_runtime::{task, time};
-use shared::resp::write;
 
 use super::snapshot::snapshot;
-use crate::command::{Args, CommandError, Reply};
+use crate::command::{Args, CommandError, Reply, Result};
 use crate::log::snapshot_file;
 use crate::node::Node;
-use crate::server::blocked::BlockReason;
 use crate::server::command::SessionContext;
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// Returns the log that persistence commands operate on.
 fn require_store(node: &Node) -> Result<&Store> {
@@ -49,15 +45,10 @@ fn start_snapshot(node: &Arc<Node>) -> Result<task::JoinHandle<Result>> {
 pub fn save(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) -> Result {
     let (node, generation) = (Arc::clone(context.node), require_store(context.node)?.generation());
     let saving = start_snapshot(&node)?;
-    context.block_on(BlockReason::Reply(Box::pin(async move {
+    context.reply_ok_later(async move {
         let saved = saving.await.unwrap_or(Err(CommandError::from_static("ERR the save was interrupted")));
-        let mut reply = Vec::new();
-        match node.log.wait_durable(generation).await.and(saved) {
-            Ok(()) => write::simple(&mut reply, "OK"),
-            Err(error) => write::error(&mut reply, &error.to_string()),
-        }
-        reply
-    })));
+        node.log.wait_durable(generation).await.and(saved)
+    });
     Ok(())
 }
 

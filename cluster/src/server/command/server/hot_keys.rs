@@ -1,10 +1,8 @@
 //! The HOTKEYS command.
 
-use crate::command::{Args, CommandError, Reply};
+use crate::command::{Args, CommandError, Reply, Result};
 use crate::server::command::SessionContext;
 use crate::server::command::subcommand::{self, Subcommand};
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// Default number of keys listed.
 const COUNT_DEFAULT: usize = 10;
@@ -28,7 +26,7 @@ fn list(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
     let count = match args.len() {
         2 => COUNT_DEFAULT,
         3 => usize::try_from(args.int(2)?).map_err(|_| CommandError::NotAnInteger)?,
-        _ => return Err(subcommand::syntax_error("hotkeys", args.at(1))),
+        _ => return Err(CommandError::subcommand_syntax("hotkeys", args.at(1))),
     };
     if context.config.hot_keys_ratio == 0 {
         return Err(CommandError::from_static(

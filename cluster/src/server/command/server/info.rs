@@ -8,7 +8,7 @@ use rustidocs_runtime::time::Instant;
 
 use super::replication;
 use crate::acl::log::DenialReason;
-use crate::command::{Args, CommandError, Reply};
+use crate::command::{Args, Reply, Result};
 use crate::commit::eviction;
 use crate::keyspace::globals::Global;
 use crate::node::Node;
@@ -44,11 +44,7 @@ const SECTIONS: &[Section] = &[
 /// # Errors
 ///
 /// Never fails.
-pub fn info(
-    context: &mut SessionContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> Result<(), CommandError> {
+pub fn info(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let words: Vec<String> = args.from(1).map(|word| String::from_utf8_lossy(word).to_lowercase()).collect();
     let all = words.iter().any(|word| word == "all" || word == "everything");
     let default = words.is_empty() || words.iter().any(|word| word == "default");
@@ -228,14 +224,13 @@ fn persistence(node: &Node) -> Vec<(String, String)> {
 }
 
 fn stats(node: &Node) -> Vec<(String, String)> {
-    let [connections, rejected, unblocked, evicted] = node.stats.totals();
     let (traffic, rates) = (node.stats.traffic(&node.clients), node.stats.rates.lock().per_second);
     let counted = |counter| node.stats.counter_value(counter);
     let (from_primary, to_replicas) =
         (counted(Counter::ReplicationInputBytes), counted(Counter::ReplicationOutputBytes));
     let lookups = node.stats.lookups(&node.keyspace);
     lines! {
-        "total_connections_received" => connections,
+        "total_connections_received" => counted(Counter::Connections),
         "total_commands_processed" => traffic.commands,
         "instantaneous_ops_per_sec" => rates.commands,
         "total_net_input_bytes" => traffic.input_bytes + from_primary,
@@ -246,7 +241,7 @@ fn stats(node: &Node) -> Vec<(String, String)> {
         "instantaneous_output_kbps" => format!("{:.2}", rates.output_bytes as f64 / 1_024.0),
         "total_reads_processed" => traffic.reads,
         "total_writes_processed" => traffic.writes,
-        "rejected_connections" => rejected,
+        "rejected_connections" => counted(Counter::RejectedConnections),
         "client_query_buffer_limit_disconnections" => counted(Counter::QueryLimitDisconnections),
         "client_output_buffer_limit_disconnections" => counted(Counter::OutputLimitDisconnections),
         "sync_full" => counted(Counter::FullSyncs),
@@ -255,10 +250,10 @@ fn stats(node: &Node) -> Vec<(String, String)> {
         "expire_cycle_cpu_milliseconds" => counted(Counter::ExpiryMicros) / 1_000,
         "expired_keys" => lookups.expired,
         "expired_fields" => lookups.expired_fields,
-        "evicted_keys" => evicted,
+        "evicted_keys" => counted(Counter::EvictedKeys),
         "keyspace_hits" => lookups.hits,
         "keyspace_misses" => lookups.misses,
-        "total_unblocked_clients" => unblocked,
+        "total_unblocked_clients" => counted(Counter::UnblockedClients),
         "pubsub_channels" => node.pubsub.active_channels(SubscriptionKind::Channel, None).len(),
         "tracking_total_keys" => node.keyspace.tracking_table_size().keys,
         "tracking_total_items" => node.keyspace.tracking_table_size().reads,

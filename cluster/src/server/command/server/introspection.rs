@@ -6,15 +6,12 @@ use rustidocs_runtime::time::{self as clock, Duration};
 use shared::resp::write;
 use shared::slot::Slot;
 
-use crate::command::{Args, CommandError, Reply};
+use crate::command::{Args, CommandError, Reply, Result};
 use crate::config::validated::DebugAccess;
 use crate::keyspace::cold::Spill;
 use crate::keyspace::digest::value_digest;
-use crate::server::blocked::BlockReason;
 use crate::server::command::SessionContext;
 use crate::server::command::subcommand::{self, Subcommand};
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// Maximum DEBUG SLEEP duration, in seconds.
 const SLEEP_S_MAX: f64 = 3_600.0;
@@ -115,12 +112,10 @@ fn sleep(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
         reply.ok();
         return Ok(());
     }
-    context.block_on(BlockReason::Reply(Box::pin(async move {
+    context.reply_ok_later(async move {
         clock::sleep(Duration::from_secs_f64(seconds)).await;
-        let mut reply = Vec::new();
-        write::simple(&mut reply, "OK");
-        reply
-    })));
+        Ok(())
+    });
     Ok(())
 }
 

@@ -4,12 +4,10 @@ use std::sync::Arc;
 
 use shared::limits::{INVALIDATION_PATTERN_BYTES_MAX, SLOTS};
 
-use crate::command::{Args, CommandError, Reply};
+use crate::command::{Args, CommandError, Reply, Result};
 use crate::node::invalidations::{Invalidation, InvalidationState};
 use crate::server::command::SessionContext;
 use crate::server::command::subcommand::{self, Subcommand};
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 #[rustfmt::skip]
 const MEMBERS: &[Subcommand] = &[
@@ -43,21 +41,13 @@ fn status(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_
     let invalidation = find(context, args.at(2))?;
     let progress = invalidation.progress.lock().clone();
     reply.map(7);
-    reply.bulk(b"state");
-    reply.bulk(progress.state.name().as_bytes());
-    reply.bulk(b"pattern");
-    reply.bulk(&invalidation.pattern);
-    for (name, count) in [
-        ("slots_done", progress.slots as u64),
-        ("slots", SLOTS as u64),
-        ("scanned", progress.scanned),
-        ("deleted", progress.deleted),
-    ] {
-        reply.bulk(name.as_bytes());
-        reply.int(count as i64);
-    }
-    reply.bulk(b"error");
-    reply.bulk_or_null(progress.error.as_deref().map(str::as_bytes));
+    reply.field("state").bulk(progress.state.name().as_bytes());
+    reply.field("pattern").bulk(&invalidation.pattern);
+    reply.field("slots_done").count(progress.slots);
+    reply.field("slots").count(SLOTS);
+    reply.field("scanned").unsigned(progress.scanned);
+    reply.field("deleted").unsigned(progress.deleted);
+    reply.field("error").bulk_or_null(progress.error.as_deref().map(str::as_bytes));
     Ok(())
 }
 

@@ -4,12 +4,10 @@ use std::fmt::Write;
 
 use rustidocs_runtime::time::Duration;
 
-use crate::command::{Args, CommandError, Reply};
+use crate::command::{Args, CommandError, Reply, Result};
 use crate::node::latency::LatencyHistory;
 use crate::server::command::SessionContext;
 use crate::server::command::subcommand::{self, Subcommand};
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// Maximum LATENCY GRAPH bar length, in characters.
 const BAR_COLUMNS: u64 = 50;
@@ -49,8 +47,7 @@ fn histogram(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply
     for command in shown {
         reply.bulk(command.name.as_bytes());
         reply.map(2);
-        reply.bulk(b"calls");
-        reply.int(command.durations.total() as i64);
+        reply.field("calls").int(command.durations.total() as i64);
         reply.bulk(b"histogram_usec");
         let buckets = command.durations.power_of_two_buckets_us();
         reply.map(buckets.len());

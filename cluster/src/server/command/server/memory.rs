@@ -2,7 +2,7 @@
 
 use shared::limits::PARTITIONS;
 
-use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::commit::eviction::TABLE_ENTRY_BYTES;
 
 const HELP: &[&str] = &[
@@ -24,11 +24,7 @@ const HELP: &[&str] = &[
 /// # Errors
 ///
 /// Fails if the subcommand or its arguments are invalid.
-pub fn memory(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> Result<(), CommandError> {
+pub fn memory(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     match args.len() {
         3 | 5 if args.is_keyword(1, "usage") => {
             if args.len() == 5 && (!args.is_keyword(3, "samples") || args.int(4)? < 0) {
@@ -42,10 +38,7 @@ pub fn memory(
         2 if args.is_keyword(1, "stats") => stats(context, reply),
         2 if args.is_keyword(1, "doctor") => reply.verbatim("Sam, I detected no issues in this instance."),
         2 if args.is_keyword(1, "purge") => reply.ok(),
-        2 if args.is_keyword(1, "help") => {
-            reply.array(HELP.len());
-            HELP.iter().for_each(|line| reply.simple(line));
-        }
+        2 if args.is_keyword(1, "help") => reply.help(HELP),
         _ => return Err(CommandError::unknown_subcommand("memory", args.at(1))),
     }
     Ok(())
@@ -69,7 +62,6 @@ fn stats(context: &mut KeyContext<'_>, reply: &mut Reply<'_>) {
     ];
     reply.map(figures.len());
     for (name, figure) in figures {
-        reply.bulk(name.as_bytes());
-        reply.count(figure);
+        reply.field(name).count(figure);
     }
 }

@@ -1,5 +1,6 @@
 //! Replication: REPLICAOF, ROLE, WAIT, WAITAOF, REPLSYNC, and the INFO section.
 
+use std::fmt::Display;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -7,19 +8,17 @@ use std::sync::atomic::Ordering;
 use persistence::{Generation, LogHistory, Offsets};
 use rustidocs_runtime::time::{self, Duration};
 use shared::epoch::Epoch;
-use shared::resp::write;
 
-use crate::command::{Args, CommandError, Reply};
+use crate::command::collection::parse_integer_timeout_ms;
+use crate::command::{Args, CommandError, Reply, Result};
 use crate::node::Node;
 use crate::node::replicas::Feeds;
 use crate::node::role::{LinkState, ReplicationRole};
 use crate::replication::feed::ReplicaState;
 use crate::replication::frame::{INCOMPLETE, LINK_VERSION};
-use crate::server::blocked::BlockReason;
+use crate::server::blocked::{BlockReason, wait_for_timeout};
 use crate::server::command::SessionContext;
 use crate::topology::{CopyId, PrimaryAddress, RunId};
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// Maximum time REPLICAOF NO ONE waits for the node to accept writes.
 const PROMOTION_TIMEOUT: Duration = Duration::from_secs(60);
@@ -51,7 +50,7 @@ pub fn replicaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut R
             tracing::info!(link = state, trouble = link.trouble, offset, "REPLICAOF NO ONE: taking over");
             replication.promote();
             if !context.in_transaction() {
-                context.block_on(BlockReason::Reply(Box::pin(wait_for_promotion(Arc::clone(context.node)))));
+                context.reply_ok_later(wait_for_promotion(Arc::clone(context.node)));
                 return Ok(());
             }
         }
@@ -69,13 +68,9 @@ pub fn replicaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut R
 }
 
 /// Waits until the node is a primary and returns the REPLICAOF NO ONE reply.
-async fn wait_for_promotion(node: Arc<Node>) -> Vec<u8> {
-    let mut reply = Vec::new();
-    match time::timeout(PROMOTION_TIMEOUT, node.replication.wait_until_primary()).await {
-        Ok(()) => write::simple(&mut reply, "OK"),
-        Err(_) => write::error(&mut reply, "ERR this node is still a replica"),
-    }
-    reply
+async fn wait_for_promotion(node: Arc<Node>) -> Result {
+    let promoted = time::timeout(PROMOTION_TIMEOUT, node.replication.wait_until_primary()).await;
+    promoted.map_err(|_| CommandError::from_static("ERR this node is still a replica"))
 }
 
 /// Makes the node a replica. Returns the reply text.
@@ -233,7 +228,7 @@ fn offset(node: &Node) -> u64 {
 pub fn info(node: &Node) -> Vec<(String, String)> {
     let replication = &node.replication;
     let mut lines: Vec<(String, String)> = Vec::new();
-    let mut line = |name: &str, value: String| lines.push((name.to_owned(), value));
+    let mut line = |name: &str, value: &dyn Display| lines.push((name.to_owned(), value.to_string()));
     if let ReplicationRole::Replica { source, .. } = replication.role() {
         let source = primary(node, source);
         let link = replication.link.lock().clone();
@@ -241,39 +236,34 @@ pub fn info(node: &Node) -> Vec<(String, String)> {
         let up =
             link.state == LinkState::Connected || link.state == LinkState::Sync && link.foreign.is_none();
         let idle_s = time::now_ms().saturating_sub(link.heard_ms) / 1_000;
-        line("role", "slave".into());
-        line("master_host", source.host);
-        line("master_port", source.port.to_string());
-        line("master_link_status", if up { "up" } else { "down" }.into());
-        line("master_last_io_seconds_ago", if up { idle_s.to_string() } else { "-1".into() });
-        line("master_sync_in_progress", u8::from(link.state == LinkState::Sync).to_string());
-        line("master_link_trouble", link.trouble.unwrap_or_default());
+        line("role", &"slave");
+        line("master_host", &source.host);
+        line("master_port", &source.port);
+        line("master_link_status", &if up { "up" } else { "down" });
+        line("master_last_io_seconds_ago", &if up { idle_s.to_string() } else { "-1".into() });
+        line("master_sync_in_progress", &u8::from(link.state == LinkState::Sync));
+        line("master_link_trouble", &link.trouble.unwrap_or_default());
         if !up {
-            line(
-                "master_link_down_since_seconds",
-                if link.heard_ms == 0 { -1 } else { idle_s as i64 }.to_string(),
-            );
+            let down_s = if link.heard_ms == 0 { -1 } else { idle_s as i64 };
+            line("master_link_down_since_seconds", &down_s);
         }
         // Everything read has already been applied.
-        line("slave_read_repl_offset", offset(node).to_string());
-        line("slave_repl_offset", offset(node).to_string());
-        line("slave_priority", node.settings().get("replica-priority").unwrap_or_default().to_owned());
-        line("slave_read_only", "1".into());
-        line("replica_announced", "1".into());
+        line("slave_read_repl_offset", &offset(node));
+        line("slave_repl_offset", &offset(node));
+        line("slave_priority", &node.settings().get("replica-priority").unwrap_or_default());
+        line("slave_read_only", &"1");
+        line("replica_announced", &"1");
         if let Some(bus) = &node.bus {
-            line(
-                "election_blocked_by",
-                bus.read(|engine| engine.election_obstacle()).unwrap_or_default().into(),
-            );
+            line("election_blocked_by", &bus.read(|engine| engine.election_obstacle()).unwrap_or_default());
         }
     } else {
-        line("role", "master".into());
+        line("role", &"master");
     }
     if let Some((term, in_sync)) =
         node.bus.as_ref().and_then(|bus| bus.read(|engine| engine.in_sync_summary()))
     {
-        line("term", term.to_string());
-        line("in_sync_copies", in_sync.to_string());
+        line("term", &term);
+        line("in_sync_copies", &in_sync);
     }
     let digests = &replication.digests;
     for (name, count) in [
@@ -285,16 +275,13 @@ pub fn info(node: &Node) -> Vec<(String, String)> {
         ("range_digests_differed", &digests.differed),
         ("ranges_repaired", &digests.repaired),
     ] {
-        line(name, count.load(Ordering::Relaxed).to_string());
+        line(name, &count.load(Ordering::Relaxed));
     }
     let feeds = replication.feeds.all();
-    line("connected_slaves", feeds.len().to_string());
+    line("connected_slaves", &feeds.len());
     let config = node.config();
     if config.min_replicas_to_write > 0 && config.min_replicas_max_lag_s > 0 {
-        line(
-            "min_slaves_good_slaves",
-            replication.feeds.count_healthy(config.min_replicas_max_lag_s).to_string(),
-        );
+        line("min_slaves_good_slaves", &replication.feeds.count_healthy(config.min_replicas_max_lag_s));
     }
     for (number, feed) in feeds.iter().enumerate() {
         let state = if feed.is_online() { "online" } else { "send_bulk" };
@@ -302,42 +289,31 @@ pub fn info(node: &Node) -> Vec<(String, String)> {
         let (offset, lag) = (feed.offset(), feed.lag_s());
         line(
             &format!("slave{number}"),
-            format!("ip={ip},port={port},state={state},offset={offset},lag={lag}"),
+            &format!("ip={ip},port={port},state={state},offset={offset},lag={lag}"),
         );
     }
     let history = node.log.store().map(persistence::Store::history).unwrap_or_default();
     let stretches = history.segments();
     let id =
         |back: usize| stretches.len().checked_sub(back).map_or("0".repeat(40), |at| stretches[at].id.clone());
-    line("master_failover_state", "no-failover".into());
+    line("master_failover_state", &"no-failover");
     let foreign = replication.link.lock().foreign.clone().filter(|link| !link.id.is_empty());
-    line("master_replid", foreign.map_or_else(|| id(1), |link| link.id));
-    line("master_replid2", id(2));
-    line("master_repl_offset", offset(node).to_string());
+    line("master_replid", &foreign.map_or_else(|| id(1), |link| link.id));
+    line("master_replid2", &id(2));
+    line("master_repl_offset", &offset(node));
     let second = stretches
         .last()
         .filter(|_| stretches.len() > 1)
         .map_or(-1, |last| last.starts.iter().sum::<u64>() as i64);
-    line("second_repl_offset", second.to_string());
+    line("second_repl_offset", &second);
     // The on-disk log serves as the replication backlog.
     let kept = |store: &persistence::Store| store.status().ranges.iter().map(|range| range.log_bytes).sum();
     let kept: u64 = node.log.store().map_or(0, kept);
-    line("repl_backlog_active", u8::from(kept > 0).to_string());
-    line("repl_backlog_size", kept.to_string());
-    line("repl_backlog_first_byte_offset", (offset(node).saturating_sub(kept) + 1).to_string());
-    line("repl_backlog_histlen", kept.to_string());
+    line("repl_backlog_active", &u8::from(kept > 0));
+    line("repl_backlog_size", &kept);
+    line("repl_backlog_first_byte_offset", &(offset(node).saturating_sub(kept) + 1));
+    line("repl_backlog_histlen", &kept);
     lines
-}
-
-fn parse_timeout(args: &Args<'_>, index: usize) -> Result<Option<Duration>> {
-    let bad = || CommandError::from_static("ERR timeout is not an integer or out of range");
-    match args.int(index).map_err(|_| bad())? {
-        0 => Ok(None),
-        number => match u64::try_from(number) {
-            Ok(number) => Ok(Some(Duration::from_millis(number))),
-            Err(_) => Err(CommandError::from_static("ERR timeout is negative")),
-        },
-    }
 }
 
 /// Returns the latest generation that contains a write from this connection, or [`Generation::NONE`] if the
@@ -355,18 +331,16 @@ fn last_write_generation(context: &SessionContext<'_>) -> Result<Generation> {
     }
 }
 
+/// Fails if the client has written anything and this node has not been the primary ever since.
+fn check_still_primary(node: &Node, generation: Generation, promotions: u64) -> Result {
+    let known = generation == Generation::NONE || node.replication.is_primary_since(promotions);
+    if known { Ok(()) } else { Err(unknown_writes_error()) }
+}
+
 fn unknown_writes_error() -> CommandError {
     CommandError::from_static(
         "ERR this node stopped being the primary after the write was sent: the outcome is unknown",
     )
-}
-
-/// Waits for a timeout, or forever if there is none.
-async fn wait_for_timeout(timeout: Option<Duration>) {
-    match timeout {
-        Some(timeout) => time::sleep(timeout).await,
-        None => std::future::pending().await,
-    }
 }
 
 /// `WAIT numreplicas timeout`: blocks until the given number of replicas have acknowledged this connection's
@@ -383,7 +357,7 @@ pub fn wait(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
         ));
     }
     let replicas = args.int(1)?;
-    let timeout = parse_timeout(&args, 2)?;
+    let timeout = parse_integer_timeout_ms(args, 2)?.map(Duration::from_millis);
     let generation = last_write_generation(context)?;
     let promotions = context.session.promotions;
     let held = context.node.replication.feeds.count_applied(generation) as i64;
@@ -392,7 +366,7 @@ pub fn wait(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
         return Ok(());
     }
     let node = Arc::clone(context.node);
-    context.block_on(BlockReason::Reply(Box::pin(async move {
+    let applied = async move {
         let feeds = &node.replication.feeds;
         let held = async {
             if let Some(store) = node.log.store() {
@@ -408,13 +382,10 @@ pub fn wait(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
             () = held => {}
             () = wait_for_timeout(timeout) => {}
         }
-        let mut reply = Vec::new();
-        match generation == Generation::NONE || node.replication.is_primary_since(promotions) {
-            true => write::integer(&mut reply, feeds.count_applied(generation) as i64),
-            false => write::error(&mut reply, &unknown_writes_error().to_string()),
-        }
-        reply
-    })));
+        check_still_primary(&node, generation, promotions)?;
+        Ok(feeds.count_applied(generation))
+    };
+    context.reply_later(applied, |reply, replicas| reply.count(replicas));
     Ok(())
 }
 
@@ -443,7 +414,7 @@ pub fn waitaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Rep
     if replicas < 0 {
         return Err(CommandError::from_static("ERR value is out of range, must be positive"));
     }
-    let timeout = parse_timeout(&args, 3)?;
+    let timeout = parse_integer_timeout_ms(args, 3)?.map(Duration::from_millis);
     let Some(store) = context.node.log.store() else {
         if local == 1 {
             return Err(CommandError::from_static(
@@ -458,16 +429,14 @@ pub fn waitaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Rep
     let enough = (local == 0 || durable) && copies >= replicas;
     if context.in_transaction() || enough {
         store.check().map_err(|error| CommandError::Misconfigured(error.to_string()))?;
-        reply.array(2);
-        reply.flag(durable);
-        reply.int(copies);
+        reply_durability(reply, (durable, copies));
         return Ok(());
     }
     let node = Arc::clone(context.node);
     // Start the fsyncs before sending replies to earlier requests.
     node.replication.feeds.request_durable(generation);
     store.request_sync(generation);
-    context.block_on(BlockReason::Reply(Box::pin(async move {
+    let status = async move {
         let feeds = &node.replication.feeds;
         let enough = async {
             // Needed even when waiting only for replicas, since they only receive data written to a file.
@@ -484,19 +453,10 @@ pub fn waitaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Rep
             result = enough => result,
             () = wait_for_timeout(timeout) => Ok(()),
         };
-        let (durable, copies) = durability_status(&node, generation);
-        let known = generation == Generation::NONE || node.replication.is_primary_since(promotions);
-        let mut reply = Vec::new();
-        match result.and(if known { Ok(()) } else { Err(unknown_writes_error()) }) {
-            Ok(()) => {
-                write::array(&mut reply, 2);
-                write::integer(&mut reply, i64::from(durable));
-                write::integer(&mut reply, copies);
-            }
-            Err(error) => write::error(&mut reply, &error.to_string()),
-        }
-        reply
-    })));
+        let status = durability_status(&node, generation);
+        result.and(check_still_primary(&node, generation, promotions)).map(|()| status)
+    };
+    context.reply_later(status, reply_durability);
     Ok(())
 }
 
@@ -509,6 +469,12 @@ fn durability_status(node: &Node, generation: Generation) -> (bool, i64) {
     (durable && feeds.is_saved(generation), feeds.count_durable(generation) as i64)
 }
 
+fn reply_durability(reply: &mut Reply<'_>, (durable, copies): (bool, i64)) {
+    reply.array(2);
+    reply.flag(durable);
+    reply.int(copies);
+}
+
 /// Handles WAITAOF when the log is disabled. The node then has no replicas, so a nonzero count is never
 /// reached.
 fn waitaof_without_log(
@@ -518,18 +484,13 @@ fn waitaof_without_log(
     reply: &mut Reply<'_>,
 ) -> Result {
     if replicas == 0 || context.in_transaction() {
-        reply.array(2);
-        reply.int(0);
-        reply.int(0);
+        reply_durability(reply, (false, 0));
         return Ok(());
     }
-    context.block_on(BlockReason::Reply(Box::pin(async move {
+    let timed_out = async move {
         wait_for_timeout(timeout).await;
-        let mut reply = Vec::new();
-        write::array(&mut reply, 2);
-        write::integer(&mut reply, 0);
-        write::integer(&mut reply, 0);
-        reply
-    })));
+        Ok((false, 0))
+    };
+    context.reply_later(timed_out, reply_durability);
     Ok(())
 }

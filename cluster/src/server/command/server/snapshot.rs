@@ -5,7 +5,7 @@ use std::sync::Arc;
 use rustidocs_runtime::{task, time};
 use shared::slot::Slot;
 
-use crate::command::{Args, CommandError, Reply};
+use crate::command::{Args, CommandError, Reply, Result};
 use crate::keyspace::PartitionLocks;
 use crate::keyspace::globals::Global;
 use crate::node::Node;
@@ -18,11 +18,7 @@ use crate::server::command::SessionContext;
 /// # Errors
 ///
 /// Fails if an option is unknown or its value is missing or invalid.
-pub fn replconf(
-    context: &mut SessionContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> Result<(), CommandError> {
+pub fn replconf(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.len().is_multiple_of(2) {
         return Err(CommandError::Syntax);
     }
@@ -49,7 +45,7 @@ pub fn replconf(
 ///
 /// Fails if the client did not send `REPLCONF rdb-only 1`, because it would then expect a stream of writes
 /// after the snapshot.
-pub fn sync(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) -> Result<(), CommandError> {
+pub fn sync(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) -> Result {
     let (node, wish) = (Arc::clone(context.node), context.session.snapshot);
     if !wish.rdb_only {
         return Err(CommandError::from_static(
@@ -72,7 +68,7 @@ pub fn sync(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) ->
 
 /// Returns a point-in-time snapshot. Locks all partitions, then unlocks each partition as soon as it has been
 /// written.
-pub(super) fn snapshot(node: &Node, functions_only: bool) -> Result<Vec<u8>, CommandError> {
+pub(super) fn snapshot(node: &Node, functions_only: bool) -> Result<Vec<u8>> {
     let mut locks = (!functions_only).then(|| PartitionLocks::all(&node.keyspace));
     let locked = match &mut locks {
         Some(PartitionLocks::All(locked, _)) => std::mem::take(locked),

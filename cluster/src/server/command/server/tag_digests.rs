@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use shared::slot::{Slot, hash_tag};
 
-use crate::command::{Args, CommandError, Reply};
+use crate::command::{Args, CommandError, Reply, Result};
 use crate::glob;
 use crate::keyspace::digest::digest;
 use crate::server::command::SessionContext;
@@ -14,11 +14,7 @@ const PAGE_KEYS: usize = 1_024;
 
 /// `TAGDIGESTS slot pattern`: returns the next slot (0 at the end), and a list of hash tags, each followed by
 /// a digest of all its keys that match. The digest is 0 unless this node serves the whole slot.
-pub(super) fn tagdigests(
-    context: &mut SessionContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> Result<(), CommandError> {
+pub(super) fn tagdigests(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (node, mut digests, mut visited) = (context.node, Vec::new(), 0);
     let first = u16::try_from(args.int(1)?).ok().and_then(Slot::new);
     let mut next = Some(first.ok_or(CommandError::from_static("ERR Invalid or out of range slot"))?);

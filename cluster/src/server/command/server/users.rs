@@ -5,13 +5,11 @@ use std::path::PathBuf;
 use crate::acl::acl_file::{self, UserTable};
 use crate::acl::user::{AclUser, DEFAULT};
 use crate::acl::users::has_stored_changes;
-use crate::command::{Args, CommandError, Reply};
+use crate::command::{Args, CommandError, Reply, Result};
 use crate::keyspace::globals::Global;
 use crate::node::Node;
 use crate::server::access;
 use crate::server::command::SessionContext;
-
-type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// `ACL SETUSER username [rule…]`: applies the rules atomically.
 pub(super) fn setuser(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
