@@ -140,7 +140,7 @@ pub async fn run_until(
     {
         return Err(error.into());
     }
-    service.catalog.webhooks.load().await;
+    let _ = service.catalog.webhooks.load().await;
     if let Some(secret) = new_secret {
         first_link::announce(&service.auth, &secret, address, certificate.is_some()).await;
     }
@@ -172,6 +172,7 @@ pub async fn run_until(
         never = service.catalog.webhooks.run() => match never {},
         never = service.notifications.run(&service.client) => match never {},
         never = maintain_history(&service) => match never {},
+        never = Box::pin(service.directory.adopt_orphans(settings.save_every)) => match never {},
         () = renewing => {}
         () = service.directory.check_snapshots() => {}
         () = control::serve(replicas, requests) => {}

@@ -7,7 +7,7 @@ import http.client, json, os, random, resource, socket, subprocess, sys, tempfil
 from contextlib import contextmanager
 from pathlib import Path
 
-ROWS, SHEETS, APPENDS = 50_000, 2_000, 300
+ROWS, SHEETS, APPENDS, UPDATES = 50_000, 2_000, 300, 3_000
 
 
 class Service:
@@ -116,6 +116,19 @@ def large_sheet(service):
     return figures
 
 
+def records(service):
+    lines, figures = orders().splitlines(keepends=True), {}
+    for sheet, count in (("short", 10), ("long", ROWS)):
+        service.ask("POST", f"/files?id={sheet}", b"".join([b"id,day,customer,item,count,price,state\n", *lines[:count]]))
+        service.ask("POST", f"/documents/{sheet}/edits", [{"do": "make_table", "range": f"A1:G{count + 1}"}])
+        path = f"/documents/{sheet}/tables/Table1/records"
+        ids = [record["id"] for record in json.loads(service.ask("GET", f"{path}?limit=1000"))["records"]]
+        update = lambda at: service.ask("PATCH", path, {"records": [{"id": ids[at % len(ids)], "fields": {"count": at}}]})
+        service.cost_s(lambda: update(0))
+        figures[f"update_{sheet}_ms"] = service.cost_s(lambda: list(map(update, range(UPDATES)))) * 1e3 / UPDATES
+    return figures
+
+
 def many_sheets(service):
     service.ask("POST", "/documents", {"kind": "sheet", "id": "model"})
     service.ask("PUT", "/documents/model/values/A1", {"values": [['="seen "&"here"']]})
@@ -131,7 +144,7 @@ if __name__ == "__main__":
     files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
     result = {}
-    for part in (large_sheet, many_sheets):
+    for part in (large_sheet, records, many_sheets):
         with started() as fresh:
             result |= part(fresh)
     print(json.dumps({name: round(figure, 2) for name, figure in result.items()}, separators=(",", ":")))

@@ -54,6 +54,7 @@ cargo xtask COMMAND
   test --doc            run the doctests
   test --s3             part of --all: versions and backups against MinIO, SeaweedFS and Garage
   test --openapi        part of --all: check the API against /openapi.json with schemathesis
+  test --peers          part of --all: real rich text editors, MCP clients and generated API clients
   test --programs       part of --all: BullMQ, Celery and other Redis-based software against our node
   test --redis-suite [UNIT]…
                         part of --all: Redis 7.0's own tests, on our node and on redis-server

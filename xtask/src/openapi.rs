@@ -1,4 +1,5 @@
-//! Checks the service against its own `/openapi.json` with schemathesis, which comes from PyPI.
+//! Checks the service against its own `/openapi.json` with schemathesis, and against the third-party editors
+//! and clients in `doc-service/tests/peers`. Both need packages from PyPI.
 
 use std::net::TcpStream;
 use std::process::Command;
@@ -8,7 +9,7 @@ use std::{fs, thread};
 use crate::bench::free_port;
 use crate::child::{Service, run_to_completion};
 use crate::repository::{profile_dir, root};
-use crate::{TaskResult, build};
+use crate::{TaskResult, build, setup};
 
 const SCHEMATHESIS: &str = "schemathesis==4.32.5";
 
@@ -51,6 +52,23 @@ pub(crate) fn test() -> TaskResult {
     run.arg(root().join("xtask/schemathesis.toml")).env("no_proxy", "*").current_dir(&folder);
     run.args(["run", &format!("http://{address}/openapi.json"), "--header", &header]);
     run_to_completion(run)
+}
+
+/// Installs the third-party peers, and runs their tests.
+pub(crate) fn test_peers() -> TaskResult {
+    let (python, peers) = (root().join("target/peers"), root().join("doc-service/tests/peers"));
+    setup::install_node_packages(&peers)?;
+    run_to_completion(command("python3", &["-m", "venv", &python.to_string_lossy()]))?;
+    build::test_binaries()?;
+    let server = profile_dir("debug").join("rustidocs-server");
+    for arguments in
+        [&["-m", "pip", "install", "-qr", "requirements.txt"][..], &["run.py", &server.to_string_lossy()]]
+    {
+        let mut step = command(python.join("bin/python"), arguments);
+        step.current_dir(&peers);
+        run_to_completion(step)?;
+    }
+    Ok(())
 }
 
 fn command(program: impl AsRef<std::ffi::OsStr>, arguments: &[&str]) -> Command {

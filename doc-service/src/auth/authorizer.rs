@@ -346,10 +346,9 @@ impl Auth {
         folders: &Folders,
     ) -> Option<AccessRole> {
         let covers = match &claims.scope {
-            TokenScope::Everything | TokenScope::Workspace(_) => {
+            TokenScope::Everything | TokenScope::Workspace(_) | TokenScope::Documents(_) => {
                 return role_for_listed_document(claims, meta, folders);
             }
-            TokenScope::Documents(patterns) => patterns.iter().any(|pattern| pattern.covers(&meta.id)),
             TokenScope::Document(own) => claims.link.is_none() && scope::belongs_to(&meta.id, own),
             TokenScope::Metrics => false,
         };
@@ -543,7 +542,7 @@ impl Auth {
     }
 }
 
-/// Returns the role that a global or workspace token grants for a listed document. `folders` must include
+/// Returns the role that a token for several documents grants for a listed document. `folders` must include
 /// the document's shared folders.
 pub fn role_for_listed_document(claims: &Claims, meta: &Meta, folders: &Folders) -> Option<AccessRole> {
     match &claims.scope {
@@ -559,7 +558,10 @@ pub fn role_for_listed_document(claims: &Claims, meta: &Meta, folders: &Folders)
                 meta.sharing.role_of(claims.member()).max(inherited).filter(|_| !meta.quarantined),
             )
         }
-        TokenScope::Document(_) | TokenScope::Documents(_) | TokenScope::Metrics => None,
+        TokenScope::Documents(patterns) => {
+            patterns.iter().any(|it| it.covers(&meta.id)).then_some(claims.role)
+        }
+        TokenScope::Document(_) | TokenScope::Metrics => None,
     }
 }
 

@@ -90,12 +90,15 @@ impl ReplicaContent {
     pub(super) fn snapshot(&mut self) -> Result<Snapshot, CloseReason> {
         Ok(match self {
             ReplicaContent::Sheet(session) => Snapshot::Workbook(session.state(Default::default()).into()),
-            ReplicaContent::Text(text) => match text::contents(text.document())
-                .map_err(|_| CloseReason::reloading())?
-            {
-                Some(contents) => Snapshot::Text { text: VisibleText::new(&contents.text()), is_rich: true },
-                None => Snapshot::Text { text: text.visible().clone(), is_rich: false },
-            },
+            ReplicaContent::Text(text) => {
+                match text::contents(text.document()).map_err(|_| CloseReason::reloading())? {
+                    Some(contents) => Snapshot::Text {
+                        text: VisibleText::new(&contents.text()),
+                        data: Some(contents.into_data().into()),
+                    },
+                    None => Snapshot::Text { text: text.visible().clone(), data: None },
+                }
+            }
         })
     }
 }

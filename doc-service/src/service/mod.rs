@@ -239,7 +239,7 @@ impl Service {
             catalog::delete_subdocuments(&self.client, None, &meta).await?;
         }
         let links = self.auth.links.list(id).await.unwrap_or_default();
-        self.catalog.delete(&meta).await?;
+        self.catalog.on_behalf_of(by).delete(&meta).await?;
         self.finder.erase_deleted();
         let is_open = meta.sharing == Sharing::open() && meta.shared_folders.is_empty();
         let sharing = (!is_open).then(|| sharing_id(&meta));
@@ -255,8 +255,8 @@ impl Service {
     /// # Errors
     ///
     /// Fails if the id is already in use or a cluster request fails.
-    pub async fn create(&self, meta: Meta) -> Result<Meta, CatalogError> {
-        self.catalog.insert(&meta, Vec::new()).await?;
+    pub async fn create(&self, meta: Meta, by: &Claims) -> Result<Meta, CatalogError> {
+        self.catalog.on_behalf_of(by).insert(&meta, Vec::new()).await?;
         // A client that connected before the document was created will have opened it as plain text.
         if meta.options() != DocumentKind::Text.into() {
             self.directory.reload(&meta.id).await;

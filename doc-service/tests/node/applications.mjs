@@ -18,7 +18,7 @@ const attempts = []
 const receiver = http.createServer(async (request, response) => {
   // The reference library verifies the signature and timestamp. If it throws, this process exits.
   const { type, data } = new Webhook(secret).verify(await text(request), request.headers)
-  attempts.push({ id: request.headers['webhook-id'], type, document: data.id, status })
+  attempts.push({ id: request.headers['webhook-id'], type, document: data.id, author: data.author?.name, status })
   response.writeHead(status).end()
 })
 await once(receiver.listen(0, '127.0.0.1'), 'listening')

@@ -16,6 +16,7 @@ use shared::limits::{CHART_SERIES_MAX, FROZEN_LINES_MAX};
 
 use crate::command::{ChartUpdate, Command, Operation};
 use crate::outcome::{ClipboardContent, CommandNotice, CommandOutcome, CommandRejection};
+use crate::records::{self, WriteMode};
 use crate::reference::SheetScope;
 use crate::tables;
 use crate::user::EditorUser;
@@ -34,12 +35,12 @@ pub fn apply(
     command: Command,
 ) -> Result<CommandOutcome, CommandRejection> {
     // For a script, one command is one undo step.
-    let is_script = matches!(command.operation, Operation::SetValues { .. } | Operation::AppendRows { .. });
+    let is_script = matches!(command.operation, Operation::SetValues { .. });
     let mut outcome = dispatch(document, values, user, command)?;
     // Publish the command as one update, so peers never edit on top of an intermediate state, such as a new
     // row that is not yet part of its table.
     outcome.edit.merge_updates(0).map_err(EditError::from)?;
-    if !is_script && !outcome.edit.extended_totals.is_empty() {
+    if !is_script && outcome.records.is_none() && !outcome.edit.extended_totals.is_empty() {
         document.split_totals_undo_step();
     }
     Ok(outcome)
@@ -76,10 +77,22 @@ fn dispatch(
         Operation::Table(operation) => return tables::apply(document, values, user, &sheet, operation),
         Operation::SetValues { range, values: rows, raw } => {
             let range = scope.range(&range)?;
-            return crate::values::enter(document, values, user, &sheet, Some(range), &rows, raw);
+            return crate::values::enter(document, values, user, &sheet, range, &rows, raw);
         }
-        Operation::AppendRows { values: rows, raw } => {
-            return crate::values::enter(document, values, user, &sheet, None, &rows, raw);
+        Operation::AppendRows { values: rows, raw, table } => {
+            return records::append_rows(document, values, user, (&sheet, table.as_deref()), &rows, raw);
+        }
+        Operation::AddRecords { table, batch } => {
+            return records::write(document, values, user, (&sheet, &table), WriteMode::Add, &batch);
+        }
+        Operation::UpdateRecords { table, batch } => {
+            return records::write(document, values, user, (&sheet, &table), WriteMode::Update, &batch);
+        }
+        Operation::UpsertRecords { table, batch } => {
+            return records::write(document, values, user, (&sheet, &table), WriteMode::Upsert, &batch);
+        }
+        Operation::DeleteRecords { table, ids } => {
+            return records::delete(document, user, (&sheet, &table), &ids);
         }
         Operation::Copy { range, cut } => {
             let range = scope.range(&range)?;

@@ -10,6 +10,7 @@ use ts_rs::TS;
 use utoipa::ToSchema;
 
 use crate::draft::Draft;
+use crate::records::RecordBatch;
 use crate::reference::{CellRef, RangeRef, SheetScope};
 use crate::table_command::TableOperation;
 use crate::values::CellValue;
@@ -40,12 +41,33 @@ pub enum Operation {
         #[serde(default)]
         raw: bool,
     },
-    /// Appends rows of values after the last non-empty row, starting in column A.
+    /// Appends rows of values to a list, above its totals. `table` is required if the sheet has several lists.
     AppendRows {
         values: Vec<Vec<CellValue>>,
         #[serde(default)]
         raw: bool,
+        table: Option<String>,
     },
+    /// Adds records. `table` is a table name, the name of a sheet with one list, or a cell in the list.
+    AddRecords {
+        table: String,
+        #[serde(flatten)]
+        batch: RecordBatch,
+    },
+    /// Updates records by id.
+    UpdateRecords {
+        table: String,
+        #[serde(flatten)]
+        batch: RecordBatch,
+    },
+    /// Updates the records that match in the `key` columns, and adds the others.
+    UpsertRecords {
+        table: String,
+        #[serde(flatten)]
+        batch: RecordBatch,
+    },
+    /// Deletes records by id.
+    DeleteRecords { table: String, ids: Vec<String> },
     /// Clears cells.
     Clear { range: RangeRef },
     /// Toggles bold, based on whether the active cell is currently bold.
@@ -197,7 +219,8 @@ impl Operation {
     /// Returns true if the outcome depends on formula results, in which case the caller must wait for
     /// recalculation to finish.
     pub fn needs_values(&self) -> bool {
-        !self.is_edit() || matches!(self, Operation::Table(TableOperation::Sort { .. }))
+        !self.is_edit()
+            || matches!(self, Operation::Table(TableOperation::Sort { .. }) | Operation::UpsertRecords { .. })
     }
 
     /// Returns the operation's formula, if any. Its references depend on the cell layout.

@@ -27,6 +27,7 @@
 //! - [`user`]: the requesting user. [`outcome`]: the result, or the reason for rejection.
 //! - `apply`: executes a command. `tables`: sort, filter, fill and move.
 //! - [`values`]: rows of values from API clients. [`text`]: text document commands.
+//! - [`records`]: the rows of a table, by id and column name.
 //! - [`limits`]: command size limits for a process that serves multiple users.
 //! - [`comments`]: threads on text and cells, and suggestions.
 //! - [`draft`]: keeps the references in a partially typed formula correct while other users move cells.
@@ -41,6 +42,7 @@ pub mod limits;
 #[cfg(any(test, feature = "testing"))]
 pub mod oracle;
 pub mod outcome;
+pub mod records;
 pub mod reference;
 pub mod table_command;
 mod tables;

@@ -180,6 +180,10 @@ impl ListEditor {
         let insert = |row: usize| json!({"do": "insert", "range": format!("A{row}"), "axis": "rows"});
         let adds = |requests| (requests, Intent::Price(new.clone(), price));
         let reprices = |request| (vec![request], Intent::Price(record.clone(), price));
+        let view = View(&self.document);
+        let (heading, id) = (view.text(0, NAME), view.sheet().record_id(mine - 1, NAME));
+        let write =
+            |record: Value, key: &[&str]| json!({"do": name, "table": "A1", "records": [record], "key": key});
         let on_prices = |mut fields: Value| {
             fields["range"] = prices.clone().into();
             fields
@@ -190,10 +194,20 @@ impl ListEditor {
             // Only one user fills the next free row.
             "set_values" if is_table && user == 0 => return adds(vec![enter(last + 1)]),
             "set_values" => return reprices(json!({"do": name, "range": cell, "values": [[price]]})),
-            "append_rows" if is_table => {
-                return adds(vec![json!({"do": name, "values": [[new, price]]})]);
+            "append_rows" => return adds(vec![json!({"do": name, "values": [[new, price]]})]),
+            "add_records" => {
+                return adds(vec![write(json!({"fields": {&heading: new, "price": price}}), &[])]);
             }
-            "append_rows" => return adds(vec![insert(last + 1), enter(last + 1)]),
+            "update_records" => return reprices(write(json!({"id": id, "fields": {"price": price}}), &[])),
+            "upsert_records" => {
+                return reprices(write(json!({"fields": {&heading: record, "price": price}}), &[&heading]));
+            }
+            // Next to a label, the record would only be cleared.
+            "delete_records" if own.len() > 1 => {
+                let clear = json!({"do": "clear", "range": format!("F{mine}")});
+                let delete = json!({"do": name, "table": "A1", "ids": [id]});
+                return (vec![clear, delete], Intent::Delete(record, label));
+            }
             "insert" => {
                 // A row inserted above a plain list would not be included in the total.
                 let row = any.max(first + usize::from(!is_table));
@@ -212,7 +226,7 @@ impl ListEditor {
                 );
             }
             // Undo and redo are exercised separately, after the other commands.
-            "delete" | "undo" | "redo" => return (Vec::new(), Intent::Nothing),
+            "delete" | "delete_records" | "undo" | "redo" => return (Vec::new(), Intent::Nothing),
             "sort" => {
                 let by = json!([{"col": self.pick(&["A", "B"]), "down": self.pick(&[true, false])}]);
                 let range = format!("A{}:D{last}", self.pick(&[first, first, first + 1]));

@@ -1,6 +1,6 @@
 //! The result of a command, or the reason it was rejected.
 
-use rustidocs_sheet::{EditError, Position, Selection, SheetEdit};
+use rustidocs_sheet::{EditError, Position, Selection, SheetEdit, SheetId};
 
 /// The result of a successful command.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -15,6 +15,10 @@ pub struct CommandOutcome {
     pub copied: Option<ClipboardContent>,
     /// The pages to print, if requested.
     pub pages: Option<Vec<rustidocs_calc::view::print::PrintedPage>>,
+    /// The sheet and the ids of the records that were written or deleted, in the order of the command.
+    pub records: Option<(SheetId, Vec<String>)>,
+    /// The number of records that an upsert added.
+    pub added: Option<usize>,
     /// True if the user's personal filters may have changed which rows are visible.
     pub is_filtered_anew: bool,
 }
@@ -85,6 +89,16 @@ pub enum CommandRejection {
         /// The reason.
         reason: Box<CommandRejection>,
     },
+    /// A record or its table is invalid.
+    #[error("{message}")]
+    Record {
+        /// The machine-readable code.
+        code: &'static str,
+        /// The reason.
+        message: String,
+        /// JSON pointer to the invalid part of the command.
+        pointer: String,
+    },
     /// A position is past the end of the text. Contains the text length in characters.
     #[error("the text has only {0} characters")]
     BeyondText(usize),
@@ -108,12 +122,22 @@ pub enum CommandRejection {
     /// A link target is not a URL, email address or cell.
     #[error("links must start with https://, http://, mailto: or #")]
     NoLink,
-    /// The content cannot be appended to the rich text.
+    /// The rich text cannot be read or edited.
     #[error(transparent)]
     Rich(#[from] rustidocs_document::rich::RichTextError),
 }
 
 impl CommandRejection {
+    /// Prepends to the JSON pointer of a rejected record.
+    pub(crate) fn at(self, prefix: &str) -> CommandRejection {
+        let rest = if let CommandRejection::Record { pointer, .. } = &self { pointer } else { "" };
+        CommandRejection::Record {
+            code: self.code(),
+            message: self.to_string(),
+            pointer: format!("{prefix}{rest}"),
+        }
+    }
+
     /// Returns a machine-readable code for the reason.
     pub fn code(&self) -> &'static str {
         match self {
@@ -137,6 +161,7 @@ impl CommandRejection {
             CommandRejection::NoNumber => "no_number",
             CommandRejection::Overflow => "overflow",
             CommandRejection::Value { reason, .. } => reason.code(),
+            CommandRejection::Record { code, .. } => code,
             CommandRejection::BeyondText(_) => "beyond",
             CommandRejection::NotFound => "not_found",
             CommandRejection::Ambiguous(_) => "ambiguous",

@@ -1,8 +1,10 @@
 //! Text document commands. Positions are zero-based Unicode character offsets.
 
+use std::ops::Range;
+
 use rustidocs_document::TextDocument;
-use rustidocs_document::rich::RichTextNode;
-use rustidocs_document::text::normalize_newlines;
+use rustidocs_document::rich::{Placement, RichTextError, RichTextNode, RichTextView, RootChoice};
+use rustidocs_document::text::{VisibleText, normalize_newlines};
 use rustidocs_sheet::EditError;
 use serde::{Deserialize, Serialize};
 use shared::limits::{LONG_MESSAGE_BYTES_MAX, TEXT_MATCHES_MAX};
@@ -23,10 +25,23 @@ pub enum TextCommand {
         #[serde(default)]
         all: bool,
     },
-    /// Appends text.
+    /// Appends text. In rich text, it is read as Markdown.
     Append { text: String },
-    /// Appends a block, or the blocks of a `doc`, to a rich text document. The content is ProseMirror JSON.
-    AppendRich { content: RichTextNode },
+    /// Adds blocks to rich text: at the end, or after the block that contains the text `after`.
+    AppendRich {
+        #[serde(flatten)]
+        blocks: RichContent,
+        #[serde(flatten)]
+        target: RootChoice,
+        after: Option<String>,
+    },
+    /// Replaces the rich text block that contains the text `find`. A single paragraph keeps the block's type
+    /// and attributes, and empty content deletes the block.
+    ReplaceBlock {
+        find: String,
+        #[serde(flatten)]
+        blocks: RichContent,
+    },
     /// Deletes text.
     Delete {
         #[serde(flatten)]
@@ -54,6 +69,17 @@ pub struct TextTarget {
     pub all: bool,
 }
 
+/// Rich text in exactly one of three formats.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct RichContent {
+    /// ProseMirror JSON: a `doc` or one block.
+    content: Option<RichTextNode>,
+    /// GitHub Flavored Markdown.
+    markdown: Option<String>,
+    /// An HTML fragment.
+    html: Option<String>,
+}
+
 /// The result of a text command.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct TextOutcome {
@@ -73,43 +99,90 @@ pub fn apply_to_text(
     document: &mut TextDocument,
     command: TextCommand,
 ) -> Result<TextOutcome, CommandRejection> {
-    if !matches!(command, TextCommand::AppendRich { .. }) {
-        check_plain_text(document)?;
-    }
-    let end = document.visible().len();
+    // Only commands that search need the view.
+    let is_append = matches!(command, TextCommand::AppendRich { after: None, .. });
+    let view = if is_append { None } else { rich_view(document)? };
+    let text = view.as_ref().map_or(document.visible(), RichTextView::text).clone();
+    let (end, search) = (text.len(), |wanted: &str, all| find(&text, wanted, all));
+    let at_offset = |at: usize, length| match at.saturating_add(length) {
+        _ if view.is_some() => Err(CommandRejection::NoPlace("rich text has no offsets, so search for text")),
+        stop if stop > end => Err(CommandRejection::BeyondText(end)),
+        stop => Ok(Vec::from_iter(Some(at..stop))),
+    };
+    let resolve = |part: TextTarget| match (part.at, part.length, part.find) {
+        (Some(at), Some(length), None) => at_offset(at, length),
+        (None, None, Some(text)) => search(&text, part.all),
+        _ => Err(CommandRejection::NoPlace("at and length, or find")),
+    };
+    let block = |wanted: &str| match view {
+        Some(_) => Ok(search(wanted, false)?.remove(0)),
+        None => Err(CommandRejection::NoPlace("plain text has no blocks, so use `insert` or `replace`")),
+    };
+    let mut write = |target, placement, content| {
+        let updates = Vec::from_iter(document.write_rich(&target, placement, &content)?);
+        Ok(TextOutcome { updates, places: 1 })
+    };
     let (places, text) = match command {
-        TextCommand::AppendRich { content } => {
-            return Ok(TextOutcome {
-                updates: document.append_rich(&content)?.into_iter().collect(),
-                places: 1,
-            });
+        TextCommand::AppendRich { blocks, target, after } => {
+            let placement = after.as_deref().map(block).transpose()?.map_or(Placement::End, Placement::After);
+            return write(target, placement, blocks.parse()?);
         }
-        TextCommand::Append { text } => (vec![(end, 0)], text),
+        TextCommand::ReplaceBlock { find, blocks } => {
+            return write(RootChoice::default(), Placement::Instead(block(&find)?), blocks.parse()?);
+        }
+        TextCommand::Append { text } if view.is_some() => {
+            return write(RootChoice::default(), Placement::End, RichTextNode::from_markdown(&text)?);
+        }
+        TextCommand::Append { text } => (at_offset(end, 0)?, text),
+        // In rich text, the match is included so that it lends its formatting to the new text.
         TextCommand::Insert { text, at, before, after, all } => match (at, before, after) {
-            (Some(at), None, None) => (vec![(at, 0)], text),
+            (Some(at), None, None) => (at_offset(at, 0)?, text),
+            (None, Some(next), None) if view.is_some() => (search(&next, all)?, text + &next),
+            (None, None, Some(last)) if view.is_some() => (search(&last, all)?, last + &text),
             (None, Some(next), None) => {
-                (find(document, &next, all)?.iter().map(|(at, _)| (*at, 0)).collect(), text)
+                (search(&next, all)?.iter().map(|it| it.start..it.start).collect(), text)
             }
-            (None, None, Some(last)) => {
-                (find(document, &last, all)?.iter().map(|(at, length)| (at + length, 0)).collect(), text)
-            }
+            (None, None, Some(last)) => (search(&last, all)?.iter().map(|it| it.end..it.end).collect(), text),
             _ => return Err(CommandRejection::NoPlace("at, before or after")),
         },
-        TextCommand::Delete { part } => (part.resolve(document)?, String::new()),
-        TextCommand::Replace { part, with } => (part.resolve(document)?, with),
+        TextCommand::Delete { part } => (resolve(part)?, String::new()),
+        TextCommand::Replace { part, with } => (resolve(part)?, with),
     };
-    if places.iter().any(|(at, length)| at.saturating_add(*length) > end) {
-        return Err(CommandRejection::BeyondText(end));
-    }
-    if places.len().saturating_mul(text.len()) > LONG_MESSAGE_BYTES_MAX {
+    Ok(TextOutcome { places: places.len(), updates: replace(document, view.as_ref(), &places, &text)? })
+}
+
+/// Replaces the matches of a search in the [`rich_view`], or else in the plain text. Returns the updates.
+///
+/// # Errors
+///
+/// Fails if the result would be too long, or rich text cannot be changed in this way.
+pub fn replace(
+    document: &mut TextDocument,
+    view: Option<&RichTextView>,
+    places: &[Range<usize>],
+    with: &str,
+) -> Result<Vec<Vec<u8>>, CommandRejection> {
+    if places.len().saturating_mul(with.len()) > LONG_MESSAGE_BYTES_MAX {
         return Err(EditError::TooLarge.into());
     }
-    let mut outcome = TextOutcome { updates: Vec::new(), places: places.len() };
-    // Work backward so that earlier positions stay valid.
-    for (at, length) in places.into_iter().rev() {
-        outcome.updates.extend(document.splice(at, length, &text, 0).map_err(EditError::from)?);
+    if let Some(view) = view {
+        return Ok(Vec::from_iter(document.replace_rich(view, places, with)?));
     }
-    Ok(outcome)
+    // Work backward so that earlier positions stay valid.
+    let updates =
+        places.iter().rev().filter_map(|it| document.splice(it.start, it.len(), with, 0).transpose());
+    Ok(updates.collect::<Result<_, _>>().map_err(EditError::from)?)
+}
+
+/// Returns the searchable text of a rich text document, or `None` for plain text.
+///
+/// # Errors
+///
+/// Fails if the document is neither, or cannot be read.
+pub fn rich_view(document: &TextDocument) -> Result<Option<RichTextView>, CommandRejection> {
+    check_plain_text(document)
+        .map(|()| None)
+        .or_else(|why| RichTextView::read(document.document())?.map(Some).ok_or(why))
 }
 
 /// Checks that a document accepts plain text edits.
@@ -124,27 +197,27 @@ pub fn check_plain_text(document: &TextDocument) -> Result<(), CommandRejection>
     }
 }
 
-impl TextTarget {
-    fn resolve(self, document: &TextDocument) -> Result<Vec<(usize, usize)>, CommandRejection> {
-        match (self.at, self.length, self.find) {
-            (Some(at), Some(length), None) => Ok(vec![(at, length)]),
-            (None, None, Some(text)) => find(document, &text, self.all),
-            _ => Err(CommandRejection::NoPlace("at and length, or find")),
+impl RichContent {
+    fn parse(self) -> Result<RichTextNode, CommandRejection> {
+        match (self.content, self.markdown, self.html) {
+            (Some(node), None, None) => Ok(node),
+            (None, Some(markdown), None) => Ok(RichTextNode::from_markdown(&markdown)?),
+            (None, None, Some(html)) => Ok(RichTextNode::from_html(&html)?),
+            _ => {
+                let reason = "Specify exactly one of `content`, `markdown` and `html`.".to_owned();
+                Err(RichTextError::Invalid { pointer: String::new(), reason }.into())
+            }
         }
     }
 }
 
-/// Returns the position and length of each match.
+/// Returns the range of each match.
 ///
 /// # Errors
 ///
 /// Fails if the search text is empty or not found, or if it occurs more than once and `all` is false.
-pub fn find(
-    document: &TextDocument,
-    wanted: &str,
-    all: bool,
-) -> Result<Vec<(usize, usize)>, CommandRejection> {
-    let (text, wanted) = (document.visible().to_string(), normalize_newlines(wanted));
+pub fn find(text: &VisibleText, wanted: &str, all: bool) -> Result<Vec<Range<usize>>, CommandRejection> {
+    let (text, wanted) = (text.to_string(), normalize_newlines(wanted));
     if wanted.is_empty() {
         return Err(CommandRejection::NoPlace("the search text is empty"));
     }
@@ -158,7 +231,7 @@ pub fn find(
     let place = |(found, _)| {
         at += text[byte..found].chars().count();
         byte = found;
-        (at, length)
+        at..at + length
     };
     Ok(text.match_indices(&*wanted).map(place).collect())
 }

@@ -2,8 +2,10 @@
 
 use rustidocs_calc::Values;
 use rustidocs_calc::view::validation::ValidationResult;
-use rustidocs_sheet::action::DimensionRange;
-use rustidocs_sheet::{Axis, CellInput, CellRange, EditError, Position, SheetDocument, SheetId, formula};
+use rustidocs_sheet::exchange::plain;
+use rustidocs_sheet::{
+    CellInput, CellRange, EditError, Position, SheetDocument, SheetEdit, SheetId, formula,
+};
 use serde::{Deserialize, Serialize};
 use shared::limits::CELL_TEXT_BYTES_MAX;
 use ts_rs::TS;
@@ -27,13 +29,21 @@ pub enum CellValue {
     Text(String),
 }
 
-/// Enters values into a range. If no range is given, appends them after the last non-empty row.
+/// Values that have been checked, and are ready to be entered.
+#[derive(Default)]
+pub(crate) struct Entries {
+    typed: Vec<(Position, String)>,
+    exact: Vec<(Position, CellInput)>,
+    is_unlisted: bool,
+}
+
+/// Enters values into a range.
 pub(crate) fn enter(
     document: &mut SheetDocument,
     values: &Values,
     user: &EditorUser,
     sheet: &SheetId,
-    into: Option<CellRange>,
+    into: CellRange,
     rows: &[Vec<CellValue>],
     raw: bool,
 ) -> Result<CommandOutcome, CommandRejection> {
@@ -43,44 +53,100 @@ pub(crate) fn enter(
         return Ok(CommandOutcome::default());
     }
     user.bounds.check_cells(rows.iter().map(Vec::len).sum())?;
-    let first = match into {
-        Some(into) if into.cell_count() > 1 && (rows.len() > into.rows() || cols > into.cols()) => {
-            return Err(CommandRejection::Overflow);
-        }
-        Some(into) => Position { row: into.first_row, col: into.first_col },
-        None => Position { row: scope.sheet.used_extent().0, col: 0 },
-    };
+    if into.cell_count() > 1 && (rows.len() > into.rows() || cols > into.cols()) {
+        return Err(CommandRejection::Overflow);
+    }
+    let first = Position { row: into.first_row, col: into.first_col };
     let last = Position { row: first.row + rows.len() - 1, col: first.col + cols - 1 };
     scope.sheet.key_at(last.row, last.col).ok_or(EditError::Beyond)?;
-    let (mut typed, mut exact, mut notices) = (Vec::new(), Vec::new(), Vec::new());
-    for (row, cells) in rows.iter().enumerate() {
-        for (col, value) in cells.iter().enumerate() {
-            let at = Position { row: first.row + row, col: first.col + col };
-            let refused =
-                |reason| CommandRejection::Value { at: Position { row, col }, reason: Box::new(reason) };
-            if check(&scope, values, at, value, raw).map_err(refused)? == ValidationResult::Unlisted
-                && notices.is_empty()
-            {
-                notices.push(CommandNotice::Unlisted);
-            }
-            match value {
-                CellValue::Text(text) if !raw => typed.push((at, text.as_str())),
-                CellValue::Text(text) if !text.is_empty() => exact.push((at, CellInput::Text(text.clone()))),
-                CellValue::Text(_) | CellValue::Empty => exact.push((at, CellInput::Nothing)),
-                CellValue::Number(number) => exact.push((at, CellInput::Number(*number, None))),
-                CellValue::Bool(value) => exact.push((at, CellInput::Bool(*value))),
+    let outcome = Entries::from_rows(&scope, values, (first, None), rows, raw)?.enter(document, sheet)?;
+    Ok(CommandOutcome { selection: Some(CellRange::between(first, last).into()), ..outcome })
+}
+
+impl Entries {
+    /// Checks rows of values, as in [`Self::push`].
+    pub(crate) fn from_rows(
+        scope: &SheetScope<'_>,
+        values: &Values,
+        (first, model): (Position, Option<CellRange>),
+        rows: &[Vec<CellValue>],
+        raw: bool,
+    ) -> Result<Entries, CommandRejection> {
+        let mut entries = Entries::default();
+        for (row, cells) in rows.iter().enumerate() {
+            for (col, value) in cells.iter().enumerate() {
+                let at = Position { row: first.row + row, col: first.col + col };
+                let rejected =
+                    |reason| CommandRejection::Value { at: Position { row, col }, reason: Box::new(reason) };
+                entries.push(scope, values, (at, model), value, raw).map_err(rejected)?;
             }
         }
+        Ok(entries)
     }
-    let new_rows = DimensionRange { axis: Axis::Row, at: first.row, count: rows.len() };
-    let edit = match into {
-        Some(_) => document.enter_values(sheet, &typed, exact)?,
-        None => document.add_rows(sheet, new_rows, &typed, exact)?,
+
+    /// Checks a value for the cell `at`. A new row follows the rules of `model`, the records above it.
+    pub(crate) fn push(
+        &mut self,
+        scope: &SheetScope<'_>,
+        values: &Values,
+        (at, model): (Position, Option<CellRange>),
+        value: &CellValue,
+        raw: bool,
+    ) -> Result<(), CommandRejection> {
+        let like = Position { row: model.map_or(at.row, |model| model.last_row), ..at };
+        let key = scope.sheet.key_at(like.row, like.col).ok_or(EditError::Beyond)?;
+        self.is_unlisted |= check(scope, values, like, value, raw)? == ValidationResult::Unlisted;
+        match value {
+            CellValue::Text(text) if !raw => {
+                let utc = timestamp_in_utc(text).filter(|_| scope.sheet.number_format(key) != Some("@"));
+                self.typed.push((at, utc.unwrap_or_else(|| text.clone())));
+            }
+            CellValue::Text(text) if !text.is_empty() => self.exact.push((at, CellInput::Text(text.clone()))),
+            CellValue::Text(_) | CellValue::Empty => self.exact.push((at, CellInput::Nothing)),
+            CellValue::Number(number) => self.exact.push((at, CellInput::Number(*number, None))),
+            CellValue::Bool(value) => self.exact.push((at, CellInput::Bool(*value))),
+        }
+        Ok(())
+    }
+
+    /// Enters the values into existing rows.
+    pub(crate) fn enter(
+        self,
+        document: &mut SheetDocument,
+        sheet: &str,
+    ) -> Result<CommandOutcome, EditError> {
+        self.write(|typed, exact| document.enter_values(sheet, typed, exact))
+    }
+
+    /// Passes the typed and the exact values to an edit.
+    pub(crate) fn write(
+        self,
+        edit: impl FnOnce(&[(Position, &str)], Vec<(Position, CellInput)>) -> Result<SheetEdit, EditError>,
+    ) -> Result<CommandOutcome, EditError> {
+        let typed: Vec<_> = self.typed.iter().map(|(at, text)| (*at, &text[..])).collect();
+        let mut outcome = CommandOutcome::from(edit(&typed, self.exact)?);
+        outcome.notices.extend(self.is_unlisted.then_some(CommandNotice::Unlisted));
+        Ok(outcome)
+    }
+}
+
+/// Converts an ISO 8601 timestamp to cell input. Cells have no time zones, and a precision of milliseconds.
+pub(crate) fn timestamp_in_utc(text: &str) -> Option<String> {
+    let (date, time) =
+        text.split_once('T').filter(|(date, _)| date.len() == 10 && date.find('-') == Some(4))?;
+    let (time, zone) =
+        time.split_at(time.find(|it| !matches!(it, '0'..='9' | ':' | '.')).unwrap_or(time.len()));
+    let offset: i32 = match zone.replace(':', "").as_str() {
+        "" | "Z" => 0,
+        zone if [3, 5].contains(&zone.len()) => format!("{zone:0<5}").parse().ok()?,
+        _ => return None,
     };
-    let mut outcome =
-        CommandOutcome { selection: Some(CellRange::between(first, last).into()), ..edit.into() };
-    outcome.notices.extend(notices);
-    Ok(outcome)
+    let CellInput::Number(local, _) = CellInput::parse(&format!("{date} {time:.12}"), &Default::default())
+    else {
+        return None;
+    };
+    let utc = local - f64::from(offset / 100 * 60 + offset % 100) / (24.0 * 60.0);
+    Some(plain::text(utc, Some("yyyy-mm-dd hh:mm:ss"), plain::NumberOrigin::Given))
 }
 
 /// Checks a value before anything is changed.

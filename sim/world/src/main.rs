@@ -106,6 +106,7 @@ const PLANTS: [&str; 19] = [
     "failed-batch-not-retried",
     "message-not-delivered",
     "blind-snapshot-overwrite",
+    "change-not-recorded",
     "typed-elsewhere",
     "client-not-forgotten",
     "failed-replica-blocks-saving",

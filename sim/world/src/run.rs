@@ -12,6 +12,7 @@ use tokio::time::sleep;
 use turmoil::{Builder, Sim};
 
 use crate::faults::{Faults, LATENCY_MS_MAX};
+use crate::invariants::announced::Announcements;
 use crate::load::{CLIENTS, LATE_CLIENTS, LoadClient};
 use crate::plan::{LOAD_MS, Plan};
 use crate::readers::{QuorumReader, READERS};
@@ -207,6 +208,7 @@ fn drive(world: &Rc<World>, sim: &mut Sim<'_>) -> Result<(), String> {
 async fn orchestrate(world: Rc<World>) -> Result<(), String> {
     let formed = tokio::time::timeout(FORMING, bootstrap::form_cluster(&world)).await;
     formed.map_err(|_| "timed out forming the cluster")??;
+    let announcements = Announcements::start(&world).await.map_err(|error| error.to_string())?;
     world.enter_stage(SimStage::Load);
     let liveness = spawn_local(invariants::liveness::watch(Rc::clone(&world)));
     let end = trace::now() + Duration::from_millis(LOAD_MS);
@@ -228,6 +230,7 @@ async fn orchestrate(world: Rc<World>) -> Result<(), String> {
         invariants::convergence::check_overwrite(&world).await;
     }
     spreadsheet::check(&world).await.map_err(|error| error.to_string())?;
+    announcements.check(&world).await;
     invariants::memory::check(&world).await;
     // Documents may have been saved in the meantime.
     bootstrap::wait_for_recovery(&world, HEALING).await?;

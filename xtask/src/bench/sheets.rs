@@ -64,17 +64,22 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
             goal,
         })
     };
-    let (append, empty) = (json_metric(&json, "append_large_ms")?, json_metric(&json, "append_empty_ms")?);
+    let ratio = |what, large, small, goal| {
+        let (row, small) = (row(what, large, "ms", Goal::AtMost(goal))?, json_metric(&json, small)?);
+        Ok::<_, String>(ReportRow { peer: format!("{small} ms"), figure: row.figure / small, ..row })
+    };
     let rows = vec![
         row("import: CPU time", "import_s", "s", Goal::AtMost(1.8))?,
         row("import: peak service memory", "import_mb", "MB", Goal::AtMost(200.0))?,
         row("export as xlsx: CPU time", "export_s", "s", Goal::AtMost(2.0))?,
         row("export as xlsx: peak service memory", "export_mb", "MB", Goal::AtMost(303.0))?,
-        ReportRow {
-            peer: format!("{empty} ms"),
-            figure: append / empty,
-            ..row("appending a row: CPU time", "append_large_ms", "ms", Goal::AtMost(2.0))?
-        },
+        ratio("appending a row: CPU time", "append_large_ms", "append_empty_ms", 2.0)?,
+        ratio(
+            "each of 3,000 record updates, against a table of 10",
+            "update_long_ms",
+            "update_short_ms",
+            1.5,
+        )?,
         row("spreadsheets open at once", "sheets", "sheets", Goal::AtLeast(2_000.0))?,
         row(
             "memory for those spreadsheets, including formula processes",

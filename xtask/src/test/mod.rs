@@ -54,6 +54,7 @@ pub(crate) fn test(arguments: &[String]) -> TaskResult {
     match arguments {
         [flag] if flag == "--other-servers" => return test_against_other_servers(),
         [flag] if flag == "--openapi" => return openapi::test(),
+        [flag] if flag == "--peers" => return openapi::test_peers(),
         [flag] if flag == "--programs" => return ecosystem::test(),
         [flag] if flag == "--s3" => return s3::test(),
         [flag] if flag == "--doc" => return doctests(),
@@ -99,6 +100,7 @@ pub(crate) fn test(arguments: &[String]) -> TaskResult {
     let parts = [
         doctests,
         openapi::test,
+        openapi::test_peers,
         || package::test(&[]),
         s3::test,
         || redis_suite::test(&[]),

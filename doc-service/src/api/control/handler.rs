@@ -9,6 +9,7 @@ use super::request::{ControlMessage, ControlRequest, Op};
 use crate::auth::Claims;
 use crate::replica::Replicas;
 use crate::replica::calls::call::{ApiTask, ReadOp};
+use crate::replica::calls::records::RecordQuery;
 use crate::replica::calls::{ApiCall, Problem};
 use crate::runtime::announce::publish;
 use crate::service::Service;
@@ -70,6 +71,10 @@ async fn execute(replicas: &Replicas, op: Op) -> Result<Value, Problem> {
     // Anyone with cluster access has full permissions.
     let (service, everybody) =
         (replicas.service(), Claims { from: CONTROL_CHANNEL.to_owned(), ..Claims::unrestricted() });
+    let read = async |document: String, locale: Option<String>, read| {
+        let call = ApiCall::new(&everybody, locale.as_deref(), ApiTask::Read(read))?;
+        Ok(replicas.call(&document_id(&document)?, call).await?.into_message())
+    };
     match op {
         Op::Open { document } => {
             let id = document_id(&document)?;
@@ -85,8 +90,9 @@ async fn execute(replicas: &Replicas, op: Op) -> Result<Value, Problem> {
             Ok(answer)
         }
         Op::Create { kind, title, document, workspace, keep_deleted } => {
-            let new = NewDocument { kind, id: document, title, workspace, keep_deleted, folder: None };
-            Ok(json!(service.create(Catalog::build_meta(new)?).await?))
+            let new =
+                NewDocument { kind, id: document, title, workspace, keep_deleted, ..NewDocument::default() };
+            Ok(json!(service.create(Catalog::build_meta(new)?, &everybody).await?))
         }
         Op::List { workspace, search, offset, limit } => {
             let documents = service.catalog.list(workspace, &Search::new(&search), offset, limit).await?;
@@ -102,9 +108,12 @@ async fn execute(replicas: &Replicas, op: Op) -> Result<Value, Problem> {
             Ok(json!({ "id": id.as_str() }))
         }
         Op::Values { document, range, rendering, locale } => {
-            let call =
-                ApiCall::new(&everybody, locale.as_deref(), ApiTask::Read(ReadOp::Values(range, rendering)))?;
-            Ok(replicas.call(&document_id(&document)?, call).await?.into_message())
+            read(document, locale, ReadOp::Values(range, rendering)).await
+        }
+        Op::Tables { document } => read(document, None, ReadOp::Tables).await,
+        Op::Records { document, table, filter, from, limit, rendering, locale } => {
+            read(document, locale, ReadOp::Records(table, RecordQuery { filter, from, limit, rendering }))
+                .await
         }
         Op::Edit { document, commands, name, locale, if_match, idempotency_key } => {
             let [locale, if_match, key] = [&locale, &if_match, &idempotency_key].map(Option::as_deref);

@@ -1,5 +1,7 @@
 //! A request on `docs:control`, as JSON.
 
+use std::collections::BTreeMap;
+
 use serde::Deserialize;
 use serde_json::{Map, Value};
 use shared::limits::{CONTROL_NAME_BYTES_MAX, CONTROL_REQUEST_BYTES_MAX};
@@ -81,6 +83,24 @@ pub enum Op {
         #[serde(default, rename = "as")]
         rendering: Rendering,
         /// Locale for formatting numbers and dates, such as `de_DE`.
+        locale: Option<String>,
+    },
+    /// Describes a workbook's sheets and tables.
+    Tables {
+        /// The document id.
+        document: String,
+    },
+    /// Lists records. See [`RecordQuery`](crate::replica::calls::records::RecordQuery).
+    #[expect(missing_docs, reason = "the fields are those of the query")]
+    Records {
+        document: String,
+        table: String,
+        #[serde(default)]
+        filter: BTreeMap<String, Value>,
+        from: Option<String>,
+        limit: Option<usize>,
+        #[serde(default, rename = "as")]
+        rendering: Rendering,
         locale: Option<String>,
     },
     /// Runs editor commands.

@@ -9,6 +9,7 @@
 //! - [`web_app`]: `/`, `/d/{ID}`: the web app.
 //! - [`documents`]: documents and their content. [`team`]: users and permissions.
 //! - [`operations`]: health, metrics, webhooks and the API description.
+//! - `mcp`: `/mcp`, which offers these routes to AI agents as tools.
 //! - [`caller`]: request tokens. [`origin`]: cross-origin requests.
 //! - [`query`]: query parameters. [`error`]: error responses. `conditions`: conditional requests.
 
@@ -17,6 +18,7 @@ mod changes;
 mod conditions;
 pub mod documents;
 pub mod error;
+mod mcp;
 pub mod operations;
 pub mod origin;
 pub mod query;
@@ -36,7 +38,7 @@ pub use caller::Caller;
 pub use error::HttpError;
 pub use query::EmptyQuery;
 use rustidocs_runtime::time::{Duration, timeout};
-use shared::limits::{FILE_BYTES_MAX, HTTP_BODY_BYTES_MAX};
+use shared::limits::{FILE_BYTES_MAX, HTTP_BODY_BYTES_MAX, PROGRAM_JSON_BYTES_MAX};
 
 use crate::replica::Replicas;
 
@@ -52,14 +54,15 @@ const FILE_DEADLINE: Duration = Duration::from_secs(120);
 pub fn router(replicas: Arc<Replicas>) -> Router {
     let service = replicas.service().clone();
     let one = get(documents::export::read).patch(documents::rename).delete(documents::delete);
-    Router::new()
+    let create = post(documents::create).layer(DefaultBodyLimit::max(PROGRAM_JSON_BYTES_MAX));
+    let api = Router::new()
         .route("/", get(web_app::serve_app))
         .route("/d/{*id}", get(web_app::serve_app))
         .route("/assets/{name}", get(web_app::asset))
         .route("/service-worker.js", get(web_app::service_worker))
         .route("/licences", get(web_app::licenses))
         .route("/help", get(operations::help::text))
-        .route("/documents", get(documents::list).post(documents::create))
+        .route("/documents", create.get(documents::list))
         // Document names may contain slashes, as in `project/42/page`.
         .route("/documents/{*id}", one.layer(Extension(replicas.clone())))
         .route("/files", post(documents::files::import).layer(DefaultBodyLimit::max(FILE_BYTES_MAX)))
@@ -122,7 +125,9 @@ pub fn router(replicas: Arc<Replicas>) -> Router {
         .route("/changes", get(changes::upgrade).layer(Extension(replicas.clone())))
         .fallback(websocket::fallback)
         .method_not_allowed_fallback(unsupported_method)
-        .layer(middleware::from_fn_with_state(replicas, documents::content::intercept))
+        .layer(middleware::from_fn_with_state(replicas.clone(), documents::content::intercept));
+    let tools = Extension((api.clone().with_state::<()>(service.clone()), replicas));
+    api.route("/mcp", post(mcp::serve).fallback(unsupported_method).layer(tools))
         .layer(middleware::from_fn(conditions::enforce))
         .layer(middleware::from_fn_with_state(service.clone(), origin::check_origin))
         .layer(DefaultBodyLimit::max(HTTP_BODY_BYTES_MAX))

@@ -64,7 +64,8 @@ fn preflight() -> Response {
         (ACCESS_CONTROL_ALLOW_METHODS, "GET, POST, PUT, PATCH, DELETE"),
         (
             ACCESS_CONTROL_ALLOW_HEADERS,
-            "authorization, content-type, if-match, if-none-match, idempotency-key, last-event-id",
+            "authorization, content-type, if-match, if-none-match, idempotency-key, last-event-id, \
+             mcp-protocol-version, mcp-method, mcp-name",
         ),
         (ACCESS_CONTROL_MAX_AGE, PREFLIGHT_KEPT_S),
     ];

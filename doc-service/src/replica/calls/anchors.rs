@@ -3,22 +3,25 @@
 use axum::http::StatusCode;
 use rustidocs_document::TextDocument;
 use rustidocs_editor::comments::{CellAnchor, CommentAnchor, CommentLocation, Locator, TextAnchor};
-use rustidocs_editor::text::{TextCommand, TextTarget, apply_to_text, check_plain_text, find};
+use rustidocs_editor::text::{self, find, rich_view};
 use rustidocs_sheet::{Position, Workbook};
 
 use super::{Problem, workbook};
 
 /// Creates an anchor for text that occurs exactly once.
 pub(super) fn for_text(document: &TextDocument, words: &str) -> Result<CommentAnchor, Problem> {
-    check_plain_text(document)?;
+    let view = rich_view(document)?;
+    let locator = Locator::with_view(document, view.as_ref());
     let places =
-        find(document, words, true).map_err(|refusal| Problem::from(refusal).with_pointer("/find"))?;
-    let [(at, length)] = places[..] else {
+        find(locator.text(), words, true).map_err(|refusal| Problem::from(refusal).with_pointer("/find"))?;
+    let [range] = &places[..] else {
         let words = format!("the text was found {} times: use a more specific search", places.len());
         return Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "ambiguous", words).with_pointer("/find"));
     };
-    let anchor = Locator::new(document).anchor(at..at + length);
-    Ok(CommentAnchor::Text(anchor.ok_or_else(|| Problem::corrupt("failed to read the text"))?.into()))
+    let anchor = locator.anchor(range.clone());
+    Ok(CommentAnchor::Text(
+        anchor.ok_or_else(|| Problem::invalid("the text must not start or end between blocks"))?.into(),
+    ))
 }
 
 /// Creates an anchor for the cell at this address.
@@ -35,7 +38,8 @@ pub(super) fn resolve_in_text(
     document: &TextDocument,
     anchors: &[CommentAnchor],
 ) -> Vec<Option<CommentLocation>> {
-    let locator = Locator::new(document);
+    let view = rich_view(document).ok().flatten();
+    let locator = Locator::with_view(document, view.as_ref());
     let place = |anchor: &CommentAnchor| match anchor {
         CommentAnchor::Text(anchor) => Some(locator.location(anchor, locator.range(anchor)?)),
         CommentAnchor::Cell(_) => None,
@@ -55,7 +59,8 @@ pub(super) fn resolve_in_workbook(
 }
 
 pub(super) fn redact_in_text(document: &TextDocument, anchors: &[CommentAnchor]) -> Vec<CommentAnchor> {
-    let locator = Locator::new(document);
+    let view = rich_view(document).ok().flatten();
+    let locator = Locator::with_view(document, view.as_ref());
     let redact = |anchor: &CommentAnchor| match anchor {
         CommentAnchor::Text(anchor) => CommentAnchor::Text(locator.without_deleted(anchor).into()),
         CommentAnchor::Cell(_) => anchor.clone(),
@@ -77,13 +82,13 @@ pub(super) fn replace(
     anchor: &TextAnchor,
     with: String,
 ) -> Result<Vec<Vec<u8>>, Problem> {
-    let range =
-        Locator::new(document).range(anchor).filter(|range| anchor.matches_at(document.visible(), range));
+    let view = rich_view(document)?;
+    let locator = Locator::with_view(document, view.as_ref());
+    let range = locator.range(anchor).filter(|range| anchor.matches_at(locator.text(), range));
     let range = range.ok_or_else(|| {
         let words =
             "the text has changed since this suggestion was made: reject it, or edit the text manually";
         Problem::new(StatusCode::CONFLICT, "words_changed", words)
     })?;
-    let part = TextTarget { at: Some(range.start), length: Some(range.len()), find: None, all: false };
-    Ok(apply_to_text(document, TextCommand::Replace { part, with })?.updates)
+    Ok(text::replace(document, view.as_ref(), &[range], &with)?)
 }

@@ -2,7 +2,7 @@
 
 use axum::http::StatusCode;
 use bytes::Bytes;
-use rustidocs_document::rich::RichTextError;
+use rustidocs_document::rich::{RichTextError, RootChoice};
 use rustidocs_document::users::Author;
 use rustidocs_editor::CommandRejection;
 use rustidocs_editor::comments::{CommentAnchor, TextAnchor};
@@ -16,6 +16,7 @@ use sha1::{Digest, Sha1};
 use shared::limits::IDEMPOTENCY_KEY_BYTES_MAX;
 use utoipa::ToSchema;
 
+use super::records::RecordQuery;
 use crate::auth::Claims;
 use crate::room::save::three_way::TextConflict;
 use crate::runtime::outbox::CloseReason;
@@ -64,6 +65,8 @@ pub enum ApiTask {
     Read(ReadOp),
     /// A write, which completes once the edit is saved.
     Write(WriteOp),
+    /// Shows the caller among the document's collaborators for a while. Returns whether it is rich text.
+    Visit,
 }
 
 /// A read operation.
@@ -73,6 +76,12 @@ pub enum ReadOp {
     Values(String, Rendering),
     /// The cells in a range, formatted for embedding as an [`Excerpt`](rustidocs_files::prose::Excerpt).
     Excerpt(String),
+    /// The sheets, tables and defined names.
+    Tables,
+    /// A page of the records in this table.
+    Records(String, RecordQuery),
+    /// The rich text in this root, in the first supported format.
+    Root(Vec<Format>, String),
     /// The unresolved conflicts.
     Conflicts,
     /// The chart list. Chart URLs use this document id.
@@ -94,8 +103,8 @@ pub enum ReadOp {
 pub enum WriteOp {
     /// Enters values at an address. The JSON has `values`, and optionally `raw`.
     Values(String, Value),
-    /// Appends rows. The JSON can also include a `sheet` field.
-    Rows(Value),
+    /// Runs one spreadsheet command.
+    Command(Value),
     /// Runs editor commands: a list, or `{"commands": list}`.
     Commands(Value),
     /// Writes the whole text of a text document.
@@ -104,6 +113,10 @@ pub enum WriteOp {
         text: String,
         /// The revision that the client read. Edits made since then are kept.
         base: Option<u64>,
+        /// The format of the text. HTML and JSON are always rich text.
+        format: Format,
+        /// The rich text to replace.
+        target: RootChoice,
     },
     /// Replaces a spreadsheet, or applies a Yjs update. A sheet can only be specified for CSV and TSV.
     Content(Format, Bytes, Option<String>),
@@ -218,6 +231,31 @@ impl ApiCall {
             if_match.map(|revision| u64::from_str_radix(revision, 16).into_iter().collect());
         call.options.idempotency = idempotency.transpose()?;
         Ok(call)
+    }
+}
+
+impl WriteOp {
+    /// Returns true if the write must not overlap with a similar one on another service. Two texts would be
+    /// merged by characters, two upserts would add the same record, and two seeds would both be kept.
+    pub(super) fn is_exclusive(&self) -> bool {
+        matches!(self, WriteOp::Text { .. })
+            || self.has_command(|name| ["upsert_records", "append_rich", "replace_block"].contains(&name))
+    }
+
+    /// Returns true if the write must see every edit that has been saved.
+    pub(super) fn needs_latest(&self) -> bool {
+        self.is_exclusive() || self.has_command(|name| name.ends_with("_records"))
+    }
+
+    fn has_command(&self, is_wanted: fn(&str) -> bool) -> bool {
+        let commands = match self {
+            WriteOp::Command(command) => std::slice::from_ref(command),
+            WriteOp::Commands(list) => {
+                list.get("commands").unwrap_or(list).as_array().map_or(&[][..], Vec::as_slice)
+            }
+            _ => &[],
+        };
+        commands.iter().filter_map(|command| command["do"].as_str()).any(is_wanted)
     }
 }
 
@@ -349,9 +387,13 @@ impl From<CommandRejection> for Problem {
             | CommandRejection::Rich(RichTextError::Broken(_)) => {
                 return Problem::corrupt(refusal);
             }
-            CommandRejection::Rich(error) => {
+            CommandRejection::Rich(error) if !error.pointer().is_empty() => {
                 let problem = Problem::new(StatusCode::UNPROCESSABLE_ENTITY, refusal.code(), error);
                 return problem.with_pointer(&error.pointer()).with_pointer("/content");
+            }
+            CommandRejection::Record { code: "no_table", .. } => StatusCode::NOT_FOUND,
+            CommandRejection::Record { code, pointer, .. } if !pointer.is_empty() => {
+                return Problem::new(StatusCode::UNPROCESSABLE_ENTITY, code, &refusal).with_pointer(pointer);
             }
             CommandRejection::Edit(EditError::NoSheet) => {
                 return Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "no_sheet", refusal)
@@ -366,6 +408,12 @@ impl From<CommandRejection> for Problem {
         };
         let problem = Problem::new(status, refusal.code(), &refusal);
         if refusal == CommandRejection::Overflow { problem.with_pointer("/values") } else { problem }
+    }
+}
+
+impl From<RichTextError> for Problem {
+    fn from(error: RichTextError) -> Problem {
+        CommandRejection::from(error).into()
     }
 }
 

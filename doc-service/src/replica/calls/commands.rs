@@ -34,6 +34,21 @@ pub(super) fn split_commands(request: Value) -> Result<Vec<(String, Value)>, Pro
     Ok(list.into_iter().enumerate().map(|(at, command)| (format!("{prefix}/{at}"), command)).collect())
 }
 
+/// Adds the fields of a request body to the part of a command that its URL determines.
+///
+/// # Errors
+///
+/// Fails if the body is not an object, or would override the URL.
+pub fn complete(mut command: Value, body: Value) -> Result<Value, Problem> {
+    let Value::Object(fields) = body else { return Err(Problem::invalid("the body must be a JSON object")) };
+    for (name, value) in fields {
+        if !std::mem::replace(&mut command[&name], value).is_null() {
+            return Err(unknown_field(&name));
+        }
+    }
+    Ok(command)
+}
+
 /// Parses one command.
 pub(super) fn read<T: Serialize + DeserializeOwned>(json: &Value) -> Result<T, Problem> {
     let fields = json.as_object().ok_or_else(|| Problem::invalid("expected a JSON object"))?;
@@ -83,7 +98,7 @@ fn find_ignored_field<'a>(sent: &'a Value, parsed: &Value) -> Option<(&'a str, S
 }
 
 /// Rejects an unknown field, since it could be a misspelling of an important field such as `sheet`.
-pub(super) fn unknown_field(name: &str) -> Problem {
+fn unknown_field(name: &str) -> Problem {
     Problem::invalid(format!("unknown field `{name}`")).with_pointer(&pointer(name))
 }
 
@@ -106,7 +121,8 @@ fn find_invalid_field<T: DeserializeOwned>(fields: &Map<String, Value>, error: &
     Some(pointer(name) + &inside.unwrap_or_default())
 }
 
-fn pointer(name: &str) -> String {
+/// Returns the JSON pointer (RFC 6901) to a member of an object.
+pub fn pointer(name: &str) -> String {
     format!("/{}", name.replace('~', "~0").replace('/', "~1"))
 }
 

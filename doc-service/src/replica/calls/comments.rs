@@ -26,6 +26,7 @@ use crate::replica::Replicas;
 use crate::service::Event;
 use crate::store::catalog::Meta;
 use crate::store::comments::{Comments, Threads, random_id, space_used_by};
+use crate::store::webhooks::{EventType, Subject};
 
 /// A document's comments, accessed by a user whose role has been checked.
 #[derive(Debug, Clone, Copy)]
@@ -123,6 +124,15 @@ impl CommentContext<'_> {
             Ok::<(), Problem>(())
         };
         let mut changed = comments.update(&meta, (&id, &digest), change).await?.remove(&thread);
+        if is_new {
+            let is_added = matches!(action, CommentAction::Add { .. } | CommentAction::Reply { .. });
+            let event = if is_added { EventType::CommentCreated } else { EventType::CommentChanged };
+            // The text is omitted, because queued messages can outlive a document that is deleted forever.
+            let mut subject = Subject::new(&meta, Some(by.author.clone()));
+            let comment = if is_added { json!(id) } else { json["comment"].clone() };
+            subject.comment = Some(json!({ "action": json["do"], "thread": thread, "id": comment }));
+            service.catalog.webhooks.notify(event, subject).await;
+        }
         if let Some(thread) = changed.as_ref().filter(|_| is_new) {
             self.notify(&meta, &action, &by, thread).await;
         }

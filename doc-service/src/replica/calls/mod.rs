@@ -9,6 +9,7 @@
 //! - [`call`]: requests, responses and errors. [`schemas`]: their JSON bodies. `commands`: parses commands.
 //! - `queue`: orders the calls for each document.
 //! - [`reads`]: reads and exports. [`excerpts`]: ranges and charts that are embedded in text documents.
+//! - [`records`]: reads tables and their records.
 //! - `writer`: publishes writes. `scratch`, `workbook`, `text`: apply them to the scratch copy.
 //! - `receipts`: `Idempotency-Key` and `If-Match` across services. `bases`: the revisions that clients have
 //!   read.
@@ -20,13 +21,14 @@ mod anchors;
 mod bases;
 pub mod call;
 pub mod changes;
-mod commands;
+pub mod commands;
 pub mod comments;
 pub mod excerpts;
 mod markdown_changes;
 pub(super) mod queue;
 pub mod reads;
 mod receipts;
+pub mod records;
 pub mod schemas;
 mod scratch;
 mod sheet_changes;
@@ -36,3 +38,5 @@ mod workbook;
 mod writer;
 
 pub use call::{ApiCall, CallResponse, Problem};
+pub use scratch::initial_state;
+pub use writer::named_author;

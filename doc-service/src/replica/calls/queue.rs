@@ -11,7 +11,7 @@ use shared::names::DocumentId;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot};
 
-use super::call::{ApiTask, CallOptions, ReadOp, WriteOp};
+use super::call::{ApiTask, Body, CallOptions, ReadOp, WriteOp};
 use super::writer::ApiWriter;
 use super::{ApiCall, CallResponse, Problem, bases, reads, receipts};
 use crate::replica::registry::{Registry, ReplicaHandle};
@@ -117,6 +117,12 @@ impl Worker {
         match task {
             ApiTask::Read(read) => self.read(options, read).await,
             ApiTask::Write(write) => self.write(options, write).await,
+            ApiTask::Visit => {
+                let mut writer = self.take_writer().await?;
+                let is_rich = writer.visit(options.author).await?;
+                self.writer = Some((writer, Instant::now()));
+                Ok(CallResponse { revision: 0, body: Body::Json(is_rich.into()) })
+            }
         }
     }
 
@@ -128,15 +134,18 @@ impl Worker {
         Ok(answer)
     }
 
+    async fn take_writer(&mut self) -> Result<ApiWriter, Problem> {
+        match self.writer.take() {
+            Some((writer, _)) => Ok(writer),
+            None => ApiWriter::open(self.registry.clone(), self.id.clone()).await,
+        }
+    }
+
     async fn write(&mut self, options: CallOptions, write: WriteOp) -> Result<CallResponse, Problem> {
-        let mut writer = match self.writer.take() {
-            Some((writer, _)) => writer,
-            None => ApiWriter::open(self.registry.clone(), self.id.clone()).await?,
-        };
-        let is_text = matches!(write, WriteOp::Text { .. });
+        let (mut writer, is_exclusive) = (self.take_writer().await?, write.is_exclusive());
         let (client, writing) = (&self.registry.service.client, Box::pin(writer.execute(options, write)));
         let answer =
-            if is_text { receipts::exclusively(client, &self.id, writing).await } else { writing.await };
+            if is_exclusive { receipts::exclusively(client, &self.id, writing).await } else { writing.await };
         self.writer = writer.is_usable().then(|| (writer, Instant::now()));
         answer
     }

@@ -2,6 +2,7 @@
 //! cluster or from the history.
 
 use axum::http::StatusCode;
+use rustidocs_calc::Values;
 use rustidocs_document::guard::EnginePanic;
 use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT, TextDocument, rich, text};
 use rustidocs_editor::limits::clamp_to_used_range;
@@ -10,7 +11,7 @@ use rustidocs_files::prose::Excerpt;
 use rustidocs_files::{Format, Losses};
 use rustidocs_runtime::task;
 use rustidocs_sheet::conflict::Conflicts;
-use rustidocs_sheet::{Cell, InputContext, Workbook};
+use rustidocs_sheet::{Cell, InputContext, Sheet, Workbook};
 use serde_json::{Value, json};
 use shared::limits::{PROGRAM_VALUES_BYTES_MAX, SHEET_CELLS_MAX};
 use shared::names::DocumentId;
@@ -20,7 +21,7 @@ use super::call::{Body, CallOptions, ReadOp, Rendering, check_revision};
 use super::schemas::RangeValues;
 use super::scratch::no_cells_error;
 use super::workbook::{name, resolve_range};
-use super::{CallResponse, Problem, anchors, bases, excerpts};
+use super::{CallResponse, Problem, anchors, bases, excerpts, records};
 use crate::auth::Claims;
 use crate::replica::content::ReplicaContent;
 use crate::replica::registry::{Registry, ReplicaHandle};
@@ -170,7 +171,7 @@ fn capture(
         // These operations do not need formula values, so they do not start the evaluator.
         (
             ReplicaContent::Sheet(session),
-            ReadOp::Charts(_) | ReadOp::Anchor(_) | ReadOp::Places(_) | ReadOp::Quotes(_),
+            ReadOp::Tables | ReadOp::Charts(_) | ReadOp::Anchor(_) | ReadOp::Places(_) | ReadOp::Quotes(_),
         ) => session.document().workbook().for_reader(context).into(),
         (ReplicaContent::Sheet(session), ReadOp::Content(..)) => session.state(InputContext::default()),
         (ReplicaContent::Sheet(session), _) => session.state(context),
@@ -206,7 +207,21 @@ fn read_text(text: &TextDocument, read: ReadOp) -> Result<CapturedRead, Problem>
             let body = export_text(text.document(), choose_format(DocumentKind::Text, &formats, None)?)?;
             return Ok(CapturedRead::Done(body));
         }
-        ReadOp::Values(..) | ReadOp::Excerpt(_) | ReadOp::Charts(_) | ReadOp::Chart(..) => {
+        ReadOp::Root(formats, root) => {
+            let missing = || Problem::new(StatusCode::NOT_FOUND, "no_root", "this root has no rich text");
+            let rich = rich::read(text.document(), Some(&root))?.ok_or_else(missing)?;
+            let format =
+                formats.into_iter().find(|it| matches!(it, Format::Json | Format::Markdown | Format::Html));
+            let format =
+                format.ok_or_else(|| Problem::invalid("a root can be read as json, markdown or html"))?;
+            return render_text(text.document(), format, Some(rich)).map(CapturedRead::Done);
+        }
+        ReadOp::Tables
+        | ReadOp::Records(..)
+        | ReadOp::Values(..)
+        | ReadOp::Excerpt(_)
+        | ReadOp::Charts(_)
+        | ReadOp::Chart(..) => {
             return Err(no_cells_error());
         }
     };
@@ -215,7 +230,14 @@ fn read_text(text: &TextDocument, read: ReadOp) -> Result<CapturedRead, Problem>
 
 fn export_text(document: &Document, format: Format) -> Result<Body, Problem> {
     let may_be_rich = document.non_text_block_count() > 0 && !matches!(format, Format::Text | Format::Raw);
-    let rich = if may_be_rich { rich::read(document).map_err(Problem::corrupt)? } else { None };
+    render_text(document, format, if may_be_rich { rich::read(document, None)? } else { None })
+}
+
+fn render_text(
+    document: &Document,
+    format: Format,
+    rich: Option<rich::RichTextNode>,
+) -> Result<Body, Problem> {
     let exported = match (format, rich) {
         (Format::Html, Some(rich)) => rich.to_html(),
         (Format::Json, Some(rich)) => serde_json::to_string(&rich).map_err(Problem::corrupt)?,
@@ -253,6 +275,9 @@ fn read_workbook(state: &WorkbookState, read: ReadOp) -> Result<Body, Problem> {
         ReadOp::Conflicts => {
             return Err(Problem::corrupt("conflicts are not available for a workbook snapshot"));
         }
+        ReadOp::Tables => json!(records::outline(workbook)),
+        ReadOp::Records(table, query) => json!(records::list(state, &table, query)?),
+        ReadOp::Root(..) => return Err(Problem::invalid("spreadsheets have no rich text")),
         ReadOp::Charts(id) => json!(excerpts::charts(workbook, &id)),
         ReadOp::Chart(id, is_dark) => excerpts::chart(workbook, &*state.values()?, &id, is_dark)?.into(),
         ReadOp::Anchor(address) => json!(anchors::for_cell(workbook, &address)?),
@@ -278,22 +303,37 @@ fn range_values(state: &WorkbookState, address: &str, rendering: Rendering) -> R
     if range.cell_count() > SHEET_CELLS_MAX {
         return Err(Problem::too_large(format!("cannot read more than {SHEET_CELLS_MAX} cells at once")));
     }
-    let mut bytes = 0;
-    let mut cell = |row, col| {
-        let Some(key) = sheet.key_at(row, col) else { return Ok(Value::Null) };
-        let value = match (rendering, sheet.cell(key)) {
-            (Rendering::Shown, _) => values.display_text(sheet, key).into(),
-            (Rendering::Formulas, Some(Cell::Formula(_) | Cell::Text(_))) => {
-                workbook.input_text(sheet, key).into()
-            }
-            (Rendering::Formulas, None) => Value::Null,
-            _ => values.json(sheet, key),
-        };
-        bytes += value.as_str().map_or(0, str::len);
-        let too_long = || Problem::too_large("these cells contain too much text: request a smaller range");
-        (bytes <= PROGRAM_VALUES_BYTES_MAX).then_some(value).ok_or_else(too_long)
-    };
-    let row = |row| (range.first_col..=range.last_col).map(|col| cell(row, col)).collect();
+    let mut cells = CellReader::new(workbook, &values, rendering);
+    let row = |row| (range.first_col..=range.last_col).map(|col| cells.read(sheet, row, col)).collect();
     let rows: Vec<Value> = (range.first_row..=range.last_row).map(row).collect::<Result<_, Problem>>()?;
     Ok(json!(RangeValues { range: name(sheet, range), values: rows }))
+}
+
+/// Renders cells as JSON, up to a total size.
+pub(super) struct CellReader<'a> {
+    workbook: &'a Workbook,
+    values: &'a Values,
+    rendering: Rendering,
+    pub(super) bytes: usize,
+}
+
+impl<'a> CellReader<'a> {
+    pub(super) fn new(workbook: &'a Workbook, values: &'a Values, rendering: Rendering) -> CellReader<'a> {
+        CellReader { workbook, values, rendering, bytes: 0 }
+    }
+
+    pub(super) fn read(&mut self, sheet: &Sheet, row: usize, col: usize) -> Result<Value, Problem> {
+        let Some(key) = sheet.key_at(row, col) else { return Ok(Value::Null) };
+        let value = match (self.rendering, sheet.cell(key)) {
+            (Rendering::Shown, _) => self.values.display_text(sheet, key).into(),
+            (Rendering::Formulas, Some(Cell::Formula(_) | Cell::Text(_))) => {
+                self.workbook.input_text(sheet, key).into()
+            }
+            (Rendering::Formulas, None) => Value::Null,
+            _ => self.values.json(sheet, key),
+        };
+        self.bytes += value.as_str().map_or(0, str::len);
+        let too_long = || Problem::too_large("these cells contain too much text: request fewer of them");
+        (self.bytes <= PROGRAM_VALUES_BYTES_MAX).then_some(value).ok_or_else(too_long)
+    }
 }

@@ -117,8 +117,7 @@ pub(super) async fn release(client: &Client, id: &DocumentId, revision: u64) {
     let _ = client.call(Command::new("DEL").key(id.revision_key(revision)).idempotent()).await;
 }
 
-/// Runs a write of the whole text while no other service runs one. Otherwise Yjs would merge the two by
-/// characters.
+/// Runs an [exclusive](super::call::WriteOp::is_exclusive) write while no other service runs one.
 pub(super) async fn exclusively<T>(
     client: &Client,
     id: &DocumentId,

@@ -31,6 +31,8 @@ pub struct AppendRowsRequest {
     /// The sheet name. Defaults to the first sheet.
     #[schema(required = false)]
     pub sheet: String,
+    /// A table name, or a cell in the list. Required if the sheet has several lists.
+    pub table: Option<String>,
 }
 
 /// A spreadsheet or text command.
@@ -59,6 +61,12 @@ pub struct CommandResult {
     /// The cells written, or the resulting selection.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub range: Option<String>,
+    /// The ids of the records that were written or deleted, in the order of the request.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ids: Option<Vec<String>>,
+    /// The number of records that an upsert added.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub added: Option<usize>,
     /// The name of a new sheet.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sheet: Option<String>,

@@ -17,7 +17,7 @@ use shared::protocol::lib0::NUMBER_MAX;
 use super::call::WriteOp;
 use super::text::ScratchText;
 use super::workbook::ScratchWorkbook;
-use super::{Problem, anchors};
+use super::{Problem, anchors, commands};
 
 /// Time limit for running a request's commands. No further commands are started after it expires.
 const COMMANDS_DEADLINE: Duration = Duration::from_secs(5);
@@ -132,6 +132,13 @@ impl Scratch {
                 pending.add(vec![self.apply_client_update(&update)?])?;
                 json!({})
             }
+            (WriteOp::Text { text, format, target, .. }, Scratch::Text(scratch))
+                if scratch.is_rich(format, &target) =>
+            {
+                // Rich text is not merged.
+                base.map_or(Ok(()), |_| Err(Problem::precondition_failed()))?;
+                scratch.write_rich(&text, format, &target, &mut pending).map(|()| json!({}))?
+            }
             (WriteOp::Text { text, .. }, Scratch::Text(scratch)) => {
                 scratch.write(&text, base, &mut pending)?
             }
@@ -140,7 +147,7 @@ impl Scratch {
                 Scratch::Workbook(workbook),
             ) => workbook.replace(user, format, &file, sheet.as_deref().unwrap_or_default(), &mut pending)?,
             (WriteOp::Content(..) | WriteOp::Text { .. }, _) => {
-                let message = "a text document can only be replaced with text/plain or text/markdown, and a \
+                let message = "a text document can only be replaced with text, Markdown, HTML or JSON, and a \
                     spreadsheet with CSV, TSV or xlsx";
                 return Err(Problem::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "format", message));
             }
@@ -157,12 +164,12 @@ impl Scratch {
                 workbook.run(&mut user, commands, &mut pending)?
             }
             (WriteOp::Values(range, body), Scratch::Workbook(workbook)) => {
-                workbook.enter_values(&mut user, Some(&range), body, &mut pending)?
+                workbook.enter_values(&mut user, &range, body, &mut pending)?
             }
-            (WriteOp::Rows(body), Scratch::Workbook(workbook)) => {
-                workbook.enter_values(&mut user, None, body, &mut pending)?
+            (WriteOp::Command(command), Scratch::Workbook(workbook)) => {
+                json!(workbook.run_command(&mut user, commands::read(&command)?, &mut pending)?)
             }
-            (WriteOp::Values(..) | WriteOp::Rows(_), Scratch::Text(_)) => return Err(no_cells_error()),
+            (WriteOp::Values(..) | WriteOp::Command(_), Scratch::Text(_)) => return Err(no_cells_error()),
         };
         Ok((answer, pending))
     }
@@ -191,6 +198,17 @@ impl PendingEdit {
             _ => yrs::merge_updates_v1(&self.updates).map(Bytes::from).map_err(Problem::corrupt),
         }
     }
+}
+
+/// Returns the state of a new document after one write.
+///
+/// # Errors
+///
+/// Fails if the write is rejected.
+pub fn initial_state(options: DocumentOptions, write: WriteOp) -> Result<Bytes, Problem> {
+    let mut scratch = Scratch::load(options, &[0, 0]).map_err(Problem::corrupt)?;
+    scratch.write(EditorUser::writer(""), write, None)?;
+    Ok(scratch.document().encode_since(&Default::default()).map_err(Problem::corrupt)?.into())
 }
 
 pub(super) fn no_cells_error() -> Problem {

@@ -2,10 +2,12 @@
 
 use axum::http::StatusCode;
 use rustidocs_document::history::restore::restore_update;
+use rustidocs_document::rich::{Placement, RichTextNode, RootChoice};
 use rustidocs_document::text::{self, normalize_newlines};
 use rustidocs_document::update::parser::Id;
 use rustidocs_document::{Document, DocumentOptions, READ_ONLY_CLIENT, TextDocument, UpdateValidationError};
 use rustidocs_editor::text::{apply_to_text, check_plain_text};
+use rustidocs_files::Format;
 use rustidocs_runtime::rng;
 use serde_json::{Value, json};
 use shared::protocol::StateVector;
@@ -71,6 +73,29 @@ impl ScratchText {
         }
         self.apply(&text, &hunks, pending)?;
         Ok(json!(ReplaceResult { merged: (text != written).then_some(true), not_kept: None }))
+    }
+
+    /// Returns true if a whole text in this format replaces rich text.
+    pub(super) fn is_rich(&self, format: Format, target: &RootChoice) -> bool {
+        matches!(format, Format::Html | Format::Json)
+            || *target != RootChoice::default()
+            || format == Format::Markdown && check_plain_text(&self.document).is_err()
+    }
+
+    pub(super) fn write_rich(
+        &mut self,
+        text: &str,
+        format: Format,
+        target: &RootChoice,
+        pending: &mut PendingEdit,
+    ) -> Result<(), Problem> {
+        let content = match format {
+            Format::Markdown => RichTextNode::from_markdown(text)?,
+            Format::Html => RichTextNode::from_html(text)?,
+            Format::Json => serde_json::from_str(text).map_err(Problem::invalid)?,
+            _ => return Err(Problem::invalid("rich text must be Markdown, HTML or ProseMirror JSON")),
+        };
+        pending.add(Vec::from_iter(self.document.write_rich(target, Placement::All, &content)?))
     }
 
     fn apply(&mut self, text: &str, hunks: &[Hunk], pending: &mut PendingEdit) -> Result<(), Problem> {

@@ -48,30 +48,17 @@ impl ScratchWorkbook {
         applied
     }
 
-    /// Enters values at an address, or in new rows.
+    /// Enters values at an address.
     pub(super) fn enter_values(
         &mut self,
         user: &mut EditorUser,
-        address: Option<&str>,
+        address: &str,
         body: Value,
         pending: &mut PendingEdit,
     ) -> Result<Value, Problem> {
-        let Value::Object(mut fields) = body else {
-            return Err(Problem::invalid(r#"the body must be {"values": rows}"#));
-        };
-        let known: &[&str] = if address.is_some() { &["values", "raw"] } else { &["values", "raw", "sheet"] };
-        if let Some(name) = fields.keys().find(|name| !known.contains(&name.as_str())) {
-            return Err(commands::unknown_field(name));
-        }
-        fields.insert("do".into(), if address.is_some() { "set_values" } else { "append_rows" }.into());
-        if let Some(address) = address {
-            let (sheet, range) = resolve_range(self.document.workbook(), address)?;
-            fields.extend([
-                ("sheet".into(), json!(**sheet.id())),
-                ("range".into(), json!(RangeRef::from(range))),
-            ]);
-        }
-        Ok(json!(self.run_command(user, commands::read(&fields.into())?, pending)?))
+        let (sheet, range) = resolve_range(self.document.workbook(), address)?;
+        let target = json!({ "do": "set_values", "sheet": **sheet.id(), "range": RangeRef::from(range) });
+        Ok(json!(self.run_command(user, commands::read(&commands::complete(target, body)?)?, pending)?))
     }
 
     pub(super) fn run(
@@ -138,7 +125,7 @@ impl ScratchWorkbook {
         self.publish(edit, pending)
     }
 
-    fn run_command(
+    pub(super) fn run_command(
         &mut self,
         user: &mut EditorUser,
         command: Command,
@@ -152,13 +139,17 @@ impl ScratchWorkbook {
         let outcome = rustidocs_editor::apply(&mut self.document, &values, user, command)?;
         self.publish(outcome.edit, pending)?;
         let workbook = self.document.workbook();
+        let (id, ids) = outcome.records.map_or((id, None), |(sheet, ids)| (sheet, Some(ids)));
         let mut result = CommandResult {
+            ids,
+            added: outcome.added,
             sheet: workbook.sheets().last().filter(|_| adds_sheet).map(|new| new.name().to_owned()),
             text: outcome.copied.map(|copied| copied.text),
             ..CommandResult::default()
         };
         if let Some((sheet, selection)) = workbook.sheet(&id).zip(outcome.selection) {
-            result.range = Some(name(sheet, selection.range()));
+            // Rows that another service adds at the same time can shift the address of a record.
+            result.range = result.ids.is_none().then(|| name(sheet, selection.range()));
             pending.cursor = sheet.cursor(&selection);
         }
         for notice in outcome.notices {

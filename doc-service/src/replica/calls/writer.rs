@@ -40,6 +40,9 @@ const NAMELESS: &str = "API client";
 /// How long an API client remains in the collaborator list after its last write.
 const SHOWN_FOR: Duration = Duration::from_secs(10);
 
+/// How long a visit lasts. Agents pause between their calls.
+const VISIT: Duration = Duration::from_secs(55);
+
 /// Handles the writes to one document.
 pub(super) struct ApiWriter {
     registry: Arc<Registry>,
@@ -53,7 +56,7 @@ pub(super) struct ApiWriter {
     sent: u64,
     saved: u64,
     people: Collaborators,
-    /// Visible API clients, with the time of their last write.
+    /// Visible API clients, with the time at which they leave.
     shown: BTreeMap<Collaborator, (ClientId, Instant)>,
 }
 
@@ -89,9 +92,9 @@ impl ApiWriter {
         write: WriteOp,
     ) -> Result<CallResponse, Problem> {
         let context = options.input_context();
-        let CallOptions { mut author, holder, budget, if_match, idempotency, .. } = options;
-        let name = author.name.take().or(author.id.clone()).unwrap_or(NAMELESS.to_owned());
-        author.name = Some(name.clone());
+        let CallOptions { author, holder, budget, if_match, idempotency, .. } = options;
+        let author = named_author(author);
+        let name = author.name.clone().unwrap_or_default();
         let user = EditorUser { context, bounds: CommandLimits::Shared, ..EditorUser::writer(&name) };
         let service = self.registry.service.clone();
         let is_slow = matches!(
@@ -132,7 +135,7 @@ impl ApiWriter {
         receipts: Option<&Receipts<'_>>,
     ) -> Result<Receipt, Problem> {
         let (is_conditional, is_text) = (if_match.is_some(), matches!(write, WriteOp::Text { .. }));
-        if is_conditional || is_text {
+        if is_conditional || write.needs_latest() {
             self.catch_up().await.inspect_err(|_| self.scratch = None)?;
         }
         let before = check_revision(self.with_scratch(Scratch::revision).await?, if_match.as_deref())?;
@@ -176,7 +179,7 @@ impl ApiWriter {
                 let message = "another request with this Idempotency-Key is in progress: try again";
                 return Err(Problem::new(StatusCode::CONFLICT, "in_progress", message));
             }
-            self.show_presence(&author, cursor).await;
+            self.show_presence(&author, cursor, SHOWN_FOR).await;
             let text = self.scratch.as_mut().and_then(Scratch::text).filter(|_| is_text);
             let text = text.map(|text| text.document.visible().to_string());
             self.publish(&receipt, author, receipts).await?;
@@ -309,23 +312,37 @@ impl ApiWriter {
         result
     }
 
+    /// Shows collaborators that an API client is working on the document. Returns whether it is rich text.
+    pub(super) async fn visit(&mut self, author: Author) -> Result<bool, Problem> {
+        self.show_presence(&named_author(author), None, VISIT).await;
+        self.with_scratch(|it| {
+            Ok(it.text().is_some_and(|it| it.is_rich(Format::Markdown, &Default::default())))
+        })
+        .await
+    }
+
     /// Shows collaborators that an API client is editing, along with its position.
-    async fn show_presence(&mut self, author: &Author, cursor: Option<SheetCursor>) {
+    async fn show_presence(&mut self, author: &Author, cursor: Option<SheetCursor>, duration: Duration) {
         let entry = self.shown.entry(collaborator(author));
-        let (client, written_at) =
+        let (client, until) =
             entry.or_insert_with_key(|person| (self.people.join(person.clone()), Instant::now()));
-        *written_at = Instant::now();
-        self.people.update(*client, |present| present.cursor = cursor);
+        *until = (Instant::now() + duration).max(*until);
+        self.people.update(*client, |present| present.cursor = cursor.or(present.cursor.take()));
         self.announce().await;
     }
 
     pub(super) async fn announce(&mut self) {
-        let gone = self.shown.extract_if(.., |_, (_, written_at)| written_at.elapsed() >= SHOWN_FOR);
+        let gone = self.shown.extract_if(.., |_, (_, until)| *until <= Instant::now());
         gone.for_each(|(_, (client, _))| self.people.leave(client));
         if let Some(update) = self.people.announcement(now_ms()) {
             self.connection.push(Outgoing::Request(RoomRequest::Presence(Bytes::from(update)))).await;
         }
     }
+}
+
+/// Returns the author that a token's API writes are attributed to, who always has a name.
+pub fn named_author(author: Author) -> Author {
+    Author { name: author.name.or(author.id.clone()).or(Some(NAMELESS.to_owned())), ..author }
 }
 
 /// Builds the collaborator entry for an API client. The entry includes the account, so a member who also has

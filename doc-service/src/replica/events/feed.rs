@@ -167,7 +167,7 @@ mod tests {
     use super::*;
 
     fn text(text: &str) -> Snapshot {
-        Snapshot::Text { text: VisibleText::new(text), is_rich: true }
+        Snapshot::Text { text: VisibleText::new(text), data: Some(json!({})) }
     }
 
     #[tokio::test(start_paused = true)]

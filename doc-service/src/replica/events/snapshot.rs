@@ -4,17 +4,22 @@ use std::collections::BTreeMap;
 
 use rustidocs_document::text::{Delta, VisibleText, delta};
 use rustidocs_sheet::Sheet;
+use serde_json::{Value, json};
 
 use super::event::{Cells, EventPayload};
+use crate::replica::calls::commands::pointer;
 use crate::store::export::{ExportError, WorkbookState};
+
+/// Objects with a longer JSON pointer are replaced whole, because every operation repeats its pointer.
+const POINTER_BYTES_MAX: usize = 256;
 
 /// An immutable copy of the content, which shares its memory with the replica. Its methods block until
 /// formulas are calculated.
 pub(crate) enum Snapshot {
     Text {
         text: VisibleText,
-        /// Whether the text was extracted from other root types, in which case Yjs deltas do not apply.
-        is_rich: bool,
+        /// The maps and arrays, if the document has more than plain text. Yjs deltas then do not apply.
+        data: Option<Value>,
     },
     Workbook(Box<WorkbookState>),
 }
@@ -22,8 +27,9 @@ pub(crate) enum Snapshot {
 impl Snapshot {
     pub(super) fn content(&self) -> Result<EventPayload, ExportError> {
         Ok(match self {
-            Snapshot::Text { text, .. } => {
-                EventPayload::Content { text: Some(text.to_string()), sheets: None, cells: None }
+            Snapshot::Text { text, data } => {
+                let data = data.clone().filter(|data| *data != json!({}));
+                EventPayload::Content { text: Some(text.to_string()), data, sheets: None, cells: None }
             }
             Snapshot::Workbook(state) => {
                 let (values, sheets) = (state.values()?, state.workbook.sheets().iter());
@@ -31,6 +37,7 @@ impl Snapshot {
                 let cells = names.clone().zip(sheets.map(|sheet| Cells(values.json_cells(sheet))));
                 EventPayload::Content {
                     text: None,
+                    data: None,
                     sheets: Some(names.collect()),
                     cells: Some(cells.collect()),
                 }
@@ -48,10 +55,14 @@ impl Snapshot {
         let identity = |sheet: &Sheet| (sheet.id().clone(), sheet.name().to_owned());
         let tabs = |state: &WorkbookState| state.workbook.sheets().iter().map(identity).collect::<Vec<_>>();
         match (earlier, self) {
-            (Snapshot::Text { text: old, is_rich: was_rich }, Snapshot::Text { text, is_rich }) => {
-                let exact = exact.filter(|_| !was_rich && !is_rich);
+            (Snapshot::Text { text: old, data: old_data }, Snapshot::Text { text, data }) => {
+                let exact = exact.filter(|_| old_data.is_none() && data.is_none());
                 let delta = exact.unwrap_or_else(|| delta::diff(old, &text.to_string()));
-                Ok((!delta.is_empty()).then_some(EventPayload::Change { delta: Some(delta), cells: None }))
+                let (mut patch, empty) = (Vec::new(), json!({}));
+                diff_json("", old_data.as_ref().or(Some(&empty)), data.as_ref().or(Some(&empty)), &mut patch);
+                let patch = (!patch.is_empty()).then_some(patch);
+                let has_changed = !delta.is_empty() || patch.is_some();
+                Ok(has_changed.then_some(EventPayload::Change { delta: Some(delta), patch, cells: None }))
             }
             (Snapshot::Workbook(old), Snapshot::Workbook(new)) if tabs(old) == tabs(new) => {
                 let (old_values, values) = (old.values()?, new.values()?);
@@ -60,9 +71,27 @@ impl Snapshot {
                         (sheet.name().to_owned(), Cells(values.json_changes(sheet, (&old_values, before))))
                     });
                 let cells: BTreeMap<_, _> = changes.filter(|(_, cells)| !cells.0.is_empty()).collect();
-                Ok((!cells.is_empty()).then_some(EventPayload::Change { delta: None, cells: Some(cells) }))
+                Ok((!cells.is_empty()).then_some(EventPayload::Change {
+                    delta: None,
+                    patch: None,
+                    cells: Some(cells),
+                }))
             }
             _ => self.content().map(Some),
         }
+    }
+}
+
+/// Appends the JSON Patch operations that turn one value into another. Arrays are replaced whole.
+fn diff_json(path: &str, old: Option<&Value>, new: Option<&Value>, patch: &mut Vec<Value>) {
+    match (old, new) {
+        _ if old == new => {}
+        (Some(Value::Object(old)), Some(Value::Object(new))) if path.len() <= POINTER_BYTES_MAX => {
+            for key in new.keys().chain(old.keys().filter(|key| !new.contains_key(*key))) {
+                diff_json(&format!("{path}{}", pointer(key)), old.get(key), new.get(key), patch);
+            }
+        }
+        (_, Some(value)) => patch.push(json!({ "op": "add", "path": path, "value": value })),
+        (_, None) => patch.push(json!({ "op": "remove", "path": path })),
     }
 }

@@ -3,7 +3,9 @@
 //! # Layout
 //!
 //! - `snapshot_checks`: detects external changes to the readable snapshots.
+//! - `orphans`: opens documents whose saved edits have not been announced.
 
+mod orphans;
 mod snapshot_checks;
 
 use std::sync::Arc;

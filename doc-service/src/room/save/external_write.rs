@@ -41,6 +41,7 @@ use super::three_way::{self, OnConflict};
 use crate::store::catalog::{Catalog, CatalogError, Meta, MetaLookup};
 use crate::store::export;
 use crate::store::memory::MemoryBudget;
+use crate::store::webhooks::{EventType, Subject};
 
 /// The `doc:{ID}:meta` field that records why a value was rejected.
 const REFUSED_FIELD: &str = "refused";
@@ -88,8 +89,9 @@ pub async fn ingest(
                 .await?;
         } else if try_ingest(client, memory, &meta, &stored).await? {
             if is_new {
-                catalog.webhooks.notify_created(&meta).await;
+                catalog.webhooks.notify(EventType::Created, Subject::new(&meta, None)).await;
             }
+            catalog.webhooks.notify(EventType::Changed, Subject::new(&meta, None)).await;
             // If this fails, the next save adds the document to the list.
             if let Err(error) = catalog.mark_modified(&meta, now_ms()).await {
                 tracing::warn!(

@@ -30,6 +30,7 @@ use crate::store::catalog::{CatalogError, Meta, MetaLookup};
 use crate::store::export::{ExportError, WorkbookState};
 use crate::store::history::archive::TrimmedLog;
 use crate::store::memory;
+use crate::store::webhooks::{EventType, Subject};
 
 /// Maximum attempts per save. An attempt fails on a concurrent write.
 const TRIES: usize = 6;
@@ -221,6 +222,7 @@ impl SaveJob {
         }
         let with_state =
             self.state == StateRequirement::Urgent || (has_lease && self.state == StateRequirement::Wanted);
+        let (read_from, announced) = (self.position, stored.announced_position());
         let mut trimmed = self.catch_up(&log, &stored, tail, with_state).await?;
         if self.request(SaveRequest::HasUnlogged).await? {
             self.doubts_log = true;
@@ -274,9 +276,17 @@ impl SaveJob {
         if is_new {
             commands.extend(set_missing_fields(&meta));
         }
-        let is_modified = is_new || self.is_modified || differs;
+        // The room may have loaded edits that their own service could not announce.
+        let is_behind = announced < read_from;
+        let mut edits = match is_behind && !with_state {
+            true => Box::pin(log.read_log_since(announced)).await?.entries,
+            false => trimmed.entries,
+        };
+        edits.retain(|entry| entry.id > announced && is_edit(&entry.update));
+        let is_modified = is_new || self.is_modified || differs || is_behind && !edits.is_empty();
+        commands.push(stored.mark_announced(self.position));
         if is_modified {
-            commands.push(self.record_modified(&meta, &trimmed.entries).await?);
+            commands.push(self.record_modified(&meta, &edits, differs).await?);
         }
         commands.extend(match (has_lease, self.is_last) {
             (false, _) => None,
@@ -294,7 +304,8 @@ impl SaveJob {
             self.context.list_changes.announce(&self.context.client, &meta.workspace);
         }
         if is_new {
-            self.context.catalog.webhooks.notify_created(&meta).await;
+            let author = edits.first().and_then(|entry| Author::decode(&entry.author));
+            self.context.catalog.webhooks.notify(EventType::Created, Subject::new(&meta, author)).await;
         }
         self.context
             .history
@@ -439,15 +450,23 @@ impl SaveJob {
         })
     }
 
-    /// Moves a modified document to the top of the document list. Returns the command that updates the
-    /// document's metadata.
-    async fn record_modified(&self, meta: &Meta, entries: &[LogEntry]) -> Result<Command, SaveAbort> {
+    /// Queues the webhooks for new edits, and moves the document to the top of the document list. Returns the
+    /// command that updates the document's metadata.
+    async fn record_modified(
+        &self,
+        meta: &Meta,
+        edits: &[LogEntry],
+        differs: bool,
+    ) -> Result<Command, SaveAbort> {
+        let is_unlogged = edits.is_empty() && (differs || self.doubts_log);
+        let authors = edits.iter().map(|edit| &edit.author[..]).chain(is_unlogged.then_some(&[][..]));
+        self.context.catalog.webhooks.notify_edits(meta, authors.collect()).await?;
         let now = now_ms();
         // Add the document to the list first. Entries for nonexistent documents are skipped, whereas a saved
         // document with no entry could not be found.
         match self.context.catalog.mark_modified(meta, now).await {
             // Another client has stored unrelated data under the list's key. This must not prevent saving.
-            Err(CatalogError::Cluster(ClientError::Server(error))) => {
+            Err(ClientError::Server(error)) => {
                 tracing::error!(
                     document = %self.id,
                     workspace = meta.workspace,
@@ -459,7 +478,7 @@ impl SaveJob {
         }
         let note = Command::new("HSET").key(self.id.meta_key()).arg("modified").arg(now.to_string());
         let note = note.arg("bytes").arg(self.stored_bytes.to_string());
-        let Some(last) = entries.iter().rfind(|entry| is_edit(&entry.update)) else { return Ok(note) };
+        let Some(last) = edits.last() else { return Ok(note) };
         Ok(note
             .arg("changed_by")
             .arg(Author::decode(&last.author).and_then(|it| it.name).unwrap_or_default()))

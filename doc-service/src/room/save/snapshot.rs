@@ -20,6 +20,9 @@ const DIGEST_FIELD: &str = "snapshot";
 /// The `doc:{ID}:meta` field holding the last log id that the snapshot reflects.
 const SHOWS_FIELD: &str = "shows";
 
+/// The `doc:{ID}:meta` field holding the last log id that the document list and webhooks know of.
+const ANNOUNCED_FIELD: &str = "announced";
+
 /// A log id greater than that of any entry.
 pub const WHOLE_LOG: LogId = LogId { ms: u64::MAX, sequence: 0 };
 
@@ -85,6 +88,17 @@ impl StoredKeys {
     pub fn snapshot_position(&self) -> LogId {
         let noted = self.values[0].field(SHOWS_FIELD).and_then(|shows| shows.as_str()?.parse().ok());
         noted.max(self.state_position()).unwrap_or(LogId::START)
+    }
+
+    /// Returns the last log entry that a save has announced.
+    pub fn announced_position(&self) -> LogId {
+        let noted = self.values[0].field(ANNOUNCED_FIELD).and_then(|id| id.as_str()?.parse().ok());
+        noted.max(self.state_position()).unwrap_or(LogId::START)
+    }
+
+    /// Builds the command that sets [`Self::announced_position`].
+    pub fn mark_announced(&self, position: LogId) -> Command {
+        Command::new("HSET").key(self.id.meta_key()).arg(ANNOUNCED_FIELD).arg(position.to_string())
     }
 
     /// Returns true if another client wrote the readable key. A document without a digest may have been saved

@@ -13,6 +13,9 @@ use std::sync::Arc;
 pub use error::CatalogError;
 use rustidocs_document::DocumentKind;
 pub use rustidocs_document::catalog::{Meta, MetaLookup, SCHEMA, Search, Sharing};
+use rustidocs_document::rich::Dialect;
+use rustidocs_document::users::Author;
+use rustidocs_files::Format;
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::rng;
 use rustidocs_runtime::time::now_ms;
@@ -20,10 +23,11 @@ use shared::limits::{DOCUMENT_TITLE_BYTES_MAX, DOCUMENTS_LISTED_MAX, FOLDER_BYTE
 use shared::names::{DEFAULT_WORKSPACE, DocumentId, QUARANTINED_FIELD, workspace_key};
 use shared::resp::Value;
 
+use crate::auth::Claims;
 use crate::auth::scope;
 use crate::runtime::announce;
 use crate::store::history::HistoryStore;
-use crate::store::webhooks::Webhooks;
+use crate::store::webhooks::{EventType, Subject, Webhooks};
 
 /// Alphabet for generated ids. It excludes lookalike characters, and also vowels so that ids cannot spell
 /// words.
@@ -45,6 +49,7 @@ pub struct Catalog {
     pub webhooks: Arc<Webhooks>,
     documents: rustidocs_catalog::Catalog,
     client: Client,
+    author: Option<Author>,
 }
 
 /// Request to create a document.
@@ -65,13 +70,26 @@ pub struct NewDocument {
     /// Retain deleted content in a text document, for `Y.snapshot`. Cannot be changed later.
     #[serde(default)]
     pub keep_deleted: bool,
+    /// The initial content.
+    pub content: Option<String>,
+    /// The format of `content`. Defaults to `markdown`, or to `csv` for a spreadsheet.
+    pub format: Option<Format>,
+    /// The editor, if `content` is to become rich text.
+    pub editor: Option<Dialect>,
+    /// The Yjs root type for that rich text, if not the editor's default.
+    pub root: Option<String>,
 }
 
 impl Catalog {
     /// Creates the catalog for this client's cluster.
     pub fn new(client: Client) -> Catalog {
         let webhooks = Arc::new(Webhooks::new(client.clone()));
-        Catalog { webhooks, documents: rustidocs_catalog::Catalog::new(client.clone()), client }
+        Catalog { webhooks, documents: rustidocs_catalog::Catalog::new(client.clone()), client, author: None }
+    }
+
+    /// Returns a catalog whose webhook events name this user as their author.
+    pub fn on_behalf_of(&self, claims: &Claims) -> Catalog {
+        Catalog { author: Some(claims.author()), ..self.clone() }
     }
 
     /// The cluster client.
@@ -109,7 +127,7 @@ impl Catalog {
         if !self.documents.create(meta, content).await? {
             return Err(CatalogError::Exists(meta.id.clone()));
         }
-        self.webhooks.notify_created(meta).await;
+        self.notify(EventType::Created, meta).await;
         Ok(())
     }
 
@@ -149,7 +167,7 @@ impl Catalog {
     pub async fn ensure_metadata(&self, id: &DocumentId) -> Result<(), CatalogError> {
         let meta = self.implicit_meta(id).await?;
         if self.documents.create(&meta, Vec::new()).await? {
-            self.webhooks.notify_created(&meta).await;
+            self.notify(EventType::Created, &meta).await;
         }
         Ok(())
     }
@@ -270,6 +288,7 @@ impl Catalog {
         if !self.documents.set(&meta.id, &[fields, &[("modified", &modified.to_string())]].concat()).await? {
             return Err(CatalogError::Unknown(meta.id));
         }
+        self.notify(EventType::Changed, &meta).await;
         self.mark_modified(&meta, modified).await?;
         self.documents.notify(&meta.id, &meta.workspace);
         Ok(Meta { modified, ..meta })
@@ -284,7 +303,7 @@ impl Catalog {
     /// if the cluster request fails.
     pub async fn delete(&self, meta: &Meta) -> Result<(), CatalogError> {
         self.documents.delete(&meta.id, &meta.workspace).await?;
-        self.webhooks.notify_deleted(meta).await;
+        self.notify(EventType::Deleted, meta).await;
         Ok(())
     }
 
@@ -292,10 +311,13 @@ impl Catalog {
     ///
     /// # Errors
     ///
-    /// Returns [`CatalogError::Cluster`] if the cluster is unreachable or rejects the command.
-    pub async fn mark_modified(&self, meta: &Meta, time_ms: u64) -> Result<(), CatalogError> {
-        self.webhooks.notify_changed(meta).await;
-        Ok(self.documents.upsert_listing(&meta.id, &meta.workspace, time_ms).await?)
+    /// Fails if the cluster is unreachable or rejects the command.
+    pub async fn mark_modified(&self, meta: &Meta, time_ms: u64) -> Result<(), ClientError> {
+        self.documents.upsert_listing(&meta.id, &meta.workspace, time_ms).await
+    }
+
+    async fn notify(&self, event: EventType, meta: &Meta) {
+        self.webhooks.notify(event, Subject::new(meta, self.author.clone())).await;
     }
 }
 

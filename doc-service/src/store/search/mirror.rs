@@ -355,7 +355,8 @@ impl State {
     }
 }
 
-fn parse_time(score: &Value) -> Option<u64> {
+/// Parses a score of the document list as Unix milliseconds.
+pub fn parse_time(score: &Value) -> Option<u64> {
     let time = if let Value::Double(time) = score { *time } else { score.as_str()?.parse().ok()? };
     (0.0..END_MS as f64).contains(&time).then_some(time as u64)
 }

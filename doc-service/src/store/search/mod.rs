@@ -21,6 +21,7 @@ use std::sync::Arc;
 use futures_util::future::try_join_all;
 use marks::DocumentMark;
 use mirror::Mirror;
+pub use mirror::parse_time;
 use rustidocs_catalog::Catalog;
 use rustidocs_document::catalog::search::normalize;
 use rustidocs_document::catalog::{DocumentListView, DocumentSummary, is_in_folder};
@@ -36,6 +37,7 @@ use tokio::sync::Notify;
 use crate::auth::authorizer::role_for_listed_document;
 use crate::auth::claims::TokenScope;
 use crate::auth::folders::Folders;
+use crate::auth::scope::Pattern;
 use crate::auth::{AccessRole, Auth, Claims};
 use crate::store::catalog::{CatalogError, Meta};
 use crate::store::comments;
@@ -262,10 +264,19 @@ impl DocumentFinder {
         limit: usize,
     ) -> Result<Vec<String>, CatalogError> {
         let (workspace, query) = (self.workspace(&wanted.workspace), normalize(wanted.search.trim()));
-        let mirror = if query.is_empty() { &workspace.list } else { &workspace.text };
+        let mut mirror = if query.is_empty() { &workspace.list } else { &workspace.text };
         let (member, only_shared) = (claims.member(), wanted.view == DocumentListView::Shared);
         filter.extend(wanted.folder.iter().map(|path| vec![Tag::Folder(path).name()]));
-        if only_shared || claims.scope != TokenScope::Everything && claims.role != AccessRole::Admin {
+        if let TokenScope::Documents(patterns) = &claims.scope {
+            let tags = patterns.iter().map(|pattern| match pattern {
+                Pattern::Below(prefix) => Tag::Below(prefix.as_str()).name(),
+                Pattern::Id(id) => {
+                    mirror = &workspace.text;
+                    Tag::Id(id.as_str()).name()
+                }
+            });
+            filter.push(tags.collect());
+        } else if only_shared || claims.scope != TokenScope::Everything && claims.role != AccessRole::Admin {
             let ids = mirror.with_current(|index| index.tags(tags::SHARED_FOLDER)).await?;
             let mut folders = self.folders(claims, ids.iter().collect()).await?.0;
             let mut access = Vec::from_iter(member.map(Tag::SharedWith));

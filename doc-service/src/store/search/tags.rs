@@ -27,6 +27,8 @@ pub enum Tag<'a> {
     Root(&'a str),
     /// It has this id. Only the text index has this tag.
     Id(&'a str),
+    /// Its id starts with this prefix and a slash.
+    Below(&'a str),
     /// It could not be read when it was indexed.
     Damaged,
 }
@@ -43,6 +45,7 @@ impl Tag<'_> {
             Tag::Subdocument => ("subdocument", ""),
             Tag::Root(id) => ("root:", id),
             Tag::Id(id) => ("id:", id),
+            Tag::Below(prefix) => ("below:", prefix),
             Tag::Damaged => ("damaged", ""),
         };
         [prefix, value].concat()
@@ -54,6 +57,7 @@ pub(super) fn for_document(meta: &Meta, payer: &str) -> Vec<String> {
     let root = root_document(&meta.id);
     let mut tags = vec![Tag::Owner(&meta.sharing.owner), Tag::Payer(payer), Tag::Folder(&meta.folder)];
     tags.extend(meta.folder.match_indices('/').map(|(at, _)| Tag::Folder(&meta.folder[..at])));
+    tags.extend(meta.id.as_str().match_indices('/').map(|(at, _)| Tag::Below(&meta.id.as_str()[..at])));
     tags.extend(meta.sharing.people.keys().map(|id| Tag::SharedWith(id)));
     tags.extend(meta.shared_folders.iter().map(|id| Tag::SharedFolder(id)));
     tags.extend(meta.damaged.then_some(Tag::Damaged));

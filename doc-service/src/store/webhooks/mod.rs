@@ -1,4 +1,4 @@
-//! Webhooks: outgoing requests when a document is created, changed or deleted (`docs/building/http-api.md`).
+//! Webhooks: outgoing requests when a document or its comments change (`docs/building/http-api.md`).
 //!
 //! Webhooks and their pending messages are stored in the cluster, so messages survive restarts and any
 //! service can deliver them. Delivery is at least once.
@@ -16,9 +16,12 @@ use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use futures_util::future::join_all;
 use parking_lot::Mutex;
-use queue::{DeliveryQueue, Subject};
+use queue::DeliveryQueue;
+pub use queue::Subject;
 use rustidocs_document::catalog::Meta;
+use rustidocs_document::users::Author;
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::rng;
 use rustidocs_runtime::task::JoinSet;
@@ -30,6 +33,7 @@ use url::Url;
 use utoipa::ToSchema;
 
 use crate::auth::Claims;
+use crate::auth::scope::Pattern;
 use crate::runtime::announce;
 
 /// Key of the hash that maps webhook ids to JSON.
@@ -41,6 +45,35 @@ const SECRET_PREFIX: &str = "whsec_";
 /// Interval for reloading webhooks, in case a notification is lost.
 const LOAD_EVERY: Duration = Duration::from_secs(60);
 
+/// Delay before loading the webhooks again after a failure.
+const LOAD_RETRY_AFTER: Duration = Duration::from_secs(1);
+
+/// Maximum number of authors that one save announces. Guests can use any number of names.
+const AUTHORS_MAX: usize = 100;
+
+/// Selects the events that a webhook receives. An event must pass every field that is set.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct WebhookFilter {
+    /// Document ids, or prefixes such as `project/*`.
+    documents: Option<Vec<String>>,
+    /// A workspace name.
+    workspace: Option<String>,
+    /// The ids of authors to ignore, such as the script that receives the webhook.
+    except_authors: Vec<String>,
+}
+
+impl WebhookFilter {
+    fn accepts(&self, subject: &Subject) -> bool {
+        let covers = |pattern: &String| {
+            pattern.parse::<Pattern>().is_ok_and(|it| subject.id.parse().is_ok_and(|id| it.covers(&id)))
+        };
+        self.documents.as_ref().is_none_or(|patterns| patterns.iter().any(covers))
+            && self.workspace.as_ref().is_none_or(|name| *name == subject.workspace)
+            && !subject.author.iter().flat_map(|it| &it.id).any(|id| self.except_authors.contains(id))
+    }
+}
+
 /// A URL that receives document events.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Webhook {
@@ -50,6 +83,9 @@ pub struct Webhook {
     pub url: String,
     /// The subscribed events.
     pub events: Vec<EventType>,
+    /// Further conditions.
+    #[serde(default)]
+    pub filter: WebhookFilter,
     /// The signing secret. Only returned once, when the webhook is added.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub secret: String,
@@ -71,6 +107,8 @@ pub struct CreateWebhookRequest {
     /// The events to subscribe to. Defaults to all.
     #[schema(min_items = 1)]
     events: Option<Vec<EventType>>,
+    #[serde(default)]
+    filter: WebhookFilter,
 }
 
 /// A webhook and its delivery status.
@@ -96,6 +134,12 @@ pub enum EventType {
     /// The document was deleted.
     #[serde(rename = "document.deleted")]
     Deleted,
+    /// A comment, reply or suggestion was added.
+    #[serde(rename = "comment.created")]
+    CommentCreated,
+    /// A comment was edited or deleted, or a thread was resolved, reopened, accepted or rejected.
+    #[serde(rename = "comment.changed")]
+    CommentChanged,
 }
 
 /// Reasons why a webhook cannot be added.
@@ -117,7 +161,7 @@ pub enum WebhookError {
 pub struct Webhooks {
     client: Client,
     /// The cached webhooks. When no webhooks are registered, the cache avoids an extra request on each save.
-    known: Mutex<Arc<[Webhook]>>,
+    known: Mutex<Option<Arc<[Webhook]>>>,
     outdated: Notify,
 }
 
@@ -134,11 +178,15 @@ impl Webhooks {
     /// Fails if the URL is invalid, there are too many webhooks, or the cluster is unavailable.
     pub async fn add(
         &self,
-        CreateWebhookRequest { url, events }: CreateWebhookRequest,
+        CreateWebhookRequest { url, events, filter }: CreateWebhookRequest,
         by: &Claims,
     ) -> Result<Webhook, WebhookError> {
+        use EventType::{Changed, CommentChanged, CommentCreated, Created, Deleted};
         let url = validate_url(&url).map_err(|why| WebhookError::Invalid("url", why))?;
-        let mut events = events.unwrap_or(vec![EventType::Created, EventType::Changed, EventType::Deleted]);
+        if let Some(error) = filter.documents.iter().flatten().find_map(|it| it.parse::<Pattern>().err()) {
+            return Err(WebhookError::Invalid("filter/documents", error.to_string()));
+        }
+        let mut events = events.unwrap_or(vec![Created, Changed, Deleted, CommentCreated, CommentChanged]);
         events.sort_unstable();
         events.dedup();
         if events.is_empty() {
@@ -155,9 +203,10 @@ impl Webhooks {
         let (id, secret) =
             (format!("{:016x}", rng::random_u64()), format!("{SECRET_PREFIX}{}", STANDARD.encode(key)));
         let (by_member, sponsors) = (by.member().map(str::to_owned), by.sponsors.clone());
-        let webhook = Webhook { id, url: url.into(), events, secret, by_member, sponsors };
+        let webhook = Webhook { id, url: url.into(), events, filter, secret, by_member, sponsors };
         let json = serde_json::to_vec(&webhook).unwrap_or_default();
-        self.client.call(Command::new("HSET").key(KEY).arg(&webhook.id).arg(json).idempotent()).await?;
+        let add = Command::new("HSET").key(KEY).arg(&webhook.id).arg(json).idempotent();
+        self.client.durable_transaction(KEY, &[add]).await?;
         self.announce().await;
         Ok(webhook)
     }
@@ -203,27 +252,42 @@ impl Webhooks {
         Ok(())
     }
 
-    /// Queues a document creation event.
-    pub async fn notify_created(&self, meta: &Meta) {
-        self.queue(EventType::Created, meta).await;
-    }
-
-    /// Queues a document change event. Consecutive changes are coalesced.
-    pub async fn notify_changed(&self, meta: &Meta) {
-        self.queue(EventType::Changed, meta).await;
-    }
-
-    /// Queues a document deletion event.
-    pub async fn notify_deleted(&self, meta: &Meta) {
-        self.queue(EventType::Deleted, meta).await;
-    }
-
-    /// Loads the webhooks from the cluster. On failure, the cached ones are kept.
-    pub async fn load(&self) {
-        match self.read().await {
-            Ok(webhooks) => *self.known.lock() = webhooks.into(),
-            Err(error) => tracing::warn!(%error, "failed to load webhooks"),
+    /// Queues an event that cannot be retried, because its operation has already succeeded.
+    pub async fn notify(&self, event: EventType, subject: Subject) {
+        if let Err(error) = Box::pin(self.queue(event, std::slice::from_ref(&subject))).await {
+            tracing::error!(%error, document = subject.id, ?event, "dropped a webhook message");
         }
+    }
+
+    /// Queues a change event for each [encoded author](Author::encode), and waits until the events are saved.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the queues are temporarily unavailable. The caller must try again.
+    pub async fn notify_edits(&self, meta: &Meta, authors: BTreeSet<&[u8]>) -> Result<(), ClientError> {
+        if self.known.lock().as_ref().is_some_and(|known| known.is_empty()) {
+            return Ok(());
+        }
+        let subjects = authors.into_iter().take(AUTHORS_MAX).map(|it| Subject::new(meta, Author::decode(it)));
+        let subjects: Vec<_> = subjects.collect();
+        match Box::pin(self.queue(EventType::Changed, &subjects)).await {
+            // A corrupt or overwritten queue must not prevent every document from being saved.
+            Err(error) if error.is_corruption() || matches!(error, ClientError::Server(_)) => {
+                tracing::error!(%error, document = %meta.id, "dropped a webhook message");
+                Ok(())
+            }
+            queued => queued,
+        }
+    }
+
+    /// Loads the webhooks from the cluster.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the cluster is unavailable. The cached webhooks are then kept.
+    pub async fn load(&self) -> Result<Arc<[Webhook]>, ClientError> {
+        let read = self.read().await.inspect_err(|error| tracing::debug!(%error, "failed to load webhooks"));
+        Ok(self.known.lock().insert(read?.into()).clone())
     }
 
     /// Makes [`Webhooks::run`] reload the webhooks.
@@ -236,7 +300,8 @@ impl Webhooks {
         // Dropping a `JoinSet` aborts its task.
         let mut running: BTreeMap<String, JoinSet<Infallible>> = BTreeMap::new();
         loop {
-            let known = self.known.lock().clone();
+            let pause = if self.load().await.is_ok() { LOAD_EVERY } else { LOAD_RETRY_AFTER };
+            let known = self.known.lock().clone().unwrap_or_default();
             running.retain(|id, _| known.iter().any(|webhook| webhook.id == *id));
             for webhook in known.iter() {
                 running.entry(webhook.id.clone()).or_insert_with(|| {
@@ -245,32 +310,26 @@ impl Webhooks {
                     task
                 });
             }
-            let _ = timeout(LOAD_EVERY, self.outdated.notified()).await;
-            self.load().await;
+            let _ = timeout(pause, self.outdated.notified()).await;
         }
     }
 
-    async fn queue(&self, event: EventType, meta: &Meta) {
+    async fn queue(&self, event: EventType, subjects: &[Subject]) -> Result<(), ClientError> {
         let known = self.known.lock().clone();
+        let known = if let Some(known) = known { known } else { self.load().await? };
+        let mut writes = Vec::new();
         for webhook in known.iter().filter(|webhook| webhook.events.contains(&event)) {
-            let queued = DeliveryQueue::new(&self.client, &webhook.id)
-                .add(event, Subject::from_meta(meta), now_ms())
-                .await;
-            if let Err(error) = queued {
-                tracing::error!(
-                    %error,
-                    webhook = webhook.id,
-                    document = %meta.id,
-                    ?event,
-                    "dropped a webhook message"
-                );
+            for subject in subjects.iter().filter(|subject| webhook.filter.accepts(subject)) {
+                let queue = DeliveryQueue::new(&self.client, &webhook.id);
+                writes.push(async move { queue.add(event, subject.clone(), now_ms()).await });
             }
         }
+        join_all(writes).await.into_iter().collect()
     }
 
     async fn announce(&self) {
         // The next request to this service sees the new list.
-        self.load().await;
+        let _ = self.load().await;
         self.reload();
         announce::webhooks_changed(&self.client).await;
     }

@@ -3,11 +3,13 @@
 
 use std::time::UNIX_EPOCH;
 
+use rustidocs_catalog::Catalog;
 use rustidocs_document::DocumentKind;
-use rustidocs_document::catalog::Meta;
+use rustidocs_document::catalog::{Meta, MetaLookup};
+use rustidocs_document::users::Author;
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::rng;
-use rustidocs_runtime::time::Duration;
+use rustidocs_runtime::time::{Duration, timeout};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use sha1::{Digest, Sha1};
@@ -29,6 +31,9 @@ pub(super) const REQUEST_DEADLINE: Duration = Duration::from_secs(15);
 /// round trip.
 const CLAIM_MS: i64 = 5_000;
 
+/// Time limit for checking whether a document was deleted.
+const LOOKUP_DEADLINE: Duration = Duration::from_secs(1);
+
 /// Retry delays, in seconds. They add up to three days, as recommended by Standard Webhooks.
 const PAUSES_S: [u64; 10] = [5, 30, 300, 1_800, 7_200, 18_000, 36_000, 50_400, 72_000, 86_400];
 
@@ -36,12 +41,17 @@ const PAUSES_S: [u64; 10] = [5, 30, 300, 1_800, 7_200, 18_000, 36_000, 50_400, 7
 /// may write them just after the webhook is removed.
 const KEPT_S: i64 = 30 * 24 * 3_600;
 
-/// The document that a message is about.
+/// What a message is about: its `data` field.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Subject {
-    id: String,
+pub struct Subject {
+    pub(super) id: String,
     kind: DocumentKind,
-    workspace: String,
+    pub(super) workspace: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) author: Option<Author>,
+    /// The details of a comment event.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub comment: Option<serde_json::Value>,
 }
 
 /// A message. Its id and body are the same on every attempt.
@@ -57,7 +67,7 @@ pub(super) struct Message {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Member {
-    /// A debounced change event for a document. Each further change postpones it.
+    /// A debounced change event for a document and author. Each further change postpones it.
     Quiet(Subject),
     /// The latest time at which a document's debounced change event is sent. Further changes do not postpone
     /// it.
@@ -72,8 +82,10 @@ pub(super) struct DeliveryQueue<'a> {
 }
 
 impl Subject {
-    pub(super) fn from_meta(meta: &Meta) -> Subject {
-        Subject { id: meta.id.to_string(), kind: meta.kind, workspace: meta.workspace.clone() }
+    /// Describes a document, and the user who acted on it.
+    pub fn new(meta: &Meta, author: Option<Author>) -> Subject {
+        let (workspace, author) = (meta.workspace.clone(), author.filter(|it| *it != Author::default()));
+        Subject { id: meta.id.to_string(), kind: meta.kind, workspace, author, comment: None }
     }
 }
 
@@ -100,20 +112,16 @@ impl<'a> DeliveryQueue<'a> {
         subject: Subject,
         now_ms: u64,
     ) -> Result<(), ClientError> {
-        let (quiet, deadline) = (Member::Quiet(subject.clone()), Member::Deadline(subject.clone()));
-        let at_once = || self.put(&[], now_ms, &Member::Message(Message::new(event, &subject, now_ms)));
         let mut commands = match event {
-            EventType::Created => vec![at_once()],
-            EventType::Changed => {
-                vec![
-                    self.put(&[], now_ms + QUIET_MS, &quiet),
-                    self.put(&["NX"], now_ms + DEBOUNCE_MS_MAX, &deadline),
-                ]
-            }
-            EventType::Deleted => vec![self.remove(&quiet), self.remove(&deadline), at_once()],
+            EventType::Changed => vec![
+                self.put(&[], now_ms + QUIET_MS, &Member::Quiet(subject.clone())),
+                self.put(&["NX"], now_ms + DEBOUNCE_MS_MAX, &Member::Deadline(subject)),
+            ],
+            _ => vec![self.put(&[], now_ms, &Member::Message(Message::new(event, &subject, now_ms)))],
         };
         commands.push(Command::new("ZREMRANGEBYRANK").key(&self.key).int(WEBHOOK_WAITING_MAX as i64).int(-1));
-        let dropped = self.write(commands).await?.iter().rev().nth(1).and_then(Value::as_int).unwrap_or(0);
+        let replies = self.client.durable_transaction(&self.key, &self.with_expiry(commands)).await?;
+        let dropped = replies.iter().rev().nth(1).and_then(Value::as_int).unwrap_or(0);
         if dropped > 0 {
             tracing::error!(queue = self.key, dropped, "the webhook queue is full");
         }
@@ -133,6 +141,10 @@ impl<'a> DeliveryQueue<'a> {
                 Ok(Member::Quiet(subject) | Member::Deadline(subject)) => {
                     let both = [Member::Quiet(subject.clone()), Member::Deadline(subject.clone())];
                     commands.extend(both.iter().map(|member| self.remove(member)));
+                    if self.is_deleted(&subject).await {
+                        self.write(commands).await?;
+                        continue;
+                    }
                     (Message::new(EventType::Changed, &subject, now_ms), encode_member(&both[0]))
                 }
                 Ok(Member::Message(message)) => (message, bytes.to_vec()),
@@ -193,9 +205,19 @@ impl<'a> DeliveryQueue<'a> {
         Ok(!self.client.call(claim.arg("claimed").arg("NX").arg("PX").int(CLAIM_MS)).await?.is_null())
     }
 
-    async fn write(&self, mut commands: Vec<Command>) -> Result<Vec<Value>, ClientError> {
-        commands.push(Command::new("EXPIRE").key(&self.key).int(KEPT_S));
-        self.client.transaction(&self.key, commands.into_iter().map(Command::idempotent).collect()).await
+    async fn is_deleted(&self, subject: &Subject) -> bool {
+        let Ok(id) = subject.id.parse() else { return false };
+        let found = timeout(LOOKUP_DEADLINE, Catalog::new(self.client.clone()).find(&id)).await;
+        matches!(found, Ok(Ok(MetaLookup::Deleted)))
+    }
+
+    async fn write(&self, commands: Vec<Command>) -> Result<Vec<Value>, ClientError> {
+        self.client.transaction(&self.key, self.with_expiry(commands)).await
+    }
+
+    fn with_expiry(&self, commands: Vec<Command>) -> Vec<Command> {
+        let expire = Command::new("EXPIRE").key(&self.key).int(KEPT_S);
+        commands.into_iter().chain([expire]).map(Command::idempotent).collect()
     }
 
     fn put(&self, options: &[&str], due_ms: u64, member: &Member) -> Command {
@@ -228,7 +250,7 @@ mod tests {
     use super::*;
 
     fn subject(id: &str) -> Subject {
-        Subject::from_meta(&Meta::default_for(&id.parse().unwrap(), 0))
+        Subject::new(&Meta::default_for(&id.parse().unwrap(), 0), None)
     }
 
     #[tokio::test]
@@ -260,6 +282,7 @@ mod tests {
         );
 
         queue.add(EventType::Changed, subject("gone"), 0).await.unwrap();
+        Catalog::new(client.clone()).delete(&"gone".parse().unwrap(), "default").await.unwrap();
         queue.add(EventType::Deleted, subject("gone"), 1).await.unwrap();
         let [deleted] = queue.claim_due(DEBOUNCE_MS_MAX).await.unwrap().try_into().unwrap();
         // The service crashes during its attempt.

@@ -20,7 +20,7 @@ fn no_route_ignores_a_condition_or_an_idempotency_key() {
     let (api, mut honoring) = (request(&stage.service, "GET", "/openapi.json", None).json(), 0);
     for (template, operations) in api["paths"].as_object().unwrap() {
         let path = template.replace("{id}", "shop").replace("{range}", "A1").replace("{version}", "current");
-        let path = path.replace(['{', '}'], "");
+        let path = path.replace("tables/{name}", "tables/Sheet2").replace(['{', '}'], "");
         let (media_type, body) = match path.rsplit('/').next().unwrap() {
             "content" => ("text/csv", "1,2"),
             "edits" => ("application/json", r#"[{"do":"clear","range":"A:A"}]"#),
@@ -28,12 +28,25 @@ fn no_route_ignores_a_condition_or_an_idempotency_key() {
             _ => ("application/json", r#"{"values":[[1]]}"#),
         };
         for (method, operation) in operations.as_object().unwrap() {
+            let (mut path, mut body) = (path.clone(), body.to_owned());
+            if path.ends_with("/records") {
+                let list =
+                    json!({ "do": "set_values", "sheet": "Sheet2", "range": "A1", "values": [["a"], [1]] });
+                write(&stage.service, "shop/edits", &[], json!([{ "do": "add_sheet" }, list]));
+                let id = read(&stage.service, "shop/tables/Sheet2/records").json()["records"][0]["id"].take();
+                path.extend((method == "delete").then(|| format!("?ids={}", id.as_str().unwrap())));
+                let record = json!({ "id": (method == "patch").then_some(id), "fields": { "a": method } });
+                body =
+                    json!({ "records": [record], "key": Vec::from_iter((method == "put").then_some("a")) })
+                        .to_string();
+            }
+            let key = format!("{method} {path}");
             let (route, parameters) =
                 ((&*method.to_uppercase(), &*path), operation["parameters"].to_string());
-            let body = if method == "get" { "" } else { body };
+            let body = if method == "get" { "" } else { &body };
             let send =
                 |header| send_text(&stage.address(), route, &[header, ("content-type", media_type)], body);
-            let headers = [("If-Match", etag(&stale)), ("If-None-Match", "*"), ("Idempotency-Key", &*path)];
+            let headers = [("If-Match", etag(&stale)), ("If-None-Match", "*"), ("Idempotency-Key", &*key)];
             if method == "get" {
                 assert!(send(headers[0]).status >= 400 && send(headers[1]).status >= 304, "{route:?}");
                 continue;
@@ -53,7 +66,7 @@ fn no_route_ignores_a_condition_or_an_idempotency_key() {
             }
         }
     }
-    assert_eq!(honoring, 6);
+    assert_eq!(honoring, 10);
     let statuses = [etag(&append()), etag(&stale)].map(|tag| {
         send_text(&stage.address(), ("GET", "/documents/shop/content"), &[("If-None-Match", tag)], "").status
     });

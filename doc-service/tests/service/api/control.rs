@@ -106,9 +106,22 @@ fn resp_only_client_can_append_a_row_and_read_the_total() {
     ask(json!({ "id": "1", "op": "create", "kind": "sheet", "document": "shop" }));
     let commands = json!([{ "do": "append_rows", "values": [[3, "=SUM(A:A)"], [4]] }]);
     let edited = ask(json!({ "id": "2", "op": "edit", "document": "shop", "commands": commands }));
-    assert_eq!(edited["ok"]["results"], json!([{ "range": "Sheet1!A1:B2" }]));
+    assert_eq!(edited["ok"]["results"][0]["ids"].as_array().unwrap().len(), 2);
     let read = ask(json!({ "id": "3", "op": "values", "document": "shop", "range": "B1" }));
     assert_eq!((&read["ok"]["values"], &read["ok"]["revision"]), (&json!([[7]]), &edited["ok"]["revision"]));
     let stale = json!({ "id": "4", "op": "edit", "document": "shop", "commands": commands, "if_match": "0" });
     assert!(ask(stale)["error"].as_str().unwrap().contains("has changed"));
+    let commands = json!([
+        { "do": "set_values", "range": "D1", "values": [["item", "price"], ["tea", 3]] },
+        { "do": "add_records", "table": "D1", "records": [{ "fields": { "item": "jam" } }] },
+    ]);
+    let added = ask(json!({ "id": "5", "op": "edit", "document": "shop", "commands": commands }));
+    let page = ask(
+        json!({ "id": "6", "op": "records", "document": "shop", "table": "D1", "filter": { "price": null } }),
+    );
+    let id = &added["ok"]["results"][1]["ids"][0];
+    assert_eq!(
+        page["ok"]["records"],
+        json!([{ "id": id, "row": 3, "fields": { "item": "jam", "price": null } }])
+    );
 }

@@ -1,6 +1,8 @@
 //! Tests server-sent events and webhooks, which report changes to API clients that do not use Yjs
 //! (`docs/building/http-api.md`).
 
+use std::collections::BTreeSet;
+
 use futures_util::{SinkExt, StreamExt};
 use rustidocs_runtime::net::TcpStream;
 use rustidocs_runtime::testing::{Cluster, Service, wait};
@@ -123,10 +125,7 @@ async fn plain_websocket_client_sends_commands_and_receives_computed_values() {
     socket.send(json!({ "request": 7, "commands": commands }).to_string().into()).await.unwrap();
     let mut both = [receive(&mut socket).await, receive(&mut socket).await];
     both.sort_by_key(|message| message["type"].to_string());
-    assert_eq!(
-        (&both[0]["request"], &both[0]["results"]),
-        (&json!(7), &json!([{ "range": "Sheet1!A1:B1" }]))
-    );
+    assert_eq!((&both[0]["request"], both[0]["results"][0]["ids"][0].is_string()), (&json!(7), true));
     assert_eq!(
         (&both[1]["author"]["name"], &both[1]["cells"]["Sheet1"]),
         (&json!("API client"), &json!({ "A1": 3, "B1": 6 }))
@@ -187,4 +186,50 @@ fn webhook_is_signed_and_retried_after_service_crash() {
     assert_eq!((&failed["id"], &failed["document"]), (&taken[1]["id"], &json!("notes")));
     let path = format!("/webhooks/{}", added["id"].as_str().unwrap());
     assert_eq!([(); 2].map(|()| request(&stage.service, "DELETE", &path, None).status), [204, 404]);
+}
+
+#[test]
+fn another_service_announces_an_edit_whose_service_crashed() {
+    let mut stage = ServiceFixture::with_cluster(Cluster::start_rustidocs(3, 0), &["--save-every", "1h"]);
+    let mut receiver = Yjs::run(&["applications.mjs", &stage.address()]);
+    let post = |path: &str, body| request(&stage.service, "POST", path, Some(body)).json();
+    let webhook = json!({ "url": receiver.call("url", json!({})), "filter": { "documents": ["notes"] },
+        "events": ["document.changed", "comment.created"] });
+    let added = post("/webhooks", webhook);
+    receiver.call("answer", json!({ "secret": added["secret"], "status": 204 }));
+    for id in ["other", "notes"] {
+        create(&stage.service, json!({ "kind": "text", "id": id, "content": "tea" }));
+        post(
+            &format!("/documents/{id}/comments"),
+            json!({ "do": "add", "find": "tea", "text": "?", "name": "Ana" }),
+        );
+    }
+    post("/documents/notes/edits", json!([{ "do": "append", "text": " quince" }]));
+    stage.service.kill();
+    let other = start_service_on(&stage.cluster, &["--save-every", "50ms"]);
+    wait_for_snapshot(&stage.cluster, "notes", "tea quince");
+    assert_eq!(
+        request(&other, "GET", "/documents?search=quince", None).json()["documents"][0]["id"],
+        "notes"
+    );
+    let received = wait::until_some("both events have arrived", || {
+        let attempts = receiver.call("attempts", json!({}));
+        let summary =
+            |it: &Value| ["type", "document", "author"].map(|field| it[field].as_str().unwrap()).join(" ");
+        Some(BTreeSet::from_iter(attempts.as_array()?.iter().map(summary))).filter(|all| all.len() >= 2)
+    });
+    assert_eq!(Vec::from_iter(received), ["comment.created notes Ana", "document.changed notes API client"]);
+}
+
+#[test]
+fn changes_to_maps_and_arrays_produce_events() {
+    let stage = ServiceFixture::rustidocs();
+    create(&stage.service, json!({ "kind": "text", "id": "board", "content": "tea" }));
+    let mut events = Events::open(&stage.service, "board/events", &Value::Null);
+    events.next();
+    let mut ana = Yjs::join(&stage.address(), "board");
+    ana.call("write", json!({ "document": "subdocument" }));
+    let data = json!({ "files": { "notes": { "subdocument": "notes-1" } } });
+    assert_eq!(events.next().0["patch"], json!([{ "op": "add", "path": "/files", "value": data["files"] }]));
+    assert_eq!(Events::open(&stage.service, "board/events", &Value::Null).next().0["data"], data);
 }

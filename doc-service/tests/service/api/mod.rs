@@ -7,10 +7,11 @@ mod control;
 mod events;
 mod examples;
 mod http;
+mod mcp;
 mod replica;
 mod roots;
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::process::Command;
 use std::thread;
 
@@ -62,6 +63,8 @@ fn commands_in_the_guide_print_the_documented_output() {
     let stage = ServiceFixture::with_cluster(cluster, &["--objects", &objects]);
     let guide = concat!(
         include_str!("../../../../docs/building/http-api.md"),
+        include_str!("../../../../docs/building/records.md"),
+        include_str!("../../../../docs/building/rich-text.md"),
         include_str!("../../../../docs/using/history.md")
     );
     let blocks = |language: &str| -> Vec<&str> {
@@ -99,25 +102,38 @@ async fn written_values_are_attributed_to_the_api_client() {
 }
 
 #[test]
-fn concurrent_appends_across_instances_keep_all_rows() {
+fn concurrent_appends_and_upserts_return_the_ids_of_their_own_rows() {
     let stage = setup();
     let other = start_service_on(&stage.cluster, &[]);
     let addresses = [stage.address(), other.address()];
-    thread::scope(|scope| {
-        for writer in 0..4 {
-            let address = &addresses[writer % 2];
-            scope.spawn(move || {
-                for row in 0..20 {
-                    let body = json!({ "values": [[writer, row]] });
-                    assert_eq!(send(address, "POST", "/documents/shop/rows", &[], Some(body)).status, 200);
-                }
-            });
-        }
+    write(&stage.service, "shop/values/A1", &[], json!({ "values": [["writer", "row"]] }));
+    let records = "/documents/shop/tables/Sheet1/records";
+    let run = |writer: usize| {
+        let send = |method, path, body| send(&addresses[writer % 2], method, path, &[], Some(body)).json();
+        let both = |row: usize| {
+            // All writers upsert the same key.
+            let [own, common] = [writer, 9].map(|writer| json!({ "writer": writer, "row": row }));
+            let upserted =
+                send("PUT", records, json!({ "key": ["writer", "row"], "records": [{ "fields": common }] }));
+            let appended = send("POST", "/documents/shop/rows", json!({ "values": [[writer, row]] }));
+            [(appended, own), (upserted, common)]
+                .map(|(response, fields)| (response["ids"][0].to_string(), fields))
+        };
+        Vec::from_iter((0..20).flat_map(both))
+    };
+    let wanted: BTreeMap<_, _> = thread::scope(|scope| {
+        [0, 1, 2, 3]
+            .map(|writer| scope.spawn(move || run(writer)))
+            .into_iter()
+            .flat_map(|it| it.join().unwrap())
+            .collect()
     });
-    let wanted: BTreeSet<_> = (0..80).map(|at| json!([at / 20, at % 20]).to_string()).collect();
-    wait::until("all rows have arrived", || values(&other, "A:B").as_array().unwrap().len() >= 80);
-    let rows = values(&other, "A:B");
-    assert_eq!(rows.as_array().unwrap().iter().map(Value::to_string).collect::<BTreeSet<_>>(), wanted);
+    let page = |query: &str| request(&other, "GET", &format!("{records}?limit=60{query}"), None).json();
+    wait::until("all rows have arrived", || page("")["total"].as_u64() >= Some(100));
+    let pages = [page(""), page(&format!("&from={}", page("")["next"].as_str().unwrap()))];
+    let listed = pages.iter().flat_map(|page| page["records"].as_array().unwrap());
+    assert_eq!(BTreeMap::from_iter(listed.map(|it| (it["id"].to_string(), it["fields"].clone()))), wanted);
+    assert_eq!(wanted.len(), 100);
 }
 
 #[test]
@@ -163,7 +179,7 @@ fn etags_and_idempotency_keys_prevent_duplicate_writes() {
     let key = [("idempotency-key", "order-1")];
     wait::until("both services have the cell", || values(services[1], "A1") == json!([[1]]));
     let answers = services.map(|service| write(service, "shop/rows", &key, json!({ "values": [[2]] })).body);
-    assert_eq!(answers, [r#"{"range":"Sheet1!A2"}"#; 2]);
+    assert!(answers[0] == answers[1] && answers[0].contains("ids"), "{answers:?}");
     assert_eq!(
         write(services[0], "shop/rows", &key, json!({ "values": [[3]] })).json()["code"],
         "key_reused"

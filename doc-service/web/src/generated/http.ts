@@ -5,7 +5,7 @@ export type AccessRequest = { role: AccessRole }
 export type AccessRole = "read" | "comment" | "write" | "admin"
 export type Align = "left" | "center" | "right"
 export type AnyCommand = Command | TextCommand
-export type AppendRowsRequest = { raw?: boolean, sheet?: string, values: Array<Array<CellValue>> }
+export type AppendRowsRequest = { raw?: boolean, sheet?: string, table?: string | null, values: Array<Array<CellValue>> }
 export type AuditAction = "signed_in" | "sign_in_failed" | "signed_out" | "invited" | "changed_member" | "removed_member" | "shared" | "revoked_link" | "exported" | "deleted" | "restored" | "deleted_forever" | "opened" | "moved" | "requested_access" | "added_webhook" | "removed_webhook"
 export type AuditEntry = { action: AuditAction, by: Author, detail: string, document?: string | null, from: string, id?: string, repeats?: number | null, time: number }
 export type AuditList = { entries: Array<AuditEntry>, more: boolean, next?: string | null }
@@ -28,7 +28,7 @@ export type ChartUpdate = { at?: CellRef | null, kind?: ChartKind | null, layout
 export type Charts = { charts: Array<ChartSummary> }
 export type ClusterReport = { last_backup?: number | null, machines: Array<MachineReport>, problems?: Array<Problem>, risk?: string | null }
 export type Command = (Operation) & ({ sheet?: string })
-export type CommandResult = { emptied?: number | null, extended?: string | null, hidden?: number | null, partial?: boolean | null, places?: number | null, range?: string | null, replaced?: number | null, sheet?: string | null, text?: string | null, unlisted?: boolean | null }
+export type CommandResult = { added?: number | null, emptied?: number | null, extended?: string | null, hidden?: number | null, ids?: Array<string> | null, partial?: boolean | null, places?: number | null, range?: string | null, replaced?: number | null, sheet?: string | null, text?: string | null, unlisted?: boolean | null }
 export type CommandResults = { results: Array<CommandResult> }
 export type Comment = { author: Author, edited?: boolean, id: string, may_delete?: boolean, may_edit?: boolean, mentions?: Array<Author>, text: string, time: number }
 export type CommentAction = { anchor?: CommentAnchor | null, cell?: string | null, do: "add", find?: string | null, suggestion?: string | null, text?: string }
@@ -52,22 +52,23 @@ export type CopyDocumentRequest = { title?: string | null }
 export type CreateLinkResponse = (ShareLink) & ({ address: string })
 export type CreateMemberRequest = { email?: string | null, name: string, program?: boolean, role: AccessRole }
 export type CreateVersionRequest = { name: string }
-export type CreateWebhookRequest = { events?: Array<EventType> | null, url: string }
+export type CreateWebhookRequest = { events?: Array<EventType> | null, filter?: WebhookFilter, url: string }
 export type CsvDialect = { decimal: string, encoding: string, separator: string }
 export type DataLayout = { header_col?: boolean, header_row?: boolean, series_in_rows?: boolean }
 export type DeletedPart = "row" | "column" | "sheet"
 export type Delta = { retain: number }
   | { insert: string }
   | { delete: number }
+export type Dialect = "tiptap" | "blocknote" | "lexical"
 export type DiffKind = "kept" | "added" | "removed"
 export type DiffRun = { author?: number | null, change: DiffKind, text: string }
 export type DocumentKind = "text" | "sheet"
 export type DocumentList = { documents: Array<DocumentSummary>, may_create: boolean, role: AccessRole }
 export type DocumentSummary = (Meta) & ({ excerpt?: string | null, role: AccessRole, starred?: boolean })
 export type Event = (EventPayload) & ({ author: Author | null, id: string })
-export type EventPayload = { cells?: Record<string, Record<string, CellValue>> | null, sheets?: Array<string> | null, text?: string | null, type: "content" }
-  | { cells?: Record<string, Record<string, CellValue>> | null, delta?: Array<Delta> | null, type: "change" }
-export type EventType = "document.created" | "document.changed" | "document.deleted"
+export type EventPayload = { cells?: Record<string, Record<string, CellValue>> | null, data?: Record<string, unknown> | null, sheets?: Array<string> | null, text?: string | null, type: "content" }
+  | { cells?: Record<string, Record<string, CellValue>> | null, delta?: Array<Delta> | null, patch?: Array<Record<string, unknown>> | null, type: "change" }
+export type EventType = "document.created" | "document.changed" | "document.deleted" | "comment.created" | "comment.changed"
 export type Excerpt = { is_cut: boolean, range: string, rows: Array<Array<ExcerptCell>> }
 export type ExcerptCell = { align: Align, bold: boolean, text: string }
 export type FolderChange = { path: string }
@@ -90,13 +91,13 @@ export type MemberSession = { current: boolean, expires: number, from: string, i
 export type MemberState = "invited" | "active" | "program" | "removed"
 export type Meta = { changed_by?: string, charged_to?: string, created: number, damaged?: boolean, folder?: string, id: string, keep_deleted?: boolean, kind: DocumentKind, modified: number, quarantined?: boolean, schema: number, shared_folders?: Array<string>, sharing: Sharing, sharing_version?: number, title: string, workspace: string }
 export type NamedVersion = { id: string }
-export type NewDocument = { folder?: string | null, id?: string | null, keep_deleted?: boolean, kind: DocumentKind, title?: string | null, workspace?: string | null }
+export type NewDocument = { content?: string | null, editor?: Dialect | null, folder?: string | null, format?: Format | null, id?: string | null, keep_deleted?: boolean, kind: DocumentKind, root?: string | null, title?: string | null, workspace?: string | null }
 export type NewLink = { expires?: string | null, name?: string | null, role: AccessRole }
 export type NewSession = { member: TeamMember, token?: string | null }
 export type NotImported = Preview | { not_kept: Losses }
 export type Operation = { at: CellRef, do: "type", text: string }
   | { do: "set_values", range: RangeRef, raw?: boolean, values: Array<Array<CellValue>> }
-  | { do: "append_rows", raw?: boolean, values: Array<Array<CellValue>> }
+  | { do: "append_rows", raw?: boolean, table?: string | null, values: Array<Array<CellValue>> } | (RecordBatch) & ({ table: string }) & ({ do: "add_records" }) | (RecordBatch) & ({ table: string }) & ({ do: "update_records" }) | (RecordBatch) & ({ table: string }) & ({ do: "upsert_records" }) | { do: "delete_records", ids: Array<string>, table: string }
   | { do: "clear", range: RangeRef }
   | { do: "bold", range: RangeRef }
   | { do: "italic", range: RangeRef }
@@ -141,12 +142,17 @@ export type ProblemDetails = { code: string, conflicts?: Array<TextConflict> | n
 export type ProblemKind = "not_responding" | "log_failed" | "damaged_slots" | "not_electable" | "store_unavailable" | "not_saving" | "wrong_clock"
 export type RangeRef = Array<CellRef> | string
 export type RangeValues = { range: string, values: Array<Array<CellValue>> }
+export type RecordBatch = { key?: Array<string>, raw?: boolean, records: Array<RecordInput> }
+export type RecordInput = { fields: Record<string, CellValue>, id?: string | null }
+export type RecordPage = { columns: Array<string>, next?: string | null, records: Array<TableRecord>, total: number }
 export type Rename = { folder?: string | null, title?: string | null }
 export type ReplaceResult = { merged?: boolean | null, not_kept?: Losses | null }
 export type ReplicaReport = { lag_bytes?: number | null, of: string }
 export type RestoreResult = { undo?: string | null }
 export type Revert = { author: Author, since: number }
+export type RichContent = { content?: RichTextNode | null, html?: string | null, markdown?: string | null }
 export type RichTextNode = { attrs?: Record<string, unknown> | null, content?: Array<RichTextNode> | null, marks?: Array<Record<string, unknown>>, text?: string | null, type: string }
+export type RootChoice = { editor?: Dialect | null, root?: string | null }
 export type RowChanges = { cells: Array<Array<DiffRun>>, name: string }
 export type SearchQuery = { all_sheets?: boolean, formulas?: boolean, match_case?: boolean, text?: string, whole_cell?: boolean }
 export type SessionList = { can_sign_in: boolean, sessions: Array<MemberSession> }
@@ -192,12 +198,13 @@ export type TableOperation = { by: Array<SortBy>, header?: boolean | null, range
   | { axis: Axis, count: number, what: "freeze" }
   | { axis: Axis, change: OutlineChange, range: RangeRef, what: "outline" }
   | { what: "fit", widths: Array<[string | number, number]> }
+export type TableOutline = { calculated: Array<string>, columns: Array<string>, name: string, range: string }
+export type TableRecord = { fields: Record<string, CellValue>, id: string, row: number }
 export type TeamMember = { budget: Budget, created: number, email?: string | null, id: string, name: string, role: AccessRole, state: MemberState, suspended?: boolean }
 export type Test = "greater" | "atleast" | "less" | "atmost" | "between" | "equal" | "other" | "contains" | "empty" | "duplicate" | "formula" | "scale" | "bar"
 export type TextAnchor = { after: string, before: string, end: Record<string, unknown>, quote: string, start: Record<string, unknown>, unique: boolean }
 export type TextCommand = { after?: string | null, all?: boolean, at?: number | null, before?: string | null, do: "insert", text: string }
-  | { do: "append", text: string }
-  | { content: RichTextNode, do: "append_rich" } | (TextTarget) & ({ do: "delete" }) | (TextTarget) & ({ with: string }) & ({ do: "replace" })
+  | { do: "append", text: string } | (RichContent) & (RootChoice) & ({ after?: string | null }) & ({ do: "append_rich" }) | (RichContent) & ({ find: string }) & ({ do: "replace_block" }) | (TextTarget) & ({ do: "delete" }) | (TextTarget) & ({ with: string }) & ({ do: "replace" })
 export type TextConflict = { base: string, current: string, line: number, written: string }
 export type TextTarget = { all?: boolean, at?: number | null, find?: string | null, length?: number | null }
 export type Thread = { anchor: CommentAnchor, closed_by?: Author | null, comments: Array<Comment>, for_me?: boolean, id: string, place?: CommentLocation | null, state: ThreadState, suggestion?: string | null }
@@ -217,7 +224,9 @@ export type Version = { authors: Array<Author>, id: string, name?: string | null
 export type VersionList = { more: boolean, versions: Array<Version> }
 export type VersionReason = "start" | "time" | "before_deletion" | "before_import" | "before_restore" | "named"
 export type VerticalAlign = "top" | "middle" | "bottom"
-export type Webhook = { by_member?: string | null, events: Array<EventType>, id: string, secret?: string, sponsors?: Array<string>, url: string }
+export type Webhook = { by_member?: string | null, events: Array<EventType>, filter?: WebhookFilter, id: string, secret?: string, sponsors?: Array<string>, url: string }
+export type WebhookFilter = { documents?: Array<string> | null, except_authors?: Array<string>, workspace?: string | null }
 export type WebhookList = { webhooks: Array<WebhookStatus> }
 export type WebhookStatus = (Webhook) & ({ last_failure?: string | null, waiting: number })
+export type WorkbookOutline = { names: Record<string, string>, sheets: Array<string>, tables: Array<TableOutline> }
 export type WriteValuesRequest = { raw?: boolean, values: Array<Array<CellValue>> }

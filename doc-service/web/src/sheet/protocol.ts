@@ -46,7 +46,11 @@ export type Columns = { col: number, names: Array<string>, header: boolean, };
 
 export type Command = { sheet?: string, } & ({ "do": "type", at: CellRef, text: string, }
   | { "do": "set_values", range: RangeRef, values: Array<Array<CellValue>>, raw: boolean, }
-  | { "do": "append_rows", values: Array<Array<CellValue>>, raw: boolean, }
+  | { "do": "append_rows", values: Array<Array<CellValue>>, raw: boolean, table: string | null, }
+  | { "do": "add_records", table: string, records: Array<RecordInput>, key: Array<string>, raw: boolean, }
+  | { "do": "update_records", table: string, records: Array<RecordInput>, key: Array<string>, raw: boolean, }
+  | { "do": "upsert_records", table: string, records: Array<RecordInput>, key: Array<string>, raw: boolean, }
+  | { "do": "delete_records", table: string, ids: Array<string>, }
   | { "do": "clear", range: RangeRef, }
   | { "do": "bold", range: RangeRef, }
   | { "do": "italic", range: RangeRef, }
@@ -124,6 +128,8 @@ export type PageSetup = { landscape: boolean, paper: number, fit: [number, numbe
 export type RangeRef = [CellRef, CellRef] | string;
 
 export type RebasedDraft = { sent: string, sent_in: number | null, text: string, marks: Array<number>, layout_id: number, };
+
+export type RecordInput = { id: string | null, fields: { [key in string]: CellValue }, };
 
 export type RuleView = { id: string, range: [number, number, number, number], test: Test, values: Array<string>, fill?: string, };
 

@@ -11,6 +11,7 @@ use super::engine::{self, EnginePanic};
 use super::pending::PendingUpdates;
 use super::structure::{RecordOutcome, RollbackState, Structure};
 use super::text_cache::TextCache;
+use crate::update::parser::Id;
 use crate::update::weight::BLOCK_BYTES;
 use crate::update::wrap::{unwrap, wrap};
 use crate::update::{MisplacedEditPolicy, PendingPolicy, Update, UpdateLimits, UpdateValidationError};
@@ -34,8 +35,8 @@ pub struct Document {
     /// True if a local edit has been made since the last update was applied. Any pending updates that depend
     /// on that edit are applied before the next update, in the same order as on other clients.
     edited: bool,
-    /// Cached hash of all deletions, invalidated whenever they may have changed. Collecting the deletions
-    /// takes time linear in the document size, and a client that only appends rows does not add any.
+    /// Cached hash of all deletions, which take linear time to collect. Local edits update it, and remote edits
+    /// invalidate it.
     deletions: OnceLock<u64>,
     /// Dropped whenever it cannot follow an update.
     pub(super) text_cache: Option<TextCache>,
@@ -333,12 +334,15 @@ impl Document {
         change: impl FnOnce(&mut TransactionMut<'_>) -> T,
     ) -> Result<(T, Option<Vec<u8>>), EnginePanic> {
         self.ensure_usable()?;
+        let mut deletions = self.deletions.take();
         let outcome = engine::transact(&self.doc, origin, |txn| {
             let result = change(txn);
+            deletions = deletions.map(|sum| sum.wrapping_add(engine::hash_deletions(txn.delete_set())));
             (result, txn.has_changes().then(|| txn.encode_update_v1()))
         });
         let (result, update) = outcome.inspect_err(|_| self.broken = true)?;
         let update = update.map(|update| self.record_local_change(update)).transpose()?;
+        self.deletions = deletions.map(OnceLock::from).unwrap_or_default();
         Ok((result, update))
     }
 
@@ -355,13 +359,18 @@ impl Document {
         self.merge(decoded)
     }
 
+    /// Returns the id of the next local edit.
+    pub(crate) fn next_id(&self) -> Id {
+        Id { client: self.client(), clock: self.clock(self.client()) }
+    }
+
     /// Applies a local edit that was encoded with the local client id ([`Document::client`]). The edit is
     /// validated as in [`Document::accept`], so it is safely rejected if it exceeds a limit.
     pub(crate) fn accept_local(&mut self, update: &[u8]) -> Result<(), UpdateValidationError> {
         let (mut decoded, impersonated) = (Vec::new(), self.impersonated);
         let applied = self.admit(update, &mut { UpdateLimits::UNPUBLISHED }, &mut decoded);
         self.impersonated = impersonated;
-        if applied? != ApplyOutcome::New {
+        if !matches!(applied?, ApplyOutcome::New | ApplyOutcome::Known) {
             return Err(UpdateValidationError::Misplaced);
         }
         self.edited = true;
@@ -371,13 +380,11 @@ impl Document {
     /// Records a local change that was not made by [`Document::edit`], such as one by the undo manager.
     /// Returns the update to publish.
     pub(crate) fn record_local_change(&mut self, update: Vec<u8>) -> Result<Vec<u8>, EnginePanic> {
+        self.deletions.take();
         self.text_cache = None;
         let update = self.unwrap_update(update).inspect_err(|_| self.broken = true)?;
         let walked = Update::parse(&update, UpdateLimits::DOCUMENT).map_err(|_| EnginePanic);
         let entered = walked.and_then(|walked| {
-            if !walked.deletes.is_empty() {
-                self.deletions.take();
-            }
             self.structure
                 .record(&walked, &mut { usize::MAX }, &mut RollbackState::default())
                 .map_err(|_| EnginePanic)
@@ -411,8 +418,8 @@ impl Document {
     /// Fails if the document is broken.
     pub fn revision(&self) -> Result<u64, EnginePanic> {
         let hasher = BuildHasherDefault::<DefaultHasher>::default();
-        let deletions =
-            self.read(|txn| *self.deletions.get_or_init(|| hasher.hash_one(engine::deletions(txn))))?;
+        let deletions = self
+            .read(|txn| *self.deletions.get_or_init(|| engine::hash_deletions(&txn.snapshot().delete_set)))?;
         let mut known: Vec<_> = self.state_vector().iter().collect();
         known.sort_unstable();
         Ok(hasher.hash_one((known, deletions)))

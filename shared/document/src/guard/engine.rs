@@ -4,6 +4,7 @@
 //! transaction that panicked is therefore leaked instead of dropped. Its document stays locked and is
 //! discarded.
 
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::mem::ManuallyDrop;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -80,6 +81,20 @@ pub(super) fn read<T>(doc: &Doc, look: impl FnOnce(&yrs::Transaction<'_>) -> T) 
     catch_unwind(AssertUnwindSafe(|| look(&txn))).map_err(|_| EnginePanic)
 }
 
+/// Returns a hash of deleted edits. The hashes of disjoint sets add up to the hash of their union, and the ends
+/// of adjacent ranges cancel out, so it does not matter where a replica splits its ranges.
+pub(super) fn hash_deletions(deleted: &yrs::IdSet) -> u64 {
+    let mut sum = 0u64;
+    for (client, ranges) in deleted.iter() {
+        let hash =
+            |clock: u32| BuildHasherDefault::<DefaultHasher>::default().hash_one((client.get(), clock));
+        sum = ranges
+            .iter()
+            .fold(sum, |sum, range| sum.wrapping_add(hash(range.end)).wrapping_sub(hash(range.start)));
+    }
+    sum
+}
+
 /// Returns the client, start and end of every deleted range, in order.
 pub(super) fn deletions(txn: &yrs::Transaction<'_>) -> Vec<(ClientId, u32, u32)> {
     let mut deleted = Vec::new();
@@ -87,13 +102,5 @@ pub(super) fn deletions(txn: &yrs::Transaction<'_>) -> Vec<(ClientId, u32, u32)>
         deleted.extend(ranges.iter().map(|range| (client.get(), range.start, range.end)));
     }
     deleted.sort_unstable();
-    // Replicas split their deleted ranges in different places.
-    deleted.dedup_by(|next, last| {
-        let is_adjacent = (next.0, next.1) == (last.0, last.2);
-        if is_adjacent {
-            last.2 = next.2;
-        }
-        is_adjacent
-    });
     deleted
 }

@@ -15,7 +15,7 @@ pub mod revert;
 pub mod schema;
 pub mod trace;
 pub mod word_diff;
-mod writer;
+pub(crate) mod writer;
 
 pub use authorship::{Authorship, EditOrigin};
 pub use trace::{Trace, TraceSegment};

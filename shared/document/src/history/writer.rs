@@ -1,4 +1,4 @@
-//! Encodes an update that consists of copied content and deletions. Content bytes are copied verbatim.
+//! Encodes an update from new items, verbatim copies of existing content, and deletions.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -12,7 +12,7 @@ use crate::update::write_numbers;
 
 /// Builds a single-client update.
 #[derive(PartialEq)]
-pub(super) struct UpdateWriter {
+pub(crate) struct UpdateWriter {
     first: Id,
     next: Id,
     items: u64,
@@ -22,25 +22,29 @@ pub(super) struct UpdateWriter {
 
 /// A position in a list: a type's children, or the values of one of its keys.
 #[derive(Clone, Copy)]
-pub(super) struct ListPosition<'a> {
-    pub(super) parent: Parent<'a>,
-    pub(super) key: Option<&'a str>,
+pub(crate) struct ListPosition<'a> {
+    pub(crate) parent: Parent<'a>,
+    pub(crate) key: Option<&'a str>,
     /// The edits on either side.
-    pub(super) between: (Option<Id>, Option<Id>),
+    pub(crate) between: (Option<Id>, Option<Id>),
 }
 
 impl UpdateWriter {
-    pub(super) fn new(first: Id) -> UpdateWriter {
+    pub(crate) fn new(first: Id) -> UpdateWriter {
         UpdateWriter { first, next: first, items: 0, bytes: Vec::new(), deleted: BTreeMap::new() }
     }
 
-    pub(super) fn delete(&mut self, piece: &TraceSegment) {
-        self.deleted.entry(piece.id.client).or_default().insert((piece.id.clock, piece.len));
+    pub(crate) fn delete(&mut self, piece: &TraceSegment) {
+        self.delete_range(piece.id, piece.len);
+    }
+
+    pub(crate) fn delete_range(&mut self, first: Id, len: u32) {
+        self.deleted.entry(first.client).or_default().insert((first.clock, len));
     }
 
     /// Copies each [`TraceSegment`] to the given position. For each nested list, `choose` selects what to
     /// copy.
-    pub(super) fn copy<'a>(
+    pub(crate) fn copy<'a>(
         &mut self,
         trace: &Trace<'_, 'a>,
         pieces: Vec<TraceSegment>,
@@ -58,12 +62,13 @@ impl UpdateWriter {
                         ListPosition { parent, key, between: (None, None) },
                     ));
                 }
-                place.between.0 = Some(self.write_item(&piece, place));
+                place.between.0 =
+                    Some(self.write_item((piece.encoded.0, &piece.encoded.1), piece.len, place));
             }
         }
     }
 
-    pub(super) fn finish(self) -> Vec<u8> {
+    pub(crate) fn finish(self) -> Vec<u8> {
         let mut out = vec![u8::from(self.items > 0)];
         if self.items > 0 {
             write_numbers(&mut out, [self.items, self.first.client, self.first.clock.into()]);
@@ -77,16 +82,17 @@ impl UpdateWriter {
         out
     }
 
-    /// Writes one item. Returns the id of its last edit.
-    fn write_item(
+    /// Writes one item of `len` edits. Returns the id of its last edit.
+    pub(crate) fn write_item(
         &mut self,
-        piece: &TraceSegment,
+        (kind, content): (u8, &[u8]),
+        len: u32,
         ListPosition { parent, key, between: (left, right) }: ListPosition<'_>,
     ) -> Id {
-        let ((kind, content), out) = (&piece.encoded, &mut self.bytes);
+        let out = &mut self.bytes;
         let flags =
             [(left.is_some(), HAS_ORIGIN), (right.is_some(), HAS_RIGHT_ORIGIN), (key.is_some(), HAS_KEY)];
-        out.push(flags.iter().filter(|(is_set, _)| *is_set).fold(*kind, |info, (_, flag)| info | flag));
+        out.push(flags.iter().filter(|(is_set, _)| *is_set).fold(kind, |info, (_, flag)| info | flag));
         write_numbers(out, left.into_iter().chain(right).flat_map(|id| [id.client, id.clock.into()]));
         if left.is_none() && right.is_none() {
             match parent {
@@ -100,7 +106,7 @@ impl UpdateWriter {
             key.iter().for_each(|key| write_byte_string(out, key.as_bytes()));
         }
         out.extend_from_slice(content);
-        (self.items, self.next.clock) = (self.items + 1, self.next.clock.saturating_add(piece.len));
+        (self.items, self.next.clock) = (self.items + 1, self.next.clock.saturating_add(len));
         Id { clock: self.next.clock - 1, ..self.next }
     }
 }

@@ -1,17 +1,22 @@
-//! Errors from appending content.
+//! Errors from reading and editing rich text.
 
 use super::schema::{DEPTH_MAX, NODES_MAX};
 use crate::UpdateValidationError;
 use crate::guard::EnginePanic;
 
-/// The reason content could not be appended to a rich text document.
+/// The reason a rich text document could not be read or edited.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RichTextError {
     /// The document contains plain text or another application's content.
     #[error(
-        "Rich text can only be appended to an empty document, or to a Tiptap, BlockNote or Lexical document."
+        "Rich text can only be written to an empty document, or to a Tiptap, BlockNote or Lexical document."
     )]
     NotRichText,
+    /// The content is in a layout that this module does not know.
+    #[error(
+        "This rich text is in an unsupported layout, such as that of Yjs 14. Read it as text, raw or yjs."
+    )]
+    Unreadable,
     /// Part of the content is malformed, or the document's editor could not load it.
     #[error("{reason}")]
     Invalid {
@@ -27,10 +32,10 @@ pub enum RichTextError {
         pointer: String,
     },
     /// The content has too many nodes.
-    #[error("At most {NODES_MAX} nodes can be appended at once.")]
+    #[error("At most {NODES_MAX} nodes can be written at once.")]
     TooManyNodes,
     /// The update exceeds a general update limit, such as size.
-    #[error("The content cannot be appended: {0}.")]
+    #[error("The content cannot be written: {0}.")]
     Refused(UpdateValidationError),
     /// The document is broken.
     #[error(transparent)]
@@ -38,6 +43,10 @@ pub enum RichTextError {
 }
 
 impl RichTextError {
+    pub(super) fn invalid(reason: impl Into<String>) -> RichTextError {
+        RichTextError::Invalid { pointer: String::new(), reason: reason.into() }
+    }
+
     /// Returns the JSON pointer (RFC 6901) to the invalid part of the appended node. Empty for the node
     /// itself.
     pub fn pointer(&self) -> String {

@@ -1,13 +1,12 @@
-//! Reads Tiptap, BlockNote and Lexical rich text as ProseMirror JSON, HTML or Markdown, and appends content
-//! to it.
+//! Reads Tiptap, BlockNote and Lexical rich text as ProseMirror JSON, HTML or Markdown, and edits it.
 //!
 //! ```
 //! use rustidocs_document::{TextDocument, rich};
 //!
-//! let json = r#"{"type":"heading","attrs":{"level":2},"content":[{"type":"text","text":"a < b"}]}"#;
+//! let target = rich::RootChoice { root: None, editor: Some(rich::Dialect::Tiptap) };
 //! let mut text = TextDocument::new(1)?;
-//! text.append_rich(&serde_json::from_str(json)?)?;
-//! let doc = rich::read(text.document())?.ok_or("no rich text")?;
+//! text.write_rich(&target, rich::Placement::End, &rich::RichTextNode::from_markdown("## a < b")?)?;
+//! let doc = rich::read(text.document(), None)?.ok_or("no rich text")?;
 //! assert_eq!(doc.to_html(), "<h2>a &lt; b</h2>");
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
@@ -16,9 +15,9 @@
 //!
 //! | editor | reads as | accepts |
 //! |---|---|---|
-//! | Tiptap | y-prosemirror's JSON | StarterKit, tables, images, task lists, and anything it already contains
-//! | | BlockNote | y-prosemirror's JSON | the same, plus BlockNote's default blocks. Blocks get new ids | |
-//! Lexical | JSON with Tiptap's names | the same as Tiptap, without images and custom nodes |
+//! | Tiptap | y-prosemirror's JSON | StarterKit, tables, images, task lists, and what it already contains |
+//! | BlockNote | y-prosemirror's JSON | the same, plus BlockNote's default blocks. Blocks get new ids |
+//! | Lexical | JSON with Tiptap's names | the same as Tiptap, without images and custom nodes |
 //!
 //! A Yjs document does not include its editor's schema. An editor without the table extension deletes an
 //! appended table.
@@ -28,9 +27,11 @@
 //! - `node`: ProseMirror JSON. `error`: errors returned when content is rejected.
 //! - `prosemirror`, `blocknote`, `lexical`: per-dialect conversion between shared types and nodes.
 //! - `schema`: the nodes each dialect accepts. `encode`: encodes new shared types as a Yjs update.
+//! - `parse`: reads HTML and Markdown. `blocks`: inserts and replaces blocks. `view`: edits text in place.
 //! - `outline`: a sanitized, dialect-neutral model, rendered by `html` and `markdown`.
 
 mod blocknote;
+mod blocks;
 mod encode;
 mod error;
 mod html;
@@ -38,25 +39,33 @@ mod lexical;
 mod markdown;
 mod node;
 mod outline;
+mod parse;
 mod prosemirror;
 mod schema;
+mod view;
 
+pub use blocks::Placement;
+pub(crate) use blocks::write_update;
 pub use error::RichTextError;
 pub use node::RichTextNode;
+use serde::{Deserialize, Serialize};
 use shared::protocol::StateVector;
+use utoipa::ToSchema;
+pub use view::RichTextView;
 
 use crate::guard::{Document, EnginePanic, Lists};
 use crate::text::contents::formats::ByteBudget;
 use crate::text::contents::plain_text;
-use crate::text::contents::tree::{self, Tree};
+use crate::text::contents::tree::{self, Tree, TreeItem};
 use crate::update::content::{MAP, XML_ELEMENT, XML_TEXT};
-use crate::update::parser::{Id, Parent};
+use crate::update::parser::Parent;
 use crate::{DocumentKind, META};
 
 const TIPTAP_ROOT: &str = "default";
+const BLOCKNOTE_ROOT: &str = "prosemirror";
 const LEXICAL_ROOT: &str = "root";
-/// The editors' default root names, which are tried first.
-const USUAL_ROOTS: [&str; 3] = [TIPTAP_ROOT, "prosemirror", LEXICAL_ROOT];
+/// The editors' default root names, in the order of [`Dialect`]. They are tried first.
+const USUAL_ROOTS: [&str; 3] = [TIPTAP_ROOT, BLOCKNOTE_ROOT, LEXICAL_ROOT];
 /// The root used by Lexical's experimental v2 binding. It resembles Tiptap's but has different nodes.
 const LEXICAL_V2_ROOT: &str = "root-v2";
 
@@ -69,11 +78,24 @@ const MARK_BYTES_PER_BYTE: usize = 8;
 const MARK_BYTES: usize = 64;
 
 /// An editor's scheme for storing nodes in Yjs.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Dialect {
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Dialect {
+    /// Tiptap, or another editor that uses y-prosemirror.
     Tiptap,
+    /// BlockNote.
     BlockNote,
+    /// Lexical.
     Lexical,
+}
+
+/// Selects the rich text to write to.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct RootChoice {
+    /// The name of the Yjs root type. Defaults to the only one with rich text, or to the editor's default.
+    pub root: Option<String>,
+    /// The editor. Required if the root is still empty.
+    pub editor: Option<Dialect>,
 }
 
 /// The root type that holds the rich text.
@@ -85,86 +107,80 @@ struct Root<'a> {
 
 /// Reads a document as a ProseMirror `doc` node. Returns `None` if it is not rich text.
 ///
-/// If there are several rich text roots, only one is read: `default`, `prosemirror`, `root`, or else the
-/// first by name. If repeated marks expand to many times the document size, the remaining text is returned
-/// without them.
+/// Unless `root` is given, the first of these is read: `default`, `prosemirror`, `root`, the others by name.
+/// If repeated marks expand to many times the document size, the remaining text is returned without them.
 ///
 /// # Errors
 ///
-/// Returns [`EnginePanic`] if the document is broken, or its encoded state cannot be read back.
-pub fn read(document: &Document) -> Result<Option<RichTextNode>, EnginePanic> {
+/// Fails if the document is broken, or has content that would be missing from the result.
+pub fn read(document: &Document, root: Option<&str>) -> Result<Option<RichTextNode>, RichTextError> {
     if document.kind() != DocumentKind::Text
         || (document.non_text_block_count() == 0 && !document.is_broken())
     {
         return Ok(None);
     }
-    let bytes = document.encode_since(&StateVector::new())?;
-    let lists = Lists::read(document.kind(), &bytes).map_err(|_| EnginePanic)?;
-    Ok(Root::find(&lists, &Tree::new(&lists, &bytes)).map(|root| root.read(bytes.len())))
+    with_roots(document, |tree, roots, _| {
+        let found = roots.iter().find(|it| root.is_none_or(|name| name == it.name));
+        found.map(|root| root.read(tree.bytes.len())).transpose()
+    })
 }
 
-/// Returns the update that appends `content`, without applying it.
-pub(crate) fn append_update(
+/// Runs a function on the rich text roots of a document.
+fn with_roots<T>(
     document: &Document,
-    content: &RichTextNode,
-) -> Result<Option<Vec<u8>>, RichTextError> {
+    work: impl for<'a> FnOnce(&Tree<'_, 'a>, Vec<Root<'a>>, &Lists<'a>) -> Result<T, RichTextError>,
+) -> Result<T, RichTextError> {
     let bytes = document.encode_since(&StateVector::new())?;
     let lists = Lists::read(document.kind(), &bytes).map_err(|_| EnginePanic)?;
     let tree = Tree::new(&lists, &bytes);
-    let root = Root::find(&lists, &tree).or_else(|| Root::empty(TIPTAP_ROOT, &lists, &tree));
-    let root = root.ok_or(RichTextError::NotRichText)?;
-    schema::check(root.dialect, &root.read(bytes.len()), content)?;
-
-    let blocks = if content.kind == "doc" { content.children() } else { std::slice::from_ref(content) };
-    if blocks.is_empty() {
-        return Ok(None);
+    let others = lists.roots().into_iter().filter(|name| !USUAL_ROOTS.contains(name) && *name != META);
+    let filled = USUAL_ROOTS.into_iter().chain(others).filter_map(|name| {
+        let shared = tree.root(name);
+        Some(Root { name, dialect: Dialect::detect(&shared)?, shared })
+    });
+    let mut roots: Vec<_> = filled.collect();
+    if roots.is_empty() && !has_text(&lists, &tree) {
+        // If all of a root's blocks were deleted, the root's name is the only way to identify the editor.
+        let used = USUAL_ROOTS.into_iter().filter(|name| tree.items.last(Parent::Root(name)).is_some());
+        roots.extend(used.filter_map(|name| {
+            Some(Root { name, dialect: Dialect::by_root(name)?, shared: tree.root(name) })
+        }));
     }
-    let first = Id { client: document.client(), clock: document.clock(document.client()) };
-    let (group, types) = match root.dialect {
-        Dialect::Tiptap => (None, prosemirror::write(blocks)),
-        Dialect::BlockNote => {
-            let group = root.shared.child_types().last().and_then(|group| group.id);
-            (group, prosemirror::write(&blocknote::to_containers(blocks, first)))
-        }
-        Dialect::Lexical => (None, lexical::write(blocks)),
-    };
-    let parent = group.map_or(Parent::Root(root.name), Parent::Type);
-    Ok(Some(encode::encode_append(first, parent, tree.items.last(parent), &types)))
+    work(&tree, roots, &lists)
 }
 
-impl<'a> Root<'a> {
-    fn find(lists: &Lists<'a>, tree: &Tree<'_, 'a>) -> Option<Root<'a>> {
-        let others = lists.roots().into_iter().filter(|name| !USUAL_ROOTS.contains(name));
-        let mut names =
-            USUAL_ROOTS.into_iter().chain(others.filter(|n| ![META, LEXICAL_V2_ROOT].contains(n)));
-        let filled = names.find_map(|name| {
-            let shared = tree.root(name);
-            Some(Root { name, dialect: Dialect::detect(&shared)?, shared })
-        });
-        // If all of a root's blocks were deleted, the root's name is the only way to identify the editor.
-        let was_used = |name: &&'a str| tree.items.last(Parent::Root(name)).is_some();
-        filled.or_else(|| Root::empty(USUAL_ROOTS.into_iter().find(was_used)?, lists, tree))
+/// Returns true if any root has content. Maps that store settings are ignored.
+fn has_text<'a>(lists: &Lists<'a>, tree: &Tree<'_, 'a>) -> bool {
+    let mut roots = lists.roots().into_iter().filter(|name| *name != META).map(|name| tree.root(name));
+    roots.any(|root| !root.children.is_empty() || !plain_text::extract(&root).is_empty())
+}
+
+impl Root<'_> {
+    fn check_readable(&self) -> Result<(), RichTextError> {
+        fn is_prosemirror(node: &tree::TypeNode<'_>) -> bool {
+            node.children.iter().all(|item| match item {
+                TreeItem::Letters(_) | TreeItem::Format(..) => node.kind == XML_TEXT,
+                TreeItem::Type(child) => {
+                    node.kind != XML_TEXT
+                        && matches!(child.kind, XML_ELEMENT | XML_TEXT)
+                        && is_prosemirror(child)
+                }
+                _ => false,
+            })
+        }
+        let is_known = self.dialect == Dialect::Lexical || is_prosemirror(&self.shared);
+        (is_known && self.name != LEXICAL_V2_ROOT).then_some(()).ok_or(RichTextError::Unreadable)
     }
 
-    /// Returns an empty root, unless the document already contains other text. Maps that store settings are
-    /// ignored.
-    fn empty(name: &'a str, lists: &Lists<'a>, tree: &Tree<'_, 'a>) -> Option<Root<'a>> {
-        let mut others = lists.roots().into_iter().filter(|name| *name != META).map(|name| tree.root(name));
-        let has_text = others.any(|root| !root.children.is_empty() || !plain_text::extract(&root).is_empty());
-        let dialect = if name == LEXICAL_ROOT { Dialect::Lexical } else { Dialect::Tiptap };
-        let shared = tree.root(name);
-        let is_map = dialect == Dialect::Tiptap && !shared.attributes.is_empty();
-        (!has_text && !is_map).then_some(Root { name, dialect, shared })
-    }
-
-    fn read(&self, document_bytes: usize) -> RichTextNode {
+    fn read(&self, document_bytes: usize) -> Result<RichTextNode, RichTextError> {
+        self.check_readable()?;
         let budget = MARK_BYTES_MIN.saturating_add(document_bytes.saturating_mul(MARK_BYTES_PER_BYTE));
         let budget = ByteBudget::with_limit(budget);
         let blocks = match self.dialect {
             Dialect::Tiptap | Dialect::BlockNote => prosemirror::read(&self.shared, &budget),
             Dialect::Lexical => lexical::read(&self.shared, &budget),
         };
-        RichTextNode { content: Some(blocks), ..RichTextNode::new("doc", Vec::new()) }
+        Ok(RichTextNode { content: Some(blocks), ..RichTextNode::new("doc", Vec::new()) })
     }
 }
 
@@ -179,6 +195,15 @@ impl Dialect {
         }
         let has_groups = root.child_types().all(|block| block.name == "blockGroup");
         Some(if has_groups { Dialect::BlockNote } else { Dialect::Tiptap })
+    }
+
+    /// Returns the editor that a root's name implies. BlockNote shares its default with y-prosemirror.
+    fn by_root(name: &str) -> Option<Dialect> {
+        [Dialect::Tiptap, Dialect::Lexical].into_iter().find(|dialect| dialect.default_root() == name)
+    }
+
+    fn default_root(self) -> &'static str {
+        USUAL_ROOTS[self as usize]
     }
 
     fn name(self) -> &'static str {

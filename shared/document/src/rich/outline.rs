@@ -253,7 +253,7 @@ fn is_break(node: &RichTextNode) -> bool {
 
 /// Returns true if a URL is relative or its scheme cannot run scripts. Anything before a colon counts as a
 /// scheme, because browsers skip spaces and control characters there.
-fn is_safe_url(address: &str) -> bool {
+pub(super) fn is_safe_url(address: &str) -> bool {
     let head = address.split(['/', '?', '#']).next().unwrap_or_default();
     head.split_once(':')
         .is_none_or(|(scheme, _)| SAFE_SCHEMES.iter().any(|safe| safe.eq_ignore_ascii_case(scheme)))

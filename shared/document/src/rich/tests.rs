@@ -6,6 +6,9 @@ use shared::limits::{MESSAGE_BYTES_MAX, UPDATE_NESTING_MAX};
 
 use super::encode::NewChild;
 use super::*;
+use crate::history::writer::UpdateWriter;
+use crate::text::anchor::AnchorSide;
+use crate::update::parser::Id;
 use crate::{ApplyOutcome, TextDocument, text};
 
 const TIPTAP: &str = include_str!("../../fixtures/rich/tiptap.json");
@@ -22,7 +25,7 @@ fn load(fixture: &str) -> (TextDocument, Value) {
 }
 
 fn doc(text: &TextDocument) -> RichTextNode {
-    read(text.document()).unwrap().unwrap()
+    read(text.document(), None).unwrap().unwrap()
 }
 
 fn node(json: Value) -> RichTextNode {
@@ -59,7 +62,7 @@ fn append(name: &str, text: &mut TextDocument, content: &RichTextNode) -> RichTe
     let update = text.append_rich(content).unwrap().unwrap();
     let mut peer = Document::load(DocumentKind::Text, 8, &before).unwrap();
     assert_eq!(peer.accept(&update), Ok(ApplyOutcome::New));
-    assert_eq!(read(&peer).unwrap(), Some(doc(text)));
+    assert_eq!(read(&peer, None).unwrap(), Some(doc(text)));
     assert!(!text.document().has_client_id_conflict());
     save_output(&format!("{name}.before"), before);
     save_output(&format!("{name}.update"), update);
@@ -69,8 +72,31 @@ fn append(name: &str, text: &mut TextDocument, content: &RichTextNode) -> RichTe
 
 /// Returns a document whose root contains the given shared types.
 fn document_with(root: &str, children: &[NewChild]) -> TextDocument {
-    let update = encode::encode_append(Id { client: 1, clock: 0 }, Parent::Root(root), None, children);
-    TextDocument::load(7, &update).unwrap()
+    let mut writer = UpdateWriter::new(Id { client: 1, clock: 0 });
+    encode::insert(&mut writer, Parent::Root(root), (None, None), children);
+    TextDocument::load(7, &writer.finish()).unwrap()
+}
+
+impl TextDocument {
+    fn append_rich(&mut self, content: &RichTextNode) -> Result<Option<Vec<u8>>, RichTextError> {
+        let editor = RichTextView::read(self.document())?.is_none().then_some(Dialect::Tiptap);
+        self.write_rich(&RootChoice { root: None, editor }, Placement::End, content)
+    }
+}
+
+fn seeded(markdown: &str) -> [TextDocument; 3] {
+    [Dialect::Tiptap, Dialect::BlockNote, Dialect::Lexical].map(|editor| {
+        let (mut text, target) =
+            (TextDocument::new(7).unwrap(), RootChoice { root: None, editor: Some(editor) });
+        text.write_rich(&target, Placement::All, &RichTextNode::from_markdown(markdown).unwrap()).unwrap();
+        text
+    })
+}
+
+fn search(text: &TextDocument, wanted: &str) -> (RichTextView, std::ops::Range<usize>) {
+    let view = RichTextView::read(text.document()).unwrap().unwrap();
+    let start = view.text().byte_to_scalar(view.text().to_string().find(wanted).unwrap());
+    (view, start..start + wanted.chars().count())
 }
 
 fn shared_type(kind: u8, name: &str, children: Vec<NewChild>) -> NewChild {
@@ -141,11 +167,12 @@ fn exported_tiptap_and_lexical_content_can_be_appended_unchanged() {
 }
 
 #[test]
-fn empty_document_defaults_to_tiptap() {
+fn empty_document_needs_an_editor() {
     let (mut text, content) = (TextDocument::new(7).unwrap(), doc(&load(TIPTAP).0));
     text.set_meta("title", "Plan").unwrap();
-    assert_eq!(read(text.document()), Ok(None));
+    assert_eq!(read(text.document(), None), Ok(None));
     assert_eq!(text.append_rich(&node(json!({ "type": "doc" }))), Ok(None));
+    assert!(text.write_rich(&RootChoice::default(), Placement::End, &content).is_err());
     assert_eq!(append("empty", &mut text, &content), content);
     assert!(text::contents(text.document()).unwrap().unwrap().types().contains_key("default"));
 }
@@ -191,7 +218,7 @@ fn concurrent_appends_are_merged() {
 fn content_fragment_is_detected_as_rich_text() {
     let mut text = TextDocument::new(7).unwrap();
     text.splice(0, 0, "letters", 0).unwrap();
-    assert_eq!(read(text.document()), Ok(None));
+    assert_eq!(read(text.document(), None), Ok(None));
     assert_eq!(text.append_rich(&node(paragraph("a"))), Err(RichTextError::NotRichText));
     let mut text = document_with("content", &[shared_type(XML_ELEMENT, "callout", vec![])]);
     text.append_rich(&node(block("doc", [json!({ "type": "callout" }), paragraph("a")]))).unwrap();
@@ -349,4 +376,69 @@ fn long_link_spanning_many_text_runs_does_not_inflate_output() {
     assert!(serde_json::to_string(&doc).unwrap().len() < 2 * MARK_BYTES_MIN);
     let lines = node(link(&"b\n".repeat(5_000), &href));
     assert!(lines.to_html().len() + lines.to_markdown().len() < 3 * href.len());
+}
+
+#[test]
+fn exported_html_and_markdown_can_be_written_back() {
+    for fixture in [TIPTAP, BLOCKNOTE, LEXICAL] {
+        let mut text = load(fixture).0;
+        let (html, markdown) = (doc(&text).to_html(), doc(&text).to_markdown());
+        for content in [RichTextNode::from_html(&html), RichTextNode::from_markdown(&markdown)] {
+            text.write_rich(&RootChoice::default(), Placement::All, &content.unwrap()).unwrap();
+            assert_eq!(doc(&text).to_markdown(), markdown.replace('\t', " ").replace("&#9;", " "));
+        }
+    }
+    let sloppy = RichTextNode::from_html("<div>a <b> b</div></b><ul><li>c<li>d</ul>").unwrap();
+    assert_eq!(sloppy.to_markdown(), "a **b**\n\n- c\n- d\n");
+    assert!(
+        ["<video></video>", "<a href='ftp:a'>a</a>"].iter().all(|it| RichTextNode::from_html(it).is_err())
+    );
+}
+
+#[test]
+fn replaced_words_keep_their_formatting_and_anchors() {
+    for (find, with, expected) in [
+        ("is 100 euros", "was 175 francs", Some("🍵 was **175** francs, see [shop](a)")),
+        ("shop", "our shop list", Some("🍵 is **100** euros, see [our shop list](a)")),
+        ("🍵 is 100 ", "", Some("euros, see [shop](a)")),
+        ("100 ", "", Some("🍵 is euros, see [shop](a)")),
+        ("Plan\n🍵", "x", None),
+        ("see", "a\nb", None),
+    ] {
+        for mut text in seeded("# Plan\n\n🍵 is **100** euros, see [shop](a)") {
+            let (view, range) = search(&text, find);
+            let anchor = view.anchor(search(&text, "see").1.start, AnchorSide::After).unwrap();
+            let result = text.replace_rich(&view, &[range], with).ok().map(|_| doc(&text).to_markdown());
+            assert_eq!(result, expected.map(|line| format!("# Plan\n\n{line}\n")));
+            let (view, range) = search(&text, "see");
+            assert_eq!(view.position(&anchor, AnchorSide::After), Some(range.start));
+        }
+    }
+}
+
+#[test]
+fn blocks_are_replaced_without_touching_their_neighbors() {
+    let (instead, after): (fn(_) -> _, fn(_) -> _) = (Placement::Instead, Placement::After);
+    for (placement, find, markdown, expected) in [
+        (instead, "Plan", "New *plan*", "## New _plan_\n\n- one\n  - sub\n- two\n"),
+        (instead, "Plan", "> a\n\nb", "> a\n\nb\n\n- one\n  - sub\n- two\n"),
+        (instead, "two", "- a\n- b", "## Plan\n\n- one\n  - sub\n- a\n- b\n"),
+        (instead, "sub", "", "## Plan\n\n- one\n- two\n"),
+        (after, "one", "- a", "## Plan\n\n- one\n  - sub\n- a\n- two\n"),
+        (after, "two", "a", "## Plan\n\n- one\n  - sub\n- two\n\na\n"),
+        (instead, "one", "", "rejected"),
+    ] {
+        for mut text in seeded("## Plan\n\n- one\n  - sub\n- two\n") {
+            let (placement, content) =
+                (placement(search(&text, find).1), RichTextNode::from_markdown(markdown).unwrap());
+            let result = text.write_rich(&RootChoice::default(), placement, &content);
+            assert_eq!(result.map_or("rejected".into(), |_| doc(&text).to_markdown()), expected);
+        }
+    }
+}
+
+#[test]
+fn text_directly_in_an_element_is_an_error() {
+    let paragraph = shared_type(XML_ELEMENT, "paragraph", vec![NewChild::Letters("Yjs 14".into())]);
+    assert_eq!(read(document_with("default", &[paragraph]).document(), None), Err(RichTextError::Unreadable));
 }

@@ -54,13 +54,13 @@ impl Anchor {
     }
 
     /// Attaches a position to a character, which may have been deleted.
-    pub(super) fn attached_to(Id { client, clock }: Id, side: AnchorSide) -> Anchor {
+    pub(crate) fn attached_to(Id { client, clock }: Id, side: AnchorSide) -> Anchor {
         let assoc = if side == AnchorSide::Before { -1 } else { 0 };
         Anchor { nested: None, tname: None, item: Some(AnchorId { client, clock }), assoc }
     }
 
     /// Returns the character that the anchor is attached to.
-    pub(super) fn character(&self) -> Option<Id> {
+    pub(crate) fn character(&self) -> Option<Id> {
         self.item.map(|AnchorId { client, clock }| Id { client, clock })
     }
 

@@ -177,16 +177,40 @@ impl TextDocument {
         Ok(self.check_outcome(outcome)?.1)
     }
 
-    /// Appends a `doc` node or a single block to [rich text](crate::rich), in its editor's dialect. An empty
-    /// document gets Tiptap's `default` fragment. Returns the update to publish, or `None` for an empty
-    /// `doc`. The edit is not undoable.
+    /// Writes a `doc` node or a single block to [rich text](crate::rich), in its editor's dialect. Returns the
+    /// update to publish, if anything changed. The edit is not undoable.
     ///
     /// # Errors
     ///
     /// Returns [`RichTextError`] if the document is plain text or its editor could not load the content. The
     /// document is left unchanged unless it [is broken](Document::is_broken).
-    pub fn append_rich(&mut self, content: &rich::RichTextNode) -> Result<Option<Vec<u8>>, RichTextError> {
-        let Some(update) = rich::append_update(&self.document, content)? else { return Ok(None) };
+    pub fn write_rich(
+        &mut self,
+        root: &rich::RootChoice,
+        placement: rich::Placement,
+        content: &rich::RichTextNode,
+    ) -> Result<Option<Vec<u8>>, RichTextError> {
+        self.accept_rich(rich::write_update(&self.document, root, placement, content)?)
+    }
+
+    /// Replaces the matches of a search in a current view of the rich text, and keeps their formatting.
+    ///
+    /// # Errors
+    ///
+    /// Fails if blocks would have to be split or joined. See also [`Self::write_rich`].
+    pub fn replace_rich(
+        &mut self,
+        view: &rich::RichTextView,
+        matches: &[Range<usize>],
+        with: &str,
+    ) -> Result<Option<Vec<u8>>, RichTextError> {
+        self.accept_rich(view.replace_update(self.document.next_id(), matches, &normalize_newlines(with))?)
+    }
+
+    fn accept_rich(&mut self, update: Vec<u8>) -> Result<Option<Vec<u8>>, RichTextError> {
+        if update == [0, 0] {
+            return Ok(None);
+        }
         let accepted = self.document.accept_local(&update);
         if self.document.is_broken() {
             self.undo.leak();

@@ -8,6 +8,7 @@ use std::cell::OnceCell;
 use std::ops::Range;
 
 use rustidocs_document::TextDocument;
+use rustidocs_document::rich::RichTextView;
 use rustidocs_document::text::anchor::AnchorSide;
 use rustidocs_document::text::{Anchor, VisibleText};
 use rustidocs_sheet::formula::convert::push_sheet_name;
@@ -85,6 +86,7 @@ pub enum CommentLocation {
 /// needed.
 pub struct Locator<'d> {
     document: &'d TextDocument,
+    rich: Option<&'d RichTextView>,
     whole: OnceCell<String>,
 }
 
@@ -101,12 +103,22 @@ impl CommentAnchor {
 impl<'d> Locator<'d> {
     /// Creates a locator for a document.
     pub fn new(document: &'d TextDocument) -> Locator<'d> {
-        Locator { document, whole: OnceCell::new() }
+        Locator::with_view(document, None)
+    }
+
+    /// Creates a locator whose positions refer to the document's rich text, if a view is given.
+    pub fn with_view(document: &'d TextDocument, rich: Option<&'d RichTextView>) -> Locator<'d> {
+        Locator { document, rich, whole: OnceCell::new() }
+    }
+
+    /// Returns the text that positions refer to.
+    pub fn text(&self) -> &'d VisibleText {
+        self.rich.map_or(self.document.visible(), RichTextView::text)
     }
 
     /// Creates an anchor for a range. Returns `None` if the range is empty or the document is broken.
     pub fn anchor(&self, range: Range<usize>) -> Option<TextAnchor> {
-        let quote = Some(self.document.visible().slice(range.clone())).filter(|quote| !quote.is_empty())?;
+        let quote = Some(self.text().slice(range.clone())).filter(|quote| !quote.is_empty())?;
         let unique = find_unique(self.full_text(), &quote).is_some();
         self.anchor_with_quote(range, quote, unique)
     }
@@ -114,7 +126,7 @@ impl<'d> Locator<'d> {
     /// Returns an equivalent anchor without deleted text. Its quote is empty if the quoted text has changed.
     pub fn without_deleted(&self, anchor: &TextAnchor) -> TextAnchor {
         let current = self.range(anchor).and_then(|range| {
-            let quote = if anchor.matches_at(self.document.visible(), &range) { &anchor.quote } else { "" };
+            let quote = if anchor.matches_at(self.text(), &range) { &anchor.quote } else { "" };
             self.anchor_with_quote(range, quote.to_owned(), anchor.unique)
         });
         let (quote, before, after) = Default::default();
@@ -122,26 +134,32 @@ impl<'d> Locator<'d> {
     }
 
     fn anchor_with_quote(&self, range: Range<usize>, quote: String, unique: bool) -> Option<TextAnchor> {
-        let text = self.document.visible();
+        let text = self.text();
+        let anchor = |at, side| {
+            self.rich.map_or_else(|| self.document.anchor(at, side).ok(), |it| it.anchor(at, side))
+        };
         Some(TextAnchor {
             before: text.slice(range.start.saturating_sub(CONTEXT_CHARS)..range.start),
             after: text.slice(range.end..range.end + CONTEXT_CHARS),
             unique,
-            start: self.document.anchor(range.start, AnchorSide::After).ok()?,
-            end: self.document.anchor(range.end, AnchorSide::Before).ok()?,
+            start: anchor(range.start, AnchorSide::After)?,
+            end: anchor(range.end, AnchorSide::Before)?,
             quote,
         })
     }
 
     /// Returns an anchor's range, or `None` if the anchored text no longer exists.
     pub fn range(&self, anchor: &TextAnchor) -> Option<Range<usize>> {
-        let followed = self.document.position(&anchor.start).zip(self.document.position(&anchor.end));
+        let position =
+            |end, side| self.rich.map_or_else(|| self.document.position(end), |it| it.position(end, side));
+        let followed =
+            position(&anchor.start, AnchorSide::After).zip(position(&anchor.end, AnchorSide::Before));
         self.resolve_range(anchor, followed.map(|(start, end)| start..end.max(start)))
     }
 
     /// Converts an anchor's resolved range to a [`CommentLocation`].
     pub fn location(&self, anchor: &TextAnchor, range: Range<usize>) -> CommentLocation {
-        let changed = !anchor.matches_at(self.document.visible(), &range);
+        let changed = !anchor.matches_at(self.text(), &range);
         CommentLocation::Text { at: range.start, length: range.len(), changed }
     }
 
@@ -151,7 +169,7 @@ impl<'d> Locator<'d> {
         anchor: &TextAnchor,
         followed: Option<Range<usize>>,
     ) -> Option<Range<usize>> {
-        let (text, TextAnchor { quote, before, after, unique, .. }) = (self.document.visible(), anchor);
+        let (text, TextAnchor { quote, before, after, unique, .. }) = (self.text(), anchor);
         let length = quote.chars().count();
         if let Some(range) = followed {
             // Undo reinserts text right next to the deleted characters. With a repeated word, as in "the
@@ -181,7 +199,7 @@ impl<'d> Locator<'d> {
     }
 
     fn full_text(&self) -> &str {
-        self.whole.get_or_init(|| self.document.visible().to_string())
+        self.whole.get_or_init(|| self.text().to_string())
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod conflicts;
 mod intent;
+mod records;
 
 use std::time::Duration;
 

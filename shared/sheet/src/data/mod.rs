@@ -2,9 +2,10 @@
 //!
 //! - [`table`]: ranges with named columns. `totals`: total rows. [`filter`]: row filters.
 //! - [`names`]: named ranges. [`notes`]: cell notes. [`validation`]: drop-down lists.
-//! - [`search`]: find and replace. `series`: autofill.
+//! - [`search`]: find and replace. `series`: autofill. `lists`: detects tables in plain cells.
 
 pub mod filter;
+mod lists;
 pub mod names;
 pub mod notes;
 pub mod search;

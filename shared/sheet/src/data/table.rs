@@ -137,7 +137,7 @@ impl SheetTable {
 }
 
 /// Returns the column names. Empty or duplicate headers are numbered, as in other spreadsheet apps.
-fn columns(sheet: &Sheet, range: CellRange) -> Vec<String> {
+pub(super) fn columns(sheet: &Sheet, range: CellRange) -> Vec<String> {
     let mut taken = HashSet::new();
     let name = |(col, number): (usize, usize)| {
         let heading = match sheet.cell_at(range.first_row, col) {

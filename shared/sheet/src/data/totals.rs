@@ -64,7 +64,11 @@ impl Workbook {
             .into_iter()
             .filter(|it| it.overlaps(&with_own_row))
             .reduce(|one, other| one.bounding_union(&other));
-        read.map_or(reads_column, |read| read.last_row < at.row && (reads_column || read.rows() > 1))
+        // A list with one row has a total such as `SUM(B2:B2)`.
+        let is_range = |read: CellRange| {
+            read.rows() > 1 || read.cols() == 1 && formula.contains(&format!(":{}", read.name()))
+        };
+        read.map_or(reads_column, |read| read.last_row < at.row && (reads_column || is_range(read)))
             && !self.is_filled_down(sheet, at)
             && !self.is_filled_down(sheet, Position { row: at.row + 1, ..at })
     }
@@ -101,6 +105,13 @@ impl Workbook {
             .collect()
     }
 
+    /// Returns true if one of the sheet's formulas has a range that starts in these cells.
+    pub fn has_range_starting_in(&self, sheet: &Sheet, row: CellRange) -> bool {
+        let formulas = sheet.cells().filter(|(_, cell)| matches!(cell, Cell::Formula(_)));
+        let mut ranges = formulas.flat_map(|(key, _)| referenced_ranges(&self.input_text(sheet, key)));
+        ranges.any(|range| range.first_row == row.first_row && range.overlaps(&row))
+    }
+
     /// Returns a cell's formula in display form.
     pub(crate) fn formula_at(&self, sheet: &Sheet, at: Position) -> Option<String> {
         let key = sheet.key_at(at.row, at.col)?;
@@ -129,7 +140,7 @@ fn referenced_ranges(formula: &str) -> Vec<CellRange> {
 fn extend_ranges(formula: &str, ends: Range<usize>) -> Option<String> {
     let longer = map_references(formula, |sheet, target| {
         let (range, mut target) = (CellRange::from(target), *target);
-        if range.rows() == 1 {
+        if range.rows() == 1 && (range.cols() > 1 || target.last.is_none()) {
             return (sheet.is_some() || !(ends.start + 1..=ends.end).contains(&range.last_row))
                 .then_some(target);
         }

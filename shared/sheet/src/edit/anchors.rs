@@ -157,8 +157,9 @@ impl SheetDocument {
         let known = anchor::tags(stored).find(|tag| tag.starts_with(TOTAL)).map(str::to_owned);
         let tag = known.unwrap_or_else(|| here.rows.unused_tag(format!("{TOTAL}{}", key.replace(':', "."))));
         let new = replace_references(stored, |reference| {
-            let is_range =
-                reference.sheet.is_none() && CellRange::from(&current_address(here, reference)?).rows() > 1;
+            let range =
+                CellRange::from(&current_address(here, reference).filter(|_| reference.sheet.is_none())?);
+            let is_range = range.rows() > 1 || range.cols() == 1 && reference.last.is_some();
             add_tag(here, reference, &tag).filter(|_| is_range)
         });
         let cells = new.map(|new| (here.id().clone(), [(key, new)].into())).into_iter().collect();

@@ -109,7 +109,8 @@ impl SheetDocument {
     }
 
     /// Inserts rows at this position and enters values as [`SheetDocument::enter_values`] does. The rows get
-    /// unique ids, so rows added concurrently by two replicas are all kept.
+    /// unique ids, so rows added concurrently by two replicas are all kept. They inherit the formats and column
+    /// formulas of `model`, the data rows above them.
     ///
     /// # Errors
     ///
@@ -119,17 +120,25 @@ impl SheetDocument {
         &mut self,
         sheet: &str,
         rows: DimensionRange,
+        model: Option<CellRange>,
         typed: &[(Position, &str)],
         exact: Vec<(Position, CellInput)>,
     ) -> Result<SheetEdit, EditError> {
         if rows.count > SHEET_LINES_AT_ONCE_MAX {
             return Err(EditError::TooLarge);
         }
-        let known = self.sheet(sheet)?.rows();
-        let before =
-            known.at(rows.at).filter(|_| rows.at + rows.count <= known.len()).ok_or(EditError::Beyond)?;
+        let here = self.sheet(sheet)?;
+        if rows.at.max(here.used_extent().0) + rows.count > here.rows.len() {
+            return Err(EditError::Beyond);
+        }
         let mut edit = self.begin();
-        self.insert_before(&mut edit, sheet, rows.axis, before, rows.count)?;
+        if rows.count > 0 {
+            self.insert_rows(&mut edit, sheet, rows.at, rows.count)?;
+        }
+        if let Some(model) = model {
+            let added = CellRange { first_row: rows.at, last_row: rows.at + rows.count - 1, ..model };
+            self.fill_new_rows(&mut edit, sheet, added, (model.first_row..=model.last_row).rev())?;
+        }
         self.enter_values_in_edit(&mut edit, sheet, typed, exact)?;
         Ok(edit)
     }

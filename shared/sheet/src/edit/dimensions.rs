@@ -100,6 +100,21 @@ impl SheetDocument {
             self.keys_in_range(sheet, axis, at, at.saturating_add(count).min(end).saturating_sub(at))?;
         let lines = self.sheet(sheet)?.dimension(axis);
         gone.retain(|line| !lines.is_filtered(*line));
+        self.delete_by_keys(sheet, axis, gone)
+    }
+
+    /// Deletes rows or columns, even those that a filter hides. The keys must be in display order.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the sheet does not exist or the document is corrupt.
+    pub fn delete_by_keys(
+        &mut self,
+        sheet: &str,
+        axis: Axis,
+        gone: Vec<DimensionKey>,
+    ) -> Result<SheetEdit, EditError> {
+        let lines = self.sheet(sheet)?.dimension(axis);
         let loses_totals = |table: &&SheetTable| {
             axis == Axis::Row
                 && table.has_totals

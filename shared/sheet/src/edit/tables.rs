@@ -186,7 +186,7 @@ impl SheetDocument {
     }
 
     /// Fills in a table's new rows, using the first non-blank rows in `old_rows` as templates.
-    fn fill_new_rows(
+    pub(super) fn fill_new_rows(
         &mut self,
         edit: &mut SheetEdit,
         sheet: &str,

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::dimension::{Dimension, DimensionKey};
+use super::range::{CellRange, Position};
 
 /// Identifies a cell by row and column key; see [`DimensionKey`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -116,6 +117,21 @@ impl<T> CellMap<T> {
             }
         }
         (last_row, last_col)
+    }
+
+    /// Returns vertical ranges that together cover exactly the cells with values, in no particular order.
+    pub(crate) fn runs(&self, rows: &Dimension, cols: &Dimension) -> Vec<CellRange> {
+        let mut runs = Vec::new();
+        for ((first, col), block) in &self.blocks {
+            let Some(col) = cols.position(*col) else { continue };
+            let cell = |row| CellRange::cell(Position { row, col });
+            match rows.order().contiguous_position(*first..first + ROWS).filter(|_| block.filled == u64::MAX)
+            {
+                Some(row) => runs.push(CellRange { last_row: row + ROWS as usize - 1, ..cell(row) }),
+                None => runs.extend(block.rows().filter_map(|row| rows.position(first + row)).map(cell)),
+            }
+        }
+        runs
     }
 
     /// Removes all values.

@@ -118,7 +118,7 @@ fn adding_a_row_during_table_move_creates_a_conflict() {
         sync_all(&mut all);
         all[0].move_dimension(FIRST_SHEET, Axis::Row, 0, 3, 8).unwrap();
         let rows = action::DimensionRange { axis: Axis::Row, at: row, count: is_inserted.into() };
-        all[1].add_rows(FIRST_SHEET, rows, &[(at(row, 0), "3")], Vec::new()).unwrap();
+        all[1].add_rows(FIRST_SHEET, rows, None, &[(at(row, 0), "3")], Vec::new()).unwrap();
         assert_eq!(conflicts(&mut all), ["A1  "], "{row} {is_inserted}");
     }
 }

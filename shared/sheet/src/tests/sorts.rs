@@ -128,7 +128,7 @@ fn untagged_table_expands_when_rows_are_added_concurrently() {
     sync_all(&mut all);
     for user in &mut all {
         let row = action::DimensionRange { axis: Axis::Row, at: 3, count: 1 };
-        user.add_rows(FIRST_SHEET, row, &[(at(3, 0), "30")], Vec::new()).unwrap();
+        user.add_rows(FIRST_SHEET, row, None, &[(at(3, 0), "30")], Vec::new()).unwrap();
     }
     assert_eq!(column(&mut all, 2), "=SUM(A2:A5),,,");
     assert_eq!(all[1].workbook().table("Old").unwrap().1.range.name(), "A1:A5");

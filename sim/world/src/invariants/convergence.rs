@@ -94,7 +94,8 @@ async fn read_all_copies(world: &World, client: &Client) -> Vec<(String, Option<
         readings.push((desk.computer.name.clone(), shown));
     }
     for service in &world.services {
-        let read = timeout(READING, read_over_http(&service.name, world.document.as_str())).await;
+        let read =
+            timeout(READING, get(&service.name, &format!("/documents/{}?format=text", world.document))).await;
         readings.push((service.name.clone(), read.ok().flatten()));
     }
     readings.push(("the state and log reader".to_owned(), read_stored(world, client).await));
@@ -102,12 +103,10 @@ async fn read_all_copies(world: &World, client: &Client) -> Vec<(String, Option<
     readings
 }
 
-/// Reads the document over HTTP.
-async fn read_over_http(service: &str, document: &str) -> Option<String> {
+/// Returns the body of a successful HTTP request.
+pub(super) async fn get(service: &str, path: &str) -> Option<String> {
     let mut stream = TcpStream::connect((service, SERVICE_PORT)).await.ok()?;
-    let request = format!(
-        "GET /documents/{document}?format=text HTTP/1.1\r\nHost: {service}\r\nConnection: close\r\n\r\n"
-    );
+    let request = format!("GET {path} HTTP/1.1\r\nHost: {service}\r\nConnection: close\r\n\r\n");
     stream.write_all(request.as_bytes()).await.ok()?;
     let mut answer = String::new();
     stream.read_to_string(&mut answer).await.ok()?;

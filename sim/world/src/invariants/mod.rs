@@ -8,6 +8,7 @@
 //! - [`lag`]: every typed word reaches all apps promptly, even if no further edits follow.
 //! - [`authors`]: the document contains every saved word and no spurious words, and each author's words are
 //!   in order.
+//! - [`announced`]: every saved edit reaches the snapshot, the search index and a webhook.
 //! - [`liveness`]: saving continues while a majority is healthy.
 //! - [`memory`]: no process leaks memory.
 //! - [`prefix`]: a shard's logs are byte-identical.
@@ -15,6 +16,7 @@
 //! - [`epochs`]: epochs, votes and recorded in-sync sets never regress.
 //! - [`one_writer`]: one primary per term, and one node per slot.
 
+pub(crate) mod announced;
 pub(crate) mod authors;
 pub(crate) mod convergence;
 pub(crate) mod digests;

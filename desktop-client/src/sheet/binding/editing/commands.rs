@@ -103,7 +103,7 @@ impl Binding {
 
     /// Publishes the edit made by a command and updates the display.
     pub(crate) fn show_outcome(self: &Rc<Self>, outcome: CommandOutcome) {
-        let CommandOutcome { edit, notices, copied, is_filtered_anew, selection: _, pages: _ } = outcome;
+        let CommandOutcome { edit, notices, copied, is_filtered_anew, selection: _, pages: _, .. } = outcome;
         let moves_cells = edit.changes.iter().any(rustidocs_sheet::WorkbookChange::moves_cells);
         self.publish(edit);
         // Collaborators locate the selection by row ID, and a sort puts a different row under it.

@@ -16,9 +16,10 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use percent_encoding::percent_decode_str;
+use rustidocs_document::rich::{Dialect, RichTextNode, RootChoice};
 use rustidocs_files::Format;
 use serde::Deserialize;
-use serde_json::Value;
+use serde_json::{Value, json};
 use shared::limits::{FILE_BYTES_MAX, HTTP_BODY_BYTES_MAX, PROGRAM_JSON_BYTES_MAX};
 use shared::names::DocumentId;
 use utoipa::IntoParams;
@@ -29,7 +30,7 @@ use super::export::etag;
 use super::images::{self, ImagePath};
 use super::upload::Binary;
 use super::versions::{self, VersionPath};
-use super::{comments, events, export};
+use super::{comments, events, export, records};
 use crate::api::http::{Caller, HttpError};
 use crate::auth::{AccessRole, Claims};
 use crate::replica::Replicas;
@@ -38,7 +39,7 @@ use crate::replica::calls::schemas::{
     AnyCommand, AppendRowsRequest, CommandResult, CommandResults, RangeValues, ReplaceResult,
     WriteValuesRequest,
 };
-use crate::replica::calls::{ApiCall, CallResponse, Problem};
+use crate::replica::calls::{ApiCall, CallResponse, Problem, commands};
 
 /// The document subresource that a path refers to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,6 +47,9 @@ enum Resource<'a> {
     /// The range, still percent-encoded.
     Values(&'a str),
     Rows,
+    Tables,
+    /// The table name.
+    Records(&'a str),
     Edits,
     Content,
     Events,
@@ -100,6 +104,8 @@ pub(crate) struct ReadContentQuery {
     format: Option<Format>,
     /// The sheet name, for CSV and TSV.
     pub(super) sheet: Option<String>,
+    /// The Yjs root type to read, if the current document has several with rich text.
+    pub(super) root: Option<String>,
     /// The locale of the live ranges in a text document. An unknown locale is ignored.
     #[param(example = "de_DE")]
     pub(super) locale: Option<String>,
@@ -109,7 +115,7 @@ pub(crate) struct ReadContentQuery {
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-struct WriteQuery {
+pub(super) struct WriteQuery {
     /// Locale for parsing numbers and dates, such as `de_DE`.
     #[param(example = "de_DE")]
     locale: Option<String>,
@@ -123,6 +129,10 @@ struct WriteContentQuery {
     /// The `ETag` of the text that this write is based on, with or without quotes. Edits made since then are
     /// kept, and the request fails with 409 if it conflicts with them. Without a base, the text is replaced.
     base: Option<String>,
+    /// The Yjs root type, for rich text.
+    root: Option<String>,
+    /// The rich text editor. Required if the root is still empty.
+    editor: Option<Dialect>,
     /// The sheet name, for CSV and TSV.
     sheet: Option<String>,
     /// Locale of the file's numbers and dates, such as `de_DE`.
@@ -144,7 +154,7 @@ pub(crate) struct WriteConditions<'h> {
 }
 
 /// The task parsed from a request, with the name of the requested locale.
-type ParsedTask = Result<(ApiTask, Option<String>), HttpError>;
+pub(super) type ParsedTask = Result<(ApiTask, Option<String>), HttpError>;
 
 /// Handles requests for document subresources and passes all other requests through.
 pub async fn intercept(State(replicas): State<Arc<Replicas>>, request: Request, next: Next) -> Response {
@@ -185,14 +195,18 @@ pub(crate) fn is_file_transfer_path(path: &str) -> bool {
 
 /// Returns true if writes to this path accept [`WriteConditions`].
 pub(crate) fn supports_write_conditions(path: &str) -> bool {
-    use Resource::{Content, Edits, Restore, Revert, Rows, Values};
-    matches!(resource(path), Some((_, Values(_) | Rows | Edits | Content | Restore(_) | Revert)))
+    use Resource::{Content, Edits, Records, Restore, Revert, Rows, Values};
+    matches!(resource(path), Some((_, Values(_) | Records(_) | Rows | Edits | Content | Restore(_) | Revert)))
 }
 
 fn resource(path: &str) -> Option<(&str, Resource<'_>)> {
     let (id, rest) = path.strip_prefix("/documents/")?.split_once('/')?;
     let resource = match rest {
         "rows" => Resource::Rows,
+        "tables" => Resource::Tables,
+        _ if let Some(table) = rest.strip_prefix("tables/") => {
+            Resource::Records(table.strip_suffix("/records")?)
+        }
         "edits" => Resource::Edits,
         "content" => Resource::Content,
         "comments" => Resource::Comments,
@@ -226,7 +240,8 @@ impl Resource<'_> {
             | Resource::Restore(_)
             | Resource::Revert => "POST",
             Resource::Picture(_) => "GET, DELETE",
-            Resource::Events | Resource::Version(_) | Resource::Changes(_) => "GET",
+            Resource::Records(_) => "GET, POST, PUT, PATCH, DELETE",
+            Resource::Tables | Resource::Events | Resource::Version(_) | Resource::Changes(_) => "GET",
             Resource::Excerpt(_) | Resource::Conflicts | Resource::Charts | Resource::Chart(_) => "GET",
             Resource::Versions | Resource::Comments => "GET, POST",
         }
@@ -244,8 +259,9 @@ impl<'h> WriteConditions<'h> {
     /// retries.
     pub(crate) fn apply_to(self, mut call: ApiCall, parts: &Parts, body: &[u8]) -> Result<ApiCall, Problem> {
         let address = parts.uri.path_and_query().map_or("", |address| address.as_str());
-        let idempotency =
-            self.idempotency_key.map(|key| Idempotency::new(key, &[address.as_bytes(), b"\n", body]));
+        let idempotency = self.idempotency_key.map(|key| {
+            Idempotency::new(key, &[parts.method.as_str().as_bytes(), address.as_bytes(), b"\n", body])
+        });
         call.options.if_match = if_match_revisions(self.if_match);
         call.options.idempotency = idempotency.transpose()?;
         Ok(call)
@@ -267,6 +283,8 @@ async fn dispatch(
     let is_content = matches!(
         resource,
         Resource::Values(_)
+            | Resource::Tables
+            | Resource::Records(_)
             | Resource::Content
             | Resource::Picture(_)
             | Resource::Excerpt(_)
@@ -320,9 +338,7 @@ async fn dispatch(
         _ => {}
     }
     let (mut sent, mut _place) = (bytes::Bytes::new(), None);
-    let (task, locale) = if let (AccessRole::Read, Resource::Values(range)) = (role, resource) {
-        read_values(RangePath { range: decode_segment(range)? }, &parts)?
-    } else {
+    if role == AccessRole::Write {
         let bytes_max = if resource == Resource::Content { FILE_BYTES_MAX } else { PROGRAM_JSON_BYTES_MAX };
         let length =
             header_str(&parts.headers, CONTENT_LENGTH.as_str())?.and_then(|length| length.parse().ok());
@@ -332,18 +348,20 @@ async fn dispatch(
         }
         let too_long =
             |_| HttpError::too_large(format!("the request body is truncated or exceeds {bytes_max} bytes"));
-        let body = to_bytes(body, bytes_max).await.map_err(too_long)?;
+        sent = to_bytes(body, bytes_max).await.map_err(too_long)?;
         // Access may have been revoked during the upload.
         service.auth.require_role(&claims, &id, role).await?;
-        sent = body.clone();
-        match resource {
-            Resource::Values(range) => {
-                write_values(RangePath { range: decode_segment(range)? }, &parts, &body)?
-            }
-            Resource::Rows => append_rows(&parts, &body)?,
-            Resource::Edits => edit(&parts, &body)?,
-            _ => write_content(&parts, body)?,
+    }
+    let (task, locale) = match resource {
+        Resource::Values(range) if role == AccessRole::Read => {
+            read_values(RangePath { range: decode_segment(range)? }, &parts)?
         }
+        Resource::Values(range) => write_values(RangePath { range: decode_segment(range)? }, &parts, &sent)?,
+        Resource::Tables => records::list_tables(&parts)?,
+        Resource::Records(table) => records::parse(decode_segment(table)?, &parts, &sent)?,
+        Resource::Rows => append_rows(&parts, &sent)?,
+        Resource::Edits => edit(&parts, &sent)?,
+        _ => write_content(&parts, sent.clone())?,
     };
     let call = WriteConditions::from_parts(&parts)?.apply_to(
         ApiCall::new(&claims, locale.as_deref(), task)?,
@@ -374,8 +392,10 @@ async fn read_content(
     id: &DocumentId,
     parts: &Parts,
 ) -> Result<Response, HttpError> {
-    let (formats, ReadContentQuery { sheet, locale, .. }) = negotiate_content(parts)?;
-    let call = ApiCall::new(claims, None, ApiTask::Read(ReadOp::Content(formats, sheet)))?;
+    let (formats, ReadContentQuery { sheet, root, locale, .. }) = negotiate_content(parts)?;
+    let read =
+        if let Some(root) = root { ReadOp::Root(formats, root) } else { ReadOp::Content(formats, sheet) };
+    let call = ApiCall::new(claims, None, ApiTask::Read(read))?;
     let CallResponse { revision, body } =
         replicas.call(id, WriteConditions::from_parts(parts)?.apply_to(call, parts, &[])?).await?;
     Ok((etag(revision), export::respond(replicas, claims, id, body, locale.as_deref(), None).await?)
@@ -394,15 +414,15 @@ pub(crate) fn negotiate_content(parts: &Parts) -> Result<(Vec<Format>, ReadConte
     request_body = WriteValuesRequest,
     responses((status = 200, description = "The changes were saved.", body = CommandResult)))]
 fn write_values(RangePath { range }: RangePath, parts: &Parts, body: &[u8]) -> ParsedTask {
-    write_json(parts, body, |json| WriteOp::Values(range, json))
+    write_json(parts, body, |json| Ok(WriteOp::Values(range, json)))
 }
 
-/// Appends rows after the last non-empty row.
+/// Appends rows to a list, above its totals, and returns their ids.
 #[utoipa::path(post, path = "/documents/{id}/rows", tag = "content", params(DocumentPath, WriteQuery, WriteConditions),
     request_body = AppendRowsRequest,
     responses((status = 200, description = "The changes were saved.", body = CommandResult)))]
 fn append_rows(parts: &Parts, body: &[u8]) -> ParsedTask {
-    write_json(parts, body, WriteOp::Rows)
+    write_command(parts, body, json!({ "do": "append_rows" }))
 }
 
 /// Runs editor commands atomically.
@@ -410,25 +430,29 @@ fn append_rows(parts: &Parts, body: &[u8]) -> ParsedTask {
     request_body(content = Vec<AnyCommand>, example = json!([{"do": "type", "at": "B2", "text": "=A2*2"}])),
     responses((status = 200, description = "The edit was saved.", body = CommandResults)))]
 fn edit(parts: &Parts, body: &[u8]) -> ParsedTask {
-    write_json(parts, body, WriteOp::Commands)
+    write_json(parts, body, |json| Ok(WriteOp::Commands(json)))
 }
 
 /// Replaces the document's content, merges text that names its `base`, or applies a Yjs update.
 #[utoipa::path(put, path = "/documents/{id}/content", tag = "content", params(DocumentPath, WriteContentQuery, WriteConditions),
     request_body(content(
         (String = "text/plain"), (String = "text/markdown"), (String = "text/csv"), (String = "text/tab-separated-values"),
-        (Binary = "application/vnd.yjs.update"),
+        (String = "text/html"), (RichTextNode = "application/json"),
+        (Binary = "application/vnd.yjs.update"), (Binary = "application/octet-stream"),
         (Binary = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"))),
     responses((status = 200, description = "Saved successfully.", body = ReplaceResult)))]
 fn write_content(parts: &Parts, body: bytes::Bytes) -> ParsedTask {
-    let WriteContentQuery { base, sheet, locale } = Query::try_from_uri(&parts.uri)?.0;
+    let WriteContentQuery { base, root, editor, sheet, locale } = Query::try_from_uri(&parts.uri)?.0;
     let invalid = || HttpError::bad_request("the base must be the ETag of an earlier response");
     let base = base.map(|tag| parse_revision(&tag).ok_or_else(invalid)).transpose()?;
     let write = match content_type(&parts.headers)? {
-        Format::Text | Format::Markdown if sheet.is_none() => {
+        format @ (Format::Text | Format::Markdown | Format::Html | Format::Json) if sheet.is_none() => {
             let text = std::str::from_utf8(&body)
                 .map_err(|_| HttpError::bad_request("the text is not valid UTF-8"))?;
-            WriteOp::Text { text: text.to_owned(), base }
+            WriteOp::Text { text: text.to_owned(), base, format, target: RootChoice { root, editor } }
+        }
+        _ if root.is_some() || editor.is_some() => {
+            return Err(HttpError::bad_request("only rich text has a root"));
         }
         _ if base.is_some() => return Err(HttpError::bad_request("only text can have a base: use If-Match")),
         format => WriteOp::Content(format, body, sheet),
@@ -436,13 +460,22 @@ fn write_content(parts: &Parts, body: bytes::Bytes) -> ParsedTask {
     Ok((ApiTask::Write(write), locale))
 }
 
+/// Completes a spreadsheet command with the fields in the body.
+pub(super) fn write_command(parts: &Parts, body: &[u8], command: Value) -> ParsedTask {
+    write_json(parts, body, |fields| commands::complete(command, fields).map(WriteOp::Command))
+}
+
 /// Parses the body as JSON regardless of its content type, because `curl -d` labels every body as form data.
 /// `origin::check_origin` blocks cross-origin requests.
-fn write_json(parts: &Parts, body: &[u8], write: impl FnOnce(Value) -> WriteOp) -> ParsedTask {
+fn write_json(
+    parts: &Parts,
+    body: &[u8],
+    write: impl FnOnce(Value) -> Result<WriteOp, Problem>,
+) -> ParsedTask {
     let WriteQuery { locale } = Query::try_from_uri(&parts.uri)?.0;
     let json = serde_json::from_slice(body)
         .map_err(|error| HttpError::bad_request(format!("the request body is not valid JSON: {error}")))?;
-    Ok((ApiTask::Write(write(json)), locale))
+    Ok((ApiTask::Write(write(json)?), locale))
 }
 
 /// Responds with the JSON result of a call.

@@ -10,7 +10,6 @@ use rustidocs_document::DocumentKind;
 use rustidocs_document::update::entries;
 use rustidocs_files::text::{self, CsvDialect, Preview};
 use rustidocs_files::{ImportOptions, ImportedSpreadsheet, Losses, process, prose};
-use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::task;
 use rustidocs_sheet::Locale;
@@ -173,12 +172,7 @@ pub async fn import(
         workspace,
         ..NewDocument::default()
     };
-    // Finish creating the document even if the client disconnects.
     let meta = Meta { sharing: service.auth.initial_sharing(&claims).await?, ..Catalog::build_meta(new)? };
-    let made = task::spawn(async move {
-        let _space = service.reserve_storage(&meta, sheet.stored_bytes()).await?;
-        sheet.create(&service.catalog, &meta, LogId::START).await.map(|()| meta)
-    });
-    let meta = made.await.map_err(HttpError::unavailable)??;
+    let meta = super::create_with_content(service, claims, meta, sheet).await?;
     Ok((StatusCode::CREATED, Json(json!(ImportedDocument { meta, not_kept: losses, others: Vec::new() }))))
 }

@@ -9,6 +9,7 @@ pub(crate) mod excerpts;
 pub mod export;
 pub mod files;
 pub(crate) mod images;
+pub(crate) mod records;
 pub mod roots;
 pub mod shortcuts;
 pub(crate) mod text_files;
@@ -19,18 +20,28 @@ pub(crate) mod versions;
 use std::sync::Arc;
 
 use axum::Json;
+use axum::body::HttpBody;
 use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
-use axum::extract::{Path, Query, State};
+use axum::extract::{FromRequest, Path, Query, Request, State};
 use axum::http::StatusCode;
 use rustidocs_document::catalog::{DocumentListView, DocumentSummary};
+use rustidocs_document::rich::RootChoice;
 use rustidocs_document::users::member::AuditAction;
+use rustidocs_files::Format;
+use rustidocs_runtime::client::document::LogId;
+use rustidocs_runtime::task;
 use serde::{Deserialize, Serialize};
+use shared::limits::HTTP_BODY_BYTES_MAX;
 use shared::names::DocumentId;
 use utoipa::{IntoParams, ToSchema};
 
 use super::{Caller, EmptyQuery, HttpError};
 use crate::auth::authorizer::ListScope;
-use crate::auth::{AccessDenied, AccessRole};
+use crate::auth::claims::TokenScope;
+use crate::auth::{AccessDenied, AccessRole, Claims};
+use crate::replica::calls::call::WriteOp;
+use crate::replica::calls::initial_state;
+use crate::room::save::initial_content::InitialContent;
 use crate::service::{Service, cannot_change_access};
 use crate::store::catalog::{self, Catalog, CatalogError, Meta, NewDocument, Search, normalize_folder};
 use crate::store::search::SearchCriteria;
@@ -100,15 +111,58 @@ pub async fn create(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
     _: EmptyQuery,
-    body: Result<Json<NewDocument>, JsonRejection>,
+    request: Request,
 ) -> Result<(StatusCode, Json<Meta>), HttpError> {
-    let Json(mut new) = body?;
+    // Large queued bodies could exhaust memory.
+    let is_large = request.body().size_hint().upper().is_none_or(|bytes| bytes > HTTP_BODY_BYTES_MAX as u64);
+    let _permit = if is_large { Some(service.files.acquire(claims.holder()).await) } else { None };
+    let Json(mut new) = Json::<NewDocument>::from_request(request, &()).await?;
+    let target = RootChoice { root: new.root.take(), editor: new.editor };
+    let write = match (new.content.take(), new.format, target == RootChoice::default()) {
+        (None, None, true) => None,
+        (Some(file), format, true) if new.kind == "sheet" => {
+            Some(WriteOp::Content(format.unwrap_or(Format::Csv), file.into(), None))
+        }
+        (text, format @ (None | Some(Format::Text | Format::Markdown | Format::Html | Format::Json)), _) => {
+            Some(WriteOp::Text {
+                text: text.unwrap_or_default(),
+                base: None,
+                format: format.unwrap_or(Format::Markdown),
+                target,
+            })
+        }
+        _ => return Err(HttpError::bad_request("the format must be text, markdown, html or json")),
+    };
     new.workspace = service.auth.authorize_create(&claims, new.id.as_deref(), new.workspace).await?;
     let meta = Meta { sharing: service.auth.initial_sharing(&claims).await?, ..Catalog::build_meta(new)? };
     let folder = meta.folder.clone();
     let meta = service.in_folder(&claims, meta, &folder).await?;
-    service.reserve_storage(&meta, 0).await?;
-    Ok((StatusCode::CREATED, Json(service.create(meta).await?)))
+    let Some(write) = write else {
+        service.reserve_storage(&meta, 0).await?;
+        return Ok((StatusCode::CREATED, Json(service.create(meta, &claims).await?)));
+    };
+    let (options, weight_max) = (meta.options(), text_files::import_weight_max(&service, &claims));
+    let build =
+        move || Ok(InitialContent::from_state(options.kind, initial_state(options, write)?, weight_max)?);
+    let content = text_files::run_with_permit(&service, &claims, build).await?;
+    Ok((StatusCode::CREATED, Json(create_with_content(service, claims, meta, content).await?)))
+}
+
+/// Creates a document with content, even if the client disconnects.
+async fn create_with_content(
+    service: Arc<Service>,
+    claims: Claims,
+    meta: Meta,
+    content: InitialContent,
+) -> Result<Meta, HttpError> {
+    let created = task::spawn(async move {
+        let _space = service.reserve_storage(&meta, content.stored_bytes()).await?;
+        content.create(&service.catalog.on_behalf_of(&claims), &meta, LogId::START).await?;
+        // An editor may have connected before the document existed.
+        service.directory.reload(&meta.id).await;
+        Ok::<_, CatalogError>(meta)
+    });
+    Ok(created.await.map_err(HttpError::unavailable)??)
 }
 
 /// Lists the workspace documents that the caller can read, most recently modified first. Also returns the
@@ -126,7 +180,12 @@ pub async fn list(
 ) -> Result<Json<DocumentList>, HttpError> {
     let Query(DocumentListQuery { workspace, search, folder, view, offset, limit }) = query?;
     let limit = catalog::checked_limit(limit)?;
-    let (role, documents) = match service.auth.list_scope(&claims, workspace).await? {
+    let scope = match claims.scope {
+        // The finder only returns the documents that the token covers.
+        TokenScope::Documents(_) => ListScope::Workspace(workspace),
+        _ => service.auth.list_scope(&claims, workspace).await?,
+    };
+    let (role, documents) = match scope {
         ListScope::Workspace(workspace) => {
             let wanted = SearchCriteria {
                 workspace: catalog::validate_workspace(workspace)?,
@@ -199,7 +258,7 @@ pub async fn rename(
             keeps_access = folders.containing(&meta.folder) == folders.containing(&moved.folder);
         }
         if keeps_access {
-            meta = service.catalog.set_access(&meta, moved).await?;
+            meta = service.catalog.on_behalf_of(&claims).set_access(&meta, moved).await?;
         } else if role == AccessRole::Admin {
             meta = service.set_access(&meta, moved).await?;
             let detail = format!("{} → {}/", meta.title, meta.folder);
@@ -209,7 +268,7 @@ pub async fn rename(
         }
     }
     if let Some(title) = title {
-        meta = service.catalog.rename(meta, title).await?;
+        meta = service.catalog.on_behalf_of(&claims).rename(meta, title).await?;
     }
     Ok(Json(meta))
 }

@@ -106,7 +106,14 @@ pub async fn copy(
     let Meta { kind, title, workspace, folder, keep_deleted, .. } = original.clone();
     let workspace = service.auth.authorize_create(&claims, None, Some(workspace)).await?;
     let (kind, title) = (kind.as_str().to_owned(), new.title.or(Some(title)));
-    let new = NewDocument { kind, id: None, title, workspace, folder: Some(folder.clone()), keep_deleted };
+    let new = NewDocument {
+        kind,
+        title,
+        workspace,
+        folder: Some(folder.clone()),
+        keep_deleted,
+        ..Default::default()
+    };
     let mut meta =
         Meta { sharing: service.auth.initial_sharing(&claims).await?, ..Catalog::build_meta(new)? };
     if !original.shared_folders.is_empty() {

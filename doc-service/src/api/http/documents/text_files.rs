@@ -116,7 +116,7 @@ pub(crate) async fn create(
             title: Some(wanted.title.as_ref().unwrap_or(title).clone()),
             workspace: wanted.workspace.clone(),
             folder: Some(folder.clone()),
-            keep_deleted: false,
+            ..NewDocument::default()
         };
         metas.push(Meta { sharing: sharing.clone(), ..Catalog::build_meta(new)? });
     }
@@ -137,7 +137,7 @@ pub(crate) async fn create(
         let (_space, mut count) = (space, 0);
         let all = async {
             for ((whole, meta), note) in wholes.into_iter().zip(&metas).zip(&read.notes) {
-                whole.create(&service.catalog, meta, LogId::START).await?;
+                whole.create(&service.catalog.on_behalf_of(&claims), meta, LogId::START).await?;
                 count += 1;
                 store_images(&service, meta, note, &read).await?;
             }
@@ -181,7 +181,7 @@ fn encode_text_document(text: &str, weight_max: usize) -> Result<InitialContent,
 }
 
 /// Acquires a permit for the caller, then runs a slow task on another thread.
-pub(super) async fn run_with_permit<T: Send + 'static>(
+pub(crate) async fn run_with_permit<T: Send + 'static>(
     service: &Service,
     claims: &Claims,
     work: impl FnOnce() -> Result<T, HttpError> + Send + 'static,

@@ -159,6 +159,9 @@ pub(crate) async fn read(
     parts: &Parts,
 ) -> Result<Response, HttpError> {
     let (service, (formats, query)) = (replicas.service(), negotiate_content(parts)?);
+    if query.root.is_some() {
+        return Err(HttpError::bad_request("a root can only be selected in the current document"));
+    }
     let (_, _, document) = versions::state(service, claims, id, version).await?;
     let body = reads::export(service, claims, document, formats, query.sheet).await?;
     super::export::respond(replicas, claims, id, body, query.locale.as_deref(), Some(version)).await

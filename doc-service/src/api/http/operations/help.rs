@@ -42,7 +42,9 @@ Manage documents:
 Read and write without Yjs (encode slashes in ID as %2F; see docs/building/http-api.md):
   GET    /documents/ID/values/A1:C9                   ?as=computed, shown or formulas
   PUT    /documents/ID/values/A1                      {\"values\": [[\"tea\", 3, \"=B1*2\"]]}
-  POST   /documents/ID/rows                           same body, appended after the last row
+  POST   /documents/ID/rows                           same body, appended to the sheet's list; returns ids
+  GET    /documents/ID/tables                         sheets, tables and their columns
+  GET    /documents/ID/tables/NAME/records            ?filter= &from= &limit=; POST adds, PATCH updates, PUT upserts, DELETE ?ids=
   POST   /documents/ID/edits                          [{\"do\": \"append\", \"text\": \"Hello\"}]: editor commands
   GET    /documents/ID/content                        format set by Accept or ?as=text, markdown, bundle, html, docx,
                                                       csv, tsv, xlsx, json, raw or yjs
@@ -52,9 +54,10 @@ Read and write without Yjs (encode slashes in ID as %2F; see docs/building/http-
   GET    /documents/ID/comments                       comment threads and their locations
   POST   /documents/ID/comments                       {\"do\": \"add\", \"find\": \"Monday\", \"text\": \"Sure?\"}: docs/using/comments.md
   GET    /changes                                     a WebSocket that sends \"changed\" for the list, ?document=ID or ?content=ID
-  GET    /webhooks                                    URLs notified when documents are created, changed or deleted
+  GET    /webhooks                                    URLs notified when documents or comments change
   POST   /webhooks                                    create: {\"url\": \"https://…\"}
   DELETE /webhooks/WEBHOOK
+  POST   /mcp                                         Model Context Protocol, for AI agents: docs/building/mcp.md
   GET    /openapi.json                                the OpenAPI specification
 
 Version history (encode slashes in ID as %2F; see docs/using/history.md):

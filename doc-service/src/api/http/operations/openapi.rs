@@ -11,7 +11,8 @@ use utoipa::{Modify, OpenApi};
 use super::{health, webhooks};
 use crate::api::http::EmptyQuery;
 use crate::api::http::documents::{
-    self, comments, conflicts, content, events, excerpts, files, images, roots, shortcuts, trash, versions,
+    self, comments, conflicts, content, events, excerpts, files, images, records, roots, shortcuts, trash,
+    versions,
 };
 use crate::api::http::error::PROBLEM_TYPE;
 use crate::api::http::team::{access, audit, inbox, links, members, session, sharing};
@@ -27,7 +28,8 @@ use crate::replica::calls::call::ProblemDetails;
         documents::list, documents::create, documents::export::read, documents::rename, documents::delete,
         content::read_values, content::write_values, content::append_rows, content::edit,
         content::read_content, content::write_content, events::follow, images::add, images::read,
-        images::delete,
+        images::delete, records::list_tables, records::list_records, records::add_records,
+        records::update_records, records::upsert_records, records::delete_records,
         excerpts::cells, excerpts::charts, excerpts::chart, conflicts::list,
         versions::list, versions::name, versions::read, versions::changes, versions::restore, versions::revert,
         comments::list, comments::change,
@@ -75,7 +77,10 @@ impl Modify for CommonComponents {
 
 /// Returns the API description (OpenAPI 3.1). Requires no token.
 pub async fn description(_: EmptyQuery) -> impl IntoResponse {
-    static JSON: LazyLock<String> = LazyLock::new(|| Api::openapi().to_json().unwrap_or_default());
+    static JSON: LazyLock<String> = LazyLock::new(|| {
+        // Client generators reject this part of a tuple, and `prefixItems` is enough for them.
+        Api::openapi().to_json().unwrap_or_default().replace(r#""items":false,"#, "")
+    });
     ([(CONTENT_TYPE, "application/json")], JSON.as_str())
 }
 

@@ -52,7 +52,7 @@ impl SheetSession {
                 Err(_) if is_restoring => return Ok(()),
                 outcome => outcome?,
             };
-        let CommandOutcome { edit, selection, notices, copied, pages, is_filtered_anew } = outcome;
+        let CommandOutcome { edit, selection, notices, copied, pages, is_filtered_anew, .. } = outcome;
         if let Some(selection) = selection {
             client.stale.select = Some([pair(selection.active), pair(selection.extent)]);
         }

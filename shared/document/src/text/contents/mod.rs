@@ -44,6 +44,7 @@ use tree::Tree;
 use super::CONTENT;
 use crate::META;
 use crate::guard::{Document, EnginePanic, Lists};
+use crate::update::content::{XML_ELEMENT, XML_TEXT};
 use crate::update::parser::Parent;
 
 /// Maximum size in bytes of pretty-printed JSON. Longer output is unlikely to be read by a person, and deeply
@@ -57,6 +58,8 @@ pub struct Contents {
     words: Vec<(String, String)>,
     /// Root types as JSON.
     types: Map<String, Value>,
+    /// Names of the root types that are maps or arrays.
+    data_roots: Vec<String>,
     /// True if `content` has ever been used as a text type.
     is_text: bool,
 }
@@ -72,6 +75,7 @@ impl Contents {
         let lists = Lists::read(document.kind(), &bytes).map_err(|_| EnginePanic)?;
         let tree = Tree::new(&lists, &bytes);
         let (mut words, mut types, budget) = (Vec::new(), Map::new(), ByteBudget::new());
+        let mut data_roots = Vec::new();
         for name in lists.roots() {
             let root = tree.root(name);
             if root.is_empty() {
@@ -81,12 +85,15 @@ impl Contents {
             if name != META && !letters.trim().is_empty() {
                 words.push((name.to_owned(), letters));
             }
+            if !root.has_text() && !root.child_types().any(|it| matches!(it.kind, XML_ELEMENT | XML_TEXT)) {
+                data_roots.push(name.to_owned());
+            }
             let shown = json::from_node(&root, &budget);
             let too_long = || json!({ "error": "the formatting and attributes are too large to display" });
             types.insert(name.to_owned(), if budget.is_exceeded() { too_long() } else { shown });
         }
         words.sort_by_key(|(name, _)| name != CONTENT);
-        Ok(Contents { words, types, is_text: tree.items.is_text(Parent::Root(CONTENT)) })
+        Ok(Contents { words, types, data_roots, is_text: tree.items.is_text(Parent::Root(CONTENT)) })
     }
 
     /// Returns the contents as plain text.
@@ -117,6 +124,11 @@ impl Contents {
     /// Returns the root types as JSON.
     pub fn types(&self) -> &Map<String, Value> {
         &self.types
+    }
+
+    /// Returns the root types that are maps or arrays, as JSON.
+    pub fn into_data(mut self) -> Map<String, Value> {
+        self.data_roots.iter().filter_map(|name| self.types.remove_entry(name)).collect()
     }
 
     /// Returns true if the document can be edited as plain text, meaning that all of its text is in `content`

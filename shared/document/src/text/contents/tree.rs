@@ -15,7 +15,7 @@ const ANY_STRING: u8 = 119;
 pub(crate) struct Tree<'l, 'a> {
     lists: &'l Lists<'a>,
     pub(crate) items: crate::guard::Items<'l, 'a>,
-    bytes: &'a [u8],
+    pub(crate) bytes: &'a [u8],
 }
 
 /// A shared type.

@@ -10,12 +10,14 @@
 //!
 //! Barriers cannot succeed while a primary has an [unsafe setting](crate::client::error::UnsafeSetting).
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::batch::Batch;
+use super::changed;
 use super::publisher::Publishers;
 use super::segment::{Segments, UnsavedEdit};
 use crate::client::address::Address;
@@ -122,13 +124,17 @@ impl ShardPublisher {
         let Some(connection) = edits.iter().map(|(connection, _)| *connection).max() else {
             return Vec::new();
         };
-        let saved = wait_for_durability(
-            &publishers.core,
-            &self.primary,
-            Lane::Publish(Segments::connection_index(segment)),
-            connection,
-        )
-        .await;
+        // Version markers are empty updates.
+        let changes = edits.iter().filter(|(_, edit)| edit.update[..] != [0, 0]);
+        let ids: BTreeSet<_> = changes.map(|(_, edit)| edit.document.clone()).collect();
+        #[cfg(feature = "sim")]
+        let ids = if crate::sim::trigger_bug("change-not-recorded") { BTreeSet::new() } else { ids };
+        let (core, lane) = (&publishers.core, Lane::Publish(Segments::connection_index(segment)));
+        let record = changed::add_on(core, &self.primary, &ids);
+        let saved = wait_for_durability(core, &self.primary, lane, connection, record).await;
+        if saved == Ok(false) {
+            task::spawn(changed::add_anywhere(Arc::clone(core), ids));
+        }
         let covered = |of: u64| of == connection && saved.is_ok();
         if let Err(why) = &saved {
             tracing::debug!(primary = %self.primary, why, "write barrier failed");
@@ -138,13 +144,15 @@ impl ShardPublisher {
     }
 }
 
-/// Waits until all writes on this connection are saved. Fails if that cannot be confirmed.
+/// Waits until all writes on this connection are saved. Fails if that cannot be confirmed. `last_write` is
+/// sent in the same round trip, and the result is true if it succeeded.
 pub(super) async fn wait_for_durability(
     core: &Core,
     primary: &Address,
     lane: Lane,
     connection: u64,
-) -> Result<(), String> {
+    last_write: Option<Command>,
+) -> Result<bool, String> {
     let words = |error: ClientError| error.to_string();
     loop {
         let capabilities = core.capabilities.get(core, primary).await.map_err(words)?;
@@ -159,14 +167,17 @@ pub(super) async fn wait_for_durability(
         };
         // Check the eviction policy on every barrier, because it can change at any time and takes effect
         // immediately.
-        let commands = [command, Command::new("INFO").arg("memory")];
+        let commands =
+            Vec::from_iter(last_write.iter().cloned().chain([command, Command::new("INFO").arg("memory")]));
         let mut request =
             Payload::read_batch(Route::Any, &commands).request(false, core.config.reply_deadline + WAIT);
         request.only_on = Some(connection);
         let deadline = Instant::now() + request.timeout;
         let reply = core.nodes.link(primary, lane).send(request, deadline).await;
         let values = reply.map_err(|failure: Failure| failure.message())?.values;
-        let [answer, memory] = &values[..] else { return Err("received too few replies".to_owned()) };
+        let [written @ .., answer, memory] = &values[..] else {
+            return Err("received too few replies".to_owned());
+        };
         if Info::from_reply(memory).is_none_or(|memory| memory.eviction_policy().is_some()) {
             core.capabilities.refresh(core, primary).await.map_err(words)?;
             return Err("the node may evict keys".to_owned());
@@ -186,11 +197,11 @@ pub(super) async fn wait_for_durability(
                 Some([local, followers]) => {
                     local.as_int() >= Some(disk) && followers.as_int() >= Some(replicas)
                 }
-                _ => return Err(format!("unexpected reply to {}: {answer}", commands[0].name())),
+                _ => return Err(format!("unexpected reply to WAITAOF: {answer}")),
             },
         };
         if reached {
-            return Ok(());
+            return Ok(matches!(written, [Value::Int(_)]));
         }
         core.topology.request_refresh();
     }

@@ -25,10 +25,11 @@
 //! - [`state`]: the binary form of `doc:{ID}:state`.
 //! - `publisher`, `batch`, `barrier`, `segment`: publish edits and determine when they are *saved*.
 //! - `write_probe`: a test write that checks whether edits can currently be saved.
-//! - `unsaved`: counts unsaved edits.
+//! - `unsaved`: counts unsaved edits. `changed`: lists the documents that have saved edits.
 
 mod barrier;
 mod batch;
+mod changed;
 mod client;
 pub mod log;
 pub mod log_id;
@@ -38,6 +39,7 @@ pub mod state;
 mod unsaved;
 mod write_probe;
 
+pub use changed::CHANGED_KEYS;
 pub use client::{CatchUp, DocumentClient, OpenedDocument};
 pub use log::LogEntry;
 pub use log_id::LogId;

@@ -57,6 +57,18 @@ impl Client {
     pub async fn verify_document_writes(&self, id: &DocumentId, within: Duration) -> Result<(), ClientError> {
         save(self.core(), probe_key(id), Instant::now() + within).await
     }
+
+    /// Like [`Client::transaction`], but also waits until the writes are saved.
+    ///
+    /// # Errors
+    /// Fails if the primary rejects a command or does not confirm the writes in time.
+    pub async fn durable_transaction(
+        &self,
+        key: &str,
+        commands: &[Command],
+    ) -> Result<Vec<Value>, ClientError> {
+        write_durably(self.core(), key, commands, Instant::now() + self.core().config.call_deadline).await
+    }
 }
 
 fn probe_key(tag: impl std::fmt::Display) -> String {
@@ -79,16 +91,24 @@ async fn save(core: &Core, key: String, deadline: Instant) -> Result<(), ClientE
         Command::new("SPUBLISH").key(&key).arg(""),
         Command::new("DEL").key(&key),
     ];
-    let route = Route::Slot(Slot::for_key(key.as_bytes()));
-    let payload = Payload::transaction(route, &commands.map(Command::idempotent));
+    write_durably(core, &key, &commands.map(Command::idempotent), deadline).await.map(drop)
+}
+
+async fn write_durably(
+    core: &Core,
+    key: &str,
+    commands: &[Command],
+    deadline: Instant,
+) -> Result<Vec<Value>, ClientError> {
+    let payload = Payload::transaction(Route::Slot(Slot::for_key(key.as_bytes())), commands);
     let written = core.deliver_until(&payload, &RecordingLane(Lane::Proof), deadline).await?;
     if let Some(error) = written.values.iter().find_map(Value::as_error) {
         return Err(error.clone().into());
     }
     let primary = written.guard;
-    let saved =
-        timeout_at(deadline, barrier::wait_for_durability(core, &primary, Lane::Proof, written.connection))
-            .await;
+    let saved = barrier::wait_for_durability(core, &primary, Lane::Proof, written.connection, None);
+    let saved = timeout_at(deadline, saved).await;
     let late = || Err("timed out waiting for its disk or replica to confirm a write".to_owned());
-    saved.unwrap_or_else(|_| late()).map_err(|why| ClientError::NotSaved { address: primary, why })
+    saved.unwrap_or_else(|_| late()).map_err(|why| ClientError::NotSaved { address: primary, why })?;
+    Ok(written.values)
 }

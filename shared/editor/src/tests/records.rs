@@ -1,0 +1,174 @@
+//! Tests records, and which list an appended row joins.
+
+use serde_json::{Value, json};
+
+use super::Fixture;
+use crate::records::RecordList;
+use crate::reference::SheetScope;
+
+const ORDERS: &str = "item,count,double;tea,3,=B2*2;cake,1,=B3*2;Total,=SUM(B2:B3),=SUM(C2:C3)";
+
+/// Creates a sheet from rows that are separated by semicolons.
+fn sheet(cells: &str, table: Option<&str>) -> Fixture {
+    let mut fixture = Fixture::with_rows(&cells.replace(',', "\t").replace(';', "\n"));
+    table.map(|range| fixture.run(json!({"do": "make_table", "range": range})).unwrap());
+    fixture
+}
+
+fn cells(fixture: &Fixture) -> String {
+    let (sheet, (rows, cols)) = (fixture.sheet(), fixture.sheet().used_extent());
+    let cell = |row, col| fixture.document.workbook().input_text(sheet, sheet.key_at(row, col).unwrap());
+    let row =
+        |row| Vec::from_iter((0..cols).map(|col| cell(row, col))).join(",").trim_end_matches(',').to_owned();
+    Vec::from_iter((0..rows).map(row)).join(";")
+}
+
+fn write(fixture: &mut Fixture, mut command: Value) -> Result<Vec<String>, &'static str> {
+    command["table"] = "A1".into();
+    fixture.run(command).map(|outcome| outcome.records.unwrap().1).map_err(|rejection| rejection.code())
+}
+
+fn ids(fixture: &Fixture) -> Vec<String> {
+    let list = RecordList::named(&SheetScope::new(fixture.document.workbook(), "").unwrap(), "A1").unwrap();
+    list.rows().map(|row| list.id(row)).collect()
+}
+
+#[test]
+fn appended_row_joins_the_list_that_a_user_would_choose() {
+    for (before, after) in [
+        ("a,b;x,1;y,2;Total,=SUM(B2:B3)", Ok("a,b;x,1;y,2;new,9;Total,=SUM(B2:B4)")),
+        ("a,b;x,1;Total,=SUM(B2:B2)", Ok("a,b;x,1;new,9;Total,=SUM(B2:B3)")),
+        ("a,b;x,1;y,2;;Total,=SUM(B2:B3)", Ok("a,b;x,1;y,2;new,9;;Total,=SUM(B2:B4)")),
+        ("a,b;x,1;y,2;Total,=SUM(B2:B3);note", Ok("a,b;x,1;y,2;new,9;Total,=SUM(B2:B4);note")),
+        ("a,b;x,1;;;Note:,call Ben", Ok("a,b;x,1;new,9;;;Note:,call Ben")),
+        ("Title;;,a,b;,x,1;;note", Ok("Title;;,a,b;,x,1;,new,9;;note")),
+        ("Title;a,b;;long;note", Ok("Title;a,b;new,9;;long;note")),
+        ("a,b;;;Total,=SUM(B2:B3)", Ok("a,b;new,9;;;Total,=SUM(B2:B4)")),
+        ("a,b;x,1;;y,2", Ok("a,b;x,1;;y,2;new,9")),
+        ("a,b,,rate,2;x,1,,tax,3", Ok("a,b,,rate,2;x,1,,tax,3;new,9")),
+        ("a,b,c;x,1,=B2*2;,,=B3*2", Ok("a,b,c;x,1,=B2*2;new,9,=B3*2;,,=B4*2")),
+        ("a,b;x,1;;c,d;y,2", Err("ambiguous")),
+        (",a;,x", Err("overflow")),
+    ] {
+        let mut fixture = sheet(before, None);
+        let result = fixture.run(json!({"do": "append_rows", "values": [["new", 9]]}));
+        assert_eq!(
+            result.map(|_| cells(&fixture)).map_err(|it| it.code()),
+            after.map(str::to_owned),
+            "{before}"
+        );
+    }
+}
+
+#[test]
+fn ids_survive_sorts_inserts_and_filters() {
+    for table in [None, Some("A1:C4")] {
+        let mut fixture = sheet(ORDERS, table);
+        let records =
+            json!([{"fields": {"item": "tea", "Count": 5}}, {"fields": {"item": "jam", "count": 2}}]);
+        let ids = write(&mut fixture, json!({"do": "upsert_records", "key": ["item"], "records": records}))
+            .unwrap();
+        assert_eq!(
+            cells(&fixture),
+            "item,count,double;tea,5,=B2*2;cake,1,=B3*2;jam,2,=B4*2;Total,=SUM(B2:B4),=SUM(C2:C4)"
+        );
+        for command in [
+            json!({"do": "table", "what": "sort", "range": "A2:C4", "by": [{"col": "A"}], "header": false}),
+            json!({"do": "insert", "range": "A3", "axis": "rows"}),
+            json!({"do": "set_values", "range": "A3", "values": [["fig", 8, "=B3*2"]]}),
+            json!({"do": "table", "what": "filter", "range": "A1"}),
+            json!({"do": "table", "what": "condition", "col": "B", "condition": "empty", "everybody": true}),
+        ] {
+            fixture.run(command).unwrap();
+        }
+        write(
+            &mut fixture,
+            json!({"do": "update_records", "records": [{"id": ids[0], "fields": {"count": 7}}]}),
+        )
+        .unwrap();
+        let delete = json!({"do": "delete_records", "ids": [ids[1]]});
+        write(&mut fixture, delete.clone()).unwrap();
+        assert_eq!(
+            cells(&fixture),
+            "item,count,double;cake,1,=B2*2;fig,8,=B3*2;tea,7,=B4*2;Total,=SUM(B2:B4),=SUM(C2:C4)"
+        );
+        assert_eq!(write(&mut fixture, delete), Err("no_record"));
+    }
+}
+
+#[test]
+fn neighboring_list_is_independent() {
+    let mut fixture = sheet("a,b,,c,d;x,1,,q,3;y,2,,p,4", None);
+    let before = ids(&fixture);
+    fixture
+        .run(json!({"do": "table", "what": "sort", "range": "D2:E3", "by": [{"col": "D"}], "header": false}))
+        .unwrap();
+    assert_eq!(ids(&fixture), before);
+    write(&mut fixture, json!({"do": "delete_records", "ids": [before[0]]})).unwrap();
+    assert_eq!((&*cells(&fixture), &ids(&fixture)[..]), ("a,b,,c,d;,,,p,4;y,2,,q,3", &before[1..]));
+}
+
+#[test]
+fn emptied_list_keeps_its_formulas_and_totals() {
+    for table in [None, Some("A1:C4")] {
+        let mut fixture = sheet(ORDERS, table);
+        let all = ids(&fixture);
+        write(&mut fixture, json!({"do": "delete_records", "ids": all})).unwrap();
+        assert!(ids(&fixture).is_empty(), "{}", cells(&fixture));
+        write(
+            &mut fixture,
+            json!({"do": "add_records", "records": [{"fields": {"item": "jam", "count": 2}}]}),
+        )
+        .unwrap();
+        assert_eq!(cells(&fixture), "item,count,double;jam,2,=B2*2;,,=B3*2;Total,=SUM(B2:B3),=SUM(C2:C3)");
+    }
+}
+
+#[test]
+fn doubtful_records_are_rejected() {
+    let mut fixture = sheet(&ORDERS.replace("cake", "tea"), None);
+    let before = cells(&fixture);
+    for (fields, code) in [
+        (json!({"item": "tea"}), "ambiguous"),
+        (json!({"item": "jam"}), "key"),
+        (json!({"count": 1}), "key"),
+        (json!({"item": "fig", "cuont": 1}), "no_column"),
+        (json!({"item": "fig", "double": 1}), "formula_column"),
+    ] {
+        let records = json!([{"fields": {"item": "jam"}}, {"fields": fields}]);
+        assert_eq!(
+            write(&mut fixture, json!({"do": "upsert_records", "key": ["item"], "records": records})),
+            Err(code)
+        );
+    }
+    assert_eq!(cells(&fixture), before);
+}
+
+#[test]
+fn timestamps_become_dates_in_utc() {
+    let mut fixture = sheet("at,count", None);
+    for at in ["2026-02-14T23:30:00Z", "2026-02-15T05:00:00.000123+05:30", "2026-02-14T18:30-05"] {
+        let records = json!([{"fields": {"at": at, "count": 1}}]);
+        write(&mut fixture, json!({"do": "upsert_records", "key": ["at"], "records": records})).unwrap();
+    }
+    let Some(rustidocs_sheet::Cell::Number(serial)) = fixture.sheet().cell_at(1, 0) else {
+        panic!("not a date")
+    };
+    assert_eq!((((serial - 46_067.0) * 1_440.0).round(), ids(&fixture).len()), (1_410.0, 1));
+}
+
+#[test]
+fn revision_after_local_edits_equals_that_of_a_fresh_copy() {
+    let mut fixture = sheet(ORDERS, None);
+    for command in [
+        json!({"do": "type", "at": "B2", "text": "4"}),
+        json!({"do": "clear", "range": "A2:C3"}),
+        json!({"do": "undo"}),
+    ] {
+        let before = fixture.document.document().revision();
+        fixture.run(command).unwrap();
+        let document = fixture.document.document();
+        let copy = rustidocs_sheet::SheetDocument::load(8, &document.snapshot().unwrap()).unwrap();
+        assert!(document.revision() == copy.document().revision() && document.revision() != before);
+    }
+}
