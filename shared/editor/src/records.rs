@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use rustidocs_calc::{CalcValue, Values};
 use rustidocs_sheet::action::{DimensionRange, SheetAction};
 use rustidocs_sheet::{
-    Axis, Cell, CellInput, CellRange, EditError, Position, Sheet, SheetDocument, SheetTable, Workbook,
+    Axis, Cell, CellInput, CellRange, Position, Sheet, SheetDocument, SheetTable, Workbook, formula,
 };
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -16,6 +16,9 @@ use crate::outcome::{CommandOutcome, CommandRejection};
 use crate::reference::SheetScope;
 use crate::user::EditorUser;
 use crate::values::{CellValue, Entries, timestamp_in_utc};
+
+/// Number of rows at the end of a list that are searched for subtotals.
+const SECTION_ROWS_MAX: usize = 200;
 
 /// A record to write.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
@@ -66,6 +69,7 @@ struct ListEnd {
     /// True if the list only has a blank row, where its totals start. Rows inserted above it would not be
     /// counted, so they are inserted below it and then trade places with it.
     follows_blank: bool,
+    has_sections: bool,
 }
 
 /// The rows of a list by their value in one column.
@@ -184,6 +188,11 @@ impl<'w> RecordList<'w> {
         let CellRange { first_col, last_col, .. } = self.table.range;
         let is_data = |col, cell: &Cell| col == first_col || !matches!(cell, Cell::Formula(_));
         (first_col..=last_col).any(|col| self.sheet.cell_at(row, col).is_some_and(|cell| is_data(col, cell)))
+            && !self.is_subtotal(row)
+    }
+
+    fn is_subtotal(&self, row: usize) -> bool {
+        self.table.name.is_empty() && self.workbook.is_summary_row(self.sheet, self.table.range, row)
     }
 
     fn end(&self) -> ListEnd {
@@ -194,7 +203,8 @@ impl<'w> RecordList<'w> {
             && self.workbook.has_range_starting_in(self.sheet, top);
         let model = last.map(|last_row| CellRange { last_row, ..top }).or(follows_blank.then_some(top));
         let row = model.map_or(top.first_row, |model| model.last_row + 1);
-        ListEnd { first: Position { row, col: range.first_col }, model, follows_blank }
+        let has_sections = (top.first_row..row).rev().take(SECTION_ROWS_MAX).any(|row| self.is_subtotal(row));
+        ListEnd { first: Position { row, col: range.first_col }, model, follows_blank, has_sections }
     }
 
     /// Returns the row that each record of an upsert replaces, if any.
@@ -358,14 +368,25 @@ pub(crate) fn delete(
     user.bounds.check_cells(ids.len() * width)?;
     let rows = ids.iter().map(|id| list.row(id)).collect::<Result<BTreeSet<_>, _>>()?;
     let is_all = list.table.data_range().is_some_and(|data| data.rows() == rows.len());
-    let (mut cleared, mut gone) = (Vec::new(), Vec::new());
-    for row in rows {
+    let (mut cleared, mut gone, mut chained) = (Vec::new(), Vec::new(), Vec::new());
+    for &row in &rows {
         // The last row keeps the column formulas, and the references to the list.
         let is_template = is_all && row == range.first_row + 1;
         let filled = (0..width).filter_map(|col| Some((col, sheet.cell_at(row, col)?)));
         let (mut own, others): (Vec<_>, Vec<_>) = filled.partition(|(col, _)| range.contains((row, *col)));
         if others.is_empty() && !is_template {
             gone.extend(sheet.rows().at(row));
+            // A running balance in the next row must refer to its new predecessor.
+            let next = (range.first_col..=range.last_col).map(|col| Position { row: row + 1, col });
+            let next = next.filter(|at| at.row <= range.last_row && !rows.contains(&at.row));
+            chained.extend(
+                next.filter(|at| list.workbook.is_column_formula(sheet, &list.table, *at)).filter_map(|at| {
+                    let key = sheet.key_at(at.row, at.col)?;
+                    let text = Some(list.workbook.input_text(sheet, key))
+                        .filter(|text| !text.contains(['$', '!']))?;
+                    Some((key, formula::shift(&text, -(gone.len() as isize), 0).ok()?))
+                }),
+            );
         } else {
             own.retain(|(col, cell)| {
                 !is_template || *col == range.first_col || !matches!(cell, Cell::Formula(_))
@@ -376,6 +397,13 @@ pub(crate) fn delete(
     let sheet = sheet.id().clone();
     let mut edit = document.enter_values(&sheet, &[], cleared)?;
     edit.extend(document.delete_by_keys(&sheet, Axis::Row, gone)?);
+    let SheetScope { workbook, sheet: here, .. } = SheetScope::new(document.workbook(), &sheet)?;
+    chained.retain(|(key, _)| workbook.input_text(here, *key).contains("#REF!"));
+    let repairs = chained
+        .into_iter()
+        .filter_map(|(key, text)| Some((here.locate(key)?, CellInput::Formula(text))))
+        .collect();
+    edit.extend(document.enter_values(&sheet, &[], repairs)?);
     Ok(CommandOutcome { records: Some((sheet, ids.to_vec())), ..edit.into() })
 }
 
@@ -415,14 +443,19 @@ fn main_list(
 fn add(
     document: &mut SheetDocument,
     sheet: &str,
-    ListEnd { first, model, follows_blank }: ListEnd,
+    ListEnd { first, model, follows_blank, has_sections }: ListEnd,
     count: usize,
     entries: Entries,
-) -> Result<CommandOutcome, EditError> {
+) -> Result<CommandOutcome, CommandRejection> {
     if count == 0 {
         return Ok(CommandOutcome::default());
     }
-    entries.write(|typed, mut exact| {
+    if has_sections {
+        let message =
+            "this list has sections with subtotals: `insert` a row in the right one, and write its cells";
+        return Err(reject("ambiguous", message));
+    }
+    let written = entries.write(|typed, mut exact| {
         // An omitted value must not clear a column formula.
         exact.retain(|(_, value)| *value != CellInput::Nothing);
         let rows = DimensionRange { axis: Axis::Row, at: first.row, count };
@@ -435,7 +468,8 @@ fn add(
             edit.extend(document.apply_action(sheet, &swap)?);
         }
         Ok(edit)
-    })
+    });
+    Ok(written?)
 }
 
 fn with_ids(

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use rustidocs_document::TextDocument;
 use rustidocs_document::rich::{Placement, RichTextError, RichTextNode, RichTextView, RootChoice};
-use rustidocs_document::text::{VisibleText, normalize_newlines};
+use rustidocs_document::text::{VisibleText, normalize_newlines, words};
 use rustidocs_sheet::EditError;
 use serde::{Deserialize, Serialize};
 use shared::limits::{LONG_MESSAGE_BYTES_MAX, TEXT_MATCHES_MAX};
@@ -168,9 +168,25 @@ pub fn replace(
     if let Some(view) = view {
         return Ok(Vec::from_iter(document.replace_rich(view, places, with)?));
     }
+    // Words that only served as context keep their authors, comments and concurrent edits.
+    let old = document.visible().slice(places.first().cloned().unwrap_or_default());
+    let with = normalize_newlines(with);
+    let (old, new) = (words(&old), words(&with));
+    let head = old.iter().zip(&new).take_while(|(one, other)| one == other).count();
+    let tail = old[head..]
+        .iter()
+        .rev()
+        .zip(new[head..].iter().rev())
+        .take_while(|(one, other)| one == other)
+        .count();
+    let [skipped, deleted] =
+        [&old[..head], &old[head..old.len() - tail]].map(|it| it.concat().chars().count());
+    let with = new[head..new.len() - tail].concat();
     // Work backward so that earlier positions stay valid.
-    let updates =
-        places.iter().rev().filter_map(|it| document.splice(it.start, it.len(), with, 0).transpose());
+    let updates = places
+        .iter()
+        .rev()
+        .filter_map(|it| document.splice(it.start + skipped, deleted, &with, 0).transpose());
     Ok(updates.collect::<Result<_, _>>().map_err(EditError::from)?)
 }
 
@@ -224,6 +240,10 @@ pub fn find(text: &VisibleText, wanted: &str, all: bool) -> Result<Vec<Range<usi
     match text.matches(&*wanted).count() {
         0 => return Err(CommandRejection::NotFound),
         count @ 2.. if !all => return Err(CommandRejection::Ambiguous(count)),
+        // The matches can overlap.
+        1 if !all && text.find(&*wanted) != text.rfind(&*wanted) => {
+            return Err(CommandRejection::Ambiguous(2));
+        }
         count if count > TEXT_MATCHES_MAX => return Err(EditError::TooLarge.into()),
         _ => {}
     }

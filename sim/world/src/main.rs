@@ -90,7 +90,7 @@ struct Arguments {
 }
 
 /// Bugs that can be injected into the product.
-const PLANTS: [&str; 19] = [
+const PLANTS: [&str; 20] = [
     "answer-before-append",
     "skipped-fsync",
     "vote-not-persisted",

@@ -236,15 +236,23 @@ impl ApiCall {
 
 impl WriteOp {
     /// Returns true if the write must not overlap with a similar one on another service. Two texts would be
-    /// merged by characters, two upserts would add the same record, and two seeds would both be kept.
+    /// merged by characters, two upserts would add the same record, and two new rows would both continue the
+    /// same running balance.
     pub(super) fn is_exclusive(&self) -> bool {
-        matches!(self, WriteOp::Text { .. })
-            || self.has_command(|name| ["upsert_records", "append_rich", "replace_block"].contains(&name))
+        const COMMANDS: [&str; 6] = [
+            "append_rows",
+            "add_records",
+            "upsert_records",
+            "delete_records",
+            "append_rich",
+            "replace_block",
+        ];
+        matches!(self, WriteOp::Text { .. }) || self.has_command(|name| COMMANDS.contains(&name))
     }
 
     /// Returns true if the write must see every edit that has been saved.
     pub(super) fn needs_latest(&self) -> bool {
-        self.is_exclusive() || self.has_command(|name| name.ends_with("_records"))
+        self.is_exclusive() || self.has_command(|name| name == "update_records")
     }
 
     fn has_command(&self, is_wanted: fn(&str) -> bool) -> bool {

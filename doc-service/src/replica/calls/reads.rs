@@ -229,8 +229,13 @@ fn read_text(text: &TextDocument, read: ReadOp) -> Result<CapturedRead, Problem>
 }
 
 fn export_text(document: &Document, format: Format) -> Result<Body, Problem> {
-    let may_be_rich = document.non_text_block_count() > 0 && !matches!(format, Format::Text | Format::Raw);
-    render_text(document, format, if may_be_rich { rich::read(document, None)? } else { None })
+    let rich = match format {
+        _ if document.non_text_block_count() == 0 => None,
+        Format::Text | Format::Raw => None,
+        Format::Json => rich::read(document, None)?,
+        _ => rich::read_all(document)?,
+    };
+    render_text(document, format, rich)
 }
 
 fn render_text(

@@ -148,7 +148,7 @@ impl ScratchWorkbook {
             ..CommandResult::default()
         };
         if let Some((sheet, selection)) = workbook.sheet(&id).zip(outcome.selection) {
-            // Rows that another service adds at the same time can shift the address of a record.
+            // A user's concurrent edit can change the address of a record, but not its id.
             result.range = result.ids.is_none().then(|| name(sheet, selection.range()));
             pending.cursor = sheet.cursor(&selection);
         }

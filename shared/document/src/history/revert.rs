@@ -2,11 +2,15 @@
 //!
 //! The author's insertions are deleted, and their deletions are restored in place. Values that another user
 //! has since set are kept, as are any paragraphs or other types that the author created and another user has
-//! written in.
+//! written in. So is a replaced word that another user has rewritten again: restoring the 10 that became 20 and
+//! then 35 would produce 1035.
 
 use super::writer::{ListPosition, UpdateWriter};
 use super::{EditOrigin, Trace, TraceSegment};
 use crate::update::parser::{Id, Parent};
+
+/// Maximum length in UTF-16 code units of all versions of a rewritten word or phrase together.
+const REWRITTEN_UNITS_MAX: u32 = 200;
 
 struct Reverter<'t, 'l, 'a> {
     trace: &'t Trace<'l, 'a>,
@@ -40,7 +44,16 @@ impl<'a> Reverter<'_, '_, 'a> {
         // Adjacent deleted runs are restored together, just before their old positions. Text that an offline
         // replica inserted between them then ends up after the restored text instead of splitting it.
         let mut run: Option<(Vec<TraceSegment>, ListPosition<'a>)> = None;
-        for piece in self.trace.segments(parent, None) {
+        let mut pieces = self.trace.segments(parent, None);
+        let is_boundary = |it: &TraceSegment| {
+            it.removed.is_none()
+                && it.added != self.them
+                && it.text().is_none_or(|it| it.contains(char::is_whitespace))
+        };
+        for piece in pieces.split_mut(is_boundary).filter(|word| self.is_rewritten(word)).flatten() {
+            (piece.added, piece.removed) = (EditOrigin::Earlier, piece.removed.map(|_| EditOrigin::Earlier));
+        }
+        for piece in pieces {
             let between = (left.replace(piece.last_id()), Some(piece.id));
             match piece.removed {
                 None if self.survives_revert(&piece) => {
@@ -58,6 +71,18 @@ impl<'a> Reverter<'_, '_, 'a> {
         }
         run.into_iter().for_each(|(pieces, place)| self.copy(writer, pieces, place));
         staying
+    }
+
+    /// Returns true if the author replaced text here, and another user then replaced some of the new text.
+    fn is_rewritten(&self, word: &[TraceSegment]) -> bool {
+        let letters =
+            || word.iter().filter(|it| it.text().is_some_and(|it| it.contains(char::is_alphanumeric)));
+        word.iter().map(|it| it.len).sum::<u32>() <= REWRITTEN_UNITS_MAX
+            && word.iter().all(|it| it.text().is_none_or(|it| !it.contains('\n')) && it.as_type().is_none())
+            && letters().any(|it| it.added != self.them && it.removed == Some(self.them))
+            && letters().any(|it| it.added == self.them && !it.is_live_or_deleted_by(self.them))
+            && letters()
+                .any(|it| ![self.them, EditOrigin::Earlier].contains(&it.added) && it.removed.is_none())
     }
 
     /// Reverts the value of a key, and returns the value if it is retained. If the author created a shared

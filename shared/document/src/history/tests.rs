@@ -52,12 +52,12 @@ fn diff_reports_word_level_changes_and_their_authors() {
 
 proptest! {
     /// Every character is unique, so the expected text can be derived from which author inserted or deleted
-    /// each character.
+    /// each character. They are symbols, because rewritten words have their own rule.
     #[test]
     fn revert_preserves_changes_by_other_authors(
         steps in prop::collection::vec((any::<bool>(), 0..40usize, 0..6usize, 0..5usize), 1..25),
     ) {
-        let (mut past, mut letters) = (TrackedDocument::new(), ('\u{1f400}'..).zip('\u{100}'..).flat_map(<[char; 2]>::from));
+        let (mut past, mut letters) = (TrackedDocument::new(), ('\u{1f400}'..).zip('\u{2190}'..).flat_map(<[char; 2]>::from));
         let (mut wanted, mut seen) = (Vec::new(), Vec::new());
         for (is_guest, at, deleted, typed) in steps {
             let before: Vec<char> = past.0.visible().to_string().chars().collect();
@@ -79,6 +79,20 @@ proptest! {
         for earlier in seen {
             prop_assert!(earlier.iter().filter(|it| text.contains(it)).eq(text.iter().filter(|it| earlier.contains(it))));
         }
+    }
+}
+
+#[test]
+fn revert_keeps_a_word_that_another_user_has_rewritten() {
+    for (at, deleted, typed, expected) in [(3, 2, "35", "35"), (4, 1, "5", "25"), (3, 2, "", "10")] {
+        let mut past = TrackedDocument::new();
+        past.splice(EditOrigin::Earlier, 0, 0, "is 10 old euros");
+        past.splice(GUEST, 3, 2, "20");
+        past.splice(GUEST, 6, 3, "new");
+        past.splice(EditOrigin::By(0), at, deleted, typed);
+        let update = past.with_trace(|trace| revert_update(trace, GUEST, FIRST));
+        past.0.apply(&[&update]);
+        assert_eq!(past.0.visible().to_string(), format!("is {expected} old euros"));
     }
 }
 

@@ -3,18 +3,22 @@
 //! Each block is wrapped in a `blockContainer` with an id. A `blockGroup` after the block holds the blocks
 //! indented under it. There are no lists, only list item blocks.
 
+use std::collections::HashSet;
+
 use super::node::RichTextNode;
 use crate::update::parser::Id;
 
 /// Converts validated blocks to containers with fresh ids. `first` is the id of the first edit in the update
-/// that will insert them.
-pub(super) fn to_containers(blocks: &[RichTextNode], first: Id) -> Vec<RichTextNode> {
+/// that will insert them. With `keeps_ids`, unique ids in the input are kept.
+pub(super) fn to_containers(blocks: &[RichTextNode], first: Id, keeps_ids: bool) -> Vec<RichTextNode> {
     let mut containers = wrap_blocks(blocks);
     // No two updates start with the same edit, so these ids are unique without randomness.
     let mut ahead: Vec<&mut RichTextNode> = containers.iter_mut().collect();
-    let mut count = 0;
+    let (mut count, mut seen) = (0, HashSet::new());
     while let Some(node) = ahead.pop() {
-        if matches!(node.kind.as_str(), "blockContainer" | "columnList" | "column") {
+        if matches!(node.kind.as_str(), "blockContainer" | "columnList" | "column")
+            && !node.attr("id").as_str().is_some_and(|id| keeps_ids && seen.insert(id.to_owned()))
+        {
             count += 1;
             let id = format!("{:x}-{:x}-{count:x}", first.client, first.clock);
             node.attrs.get_or_insert_default().insert("id".to_owned(), id.into());

@@ -31,6 +31,9 @@ pub enum Placement {
 struct BlockWriter<'t, 'a> {
     tree: &'t Tree<'t, 'a>,
     root: &'t Root<'a>,
+    is_blank: bool,
+    /// True if no old block remains, so that new blocks can keep their ids.
+    is_all: bool,
     first: Id,
     out: UpdateWriter,
 }
@@ -46,20 +49,43 @@ pub(crate) fn write_update(
         let is_other_content = roots.is_empty() && has_text(lists, tree);
         let mut ends = None;
         if let Placement::After(range) | Placement::Instead(range) = &placement {
-            let types =
-                RichTextView::from_roots(tree, &roots)?.end_types(range).ok_or_else(several_blocks)?;
+            let view = RichTextView::from_roots(tree, &roots)?;
+            let types = view.end_types(range).ok_or_else(several_blocks)?;
             roots.retain(|root| path_to(&root.shared, types[0]).is_some());
-            ends = Some(types);
+            roots
+                .iter()
+                .find(|it| choice.root.as_ref().is_none_or(|name| name == it.name))
+                .ok_or_else(several_blocks)?;
+            ends = Some((view, types));
         }
         let root = choose_root(tree, roots, choice, is_other_content)?;
-        schema::check(root.dialect, &root.read(tree.bytes.len())?, content)?;
+        let old = root.read(&super::mark_budget(tree))?;
+        schema::check(root.dialect, &old, content)?;
+        let is_blank = old
+            .descendants()
+            .all(|it| ["doc", "blockGroup", "blockContainer", "paragraph"].contains(&&*it.kind));
         let blocks = if content.kind == "doc" { content.children() } else { std::slice::from_ref(content) };
         let first = document.next_id();
-        let mut writer = BlockWriter { tree, root: &root, first, out: UpdateWriter::new(first) };
-        match ends.map(|ends| ends.map(|id| path_to(&root.shared, id))) {
+        let mut writer = BlockWriter {
+            tree,
+            root: &root,
+            is_blank,
+            is_all: placement == Placement::All,
+            first,
+            out: UpdateWriter::new(first),
+        };
+        match ends.map(|(view, ends)| (view, ends.map(|id| path_to(&root.shared, id)))) {
             None => writer.write_top_level(blocks, placement == Placement::All),
-            Some([Some(path), Some(other)]) if path.len() > 1 && path[0].id == other[0].id => {
-                writer.write_at(&path, blocks, matches!(placement, Placement::Instead(_)))?;
+            Some((view, [Some(path), Some(other)])) if path.len() > 1 && path[0].id == other[0].id => {
+                let replaces = matches!(placement, Placement::Instead(_));
+                // Unchanged words keep their formatting, authors and comments, if that is possible.
+                if let Some((text, range)) =
+                    bare_text(blocks).filter(|_| replaces).zip(view.block_range(path[0]))
+                    && let Ok(update) = view.replace_update(first, &[range], &text)
+                {
+                    return Ok(update);
+                }
+                writer.write_at(&path, blocks, replaces)?;
             }
             Some(_) => return Err(several_blocks()),
         }
@@ -109,6 +135,12 @@ impl<'a> BlockWriter<'_, 'a> {
         {
             (parent, types) = (group, children(types));
         }
+        // An editor that opens an empty document gives it a blank paragraph, which should not stay on top.
+        if !replaces && self.is_blank {
+            let parent = self.parent(parent);
+            let next = self.tree.items.all(parent, None).first().map(|it| it.id);
+            return encode::insert(&mut self.out, parent, (None, next), &types);
+        }
         self.fill(parent, &types, replaces);
     }
 
@@ -121,7 +153,7 @@ impl<'a> BlockWriter<'_, 'a> {
     ) -> Result<(), RichTextError> {
         let (dialect, is_blocknote) = (self.root.dialect, self.root.dialect == Dialect::BlockNote);
         if replaces
-            && !is_code(path[0])
+            && (!is_code(path[0]) || bare_text(blocks).is_some())
             && matches!(blocks, [one] if one.kind == "paragraph" && one.attrs.is_none())
         {
             let line =
@@ -185,7 +217,7 @@ impl<'a> BlockWriter<'_, 'a> {
         match self.root.dialect {
             Dialect::BlockNote if !blocks.is_empty() => prosemirror::write(&[RichTextNode::new(
                 "blockGroup",
-                blocknote::to_containers(blocks, self.first),
+                blocknote::to_containers(blocks, self.first, self.is_all),
             )]),
             Dialect::Tiptap | Dialect::BlockNote => prosemirror::write(blocks),
             Dialect::Lexical => lexical::write(blocks),
@@ -203,6 +235,13 @@ fn path_to<'t, 'a>(node: &'t TypeNode<'a>, id: Id) -> Option<Vec<&'t TypeNode<'a
         if node.id == Some(id) { Vec::new() } else { node.child_types().find_map(|it| path_to(it, id))? };
     path.extend((!path.is_empty() || !is_inline(node)).then_some(node));
     Some(path)
+}
+
+/// Returns the text of a single paragraph without any formatting.
+fn bare_text(blocks: &[RichTextNode]) -> Option<String> {
+    let [block] = blocks else { return None };
+    let is_bare = block.children().iter().all(|it| it.text.is_some() && it.marks.is_empty());
+    (is_bare && block.kind == "paragraph" && block.attrs.is_none()).then(|| block.text_content())
 }
 
 fn is_same_list(new: &NewChild, old: &TypeNode<'_>) -> bool {

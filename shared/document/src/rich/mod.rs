@@ -121,8 +121,27 @@ pub fn read(document: &Document, root: Option<&str>) -> Result<Option<RichTextNo
     }
     with_roots(document, |tree, roots, _| {
         let found = roots.iter().find(|it| root.is_none_or(|name| name == it.name));
-        found.map(|root| root.read(tree.bytes.len())).transpose()
+        found.map(|root| root.read(&mark_budget(tree))).transpose()
     })
+}
+
+/// Like [`read`], but joins the blocks of all roots.
+///
+/// # Errors
+///
+/// Fails if any root cannot be read.
+pub fn read_all(document: &Document) -> Result<Option<RichTextNode>, RichTextError> {
+    with_roots(document, |tree, roots, _| {
+        let budget = mark_budget(tree);
+        let docs = roots.iter().map(|root| root.read(&budget)).collect::<Result<Vec<_>, _>>()?;
+        Ok((!docs.is_empty()).then(|| RichTextNode::new("doc", docs)))
+    })
+}
+
+fn mark_budget(tree: &Tree<'_, '_>) -> ByteBudget {
+    ByteBudget::with_limit(
+        MARK_BYTES_MIN.saturating_add(tree.bytes.len().saturating_mul(MARK_BYTES_PER_BYTE)),
+    )
 }
 
 /// Runs a function on the rich text roots of a document.
@@ -172,13 +191,11 @@ impl Root<'_> {
         (is_known && self.name != LEXICAL_V2_ROOT).then_some(()).ok_or(RichTextError::Unreadable)
     }
 
-    fn read(&self, document_bytes: usize) -> Result<RichTextNode, RichTextError> {
+    fn read(&self, budget: &ByteBudget) -> Result<RichTextNode, RichTextError> {
         self.check_readable()?;
-        let budget = MARK_BYTES_MIN.saturating_add(document_bytes.saturating_mul(MARK_BYTES_PER_BYTE));
-        let budget = ByteBudget::with_limit(budget);
         let blocks = match self.dialect {
-            Dialect::Tiptap | Dialect::BlockNote => prosemirror::read(&self.shared, &budget),
-            Dialect::Lexical => lexical::read(&self.shared, &budget),
+            Dialect::Tiptap | Dialect::BlockNote => prosemirror::read(&self.shared, budget),
+            Dialect::Lexical => lexical::read(&self.shared, budget),
         };
         Ok(RichTextNode { content: Some(blocks), ..RichTextNode::new("doc", Vec::new()) })
     }

@@ -84,6 +84,9 @@ impl Builder {
             "td" => self.open(name, cell("tableCell"), &["td", "th"]),
             "th" => self.open(name, cell("tableHeader"), &["td", "th"]),
             "hr" => self.add_block(leaf("horizontalRule")),
+            "img" if self.marks.iter().any(|(tag, _)| tag == "a") => {
+                return Err(RichTextError::invalid("An image cannot be a link."));
+            }
             "img" => self.add_block(
                 leaf("image").with_attr("src", attribute("src")).with_attr("alt", attribute("alt")),
             ),
@@ -109,6 +112,8 @@ impl Builder {
                     RichTextMark { kind: "link".into(), attrs: Some(json!({ "href": href })) },
                 ));
             }
+            // Google Docs wraps everything in this.
+            "b" if attribute("style").is_some_and(|it| it.contains("font-weight:normal")) => {}
             "a" | "span" | "label" => {}
             _ if let Some(kind) = mark_kind(name) => {
                 self.marks.push((name.into(), RichTextMark { kind: kind.into(), attrs: None }))

@@ -404,6 +404,7 @@ fn replaced_words_keep_their_formatting_and_anchors() {
         ("100 ", "", Some("🍵 is euros, see [shop](a)")),
         ("Plan\n🍵", "x", None),
         ("see", "a\nb", None),
+        ("100 euros, see shop", "shop euros, see 100", None),
     ] {
         for mut text in seeded("# Plan\n\n🍵 is **100** euros, see [shop](a)") {
             let (view, range) = search(&text, find);
@@ -441,4 +442,23 @@ fn blocks_are_replaced_without_touching_their_neighbors() {
 fn text_directly_in_an_element_is_an_error() {
     let paragraph = shared_type(XML_ELEMENT, "paragraph", vec![NewChild::Letters("Yjs 14".into())]);
     assert_eq!(read(document_with("default", &[paragraph]).document(), None), Err(RichTextError::Unreadable));
+}
+
+#[test]
+fn plain_paragraph_keeps_the_formatting_of_unchanged_words() {
+    for mut text in seeded("a **b** c\n\n```py\nx=1\ny=2\n```\n") {
+        for (find, with) in [("c", "a b d"), ("x", "x=3")] {
+            let (placement, content) = (Placement::Instead(search(&text, find).1), node(paragraph(with)));
+            text.write_rich(&RootChoice::default(), placement, &content).unwrap();
+        }
+        let before = doc(&text);
+        text.write_rich(&RootChoice::default(), Placement::All, &before).unwrap();
+        let other = RootChoice { root: Some("z".into()), editor: Some(Dialect::Tiptap) };
+        text.write_rich(&other, Placement::End, &node(paragraph("z"))).unwrap();
+        assert_eq!(doc(&text), before, "JSON should round-trip, including block ids");
+        assert_eq!(
+            read_all(text.document()).unwrap().unwrap().to_markdown(),
+            "a **b** d\n\n```py\nx=3\n```\n\nz\n"
+        );
+    }
 }

@@ -1,5 +1,6 @@
 //! Rich text as a flat string whose characters can be anchored and replaced in place.
 
+use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 
 use serde_json::{Map, Value};
@@ -13,7 +14,7 @@ use crate::text::anchor::AnchorSide;
 use crate::text::contents::formats::ByteBudget;
 use crate::text::contents::plain_text::LEXICAL_INLINE;
 use crate::text::contents::tree::{Tree, TypeNode};
-use crate::text::{Anchor, VisibleText};
+use crate::text::{Anchor, VisibleText, words};
 use crate::update::content::{MAP, STRING, TYPE, XML_TEXT};
 use crate::update::parser::{Id, Parent, Update};
 
@@ -36,6 +37,8 @@ struct Run {
     parent: Id,
     /// The edits on either side.
     between: (Option<Id>, Option<Id>),
+    /// The last format or text node before the run, which identifies a stretch of uniform formatting.
+    style: Id,
     /// True if the parent can contain newlines.
     is_multiline: bool,
 }
@@ -102,7 +105,24 @@ impl RichTextView {
         let mut lengths: Vec<_> = self.nodes.iter().map(|node| node.units.len()).collect();
         let steps = capture_diff_slices(Algorithm::Myers, &old, &new);
         for start in ranges.iter().map(|range| self.text.scalar_to_utf16(range.start)) {
-            for step in steps.iter().filter(|step| step.tag() != DiffTag::Equal) {
+            let style = |word: usize| {
+                self.run_at(start + offsets[word.min(old.len().saturating_sub(1))]).map(|run| run.style)
+            };
+            let changes = steps.iter().filter(|step| step.tag() != DiffTag::Equal);
+            let removed = changes
+                .clone()
+                .flat_map(|step| step.old_range())
+                .filter(|at| old[*at].contains(char::is_alphanumeric));
+            let removed: HashMap<_, _> = removed.map(|at| (old[at], style(at))).collect();
+            for step in changes {
+                if new[step.new_range()]
+                    .iter()
+                    .any(|word| removed.get(word).is_some_and(|it| *it != style(step.old_range().start)))
+                {
+                    return Err(RichTextError::invalid(
+                        "Moved words would lose their formatting. Use `replace_block`.",
+                    ));
+                }
                 let units = start + offsets[step.old_range().start]..start + offsets[step.old_range().end];
                 let reason = "Line breaks and tabs in rich text cannot be added or removed like this. Use `replace_block`.";
                 self.splice(&mut out, &mut lengths, start, units, &new[step.new_range()].concat())
@@ -168,6 +188,14 @@ impl RichTextView {
         }
     }
 
+    /// Returns the range of a block's text.
+    pub(super) fn block_range(&self, block: &TypeNode<'_>) -> Option<Range<usize>> {
+        let types: HashSet<_> = block.child_types().chain([block]).filter_map(|it| it.id).collect();
+        let mut runs = self.runs.iter().filter(|run| types.contains(&run.parent) && !run.units.is_empty());
+        let [start, end] = [runs.clone().next()?.units.start, runs.next_back()?.units.end];
+        Some(self.text.utf16_to_scalar(start)..self.text.utf16_to_scalar(end))
+    }
+
     /// Returns the types that contain the first and the last character of a range.
     pub(super) fn end_types(&self, range: &Range<usize>) -> Option<[Id; 2]> {
         let parent = |at| Some(self.run_at(self.text.scalar_to_utf16(at))?.parent);
@@ -190,8 +218,12 @@ impl RichTextView {
         let Some(parent) = node.id else { return };
         let (blocks, mut types) = (tree.items.all(Parent::Type(parent), None), node.child_types());
         self.separate(node);
+        let mut style = parent;
         for (index, block) in blocks.iter().enumerate() {
             let (start, (kind, mut content)) = (self.text.len_utf16(), Update::content(block, tree.bytes));
+            if kind != STRING && !tree.items.is_deleted(block.id) {
+                style = block.id;
+            }
             match kind {
                 _ if tree.items.is_deleted(block.id) => {}
                 STRING => self.text.splice(self.text.len(), 0, content.text().unwrap_or_default()),
@@ -222,7 +254,15 @@ impl RichTextView {
             }
             let left = blocks[..index].last().map(|it| Id { clock: it.end() - 1, ..it.id });
             let between = (left, blocks.get(index + 1).map(|it| it.id));
-            self.runs.push(Run { first: block.id, len: block.len, units, parent, between, is_multiline });
+            self.runs.push(Run {
+                first: block.id,
+                len: block.len,
+                units,
+                parent,
+                between,
+                style,
+                is_multiline,
+            });
         }
         self.separate(node);
     }
@@ -253,16 +293,4 @@ pub(super) fn is_inline(node: &TypeNode<'_>) -> bool {
 
 pub(super) fn is_code(node: &TypeNode<'_>) -> bool {
     matches!(node.lexical_type().unwrap_or(node.name), "code" | "codeBlock" | "code_block")
-}
-
-/// Splits text into words and single characters. East Asian scripts have no spaces between words.
-fn words(mut text: &str) -> Vec<&str> {
-    let mut words = Vec::new();
-    while let Some(first) = text.chars().next() {
-        let end = text.find(|it: char| !it.is_alphanumeric() || it >= '\u{2e80}').unwrap_or(text.len());
-        let (word, rest) = text.split_at(end.max(first.len_utf8()));
-        words.push(word);
-        text = rest;
-    }
-    words
 }

@@ -74,5 +74,17 @@ pub fn normalize_newlines(text: &str) -> std::borrow::Cow<'_, str> {
     if text.contains('\r') { text.replace("\r\n", "\n").replace('\r', "\n").into() } else { text.into() }
 }
 
+/// Splits text into words and single characters. East Asian scripts have no spaces between words.
+pub fn words(mut text: &str) -> Vec<&str> {
+    let mut words = Vec::new();
+    while let Some(first) = text.chars().next() {
+        let end = text.find(|it: char| !it.is_alphanumeric() || it >= '\u{2e80}').unwrap_or(text.len());
+        let (word, rest) = text.split_at(end.max(first.len_utf8()));
+        words.push(word);
+        text = rest;
+    }
+    words
+}
+
 #[cfg(test)]
 mod tests;

@@ -8,6 +8,8 @@ use crate::reference::SheetScope;
 
 const ORDERS: &str = "item,count,double;tea,3,=B2*2;cake,1,=B3*2;Total,=SUM(B2:B3),=SUM(C2:C3)";
 
+const SECTIONS: &str = "a,b;x,1;y,2;Home,=SUM(B2:B3);;Food;p,3;q,4;Sum,=SUM(B7:B8);;All,=B4+B9";
+
 /// Creates a sheet from rows that are separated by semicolons.
 fn sheet(cells: &str, table: Option<&str>) -> Fixture {
     let mut fixture = Fixture::with_rows(&cells.replace(',', "\t").replace(';', "\n"));
@@ -48,6 +50,13 @@ fn appended_row_joins_the_list_that_a_user_would_choose() {
         ("a,b,,rate,2;x,1,,tax,3", Ok("a,b,,rate,2;x,1,,tax,3;new,9")),
         ("a,b,c;x,1,=B2*2;,,=B3*2", Ok("a,b,c;x,1,=B2*2;new,9,=B3*2;,,=B4*2")),
         ("a,b;x,1;;c,d;y,2", Err("ambiguous")),
+        ("a,b;;x,1;y,2;Total,=SUM(B3:B4)", Ok("a,b;;x,1;y,2;new,9;Total,=SUM(B3:B5)")),
+        ("a,b,,=SUM(B2:B3);x,1;y,2", Ok("a,b,,=SUM(B2:B4);x,1;y,2;new,9")),
+        ("a,b;x,1;Total,1", Ok("a,b;x,1;new,9;Total,1")),
+        ("a,b;x,1;* net", Ok("a,b;x,1;new,9;* net")),
+        ("a,b,c;x,,5;y,1,=C2+B3", Ok("a,b,c;x,,5;y,1,=C2+B3;new,9,=C3+B4")),
+        ("a,b,c;x,1,=B2*2;y,1,=B3*2;z,1,0", Ok("a,b,c;x,1,=B2*2;y,1,=B3*2;z,1,0;new,9,=B5*2")),
+        (SECTIONS, Err("ambiguous")),
         (",a;,x", Err("overflow")),
     ] {
         let mut fixture = sheet(before, None);
@@ -171,4 +180,27 @@ fn revision_after_local_edits_equals_that_of_a_fresh_copy() {
         let copy = rustidocs_sheet::SheetDocument::load(8, &document.snapshot().unwrap()).unwrap();
         assert!(document.revision() == copy.document().revision() && document.revision() != before);
     }
+}
+
+#[test]
+fn titles_and_subtotals_are_not_records() {
+    for (layout, expected) in [
+        (SECTIONS, &[1, 2, 5, 6, 7][..]),
+        ("Budget;a,2025,2026;x,1,2", &[2]),
+        ("Budget,2026;a,b,c;x,1,2", &[2]),
+        ("a,b,c;x,1,=B2;y,2,=C2+B3;Closing,,=C3", &[1, 2]),
+    ] {
+        let fixture = sheet(layout, None);
+        let list =
+            RecordList::named(&SheetScope::new(fixture.document.workbook(), "").unwrap(), "Sheet1").unwrap();
+        assert_eq!(Vec::from_iter(list.rows()), expected, "{layout}");
+    }
+}
+
+#[test]
+fn running_balance_survives_a_deletion() {
+    let mut fixture = sheet("a,b,c;x,1,=B2;y,2,=C2+B3;z,3,=C3+B4;w,4,=C4+B5", None);
+    let second = ids(&fixture).remove(1);
+    write(&mut fixture, json!({"do": "delete_records", "ids": [second]})).unwrap();
+    assert_eq!(cells(&fixture), "a,b,c;x,1,=B2;z,3,=C2+B3;w,4,=C3+B4");
 }

@@ -3,10 +3,14 @@
 use std::mem::discriminant;
 
 use super::table::columns;
-use crate::{Cell, CellRange, Position, Sheet, SheetTable, Workbook};
+use super::totals::referenced_ranges;
+use crate::{Cell, CellRange, Position, Sheet, SheetTable, Workbook, formula};
 
 /// Maximum number of separate blocks of cells in a sheet whose lists are detected.
 const BLOCKS_MAX: usize = 1_000;
+
+/// Labels of a total row, which may have typed amounts instead of formulas.
+const TOTAL_LABELS: [&str; 4] = ["total", "totals", "subtotal", "grand total"];
 
 impl Workbook {
     /// Returns the lists of plain cells from top to bottom, as unnamed tables without their titles and totals.
@@ -33,30 +37,114 @@ impl Workbook {
     /// Returns true if a block has the same kinds of values as the list above it. Text alone proves nothing,
     /// unless the gap was left by a row of a neighboring list.
     fn continues(&self, sheet: &Sheet, list: CellRange, block: CellRange, is_gap_filled: bool) -> bool {
-        let pair = |col| sheet.cell_at(list.last_row, col).zip(sheet.cell_at(block.first_row, col));
+        let last = self.trim_list(sheet, list);
+        // The block may start with a section heading.
+        let first_row =
+            block.first_row + usize::from(block.cols() > 1 && is_label(sheet, block, block.first_row));
+        let pair = |col| sheet.cell_at(last.last_row, col).zip(sheet.cell_at(first_row, col));
+        let follows_header = last.rows() == 1
+            && sheet.has_header(last)
+            && block.cols() > 1
+            && (is_gap_filled
+                || block.first_row == list.last_row + 2 && (block.rows() > 1 || !sheet.has_header(block)))
+            && (!sheet.has_header(block)
+                || (block.first_row..=block.last_row).take(2).all(|row| is_text(sheet, block, row)))
+            && !self.is_summary_row(sheet, list.bounding_union(&block), first_row);
         let pairs: Vec<_> = (block.first_col..=block.last_col).filter_map(pair).collect();
         let is_alike = pairs.iter().all(|(one, other)| discriminant(*one) == discriminant(*other));
         let has_values = pairs.iter().any(|(_, cell)| !matches!(cell, Cell::Text(_)));
         (2 * block.cols() > list.cols() && block.last_col <= list.last_col)
-            && (is_alike && (has_values || is_gap_filled) || list.rows() == 1 && is_gap_filled)
-            && self.without_totals(sheet, list) == list
+            && (is_alike && (has_values || is_gap_filled) || follows_header)
     }
 
     /// Removes the title above a list, and the totals and notes below it.
     fn trim_list(&self, sheet: &Sheet, mut list: CellRange) -> CellRange {
-        let cells =
-            move |row| (list.first_col..=list.last_col).filter_map(move |col| sheet.cell_at(row, col));
-        let is_text = |row: &usize| cells(*row).all(|cell| matches!(cell, Cell::Text(_)));
         let mut rows =
-            (list.first_row..=list.last_row).filter(|row| cells(*row).count() > 1 || !is_text(row));
-        list.first_row = rows.next().filter(is_text).unwrap_or(list.first_row);
-        let above_notes = CellRange { last_row: rows.next_back().unwrap_or(list.last_row), ..list };
-        Some(self.without_totals(sheet, above_notes)).filter(|it| *it != above_notes).unwrap_or(list)
+            (list.first_row..=list.last_row).filter(|row| list.cols() == 1 || !is_label(sheet, list, *row));
+        let (first, last) =
+            (rows.clone().next().unwrap_or(list.first_row), rows.next_back().unwrap_or(list.last_row));
+        let is_title = first + 1 < last
+            && cells(sheet, list, first).count() < cells(sheet, list, first + 1).count()
+            && is_text(sheet, list, first + 1)
+            && !is_text(sheet, list, first + 2);
+        list.first_row = first + usize::from(is_title);
+        let mut end = self.without_totals(sheet, CellRange { last_row: last, ..list }).last_row;
+        // A range that starts below the first total belongs to another section.
+        let below = (end + 1..=last).flat_map(|row| self.ranges_in_row(sheet, list, row));
+        end = below
+            .filter(|it| it.rows() > 1 && it.first_row > end + 1 && it.last_row < last)
+            .fold(end, |end, it| end.max(it.last_row));
+        while end > list.first_row && self.is_summary_row(sheet, list, end) {
+            end -= 1;
+        }
+        let is_footnote = |row: &usize| matches!(cells(sheet, list, *row).next(), Some(Cell::Text(text)) if text.starts_with('*'));
+        let last_row = if end < last {
+            end
+        } else {
+            (last + 1..=list.last_row).take_while(|row| !is_footnote(row)).last().unwrap_or(last)
+        };
+        CellRange { last_row, ..list }
+    }
+
+    /// Returns true if a row of a list is a total, a subtotal or a closing balance.
+    pub fn is_summary_row(&self, sheet: &Sheet, list: CellRange, row: usize) -> bool {
+        let is_total = |text: &str| {
+            TOTAL_LABELS.iter().any(|it| it.eq_ignore_ascii_case(text.trim_end_matches([' ', ':'])))
+        };
+        let has_number = |row| cells(sheet, list, row).any(|cell| matches!(cell, Cell::Number(_)));
+        let is_derived = || {
+            let read = self.ranges_in_row(sheet, list, row).into_iter().filter(|it| it.overlaps(&list));
+            let is_above = read.map(|it| it.last_row).max().is_some_and(|last| last < row);
+            let mut cols = (list.first_col..=list.last_col).map(|col| Position { row, col });
+            let is_sparse = || {
+                cells(sheet, list, row).count() < cells(sheet, list, row - 1).count() && has_number(row - 1)
+            };
+            is_above && (is_sparse() || cols.any(|at| self.is_total(sheet, at, list)))
+        };
+        let mut texts = cells(sheet, list, row)
+            .filter_map(|it| if let Cell::Text(text) = it { Some(text) } else { None });
+        texts.next().is_some_and(|it| is_total(it)) && texts.next().is_none()
+            || !has_number(row) && is_derived()
+    }
+
+    fn ranges_in_row(&self, sheet: &Sheet, list: CellRange, row: usize) -> Vec<CellRange> {
+        let formulas =
+            (list.first_col..=list.last_col).filter_map(|col| self.formula_at(sheet, Position { row, col }));
+        formulas.flat_map(|formula| referenced_ranges(&formula)).collect()
+    }
+
+    /// Returns the formula that a column's `rows` share, and its row. The nearest row must come first.
+    pub(crate) fn column_formula(
+        &self,
+        sheet: &Sheet,
+        col: usize,
+        rows: &[usize],
+    ) -> Option<(usize, String)> {
+        let at = |row| self.formula_at(sheet, Position { row, col });
+        rows.iter().filter_map(|row| Some((*row, at(*row)?))).find(|(row, text)| {
+            let is_copied_to = |other: &usize| {
+                other != row
+                    && at(*other)
+                        .is_some_and(|it| formula::shift(text, *other as isize - *row as isize, 0) == Ok(it))
+            };
+            match rows {
+                [_] => text.contains(char::is_alphabetic),
+                // The first row of a running balance differs from the rest.
+                [_, first]
+                    if first != row
+                        && referenced_ranges(text)
+                            .contains(&CellRange::cell(Position { row: *first, col })) =>
+                {
+                    true
+                }
+                _ => rows.iter().any(is_copied_to),
+            }
+        })
     }
 
     /// Returns true if a cell holds its column's formula, which new rows of the list inherit.
     pub fn is_column_formula(&self, sheet: &Sheet, list: &SheetTable, at: Position) -> bool {
-        matches!(sheet.cell_at(at.row, at.col), Some(Cell::Formula(_)))
+        self.formula_at(sheet, at).is_some_and(|formula| formula.contains(char::is_alphabetic))
             && (self.is_filled_down(sheet, at)
                 || self.is_filled_down(sheet, Position { row: at.row + 1, ..at })
                 || list.data_range().is_some_and(|data| data.rows() == 1))
@@ -99,4 +187,17 @@ impl Sheet {
         blocks.sort_unstable_by_key(|block| (block.first_row, block.first_col));
         Some(blocks)
     }
+}
+
+fn cells(sheet: &Sheet, list: CellRange, row: usize) -> impl Iterator<Item = &Cell> {
+    (list.first_col..=list.last_col).filter_map(move |col| sheet.cell_at(row, col))
+}
+
+fn is_text(sheet: &Sheet, list: CellRange, row: usize) -> bool {
+    cells(sheet, list, row).all(|cell| matches!(cell, Cell::Text(_)))
+}
+
+/// Returns true if a row has nothing but one text, like a title or a note.
+fn is_label(sheet: &Sheet, list: CellRange, row: usize) -> bool {
+    cells(sheet, list, row).count() <= 1 && is_text(sheet, list, row)
 }

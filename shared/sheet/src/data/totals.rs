@@ -105,6 +105,20 @@ impl Workbook {
             .collect()
     }
 
+    /// Returns the formulas outside a list whose ranges cover all of its `old` rows, but none of the `new` ones.
+    pub(crate) fn totals_missing_rows(&self, sheet: &Sheet, old: CellRange, new: CellRange) -> Vec<Position> {
+        let formulas = sheet.cells().filter(|(_, cell)| matches!(cell, Cell::Formula(_)));
+        let outside = formulas.filter_map(|(key, _)| sheet.locate(key));
+        let covers = |range: &CellRange| range.overlaps(&old) && range.first_row <= old.first_row;
+        let is_short = |formula: String| {
+            extend_ranges(&formula, old.last_row..new.first_row).is_some()
+                && referenced_ranges(&formula).iter().any(covers)
+                && referenced_ranges(&formula).iter().all(|range| range.rows() == 1 || covers(range))
+        };
+        let outside = outside.filter(|at| !old.bounding_union(&new).contains((at.row, at.col)));
+        outside.filter(|at| self.formula_at(sheet, *at).is_some_and(is_short)).collect()
+    }
+
     /// Returns true if one of the sheet's formulas has a range that starts in these cells.
     pub fn has_range_starting_in(&self, sheet: &Sheet, row: CellRange) -> bool {
         let formulas = sheet.cells().filter(|(_, cell)| matches!(cell, Cell::Formula(_)));
@@ -127,7 +141,7 @@ impl Workbook {
 }
 
 /// Returns the same-sheet ranges that a formula references.
-fn referenced_ranges(formula: &str) -> Vec<CellRange> {
+pub(super) fn referenced_ranges(formula: &str) -> Vec<CellRange> {
     let range = |piece: &FormulaToken<'_>| match piece {
         FormulaToken::Reference { sheet: None, target, .. } => Some(CellRange::from(target)),
         _ => None,

@@ -135,11 +135,21 @@ impl SheetDocument {
         if rows.count > 0 {
             self.insert_rows(&mut edit, sheet, rows.at, rows.count)?;
         }
-        if let Some(model) = model {
-            let added = CellRange { first_row: rows.at, last_row: rows.at + rows.count - 1, ..model };
-            self.fill_new_rows(&mut edit, sheet, added, (model.first_row..=model.last_row).rev())?;
+        let ranges = model
+            .map(|old| (old, CellRange { first_row: rows.at, last_row: rows.at + rows.count - 1, ..old }));
+        if let Some((old, new)) = ranges {
+            self.fill_new_rows(&mut edit, sheet, new, (old.first_row..=old.last_row).rev())?;
         }
         self.enter_values_in_edit(&mut edit, sheet, typed, exact)?;
+        let here = self.sheet(sheet)?;
+        // The ranges of a table grow by themselves.
+        if let Some((old, new)) =
+            ranges.filter(|(old, _)| !here.tables.iter().any(|it| it.range.overlaps(old)))
+        {
+            for total in self.workbook.totals_missing_rows(here, old, new) {
+                self.extend_total(&mut edit, sheet, total, new.last_row)?;
+            }
+        }
         Ok(edit)
     }
 

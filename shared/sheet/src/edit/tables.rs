@@ -8,6 +8,9 @@ use crate::{Axis, Cell, CellInput, CellKey, Sheet, SheetDocument, SheetEdit, She
 /// Maximum number of rows searched for formulas to copy into a new row.
 const MODEL_DISTANCE_MAX: usize = 100;
 
+/// Number of non-blank rows that determine the column formulas.
+const MODEL_ROWS: usize = 4;
+
 impl SheetDocument {
     /// Converts a range with a header row to a table and assigns it an unused name. Any totals remain below
     /// the table.
@@ -196,10 +199,10 @@ impl SheetDocument {
         let here = self.sheet(sheet)?;
         let is_filled =
             |row: &usize| (added.first_col..=added.last_col).any(|col| here.cell_at(*row, col).is_some());
-        let mut filled = old_rows.clone().take(MODEL_DISTANCE_MAX).filter(is_filled);
-        let Some(model) = filled.next().or(old_rows.clone().next()) else { return Ok(()) };
-        let neighbour = filled.next();
-        self.copy_template_row(edit, sheet, added, model, neighbour)
+        let models: Vec<_> =
+            old_rows.clone().take(MODEL_DISTANCE_MAX).filter(is_filled).take(MODEL_ROWS).collect();
+        let Some(model) = models.first().copied().or(old_rows.clone().next()) else { return Ok(()) };
+        self.copy_template_row(edit, sheet, added, model, &models)
     }
 
     /// Inserts rows. Rows inserted into a table are included in the ranges that cover its columns, and
@@ -288,32 +291,27 @@ impl SheetDocument {
                         .positions()
                         .all(|other| other == at || here.cell_at(other.row, other.col).is_none())
             });
-        column.map_or(Ok(()), |column| self.copy_template_row(edit, sheet, column, at.row, None))
+        column.map_or(Ok(()), |column| self.copy_template_row(edit, sheet, column, at.row, &[at.row]))
     }
 
-    /// Copies styles and formulas from row `model` into cells that do not have their own. A formula is
-    /// treated as a column formula only if it also appears in row `neighbour`.
+    /// Copies the styles of row `model`, and the column formulas of `rows`, into cells without their own.
     fn copy_template_row(
         &mut self,
         edit: &mut SheetEdit,
         sheet: &str,
         added: CellRange,
         model: usize,
-        neighbour: Option<usize>,
+        rows: &[usize],
     ) -> Result<(), EditError> {
         let (here, mut formulas, mut looks) = (self.sheet(sheet)?, Vec::new(), Vec::new());
-        let copied =
-            |formula: &str, row: usize| formula::shift(formula, row as isize - model as isize, 0).ok();
         for col in added.first_col..=added.last_col {
-            let formula = self.workbook.formula_at(here, Position { row: model, col }).filter(|formula| {
-                neighbour.is_none_or(|row| {
-                    copied(formula, row) == self.workbook.formula_at(here, Position { row, col })
-                })
-            });
+            let formula = self.workbook.column_formula(here, col, rows);
             let style = |row| here.style(here.key_at(row, col)?).filter(|style| style.link.is_none());
             for row in added.first_row..=added.last_row {
                 let copy = formula.as_ref().filter(|_| here.cell_at(row, col).is_none());
-                let copy = copy.and_then(|formula| copied(formula, row));
+                let copy = copy.and_then(|(from, formula)| {
+                    formula::shift(formula, row as isize - *from as isize, 0).ok()
+                });
                 formulas.extend(copy.map(|copy| (Position { row, col }, CellInput::Formula(copy))));
                 if style(row).is_none() && style(model).is_some() {
                     looks.push((Position { row, col }, style(model).cloned()));

@@ -129,6 +129,9 @@ struct WriteContentQuery {
     /// The `ETag` of the text that this write is based on, with or without quotes. Edits made since then are
     /// kept, and the request fails with 409 if it conflicts with them. Without a base, the text is replaced.
     base: Option<String>,
+    /// The format, for clients that cannot set `Content-Type`.
+    #[serde(rename = "as")]
+    format: Option<Format>,
     /// The Yjs root type, for rich text.
     root: Option<String>,
     /// The rich text editor. Required if the root is still empty.
@@ -442,10 +445,10 @@ fn edit(parts: &Parts, body: &[u8]) -> ParsedTask {
         (Binary = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"))),
     responses((status = 200, description = "Saved successfully.", body = ReplaceResult)))]
 fn write_content(parts: &Parts, body: bytes::Bytes) -> ParsedTask {
-    let WriteContentQuery { base, root, editor, sheet, locale } = Query::try_from_uri(&parts.uri)?.0;
+    let WriteContentQuery { base, format, root, editor, sheet, locale } = Query::try_from_uri(&parts.uri)?.0;
     let invalid = || HttpError::bad_request("the base must be the ETag of an earlier response");
     let base = base.map(|tag| parse_revision(&tag).ok_or_else(invalid)).transpose()?;
-    let write = match content_type(&parts.headers)? {
+    let write = match format.map_or_else(|| content_type(&parts.headers), Ok)? {
         format @ (Format::Text | Format::Markdown | Format::Html | Format::Json) if sheet.is_none() => {
             let text = std::str::from_utf8(&body)
                 .map_err(|_| HttpError::bad_request("the text is not valid UTF-8"))?;

@@ -30,7 +30,7 @@ use crate::auth::{AccessRole, Authorization};
 use crate::replica::Replicas;
 use crate::replica::calls::{ApiCall, Problem};
 use crate::replica::events::EventFollower;
-use crate::replica::events::event::{Event, event_id};
+use crate::replica::events::event::event_id;
 use crate::runtime::outbox::CloseReason;
 use crate::runtime::rate::RateLimiter;
 
@@ -78,7 +78,7 @@ struct CommandMessage {
         description = "The ID of the last event received. The stream resumes after it, or restarts with \
                        the full content.")),
     responses((status = 200,
-        description = "The event stream.", content_type = "text/event-stream", body = Event)))]
+        description = "A stream whose data are `Event` objects.", content_type = "text/event-stream", body = String)))]
 pub async fn follow(
     replicas: Arc<Replicas>,
     id: Result<DocumentId, HttpError>,

@@ -61,7 +61,7 @@ pub struct DownloadQuery {
 /// temporarily unavailable.
 #[utoipa::path(get, path = "/documents/{id}", tag = "documents", operation_id = "read_document",
     params(DocumentPath, DownloadQuery), responses((status = 200, description = "The document.", content(
-        (Object = "application/json"), (String = "text/plain"), (String = "text/csv"),
+        (String = "text/plain"), (Object = "application/json"), (String = "text/csv"),
         (String = "text/tab-separated-values"), (String = "text/markdown"), (String = "text/html"),
         (Binary = "application/zip"), (Binary = "application/vnd.yjs.update"),
         (Binary = "application/vnd.openxmlformats-officedocument.wordprocessingml.document"),

@@ -53,7 +53,8 @@ pub(crate) struct PasteResult {
 /// Converts the HTML in the body to Markdown and stores its images for a text document. Does not change the
 /// text.
 #[utoipa::path(post, path = "/pastes/{id}", tag = "content", operation_id = "convert_paste",
-    params(DocumentPath, PasteContext), request_body(content = String, content_type = "text/html"),
+    params(DocumentPath, PasteContext),
+    request_body(content((String = "text/html"), (super::upload::Binary = "application/octet-stream"))),
     responses((status = 200, description = "The converted Markdown.", body = PasteResult)))]
 pub(crate) async fn paste(
     State(service): State<Arc<Service>>,

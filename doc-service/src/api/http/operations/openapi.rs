@@ -4,6 +4,7 @@ use std::sync::LazyLock;
 
 use axum::http::header::CONTENT_TYPE;
 use axum::response::IntoResponse;
+use serde_json::{Value, json};
 use utoipa::openapi::security::{Http, HttpAuthScheme, SecurityScheme};
 use utoipa::openapi::{Content, Ref, ResponseBuilder};
 use utoipa::{Modify, OpenApi};
@@ -17,6 +18,7 @@ use crate::api::http::documents::{
 use crate::api::http::error::PROBLEM_TYPE;
 use crate::api::http::team::{access, audit, inbox, links, members, session, sharing};
 use crate::replica::calls::call::ProblemDetails;
+use crate::replica::events::event::Event;
 
 #[derive(OpenApi)]
 #[openapi(
@@ -44,7 +46,7 @@ use crate::replica::calls::call::ProblemDetails;
         access::access, links::list, links::make, links::change, links::revoke,
         webhooks::list, webhooks::add, webhooks::remove, health::healthz, health::metrics, health::cluster,
     ),
-    components(schemas(ProblemDetails, rustidocs_files::Format)),
+    components(schemas(ProblemDetails, Event, rustidocs_files::Format)),
     // No token is required if the service listens on loopback and has no secret configured.
     security(("token" = []), ()),
     modifiers(&CommonComponents),
@@ -78,10 +80,68 @@ impl Modify for CommonComponents {
 /// Returns the API description (OpenAPI 3.1). Requires no token.
 pub async fn description(_: EmptyQuery) -> impl IntoResponse {
     static JSON: LazyLock<String> = LazyLock::new(|| {
-        // Client generators reject this part of a tuple, and `prefixItems` is enough for them.
-        Api::openapi().to_json().unwrap_or_default().replace(r#""items":false,"#, "")
+        let mut api = Api::openapi();
+        let mut components = json!(api.components.take());
+        simplify_for_generators(&mut components["schemas"]);
+        // Generators use the first media type of a response, and converting `paths` to a value would sort them.
+        api.to_json().unwrap_or_default().replacen('{', &format!(r#"{{"components":{components},"#), 1)
     });
     ([(CONTENT_TYPE, "application/json")], JSON.as_str())
+}
+
+/// Rewrites schemas into equivalent forms that client generators support. They cannot combine `allOf` with
+/// `oneOf`, so each variant of a command becomes a named, flat object.
+fn simplify_for_generators(schemas: &mut Value) {
+    let original = schemas.clone();
+    for name in ["Command", "TextCommand", "CommentCommand", "Event", "StyleChange"] {
+        let mut references = Vec::new();
+        for variant in variants(&original[name], &original) {
+            let tags = ["do", "what", "type"].map(|tag| &variant["properties"][tag]["enum"][0]);
+            let mut words: Vec<_> = tags.into_iter().filter_map(Value::as_str).collect();
+            let label = variant["required"][0].as_str().or(variant["enum"][0].as_str());
+            words.extend(label.filter(|_| words.is_empty()));
+            let title = format!("{}_{name}", words.join("_"));
+            references.push(json!({ "$ref": format!("#/components/schemas/{title}") }));
+            schemas[title] = variant;
+        }
+        schemas[name] = json!({ "oneOf": references });
+    }
+    let inlined = ["Operation", "TableOperation", "EventPayload", "CommentAction"];
+    schemas.as_object_mut().into_iter().for_each(|all| all.retain(|name, _| !inlined.contains(&&name[..])));
+    relax(schemas);
+}
+
+/// Returns the alternatives that a schema allows, without `allOf`.
+fn variants(schema: &Value, all: &Value) -> Vec<Value> {
+    let parts = |keyword: &str| Some(schema[keyword].as_array()?.iter().map(|part| variants(part, all)));
+    let merge = |one: &Value, other: &Value| {
+        let properties = [one, other].into_iter().filter_map(|it| it["properties"].as_object().cloned());
+        let required = [one, other].into_iter().filter_map(|it| it["required"].as_array().cloned());
+        let description = [other, one, schema].into_iter().find_map(|it| it["description"].as_str());
+        let (properties, required): (Value, Value) =
+            (properties.flatten().collect(), required.flatten().collect());
+        json!({ "type": "object", "description": description.unwrap_or_default(), "properties": properties, "required": required })
+    };
+    let product = |ones: Vec<Value>, others: Vec<Value>| {
+        ones.iter().flat_map(|one| others.iter().map(|other| merge(one, other))).collect()
+    };
+    match (schema["$ref"].as_str().and_then(|it| it.rsplit('/').next()), parts("oneOf"), parts("allOf")) {
+        (Some(name), ..) => variants(&all[name], all),
+        (_, Some(parts), _) => parts.flatten().collect(),
+        (.., parts) => parts.and_then(|parts| parts.reduce(product)).unwrap_or_else(|| vec![schema.clone()]),
+    }
+}
+
+/// Removes `items: false` from tuples, and states that free-form objects can have members.
+fn relax(schema: &mut Value) {
+    let is_object = schema["type"] == "object" || schema["type"][0] == "object";
+    schema.as_array_mut().into_iter().flatten().for_each(relax);
+    let Some(members) = schema.as_object_mut() else { return };
+    members.retain(|name, value| name != "items" || *value != false);
+    if is_object && !members.contains_key("properties") {
+        members.entry("additionalProperties").or_insert(true.into());
+    }
+    members.values_mut().for_each(relax);
 }
 
 #[cfg(test)]
