@@ -9,11 +9,11 @@ use std::path::PathBuf;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fsync {
     /// Fsync after every batch of writes. The caller waits for the fsync before replying.
-    Always,
+    Always = 0,
     /// Fsync once per second if there is new data.
-    EverySecond,
+    EverySecond = 1,
     /// Do not fsync. The operating system decides when to flush data to disk.
-    No,
+    No = 2,
 }
 
 impl Fsync {
@@ -22,14 +22,6 @@ impl Fsync {
             0 => Fsync::Always,
             1 => Fsync::EverySecond,
             _ => Fsync::No,
-        }
-    }
-
-    pub(crate) fn code(self) -> u8 {
-        match self {
-            Fsync::Always => 0,
-            Fsync::EverySecond => 1,
-            Fsync::No => 2,
         }
     }
 }

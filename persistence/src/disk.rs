@@ -43,3 +43,11 @@ fn trace_result(step: &str, failed: &'static str, path: &Path, result: io::Resul
     tracing::trace!(step, file = %path.display());
     Ok(())
 }
+
+/// Returns the contents of a file, or `None` if it does not exist.
+pub(crate) fn read_if_exists(path: &Path) -> Result<Option<Vec<u8>>, Error> {
+    match fs::read(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        read => read.map(Some).io_context("cannot read", path),
+    }
+}

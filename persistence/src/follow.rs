@@ -49,7 +49,7 @@ pub(crate) struct Followers {
     list: Mutex<RunQueue>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct RunQueue {
     /// Record batches that at least one follower has not consumed yet. Numbering starts at `first`.
     runs: VecDeque<Arc<RecordRun>>,
@@ -64,15 +64,7 @@ struct RunQueue {
 
 impl Followers {
     pub(crate) fn new(ends: Offsets) -> Followers {
-        let list = RunQueue {
-            runs: VecDeque::new(),
-            first: 0,
-            bytes: 0,
-            ends,
-            followers: BTreeMap::new(),
-            next_follower: 0,
-        };
-        Followers { list: Mutex::new(list) }
+        Followers { list: Mutex::new(RunQueue { ends, ..RunQueue::default() }) }
     }
 
     /// Publishes the records of a newly written generation, skipping ranges that have no new records.

@@ -36,7 +36,7 @@ pub struct AppendOutcome {
 
 /// Tracks the latest generation to reach a given stage (written or durable), along with the callers waiting
 /// on that stage.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct GenerationWatermark {
     reached: AtomicU64,
     tasks: watch::Sender<u64>,
@@ -45,15 +45,6 @@ pub(crate) struct GenerationWatermark {
 }
 
 impl GenerationWatermark {
-    pub(crate) fn new() -> GenerationWatermark {
-        GenerationWatermark {
-            reached: AtomicU64::new(0),
-            tasks: watch::Sender::new(0),
-            threads: Mutex::new(()),
-            moved: Condvar::new(),
-        }
-    }
-
     #[inline]
     pub(crate) fn reached(&self) -> Generation {
         Generation(self.reached.load(Ordering::Acquire))

@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::path::Path;
 
-use rustidocs_runtime::fs::{self, File};
+use rustidocs_runtime::fs::File;
 use shared::limits::RANGES;
 
 use crate::disk;
@@ -116,11 +116,7 @@ impl Manifest {
     /// Reads a range's manifest. Returns `None` if the file does not exist.
     pub(crate) fn read(folder: &RangeDir) -> Result<Option<Manifest>, Error> {
         let path = folder.manifest();
-        let bytes = match fs::read(&path) {
-            Ok(bytes) => bytes,
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
-            Err(error) => return Err(error).io_context("cannot read", &path),
-        };
+        let Some(bytes) = disk::read_if_exists(&path)? else { return Ok(None) };
         match Manifest::decode(&bytes) {
             Ok(manifest) if manifest.range == folder.range => Ok(Some(manifest)),
             Ok(manifest) => {

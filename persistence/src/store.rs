@@ -16,7 +16,6 @@ use crate::follow::{Followers, LogFollower};
 use crate::generation::{AppendOutcome, Generation, GenerationWatermark};
 use crate::history::{LogHistory, Offsets};
 use crate::layout::StoreLayout;
-use crate::log::pending::PendingRecords;
 use crate::log::piece::LogChunk;
 use crate::log::rewrite::{Rewrite, RewriteStep, SlotDump};
 use crate::log::writer::{Increment, LogWriter};
@@ -96,8 +95,8 @@ impl Store {
             incomplete,
             poison: Poison::default(),
             open_generation: AtomicU64::new(1),
-            written: GenerationWatermark::new(),
-            durable: GenerationWatermark::new(),
+            written: GenerationWatermark::default(),
+            durable: GenerationWatermark::default(),
             wanted_durable: AtomicU64::new(0),
             writer_signal: Signal::default(),
             syncer_signal: Signal::default(),
@@ -111,7 +110,7 @@ impl Store {
             last_commit_us: AtomicU64::new(0),
             followers: Followers::new(ends),
             history: Mutex::new(history),
-            fsync: AtomicU8::new(config.fsync.code()),
+            fsync: AtomicU8::new(config.fsync as u8),
             rewriting: Mutex::new(config.rewriting),
             _lock: lock,
         });
@@ -283,7 +282,7 @@ impl Store {
 
     /// Changes the fsync policy (`CONFIG SET appendfsync`).
     pub fn set_fsync(&self, fsync: Fsync) {
-        self.owner.core.fsync.store(fsync.code(), Ordering::Relaxed);
+        self.owner.core.fsync.store(fsync as u8, Ordering::Relaxed);
         self.owner.core.syncer_signal.raise(Urgency::Now);
     }
 
@@ -409,8 +408,7 @@ impl Store {
     /// Returns the end offset of the log for a slot's range. If read while holding the slot's write lock,
     /// this offset corresponds exactly to the slot's current contents.
     pub fn cutoff_offset(&self, slot: Slot) -> u64 {
-        let pending: &Mutex<PendingRecords> = &self.owner.core.ranges[slot.range()].pending;
-        pending.lock().end()
+        self.owner.core.ranges[slot.range()].pending.lock().end()
     }
 
     /// Clears a range to receive a fresh copy, with the log stream beginning at `start`. Blocks on disk I/O.

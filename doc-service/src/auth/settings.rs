@@ -153,21 +153,13 @@ impl AuthSettings {
         });
         if let Some(Provider { issuer, .. }) = oidc.as_ref().map(|oidc| &oidc.provider) {
             secret_file = secret_file.or_else(|| Some(data?.join(SECRET_FILE)));
+            let reject = |why: &str| Err(bad("--oidc-issuer", issuer, why.into()));
             if !rustidocs_oidc::IS_ENABLED {
-                let why = "this build does not include OpenID Connect: rebuild with the `oidc` feature";
-                return Err(bad("--oidc-issuer", issuer, why.into()));
+                return reject("this build does not include OpenID Connect: rebuild with the `oidc` feature");
             } else if !matches!(issuer.parse(), Ok(JwksSource::Url(_))) {
-                return Err(bad(
-                    "--oidc-issuer",
-                    issuer,
-                    "the provider URL must use https unless it is on localhost".into(),
-                ));
+                return reject("the provider URL must use https unless it is on localhost");
             } else if secret_file.is_none() {
-                return Err(bad(
-                    "--oidc-issuer",
-                    issuer,
-                    "sessions require a secret: add --secret-file FILE".into(),
-                ));
+                return reject("sessions require a secret: add --secret-file FILE");
             }
         }
         let has_public_keys = public_key.is_some() || jwks.is_some();

@@ -128,14 +128,8 @@ impl Auth {
         from: String,
         way: &str,
     ) -> (TeamMember, String) {
-        self.audit
-            .record(
-                &Claims { from, ..Claims::unrestricted() }.with_member(&issued.0),
-                AuditAction::SignedIn,
-                None,
-                way,
-            )
-            .await;
+        let claims = Claims { from, ..Claims::unrestricted() }.with_member(&issued.0);
+        self.audit.record(&claims, AuditAction::SignedIn, None, way).await;
         // Signing in can end other sessions.
         self.broadcast_permission_change(PermissionChange::Sessions(issued.0.id.clone())).await;
         let token = self.sign_credential(&issued).unwrap_or_default();

@@ -253,6 +253,10 @@ impl RoomConnection {
 /// Forwards messages to the room, which may be busy, until the replica drops its connection.
 async fn forward_to_room(member: Membership, mut requests: mpsc::Receiver<Outgoing>, outbox: Outbox) {
     let mut current = Author::default();
+    let close = |reason: CloseReason| {
+        outbox.close(reason);
+        false
+    };
     while let Some(outgoing) = requests.recv().await {
         let author = match &outgoing {
             Outgoing::Edit(_, author) => Some(author.clone()),
@@ -266,8 +270,8 @@ async fn forward_to_room(member: Membership, mut requests: mpsc::Receiver<Outgoi
         let is_there = match outgoing {
             Outgoing::Question(question) => member.query(question).await.is_some(),
             Outgoing::Request(request) => member.request(request).await,
-            Outgoing::Edit(update, _) => edit(&member, update, false, &outbox).await,
-            Outgoing::Answer(update) => edit(&member, update, true, &outbox).await,
+            Outgoing::Edit(update, _) => edit(&member, update, false).await.unwrap_or_else(close),
+            Outgoing::Answer(update) => edit(&member, update, true).await.unwrap_or_else(close),
         };
         if !is_there {
             // The room's final message is in the outbox.
@@ -277,35 +281,18 @@ async fn forward_to_room(member: Membership, mut requests: mpsc::Receiver<Outgoi
     member.leave(None).await;
 }
 
-async fn edit(member: &Membership, update: Bytes, is_answer: bool, outbox: &Outbox) -> bool {
+async fn edit(member: &Membership, update: Bytes, is_answer: bool) -> Result<bool, CloseReason> {
     if update.len() > PIECE_BYTES {
         let cut = task::spawn_blocking(move || ChunkedEdit::split(update, is_answer)).await;
-        let requests = match cut {
-            Ok(Ok(requests)) => requests,
-            Ok(Err(reason)) => {
-                outbox.close(reason);
-                return false;
-            }
-            Err(panicked) => {
-                outbox.close(CloseReason::Refused(panicked.to_string()));
-                return false;
-            }
-        };
+        let requests = cut.map_err(|panicked| CloseReason::Refused(panicked.to_string()))??;
         for request in requests {
             if !member.request_and_wait(request).await {
-                return false;
+                return Ok(false);
             }
         }
-        return true;
+        return Ok(true);
     }
-    match validate(&update) {
-        Ok(facts) => {
-            let edit = ValidatedEdit { saves: facts.state_vector(), update, weight_behind: 0 };
-            member.request(if is_answer { RoomRequest::Offline(edit) } else { RoomRequest::Edit(edit) }).await
-        }
-        Err(bad) => {
-            outbox.close(CloseReason::Refused(bad.to_string()));
-            false
-        }
-    }
+    let facts = validate(&update).map_err(|bad| CloseReason::Refused(bad.to_string()))?;
+    let edit = ValidatedEdit { saves: facts.state_vector(), update, weight_behind: 0 };
+    Ok(member.request(if is_answer { RoomRequest::Offline(edit) } else { RoomRequest::Edit(edit) }).await)
 }

@@ -84,9 +84,8 @@ pub(super) enum RoomExit {
     Closed(CloseReason),
 }
 
-impl RoomExit {
-    /// The exit reason for a failed cluster request.
-    pub(super) fn cluster_unavailable(error: &ClientError) -> RoomExit {
+impl From<ClientError> for RoomExit {
+    fn from(error: ClientError) -> RoomExit {
         RoomExit::Closed(CloseReason::ClusterAway(error.to_string()))
     }
 }
@@ -94,7 +93,7 @@ impl RoomExit {
 impl From<CatalogError> for RoomExit {
     fn from(error: CatalogError) -> RoomExit {
         RoomExit::Closed(match error {
-            CatalogError::Cluster(error) => return RoomExit::cluster_unavailable(&error),
+            CatalogError::Cluster(error) => return error.into(),
             CatalogError::Busy => CloseReason::Full("documents are being loaded"),
             other => CloseReason::Damaged(other.to_string()),
         })
@@ -195,9 +194,7 @@ impl Actor {
             Wake::Event(event) => self.receive(event, now, &mut out).await?,
             Wake::Arrived(PublishOutcome::Edit(Ok(_))) if self.paced.is_empty() => return Ok(()),
             Wake::Arrived(PublishOutcome::Edit(Ok(_))) => {}
-            Wake::Arrived(PublishOutcome::Edit(Err(error))) => {
-                return Err(RoomExit::cluster_unavailable(&error));
-            }
+            Wake::Arrived(PublishOutcome::Edit(Err(error))) => return Err(error.into()),
             Wake::Arrived(PublishOutcome::Saved(publication)) => self.room.confirm_saved(publication, now),
             Wake::Save(wake) => self.on_save(wake, now, &mut out).await?,
             Wake::Asked(messages) => {
@@ -238,14 +235,10 @@ impl Actor {
         out: &mut Effects,
     ) -> Result<(), RoomExit> {
         let mut payloads: Vec<Bytes> = Vec::new();
-        let mut next = match first {
-            Some(event) => Some(event),
-            None => {
-                return Err(RoomExit::Closed(CloseReason::ClusterAway(
-                    "lost the channel subscription".into(),
-                )));
-            }
-        };
+        if first.is_none() {
+            return Err(RoomExit::Closed(CloseReason::ClusterAway("lost the channel subscription".into())));
+        }
+        let mut next = first;
         while let Some(event) = next {
             match event {
                 SubscriptionEvent::Message { payload, .. } => payloads.push(payload),
@@ -306,7 +299,7 @@ impl Actor {
                 self.questions.add(PendingQuery::Client(from, question, reply));
             }
             RoomMessage::Read(reply) => self.questions.add(PendingQuery::Reader(reply)),
-            RoomMessage::Revision(reply) => _ = reply.send(self.room.document().revision().ok()),
+            RoomMessage::Revision(reply) => _ = reply.send(self.room.document.revision().ok()),
             RoomMessage::Hold(reply) => {
                 self.used_at = now;
                 let _ = reply.send(self.room.participants().len());
@@ -318,9 +311,7 @@ impl Actor {
             }
             RoomMessage::SnapshotDiffers => self.saving.ticker.expedite(now),
             RoomMessage::Deleted => return Err(RoomExit::Closed(CloseReason::Deleted)),
-            RoomMessage::Reload => {
-                return Err(RoomExit::Closed(CloseReason::reloading()));
-            }
+            RoomMessage::Reload => return Err(RoomExit::Closed(CloseReason::reloading())),
             RoomMessage::Stop(done) => {
                 self.stopping.push(done);
                 self.room.participants().close_all(&CloseReason::GoingAway);
@@ -364,7 +355,7 @@ impl Actor {
         let is_unused = self.room.participants().is_empty()
             && now.saturating_duration_since(self.used_at) >= self.context.idle_after;
         let is_closing = (is_unused || !self.stopping.is_empty()) && self.publications.is_idle();
-        let is_saved = !self.saving.ticker.is_busy() && self.room.size().log().bytes == 0;
+        let is_saved = !self.saving.ticker.is_busy() && self.room.size.log().bytes == 0;
         // Other services' clients may keep typing indefinitely.
         if is_closing && (is_saved || (!self.stopping.is_empty() && self.saving.has_saved_last)) {
             return Err(if self.stopping.is_empty() {
@@ -385,10 +376,10 @@ impl Actor {
             if self.room.take_changed() {
                 self.saving.mark_modified(now);
             }
-            if self.room.size().needs_measurement() {
+            if self.room.size.needs_measurement() {
                 self.saving.ticker.expedite(now);
             }
-            self.publications.send_new().await.map_err(|error| RoomExit::cluster_unavailable(&error))?;
+            self.publications.send_new().await?;
             if self.room.in_flight().has_unsaved() {
                 self.publications.start_save_check(self.room.in_flight().last_publication());
             }

@@ -38,9 +38,7 @@ impl Actor {
             holder = parent.budget_holder().map(str::to_owned);
         }
         let OpenedDocument { document_client, subscription, content } =
-            DocumentClient::open(&context.client, &id)
-                .await
-                .map_err(|error| RoomExit::cluster_unavailable(&error))?;
+            DocumentClient::open(&context.client, &id).await?;
         let (position, covers) = (content.position, log_position(&content));
         let weighed = load::measure(&context.memory, content).await?;
         let size =
@@ -69,19 +67,14 @@ impl Actor {
         let state = Some(StoredState { covers: self.saving.covers, update });
         let content = CatchUp { state, entries: Vec::new(), position: self.position };
         let document =
-            Box::pin(merge(&self.context, &self.id, self.options, self.room.size().weight(), content))
-                .await?;
+            Box::pin(merge(&self.context, &self.id, self.options, self.room.size.weight(), content)).await?;
         self.room.set_document(document);
         Ok(())
     }
 
     /// Reads the log entries that follow the last entry known to have been applied.
     pub(super) async fn read_log(&mut self) -> Result<Effects, RoomExit> {
-        let content = self
-            .document_client
-            .read_log_since(self.position)
-            .await
-            .map_err(|error| RoomExit::cluster_unavailable(&error))?;
+        let content = self.document_client.read_log_since(self.position).await?;
         if content.state.is_some() || !content.entries.is_empty() {
             self.load().await?;
         }
@@ -102,14 +95,13 @@ impl Actor {
     /// merged first wins.
     pub(super) async fn reload(&mut self) -> Result<Effects, RoomExit> {
         self.context.metrics.rebuilt_total.inc();
-        let mut content =
-            self.document_client.load().await.map_err(|error| RoomExit::cluster_unavailable(&error))?;
+        let mut content = self.document_client.load().await?;
         let (position, covers) = (content.position, log_position(&content));
         let mut out = Effects::default();
         if let Some(state) = &content.state {
             self.room.merge_saved_state(&state.update, &mut out);
         }
-        match self.room.document().encode_since(&StateVector::new()) {
+        match self.room.document.encode_since(&StateVector::new()) {
             Ok(update) => {
                 tracing::warn!(
                     document = %self.id,
@@ -130,7 +122,7 @@ impl Actor {
         if out.broken {
             return Err(RoomExit::Closed(CloseReason::Damaged("the document is corrupt".into())));
         }
-        let (size, now) = (self.room.size_mut(), Instant::now());
+        let (size, now) = (&mut self.room.size, Instant::now());
         size.record_measurement(state, size.log(), now);
         size.add(log);
         self.saving.mark_modified(now);
@@ -153,8 +145,6 @@ async fn merge(
 ) -> Result<Document, RoomExit> {
     let loaded =
         context.memory.with_copy_reservation(weight, move || load::merge(options, content)).await??;
-    load::remove_bad_entries(&context.client, id, &loaded.culprits)
-        .await
-        .map_err(|error| RoomExit::cluster_unavailable(&error))?;
+    load::remove_bad_entries(&context.client, id, &loaded.culprits).await?;
     Ok(loaded.document)
 }

@@ -115,19 +115,17 @@ impl Participants {
     pub fn join(&mut self, outbox: Outbox, wants_saved: bool) -> ParticipantId {
         self.joined += 1;
         let id = ParticipantId(self.joined);
-        let (saved, sent_edits, saved_edits, gap) = Default::default();
-        let (weight_behind, is_told, alive_check) = Default::default();
         let participant = Participant {
             outbox,
             authorship: Authorship::default(),
             wants_saved,
-            saved,
-            sent_edits,
-            saved_edits,
-            gap,
-            weight_behind,
-            is_told,
-            alive_check,
+            saved: StateVector::default(),
+            sent_edits: 0,
+            saved_edits: 0,
+            gap: None,
+            weight_behind: 0,
+            is_told: false,
+            alive_check: None,
         };
         self.members.insert(id, participant);
         id

@@ -102,7 +102,7 @@ impl Actor {
             out.broken = true;
             return;
         };
-        let document = EncodedDocument { kind: self.options.kind, update, weight: self.room.size().weight() };
+        let document = EncodedDocument { kind: self.options.kind, update, weight: self.room.size.weight() };
         for reply in readers {
             let _ = reply.send(document.clone());
         }

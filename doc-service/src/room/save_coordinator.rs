@@ -110,7 +110,7 @@ impl Actor {
     /// Starts a save if one is due, or if the document is closing and has edits that are not in the stored
     /// state yet.
     pub(super) async fn start_save(&mut self, is_last: bool, now: Instant) -> Result<(), RoomExit> {
-        let has_log = self.room.size().log().bytes > 0;
+        let has_log = self.room.size.log().bytes > 0;
         if is_last && has_log && !self.saving.ticker.is_busy() {
             self.saving.ticker.mark_dirty(now);
         }
@@ -120,7 +120,7 @@ impl Actor {
         }
         self.load().await?;
         self.saving.has_saved_last = false;
-        self.room.unlogged().begin_save();
+        self.room.unlogged.begin_save();
         let doubts_log = std::mem::take(&mut self.saving.doubts_log);
         let has_clients = !is_last && !self.room.participants().is_empty();
         let (room, asks) = mpsc::channel(1);
@@ -129,14 +129,14 @@ impl Actor {
             has_clients,
             id: self.id.clone(),
             options: self.options,
-            weight: self.room.size().weight(),
-            stored_bytes: self.room.size().stored_bytes(),
+            weight: self.room.size.weight(),
+            stored_bytes: self.room.size.stored_bytes(),
             covers: self.saving.covers,
             position: self.position,
             state: if doubts_log || is_last {
                 StateRequirement::Urgent
             } else {
-                self.room.size().state_requirement()
+                self.room.size.state_requirement()
             },
             is_modified: std::mem::take(&mut self.saving.is_modified),
             doubts_log,
@@ -181,8 +181,8 @@ impl Actor {
                 self.room.merge_saved_state(&state, out);
                 let _ = reply.send(());
             }
-            SaveRequest::HasUnlogged(reply) => _ = reply.send(self.room.unlogged().has_missing()),
-            SaveRequest::Revision(reply) => _ = reply.send(self.room.document().revision().ok()),
+            SaveRequest::HasUnlogged(reply) => _ = reply.send(self.room.unlogged.has_missing()),
+            SaveRequest::Revision(reply) => _ = reply.send(self.room.document.revision().ok()),
             // The captured state would be missing entries that the save trims.
             SaveRequest::Capture { .. } if self.room.has_overflowed() => {}
             SaveRequest::Capture { with_state, reply } => match self.capture(with_state).await? {
@@ -197,15 +197,14 @@ impl Actor {
     /// Captures the document's content. This blocks edits in this room only.
     async fn capture(&mut self, with_state: bool) -> Result<Option<Capture>, RoomExit> {
         if let Some(running) = &mut self.saving.running {
-            running.captured = self.room.size().log();
+            running.captured = self.room.size.log();
         }
-        if self.room.size().weight() <= memory::QUICK_BYTES_MAX {
-            return Ok(Capture::from_document(self.room.document_mut(), with_state).ok());
+        if self.room.size.weight() <= memory::QUICK_BYTES_MAX {
+            return Ok(Capture::from_document(&mut self.room.document, with_state).ok());
         }
         let mut document = self.room.take_document();
         let reading = move || (Capture::from_document(&mut document, with_state).ok(), document);
-        let (capture, document) =
-            Box::pin(memory::run_or_offload(self.room.size().weight(), reading)).await?;
+        let (capture, document) = Box::pin(memory::run_or_offload(self.room.size.weight(), reading)).await?;
         self.room.set_document(document);
         Ok(capture)
     }
@@ -234,17 +233,15 @@ impl Actor {
                 metrics.snapshots_total.inc();
                 if let Some(state) = state {
                     metrics.states_total.inc();
-                    self.room.size_mut().record_measurement(state, captured, now);
-                    self.room.unlogged().remove_saved();
+                    self.room.size.record_measurement(state, captured, now);
+                    self.room.unlogged.remove_saved();
                 }
-                let is_small = self.room.size().weight() <= CHEAP_SAVE_BYTES_MAX;
+                let is_small = self.room.size.weight() <= CHEAP_SAVE_BYTES_MAX;
                 self.saving.ticker.finish(now, is_small && self.options.kind == DocumentKind::Text);
             }
             SaveOutcome::ByAnother => self.saving.ticker.record_failure(now),
             SaveOutcome::Deleted => return Err(RoomExit::Closed(CloseReason::Deleted)),
-            SaveOutcome::Created => {
-                return Err(RoomExit::Closed(CloseReason::reloading()));
-            }
+            SaveOutcome::Created => return Err(RoomExit::Closed(CloseReason::reloading())),
             SaveOutcome::Damaged(why) => {
                 tracing::error!(document = %self.id, why, "failed to take a snapshot");
                 metrics.snapshot_failures_total.inc();

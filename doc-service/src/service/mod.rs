@@ -182,12 +182,11 @@ impl Service {
             None => self.load(id).await?,
         };
         let permit = self.memory.reserve_copy(document.weight).await?;
-        let make = move |document| {
+        let make = move || {
             let _permit = permit;
             make(document)
         };
-        let damaged = |error: task::JoinError| CatalogError::Damaged(error.to_string());
-        task::spawn_blocking(move || make(document)).await.map_err(damaged)?.map_err(CatalogError::from)
+        Ok(task::spawn_blocking(make).await.map_err(CatalogError::corrupt)??)
     }
 
     /// Returns the kind and options of a document that [`Service::export`] would find, without loading it.

@@ -79,8 +79,7 @@ pub async fn search(
                 break;
             }
             let Some(json) = store.get(&format!("{FOLDER}/{name}")).await? else { continue };
-            let entries: Vec<AuditEntry> =
-                serde_json::from_slice(&json).map_err(|why| CatalogError::Damaged(why.to_string()))?;
+            let entries: Vec<AuditEntry> = serde_json::from_slice(&json).map_err(CatalogError::corrupt)?;
             found.extend(
                 entries.into_iter().filter_map(|it| Some((it.id.parse().ok()?, it))).filter(is_wanted),
             );

@@ -129,7 +129,7 @@ pub async fn run_or_offload<T: Send + 'static>(
     if weight <= QUICK_BYTES_MAX {
         return Ok(work());
     }
-    task::spawn_blocking(work).await.map_err(|panicked| CatalogError::Damaged(panicked.to_string()))
+    task::spawn_blocking(work).await.map_err(CatalogError::corrupt)
 }
 
 impl Reservation {

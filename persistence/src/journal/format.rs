@@ -141,25 +141,19 @@ pub(super) fn read_all_chunks(journal: &[u8]) -> Vec<JournalChunk<'_>> {
 
 /// Returns the current pass, which is the most recent pass with a valid header.
 fn last_pass(journal: &[u8]) -> Result<u64, JournalError> {
-    let headers = [0, 1].map(|pass| {
-        let header = Header::decode(
-            HeaderKind::Journal,
-            journal.get(header_position(pass) as usize..).unwrap_or_default(),
-        );
-        // Far below the maximum, so that offsets never overflow.
-        header.map(|header| {
-            Some(header.number).filter(|number| number % 2 == pass && *number < u64::from(u32::MAX))
-        })
-    });
-    let version = headers.iter().find_map(|header| match header {
-        Err(HeaderError::Version(found)) => Some(*found),
-        _ => None,
-    });
-    match (headers.iter().flatten().copied().flatten().max(), version) {
-        (_, Some(found)) => Err(JournalError::Version(found)),
-        (Some(pass), None) => Ok(pass),
-        (None, None) => Err(JournalError::Damaged(0, "both headers are corrupt")),
+    let mut last = None;
+    for pass in [0, 1] {
+        let page = journal.get(header_position(pass) as usize..).unwrap_or_default();
+        match Header::decode(HeaderKind::Journal, page) {
+            // Far below the maximum, so that offsets never overflow.
+            Ok(Header { number, .. }) if number % 2 == pass && number < u64::from(u32::MAX) => {
+                last = last.max(Some(number));
+            }
+            Err(HeaderError::Version(found)) => return Err(JournalError::Version(found)),
+            Ok(_) | Err(HeaderError::Unreadable) => {}
+        }
     }
+    last.ok_or(JournalError::Damaged(0, "both headers are corrupt"))
 }
 
 /// Returns the offset and payload of a valid record at this position, from any pass.

@@ -24,11 +24,7 @@ use crate::recovery::salvage::back_up_file;
 pub(crate) fn redo(layout: &StoreLayout) -> Result<(), Error> {
     remove_if_exists(layout, false)?;
     let path = layout.journal();
-    let journal = match fs::read(&path) {
-        Ok(journal) => journal,
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
-        Err(error) => return Err(error).io_context("cannot read", &path),
-    };
+    let Some(journal) = disk::read_if_exists(&path)? else { return Ok(()) };
     let pieces = read_chunks(&journal).map_err(|bad| match bad {
         JournalError::Damaged(at, what) => Error::damaged(&path, at, what),
         JournalError::Version(found) => Error::Version { file: path.clone(), found, known: VERSION },

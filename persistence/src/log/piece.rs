@@ -47,11 +47,9 @@ impl LogChunk {
             let mut reader = RecordReader::new(file, &path, length, start)?;
             if from > start {
                 reader.skip_to(from)?;
-                readers.push(reader);
-                return Ok(Some(LogChunk { readers }));
             }
             readers.push(reader);
-            if from == start {
+            if from >= start {
                 return Ok(Some(LogChunk { readers }));
             }
         }

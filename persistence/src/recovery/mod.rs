@@ -110,10 +110,9 @@ fn recover(
     replay: &impl Replay,
 ) -> Result<(Vec<RecoveredRange>, RecoveryReport), Error> {
     let began = Instant::now();
-    match fs::read(layout.format()) {
-        Ok(bytes) => create::check_format(layout, &bytes)?,
-        Err(error) if error.kind() == ErrorKind::NotFound => create::store(layout)?,
-        Err(error) => return Err(error).io_context("cannot read", &layout.format()),
+    match disk::read_if_exists(&layout.format())? {
+        Some(bytes) => create::check_format(layout, &bytes)?,
+        None => create::store(layout)?,
     }
     create::placeholders(layout)?;
     redo(layout)?;
@@ -140,23 +139,15 @@ pub(crate) fn is_incomplete(layout: &StoreLayout) -> Result<bool, Error> {
 /// Reads a store's log history, which is empty if none was ever recorded.
 pub(crate) fn read_history(layout: &StoreLayout) -> Result<LogHistory, Error> {
     let path = layout.history();
-    match fs::read(&path) {
-        Ok(bytes) => LogHistory::decode(&bytes).map_err(|what| Error::damaged(&path, 0, what)),
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(LogHistory::default()),
-        Err(error) => Err(error).io_context("cannot read", &path),
-    }
+    let Some(bytes) = disk::read_if_exists(&path)? else { return Ok(LogHistory::default()) };
+    LogHistory::decode(&bytes).map_err(|what| Error::damaged(&path, 0, what))
 }
 
 /// Reads the store id, generating a new id if the store does not have one yet.
 pub(crate) fn read_or_create_id(layout: &StoreLayout) -> Result<StoreId, Error> {
     let path = layout.id();
-    match fs::read(&path) {
-        Ok(bytes) => {
-            String::from_utf8_lossy(&bytes).parse().map_err(|_| Error::damaged(&path, 0, "invalid store ID"))
-        }
-        Err(error) if error.kind() == ErrorKind::NotFound => write_id(layout),
-        Err(error) => Err(error).io_context("cannot read", &path),
-    }
+    let Some(bytes) = disk::read_if_exists(&path)? else { return write_id(layout) };
+    String::from_utf8_lossy(&bytes).parse().map_err(|_| Error::damaged(&path, 0, "invalid store ID"))
 }
 
 /// Assigns a new id to the store.

@@ -3,13 +3,13 @@
 
 use std::collections::BTreeSet;
 
-use rustidocs_runtime::fs;
 use shared::limits::CORRECTED_RECORD_BYTES_MAX;
 use shared::slot::Slot;
 
 use super::salvage::record;
 use crate::base::reader::CutOffsets;
-use crate::error::{Error, IoContext};
+use crate::disk;
+use crate::error::Error;
 use crate::header::{HEADER_BYTES, Header, HeaderKind};
 use crate::layout::RangeDir;
 use crate::manifest::{Manifest, write_durably};
@@ -58,10 +58,7 @@ pub(super) fn rebuild_log(
     };
     let mut end = manifest.start;
     for path in manifest.logs.iter().map(|number| folder.log(*number)) {
-        let bytes = match fs::read(&path) {
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => continue,
-            read => read.io_context("cannot read", &path)?,
-        };
+        let Some(bytes) = disk::read_if_exists(&path)? else { continue };
         let header = bytes.get(..HEADER_BYTES).and_then(|raw| Header::decode(HeaderKind::Log, raw).ok());
         // A file that belongs elsewhere, or overlaps the previous one, has no valid records at this offset.
         let header = header.filter(|header| usize::from(header.range) == range);

@@ -22,7 +22,12 @@ pub(super) const PROTOCOL: &str = "rustidocs";
 /// Extracts the caller's permissions. A handler that uses this extractor only runs if the token is valid or
 /// no token is required. The connection is then marked as authenticated.
 #[derive(Debug)]
-pub struct Caller(pub Claims);
+pub struct Caller {
+    /// The service that authenticated the caller.
+    pub service: Arc<Service>,
+    /// The caller's identity and permissions.
+    pub claims: Claims,
+}
 
 /// The caller's address, for the audit log.
 #[derive(Debug)]
@@ -39,7 +44,7 @@ impl FromRequestParts<Arc<Service>> for Caller {
             let _ = incoming.admit(&claims);
         }
         service.auth.throttle(&claims).await?;
-        Ok(Caller(claims))
+        Ok(Caller { service: service.clone(), claims })
     }
 }
 
@@ -47,13 +52,8 @@ impl<S: Sync> FromRequestParts<S> for ClientAddress {
     type Rejection = HttpError;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<ClientAddress, HttpError> {
-        Ok(ClientAddress(
-            parts
-                .extensions
-                .get::<Arc<InboundLimiter>>()
-                .map(|incoming| incoming.address())
-                .unwrap_or_default(),
-        ))
+        let incoming = parts.extensions.get::<Arc<InboundLimiter>>();
+        Ok(ClientAddress(incoming.map(|incoming| incoming.address()).unwrap_or_default()))
     }
 }
 

@@ -16,7 +16,6 @@ use std::sync::Arc;
 
 use axum::Extension;
 use axum::extract::Query;
-use axum::extract::rejection::QueryRejection;
 use axum::extract::ws::rejection::WebSocketUpgradeRejection;
 use axum::extract::ws::{Message, WebSocket, WebSocketUpgrade};
 use axum::http::HeaderMap;
@@ -28,9 +27,9 @@ use rustidocs_runtime::time::{Duration, Instant, sleep, timeout};
 use serde::Deserialize;
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 
-use super::HttpError;
 use super::caller::bearer_token;
 use super::websocket::accept;
+use super::{HttpError, QueryParams};
 use crate::api::sockets::heartbeat::HeartbeatMode;
 use crate::api::sockets::incoming::InboundLimiter;
 use crate::api::sockets::socket::close_gracefully;
@@ -75,7 +74,7 @@ struct Watcher {
 pub(super) async fn upgrade(
     Extension(replicas): Extension<Arc<Replicas>>,
     Extension(incoming): Extension<Arc<InboundLimiter>>,
-    query: Result<Query<WatchQuery>, QueryRejection>,
+    query: QueryParams<WatchQuery>,
     headers: HeaderMap,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> Result<Response, HttpError> {

@@ -1,17 +1,16 @@
 //! Error responses: a status and problem details (RFC 9457).
 
 use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
+use axum::extract::{Json, Path, Query};
 use axum::http::header::{CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
-use rustidocs_runtime::client::ClientError;
 use serde_json::json;
 use shared::limits::HTTP_BODY_BYTES_MAX;
 
 use crate::auth::AccessDenied;
 use crate::auth::members::MemberError;
 use crate::replica::calls::Problem;
-use crate::store::catalog::CatalogError;
 
 /// Media type of problem details.
 pub(super) const PROBLEM_TYPE: &str = "application/problem+json";
@@ -19,6 +18,13 @@ pub(super) const PROBLEM_TYPE: &str = "application/problem+json";
 /// Status and reason of a failed request.
 #[derive(Debug)]
 pub struct HttpError(Problem);
+
+/// Extracts path parameters. The handler applies `?`, so that a rejection becomes an [`HttpError`].
+pub type PathParam<T = String> = Result<Path<T>, PathRejection>;
+/// Extracts the query string, like [`PathParam`].
+pub type QueryParams<T> = Result<Query<T>, QueryRejection>;
+/// Extracts a JSON body, like [`PathParam`].
+pub type JsonBody<T> = Result<Json<T>, JsonRejection>;
 
 impl HttpError {
     /// 400: the request is invalid.
@@ -77,20 +83,8 @@ impl HttpError {
     }
 }
 
-impl From<CatalogError> for HttpError {
-    fn from(error: CatalogError) -> HttpError {
-        HttpError(error.into())
-    }
-}
-
-impl From<Problem> for HttpError {
-    fn from(problem: Problem) -> HttpError {
-        HttpError(problem)
-    }
-}
-
-impl From<ClientError> for HttpError {
-    fn from(error: ClientError) -> HttpError {
+impl<E: Into<Problem>> From<E> for HttpError {
+    fn from(error: E) -> HttpError {
         HttpError(error.into())
     }
 }

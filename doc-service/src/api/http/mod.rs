@@ -35,7 +35,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{delete, get, patch, post, put};
 use axum::{Extension, Router};
 pub use caller::Caller;
-pub use error::HttpError;
+pub use error::{HttpError, JsonBody, PathParam, QueryParams};
 pub use query::EmptyQuery;
 use rustidocs_runtime::time::{Duration, timeout};
 use shared::limits::{FILE_BYTES_MAX, HTTP_BODY_BYTES_MAX, PROGRAM_JSON_BYTES_MAX};

@@ -3,19 +3,18 @@
 use std::sync::Arc;
 
 use axum::Extension;
-use axum::extract::rejection::{PathRejection, QueryRejection};
 use axum::extract::ws::WebSocketUpgrade;
 use axum::extract::ws::rejection::WebSocketUpgradeRejection;
-use axum::extract::{Path, Query};
 use axum::http::HeaderMap;
 use axum::response::Response;
 use serde::Deserialize;
 use shared::limits::SHEET_MESSAGE_BYTES_MAX;
 
-use super::HttpError;
 use super::caller::bearer_token;
+use super::documents::document_id;
 use super::query::Switch;
-use super::websocket::{accept, document, reject_socket};
+use super::websocket::{accept, reject_socket};
+use super::{HttpError, PathParam, QueryParams};
 use crate::api::sockets;
 use crate::api::sockets::heartbeat::HeartbeatMode;
 use crate::api::sockets::incoming::InboundLimiter;
@@ -43,12 +42,12 @@ pub struct TokenQuery {
 pub async fn upgrade(
     Extension(replicas): Extension<Arc<Replicas>>,
     Extension(incoming): Extension<Arc<InboundLimiter>>,
-    id: Result<Path<String>, PathRejection>,
-    query: Result<Query<TokenQuery>, QueryRejection>,
+    id: PathParam,
+    query: QueryParams<TokenQuery>,
     headers: HeaderMap,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> Result<Response, HttpError> {
-    let asked = document(id).and_then(|id| Ok((id, query?.0)));
+    let asked = document_id(id).and_then(|id| Ok((id, query?.0)));
     let Ok(upgrade) = upgrade else {
         asked?;
         return Err(HttpError::upgrade_required(

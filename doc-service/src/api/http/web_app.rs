@@ -4,7 +4,6 @@
 //! The web app is only allowed to load and run files from this service and to display images that it
 //! generates itself (`blob:`). It makes no third-party requests.
 
-use std::fmt::Write;
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
@@ -176,10 +175,7 @@ fn content_security_policy(nonce: &str) -> String {
 fn nonce() -> String {
     let mut bytes = [0; 16];
     rng::fill(&mut bytes);
-    bytes.iter().fold(String::new(), |mut word, byte| {
-        let _ = write!(word, "{byte:02x}");
-        word
-    })
+    format!("{:032x}", u128::from_be_bytes(bytes))
 }
 
 #[cfg(test)]

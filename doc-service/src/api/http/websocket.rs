@@ -7,21 +7,20 @@
 use std::sync::Arc;
 
 use axum::Extension;
-use axum::extract::rejection::{PathRejection, QueryRejection};
 use axum::extract::ws::rejection::WebSocketUpgradeRejection;
 use axum::extract::ws::{WebSocket, WebSocketUpgrade};
-use axum::extract::{Path, Query, Request, State};
+use axum::extract::{Request, State};
 use axum::http::HeaderMap;
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use rustidocs_runtime::task;
 use serde::Deserialize;
 use shared::limits::LONG_MESSAGE_BYTES_MAX;
-use shared::names::DocumentId;
 
 use super::caller::{PROTOCOL, bearer_token};
+use super::documents::document_id;
 use super::query::Switch;
-use super::{EmptyQuery, HttpError};
+use super::{EmptyQuery, HttpError, PathParam, QueryParams};
 use crate::api::sockets::heartbeat::HeartbeatMode;
 use crate::api::sockets::hocuspocus;
 use crate::api::sockets::incoming::InboundLimiter;
@@ -64,12 +63,12 @@ pub struct JoinQuery {
 pub async fn upgrade(
     State(service): State<Arc<Service>>,
     Extension(incoming): Extension<Arc<InboundLimiter>>,
-    id: Result<Path<String>, PathRejection>,
-    query: Result<Query<JoinQuery>, QueryRejection>,
+    id: PathParam,
+    query: QueryParams<JoinQuery>,
     headers: HeaderMap,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> Result<Response, HttpError> {
-    let asked = document(id).and_then(|id| Ok((id, query?.0)));
+    let asked = document_id(id).and_then(|id| Ok((id, query?.0)));
     let Ok(upgrade) = upgrade else {
         // For non-WebSocket requests, report an invalid document name first.
         asked?;
@@ -155,10 +154,6 @@ pub async fn fallback(
 
 pub(super) async fn reject_socket(socket: WebSocket, service: &Service, error: HttpError) {
     socket::reject(socket, service, &CloseReason::BadAddress(error.into_message())).await;
-}
-
-pub(super) fn document(id: Result<Path<String>, PathRejection>) -> Result<DocumentId, HttpError> {
-    id?.parse().map_err(HttpError::bad_request)
 }
 
 /// Upgrades a request and serves the WebSocket with the given message size limit. The limits for

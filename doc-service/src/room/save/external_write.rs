@@ -139,7 +139,7 @@ async fn try_ingest(
         value.merge()
     });
     let mut commands = Vec::new();
-    match merging.await.map_err(|panicked| CatalogError::Damaged(panicked.to_string()))? {
+    match merging.await.map_err(CatalogError::corrupt)? {
         Ok(MergedValue { edits, text, changes }) => {
             tracing::info!(
                 document = %id,

@@ -102,7 +102,7 @@ pub async fn measure(memory: &MemoryBudget, mut content: CatchUp) -> Result<Meas
     let bytes =
         state_bytes(&content).len() + content.entries.iter().map(|entry| entry.update.len()).sum::<usize>();
     let weighing = memory::run_or_offload(bytes, move || {
-        let (weight, known) = Update::measure(state_bytes(&content)).map_err(corruption_error)?;
+        let (weight, known) = Update::measure(state_bytes(&content)).map_err(CatalogError::corrupt)?;
         let (state, mut log) =
             (Size { bytes: state_bytes(&content).len(), weight: weight.own }, Size::default());
         content.entries.iter().for_each(|entry| log += Size::from_entry(&entry.update));
@@ -143,7 +143,7 @@ pub(super) fn merge_with_client_id(
 ) -> Result<LoadResult, CatalogError> {
     let state = state_bytes(&content);
     let mut document =
-        Document::load(options, client, state).and_then(with_first_sheet).map_err(corruption_error)?;
+        Document::load(options, client, state).and_then(with_first_sheet).map_err(CatalogError::corrupt)?;
     let updates: Vec<&[u8]> = content.entries.iter().map(|entry| &entry.update[..]).collect();
     let refused = document.apply_log(&updates).iter().filter(|applied| applied.is_err()).count();
     if !document.is_broken() {
@@ -152,9 +152,9 @@ pub(super) fn merge_with_client_id(
         }
         return Ok(LoadResult { document, culprits: Vec::new() });
     }
-    let rebuilt = rebuild(options, client, state, &updates).map_err(corruption_error)?;
+    let rebuilt = rebuild(options, client, state, &updates).map_err(CatalogError::corrupt)?;
     let culprits = rebuilt.culprits.iter().filter_map(|at| Some(content.entries.get(*at)?.id)).collect();
-    Ok(LoadResult { document: with_first_sheet(rebuilt.document).map_err(corruption_error)?, culprits })
+    Ok(LoadResult { document: with_first_sheet(rebuilt.document).map_err(CatalogError::corrupt)?, culprits })
 }
 
 /// Adds the first sheet to a spreadsheet. Every client generates a byte-identical update for this sheet, and
@@ -168,10 +168,6 @@ fn with_first_sheet(mut document: Document) -> Result<Document, UpdateValidation
 
 fn state_bytes(content: &CatchUp) -> &[u8] {
     content.state.as_ref().map(|state| &state.update[..]).filter(|state| !state.is_empty()).unwrap_or(EMPTY)
-}
-
-fn corruption_error(why: impl ToString) -> CatalogError {
-    CatalogError::Damaged(why.to_string())
 }
 
 /// Loads a document for reading when it is not open in this service.
@@ -212,7 +208,8 @@ pub async fn encode(
         return Ok(EncodedDocument { kind, update, weight });
     }
     let encode = move || {
-        merge(options, weighed.content)?.document.encode_since(&StateVector::new()).map_err(corruption_error)
+        let document = merge(options, weighed.content)?.document;
+        document.encode_since(&StateVector::new()).map_err(CatalogError::corrupt)
     };
     Ok(EncodedDocument { kind, update: memory.with_copy_reservation(weight, encode).await??.into(), weight })
 }

@@ -75,7 +75,7 @@ pub struct Publication {
 /// An open document and its connected clients.
 #[derive(Debug)]
 pub struct Room {
-    document: Document,
+    pub(super) document: Document,
     participants: Participants,
     presence: RoomPresence,
     in_flight: InFlightEdits,
@@ -83,8 +83,9 @@ pub struct Room {
     opened_at: Instant,
     /// The stored document. `document` is empty until this is loaded.
     stored: Option<StoredDocument>,
-    size: DocumentSize,
-    unlogged: UnloggedUpdates,
+    pub(super) size: DocumentSize,
+    /// The received edits that may be missing from the log.
+    pub(super) unlogged: UnloggedUpdates,
     changed: bool,
     /// True if updates were dropped because too many were pending.
     overflowed: bool,
@@ -411,31 +412,6 @@ impl Room {
     /// document is replaced.
     pub fn has_overflowed(&self) -> bool {
         self.overflowed
-    }
-
-    /// Returns the size of the document.
-    pub fn size(&self) -> &DocumentSize {
-        &self.size
-    }
-
-    /// Returns a mutable reference to the document size, for recording a measurement.
-    pub fn size_mut(&mut self) -> &mut DocumentSize {
-        &mut self.size
-    }
-
-    /// Returns the received edits that may be missing from the log.
-    pub fn unlogged(&mut self) -> &mut UnloggedUpdates {
-        &mut self.unlogged
-    }
-
-    /// Returns the document.
-    pub fn document(&self) -> &Document {
-        &self.document
-    }
-
-    /// Returns the document, for reads that update its caches.
-    pub fn document_mut(&mut self) -> &mut Document {
-        &mut self.document
     }
 
     /// Returns the clients.

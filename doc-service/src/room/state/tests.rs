@@ -77,7 +77,7 @@ async fn edit_is_relayed_to_clients_after_its_pubsub_echo_arrives() {
     let mut out = Effects::default();
     room.request(author, RoomRequest::Edit(edit.clone()), now, &mut out);
     assert_eq!(out, Effects { publish: vec![without_author(&edit.update)], ..Effects::default() });
-    assert_eq!(text::plain_text(room.document()).unwrap(), "hello");
+    assert_eq!(text::plain_text(&room.document).unwrap(), "hello");
     assert!(room.take_changed() && !room.take_changed());
     let heard = channel_message(&edit.update);
     room.on_channel_messages(std::slice::from_ref(&heard), now, &mut Effects::default());
@@ -150,7 +150,7 @@ async fn read_only_client_is_warned_only_once() {
     room.confirm_saved(room.in_flight().last_publication(), now);
     let saved = encode_message(&Message::Saved { vector: StateVector::new(), edits: 0 });
     assert_eq!(messages(&outbox).await.unwrap(), [saved], "the client should have no edits of its own");
-    assert_eq!((out, text::plain_text(room.document()).unwrap().as_str()), (Effects::default(), ""));
+    assert_eq!((out, text::plain_text(&room.document).unwrap().as_str()), (Effects::default(), ""));
 }
 
 #[tokio::test]
@@ -293,7 +293,7 @@ async fn clients_converge_despite_edit_id_collision() {
         peer.apply(update).unwrap();
     }
     assert_eq!(text::plain_text(&peer).unwrap(), "true and more");
-    assert_eq!(text::plain_text(room.document()).unwrap(), "true and more");
+    assert_eq!(text::plain_text(&room.document).unwrap(), "true and more");
 }
 
 #[tokio::test]
@@ -341,12 +341,12 @@ async fn edit_missing_from_the_log_is_detected_on_the_next_save() {
     let [read_first, logged, unlogged] = ["a", "b", "c"].map(|letter| type_text(&ben, letter).update);
     room.read(&log(std::slice::from_ref(&read_first)), &mut out);
     room.on_channel_messages(&[channel_message(&read_first), channel_message(&logged)], now, &mut out);
-    room.unlogged().begin_save();
+    room.unlogged.begin_save();
     room.on_channel_messages(&[channel_message(&unlogged)], now, &mut out);
     room.read(&log(&[logged]), &mut out);
-    assert!(!room.unlogged().has_missing(), "the last update arrived after the log was read");
-    room.unlogged().begin_save();
-    assert!(room.unlogged().has_missing());
+    assert!(!room.unlogged.has_missing(), "the last update arrived after the log was read");
+    room.unlogged.begin_save();
+    assert!(room.unlogged.has_missing());
 }
 
 #[tokio::test]
@@ -400,10 +400,10 @@ async fn client_that_sends_an_invalid_edit_is_disconnected() {
     let mut peer = Document::new(DocumentKind::Text, 9);
     let Ok(Message::Update(sound)) = Message::decode(&relayed[0]) else { panic!("{relayed:?}") };
     assert_eq!(peer.apply(sound), Ok(ApplyOutcome::New));
-    assert_eq!((peer.clock(4), room.document().clock(3), room.document().clock(4)), (1, 0, 1));
-    room.unlogged().begin_save();
+    assert_eq!((peer.clock(4), room.document.clock(3), room.document.clock(4)), (1, 0, 1));
+    room.unlogged.begin_save();
     room.read(&log(&[type_text(&Doc::with_client_id(1), "abc").update, misfit(4)]), &mut Effects::default());
-    assert!(room.unlogged().has_missing(), "the replacement should be saved in the state");
+    assert!(room.unlogged.has_missing(), "the replacement should be saved in the state");
 }
 
 #[tokio::test]
@@ -423,7 +423,7 @@ async fn enforces_client_limit_and_document_size_limit() {
     }
     assert!(matches!(messages(&ana).await, Err(CloseReason::TooBig(..))));
     // The document is measured again at a snapshot and turns out to be smaller. One client has also left.
-    room.size_mut().record_measurement(Size::default(), Size::default(), now);
+    room.size.record_measurement(Size::default(), Size::default(), now);
     room.leave(author, now, &mut Effects::default());
     let ben = room.join(Outbox::new(), false).unwrap();
     let mut out = Effects::default();
@@ -506,7 +506,7 @@ async fn missing_dependencies_are_requested_until_all_arrive() {
     let both = yrs::merge_updates_v1([&unsent.update[..], &second.update[..]]).unwrap();
     let answer = ValidatedEdit { update: both.into(), saves: second.saves, weight_behind: 0 };
     room.request(author, RoomRequest::Offline(answer), now, &mut out);
-    assert_eq!(text::plain_text(room.document()).unwrap(), "never sent second");
+    assert_eq!(text::plain_text(&room.document).unwrap(), "never sent second");
     let [Publication { update: published, .. }] = &out.publish[..] else { panic!("{out:?}") };
     room.on_channel_messages(&[channel_message(published)], now, &mut Effects::default());
     assert_eq!(messages(&ben).await.unwrap(), [channel_message(published)]);
@@ -569,7 +569,7 @@ async fn pending_edit_is_not_relayed_until_applied() {
         assert_eq!(peer.apply(update), Ok(ApplyOutcome::New));
     }
     let letters = text::plain_text(&peer).unwrap();
-    assert_eq!(letters, text::plain_text(room.document()).unwrap());
+    assert_eq!(letters, text::plain_text(&room.document).unwrap());
     assert_eq!((letters.len(), letters.matches("late early ").count()), (22, 2), "{letters}");
 }
 

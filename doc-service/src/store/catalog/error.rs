@@ -49,4 +49,9 @@ impl CatalogError {
     pub fn rejected(why: impl ToString) -> CatalogError {
         CatalogError::Refused(why.to_string())
     }
+
+    /// Creates an error for corrupt data.
+    pub fn corrupt(why: impl ToString) -> CatalogError {
+        CatalogError::Damaged(why.to_string())
+    }
 }

@@ -190,7 +190,7 @@ impl Store {
             let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
             encoder.write_all(&bytes).and_then(|()| encoder.finish())
         });
-        let packed = Bytes::from(packed.await.map_err(|why| CatalogError::Damaged(why.to_string()))?);
+        let packed = Bytes::from(packed.await.map_err(CatalogError::corrupt)?);
         self.put_packed(name, packed.clone()).await?;
         if let Some(inventory) = &self.inventory {
             inventory.add(name).await;

@@ -45,7 +45,7 @@ pub fn restored_meta(trashed: &TrashedDocument, now_ms: u64) -> Result<Meta, Cat
         keep_deleted,
         ..
     } = trashed.clone();
-    let unknown = Meta::default_for(&id.parse().map_err(corruption_error)?, now_ms);
+    let unknown = Meta::default_for(&id.parse().map_err(CatalogError::corrupt)?, now_ms);
     Ok(Meta {
         kind,
         title,
@@ -98,7 +98,7 @@ impl HistoryStore {
             version,
         };
         self.store
-            .put(&object_name(&trashed), serde_json::to_vec(&trashed).map_err(corruption_error)?.into())
+            .put(&object_name(&trashed), serde_json::to_vec(&trashed).map_err(CatalogError::corrupt)?.into())
             .await
     }
 
@@ -132,7 +132,7 @@ impl HistoryStore {
     ///
     /// Fails if the store is unavailable or a part is corrupt or missing.
     pub async fn last_content(&self, trashed: &TrashedDocument) -> Result<CatchUp, CatalogError> {
-        let end = trashed.version.parse().map_err(corruption_error)?;
+        let end = trashed.version.parse().map_err(CatalogError::corrupt)?;
         let timeline =
             self.build_timeline(history_dir(&trashed.id, trashed.created), HistoryParts::new(), end).await?;
         timeline.last_content().await
@@ -211,7 +211,7 @@ impl HistoryStore {
     async fn read_trash_entry(&self, name: &str) -> Result<Option<TrashedDocument>, CatalogError> {
         let read = self.store.get(&format!("{FOLDER}/{name}")).await;
         match read.and_then(|bytes| {
-            bytes.map(|json| serde_json::from_slice(&json).map_err(corruption_error)).transpose()
+            bytes.map(|json| serde_json::from_slice(&json).map_err(CatalogError::corrupt)).transpose()
         }) {
             Err(CatalogError::Damaged(why)) => {
                 tracing::error!(name, why, "failed to read a trash entry");
@@ -227,10 +227,6 @@ impl HistoryStore {
         let found = Catalog::new(self.client.clone()).find(&restored_meta(trashed, 0)?.id).await?;
         Ok(matches!(found, MetaLookup::Document(meta) if meta.created == trashed.created))
     }
-}
-
-fn corruption_error(why: impl ToString) -> CatalogError {
-    CatalogError::Damaged(why.to_string())
 }
 
 #[cfg(test)]

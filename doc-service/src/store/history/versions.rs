@@ -115,7 +115,7 @@ impl Timeline<'_> {
                 let read = task::spawn_blocking(move || {
                     Vec::from_iter(entries.iter().filter_map(|it| EntrySummary::from_entry(kind, it)))
                 });
-                let read = read.await.map_err(|panicked| CatalogError::Damaged(panicked.to_string()))?;
+                let read = read.await.map_err(CatalogError::corrupt)?;
                 steps.extend(read.into_iter().map(|step| (step.id, step)));
             }
             let oldest = parts.peek().map_or(LogId::START, |(_, to)| *to);

@@ -3,17 +3,14 @@
 use axum::Json;
 use axum::body::{Body, to_bytes};
 use axum::extract::Query;
-use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
 use rustidocs_editor::comments::{CommentCommand, ThreadList, ThreadUpdate};
 use serde::Deserialize;
-use shared::names::DocumentId;
 use utoipa::IntoParams;
 
-use super::DocumentPath;
+use super::{DocumentPath, DocumentRequest};
 use crate::api::http::HttpError;
-use crate::auth::{AccessDenied, AccessRole, Claims};
-use crate::replica::Replicas;
+use crate::auth::{AccessDenied, AccessRole};
 use crate::replica::calls::comments::CommentContext;
 
 /// Maximum command size, in bytes. Large enough for a command's three strings even if every character is
@@ -40,14 +37,9 @@ struct ThreadsQuery {
 #[utoipa::path(get, path = "/documents/{id}/comments", tag = "comments", operation_id = "list_comments",
     params(DocumentPath, ThreadsQuery),
     responses((status = 200, description = "The comment threads.", body = ThreadList)))]
-pub(crate) async fn list(
-    replicas: &Replicas,
-    claims: &Claims,
-    id: &DocumentId,
-    parts: &Parts,
-) -> Result<Response, HttpError> {
-    let review =
-        CommentContext { replicas, id, claims, role: replicas.service().auth.role(claims, id).await? };
+pub(crate) async fn list(asked: DocumentRequest<'_>) -> Result<Response, HttpError> {
+    let DocumentRequest { replicas, service, claims, id, parts } = asked;
+    let review = CommentContext { replicas, id, claims, role: service.auth.role(claims, id).await? };
     let ThreadsQuery { known, places, name, key } = Query::try_from_uri(&parts.uri)?.0;
     let list =
         review.list(known.as_deref(), (name.as_deref(), key.as_deref()), places.unwrap_or(true)).await?;
@@ -59,16 +51,11 @@ pub(crate) async fn list(
     params(DocumentPath),
     request_body(content = CommentCommand, example = json!({"do": "add", "cell": "B2", "text": "Is this right?"})),
     responses((status = 200, description = "Saved successfully.", body = ThreadUpdate)))]
-pub(crate) async fn change(
-    replicas: &Replicas,
-    claims: &Claims,
-    id: &DocumentId,
-    parts: &Parts,
-    body: Body,
-) -> Result<Response, HttpError> {
+pub(crate) async fn change(asked: DocumentRequest<'_>, body: Body) -> Result<Response, HttpError> {
+    let DocumentRequest { replicas, service, claims, id, parts } = asked;
     let body = to_bytes(body, COMMAND_BYTES_MAX).await;
     // Access may be revoked while the body is uploading.
-    let role = replicas.service().auth.role(claims, id).await?;
+    let role = service.auth.role(claims, id).await?;
     if role < AccessRole::Comment {
         return Err(AccessDenied::Role(AccessRole::Comment).into());
     }

@@ -6,9 +6,8 @@ use rustidocs_sheet::conflict::Conflicts;
 use serde::Deserialize;
 use utoipa::IntoParams;
 
-use super::DocumentPath;
 use super::content::response;
-use super::excerpts::WorkbookRequest;
+use super::{DocumentPath, DocumentRequest};
 use crate::api::http::HttpError;
 use crate::replica::calls::ApiCall;
 use crate::replica::calls::call::{ApiTask, ReadOp};
@@ -28,9 +27,8 @@ struct ListQuery {
 #[utoipa::path(get, path = "/documents/{id}/conflicts", tag = "content", operation_id = "list_conflicts",
     params(DocumentPath, ListQuery),
     responses((status = 200, description = "The list of conflicts.", body = Conflicts)))]
-pub(crate) async fn list(
-    WorkbookRequest { replicas, claims, id, parts }: WorkbookRequest<'_>,
-) -> Result<Response, HttpError> {
+pub(crate) async fn list(asked: DocumentRequest<'_>) -> Result<Response, HttpError> {
+    let DocumentRequest { replicas, claims, id, parts, .. } = asked;
     let ListQuery { locale } = Query::try_from_uri(&parts.uri)?.0;
     let call = ApiCall::new(claims, locale.as_deref(), ApiTask::Read(ReadOp::Conflicts))?;
     Ok(response(replicas.call(id, call).await?))

@@ -24,15 +24,14 @@ use shared::limits::{FILE_BYTES_MAX, HTTP_BODY_BYTES_MAX, PROGRAM_JSON_BYTES_MAX
 use shared::names::DocumentId;
 use utoipa::IntoParams;
 
-use super::DocumentPath;
 use super::excerpts::{self, ChartPath};
 use super::export::etag;
 use super::images::{self, ImagePath};
 use super::upload::Binary;
 use super::versions::{self, VersionPath};
-use super::{comments, events, export, records};
+use super::{DocumentPath, DocumentRequest, comments, events, export, records};
 use crate::api::http::{Caller, HttpError};
-use crate::auth::{AccessRole, Claims};
+use crate::auth::AccessRole;
 use crate::replica::Replicas;
 use crate::replica::calls::call::{ApiTask, Idempotency, ReadOp, Rendering, WriteOp};
 use crate::replica::calls::schemas::{
@@ -282,7 +281,7 @@ async fn dispatch(
     if resource == Resource::Events {
         return events::follow(replicas.clone(), id, parts).await;
     }
-    let (Caller(claims), id) = (Caller::from_request_parts(&mut parts, service).await?, id?);
+    let (Caller { claims, .. }, id) = (Caller::from_request_parts(&mut parts, service).await?, id?);
     let is_content = matches!(
         resource,
         Resource::Values(_)
@@ -294,11 +293,10 @@ async fn dispatch(
             | Resource::Charts
             | Resource::Chart(_)
     );
+    let asked = DocumentRequest { replicas, service, claims: &claims, id: &id, parts: &parts };
     match resource {
-        Resource::Comments if parts.method.is_safe() => {
-            return comments::list(replicas, &claims, &id, &parts).await;
-        }
-        Resource::Comments => return comments::change(replicas, &claims, &id, &parts, body).await,
+        Resource::Comments if parts.method.is_safe() => return comments::list(asked).await,
+        Resource::Comments => return comments::change(asked, body).await,
         _ => {}
     }
     let role = if parts.method.is_safe() && is_content { AccessRole::Read } else { AccessRole::Write };
@@ -306,38 +304,27 @@ async fn dispatch(
     if parts.method.is_safe() {
         service.auth.audit.record_opening(&claims, &id, "API").await;
     }
-    let asked = excerpts::WorkbookRequest { replicas, claims: &claims, id: &id, parts: &parts };
     match resource {
         Resource::Excerpt(range) => {
             return excerpts::cells(asked, RangePath { range: decode_segment(range)? }).await;
         }
-        Resource::Content if role == AccessRole::Read => {
-            return read_content(replicas, &claims, &id, &parts).await;
-        }
+        Resource::Content if role == AccessRole::Read => return read_content(asked).await,
         Resource::Conflicts => return super::conflicts::list(asked).await,
         Resource::Charts => return excerpts::charts(asked).await,
         Resource::Chart(chart) => {
             return excerpts::chart(asked, ChartPath { chart: decode_segment(chart)? }).await;
         }
-        Resource::Pictures => return images::add(service, &claims, &id, body).await,
+        Resource::Pictures => return images::add(asked, body).await,
         Resource::Picture(name) if parts.method.is_safe() => {
-            return images::read(service, &claims, &id, ImagePath { name }).await;
+            return images::read(asked, ImagePath { name }).await;
         }
-        Resource::Picture(name) => return images::delete(service, &claims, &id, ImagePath { name }).await,
-        Resource::Versions if parts.method.is_safe() => {
-            return versions::list(service, &claims, &id, &parts).await;
-        }
-        Resource::Versions => return versions::name(service, &claims, &id, &parts, body).await,
-        Resource::Version(version) => {
-            return versions::read(replicas, &claims, &id, VersionPath { version }, &parts).await;
-        }
-        Resource::Restore(version) => {
-            return versions::restore(replicas, &claims, &id, VersionPath { version }, &parts).await;
-        }
-        Resource::Changes(version) => {
-            return versions::changes(service, &claims, &id, VersionPath { version }, &parts).await;
-        }
-        Resource::Revert => return versions::revert(replicas, &claims, &id, &parts, body).await,
+        Resource::Picture(name) => return images::delete(asked, ImagePath { name }).await,
+        Resource::Versions if parts.method.is_safe() => return versions::list(asked).await,
+        Resource::Versions => return versions::name(asked, body).await,
+        Resource::Version(version) => return versions::read(asked, VersionPath { version }).await,
+        Resource::Restore(version) => return versions::restore(asked, VersionPath { version }).await,
+        Resource::Changes(version) => return versions::changes(asked, VersionPath { version }).await,
+        Resource::Revert => return versions::revert(asked, body).await,
         _ => {}
     }
     let (mut sent, mut _place) = (bytes::Bytes::new(), None);
@@ -366,11 +353,8 @@ async fn dispatch(
         Resource::Edits => edit(&parts, &sent)?,
         _ => write_content(&parts, sent.clone())?,
     };
-    let call = WriteConditions::from_parts(&parts)?.apply_to(
-        ApiCall::new(&claims, locale.as_deref(), task)?,
-        &parts,
-        &sent,
-    )?;
+    let conditions = WriteConditions::from_parts(&parts)?;
+    let call = conditions.apply_to(ApiCall::new(&claims, locale.as_deref(), task)?, &parts, &sent)?;
     Ok(response(replicas.call(&id, call).await?))
 }
 
@@ -389,12 +373,8 @@ fn read_values(RangePath { range }: RangePath, parts: &Parts) -> ParsedTask {
         (String = "text/tab-separated-values"), (Object = "application/json"), (Binary = "application/vnd.yjs.update"),
         (Binary = "application/zip"), (Binary = "application/vnd.openxmlformats-officedocument.wordprocessingml.document"),
         (Binary = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet")))))]
-async fn read_content(
-    replicas: &Replicas,
-    claims: &Claims,
-    id: &DocumentId,
-    parts: &Parts,
-) -> Result<Response, HttpError> {
+async fn read_content(asked: DocumentRequest<'_>) -> Result<Response, HttpError> {
+    let DocumentRequest { replicas, claims, id, parts, .. } = asked;
     let (formats, ReadContentQuery { sheet, root, locale, .. }) = negotiate_content(parts)?;
     let read =
         if let Some(root) = root { ReadOp::Root(formats, root) } else { ReadOp::Content(formats, sheet) };

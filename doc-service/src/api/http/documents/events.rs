@@ -98,8 +98,7 @@ pub async fn follow(
     });
     let Ok(upgrade) = upgrade else {
         let (id, token, after) = asked?;
-        let authorization =
-            authorize(replicas.service(), &incoming, token.as_deref(), id).await.map_err(Problem::from)?;
+        let authorization = authorize(replicas.service(), &incoming, token.as_deref(), id).await?;
         return sse_response(&replicas, authorization, after).await;
     };
     Ok(accept(upgrade, PROGRAM_JSON_BYTES_MAX, incoming, |socket, incoming| async move {
@@ -129,8 +128,7 @@ async fn sse_response(
     authorization: Authorization,
     after: Option<String>,
 ) -> Result<Response, HttpError> {
-    let permit =
-        replicas.service().auth.quotas.acquire(authorization.claims(), None).map_err(Problem::from)?;
+    let permit = replicas.service().auth.quotas.acquire(authorization.claims(), None)?;
     let follower = subscribe(replicas, &authorization, after).await?;
     let ended = Box::pin(async move {
         let _permit = permit;

@@ -4,8 +4,6 @@
 use std::convert::Infallible;
 use std::sync::Arc;
 
-use axum::extract::rejection::{PathRejection, QueryRejection};
-use axum::extract::{Path, Query};
 use axum::http::header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, ETAG, VARY};
 use axum::http::{HeaderName, Method};
 use axum::response::{IntoResponse, Response};
@@ -27,7 +25,7 @@ use utoipa::IntoParams;
 use super::text_files::run_with_permit;
 use super::upload::Binary;
 use super::{DocumentPath, document_id};
-use crate::api::http::{Caller, HttpError};
+use crate::api::http::{Caller, HttpError, PathParam, QueryParams};
 use crate::auth::{AccessRole, Claims};
 use crate::replica::Replicas;
 use crate::replica::calls::call::{ApiTask, Body, ReadOp, Rendering};
@@ -68,10 +66,10 @@ pub struct DownloadQuery {
         (Binary = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet")))))]
 pub async fn read(
     Extension(replicas): Extension<Arc<Replicas>>,
-    Caller(claims): Caller,
+    Caller { claims, .. }: Caller,
     method: Method,
-    id: Result<Path<String>, PathRejection>,
-    query: Result<Query<DownloadQuery>, QueryRejection>,
+    id: PathParam,
+    query: QueryParams<DownloadQuery>,
 ) -> Result<Response, HttpError> {
     let (service, id, DownloadQuery { format, sheet, locale }) =
         (replicas.service(), document_id(id)?, query?.0);

@@ -1,10 +1,7 @@
 //! `/files`: imports documents from a file. For exports, see [`super::export`].
 
-use std::sync::Arc;
-
 use axum::Json;
-use axum::extract::rejection::QueryRejection;
-use axum::extract::{Query, Request, State};
+use axum::extract::{Query, Request};
 use axum::http::StatusCode;
 use rustidocs_document::DocumentKind;
 use rustidocs_document::update::entries;
@@ -22,11 +19,10 @@ use utoipa::{IntoParams, ToSchema};
 use super::text_files::{self, import_weight_max};
 use super::upload::{Binary, receive};
 use crate::api::http::query::Switch;
-use crate::api::http::{Caller, HttpError};
+use crate::api::http::{Caller, HttpError, QueryParams};
 use crate::replica::calls::Problem;
 use crate::replica::calls::call::locale;
 use crate::room::save::initial_content::InitialContent;
-use crate::service::Service;
 use crate::store::catalog::{Catalog, Meta, NewDocument};
 
 /// A document imported from a file.
@@ -109,9 +105,8 @@ impl ImportQuery {
             description = "Nothing was created because `preview` or `lossless` was set.",
             body = NotImported)))]
 pub async fn import(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
-    query: Result<Query<ImportQuery>, QueryRejection>,
+    Caller { service, claims }: Caller,
+    query: QueryParams<ImportQuery>,
     request: Request,
 ) -> Result<(StatusCode, Json<Value>), HttpError> {
     let Query(mut import) = query?;

@@ -9,13 +9,12 @@ use rustidocs_document::DocumentKind;
 use rustidocs_document::users::member::AuditAction;
 use rustidocs_markdown::{DocumentImage, Embed, InvalidImage, PICTURE_BYTES_MAX};
 use serde::Serialize;
-use shared::names::DocumentId;
 use utoipa::{IntoParams, ToSchema};
 
-use super::DocumentPath;
 use super::upload::Binary;
+use super::{DocumentPath, DocumentRequest};
 use crate::api::http::HttpError;
-use crate::auth::{AccessRole, Claims};
+use crate::auth::AccessRole;
 use crate::room::save::load::EncodedDocument;
 use crate::service::Service;
 use crate::store::export::readable_snapshot_from_state;
@@ -40,12 +39,8 @@ struct ImageUploadResponse {
 #[utoipa::path(post, path = "/documents/{id}/pictures", tag = "content", operation_id = "add_picture",
     params(DocumentPath), request_body(content = Binary, content_type = "application/octet-stream"),
     responses((status = 201, description = "The image was uploaded.", body = ImageUploadResponse)))]
-pub(crate) async fn add(
-    service: &Service,
-    claims: &Claims,
-    id: &DocumentId,
-    body: Body,
-) -> Result<Response, HttpError> {
+pub(crate) async fn add(asked: DocumentRequest<'_>, body: Body) -> Result<Response, HttpError> {
+    let DocumentRequest { service, claims, id, .. } = asked;
     // Large concurrent uploads could exhaust memory.
     let _place = service.files.acquire(claims.holder()).await;
     let bytes =
@@ -71,11 +66,10 @@ pub(crate) async fn add(
     params(DocumentPath, ImagePath), responses((status = 200, description = "The image.", content(
         (Binary = "image/png"), (Binary = "image/jpeg"), (Binary = "image/gif"), (Binary = "image/webp")))))]
 pub(crate) async fn read(
-    service: &Service,
-    claims: &Claims,
-    id: &DocumentId,
+    asked: DocumentRequest<'_>,
     ImagePath { name }: ImagePath<'_>,
 ) -> Result<Response, HttpError> {
+    let DocumentRequest { service, claims, id, .. } = asked;
     let mut bytes = image_store(service)?.image(&service.info(id).await?, name).await?;
     if bytes.is_some() && service.auth.role(claims, id).await? < AccessRole::Write {
         let (permit, name) = (service.text_exports.acquire(claims.holder()).await?, name.to_owned());
@@ -105,11 +99,10 @@ pub(crate) async fn read(
 #[utoipa::path(delete, path = "/documents/{id}/pictures/{name}", tag = "content", operation_id = "delete_picture",
     params(DocumentPath, ImagePath), responses((status = 204, description = "The image no longer exists.")))]
 pub(crate) async fn delete(
-    service: &Service,
-    claims: &Claims,
-    id: &DocumentId,
+    asked: DocumentRequest<'_>,
     ImagePath { name }: ImagePath<'_>,
 ) -> Result<Response, HttpError> {
+    let DocumentRequest { service, claims, id, .. } = asked;
     // The history cannot undo this, so editors are not allowed to do it.
     service.auth.require_role(claims, id, AccessRole::Admin).await?;
     image_store(service)?.delete_image(&service.info(id).await?, name).await?;

@@ -21,9 +21,9 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::body::HttpBody;
-use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
-use axum::extract::{FromRequest, Path, Query, Request, State};
+use axum::extract::{FromRequest, Query, Request};
 use axum::http::StatusCode;
+use axum::http::request::Parts;
 use rustidocs_document::catalog::{DocumentListView, DocumentSummary};
 use rustidocs_document::rich::RootChoice;
 use rustidocs_document::users::member::AuditAction;
@@ -35,10 +35,11 @@ use shared::limits::HTTP_BODY_BYTES_MAX;
 use shared::names::DocumentId;
 use utoipa::{IntoParams, ToSchema};
 
-use super::{Caller, EmptyQuery, HttpError};
+use super::{Caller, EmptyQuery, HttpError, JsonBody, PathParam, QueryParams};
 use crate::auth::authorizer::ListScope;
 use crate::auth::claims::TokenScope;
 use crate::auth::{AccessDenied, AccessRole, Claims};
+use crate::replica::Replicas;
 use crate::replica::calls::call::WriteOp;
 use crate::replica::calls::initial_state;
 use crate::room::save::initial_content::InitialContent;
@@ -53,6 +54,16 @@ pub struct DocumentPath {
     /// The document id. Encode slashes as `%2F`.
     #[param(example = "shop", min_length = 1, max_length = 200)]
     pub id: String,
+}
+
+/// An authenticated request for a subresource of a document.
+#[derive(Clone, Copy)]
+pub(crate) struct DocumentRequest<'a> {
+    replicas: &'a Replicas,
+    service: &'a Service,
+    claims: &'a Claims,
+    id: &'a DocumentId,
+    parts: &'a Parts,
 }
 
 /// One page of the document list.
@@ -108,8 +119,7 @@ pub struct Rename {
 #[utoipa::path(post, path = "/documents", tag = "documents", operation_id = "create_document", request_body = NewDocument,
     responses((status = 201, description = "The document was created.", body = Meta)))]
 pub async fn create(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
     request: Request,
 ) -> Result<(StatusCode, Json<Meta>), HttpError> {
@@ -174,9 +184,8 @@ async fn create_with_content(
 #[utoipa::path(get, path = "/documents", tag = "documents", operation_id = "list_documents", params(DocumentListQuery),
     responses((status = 200, description = "The list of documents.", body = DocumentList)))]
 pub async fn list(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
-    query: Result<Query<DocumentListQuery>, QueryRejection>,
+    Caller { service, claims }: Caller,
+    query: QueryParams<DocumentListQuery>,
 ) -> Result<Json<DocumentList>, HttpError> {
     let Query(DocumentListQuery { workspace, search, folder, view, offset, limit }) = query?;
     let limit = catalog::checked_limit(limit)?;
@@ -225,11 +234,10 @@ pub async fn list(
     params(DocumentPath), request_body = Rename,
     responses((status = 200, description = "The document was updated.", body = Meta)))]
 pub async fn rename(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    id: Result<Path<String>, PathRejection>,
-    body: Result<Json<Rename>, JsonRejection>,
+    id: PathParam,
+    body: JsonBody<Rename>,
 ) -> Result<Json<Meta>, HttpError> {
     let (id, Json(Rename { title, folder })) = (document_id(id)?, body?);
     let role = service.auth.role(&claims, &id).await?;
@@ -281,10 +289,9 @@ pub async fn rename(
 #[utoipa::path(delete, path = "/documents/{id}", tag = "documents", operation_id = "delete_document",
     params(DocumentPath), responses((status = 204, description = "The document was deleted.")))]
 pub async fn delete(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    id: Result<Path<String>, PathRejection>,
+    id: PathParam,
 ) -> Result<StatusCode, HttpError> {
     let id = document_id(id)?;
     service.auth.require_role(&claims, &id, AccessRole::Admin).await?;
@@ -293,6 +300,6 @@ pub async fn delete(
 }
 
 /// Parses the document id from a path.
-pub(super) fn document_id(path: Result<Path<String>, PathRejection>) -> Result<DocumentId, HttpError> {
+pub(super) fn document_id(path: PathParam) -> Result<DocumentId, HttpError> {
     path?.parse().map_err(HttpError::bad_request)
 }

@@ -1,11 +1,8 @@
 //! `/roots/{ID}`: lists and removes a document's extra Yjs root types (any that are not part of its text or
 //! sheets).
 
-use std::sync::Arc;
-
 use axum::Json;
-use axum::extract::rejection::{PathRejection, QueryRejection};
-use axum::extract::{Path, Query, State};
+use axum::extract::Query;
 use axum::http::StatusCode;
 use rustidocs_document::other_roots::{self, OtherRoots};
 use rustidocs_document::{DocumentKind, UpdateValidationError};
@@ -14,7 +11,7 @@ use serde::Deserialize;
 use shared::names::DocumentId;
 
 use super::{DocumentPath, document_id};
-use crate::api::http::{Caller, EmptyQuery, HttpError};
+use crate::api::http::{Caller, EmptyQuery, HttpError, PathParam, QueryParams};
 use crate::auth::{AccessRole, Claims};
 use crate::room::save::initial_content::publish;
 use crate::room::save::load::EncodedDocument;
@@ -39,9 +36,8 @@ pub struct RemoveRootsQuery {
 #[utoipa::path(get, path = "/roots/{id}", tag = "documents", operation_id = "list_roots", params(DocumentPath),
     responses((status = 200, description = "The list of Yjs roots.", body = OtherRoots)))]
 pub async fn list(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
-    id: Result<Path<String>, PathRejection>,
+    Caller { service, claims }: Caller,
+    id: PathParam,
     _: EmptyQuery,
 ) -> Result<Json<OtherRoots>, HttpError> {
     let id = document_id(id)?;
@@ -58,10 +54,9 @@ pub async fn list(
 #[utoipa::path(delete, path = "/roots/{id}", tag = "documents", operation_id = "remove_roots",
     params(DocumentPath, RemoveRootsQuery), responses((status = 204, description = "The roots were cleared.")))]
 pub async fn remove(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
-    id: Result<Path<String>, PathRejection>,
-    query: Result<Query<RemoveRootsQuery>, QueryRejection>,
+    Caller { service, claims }: Caller,
+    id: PathParam,
+    query: QueryParams<RemoveRootsQuery>,
 ) -> Result<StatusCode, HttpError> {
     let (id, Query(RemoveRootsQuery { name })) = (document_id(id)?, query?);
     service.auth.require_role(&claims, &id, AccessRole::Admin).await?;

@@ -1,10 +1,6 @@
 //! `/stars/{ID}`, `/recent/{ID}` and `/copies/{ID}`: endpoints for finding and reusing documents.
 
-use std::sync::Arc;
-
 use axum::Json;
-use axum::extract::rejection::{JsonRejection, PathRejection};
-use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use rustidocs_catalog::notifications::ChangeTopic;
 use rustidocs_document::DocumentKind;
@@ -16,7 +12,7 @@ use serde::Deserialize;
 use utoipa::ToSchema;
 
 use super::{DocumentPath, document_id};
-use crate::api::http::{Caller, EmptyQuery, HttpError};
+use crate::api::http::{Caller, EmptyQuery, HttpError, JsonBody, PathParam};
 use crate::auth::{AccessRole, Claims};
 use crate::replica::calls::versions;
 use crate::room::save::load::EncodedDocument;
@@ -25,8 +21,6 @@ use crate::store::catalog::{Catalog, Meta, NewDocument};
 use crate::store::export;
 use crate::store::redaction::without_deleted;
 use crate::store::search::marks::DocumentMark;
-
-type Id = Result<Path<String>, PathRejection>;
 
 /// Body of `POST /copies/{ID}`.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -44,10 +38,9 @@ pub struct CopyDocumentRequest {
 #[utoipa::path(put, path = "/stars/{id}", tag = "documents", params(DocumentPath),
     responses((status = 204, description = "The document was starred.")))]
 pub async fn star(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    id: Id,
+    id: PathParam,
 ) -> Result<StatusCode, HttpError> {
     set_mark(&service, &claims, id, DocumentMark::Star, true).await
 }
@@ -60,10 +53,9 @@ pub async fn star(
 #[utoipa::path(delete, path = "/stars/{id}", tag = "documents", params(DocumentPath),
     responses((status = 204, description = "The star was removed.")))]
 pub async fn unstar(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    id: Id,
+    id: PathParam,
 ) -> Result<StatusCode, HttpError> {
     set_mark(&service, &claims, id, DocumentMark::Star, false).await
 }
@@ -76,10 +68,9 @@ pub async fn unstar(
 #[utoipa::path(put, path = "/recent/{id}", tag = "documents", params(DocumentPath),
     responses((status = 204, description = "The document was moved to the top of the recent list.")))]
 pub async fn opened(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    id: Id,
+    id: PathParam,
 ) -> Result<StatusCode, HttpError> {
     set_mark(&service, &claims, id, DocumentMark::Opened, true).await
 }
@@ -94,11 +85,10 @@ pub async fn opened(
 #[utoipa::path(post, path = "/copies/{id}", tag = "documents", params(DocumentPath), request_body = CopyDocumentRequest,
     responses((status = 201, description = "The copy was created.", body = Meta)))]
 pub async fn copy(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    id: Id,
-    body: Result<Json<CopyDocumentRequest>, JsonRejection>,
+    id: PathParam,
+    body: JsonBody<CopyDocumentRequest>,
 ) -> Result<(StatusCode, Json<Meta>), HttpError> {
     let id = document_id(id)?;
     service.auth.require_role(&claims, &id, AccessRole::Read).await?;
@@ -146,7 +136,7 @@ pub async fn copy(
 async fn set_mark(
     service: &Service,
     claims: &Claims,
-    id: Id,
+    id: PathParam,
     mark: DocumentMark,
     is_set: bool,
 ) -> Result<StatusCode, HttpError> {

@@ -3,8 +3,7 @@
 use std::sync::Arc;
 
 use axum::Json;
-use axum::extract::rejection::{PathRejection, QueryRejection};
-use axum::extract::{Path, Query, Request, State};
+use axum::extract::{Query, Request};
 use bytes::Bytes;
 use rustidocs_document::{DocumentKind, TextDocument};
 use rustidocs_files::losses::LossKind;
@@ -19,7 +18,7 @@ use utoipa::{IntoParams, ToSchema};
 
 use super::upload::receive;
 use super::{DocumentPath, document_id};
-use crate::api::http::{Caller, HttpError};
+use crate::api::http::{Caller, HttpError, PathParam, QueryParams};
 use crate::auth::{AccessRole, Claims};
 use crate::replica::calls::Problem;
 use crate::room::save::initial_content::InitialContent;
@@ -57,10 +56,9 @@ pub(crate) struct PasteResult {
     request_body(content((String = "text/html"), (super::upload::Binary = "application/octet-stream"))),
     responses((status = 200, description = "The converted Markdown.", body = PasteResult)))]
 pub(crate) async fn paste(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
-    id: Result<Path<String>, PathRejection>,
-    query: Result<Query<PasteContext>, QueryRejection>,
+    Caller { service, claims }: Caller,
+    id: PathParam,
+    query: QueryParams<PasteContext>,
     request: Request,
 ) -> Result<Json<PasteResult>, HttpError> {
     let (id, Query(PasteContext { before, after })) = (document_id(id)?, query?);

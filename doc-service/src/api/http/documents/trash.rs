@@ -1,11 +1,7 @@
 //! `/trash`: lists, restores and permanently deletes trashed documents. A document is only listed for users
 //! who had permission to delete it. Anyone who had read access can check whether it is in the trash.
 
-use std::sync::Arc;
-
 use axum::Json;
-use axum::extract::rejection::PathRejection;
-use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use rustidocs_document::history::schema::{TrashStatus, TrashedDocument};
 use rustidocs_document::users::member::AuditAction;
@@ -15,7 +11,7 @@ use shared::names::DocumentId;
 use utoipa::ToSchema;
 
 use super::{DocumentPath, document_id};
-use crate::api::http::{Caller, EmptyQuery, HttpError};
+use crate::api::http::{Caller, EmptyQuery, HttpError, PathParam};
 use crate::auth::claims::TokenScope;
 use crate::auth::folders::Folders;
 use crate::auth::{AccessRole, Claims};
@@ -38,11 +34,7 @@ pub struct TrashList {
 /// Fails if the object store is not configured or is unavailable.
 #[utoipa::path(get, path = "/trash", tag = "versions", operation_id = "list_trash",
     responses((status = 200, description = "The list of documents.", body = TrashList)))]
-pub async fn list(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
-    _: EmptyQuery,
-) -> Result<Json<TrashList>, HttpError> {
+pub async fn list(Caller { service, claims }: Caller, _: EmptyQuery) -> Result<Json<TrashList>, HttpError> {
     let _turn = service.acquire_work_permit(&claims).await?;
     Ok(Json(TrashList { documents: find(&service, &claims, None, AccessRole::Admin).await? }))
 }
@@ -57,10 +49,9 @@ pub async fn list(
     params(DocumentPath),
     responses((status = 200, description = "The document is in the trash.", body = TrashStatus)))]
 pub async fn status(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    id: Result<Path<String>, PathRejection>,
+    id: PathParam,
 ) -> Result<Json<TrashStatus>, HttpError> {
     let _permit = service.acquire_work_permit(&claims).await?;
     let trashed = last_deleted(&service, &claims, &document_id(id)?, AccessRole::Read).await?;
@@ -77,10 +68,9 @@ pub async fn status(
 #[utoipa::path(post, path = "/trash/{id}/restore", tag = "versions", operation_id = "restore_document",
     params(DocumentPath), responses((status = 200, description = "Saved successfully.", body = Meta)))]
 pub async fn restore(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    id: Result<Path<String>, PathRejection>,
+    id: PathParam,
 ) -> Result<Json<Meta>, HttpError> {
     let trashed = last_deleted(&service, &claims, &document_id(id)?, AccessRole::Admin).await?;
     // Finish restoring the document even if the client disconnects.
@@ -100,10 +90,9 @@ pub async fn restore(
 #[utoipa::path(delete, path = "/trash/{id}", tag = "versions", operation_id = "delete_for_ever",
     params(DocumentPath), responses((status = 204, description = "The document was permanently deleted.")))]
 pub async fn purge(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    id: Result<Path<String>, PathRejection>,
+    id: PathParam,
 ) -> Result<StatusCode, HttpError> {
     let (id, history) = (document_id(id)?, history(&service)?);
     let trashed = last_deleted(&service, &claims, &id, AccessRole::Admin).await?;

@@ -15,18 +15,14 @@ use rustidocs_runtime::time::now_ms;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use shared::limits::{HTTP_BODY_BYTES_MAX, VERSION_NAME_BYTES_MAX, VERSIONS_LISTED_MAX};
-use shared::names::DocumentId;
 use utoipa::{IntoParams, ToSchema};
 
-use super::DocumentPath;
 use super::content::{ReadContentQuery, WriteConditions, negotiate_content, response};
 use super::upload::Binary;
+use super::{DocumentPath, DocumentRequest};
 use crate::api::http::{EmptyQuery, HttpError};
-use crate::auth::Claims;
-use crate::replica::Replicas;
 use crate::replica::calls::call::{ApiTask, WriteOp};
 use crate::replica::calls::{ApiCall, Problem, changes, reads, versions};
-use crate::service::Service;
 use crate::store::history::versions::{Marker, RevertedEdits};
 
 /// The version path parameter.
@@ -92,12 +88,8 @@ struct NamedVersion {
 #[utoipa::path(get, path = "/documents/{id}/versions", tag = "versions", operation_id = "list_versions",
     params(DocumentPath, VersionsQuery),
     responses((status = 200, description = "The list of versions.", body = VersionList)))]
-pub(crate) async fn list(
-    service: &Service,
-    claims: &Claims,
-    id: &DocumentId,
-    parts: &Parts,
-) -> Result<Response, HttpError> {
+pub(crate) async fn list(asked: DocumentRequest<'_>) -> Result<Response, HttpError> {
+    let DocumentRequest { service, claims, id, parts, .. } = asked;
     let VersionsQuery { before } = Query::try_from_uri(&parts.uri)?.0;
     let before = before
         .map(|id| id.parse())
@@ -116,13 +108,8 @@ pub(crate) async fn list(
 #[utoipa::path(post, path = "/documents/{id}/versions", tag = "versions", operation_id = "name_version",
     params(DocumentPath), request_body = CreateVersionRequest,
     responses((status = 201, description = "The version was saved.", body = NamedVersion)))]
-pub(crate) async fn name(
-    service: &Service,
-    claims: &Claims,
-    id: &DocumentId,
-    parts: &Parts,
-    body: Body,
-) -> Result<Response, HttpError> {
+pub(crate) async fn name(asked: DocumentRequest<'_>, body: Body) -> Result<Response, HttpError> {
+    let DocumentRequest { service, claims, id, parts, .. } = asked;
     let CreateVersionRequest { name } = read_json(parts, body).await?;
     if name.trim().is_empty() || name.len() > VERSION_NAME_BYTES_MAX || name.contains(char::is_control) {
         return Err(Problem::invalid(format!(
@@ -152,13 +139,11 @@ pub(crate) async fn name(
         (Binary = "application/zip"), (Binary = "application/vnd.openxmlformats-officedocument.wordprocessingml.document"),
         (Binary = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet")))))]
 pub(crate) async fn read(
-    replicas: &Replicas,
-    claims: &Claims,
-    id: &DocumentId,
+    asked: DocumentRequest<'_>,
     VersionPath { version }: VersionPath<'_>,
-    parts: &Parts,
 ) -> Result<Response, HttpError> {
-    let (service, (formats, query)) = (replicas.service(), negotiate_content(parts)?);
+    let DocumentRequest { replicas, service, claims, id, parts } = asked;
+    let (formats, query) = negotiate_content(parts)?;
     if query.root.is_some() {
         return Err(HttpError::bad_request("a root can only be selected in the current document"));
     }
@@ -173,12 +158,10 @@ pub(crate) async fn read(
     params(DocumentPath, VersionPath, ChangesQuery),
     responses((status = 200, description = "The list of changes.", body = Changes)))]
 pub(crate) async fn changes(
-    service: &Service,
-    claims: &Claims,
-    id: &DocumentId,
+    asked: DocumentRequest<'_>,
     VersionPath { version }: VersionPath<'_>,
-    parts: &Parts,
 ) -> Result<Response, HttpError> {
+    let DocumentRequest { service, claims, id, parts, .. } = asked;
     let ChangesQuery { since } = Query::try_from_uri(&parts.uri)?.0;
     Ok(Json(changes::diff_versions(service, claims, id, version, since.as_deref()).await?).into_response())
 }
@@ -188,16 +171,14 @@ pub(crate) async fn changes(
     operation_id = "restore_version", params(DocumentPath, VersionPath, WriteConditions),
     responses((status = 200, description = "The edit was saved.", body = RestoreResult)))]
 pub(crate) async fn restore(
-    replicas: &Replicas,
-    claims: &Claims,
-    id: &DocumentId,
+    asked: DocumentRequest<'_>,
     VersionPath { version }: VersionPath<'_>,
-    parts: &Parts,
 ) -> Result<Response, HttpError> {
+    let DocumentRequest { service, claims, id, parts, .. } = asked;
     Query::<EmptyQuery>::try_from_uri(&parts.uri).map(drop)?;
-    let (after, _, earlier) = versions::state(replicas.service(), claims, id, version).await?;
+    let (after, _, earlier) = versions::state(service, claims, id, version).await?;
     let undone = RevertedEdits { after: (after.ms, after.sequence), by: None };
-    roll_back(replicas, claims, id, (WriteOp::Restore(earlier.update), undone), parts).await
+    roll_back(asked, WriteOp::Restore(earlier.update), undone).await
 }
 
 /// Reverts all edits made by one user, or through one share link, since a given time. The revert is applied
@@ -205,48 +186,34 @@ pub(crate) async fn restore(
 #[utoipa::path(post, path = "/documents/{id}/revert", tag = "versions", params(DocumentPath, WriteConditions),
     request_body = Revert,
     responses((status = 200, description = "The edit was saved.", body = RestoreResult)))]
-pub(crate) async fn revert(
-    replicas: &Replicas,
-    claims: &Claims,
-    id: &DocumentId,
-    parts: &Parts,
-    body: Body,
-) -> Result<Response, HttpError> {
+pub(crate) async fn revert(asked: DocumentRequest<'_>, body: Body) -> Result<Response, HttpError> {
+    let DocumentRequest { service, claims, id, parts, .. } = asked;
     let Revert { author, since } = read_json(parts, body).await?;
     let after = since.checked_sub(1).map_or(LogId::START, |ms| LogId { ms, sequence: u64::MAX });
     // Two concurrent reverts would both restore the deleted content.
-    let _only = replicas.service().reverts.acquire(Some(id.to_string().into())).await;
-    let update = changes::revert(replicas.service(), claims, id, author.clone(), after).await?;
+    let _only = service.reverts.acquire(Some(id.to_string().into())).await;
+    let update = changes::revert(service, claims, id, author.clone(), after).await?;
     let undone = RevertedEdits { after: (after.ms, after.sequence), by: Some(author) };
-    roll_back(replicas, claims, id, (WriteOp::Revert(update), undone), parts).await
+    roll_back(asked, WriteOp::Revert(update), undone).await
 }
 
 async fn roll_back(
-    replicas: &Replicas,
-    claims: &Claims,
-    id: &DocumentId,
-    (write, undone): (WriteOp, RevertedEdits),
-    parts: &Parts,
+    asked: DocumentRequest<'_>,
+    write: WriteOp,
+    undone: RevertedEdits,
 ) -> Result<Response, HttpError> {
+    let DocumentRequest { replicas, service, claims, id, parts } = asked;
     // The URL is enough to identify a restore, whose position changes if the version is `current`.
-    let asked = undone.by.as_ref().and_then(|_| serde_json::to_vec(&undone).ok()).unwrap_or_default();
-    let service = replicas.service();
-    let call = WriteConditions::from_parts(parts)?.apply_to(
-        ApiCall::new(claims, None, ApiTask::Write(write))?,
-        parts,
-        &asked,
-    )?;
+    let body = undone.by.as_ref().and_then(|_| serde_json::to_vec(&undone).ok()).unwrap_or_default();
+    let conditions = WriteConditions::from_parts(parts)?;
+    let call = conditions.apply_to(ApiCall::new(claims, None, ApiTask::Write(write))?, parts, &body)?;
     let answer = replicas.call(id, call).await?;
     let detail = match &undone.by {
         Some(author) => format!("reverted edits by {}", author.name.as_deref().unwrap_or("somebody")),
         None => format!("version {}-{}", undone.after.0, undone.after.1),
     };
-    versions::create_version(
-        service,
-        id,
-        &Marker { undone: Some(undone), author: claims.author(), ..Marker::default() },
-    )
-    .await?;
+    let marker = Marker { undone: Some(undone), author: claims.author(), ..Marker::default() };
+    versions::create_version(service, id, &marker).await?;
     service.auth.audit.record(claims, AuditAction::Restored, Some(id), detail).await;
     Ok(response(answer))
 }

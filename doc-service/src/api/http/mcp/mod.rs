@@ -69,7 +69,7 @@ struct Agent {
 
 pub(super) async fn serve(
     Extension((api, replicas)): Extension<(Router, Arc<Replicas>)>,
-    Caller(claims): Caller,
+    Caller { claims, .. }: Caller,
     request: Request,
 ) -> Response {
     let (token, connection) =

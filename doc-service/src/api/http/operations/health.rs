@@ -41,8 +41,8 @@ pub async fn healthz(
     _: EmptyQuery,
     caller: Result<Caller, HttpError>,
 ) -> Result<Json<Value>, HttpError> {
-    let may_know = caller
-        .is_ok_and(|Caller(claims)| service.auth.require_global_role(&claims, AccessRole::Admin).is_ok());
+    let may_know =
+        caller.is_ok_and(|it| service.auth.require_global_role(&it.claims, AccessRole::Admin).is_ok());
     let HealthReport { saved, shard_errors, cluster } = service.health.request_check().await;
     let problems = cluster.problems;
     let saved = saved.map_err(|error| {
@@ -83,8 +83,7 @@ pub async fn healthz(
     responses((status = 200,
         description = "The current metrics.", body = String, content_type = "application/openmetrics-text")))]
 pub async fn metrics(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
 ) -> Result<impl IntoResponse, HttpError> {
     if claims.scope != TokenScope::Metrics {
@@ -114,8 +113,7 @@ pub async fn metrics(
 #[utoipa::path(get, path = "/cluster", tag = "service",
     responses((status = 200, description = "The status of each machine.", body = ClusterReport)))]
 pub async fn cluster(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
 ) -> Result<Json<ClusterReport>, HttpError> {
     service.auth.require_global_role(&claims, AccessRole::Admin)?;

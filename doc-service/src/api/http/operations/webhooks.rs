@@ -1,20 +1,16 @@
 //! `/webhooks`: list, add and remove webhooks. Restricted to global administrators, because a webhook
 //! receives events for all documents and makes the service send requests inside its own network.
 
-use std::sync::Arc;
-
 use axum::Json;
-use axum::extract::rejection::{JsonRejection, PathRejection};
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::http::StatusCode;
 use rustidocs_document::users::member::AuditAction;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::api::http::{Caller, EmptyQuery, HttpError};
+use crate::api::http::{Caller, EmptyQuery, HttpError, JsonBody, PathParam};
 use crate::auth::AccessRole;
 use crate::replica::calls::Problem;
-use crate::service::Service;
 use crate::store::webhooks::{CreateWebhookRequest, Webhook, WebhookError, WebhookStatus};
 
 /// All webhooks.
@@ -30,13 +26,9 @@ pub struct WebhookList {
 /// Fails if permission is denied, or the cluster is unavailable.
 #[utoipa::path(get, path = "/webhooks", tag = "webhooks", operation_id = "list_webhooks",
     responses((status = 200, description = "The list of webhooks.", body = WebhookList)))]
-pub async fn list(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
-    _: EmptyQuery,
-) -> Result<Json<WebhookList>, HttpError> {
+pub async fn list(Caller { service, claims }: Caller, _: EmptyQuery) -> Result<Json<WebhookList>, HttpError> {
     service.auth.require_global_role(&claims, AccessRole::Admin)?;
-    Ok(Json(WebhookList { webhooks: service.catalog.webhooks.list().await.map_err(Problem::from)? }))
+    Ok(Json(WebhookList { webhooks: service.catalog.webhooks.list().await? }))
 }
 
 /// Adds a webhook. Its secret is only returned in this response.
@@ -48,10 +40,9 @@ pub async fn list(
 #[utoipa::path(post, path = "/webhooks", tag = "webhooks", operation_id = "add_webhook", request_body = CreateWebhookRequest,
     responses((status = 201, description = "The webhook was created.", body = Webhook)))]
 pub async fn add(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    body: Result<Json<CreateWebhookRequest>, JsonRejection>,
+    body: JsonBody<CreateWebhookRequest>,
 ) -> Result<(StatusCode, Json<Webhook>), HttpError> {
     service.auth.require_global_role(&claims, AccessRole::Admin)?;
     match service.catalog.webhooks.add(body?.0, &claims).await {
@@ -79,14 +70,13 @@ pub async fn add(
     params(("id" = String, Path, description = "The webhook ID.")),
     responses((status = 204, description = "Removed successfully.")))]
 pub async fn remove(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    id: Result<Path<String>, PathRejection>,
+    id: PathParam,
 ) -> Result<StatusCode, HttpError> {
     service.auth.require_global_role(&claims, AccessRole::Admin)?;
     let Path(id) = id?;
-    if !service.catalog.webhooks.remove(&id).await.map_err(Problem::from)? {
+    if !service.catalog.webhooks.remove(&id).await? {
         return Err(HttpError::not_found("webhook not found"));
     }
     service.auth.audit.record(&claims, AuditAction::RemovedWebhook, None, id).await;

@@ -1,16 +1,11 @@
 //! `/access`: returns a client's permissions, so it can hide unavailable actions.
 
-use std::sync::Arc;
-
 use axum::Json;
-use axum::extract::rejection::QueryRejection;
-use axum::extract::{Query, State};
 use rustidocs_document::users::Access;
 use serde::Deserialize;
 use shared::names::DocumentId;
 
-use crate::api::http::{Caller, HttpError};
-use crate::service::Service;
+use crate::api::http::{Caller, HttpError, QueryParams};
 
 /// Query parameters.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
@@ -29,9 +24,8 @@ pub struct AccessQuery {
 #[utoipa::path(get, path = "/access", tag = "rights", params(AccessQuery),
     responses((status = 200, description = "The caller's permissions.", body = Access)))]
 pub async fn access(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
-    query: Result<Query<AccessQuery>, QueryRejection>,
+    Caller { service, claims }: Caller,
+    query: QueryParams<AccessQuery>,
 ) -> Result<Json<Access>, HttpError> {
     let auth = &service.auth;
     Ok(Json(match query?.0.document {

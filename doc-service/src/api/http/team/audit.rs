@@ -1,11 +1,8 @@
 //! `/audit`: searches and exports the audit log.
 
-use std::sync::Arc;
-
 use axum::Json;
 use axum::body::Body;
-use axum::extract::rejection::QueryRejection;
-use axum::extract::{Query, State};
+use axum::extract::Query;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 use futures_util::stream;
@@ -16,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::{IntoParams, ToSchema};
 
-use crate::api::http::{Caller, HttpError};
+use crate::api::http::{Caller, HttpError, QueryParams};
 use crate::auth::{AccessRole, Claims};
 use crate::service::Service;
 use crate::store::audit::{AuditFilter, search};
@@ -57,9 +54,8 @@ pub struct AuditList {
 #[utoipa::path(get, path = "/audit", tag = "rights", operation_id = "audit", params(AuditQuery),
     responses((status = 200, description = "The audit log entries.", body = AuditList)))]
 pub async fn list(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
-    query: Result<Query<AuditQuery>, QueryRejection>,
+    Caller { service, claims }: Caller,
+    query: QueryParams<AuditQuery>,
 ) -> Result<Json<AuditList>, HttpError> {
     let (filter, before) = authorize(&service, &claims, query)?;
     let (entries, next) = search(&service.client, service.history.as_deref(), &filter, before).await?;
@@ -74,9 +70,8 @@ pub async fn list(
 #[utoipa::path(get, path = "/audit/export", tag = "rights", operation_id = "export_audit", params(AuditQuery),
     responses((status = 200, description = "The audit log entries.", content((String = "text/csv")))))]
 pub async fn export(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
-    query: Result<Query<AuditQuery>, QueryRejection>,
+    Caller { service, claims }: Caller,
+    query: QueryParams<AuditQuery>,
 ) -> Result<Response, HttpError> {
     let (filter, before) = authorize(&service, &claims, query)?;
     service.auth.audit.flush(true).await;
@@ -100,7 +95,7 @@ pub async fn export(
 fn authorize(
     service: &Service,
     claims: &Claims,
-    query: Result<Query<AuditQuery>, QueryRejection>,
+    query: QueryParams<AuditQuery>,
 ) -> Result<(AuditFilter, Option<LogId>), HttpError> {
     service.auth.require_global_role(claims, AccessRole::Admin)?;
     let Query(AuditQuery { before, user, document }) = query?;

@@ -1,10 +1,7 @@
 //! `/inbox` and `/requests/{ID}`: a member's notifications, and requests for access.
 
-use std::sync::Arc;
-
 use axum::Json;
-use axum::extract::rejection::{JsonRejection, PathRejection};
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::http::StatusCode;
 use rustidocs_catalog::notifications::ChangeTopic;
 use rustidocs_document::users::Author;
@@ -15,17 +12,15 @@ use utoipa::ToSchema;
 
 use super::sharing::share_document;
 use crate::api::http::documents::{DocumentPath, document_id};
-use crate::api::http::{Caller, EmptyQuery, HttpError};
+use crate::api::http::{Caller, EmptyQuery, HttpError, JsonBody, PathParam};
 use crate::auth::authorizer::{now_secs, role_for_listed_document};
 use crate::auth::{AccessDenied, AccessRole, Claims};
-use crate::service::{Event, Service};
+use crate::service::Event;
 use crate::store::catalog::{MetaLookup, Sharing};
 use crate::store::inbox::Inbox;
 
 /// Advance notice before a member's last session expires, in seconds.
 const SESSION_WARNING_S: u64 = 14 * 24 * 3_600;
-
-type Id = Result<Path<String>, PathRejection>;
 
 /// A member's notifications.
 #[derive(Debug, Serialize, ToSchema)]
@@ -49,11 +44,7 @@ pub struct AccessRequest {
 /// Fails if the caller is not a member.
 #[utoipa::path(get, path = "/inbox", tag = "rights", operation_id = "list_inbox",
     responses((status = 200, description = "The notifications.", body = InboxList)))]
-pub async fn list(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
-    _: EmptyQuery,
-) -> Result<Json<InboxList>, HttpError> {
+pub async fn list(Caller { service, claims }: Caller, _: EmptyQuery) -> Result<Json<InboxList>, HttpError> {
     let (member, soon) = (member(&claims)?, now_secs() + SESSION_WARNING_S);
     let mut items = Inbox::of(&service.client, member).items().await?;
     if let Some(end) = claims.expires.filter(|end| *end < soon) {
@@ -78,10 +69,9 @@ pub async fn list(
     params(("item" = String, Path, description = "The item id.")),
     responses((status = 204, description = "The item was removed.")))]
 pub async fn dismiss(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    item: Id,
+    item: PathParam,
 ) -> Result<StatusCode, HttpError> {
     Inbox::of(&service.client, member(&claims)?).remove(&item?).await?;
     ChangeTopic::List(DEFAULT_WORKSPACE).publish(&service.client);
@@ -97,10 +87,9 @@ pub async fn dismiss(
     params(("item" = String, Path, description = "The item id.")),
     responses((status = 204, description = "The member has access.")))]
 pub async fn grant(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    item: Id,
+    item: PathParam,
 ) -> Result<StatusCode, HttpError> {
     let (Path(item), inbox) = (item?, Inbox::of(&service.client, member(&claims)?));
     let request =
@@ -136,11 +125,10 @@ pub async fn grant(
 #[utoipa::path(post, path = "/requests/{id}", tag = "rights", params(DocumentPath), request_body = AccessRequest,
     responses((status = 204, description = "The request was sent if the document exists.")))]
 pub async fn request_access(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    id: Id,
-    body: Result<Json<AccessRequest>, JsonRejection>,
+    id: PathParam,
+    body: JsonBody<AccessRequest>,
 ) -> Result<StatusCode, HttpError> {
     member(&claims)?;
     let (id, role) = (document_id(id)?, Some(body?.role.min(claims.role).min(AccessRole::Write)));

@@ -1,24 +1,22 @@
 //! `/links/{ID}`: list, create, update and revoke a document's share links.
 
-use std::sync::Arc;
-
 use axum::Json;
-use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
-use axum::extract::{Path, Query, State};
+use axum::extract::Query;
 use axum::http::StatusCode;
 use rustidocs_document::DocumentKind;
 use rustidocs_document::users::member::AuditAction;
 use rustidocs_runtime::time::{Duration, timeout};
 use rustidocs_sheet::{Sheet, Workbook};
 use serde::{Deserialize, Serialize};
-use shared::limits::{DOCUMENT_LINKS_MAX, PERSON_BYTES_MAX};
+use shared::limits::DOCUMENT_LINKS_MAX;
 use shared::names::DocumentId;
 use utoipa::{IntoParams, ToSchema};
 
+use super::members::check_name;
 use crate::api::http::documents::{DocumentPath, document_id};
-use crate::api::http::{Caller, EmptyQuery, HttpError};
+use crate::api::http::{Caller, EmptyQuery, HttpError, JsonBody, PathParam, QueryParams};
 use crate::auth::authorizer::now_secs;
-use crate::auth::claims::{TokenScope, is_valid_user};
+use crate::auth::claims::TokenScope;
 use crate::auth::links::ShareLink;
 use crate::auth::{AccessDenied, AccessRole, Claims, Identity, address, lifetime};
 use crate::service::Service;
@@ -75,8 +73,6 @@ pub struct CreateLinkResponse {
     address: String,
 }
 
-type Id = Result<Path<String>, PathRejection>;
-
 /// Lists the currently valid links. Their tokens are not stored, so they are not returned.
 ///
 /// # Errors
@@ -85,10 +81,9 @@ type Id = Result<Path<String>, PathRejection>;
 #[utoipa::path(get, path = "/links/{id}", tag = "rights", operation_id = "list_links", params(DocumentPath),
     responses((status = 200, description = "The list of share links.", body = LinkList)))]
 pub async fn list(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    id: Id,
+    id: PathParam,
 ) -> Result<Json<LinkList>, HttpError> {
     let id = authorize(&service, &claims, id).await?;
     let mut links = Vec::new();
@@ -123,20 +118,15 @@ pub async fn list(
 #[utoipa::path(post, path = "/links/{id}", tag = "rights", operation_id = "make_link", params(DocumentPath),
     request_body = CreateLinkRequest, responses((status = 201, description = "Created successfully.", body = CreateLinkResponse)))]
 pub async fn make(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    id: Id,
-    body: Result<Json<CreateLinkRequest>, JsonRejection>,
+    id: PathParam,
+    body: JsonBody<CreateLinkRequest>,
 ) -> Result<(StatusCode, Json<CreateLinkResponse>), HttpError> {
     let id = authorize(&service, &claims, id).await?;
     let Json(CreateLinkRequest { role, name, expires }) = body?;
     let role: AccessRole = role.parse().map_err(HttpError::bad_request)?;
-    if name.as_ref().is_some_and(|name| !is_valid_user(name)) {
-        return Err(HttpError::bad_request(format!(
-            "the name must be a single line of 1 to {PERSON_BYTES_MAX} bytes"
-        )));
-    }
+    name.as_deref().map_or(Ok(()), check_name)?;
     let created = now_secs();
     let expires =
         expires.map(|time| lifetime::parse_seconds(&time)).transpose().map_err(HttpError::bad_request)?;
@@ -157,11 +147,8 @@ pub async fn make(
             "cannot create the link: access has been reshared through too many links",
         ));
     }
-    service
-        .auth
-        .audit
-        .record(&claims, AuditAction::Shared, Some(&id), format!("{title}: {}", describe(&link)))
-        .await;
+    let detail = format!("{title}: {}", describe(&link));
+    service.auth.audit.record(&claims, AuditAction::Shared, Some(&id), detail).await;
     let identity = Some(Identity { name: link.name.clone(), id: None });
     let (scope, link_id) = (TokenScope::Document(id.clone()), Some(link.id.clone()));
     let token = service.auth.sign(&Claims {
@@ -185,11 +172,10 @@ pub async fn make(
 #[utoipa::path(patch, path = "/links/{id}", tag = "rights", operation_id = "change_link", params(DocumentPath, LinkQuery),
     request_body = UpdateLinkRequest, responses((status = 200, description = "The role was updated.", body = ShareLink)))]
 pub async fn change(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
-    id: Id,
-    which: Result<Query<LinkQuery>, QueryRejection>,
-    body: Result<Json<UpdateLinkRequest>, JsonRejection>,
+    Caller { service, claims }: Caller,
+    id: PathParam,
+    which: QueryParams<LinkQuery>,
+    body: JsonBody<UpdateLinkRequest>,
 ) -> Result<Json<ShareLink>, HttpError> {
     let id = authorize(&service, &claims, id).await?;
     let (Query(LinkQuery { link }), Json(UpdateLinkRequest { role })) = (which?, body?);
@@ -207,10 +193,9 @@ pub async fn change(
 #[utoipa::path(delete, path = "/links/{id}", tag = "rights", operation_id = "revoke_link", params(DocumentPath, LinkQuery),
     responses((status = 204, description = "The link was revoked.")))]
 pub async fn revoke(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
-    id: Id,
-    which: Result<Query<LinkQuery>, QueryRejection>,
+    Caller { service, claims }: Caller,
+    id: PathParam,
+    which: QueryParams<LinkQuery>,
 ) -> Result<StatusCode, HttpError> {
     let id = authorize(&service, &claims, id).await?;
     let Query(LinkQuery { link }) = which?;
@@ -226,7 +211,7 @@ fn describe(ShareLink { id, name, role, .. }: &ShareLink) -> String {
 }
 
 /// Checks that the caller can manage the document's links, and that links are enabled.
-async fn authorize(service: &Service, claims: &Claims, id: Id) -> Result<DocumentId, HttpError> {
+async fn authorize(service: &Service, claims: &Claims, id: PathParam) -> Result<DocumentId, HttpError> {
     let id = document_id(id)?;
     service.auth.require_role(claims, &id, AccessRole::Admin).await?;
     if service.auth.supports_links() {

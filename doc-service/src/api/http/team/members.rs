@@ -1,26 +1,22 @@
 //! `/members`: the team's users and API clients.
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use axum::Json;
-use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
-use axum::extract::{Path, Query, State};
+use axum::extract::Path;
 use axum::http::StatusCode;
 use rustidocs_document::users::member::{AuditAction, Budget, BudgetUsage, MemberState, TeamMember};
 use serde::{Deserialize, Serialize};
 use shared::limits::{INVITATION_DAYS, PERSON_BYTES_MAX};
 use utoipa::{IntoParams, ToSchema};
 
-use crate::api::http::{Caller, EmptyQuery, HttpError};
+use crate::api::http::{Caller, EmptyQuery, HttpError, JsonBody, PathParam, QueryParams};
 use crate::auth::claims::is_valid_user;
 use crate::auth::members::{MemberCredential, MemberError, Team};
 use crate::auth::{AccessDenied, AccessRole, Claims, address};
 use crate::runtime::announce::PermissionChange;
 use crate::service::Service;
 use crate::store::catalog::Meta;
-
-type Id = Result<Path<String>, PathRejection>;
 
 /// The member path parameter.
 #[derive(Debug, IntoParams)]
@@ -92,11 +88,7 @@ pub struct IssuedCredential {
 /// Fails if the caller is neither a member nor an administrator.
 #[utoipa::path(get, path = "/members", tag = "rights", operation_id = "list_members",
     responses((status = 200, description = "The list of members.", body = MemberList)))]
-pub async fn list(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
-    _: EmptyQuery,
-) -> Result<Json<MemberList>, HttpError> {
+pub async fn list(Caller { service, claims }: Caller, _: EmptyQuery) -> Result<Json<MemberList>, HttpError> {
     require_member(&service, &claims)?;
     let told = |member: TeamMember| TeamMember {
         email: member
@@ -118,10 +110,9 @@ pub async fn list(
 #[utoipa::path(post, path = "/members", tag = "rights", operation_id = "add_member", request_body = CreateMemberRequest,
     responses((status = 201, description = "The member was added.", body = IssuedCredential)))]
 pub async fn add(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    body: Result<Json<CreateMemberRequest>, JsonRejection>,
+    body: JsonBody<CreateMemberRequest>,
 ) -> Result<(StatusCode, Json<IssuedCredential>), HttpError> {
     require_admin_or_self(&service, &claims, None)?;
     let Json(CreateMemberRequest { name, email, role, program }) = body?;
@@ -154,10 +145,9 @@ pub async fn add(
 #[utoipa::path(post, path = "/members/{id}/invitations", tag = "rights", params(MemberPath),
     responses((status = 201, description = "Created successfully.", body = IssuedCredential)))]
 pub async fn invite(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    id: Id,
+    id: PathParam,
 ) -> Result<(StatusCode, Json<IssuedCredential>), HttpError> {
     let Path(id) = id?;
     require_admin_or_self(&service, &claims, Some(&id))?;
@@ -184,11 +174,10 @@ pub async fn invite(
     request_body = MemberChange,
     responses((status = 200, description = "The member was updated.", body = TeamMember)))]
 pub async fn change(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    id: Id,
-    body: Result<Json<MemberChange>, JsonRejection>,
+    id: PathParam,
+    body: JsonBody<MemberChange>,
 ) -> Result<Json<TeamMember>, HttpError> {
     let Path(id) = id?;
     require_admin_or_self(&service, &claims, Some(&id))?;
@@ -272,10 +261,9 @@ fn describe(old: &TeamMember, new: &TeamMember) -> String {
     params(MemberPath, RemovalQuery),
     responses((status = 204, description = "Removed successfully.")))]
 pub async fn remove(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
-    query: Result<Query<RemovalQuery>, QueryRejection>,
-    id: Id,
+    Caller { service, claims }: Caller,
+    query: QueryParams<RemovalQuery>,
+    id: PathParam,
 ) -> Result<StatusCode, HttpError> {
     let Path(id) = id?;
     require_admin_not_self(&service, &claims, &id)?;
@@ -317,10 +305,9 @@ pub async fn remove(
 #[utoipa::path(get, path = "/members/{id}/usage", tag = "rights", params(MemberPath),
     responses((status = 200, description = "The member's usage.", body = BudgetUsage)))]
 pub async fn usage(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    id: Id,
+    id: PathParam,
 ) -> Result<Json<BudgetUsage>, HttpError> {
     let Path(id) = id?;
     require_admin_or_self(&service, &claims, Some(&id))?;
@@ -357,11 +344,8 @@ async fn issue_credential(
 ) -> Result<(StatusCode, Json<IssuedCredential>), HttpError> {
     let issued = service.auth.members.update(issue).await?;
     let (token, (member, _, pass)) = (service.auth.sign_credential(&issued), issued);
-    service
-        .auth
-        .audit
-        .record(claims, AuditAction::Invited, None, format!("{} ({})", member.name, member.role))
-        .await;
+    let detail = format!("{} ({})", member.name, member.role);
+    service.auth.audit.record(claims, AuditAction::Invited, None, detail).await;
     service.auth.wait_saved().await;
     let address = token.as_deref().filter(|_| pass.is_invitation).map(address::invitation);
     Ok((
@@ -408,7 +392,7 @@ fn is_email(text: &str) -> bool {
     is_valid_user(text) && text.parse::<lettre::Address>().is_ok()
 }
 
-fn check_name(name: &str) -> Result<(), HttpError> {
+pub(super) fn check_name(name: &str) -> Result<(), HttpError> {
     is_valid_user(name).then_some(()).ok_or_else(|| {
         HttpError::bad_request(format!("the name must be a single line of 1 to {PERSON_BYTES_MAX} bytes"))
     })

@@ -5,7 +5,6 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use axum::Json;
-use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
 use axum::extract::{Path, Query, State};
 use axum::http::header::{CACHE_CONTROL, LOCATION, ORIGIN, SET_COOKIE};
 use axum::http::{HeaderMap, HeaderName, StatusCode};
@@ -21,7 +20,7 @@ use utoipa::ToSchema;
 use super::members::{MemberPath, require_admin_or_self};
 use crate::api::http::caller::{ClientAddress, SESSION_COOKIE, cookie};
 use crate::api::http::operations::help::substitute_urls;
-use crate::api::http::{Caller, EmptyQuery, HttpError};
+use crate::api::http::{Caller, EmptyQuery, HttpError, JsonBody, PathParam, QueryParams};
 use crate::auth::members::{MemberError, Team};
 use crate::auth::sign_in::transport;
 use crate::auth::{Claims, PoolPermit, address};
@@ -110,7 +109,7 @@ pub async fn send_link(
     State(service): State<Arc<Service>>,
     ClientAddress(from): ClientAddress,
     _: EmptyQuery,
-    body: Result<Json<SignInLinkRequest>, JsonRejection>,
+    body: JsonBody<SignInLinkRequest>,
 ) -> Result<StatusCode, HttpError> {
     if service.mail.is_none() {
         return Err(HttpError::conflict("this service cannot send email: start it with --smtp"));
@@ -155,18 +154,12 @@ pub async fn sign_in(
     ClientAddress(from): ClientAddress,
     _: EmptyQuery,
     headers: HeaderMap,
-    body: Result<Json<SignIn>, JsonRejection>,
+    body: JsonBody<SignIn>,
 ) -> Result<Response, HttpError> {
     let (member, token) = service.auth.accept_invitation(&body?.invitation, from).await?;
-    Ok(match headers.contains_key(ORIGIN) {
-        true => (
-            StatusCode::CREATED,
-            session_cookies(&service, &headers, &token),
-            Json(NewSession { member, token: None }),
-        )
-            .into_response(),
-        false => (StatusCode::CREATED, Json(NewSession { member, token: Some(token) })).into_response(),
-    })
+    let cookies = headers.contains_key(ORIGIN).then(|| session_cookies(&service, &headers, &token));
+    let token = cookies.is_none().then_some(token);
+    Ok((StatusCode::CREATED, cookies, Json(NewSession { member, token })).into_response())
 }
 
 /// Ends the caller's session, including its open connections.
@@ -183,7 +176,7 @@ pub async fn sign_out(
     headers: HeaderMap,
 ) -> Response {
     let ended = async {
-        let Caller(claims) = caller?;
+        let Caller { claims, .. } = caller?;
         let (id, pass) = claims
             .member()
             .zip(claims.pass.as_ref())
@@ -201,10 +194,9 @@ pub async fn sign_out(
 #[utoipa::path(get, path = "/members/{id}/sessions", tag = "rights", operation_id = "list_sessions", params(MemberPath),
     responses((status = 200, description = "The list of sessions.", body = SessionList)))]
 pub async fn list(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    id: Result<Path<String>, PathRejection>,
+    id: PathParam,
 ) -> Result<Json<SessionList>, HttpError> {
     let Path(id) = id?;
     require_admin_or_self(&service, &claims, Some(&id))?;
@@ -233,10 +225,9 @@ pub async fn list(
     params(MemberPath, ("session" = String, Path, description = "The session id.")),
     responses((status = 204, description = "The session has ended.")))]
 pub async fn end(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    path: Result<Path<(String, String)>, PathRejection>,
+    path: PathParam<(String, String)>,
 ) -> Result<StatusCode, HttpError> {
     let Path((id, session)) = path?;
     require_admin_or_self(&service, &claims, Some(&id))?;
@@ -268,7 +259,7 @@ pub async fn oidc(
     State(service): State<Arc<Service>>,
     ClientAddress(from): ClientAddress,
     headers: HeaderMap,
-    query: Result<Query<OidcQuery>, QueryRejection>,
+    query: QueryParams<OidcQuery>,
 ) -> Response {
     let Some(settings) = &service.oidc else {
         return HttpError::not_found("no identity provider is configured").into_response();
@@ -310,11 +301,8 @@ pub async fn oidc(
         }
         Err(why) => {
             let why = &why[..why.floor_char_boundary(300)];
-            service
-                .auth
-                .audit
-                .record(&Claims { from, ..Claims::unrestricted() }, AuditAction::SignInFailed, None, why)
-                .await;
+            let claims = Claims { from, ..Claims::unrestricted() };
+            service.auth.audit.record(&claims, AuditAction::SignInFailed, None, why).await;
             (StatusCode::FORBIDDEN, format!("Sign-in failed: {why}.\n")).into_response()
         }
     }

@@ -1,10 +1,6 @@
 //! `/sharing/{ID}`, `/folders` and `/quarantine`: which members can access documents and folders.
 
-use std::sync::Arc;
-
 use axum::Json;
-use axum::extract::rejection::{JsonRejection, PathRejection};
-use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use rustidocs_document::catalog::SharedFolder;
 use rustidocs_document::users::member::{AuditAction, InboxKind};
@@ -15,14 +11,12 @@ use utoipa::{IntoParams, ToSchema};
 
 use super::members::require_member;
 use crate::api::http::documents::{DocumentPath, document_id};
-use crate::api::http::{Caller, EmptyQuery, HttpError};
+use crate::api::http::{Caller, EmptyQuery, HttpError, JsonBody, PathParam};
 use crate::auth::authorizer::ListScope;
 use crate::auth::members::Team;
 use crate::auth::{AccessDenied, AccessRole, Claims};
 use crate::service::{Event, Service};
 use crate::store::catalog::{Meta, Sharing, normalize_folder};
-
-type Id = Result<Path<String>, PathRejection>;
 
 /// The folder path parameter.
 #[derive(Debug, IntoParams)]
@@ -58,11 +52,10 @@ pub struct FolderChange {
 #[utoipa::path(put, path = "/sharing/{id}", tag = "rights", params(DocumentPath), request_body = Sharing,
     responses((status = 200, description = "The sharing settings were updated.", body = Meta)))]
 pub async fn share(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    id: Id,
-    body: Result<Json<Sharing>, JsonRejection>,
+    id: PathParam,
+    body: JsonBody<Sharing>,
 ) -> Result<Json<Meta>, HttpError> {
     let id = document_id(id)?;
     share_document(&service, &claims, &id, |_| Ok(body?.0)).await.map(Json)
@@ -115,11 +108,7 @@ pub(super) async fn share_document(
 /// Fails if the caller is not a global administrator, or the cluster is unavailable.
 #[utoipa::path(delete, path = "/quarantine", tag = "rights", operation_id = "release_quarantine",
     responses((status = 204, description = "No document is quarantined any more.")))]
-pub async fn release_all(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
-    _: EmptyQuery,
-) -> Result<StatusCode, HttpError> {
+pub async fn release_all(Caller { service, claims }: Caller, _: EmptyQuery) -> Result<StatusCode, HttpError> {
     service.auth.require_global_role(&claims, AccessRole::Admin)?;
     service.release_quarantine().await?;
     service.auth.audit.record(&claims, AuditAction::Shared, None, "all quarantined documents").await;
@@ -135,8 +124,7 @@ pub async fn release_all(
 #[utoipa::path(get, path = "/folders", tag = "rights", operation_id = "list_folders",
     responses((status = 200, description = "The list of shared folders.", body = FolderList)))]
 pub async fn list_folders(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
 ) -> Result<Json<FolderList>, HttpError> {
     require_default_workspace(&service, &claims).await?;
@@ -159,11 +147,10 @@ pub async fn list_folders(
 #[utoipa::path(put, path = "/folders/{path}", tag = "rights", params(FolderPath), request_body = Sharing,
     responses((status = 204, description = "The sharing settings were updated.")))]
 pub async fn share_folder(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    path: Id,
-    body: Result<Json<Sharing>, JsonRejection>,
+    path: PathParam,
+    body: JsonBody<Sharing>,
 ) -> Result<StatusCode, HttpError> {
     require_member(&service, &claims)?;
     let (path, Json(mut sharing)) = (authorize_folder(&service, &claims, path).await?, body?);
@@ -184,11 +171,10 @@ pub async fn share_folder(
 #[utoipa::path(patch, path = "/folders/{path}", tag = "documents", params(FolderPath), request_body = FolderChange,
     responses((status = 204, description = "The folder was renamed.")))]
 pub async fn rename_folder(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    path: Id,
-    body: Result<Json<FolderChange>, JsonRejection>,
+    path: PathParam,
+    body: JsonBody<FolderChange>,
 ) -> Result<StatusCode, HttpError> {
     let (from, to) = (authorize_folder(&service, &claims, path).await?, folder_name(&body?.path)?);
     if from != to {
@@ -206,10 +192,9 @@ pub async fn rename_folder(
 #[utoipa::path(delete, path = "/folders/{path}", tag = "rights", params(FolderPath),
     responses((status = 204, description = "The folder is no longer shared.")))]
 pub async fn unshare_folder(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
+    Caller { service, claims }: Caller,
     _: EmptyQuery,
-    path: Id,
+    path: PathParam,
 ) -> Result<StatusCode, HttpError> {
     require_member(&service, &claims)?;
     let path = authorize_folder(&service, &claims, path).await?;
@@ -226,7 +211,7 @@ async fn require_default_workspace(service: &Service, claims: &Claims) -> Result
 }
 
 /// Checks that the caller can change folders at all, and returns the path.
-async fn authorize_folder(service: &Service, claims: &Claims, path: Id) -> Result<String, HttpError> {
+async fn authorize_folder(service: &Service, claims: &Claims, path: PathParam) -> Result<String, HttpError> {
     service.auth.authorize_create(claims, None, Some(DEFAULT_WORKSPACE.to_owned())).await?;
     folder_name(&path?)
 }
