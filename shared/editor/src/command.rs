@@ -41,7 +41,8 @@ pub enum Operation {
         #[serde(default)]
         raw: bool,
     },
-    /// Appends rows of values to a list, above its totals. `table` is required if the sheet has several lists.
+    /// Appends rows of values to a list, above its totals. `table` is required if the sheet has several
+    /// lists.
     AppendRows {
         values: Vec<Vec<CellValue>>,
         #[serde(default)]

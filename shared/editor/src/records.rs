@@ -20,6 +20,8 @@ use crate::values::{CellValue, Entries, timestamp_in_utc};
 /// Number of rows at the end of a list that are searched for subtotals.
 const SECTION_ROWS_MAX: usize = 200;
 
+const KEY_COLUMNS_MAX: usize = 8;
+
 /// A record to write.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 pub struct RecordInput {
@@ -225,7 +227,8 @@ impl<'w> RecordList<'w> {
         let mut find = |record: &RecordInput| {
             let (mut key, mut sets) = (Vec::new(), Vec::new());
             for (col, index) in &indexes {
-                let field = record.fields.iter().find(|(name, _)| self.table.column(name) == Some(*col));
+                let column = self.table.columns[col - self.table.range.first_col].to_lowercase();
+                let field = record.fields.iter().find(|(name, _)| name.to_lowercase() == column);
                 let value = field.map_or(&CellValue::Empty, |(_, value)| value);
                 key.push(self.lookup_key(index, value, batch.raw));
                 sets.push(self.matches(index, value, batch.raw));
@@ -261,8 +264,8 @@ pub(crate) fn write(
 ) -> Result<CommandOutcome, CommandRejection> {
     let list = RecordList::named(&SheetScope::new(document.workbook(), sheet)?, table)?;
     user.bounds.check_cells(batch.records.len() * list.table.range.cols())?;
-    if batch.key.is_empty() == (mode == WriteMode::Upsert) {
-        return Err(reject("key", "an upsert needs a `key`, and other writes cannot have one").at("/key"));
+    if batch.key.is_empty() == (mode == WriteMode::Upsert) || batch.key.len() > KEY_COLUMNS_MAX {
+        return Err(reject("key", "only an upsert has a `key`, which needs 1 to 8 columns").at("/key"));
     }
     let matched = if mode == WriteMode::Upsert { list.match_keys(values, batch)? } else { Vec::new() };
     let (sheet, end) = (list.sheet.id().clone(), list.end());
@@ -290,7 +293,7 @@ pub(crate) fn write(
                 locate(it.at(&format!("/fields/{}", name.replace('~', "~0").replace('/', "~1"))))
             };
             let (col, like) = (list.column(name).map_err(locate)?, model.map_or(row, |it| it.last_row));
-            if existing.is_some() && batch.key.iter().any(|key| list.table.column(key) == Some(col)) {
+            if existing.is_some() && batch.key.iter().any(|key| key.to_lowercase() == name.to_lowercase()) {
                 continue;
             }
             let is_formula = matches!(value, CellValue::Text(text) if !batch.raw && text.starts_with('='));
@@ -389,7 +392,11 @@ pub(crate) fn delete(
             );
         } else {
             own.retain(|(col, cell)| {
-                !is_template || *col == range.first_col || !matches!(cell, Cell::Formula(_))
+                let below = sheet.key_at(row + 1, *col).filter(|_| row < range.last_row);
+                let name = Position { row, col: *col }.name();
+                let is_chained =
+                    below.is_some_and(|key| list.workbook.input_text(sheet, key).contains(&name));
+                !(is_template || is_chained) || *col == range.first_col || !matches!(cell, Cell::Formula(_))
             });
             cleared.extend(own.into_iter().map(|(col, _)| (Position { row, col }, CellInput::Nothing)));
         }

@@ -90,7 +90,7 @@ pub enum Op {
         /// The document id.
         document: String,
     },
-    /// Lists records. See [`RecordQuery`](crate::replica::calls::records::RecordQuery).
+    /// Lists records. See [`RecordQuery`](crate::replica::calls::call::RecordQuery).
     #[expect(missing_docs, reason = "the fields are those of the query")]
     Records {
         document: String,

@@ -1,5 +1,7 @@
 //! API request and response types.
 
+use std::collections::BTreeMap;
+
 use axum::http::StatusCode;
 use bytes::Bytes;
 use rustidocs_document::rich::{RichTextError, RootChoice};
@@ -16,7 +18,6 @@ use sha1::{Digest, Sha1};
 use shared::limits::IDEMPOTENCY_KEY_BYTES_MAX;
 use utoipa::ToSchema;
 
-use super::records::RecordQuery;
 use crate::auth::Claims;
 use crate::room::save::three_way::TextConflict;
 use crate::runtime::outbox::CloseReason;
@@ -126,6 +127,19 @@ pub enum WriteOp {
     Revert(Bytes),
     /// Replaces anchored text with a suggestion.
     Suggestion(Box<TextAnchor>, String),
+}
+
+/// Selects a page of records.
+#[derive(Debug, Clone)]
+pub struct RecordQuery {
+    /// The accepted value, or a list of them, by column name.
+    pub filter: BTreeMap<String, Value>,
+    /// The `next` of the previous page.
+    pub from: Option<String>,
+    /// The page size.
+    pub limit: Option<usize>,
+    /// How to render the cells.
+    pub rendering: Rendering,
 }
 
 /// How cells are rendered in a response.

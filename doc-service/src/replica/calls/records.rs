@@ -11,7 +11,7 @@ use serde_json::Value;
 use utoipa::ToSchema;
 
 use super::Problem;
-use super::call::Rendering;
+use super::call::RecordQuery;
 use super::reads::CellReader;
 use super::workbook::name;
 use crate::store::export::WorkbookState;
@@ -19,19 +19,6 @@ use crate::store::export::WorkbookState;
 /// Default and maximum number of records per page.
 const PAGE_RECORDS: usize = 100;
 const PAGE_RECORDS_MAX: usize = 1_000;
-
-/// Selects a page of records.
-#[derive(Debug, Clone)]
-pub struct RecordQuery {
-    /// The accepted value, or a list of them, by column name.
-    pub filter: BTreeMap<String, Value>,
-    /// The `next` of the previous page.
-    pub from: Option<String>,
-    /// The page size.
-    pub limit: Option<usize>,
-    /// How to render the cells.
-    pub rendering: Rendering,
-}
 
 /// A page of records, from top to bottom.
 #[derive(Debug, Serialize, ToSchema)]

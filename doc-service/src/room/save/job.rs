@@ -277,16 +277,15 @@ impl SaveJob {
             commands.extend(set_missing_fields(&meta));
         }
         // The room may have loaded edits that their own service could not announce.
-        let is_behind = announced < read_from;
-        let mut edits = match is_behind && !with_state {
+        let mut edits = match announced < read_from && !with_state {
             true => Box::pin(log.read_log_since(announced)).await?.entries,
             false => trimmed.entries,
         };
         edits.retain(|entry| entry.id > announced && is_edit(&entry.update));
-        let is_modified = is_new || self.is_modified || differs || is_behind && !edits.is_empty();
+        let is_modified = is_new || self.is_modified || differs || !edits.is_empty();
         commands.push(stored.mark_announced(self.position));
         if is_modified {
-            commands.push(self.record_modified(&meta, &edits, differs).await?);
+            commands.push(self.record_modified(&meta, &edits).await?);
         }
         commands.extend(match (has_lease, self.is_last) {
             (false, _) => None,
@@ -452,13 +451,8 @@ impl SaveJob {
 
     /// Queues the webhooks for new edits, and moves the document to the top of the document list. Returns the
     /// command that updates the document's metadata.
-    async fn record_modified(
-        &self,
-        meta: &Meta,
-        edits: &[LogEntry],
-        differs: bool,
-    ) -> Result<Command, SaveAbort> {
-        let is_unlogged = edits.is_empty() && (differs || self.doubts_log);
+    async fn record_modified(&self, meta: &Meta, edits: &[LogEntry]) -> Result<Command, SaveAbort> {
+        let is_unlogged = edits.is_empty() && self.doubts_log;
         let authors = edits.iter().map(|edit| &edit.author[..]).chain(is_unlogged.then_some(&[][..]));
         self.context.catalog.webhooks.notify_edits(meta, authors.collect()).await?;
         let now = now_ms();

@@ -168,7 +168,11 @@ fn may_be_misaligned(base: &str, text: &str, parts: &[Change]) -> bool {
     parts.iter().any(|it| {
         let (old, new) = (&base[it.old.clone()], &text[it.new.clone()]);
         let ends_within_line = base[it.old.end..].starts_with(|it| it != '\n');
-        ends_within_line && old.trim().matches('\n').count() != new.trim().matches('\n').count()
+        // Either of two lines that start alike could be the old one.
+        let start =
+            || base[..it.old.start].rsplit('\n').next().filter(|it| !it.is_empty() && !old.is_empty());
+        new.contains('\n') && start().is_some_and(|start| new.contains(&format!("\n{start}")))
+            || ends_within_line && old.trim().matches('\n').count() != new.trim().matches('\n').count()
             || words(new).iter().any(|word| removed.contains(word))
     })
 }

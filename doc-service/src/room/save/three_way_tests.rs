@@ -51,6 +51,7 @@ fn doubtful_merges_are_conflicts() {
     for [base, current, written] in [
         ["1. [ ] a\n2. [ ] b", "1. [x] a\n2. [ ] b", "1. [ ] b"],
         ["- [ ] a\n- [ ] b", "- [x] a\n- [ ] b", "- [ ] b c\n- [ ] d"],
+        ["- [ ] buy milk\n", "- [ ] buy tea\n- [ ] buy oatmilk\n", "- [x] buy milk\n"],
         ["Total:", "Total: 250", "Total: 175\n"],
         ["a\nb\n", "a\nnot b\n", "a\n"],
         ["log\n", "log\none\ntwo\n", "log\none\n"],

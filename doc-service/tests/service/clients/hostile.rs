@@ -4,8 +4,8 @@
 use rustidocs_runtime::testing::wait;
 use rustidocs_runtime::time::Instant;
 use shared::limits::{
-    CLIENT_MESSAGES_BURST_MAX, CLIENT_MESSAGES_PER_SECOND_MAX, HTTP_BODY_BYTES_MAX, LONG_MESSAGE_BYTES_MAX,
-    OUTBOX_BYTES_MAX,
+    CLIENT_MESSAGES_BURST_MAX, CLIENT_MESSAGES_PER_SECOND_MAX, LONG_MESSAGE_BYTES_MAX, OUTBOX_BYTES_MAX,
+    PROGRAM_JSON_BYTES_MAX,
 };
 use shared::names::DocumentId;
 use shared::protocol::Message;
@@ -319,7 +319,7 @@ fn invalid_requests_return_error_messages() {
         assert!(!answer.error().is_empty());
     }
     // Send bodies that do not match the expected JSON, and one that is too large.
-    let huge = format!(r#"{{"kind":"text","title":"{}"}}"#, "x".repeat(HTTP_BODY_BYTES_MAX));
+    let huge = format!(r#"{{"kind":"text","title":"{}"}}"#, "x".repeat(PROGRAM_JSON_BYTES_MAX));
     for (body, status) in
         [("{", 400), (r#"{"kind":7}"#, 400), (r#"{"kind":"text","colour":"red"}"#, 400), (&huge, 413)]
     {

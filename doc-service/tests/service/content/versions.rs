@@ -237,12 +237,12 @@ fn diff_falls_back_to_whole_lines_only_to_keep_markup_valid() {
     let (_stage, root) = start_fixture(&[]);
     let id = root.create_text("Plan", "- [ ] task\n\n- on Monday\n\n| tea | 3 |");
     let named = root.name_version(&id, "Draft");
-    let edits = [("[ ]", "[x]"), ("Monday", "Friday"), ("| 3", "| 5")]
+    let edits = [("[ ]", "[x]"), ("Monday", "Friday"), ("3", "5 | 6")]
         .map(|(find, with)| json!({ "do": "replace", "find": find, "with": with }));
     root.request(&format!("POST /documents/{id}/edits"), json!(edits));
     let path =
         format!("/documents/{id}/versions/current/changes?since={}", named.rsplit('/').next().unwrap());
     let texts = root.list_field(&path, "runs", "text");
     assert_eq!(texts[..2], ["- [ ] task\n", "- [x] task\n"]);
-    assert_eq!(texts[2..], ["\n- on ", "Monday", "Friday", "\n\n", "| tea | 3 |\n", "| tea | 5 |"]);
+    assert_eq!(texts[2..], ["\n- on ", "Monday", "Friday", "\n\n", "| tea | 3 |\n", "| tea | 5 | 6 |"]);
 }

@@ -379,8 +379,8 @@ fn state(stage: &ServiceFixture) -> Vec<Value> {
         let names = stage.cluster.node(node).connect().call(&["KEYS", "doc*"]).into_elements().unwrap();
         keys.extend(names.iter().filter_map(|name| name.as_str()).map(str::to_owned));
     }
-    // Reads add to the audit log, and history moves to the object store.
-    keys.retain(|key| !key.ends_with(":lease") && !key.ends_with(":history") && !key.contains("audit"));
+    // Reads add to the audit log, history moves to the object store, and the changed sets drain.
+    keys.retain(|key| ![":lease", ":history", ":changed", "audit"].iter().any(|part| key.contains(part)));
     keys.sort();
     state.push(json!(keys));
     state

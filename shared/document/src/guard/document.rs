@@ -35,8 +35,8 @@ pub struct Document {
     /// True if a local edit has been made since the last update was applied. Any pending updates that depend
     /// on that edit are applied before the next update, in the same order as on other clients.
     edited: bool,
-    /// Cached hash of all deletions, which take linear time to collect. Local edits update it, and remote edits
-    /// invalidate it.
+    /// Cached hash of all deletions, which take linear time to collect. Local edits update it, and remote
+    /// edits invalidate it.
     deletions: OnceLock<u64>,
     /// Dropped whenever it cannot follow an update.
     pub(super) text_cache: Option<TextCache>,

@@ -81,8 +81,8 @@ pub(super) fn read<T>(doc: &Doc, look: impl FnOnce(&yrs::Transaction<'_>) -> T) 
     catch_unwind(AssertUnwindSafe(|| look(&txn))).map_err(|_| EnginePanic)
 }
 
-/// Returns a hash of deleted edits. The hashes of disjoint sets add up to the hash of their union, and the ends
-/// of adjacent ranges cancel out, so it does not matter where a replica splits its ranges.
+/// Returns a hash of deleted edits. The hashes of disjoint sets add up to the hash of their union, and the
+/// ends of adjacent ranges cancel out, so it does not matter where a replica splits its ranges.
 pub(super) fn hash_deletions(deleted: &yrs::IdSet) -> u64 {
     let mut sum = 0u64;
     for (client, ranges) in deleted.iter() {

@@ -2,8 +2,8 @@
 //!
 //! The author's insertions are deleted, and their deletions are restored in place. Values that another user
 //! has since set are kept, as are any paragraphs or other types that the author created and another user has
-//! written in. So is a replaced word that another user has rewritten again: restoring the 10 that became 20 and
-//! then 35 would produce 1035.
+//! written in. So is a replaced word that another user has rewritten again: restoring the 10 that became 20
+//! and then 35 would produce 1035.
 
 use super::writer::{ListPosition, UpdateWriter};
 use super::{EditOrigin, Trace, TraceSegment};

@@ -16,6 +16,9 @@ const CONTAINERS: &str = "html head meta body main article section header footer
 /// Maximum length of a link in bytes. Every text node in the link repeats it.
 const LINK_BYTES_MAX: usize = 2_048;
 
+/// Parsing Markdown can take 100 times its size in memory.
+const MARKDOWN_BYTES_MAX: usize = 1 << 20;
+
 /// The open elements, each with its tag.
 struct Builder {
     blocks: Vec<(String, RichTextNode)>,
@@ -29,6 +32,9 @@ impl RichTextNode {
     ///
     /// Fails as [`Self::from_html`] does.
     pub fn from_markdown(markdown: &str) -> Result<RichTextNode, RichTextError> {
+        if markdown.len() > MARKDOWN_BYTES_MAX {
+            return Err(RichTextError::invalid("At most 1 MiB of Markdown can be written at once."));
+        }
         let options = Options::ENABLE_TABLES
             | Options::ENABLE_STRIKETHROUGH
             | Options::ENABLE_TASKLISTS

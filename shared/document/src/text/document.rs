@@ -177,8 +177,8 @@ impl TextDocument {
         Ok(self.check_outcome(outcome)?.1)
     }
 
-    /// Writes a `doc` node or a single block to [rich text](crate::rich), in its editor's dialect. Returns the
-    /// update to publish, if anything changed. The edit is not undoable.
+    /// Writes a `doc` node or a single block to [rich text](crate::rich), in its editor's dialect. Returns
+    /// the update to publish, if anything changed. The edit is not undoable.
     ///
     /// # Errors
     ///

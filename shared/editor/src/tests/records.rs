@@ -199,8 +199,10 @@ fn titles_and_subtotals_are_not_records() {
 
 #[test]
 fn running_balance_survives_a_deletion() {
-    let mut fixture = sheet("a,b,c;x,1,=B2;y,2,=C2+B3;z,3,=C3+B4;w,4,=C4+B5", None);
-    let second = ids(&fixture).remove(1);
-    write(&mut fixture, json!({"do": "delete_records", "ids": [second]})).unwrap();
-    assert_eq!(cells(&fixture), "a,b,c;x,1,=B2;z,3,=C2+B3;w,4,=C3+B4");
+    for (note, rest) in [("", "z,3,=C2+B3"), (",,note", ",,=C2+B3,,note;z,3,=C3+B4")] {
+        let mut fixture = sheet(&format!("a,b,c;x,1,=B2;y,2,=C2+B3{note};z,3,=C3+B4"), None);
+        let second = ids(&fixture).remove(1);
+        write(&mut fixture, json!({"do": "delete_records", "ids": [second]})).unwrap();
+        assert_eq!((cells(&fixture), ids(&fixture).len()), (format!("a,b,c;x,1,=B2;{rest}"), 2));
+    }
 }

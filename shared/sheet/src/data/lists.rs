@@ -6,21 +6,27 @@ use super::table::columns;
 use super::totals::referenced_ranges;
 use crate::{Cell, CellRange, Position, Sheet, SheetTable, Workbook, formula};
 
-/// Maximum number of separate blocks of cells in a sheet whose lists are detected.
+/// Maximum number of separate blocks in a sheet whose lists are detected, and of cells that may be scanned.
 const BLOCKS_MAX: usize = 1_000;
+const SCANNED_CELLS_MAX: usize = 50_000_000;
 
 /// Labels of a total row, which may have typed amounts instead of formulas.
 const TOTAL_LABELS: [&str; 4] = ["total", "totals", "subtotal", "grand total"];
 
 impl Workbook {
-    /// Returns the lists of plain cells from top to bottom, as unnamed tables without their titles and totals.
-    /// Returns `None` if the cells are too scattered.
+    /// Returns the lists of plain cells from top to bottom, as unnamed tables without their titles and
+    /// totals. Returns `None` if the cells are too scattered.
     pub fn plain_lists(&self, sheet: &Sheet) -> Option<Vec<SheetTable>> {
         let (blocks, mut lists) = (sheet.blocks()?, Vec::<CellRange>::new());
+        let mut budget = SCANNED_CELLS_MAX;
         for block in &blocks {
             let is_gap_filled =
                 blocks.iter().any(|it| (it.first_row + 1..=it.last_row + 1).contains(&block.first_row));
             let above = lists.iter_mut().rfind(|it| (it.first_col..=it.last_col).contains(&block.first_col));
+            let above =
+                above.filter(|list| 2 * block.cols() > list.cols() && block.last_col <= list.last_col);
+            let scanned = above.as_ref().map_or(*block, |list| list.bounding_union(block));
+            budget = budget.checked_sub(scanned.cell_count())?;
             match above.filter(|list| self.continues(sheet, **list, *block, is_gap_filled)) {
                 Some(list) => *list = list.bounding_union(block),
                 None => lists.push(*block),
@@ -53,8 +59,7 @@ impl Workbook {
         let pairs: Vec<_> = (block.first_col..=block.last_col).filter_map(pair).collect();
         let is_alike = pairs.iter().all(|(one, other)| discriminant(*one) == discriminant(*other));
         let has_values = pairs.iter().any(|(_, cell)| !matches!(cell, Cell::Text(_)));
-        (2 * block.cols() > list.cols() && block.last_col <= list.last_col)
-            && (is_alike && (has_values || is_gap_filled) || follows_header)
+        is_alike && (has_values || is_gap_filled) || follows_header
     }
 
     /// Removes the title above a list, and the totals and notes below it.

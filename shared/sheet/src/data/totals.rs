@@ -105,7 +105,8 @@ impl Workbook {
             .collect()
     }
 
-    /// Returns the formulas outside a list whose ranges cover all of its `old` rows, but none of the `new` ones.
+    /// Returns the formulas outside a list whose ranges cover all of its `old` rows, but none of the `new`
+    /// ones.
     pub(crate) fn totals_missing_rows(&self, sheet: &Sheet, old: CellRange, new: CellRange) -> Vec<Position> {
         let formulas = sheet.cells().filter(|(_, cell)| matches!(cell, Cell::Formula(_)));
         let outside = formulas.filter_map(|(key, _)| sheet.locate(key));

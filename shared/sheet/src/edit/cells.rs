@@ -109,8 +109,8 @@ impl SheetDocument {
     }
 
     /// Inserts rows at this position and enters values as [`SheetDocument::enter_values`] does. The rows get
-    /// unique ids, so rows added concurrently by two replicas are all kept. They inherit the formats and column
-    /// formulas of `model`, the data rows above them.
+    /// unique ids, so rows added concurrently by two replicas are all kept. They inherit the formats and
+    /// column formulas of `model`, the data rows above them.
     ///
     /// # Errors
     ///

@@ -11,8 +11,8 @@ use utoipa::IntoParams;
 use super::DocumentPath;
 use super::content::{ParsedTask, WriteConditions, WriteQuery, write_command};
 use crate::api::http::{EmptyQuery, HttpError};
-use crate::replica::calls::call::{ApiTask, ReadOp, Rendering, WriteOp};
-use crate::replica::calls::records::{RecordPage, RecordQuery, WorkbookOutline};
+use crate::replica::calls::call::{ApiTask, ReadOp, RecordQuery, Rendering, WriteOp};
+use crate::replica::calls::records::{RecordPage, WorkbookOutline};
 use crate::replica::calls::schemas::CommandResult;
 
 #[derive(Debug, IntoParams)]

@@ -1,7 +1,7 @@
 //! `/mcp`: the Model Context Protocol, without sessions (`docs/building/mcp.md`).
 //!
-//! Each tool becomes a request to the HTTP API inside this process, with the agent's own token. All validation
-//! and all permission checks happen there. `tools.json` describes the tools.
+//! Each tool becomes a request to the HTTP API inside this process, with the agent's own token. All
+//! validation and all permission checks happen there. `tools.json` describes the tools.
 
 use std::sync::{Arc, LazyLock};
 

@@ -83,8 +83,11 @@ pub async fn description(_: EmptyQuery) -> impl IntoResponse {
         let mut api = Api::openapi();
         let mut components = json!(api.components.take());
         simplify_for_generators(&mut components["schemas"]);
-        // Generators use the first media type of a response, and converting `paths` to a value would sort them.
-        api.to_json().unwrap_or_default().replacen('{', &format!(r#"{{"components":{components},"#), 1)
+        // Generators use the first media type of a response, and converting `paths` to a value would sort
+        // them.
+        let free_form = r#"{"type":"object","additionalProperties":true}"#;
+        let paths = api.to_json().unwrap_or_default().replace(r#"{"type":"object"}"#, free_form);
+        paths.replacen('{', &format!(r#"{{"components":{components},"#), 1)
     });
     ([(CONTENT_TYPE, "application/json")], JSON.as_str())
 }

@@ -61,7 +61,7 @@ fn token_scope_covers_documents_prefixes_and_subdocuments() {
     assert_eq!(create(&list, json!({ "kind": "text", "id": "plan" })), 403);
     assert_eq!(create(&list, json!({ "kind": "text", "id": "project/b", "workspace": "team" })), 403);
     assert_eq!(create(&list, json!({ "kind": "text" })), 403);
-    assert_eq!(send_request(service, &list, "GET", "/documents", None).status, 403);
+    assert_eq!(send_request(service, &list, "GET", "/documents", None).status, 200);
 }
 
 #[test]
