@@ -29,14 +29,13 @@ pub struct Document {
     pending: PendingUpdates,
     broken: bool,
     impersonated: bool,
-    /// True if the merge engine contains wrapped content, in which case the updates it produces must be
-    /// unwrapped.
+    /// True if the merge engine contains wrapped content, so that its updates must be unwrapped.
     wraps: bool,
     /// True if a local edit has been made since the last update was applied. Any pending updates that depend
     /// on that edit are applied before the next update, in the same order as on other clients.
     edited: bool,
     /// Cached hash of all deletions, which take linear time to collect. Local edits update it, and remote
-    /// edits invalidate it.
+    /// edits invalidate it. The echo of a known edit does not.
     deletions: OnceLock<u64>,
     /// Dropped whenever it cannot follow an update.
     pub(super) text_cache: Option<TextCache>,
@@ -51,8 +50,7 @@ pub enum ApplyOutcome {
     Known,
     /// The update was applied, but some of its edits have no valid position and are treated as deleted.
     /// Contains a sanitized update with those edits deleted. This never happens with a well-behaved client.
-    /// Clients without this guard would diverge if they applied the original, so relay only the sanitized
-    /// update.
+    /// Relay only the sanitized update: clients without this guard would diverge on the original.
     Cleaned(Vec<u8>),
     /// The update is pending because it depends on an edit that has not been received. The caller should read
     /// the log from the last known position.
@@ -183,6 +181,7 @@ impl Document {
         if decoded.is_empty() {
             return Ok((applied?, None));
         }
+        self.deletions.take();
         let news = engine::apply_with_diff(&self.doc, decoded).map_err(|EnginePanic| {
             self.broken = true;
             UpdateValidationError::Engine
@@ -194,8 +193,7 @@ impl Document {
         Ok((applied?, news))
     }
 
-    /// Applies multiple updates in one transaction, as the desktop app does once per frame. Returns one
-    /// result per update.
+    /// Applies multiple updates in one transaction, and returns one result per update.
     ///
     /// # Errors
     ///
@@ -519,7 +517,9 @@ impl Document {
         match engine::decode(wrapped.as_deref().or(cleaned.as_deref()).unwrap_or(update)) {
             Ok(Some(changes)) => {
                 self.wraps |= wrapped.is_some();
-                self.deletions.take();
+                if fit != RecordOutcome::Known {
+                    self.deletions.take();
+                }
                 self.text_cache.take_if(|cache| {
                     cleaned.is_some() || cache.apply(&self.structure, &walked, update).is_none()
                 });
@@ -555,10 +555,11 @@ impl Document {
         if decoded.is_empty() {
             return Ok(());
         }
-        engine::apply(&self.doc, decoded).map_err(|EnginePanic| {
-            self.broken = true;
-            UpdateValidationError::Engine
-        })
+        let has_deleted = engine::apply(&self.doc, decoded).inspect_err(|_| self.broken = true);
+        if has_deleted.map_err(|EnginePanic| UpdateValidationError::Engine)? {
+            self.deletions.take();
+        }
+        Ok(())
     }
 
     fn unwrap_update(&self, written: Vec<u8>) -> Result<Vec<u8>, EnginePanic> {
@@ -574,3 +575,26 @@ const _: fn() = || {
     fn assert_send<T: Send>() {}
     assert_send::<Document>();
 };
+
+#[cfg(test)]
+mod tests {
+    use yrs::{Text, WriteTxn};
+
+    use super::*;
+
+    #[test]
+    fn cached_revision_survives_echoes_and_follows_remote_deletions() {
+        let [mut local, mut remote] = [1, 2].map(|client| Document::new(DocumentKind::Text, client));
+        let typed = local.edit(|txn| txn.get_or_insert_text("content").insert(txn, 0, "abc"));
+        remote.apply(&typed.unwrap().1.unwrap()).unwrap();
+        let before = remote.revision();
+        assert_eq!(local.revision(), before);
+        let deleted = local.edit(|txn| txn.get_or_insert_text("content").remove_range(txn, 1, 1));
+        let deleted = deleted.unwrap().1.unwrap();
+        local.apply(&deleted).unwrap();
+        assert!(local.deletions.get().is_some());
+        remote.apply(&deleted).unwrap();
+        assert_ne!(remote.revision(), before);
+        assert_eq!(remote.revision(), local.revision());
+    }
+}

@@ -42,9 +42,9 @@ pub(super) fn decode(update: &[u8]) -> Result<Option<Update>, EnginePanic> {
     catch_unwind(|| Update::decode_v1(update).ok()).map_err(|_| EnginePanic)
 }
 
-/// Applies updates in one transaction.
-pub(super) fn apply(doc: &Doc, updates: Vec<Update>) -> Result<(), EnginePanic> {
-    transact(doc, REMOTE, |txn| merge(txn, updates))?
+/// Applies updates in one transaction. Returns true if they deleted anything.
+pub(super) fn apply(doc: &Doc, updates: Vec<Update>) -> Result<bool, EnginePanic> {
+    transact(doc, REMOTE, |txn| merge(txn, updates).map(|()| !txn.delete_set().is_empty()))?
 }
 
 /// Like [`apply`], but also returns the changes as an update.
