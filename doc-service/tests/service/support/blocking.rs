@@ -25,7 +25,8 @@ impl Socket {
         let (server, token) = server.split_once('#').unwrap_or((server, ""));
         let stream = TcpStream::connect(server).map_err(|_| Disconnected)?;
         stream.set_read_timeout(Some(HANDSHAKE)).map_err(|_| Disconnected)?;
-        let url = format!("ws://{server}/ws/{document}?saved=1&token={token}");
+        // Typists reconnect with an empty document, so they need the echo of the edits that they resend.
+        let url = format!("ws://{server}/ws/{document}?saved=1&echo=1&token={token}");
         let (socket, _) = tungstenite::client(url, stream).map_err(|_| Disconnected)?;
         socket.get_ref().set_read_timeout(Some(timeout)).map_err(|_| Disconnected)?;
         let mut socket = Socket(socket);
