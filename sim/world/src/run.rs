@@ -235,9 +235,7 @@ async fn orchestrate(world: Rc<World>) -> Result<(), String> {
     // Documents may have been saved in the meantime.
     bootstrap::wait_for_recovery(&world, HEALING).await?;
     world.enter_stage(SimStage::Showing);
-    while world.machines.iter().any(|machine| machine.shown.borrow().is_none()) {
-        sleep(Duration::from_millis(20)).await;
-    }
+    invariants::prefix::dump_logs(&world).await;
     invariants::check(&world).await;
     debug_assert!(world.machines.len() == NODES);
     Ok(())
