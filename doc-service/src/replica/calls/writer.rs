@@ -40,7 +40,7 @@ const NAMELESS: &str = "API client";
 /// How long an API client remains in the collaborator list after its last write.
 const SHOWN_FOR: Duration = Duration::from_secs(10);
 
-/// How long a visit lasts. Agents pause between their calls.
+/// Time for which an agent stays in the collaborator list. It covers the pauses between its calls.
 const VISIT: Duration = Duration::from_secs(55);
 
 /// Handles the writes to one document.

@@ -41,7 +41,7 @@ const PAUSES_S: [u64; 10] = [5, 30, 300, 1_800, 7_200, 18_000, 36_000, 50_400, 7
 /// may write them just after the webhook is removed.
 const KEPT_S: i64 = 30 * 24 * 3_600;
 
-/// What a message is about: its `data` field.
+/// The `data` field of a webhook payload.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Subject {
     pub(super) id: String,

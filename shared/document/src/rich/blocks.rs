@@ -14,7 +14,7 @@ use crate::text::contents::tree::{Tree, TypeNode};
 use crate::update::parser::{Id, Parent};
 use crate::{Document, META};
 
-/// Where new blocks go. Ranges are characters of the [`RichTextView`].
+/// The insertion point for new blocks. Ranges are character offsets in the [`RichTextView`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Placement {
     /// After the last block.
