@@ -27,8 +27,9 @@ pub(super) enum Decoration {
     /// The bar next to a blockquote line.
     Bar(i32),
     Rule(i32),
-    /// A code block's background.
-    Shade(Range<i32>),
+    PageBreak(i32),
+    /// The background of a code block, a callout or the front matter.
+    Shade(Range<i32>, gdk::RGBA),
     /// A figure drawn below the line that contains the given position.
     Figure {
         at: i32,
@@ -113,10 +114,15 @@ impl Decoration {
                 let (top, height) = line(at);
                 snapshot.append_color(&LINE, &Rect::new(left, (top + height / 2.0).round(), width, 1.0));
             }
-            Decoration::Shade(ref chars) => {
+            Decoration::PageBreak(at) => {
+                let (top, height) = line(at);
+                let dash = |x| Rect::new(left + x as f32, (top + height / 2.0).round(), 6.0, 2.0);
+                (0..width as i32).step_by(10).for_each(|x| snapshot.append_color(&LINE, &dash(x)));
+            }
+            Decoration::Shade(ref chars, color) => {
                 let ((top, _), (last, height)) = (line(chars.start), line(chars.end));
                 let area = Rect::new(left, top, width, last + height - top).inset_r(-SHADE_OVERHANG, 0.0);
-                fill_rounded(snapshot, &area, 8.0, &SHADE);
+                fill_rounded(snapshot, &area, 8.0, &color);
             }
             Decoration::Grid { ref rows, ref edges, .. } => {
                 let width = edges.last().map_or(0.0, |right| *right as f32);

@@ -41,14 +41,15 @@ const PICTURE_HEIGHT_MAX: i32 = 900;
 /// The source of a figure's content.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(super) enum FigureSource {
-    Embed(Embed),
+    /// An embed and its requested width in pixels.
+    Embed(Embed, Option<u16>),
     Contents,
 }
 
 impl FigureSource {
     fn workbook(&self) -> Option<&String> {
         match self {
-            FigureSource::Embed(Embed::Range { document, .. } | Embed::Chart { document, .. }) => {
+            FigureSource::Embed(Embed::Range { document, .. } | Embed::Chart { document, .. }, _) => {
                 Some(document)
             }
             _ => None,
@@ -150,7 +151,7 @@ impl Figures {
                 FigureSource::Contents => {
                     !self.is_edited.get() && matches!(known.figure, Figure::Contents(_))
                 }
-                FigureSource::Embed(_) => known.is_current,
+                FigureSource::Embed(..) => known.is_current,
             };
             if is_current
                 || self.loading.get() == LOADING_MAX
@@ -199,7 +200,7 @@ impl Figures {
         subject: &FigureSource,
         before: Bytes,
     ) -> Result<Option<(Bytes, Figure)>, DirectoryError> {
-        let FigureSource::Embed(embed) = subject else {
+        let FigureSource::Embed(embed, width) = subject else {
             self.is_edited.set(false);
             let text = self.input.text();
             let headings = gio::spawn_blocking(move || outline(&text.to_string())).await.unwrap_or_default();
@@ -222,7 +223,9 @@ impl Figures {
         } else {
             let (file, scale) = (answer.clone(), self.view.scale_factor());
             let unpacked = gio::spawn_blocking(move || decode_image(&file, scale)).await.ok().flatten();
-            unpacked.map(|(pixels, size)| Figure::Picture(pixels.texture(), size))
+            let resize =
+                |[x, y]: [f32; 2]| width.map(f32::from).map_or([x, y], |width| [width, y * width / x]);
+            unpacked.map(|(pixels, size)| Figure::Picture(pixels.texture(), resize(size)))
         };
         let figure = figure
             .unwrap_or_else(|| Figure::Words(tr("This content can’t be displayed on your system.").into()));
@@ -233,7 +236,7 @@ impl Figures {
     fn store_result(&self, subject: &FigureSource, loaded: Result<Option<(Bytes, Figure)>, DirectoryError>) {
         let mut all = self.known.borrow_mut();
         let Some(known) = all.get_mut(subject) else { return };
-        let is_picture = matches!(subject, FigureSource::Embed(Embed::Picture(_)));
+        let is_picture = matches!(subject, FigureSource::Embed(Embed::Picture(_), _));
         let wait = match &loaded {
             Ok(_) => (!is_picture).then_some(Duration::ZERO),
             Err(DirectoryError::Unreachable) => Some(RECONNECT),

@@ -39,6 +39,10 @@ pub(super) enum TagStyle {
     Bold,
     Italic,
     Strike,
+    Underline,
+    Highlight,
+    /// Small text, raised by this many points.
+    Script(i32),
     Fixed,
     Shaded,
     Quote,
@@ -71,12 +75,18 @@ impl TagStyle {
             SpanKind::Emphasis => &[TagStyle::Italic],
             SpanKind::Strong => &[TagStyle::Bold],
             SpanKind::Strike => &[TagStyle::Strike],
+            SpanKind::Underline => &[TagStyle::Underline],
+            SpanKind::Highlight => &[TagStyle::Highlight],
+            SpanKind::Subscript => &[TagStyle::Script(-2)],
+            SpanKind::Superscript => &[TagStyle::Script(5)],
+            SpanKind::Comment => &[TagStyle::Mark, TagStyle::Italic],
+            SpanKind::Panel(_) | SpanKind::LineBreak => &[],
             SpanKind::Code => &[TagStyle::Fixed, TagStyle::Shaded],
             SpanKind::Link(_) => &[TagStyle::Link],
             SpanKind::Quote => &[TagStyle::Quote],
             SpanKind::Footnote => &[TagStyle::Raised],
             SpanKind::CodeBlock | SpanKind::Table | SpanKind::Prefix | SpanKind::Math => &[TagStyle::Fixed],
-            SpanKind::Grid(_) | SpanKind::Embed(_) | SpanKind::Contents => &[],
+            SpanKind::Grid(_) | SpanKind::Embed(..) | SpanKind::Contents => &[],
             SpanKind::Mark => &[TagStyle::Mark],
             SpanKind::Hidden => &[TagStyle::Hidden],
             SpanKind::Blank
@@ -84,6 +94,7 @@ impl TagStyle {
             | SpanKind::Number(_)
             | SpanKind::Task(_)
             | SpanKind::Bar
+            | SpanKind::PageBreak
             | SpanKind::Rule => &[TagStyle::Blank],
         }
     }
@@ -101,6 +112,15 @@ impl TagStyle {
             TagStyle::Shaded => vec![
                 pango::AttrColor::new_background(0x8000, 0x8000, 0x8000).into(),
                 pango::AttrInt::new_background_alpha(0x3000).into(),
+            ],
+            TagStyle::Underline => vec![pango::AttrInt::new_underline(pango::Underline::Single).into()],
+            TagStyle::Highlight => vec![
+                pango::AttrColor::new_background(0xffff, 0xd000, 0).into(),
+                pango::AttrInt::new_background_alpha(0x6000).into(),
+            ],
+            TagStyle::Script(rise) => vec![
+                pango::AttrFloat::new_scale(RAISED_SCALE).into(),
+                pango::AttrInt::new_rise(rise * pango::SCALE).into(),
             ],
             TagStyle::Raised => vec![pango::AttrFloat::new_scale(RAISED_SCALE).into()],
             TagStyle::Hidden => vec![pango::AttrSize::new(HIDDEN_SIZE).into()],
@@ -126,7 +146,9 @@ impl TagStyle {
             TagStyle::Fixed => tag.family(FIXED_FONT).scale(FIXED_SCALE),
             TagStyle::Shaded => tag.background_rgba(&SHADE),
             TagStyle::Quote | TagStyle::Mark => tag,
-            TagStyle::Link => tag.underline(pango::Underline::Single),
+            TagStyle::Highlight => tag.background("rgba(255, 208, 0, 0.38)"),
+            TagStyle::Script(rise) => tag.scale(RAISED_SCALE).rise(rise * pango::SCALE),
+            TagStyle::Link | TagStyle::Underline => tag.underline(pango::Underline::Single),
             TagStyle::Raised => tag.scale(RAISED_SCALE).rise(5 * pango::SCALE),
             TagStyle::Room(room) => tag.pixels_below_lines(room),
             TagStyle::Misspelt => tag.underline(pango::Underline::Error).underline_rgba(&RED),

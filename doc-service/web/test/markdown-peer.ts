@@ -5,11 +5,14 @@ import './globals'
 import { json } from 'node:stream/consumers'
 import { syntaxTree } from '@codemirror/language'
 import { commands } from '../src/text/commands'
+import { elementOf } from '../src/text/extensions'
 import { play } from './concurrent'
 import { parseState, visibleText } from './notation'
 import { renderHtml } from './rendered'
 
 const NAMES: Record<string, string> = {
+  i: 'em',
+  s: 'del',
   Emphasis: 'em',
   StrongEmphasis: 'strong',
   Strikethrough: 'del',
@@ -24,8 +27,8 @@ function structure(text: string): string {
   const state = parseState(text, { anchor: text.length })
   let names = ''
   syntaxTree(state).iterate({
-    enter({ name }) {
-      const found = /Heading\d$/.test(name) ? `h${name.at(-1)}` : NAMES[name]
+    enter({ name, from }) {
+      const found = /Heading\d$/.test(name) ? `h${name.at(-1)}` : NAMES[name === 'Styled' ? elementOf(text.slice(from))! : name]
       if (found !== undefined) names += `${found} `
     },
   })

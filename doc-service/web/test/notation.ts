@@ -6,7 +6,18 @@ import { EditorState } from '@codemirror/state'
 import { markdown } from '../src/text/markdown'
 import { spansOf } from '../src/text/markup'
 
-const SIGNS: Record<string, string> = { hidden: '', blank: '', bullet: '•', task: '☐', done: '☑', bar: '┃', rule: '―', grid: '▦' }
+const SIGNS: Record<string, string> = {
+  hidden: '',
+  blank: '',
+  bullet: '•',
+  task: '☐',
+  done: '☑',
+  bar: '┃',
+  rule: '―',
+  grid: '▦',
+  pageBreak: '⤓',
+  comment: '◌',
+}
 
 /** Placeholders for widgets drawn after their source. */
 const BEHIND: Record<string, string> = { embed: '▣', contents: '☰', footnote: 'ⁿ', math: '∑', mathSource: '∑' }

@@ -21,12 +21,17 @@ class Element {
 
   constructor(readonly tagName: string) {}
 
+  get childNodes() {
+    return this.children
+  }
+
   toString(): string {
     const { href, start, checked, class: name } = this.attributes
     const content = this.children.join('')
     if (this.tagName === 'input') return checked === undefined ? '☐' : '☑'
+    if (name?.startsWith('callout ')) return `<callout ${name.replace('callout is-', '')}>${content}</>`
     if (TRANSPARENT.has(this.tagName)) return content
-    return `<${this.tagName} ${href ?? start ?? name?.replace('md-', '') ?? ''}>${content}</>`
+    return `<${this.tagName} ${href ?? start ?? name?.replace(/md-|callout-title/, '') ?? ''}>${content}</>`
   }
 }
 

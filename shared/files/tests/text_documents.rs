@@ -254,11 +254,11 @@ fn export_converts_embedded_ranges_to_tables_and_reports_missing_embeds() {
 
 #[test]
 fn html_export_has_no_scripts_or_external_resources() {
-    let source = "[TOC]\n\n# A b\n\n<script>x()</script>\n\n[a](javascript:x()) <i>b</i> ![c](https://a.example/c.png)[^n]\n\n\
+    let source = "[TOC]\n\n# A b\n\n<script>x()</script>\n\n[a](javascript:x()) <i onclick=x()>b</i> ![c](https://a.example/c.png)[^n]\n\n\
                   [^n]: used\n\n[^m]: unused";
     let file = TextExport::new("</title>", source).export(Format::Html).unwrap();
     let html = String::from_utf8(file.bytes).unwrap();
-    for part in ["<script", "javascript:", "<i>", "<img", "</title></title>"] {
+    for part in ["<script", "javascript:", "onclick", "<img", "</title></title>"] {
         assert!(!html.contains(part), "{part} in {html}");
     }
     for part in ["<a href=\"#a-b\">A b</a>", "<h1 id=\"a-b\">", "<li id=\"note:1\">", "[^m]: unused"] {

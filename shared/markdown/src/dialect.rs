@@ -1,8 +1,14 @@
 //! The Markdown dialect used by the editors and exports (docs/decisions/markdown-dialect.md).
 
+mod extensions;
+mod html;
+mod masking;
+
 use std::ops::Range;
 
-use pulldown_cmark::{Event, LinkType, Options, Parser, Tag, TagEnd};
+pub(crate) use extensions::parse_extended;
+pub(crate) use masking::{block_comment_len, front_matter_len, property_name};
+use pulldown_cmark::{BlockQuoteKind, Event, LinkType, Options, Tag, TagEnd};
 
 /// GitHub Flavored Markdown extensions, plus footnotes and math.
 pub const OPTIONS: Options = Options::ENABLE_TABLES
@@ -10,6 +16,16 @@ pub const OPTIONS: Options = Options::ENABLE_TABLES
     .union(Options::ENABLE_TASKLISTS)
     .union(Options::ENABLE_FOOTNOTES)
     .union(Options::ENABLE_MATH);
+
+/// The line that starts a new page.
+pub const PAGE_BREAK: &str = r#"<div style="page-break-after: always"></div>"#;
+/// The placeholder that [`parse`] returns for a comment.
+pub const COMMENT: &str = "<!---->";
+/// The placeholder that [`parse`] returns for front matter.
+pub const FRONT_MATTER: &str = "<!--front matter-->";
+
+/// The type of an `<a>` link, whose events cover only its tags. The parser never produces this type.
+pub(crate) const HTML_LINK: LinkType = LinkType::CollapsedUnknown;
 
 /// Maximum length of an autolinked bare URL, in bytes.
 pub(crate) const URL_BYTES_MAX: usize = 2_048;
@@ -26,8 +42,31 @@ type SpannedEvent<'a> = (Event<'a>, Range<usize>);
 ///
 /// Unlike pulldown-cmark, this treats every line break as a hard break, turns bare URLs and email addresses
 /// into links, and leaves `~one~` and `$5-$6` as plain text.
+///
+/// A callout is a quote with a kind and a bold title. Unsupported HTML is text, so [`Event::InlineHtml`] is
+/// always safe: [`PAGE_BREAK`], [`COMMENT`], [`FRONT_MATTER`], an empty string for other hidden markup, or
+/// one of a matching pair of `b`, `i`, `s`, `u`, `code`, `mark`, `sub` or `sup` tags.
 pub fn parse(source: &str) -> Vec<SpannedEvent<'_>> {
-    apply_dialect(source, Parser::new_ext(source, OPTIONS).into_offset_iter())
+    apply_dialect(source, parse_extended(source, false))
+}
+
+/// Splits alt text such as `Plan|300` or `Plan|300x200` into the description and the width in CSS pixels.
+pub fn split_image_width(alt: &str) -> (&str, Option<u16>) {
+    let (words, size) = alt.rsplit_once('|').unwrap_or_default();
+    let (width, height) = size.trim().split_once('x').unwrap_or((size.trim(), "0"));
+    let width = height.parse::<u16>().and(width.parse()).ok();
+    (if width.is_some() { words } else { alt }, width.filter(|it| *it > 0))
+}
+
+/// Returns a callout's color as red, green and blue. Its background is this color at an opacity of 1/8.
+pub fn callout_color(kind: BlockQuoteKind) -> [u8; 3] {
+    match kind {
+        BlockQuoteKind::Note => [0x35, 0x84, 0xe4],
+        BlockQuoteKind::Tip => [0x26, 0xa2, 0x69],
+        BlockQuoteKind::Important => [0x91, 0x41, 0xac],
+        BlockQuoteKind::Warning => [0xe5, 0xa5, 0x0a],
+        BlockQuoteKind::Caution => [0xe0, 0x1b, 0x24],
+    }
 }
 
 /// Applies the dialect to pulldown-cmark's events.
@@ -67,18 +106,14 @@ pub(crate) fn apply_dialect<'a>(
             Some(text) => push_with_links(source, std::mem::replace(&mut plain, text), &mut out),
             None => {
                 push_with_links(source, std::mem::take(&mut plain), &mut out);
-                let event = match event {
-                    Event::SoftBreak => Event::HardBreak,
-                    Event::InlineHtml(tag) if matches!(&*tag, "<br>" | "<br/>" | "<br />") => {
-                        Event::HardBreak
-                    }
-                    event => event,
-                };
+                let event = if event == Event::SoftBreak { Event::HardBreak } else { event };
                 match event {
-                    Event::Start(Tag::CodeBlock(_) | Tag::Link { .. } | Tag::Image { .. }) => {
-                        verbatim_depth += 1
+                    Event::Start(
+                        Tag::CodeBlock(_) | Tag::HtmlBlock | Tag::Link { .. } | Tag::Image { .. },
+                    ) => verbatim_depth += 1,
+                    Event::End(TagEnd::CodeBlock | TagEnd::HtmlBlock | TagEnd::Link | TagEnd::Image) => {
+                        verbatim_depth -= 1
                     }
-                    Event::End(TagEnd::CodeBlock | TagEnd::Link | TagEnd::Image) => verbatim_depth -= 1,
                     _ => {}
                 }
                 out.push((event, range));
@@ -94,7 +129,10 @@ fn text_event(source: &str, range: Range<usize>) -> SpannedEvent<'_> {
 
 fn push_with_links<'a>(source: &'a str, plain: Range<usize>, out: &mut Vec<SpannedEvent<'a>>) {
     let (mut done, mut searched) = (plain.start, plain.start);
-    for (offset, _) in source[plain.clone()].match_indices(|it: char| it.is_ascii_alphanumeric()) {
+    // Most text has no links, and checking every word is slow.
+    let text =
+        Some(&source[plain.clone()]).filter(|it| ["@", "://", "www."].iter().any(|sign| it.contains(sign)));
+    for (offset, _) in text.unwrap_or_default().match_indices(|it: char| it.is_ascii_alphanumeric()) {
         let start = plain.start + offset;
         if start < done.max(searched) || is_inside_word(&source[..start]) {
             continue;

@@ -31,6 +31,8 @@ pub enum MarkdownCommand {
     Quote,
     /// Inserts an empty table, unless the caret is already inside a table.
     Table,
+    /// Inserts a page break below the current line.
+    PageBreak,
     /// Inserts a table row above the current row. A row cannot be inserted above the header.
     RowAbove,
     /// Inserts a table row below the caret.

@@ -67,6 +67,11 @@ impl DocumentImage {
         Ok(DocumentImage { name: format!("{digits}.{ending}"), media_type, size: [size.width, size.height] })
     }
 
+    /// Returns the width and height in pixels, scaled to the given width if there is one.
+    pub fn size_at(&self, width: Option<u16>) -> [f64; 2] {
+        self.size.map(|side| side as f64 * width.map_or(1.0, |width| f64::from(width) / self.size[0] as f64))
+    }
+
     /// Returns the media type for an image name, or `None` if the name is invalid.
     pub fn media_type_for_name(name: &str) -> Option<&'static str> {
         let (digits, ending) = name.split_once('.')?;

@@ -36,7 +36,7 @@ mod repair;
 mod spans;
 mod tables;
 
-pub use dialect::{OPTIONS, parse};
+pub use dialect::{COMMENT, FRONT_MATTER, OPTIONS, PAGE_BREAK, callout_color, parse, split_image_width};
 pub use edit::{MarkdownCommand, MarkdownEdit, Selection, Splice};
 pub use embeds::Embed;
 pub use images::{DocumentImage, InvalidImage, PICTURE_BYTES_MAX, PICTURES_MAX};
@@ -85,6 +85,9 @@ pub fn edit(text: &str, selection: Selection, command: MarkdownCommand) -> Optio
         MarkdownCommand::Quote => formats::toggle_line_prefix(&mut edit, |_| "> ".into()),
         MarkdownCommand::Table => tables::insert(&mut edit)?,
         _ if in_code() => return None,
+        MarkdownCommand::PageBreak => {
+            return insert_block(text, selection, selection.range().end, PAGE_BREAK);
+        }
         MarkdownCommand::RowAbove => tables::insert_row(&mut edit, false)?,
         MarkdownCommand::RowBelow => tables::insert_row(&mut edit, true)?,
         MarkdownCommand::ColumnLeft => tables::insert_column(&mut edit, false)?,

@@ -5,7 +5,7 @@ use pulldown_cmark::{Event, Tag, TagEnd};
 use crate::dialect::parse;
 
 /// Returns the text that a reader sees, with a line for each block and a tab after each table cell. Images,
-/// footnote labels and the table of contents are omitted.
+/// comments, front matter, footnote labels and the table of contents are omitted.
 ///
 /// # Examples
 ///
@@ -23,17 +23,14 @@ pub fn plain_text(source: &str) -> String {
             Event::End(_) | Event::HardBreak | Event::Rule => text.push('\n'),
             // In a tight list, no event ends the text before a nested block.
             Event::Start(Tag::List(_) | Tag::CodeBlock(_) | Tag::BlockQuote(_)) => text.push('\n'),
-            _ if range.start < skipped_until => {}
+            _ if range.end <= skipped_until => {}
             Event::Start(Tag::Image { .. }) => skipped_until = range.end,
             Event::Start(Tag::Paragraph) if source[range.clone()].trim().eq_ignore_ascii_case("[toc]") => {
                 skipped_until = range.end;
             }
-            Event::InlineHtml(_) => text.push(' '),
-            Event::Text(part)
-            | Event::Code(part)
-            | Event::Html(part)
-            | Event::InlineMath(part)
-            | Event::DisplayMath(part) => text.push_str(&part),
+            Event::Text(part) | Event::Code(part) | Event::InlineMath(part) | Event::DisplayMath(part) => {
+                text.push_str(&part)
+            }
             _ => {}
         }
     }

@@ -2,9 +2,9 @@
 
 use std::ops::Range;
 
-use pulldown_cmark::{BrokenLink, CodeBlockKind, Event, LinkType, Parser, Tag, TagEnd};
+use pulldown_cmark::{CodeBlockKind, Event, LinkType, Tag, TagEnd};
 
-use crate::dialect::{OPTIONS, apply_dialect};
+use crate::dialect::{self, HTML_LINK, apply_dialect, callout_color, parse_extended, split_image_width};
 use crate::embeds::Embed;
 use crate::lines::{self, Prefix, leading_run_len};
 use crate::tables::{Align, cells, content, enclosing_cell};
@@ -44,13 +44,29 @@ pub enum SpanKind {
     Strong,
     /// Strikethrough text.
     Strike,
+    /// Underlined text.
+    Underline,
+    /// Highlighted text.
+    Highlight,
+    /// Subscript text.
+    Subscript,
+    /// Superscript text.
+    Superscript,
+    /// A comment, which is visible only while editing.
+    Comment,
+    /// A callout or the front matter, with its [color](callout_color).
+    Panel([u8; 3]),
+    /// A `<br>` tag.
+    LineBreak,
+    /// Markup rendered as a page break.
+    PageBreak,
     /// Inline code.
     Code,
     /// A link and its URL, which is empty if the definition is outside the parsed range.
     Link(String),
     /// The Markdown source of an embedded image, range or chart. The embedded content is rendered below the
-    /// source.
-    Embed(Embed),
+    /// source, at the given width in pixels if there is one.
+    Embed(Embed, Option<u16>),
     /// A `[TOC]` paragraph. The table of contents is rendered below it.
     Contents,
     /// A footnote label, shown as superscript.
@@ -103,12 +119,8 @@ pub fn spans(text: &str, wanted: Range<usize>, carets: Option<[usize; 2]>) -> Ve
     let end = text.floor_char_boundary(wanted.end.max(start).saturating_add(CONTEXT_BYTES_MAX));
     // A partial row would break its table.
     let end = if end < text.len() { text[start..end].rfind('\n').map_or(end, |at| start + at) } else { end };
-    // A link's definition may be outside the parsed range.
-    let far_link = |link: BrokenLink| (link.link_type == LinkType::Reference).then(|| ("".into(), "".into()));
-    let parser = Parser::new_with_broken_link_callback(&text[start..end], OPTIONS, Some(far_link));
-    let mut walk =
-        SpanBuilder { text: &text[..end], carets, spans: Vec::new(), open: Vec::new(), read: start };
-    for (event, range) in apply_dialect(&text[start..end], parser.into_offset_iter()) {
+    let mut walk = SpanBuilder { text: &text[..end], carets, read: start, ..SpanBuilder::default() };
+    for (event, range) in apply_dialect(&text[start..end], parse_extended(&text[start..end], true)) {
         walk.handle_event(event, start + range.start..start + range.end);
     }
     walk.spans
@@ -120,11 +132,12 @@ pub fn find_parse_start(text: &str, position: usize) -> usize {
     let (mut found, mut at, mut follows_gap, mut is_in_list) = (0, 0, true, false);
     // The open fence's indentation and delimiter.
     let mut fence: Option<(usize, &str)> = None;
+    let (mut hidden_until, mut callouts) = (dialect::front_matter_len(text).unwrap_or(0), 0usize);
     for line in text.split_inclusive('\n') {
         if at > position {
             break;
         }
-        let rest = line.trim_ascii_start();
+        let rest = if at < hidden_until { "" } else { line.trim_ascii_start() };
         let depth = line.len() - rest.len();
         // A fenced code block inside a list item ends when the item ends.
         fence = fence.filter(|(opened, _)| rest.is_empty() || depth >= *opened);
@@ -134,8 +147,17 @@ pub fn find_parse_start(text: &str, position: usize) -> usize {
             is_in_list = !Prefix::parse(line).digits().is_empty() || (is_in_list && !follows_gap);
         }
         let continues_list = was_in_list && is_in_list && position - found <= LIST_BYTES_MAX;
-        if fence.is_none() && !rest.is_empty() && depth == 0 && (follows_gap || is_far) && !continues_list {
-            found = at;
+        // A horizontal rule at the start could be mistaken for front matter.
+        let starts_block = (follows_gap && callouts == 0 && !rest.starts_with("---")) || is_far;
+        if fence.is_none() && !rest.is_empty() && depth == 0 && starts_block && !continues_list {
+            (found, callouts) = (at, 0);
+        }
+        if fence.is_none() && rest.starts_with(['%', '<', ':']) {
+            hidden_until = at + depth + dialect::block_comment_len(&text[at + depth..]).unwrap_or(0);
+            callouts += usize::from(rest.starts_with("<details") || rest.starts_with(":::"));
+            let closed =
+                if rest.trim_end().ends_with(":::") { 2 } else { rest.matches("</details>").count() };
+            callouts = callouts.saturating_sub(closed);
         }
         if rest.starts_with("```") || rest.starts_with("~~~") {
             let (marks, info) = rest.split_at(leading_run_len(rest, &rest[..1]));
@@ -154,11 +176,16 @@ pub fn find_parse_start(text: &str, position: usize) -> usize {
 }
 
 /// Converts parser events to spans.
+#[derive(Default)]
 struct SpanBuilder<'a> {
     text: &'a str,
     carets: Option<[usize; 2]>,
     spans: Vec<Span>,
     open: Vec<Tag<'a>>,
+    /// The start tags of the open HTML elements.
+    start_tags: Vec<Range<usize>>,
+    /// The alt text of the current image.
+    alt: String,
     /// End of the most recent content. Closing markup starts here.
     read: usize,
 }
@@ -167,7 +194,24 @@ impl<'a> SpanBuilder<'a> {
     fn handle_event(&mut self, event: Event<'a>, range: Range<usize>) {
         let whole = self.trimmed(range.clone());
         match event {
-            Event::Start(tag) => return self.open.push(tag),
+            // These callouts have no `>` markers, so they must not count as enclosing quotes.
+            Event::Start(Tag::BlockQuote(_)) if self.text[range.start..].starts_with([':', '<']) => {}
+            Event::End(TagEnd::BlockQuote(Some(kind))) => {
+                self.add(whole, SpanKind::Panel(callout_color(kind)))
+            }
+            Event::Start(tag) => {
+                self.start_tags
+                    .extend(matches!(tag, Tag::Link { link_type: HTML_LINK, .. }).then_some(range));
+                return self.open.push(tag);
+            }
+            Event::InlineHtml(html) => self.html(&html, range.clone()),
+            Event::HardBreak if self.text[range.clone()].starts_with('<') => {
+                // Only a table cell can show a line break in the middle of a source line.
+                let kind =
+                    if self.open.contains(&Tag::TableCell) { SpanKind::Hidden } else { SpanKind::Mark };
+                self.add_markup(whole.clone(), kind, &whole);
+                self.add(whole, SpanKind::LineBreak);
+            }
             Event::End(_) => {
                 if let Some(tag) = self.open.pop().filter(|_| self.open.len() < DEPTH_MAX) {
                     self.element(tag, whole);
@@ -179,7 +223,8 @@ impl<'a> SpanBuilder<'a> {
             Event::Rule => self.add_markup(whole.clone(), SpanKind::Rule, &whole),
             Event::InlineMath(_) | Event::DisplayMath(_) => self.add(whole, SpanKind::Math),
             Event::FootnoteReference(_) => self.footnote(range.start, "]"),
-            Event::Text(_) if !matches!(self.open.last(), Some(Tag::CodeBlock(_))) => {
+            Event::Text(text) if !matches!(self.open.last(), Some(Tag::CodeBlock(_) | Tag::HtmlBlock)) => {
+                self.alt.extend(matches!(self.open.last(), Some(Tag::Image { .. })).then_some(&*text));
                 self.add_text(range.clone())
             }
             _ => {}
@@ -194,6 +239,9 @@ impl<'a> SpanBuilder<'a> {
             Tag::Emphasis => self.add_delimited(whole, SpanKind::Emphasis, 1),
             Tag::Strong => self.add_delimited(whole, SpanKind::Strong, 2),
             Tag::Strikethrough => self.add_delimited(whole, SpanKind::Strike, 2),
+            Tag::Link { link_type: HTML_LINK, dest_url, .. } => {
+                self.end_tag(whole, SpanKind::Link(dest_url.into_string()))
+            }
             Tag::Link { link_type: LinkType::Shortcut, .. } => {}
             Tag::Link { link_type: LinkType::Autolink, dest_url, .. } if !source.starts_with('<') => {
                 self.add(whole, SpanKind::Link(dest_url.into_string()));
@@ -209,10 +257,11 @@ impl<'a> SpanBuilder<'a> {
             }
             Tag::Link { dest_url, .. } => self.link(whole, dest_url.into_string()),
             Tag::Image { link_type: LinkType::Inline, dest_url, .. } => {
+                let width = split_image_width(&std::mem::take(&mut self.alt)).1;
                 // Hiding markup would misalign a table's pipes.
                 if let Some(embed) = Embed::parse(&dest_url).filter(|_| !self.open.contains(&Tag::TableCell))
                 {
-                    self.add_widget(whole, SpanKind::Embed(embed));
+                    self.add_widget(whole, SpanKind::Embed(embed, width));
                 }
             }
             Tag::Paragraph if self.open.is_empty() && source.eq_ignore_ascii_case("[toc]") => {
@@ -221,11 +270,49 @@ impl<'a> SpanBuilder<'a> {
             Tag::FootnoteDefinition(_) => self.footnote(whole.start, "]:"),
             Tag::Heading { level, .. } => self.heading(whole, level as u8),
             Tag::Item => self.item(whole.start),
-            Tag::BlockQuote(_) => self.quote(whole),
+            Tag::BlockQuote(kind) => self.quote(whole, kind.map(callout_color)),
             Tag::CodeBlock(kind) => self.code_block(whole, matches!(kind, CodeBlockKind::Fenced(_))),
             Tag::Table(_) => self.table(whole),
             _ => {}
         }
+    }
+
+    fn html(&mut self, html: &str, range: Range<usize>) {
+        match html {
+            "" => self.add_markup(range.clone(), SpanKind::Hidden, &range),
+            dialect::COMMENT => self.add(range, SpanKind::Comment),
+            dialect::FRONT_MATTER => self.front_matter(range),
+            dialect::PAGE_BREAK => {
+                self.add_markup(range.clone(), SpanKind::PageBreak, &lines::at(self.text, range.start))
+            }
+            "</b>" => self.end_tag(range, SpanKind::Strong),
+            "</i>" => self.end_tag(range, SpanKind::Emphasis),
+            "</s>" => self.end_tag(range, SpanKind::Strike),
+            "</u>" => self.end_tag(range, SpanKind::Underline),
+            "</code>" => self.end_tag(range, SpanKind::Code),
+            "</mark>" => self.end_tag(range, SpanKind::Highlight),
+            "</sub>" => self.end_tag(range, SpanKind::Subscript),
+            "</sup>" => self.end_tag(range, SpanKind::Superscript),
+            _ => self.start_tags.push(range),
+        }
+    }
+
+    fn end_tag(&mut self, end: Range<usize>, kind: SpanKind) {
+        let Some(start) = self.start_tags.pop() else { return };
+        let whole = self.trimmed(start.start..end.end);
+        self.add(start.end..end.start, kind);
+        [start, end].into_iter().for_each(|tag| self.add_markup(tag, SpanKind::Hidden, &whole));
+    }
+
+    fn front_matter(&mut self, whole: Range<usize>) {
+        for line in lines::starting_at(&self.text[..whole.end], whole.start) {
+            if line.start == whole.start || line.end == whole.end {
+                self.add_markup(line, SpanKind::Blank, &whole);
+            } else if let Some(name) = dialect::property_name(&self.text[line.clone()]) {
+                self.add(line.start..line.start + name.len(), SpanKind::Mark);
+            }
+        }
+        self.add(whole, SpanKind::Panel([0x80; 3]));
     }
 
     fn add_delimited(&mut self, whole: Range<usize>, kind: SpanKind, mark_length: usize) {
@@ -328,7 +415,7 @@ impl<'a> SpanBuilder<'a> {
         }
     }
 
-    fn quote(&mut self, whole: Range<usize>) {
+    fn quote(&mut self, whole: Range<usize>, color: Option<[u8; 3]>) {
         let text = self.text;
         let outer = self.open.iter().filter(|tag| matches!(tag.to_end(), TagEnd::BlockQuote(_))).count();
         for line in lines::starting_at(text, whole.start).take_while(|line| line.start < whole.end) {
@@ -341,7 +428,7 @@ impl<'a> SpanBuilder<'a> {
                 self.add(line.start..line.start + lead.len(), SpanKind::Prefix);
             }
         }
-        self.add(whole, SpanKind::Quote);
+        self.add(whole, color.map_or(SpanKind::Quote, SpanKind::Panel));
     }
 
     fn code_block(&mut self, whole: Range<usize>, is_fenced: bool) {

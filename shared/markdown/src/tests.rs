@@ -36,6 +36,7 @@ commands! {
     "task" TaskList,
     "quote" Quote,
     "table" Table,
+    "pageBreak" PageBreak,
     "rowAbove" RowAbove,
     "rowBelow" RowBelow,
     "columnLeft" ColumnLeft,
@@ -104,9 +105,11 @@ fn render_preview(text: &str, selection: Selection) -> String {
             SpanKind::Number(number) => (range, &*number.to_string()),
             SpanKind::Task(is_done) => (range, if is_done { "☑" } else { "☐" }),
             SpanKind::Bar => (range, "┃"),
+            SpanKind::PageBreak => (range, "⤓"),
+            SpanKind::Comment => (range, "◌"),
             SpanKind::Rule => (range, "―"),
             SpanKind::Grid(_) => (range, "▦"),
-            SpanKind::Embed(_) => (range.end..range.end, "▣"),
+            SpanKind::Embed(..) => (range.end..range.end, "▣"),
             SpanKind::Contents => (range.end..range.end, "☰"),
             SpanKind::Footnote => (range.end..range.end, "ⁿ"),
             SpanKind::Math => (range.end..range.end, "∑"),
@@ -180,8 +183,8 @@ fn behavior_matches_shared_fixtures() {
 
 #[test]
 fn partial_parse_matches_full_parse() {
-    let piece =
-        "# A\n\n````\n```\n\n# code\n````\n\n- ```\n  a\n\n  ```\n\n  *b*\n\n~~~\n\n*c*\n~~~\n> é\n\n";
+    let piece = "# A\n\n````\n```\n\n# code\n````\n\n- ```\n  a\n\n  ```\n\n  *b*\n\n~~~\n\n*c*\n~~~\n> é\n\n\
+         %%\n\n# d\n\n%%\n\n:::tip\n\ne\n\n:::\n\n---\nf: g\n---\n\n";
     let text = piece.repeat(1_000);
     let whole = spans(&text, 0..text.len(), None);
     for at in (piece.len() * 500..piece.len() * 501).filter(|at| text.is_char_boundary(*at)) {
@@ -214,7 +217,7 @@ proptest! {
 
     #[test]
     fn spans_and_splices_are_valid_for_any_text(
-        text in r"(\n|\n|[ \t\r]|[-*>#|`~\\<]|[aé日\u{a0}]|- |1\. |\[ \] |\[|\]\(a\)|```|\n\|-\|\n\||===|\[\^|\]:?|\$|!\[|\*\*a?|~~|www\.a){0,24}",
+        text in r"(\n|\n|[ \t\r]|[-*>#|`~\\<]|[aé日\u{a0}]|- |1\. |\[ \] |\[|\]\(a\)|```|\n\|-\|\n\||===|\[\^|\]:?|\$|!\[|\*\*a?|~~|www\.a|==|%%|:::|> \[!é\]|<!--|-->|</?(b|a|p|details|img|table)>|<p | =1x\)|---\na: ){0,24}",
         ends in any::<[prop::sample::Index; 2]>(),
     ) {
         let [anchor, head] = ends.map(|end| text.floor_char_boundary(end.index(text.len() + 1)));

@@ -8,7 +8,7 @@ use std::ops::Range;
 
 use gtk::pango;
 use relm4::gtk;
-use rustidocs_markdown::{Grid, Span};
+use rustidocs_markdown::{Grid, Span, SpanKind};
 
 use super::{StyleRanges, Styler};
 use crate::text::decorations::{CellLine, Decoration};
@@ -25,8 +25,10 @@ impl Styler<'_> {
     pub(super) fn grid(&mut self, grid: &Grid, whole: &Range<usize>, width: i32) {
         let widest = |column: usize| {
             let rows = grid.rows.iter().enumerate();
-            let widths = rows.filter_map(|(row, cells)| Some(self.width(&cells.get(column)?.1, row == 0)));
-            widths.fold(CELL_WIDTH_MIN, i32::max)
+            let cells = rows.filter_map(|(row, cells)| Some((&cells.get(column)?.1, row == 0)));
+            let widths =
+                cells.flat_map(|(cell, is_header)| self.split_lines(cell).map(move |it| (it, is_header)));
+            widths.map(|(line, is_header)| self.width(&line, is_header)).fold(CELL_WIDTH_MIN, i32::max)
         };
         let Some(edges) = fit_columns(&Vec::from_iter((0..grid.aligns.len()).map(widest)), width) else {
             return self.add(TagStyle::Fixed, whole);
@@ -38,7 +40,9 @@ impl Styler<'_> {
             for (column, (pipe, content)) in cells.iter().enumerate() {
                 let (edges, is_header) = (edges[column]..edges[column + 1], row == 0);
                 let available = edges.end - edges.start - 2 * CELL_PADDING;
-                let lines = self.wrap(content, is_header, available);
+                let lines = Vec::from_iter(
+                    self.split_lines(content).flat_map(|it| self.wrap(&it, is_header, available)),
+                );
                 let has_caret =
                     |line: &Range<usize>| (line.start..=content.end + 1).contains(&self.carets[0]);
                 let real = lines.iter().rposition(has_caret).unwrap_or(0);
@@ -84,6 +88,14 @@ impl Styler<'_> {
         let starts = grid.rows.iter().filter_map(|cells| cells.first());
         let rows = starts.map(|(pipe, _)| self.passage.to_char_offset(*pipe)).collect();
         self.ornaments.push(Decoration::Grid { rows, edges, cells: contents });
+    }
+
+    /// Splits a cell's content after each `<br>`.
+    fn split_lines(&self, &Range { mut start, end }: &Range<usize>) -> impl Iterator<Item = Range<usize>> {
+        let [first, last] = [start, end].map(|at| self.spans.partition_point(|it| it.range.start < at));
+        let breaks = self.spans[first..last].iter().filter(|it| it.kind == SpanKind::LineBreak);
+        let ends = breaks.map(|it| it.range.end).filter(move |at| *at < end).chain([end]);
+        ends.map(move |end| std::mem::replace(&mut start, end)..end)
     }
 
     /// Splits a cell's content into lines of at most `width` pixels.

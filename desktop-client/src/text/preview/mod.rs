@@ -20,7 +20,7 @@ use super::figures::{FigureSource, Figures};
 use super::input::BufferBinding;
 use super::passage::Passage;
 use super::tables::position_in_cell;
-use super::tags::{TagStyle, Tags};
+use super::tags::{SHADE, TagStyle, Tags};
 use super::view::DocumentView;
 use crate::ui::weak;
 
@@ -253,6 +253,12 @@ impl Preview {
             PreviewMode::Plain => Vec::new(),
             mode => spans(&passage.source, wanted.clone(), mode.hides_markup().then_some(carets)),
         };
+        if scene.mode == PreviewMode::Rendered {
+            spans
+                .iter_mut()
+                .filter(|it| it.kind == SpanKind::Comment)
+                .for_each(|it| it.kind = SpanKind::Hidden);
+        }
         spans.sort_by_key(|span| span.range.start);
         let mut styling = Styler {
             preview: self,
@@ -303,7 +309,12 @@ impl Styler<'_> {
             SpanKind::Task(is_done) => Decoration::Task(at, *is_done),
             SpanKind::Bar => Decoration::Bar(at),
             SpanKind::Rule => Decoration::Rule(at),
-            SpanKind::CodeBlock => Decoration::Shade(chars),
+            SpanKind::CodeBlock => Decoration::Shade(chars, SHADE),
+            SpanKind::PageBreak => Decoration::PageBreak(at),
+            SpanKind::Panel(color) => {
+                let [red, green, blue] = color.map(|part| f32::from(part) / 255.0);
+                Decoration::Shade(chars, gdk::RGBA::new(red, green, blue, SHADE.alpha()))
+            }
             SpanKind::Grid(grid) => return self.grid(grid, &span.range, width),
             _ => return,
         });
@@ -314,7 +325,7 @@ impl Styler<'_> {
         let mut lines: BTreeMap<usize, (usize, Vec<_>)> = BTreeMap::new();
         for Span { range, kind } in near {
             let subject = match kind {
-                SpanKind::Embed(embed) => FigureSource::Embed(embed.clone()),
+                SpanKind::Embed(embed, width) => FigureSource::Embed(embed.clone(), *width),
                 SpanKind::Contents => FigureSource::Contents,
                 _ => continue,
             };

@@ -78,7 +78,13 @@ impl PrintJob {
     /// Typesets the next blocks. Returns true once pagination is complete.
     fn typeset_next_blocks(&mut self, context: &gtk::PrintContext) -> bool {
         let [width, height] = [context.width(), context.height()].map(|all| (all - 2.0 * MARGIN).max(MARGIN));
-        let setter = Typesetter { context: context.create_pango_context(), text: &self.text, width, height };
+        let setter = Typesetter {
+            context: context.create_pango_context(),
+            text: &self.text,
+            width,
+            height,
+            scale: 1.0,
+        };
         let end = self.flow.blocks.len().min(self.done + BLOCKS_AT_ONCE);
         (self.done..end).for_each(|at| setter.block(&self.flow.blocks, at, &mut self.strips));
         self.done = end;
@@ -127,8 +133,9 @@ impl PrintJob {
                     .line_readonly(*index)
                     .inspect(|line| pangocairo::functions::show_layout_line(cairo, line));
             }
-            StripElement::Fill(Area { x, y, width, height }, grey) => {
-                cairo.set_source_rgb(*grey, *grey, *grey);
+            StripElement::Fill(Area { x, y, width, height }, color) => {
+                let [red, green, blue] = color.map(|part| f64::from(part) / 255.0);
+                cairo.set_source_rgb(red, green, blue);
                 cairo.rectangle(*x, *y, *width, *height);
                 cairo.fill()?;
             }
@@ -177,7 +184,7 @@ fn paginate(strips: &[Strip], height: f64) -> Vec<usize> {
                 firsts.push(at);
                 used = 0.0;
             }
-            (used, at) = (used + strip.height, at + 1);
+            (used, at) = (if strip.ends_page { f64::INFINITY } else { used + strip.height }, at + 1);
         }
     }
     firsts
@@ -197,30 +204,41 @@ mod tests {
     use super::*;
     use crate::ui::testing::run_on_display;
 
+    /// Prints a document, and returns the words on each page.
+    fn print(source: String) -> Vec<String> {
+        let (text, folder) = (TextExport::new("Plan", source), TestDir::new("paper"));
+        let (flow, pdf) = (text.flow().unwrap().0, folder.path().join("plan.pdf"));
+        let operation = operation("Plan", text, flow);
+        operation.set_export_filename(&pdf);
+        operation.run(gtk::PrintOperationAction::Export, gtk::Window::NONE).unwrap();
+        let read =
+            Command::new(binary::installed_binary("pdftotext")).arg("-layout").arg(&pdf).arg("-").output();
+        let read = String::from_utf8(read.unwrap().stdout).unwrap();
+        read.split_terminator('\x0c').map(|it| it.split_whitespace().collect::<Vec<_>>().join(" ")).collect()
+    }
+
+    #[test]
+    fn wide_table_fits_and_page_break_starts_a_page() {
+        run_on_display(|| {
+            let names: Vec<_> = (1..=12).map(|column| format!("Heading{column}")).collect();
+            let table = format!("|{}|\n{}|", names.join("|"), "|-".repeat(12));
+            let pages = print(format!("{table}\n\n{}\n# Next %%private%%", rustidocs_markdown::PAGE_BREAK));
+            assert_eq!(pages, [names.join(" ") + " 1", "Next 2".into()]);
+        });
+    }
+
     #[test]
     fn printed_table_of_contents_has_page_numbers() {
         run_on_display(|| {
             let rows: String = (1..=60).map(|row| format!("| row{row} | {row} |\n")).collect();
-            let source =
-                format!("[TOC]\n\n# First\n\n3. three[^a]\n\n|a|b|\n|-|-|\n{rows}\n# Last\n\n[^a]: a note");
-            let (text, folder) = (TextExport::new("Plan", source), TestDir::new("paper"));
-            let (flow, pdf) = (text.flow().unwrap().0, folder.path().join("plan.pdf"));
-            let operation = operation("Plan", text, flow);
-            operation.set_export_filename(&pdf);
-            operation.run(gtk::PrintOperationAction::Export, gtk::Window::NONE).unwrap();
-            let read = Command::new(binary::installed_binary("pdftotext"))
-                .arg("-layout")
-                .arg(&pdf)
-                .arg("-")
-                .output();
-            let read = String::from_utf8(read.unwrap().stdout).unwrap();
-            let pages: Vec<_> =
-                read.split('\x0c').map(|it| it.split_whitespace().collect::<Vec<_>>().join(" ")).collect();
-            assert!(pages[0].starts_with("First 1 Last 2 First 3. three"), "{read}");
-            assert!(pages[1].contains("row60 60 Last 1. a note"), "{read}");
+            let pages = print(format!(
+                "[TOC]\n\n# First\n\n3. three[^a]\n\n|a|b|\n|-|-|\n{rows}\n# Last\n\n[^a]: a note"
+            ));
+            assert!(pages[0].starts_with("First 1 Last 2 First 3. three"), "{pages:?}");
+            assert!(pages[1].contains("row60 60 Last 1. a note"), "{pages:?}");
             assert!(
                 (1..=60).all(|row| pages.join(" ").matches(&format!("row{row} {row} ")).count() == 1),
-                "{read}"
+                "{pages:?}"
             );
         });
     }

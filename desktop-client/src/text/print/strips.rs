@@ -3,14 +3,17 @@
 
 use std::sync::Arc;
 
-use gtk::pango::{self, AttrColor, AttrFloat, AttrInt, AttrString, Attribute};
+use gtk::pango::{self, AttrInt, AttrSize};
 use relm4::gtk;
 use rustidocs_files::prose::TextExport;
 use rustidocs_files::prose::flow::{
     Alignment, FlowBlock, FlowRun, Inline, LinkTarget, Marker, Paragraph, ParagraphStyle,
 };
 
+use crate::text::tags::TagStyle;
+
 pub(super) const FONT: &str = "Sans 10";
+const FONT_SIZE: f64 = 10.0;
 
 /// Heading sizes, relative to [`FONT`].
 const HEADINGS: [f64; 6] = [2.0, 1.55, 1.25, 1.1, 1.0, 1.0];
@@ -24,9 +27,12 @@ const PADDING: f64 = 4.0;
 const LIST: f64 = 24.0;
 const QUOTE: f64 = 14.0;
 
-/// Gray levels for rules and backgrounds. 0 is black.
-const LINE: f64 = 0.72;
-const SHADE: f64 = 0.95;
+/// The colors of rules and backgrounds.
+const LINE: [u8; 3] = [184; 3];
+const SHADE: [u8; 3] = [242; 3];
+
+/// The smallest scale of a wide table. If it still does not fit, words are broken across lines.
+const TABLE_SCALE_MIN: f64 = 0.4;
 
 /// Rule thickness.
 const HAIR: f64 = 0.5;
@@ -38,6 +44,8 @@ pub(super) struct Strip {
     pub(super) marks: Vec<StripElement>,
     /// True to avoid a page break after this strip.
     pub(super) keeps_next: bool,
+    /// True to force a page break after this strip.
+    pub(super) ends_page: bool,
     /// The index of the heading that starts in this strip.
     pub(super) heading: Option<usize>,
     /// For a table of contents entry, the index of the heading whose page number is shown.
@@ -51,8 +59,8 @@ pub(super) enum StripElement {
         x: f64,
         baseline: f64,
     },
-    /// A filled area and its gray level.
-    Fill(Area, f64),
+    /// A filled area and its color.
+    Fill(Area, [u8; 3]),
     /// A link and its URL.
     Link(Area, Arc<str>),
     /// An image and the URL that the document uses for it.
@@ -72,6 +80,8 @@ pub(super) struct Typesetter<'t> {
     pub(super) text: &'t TextExport,
     pub(super) width: f64,
     pub(super) height: f64,
+    /// The font size, relative to [`FONT`].
+    pub(super) scale: f64,
 }
 
 /// The position and style of a sequence of text runs.
@@ -94,6 +104,7 @@ impl Typesetter<'_> {
                 self.paragraph(paragraph, next, out);
             }
             FlowBlock::Table { columns, rows } => self.table(columns, rows, out),
+            FlowBlock::PageBreak => out.push(Strip { ends_page: true, ..Strip::default() }),
             FlowBlock::Rule => out.push(Strip {
                 height: 2.0 * GAP,
                 marks: vec![rule(0.0, GAP / 2.0, self.width)],
@@ -121,7 +132,7 @@ impl Typesetter<'_> {
     }
 
     fn paragraph(&self, paragraph: &Paragraph, next: Option<&Paragraph>, out: &mut Vec<Strip>) {
-        let Paragraph { style, lists, quotes, marker, runs } = paragraph;
+        let Paragraph { style, lists, quotes, background, marker, runs } = paragraph;
         let indent = (*lists as f64 * LIST + *quotes as f64 * QUOTE).min(self.width / 2.0);
         let (left, right) = match style {
             ParagraphStyle::Code => (PADDING, PADDING),
@@ -163,7 +174,12 @@ impl Typesetter<'_> {
             let bars = if at < own { *quotes } else { next.map_or(0, |next| next.quotes).min(*quotes) };
             let bar = |level| Area { x: level as f64 * QUOTE, y: 0.0, width: 2.0, height: strip.height };
             let bars: Vec<_> = (0..bars).map(|level| StripElement::Fill(bar(level), LINE)).collect();
-            strip.marks.extend(bars);
+            let area = Area { x: 0.0, y: 0.0, width: self.width, height: strip.height + HAIR };
+            let color =
+                background.filter(|_| at < own || next.is_some_and(|it| it.background == *background));
+            strip
+                .marks
+                .splice(..0, color.map(|color| StripElement::Fill(area, color)).into_iter().chain(bars));
         }
         out.append(&mut strips);
     }
@@ -190,24 +206,34 @@ impl Typesetter<'_> {
                 ParagraphStyle::Body
             }
         };
-        let mut wishes = vec![2.0 * GAP; alignments.len()];
+        // The width of each column without wrapping, and with one word per line.
+        let mut columns = vec![(2.0 * GAP, 2.0 * GAP); alignments.len()];
         for (row, cells) in rows.iter().enumerate() {
-            for (runs, wish) in cells.iter().zip(&mut wishes) {
+            for (runs, (wish, least)) in cells.iter().zip(&mut columns) {
                 let pictures =
                     runs.iter().filter_map(|run| self.image_size(run, self.width)).map(|[width, _]| width);
-                let words = points(self.layout(runs, style(row)).0.size().0) + 1.0;
-                *wish = wish.max(pictures.fold(words, f64::max) + 2.0 * PADDING);
+                let layout = self.layout(runs, style(row)).0;
+                *wish = wish.max(pictures.fold(points(layout.size().0) + 1.0, f64::max) + 2.0 * PADDING);
+                layout.set_wrap(pango::WrapMode::Word);
+                layout.set_width(1);
+                *least = least.max(points(layout.size().0) + 1.0 + 2.0 * PADDING).min(self.width / 4.0);
             }
         }
-        let widths = distribute_width(&wishes, self.width);
+        let needed: f64 = columns.iter().map(|(_, least)| least).sum();
+        let scale = (self.width / needed).min(1.0);
+        let wishes = Vec::from_iter(columns.iter().map(|(wish, least)| (wish - least).max(0.0)));
+        let extras = distribute_width(&wishes, (self.width - needed).max(0.0));
+        let widths =
+            Vec::from_iter(columns.iter().zip(extras).map(|((_, least), extra)| least * scale + extra));
+        let scaled = Typesetter { context: self.context.clone(), scale: scale.max(TABLE_SCALE_MIN), ..*self };
         let edges: Vec<f64> = (0..=widths.len()).map(|count| widths[..count].iter().sum()).collect();
         let all = widths.iter().sum();
         for (row, cells) in rows.iter().enumerate() {
             let mut strips: Vec<Strip> = Vec::new();
             for (at, (runs, alignment)) in cells.iter().zip(alignments).enumerate() {
-                let (x, width) = (edges[at] + PADDING, (widths[at] - 2.0 * PADDING).max(1.0));
+                let (x, width) = (edges[at] + PADDING * scale, (widths[at] - 2.0 * PADDING * scale).max(1.0));
                 let lines =
-                    self.typeset_runs(runs, Column { x, width, alignment: *alignment, style: style(row) });
+                    scaled.typeset_runs(runs, Column { x, width, alignment: *alignment, style: style(row) });
                 strips.resize_with(strips.len().max(lines.len()), Strip::default);
                 for (strip, mut line) in strips.iter_mut().zip(lines) {
                     strip.height = strip.height.max(line.height);
@@ -261,8 +287,8 @@ impl Typesetter<'_> {
 
     /// Returns an image's size at 96 dpi, scaled down to fit.
     fn image_size(&self, run: &FlowRun, width: f64) -> Option<[f64; 2]> {
-        let Inline::Picture { address, .. } = &run.content else { return None };
-        let [x, y] = self.text.image(address)?.0.size.map(|pixels| pixels as f64 * 0.75);
+        let Inline::Picture { address, width: wanted, .. } = &run.content else { return None };
+        let [x, y] = self.text.image(address)?.0.size_at(*wanted).map(|pixels| pixels * 0.75);
         let scale = (width / x).min(0.9 * self.height / y).min(1.0);
         Some([x * scale, y * scale])
     }
@@ -298,17 +324,14 @@ impl Typesetter<'_> {
     /// Lays out runs on one line. Also returns their links' byte ranges and URLs.
     fn layout(&self, runs: &[FlowRun], style: ParagraphStyle) -> (pango::Layout, Vec<LinkSpan>) {
         let (mut text, attributes, mut links) = (String::new(), pango::AttrList::new(), Vec::new());
-        let monospace = || Attribute::from(AttrString::new_family("Monospace"));
-        let bold = || Attribute::from(AttrInt::new_weight(pango::Weight::Bold));
         attributes.insert(AttrInt::new_insert_hyphens(false));
         match style {
-            ParagraphStyle::Code => {
-                attributes.insert(monospace());
-                attributes.insert(AttrFloat::new_scale(0.9));
-            }
+            ParagraphStyle::Code => TagStyle::Fixed.font().into_iter().for_each(|it| attributes.insert(it)),
             ParagraphStyle::Heading { level, .. } => {
-                attributes.insert(bold());
-                attributes.insert(AttrFloat::new_scale(HEADINGS[level - 1]));
+                attributes.insert(AttrInt::new_weight(pango::Weight::Bold));
+                attributes.insert(AttrSize::new(pango::units_from_double(
+                    FONT_SIZE * self.scale * HEADINGS[level - 1],
+                )));
             }
             _ => {}
         }
@@ -320,19 +343,18 @@ impl Typesetter<'_> {
                 Inline::Note(at) => text.push_str(&(at + 1).to_string()),
                 Inline::Picture { .. } => {}
             }
-            let (is_note, is_link) =
-                (matches!(content, Inline::Note(_)), matches!(look.link, Some(LinkTarget::Address(_))));
             let looks = [
-                look.is_bold.then(bold),
-                look.is_italic.then(|| AttrInt::new_style(pango::Style::Italic).into()),
-                look.is_struck.then(|| AttrInt::new_strikethrough(true).into()),
-                (look.is_code || matches!(content, Inline::Math(_))).then(monospace),
-                is_link.then(|| AttrColor::new_foreground(0x1a1a, 0x5f5f, 0xb4b4).into()),
-                is_link.then(|| AttrInt::new_underline(pango::Underline::Single).into()),
-                is_note.then(|| AttrInt::new_rise(3 * pango::SCALE).into()),
-                is_note.then(|| AttrFloat::new_scale(0.7).into()),
+                (look.is_bold, TagStyle::Bold),
+                (look.is_italic, TagStyle::Italic),
+                (look.is_struck, TagStyle::Strike),
+                (look.is_underlined, TagStyle::Underline),
+                (look.is_highlighted, TagStyle::Highlight),
+                (look.is_subscript, TagStyle::Script(-2)),
+                (look.is_superscript || matches!(content, Inline::Note(_)), TagStyle::Script(3)),
+                (look.is_code || matches!(content, Inline::Math(_)), TagStyle::Fixed),
+                (matches!(look.link, Some(LinkTarget::Address(_))), TagStyle::Link),
             ];
-            for mut attribute in looks.into_iter().flatten() {
+            for mut attribute in looks.into_iter().filter(|it| it.0).flat_map(|(_, style)| style.font()) {
                 attribute.set_start_index(start as u32);
                 attribute.set_end_index(text.len() as u32);
                 attributes.insert(attribute);
@@ -349,7 +371,9 @@ impl Typesetter<'_> {
 
     fn empty_layout(&self) -> pango::Layout {
         let layout = pango::Layout::new(&self.context);
-        layout.set_font_description(Some(&pango::FontDescription::from_string(FONT)));
+        let mut font = pango::FontDescription::from_string(FONT);
+        font.set_size(pango::units_from_double(FONT_SIZE * self.scale));
+        layout.set_font_description(Some(&font));
         layout.set_wrap(pango::WrapMode::WordChar);
         layout
     }

@@ -14,6 +14,7 @@ export const figures = {
   tooLarge: tr('This image is too large. The limit is 10 MB and 50 megapixels.'),
   notInserted: tr('Nothing was inserted because this document can’t be edited right now.'),
   duplicated: tr('Simultaneous edits may have duplicated a table row or column. Check the table.'),
+  properties: tr('Properties'),
   contents: tr('Table of contents'),
   insertFromSheet: tr('Insert from spreadsheet'),
   staysLive: tr('Updates automatically for anyone with access to the spreadsheet.'),

@@ -4,6 +4,7 @@
 import { syntaxTree } from '@codemirror/language'
 import type { Command, KeyBinding } from '@codemirror/view'
 import type { SyntaxNode } from '@lezer/common'
+import { insertBlock } from './embeds'
 import * as formats from './formats'
 import * as inline from './inline'
 import * as lists from './lists'
@@ -47,6 +48,11 @@ export const commands = {
   task: formats.before('- [ ] '),
   quote: formats.before('> '),
   table: tables.insert,
+  pageBreak: inProse(view => {
+    view.dispatch(insertBlock(view.state, view.state.selection.main.to, '<div style="page-break-after: always"></div>'))
+    view.focus()
+    return true
+  }),
   rowAbove: inProse(tables.insertRow(false)),
   rowBelow: inProse(tables.insertRow(true)),
   columnLeft: inProse(tables.insertColumn(false)),
@@ -80,6 +86,7 @@ const KEYS: Partial<Record<keyof typeof commands, string>> = {
   numbers: 'Mod-Shift-7',
   list: 'Mod-Shift-8',
   task: 'Mod-Shift-9',
+  pageBreak: 'Mod-Enter',
   enter: 'Enter',
   tab: 'Tab',
   backtab: 'Shift-Tab',

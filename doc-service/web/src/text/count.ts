@@ -6,7 +6,7 @@ import { messages } from '../messages'
 import { isContents } from './markup'
 
 /** Syntax nodes that are not part of the text. */
-const MARKUP = /Mark$|^(TaskMarker|CodeInfo|HorizontalRule|Image|(Link|Footnote)(Title|Label|Reference))$/
+const MARKUP = /Mark$|^(TaskMarker|CodeInfo|HorizontalRule|Image|Comment|FrontMatter|(Link|Footnote)(Title|Label|Reference))$/
 
 /** Markup that also separates words. */
 const SEPARATORS = /^(TableDelimiter|HTMLTag|HardBreak)$/

@@ -7,6 +7,7 @@ import type { Excerpt } from '../generated/http'
 import { messages } from '../messages'
 import { fill, h } from '../ui/dom'
 import type { Embed } from './embeds'
+import { splitImageWidth } from './extensions'
 
 /** Retry delays for an unreachable service and for other failures. */
 const RECONNECT_MS = 2_000
@@ -169,14 +170,15 @@ export class Figures {
     this.loadDue()
   }
 
-  private draw({ content, isStale }: CacheEntry, element: HTMLElement, words: string): void {
+  private draw({ content, isStale }: CacheEntry, element: HTMLElement, alt: string): void {
+    const [words, width] = splitImageWidth(alt)
     const { cut, stale } = messages.figures
     const facts = ['cells' in content && content.cells.range, 'cells' in content && content.cells.is_cut && cut, isStale && stale]
     const caption = facts.filter(Boolean).join(' · ')
     fill(
       element,
       'picture' in content &&
-        h('img', { src: content.picture, alt: words || messages.picture, draggable: 'false', onload: this.onChange }),
+        h('img', { src: content.picture, alt: words || messages.picture, width, draggable: 'false', onload: this.onChange }),
       'cells' in content && table(content.cells, words),
       'words' in content && h('span', { class: 'figure-words' }, content.words),
       caption !== '' && h('span', { class: 'figure-caption' }, caption),

@@ -5,9 +5,9 @@ import { type Extension, Facet, type Line, type Range } from '@codemirror/state'
 import { Decoration, type DecorationSet, EditorView, ViewPlugin, type ViewUpdate, WidgetType } from '@codemirror/view'
 import type { SyntaxNode } from '@lezer/common'
 import { h, isMac } from '../ui/dom'
-import { gridRow, type Span, spansOf } from './markup'
+import { fencedPanels, gridRow, type Span, spansOf } from './markup'
 import { autolinkTarget } from './syntax'
-import { ContentsWidget, EmbedWidget, MathWidget, NumberWidget } from './widgets'
+import { ContentsWidget, EmbedWidget, LineBreakWidget, MathWidget, NumberWidget } from './widgets'
 
 /** True in the source view, which shows all markup. */
 export const showsSource = Facet.define<boolean, boolean>({ combine: values => values.includes(true) })
@@ -104,7 +104,7 @@ class LivePreview {
     const { state, viewport } = this.view
     const { doc } = state
     const carets = state.facet(showsSource) ? null : state.selection.ranges.flatMap(({ anchor, head }) => [anchor, head])
-    const spans = spansOf(state, viewport.from, viewport.to, carets)
+    const spans = spansOf(state, viewport.from, viewport.to, carets).concat(fencedPanels(state, viewport.from, viewport.to))
     const all: Range<Decoration>[] = []
     const cells: Range<Decoration>[] = []
     const hide = (from: number, to: number): unknown => from < to && all.push(hidden.range(from, to))
@@ -118,6 +118,8 @@ class LivePreview {
     for (const span of spans) {
       const { from, to, kind } = span
       if (kind === 'hidden') hide(from, to)
+      else if (kind === 'panel') for (const line of linesOf(span)) style(line, `md-panel ${span.style}`)
+      else if (kind === 'lineBreak') all.push(Decoration.replace({ widget: new LineBreakWidget() }).range(from, to))
       else if (kind === 'number') all.push(Decoration.replace({ widget: new NumberWidget(span.number!) }).range(from, to))
       else if (kind === 'prefix') prefixes.set(from, Math.max(to, prefixes.get(from) ?? to))
       else if (kind === 'task' || kind === 'done') {
@@ -146,7 +148,7 @@ class LivePreview {
             if (cell.content[1] < cell.to) all.push(Decoration.mark({ class: 'md-pipe' }).range(cell.content[1], cell.to))
           }
         }
-      } else all.push(Decoration.mark({ class: `md-${kind}` }).range(from, to))
+      } else all.push(Decoration.mark({ class: span.style ?? `md-${kind}` }).range(from, to))
     }
     for (const [from, to] of prefixes) {
       const gone = spans.filter(span => span.kind === 'hidden' && span.from >= from && span.from < to)

@@ -5,8 +5,9 @@ import { commonmarkLanguage, deleteMarkupBackward, pasteURLAsLink } from '@codem
 import { Language, LanguageDescription, LanguageSupport, ParseContext } from '@codemirror/language'
 import { Prec } from '@codemirror/state'
 import { keymap } from '@codemirror/view'
-import type { Parser } from '@lezer/common'
+import type { Parser, ParseWrapper } from '@lezer/common'
 import { type MarkdownParser, parseCode } from '@lezer/markdown'
+import { frontMatterLength } from './extensions'
 import { LANGUAGES } from './languages'
 import { syntax } from './syntax'
 
@@ -19,7 +20,13 @@ function codeParser(info: string): Parser | null {
 /** The parser without nested code parsers. */
 export const proseParser = (commonmarkLanguage.parser as MarkdownParser).configure(syntax)
 
-const parser = proseParser.configure(parseCode({ codeParser }))
+/** Discards the old tree when an edit further down turns the rule on the first line into front matter. */
+const wrap: ParseWrapper = (parse, input, [first], ranges) =>
+  first?.tree.topNode.firstChild?.name === 'HorizontalRule' && frontMatterLength(input) > 0
+    ? proseParser.startParse(input, [], ranges)
+    : parse
+
+const parser = proseParser.configure({ wrap }).configure(parseCode({ codeParser }))
 
 /** Markdown language support. */
 export const markdown = new LanguageSupport(new Language(commonmarkLanguage.data, parser, [], 'markdown'), [

@@ -5,13 +5,17 @@ import { syntaxTree } from '@codemirror/language'
 import type { EditorState, Line } from '@codemirror/state'
 import type { SyntaxNode } from '@lezer/common'
 import { embedOf } from './embeds'
+import { calloutClass, calloutType, elementOf, fencesOf, PROPERTY, quoteMarker, type Slice, sizedImage } from './extensions'
 import { prefixOf } from './lists'
 import { type Align, alignOf, cellsOf, contentOf, isInOneCell } from './tables'
 
 /** Maximum length of a rendered table. All its rows are scanned on every keystroke. */
 const GRID_CHARS_MAX = 32_000
 
-type Mark = 'hidden' | 'blank' | 'bullet' | 'number' | 'task' | 'done' | 'bar' | 'rule'
+/** How far above the viewport to look for the start of a callout. */
+const CALLOUT_CHARS_MAX = 8_000
+
+type Mark = 'hidden' | 'blank' | 'bullet' | 'number' | 'task' | 'done' | 'bar' | 'rule' | 'pageBreak' | 'lineBreak'
 type Block = 'codeBlock' | 'table' | 'grid'
 /** A `math` widget replaces its source text. Other widgets are rendered after their source text. */
 type WidgetKind = 'embed' | 'contents' | 'math' | 'mathSource'
@@ -23,7 +27,9 @@ type WidgetKind = 'embed' | 'contents' | 'math' | 'mathSource'
 export interface Span {
   from: number
   to: number
-  kind: Mark | Block | WidgetKind | 'prefix' | 'code' | 'footnote'
+  kind: Mark | Block | WidgetKind | 'prefix' | 'code' | 'footnote' | 'comment' | 'styled' | 'panel'
+  /** The CSS class of a `styled` or `panel` span. */
+  style?: string
   /** An embed's URL and alt text. */
   embed?: [string, string]
   /** The number displayed for a list item, in place of the number in the source. */
@@ -39,6 +45,7 @@ export function spansOf(state: EditorState, from: number, to: number, carets: nu
   const mark = (kind: Span['kind'], from: number, to: number, owner = { from, to }): void => {
     if (from < to && !isShown(owner) && to <= doc.lineAt(from).to) spans.push({ from, to, kind })
   }
+  const style = (style: string, from: number, to: number) => void (from < to && spans.push({ from, to, kind: 'styled', style }))
   // The latest item number, keyed by list start.
   const numbers = new Map<number, number>()
   const numberOf = (item: SyntaxNode, list: SyntaxNode): number => {
@@ -54,6 +61,37 @@ export function spansOf(state: EditorState, from: number, to: number, carets: nu
     const { from, to, name } = node
     const owner = node.parent ?? node
     switch (name) {
+      case 'FrontMatter':
+        for (let line = doc.line(2); line.to < to; line = doc.line(line.number + 1))
+          style('tok-mark', line.from, line.from + (PROPERTY.exec(line.text)?.[0].length ?? 0))
+        for (const at of [from, to - 3]) mark('blank', at, at + 3, node)
+        return spans.push({ from, to, kind: 'panel', style: 'is-properties' })
+      case 'Comment':
+        return spans.push({ from, to, kind: 'comment' })
+      case 'Styled':
+        return style(`md-${elementOf(doc.sliceString(from, node.firstChild!.to))}`, node.firstChild!.to, node.lastChild!.from)
+      case 'TagMark':
+        return mark('hidden', from, to)
+      case 'PageBreakMark':
+        return mark('pageBreak', from, to, owner)
+      case 'HTMLTag':
+        return elementOf(doc.sliceString(from, to)) === 'br' ? mark('lineBreak', from, to) : undefined
+      case 'FenceMark':
+        if (doc.sliceString(from, from + 1) === '<') return mark('hidden', from, to)
+        style('md-b', to, owner.to)
+        return mark('hidden', from, to, owner)
+      case 'Blockquote': {
+        const marker = quoteMarker(node)
+        if (marker === undefined) return
+        const [line, text] = [{ from: marker.from, to: doc.lineAt(from).to }, doc.sliceString(marker.from, marker.to)]
+        const [start, end] =
+          marker.to < line.to ? [marker.to, line.to] : [line.from + 2, line.from + 2 + calloutType(text).length]
+        mark('hidden', line.from, start, line)
+        mark('hidden', end, line.to, line)
+        style('md-b', start, end)
+        return spans.push({ from, to, kind: 'panel', style: calloutClass(text) })
+      }
+      case 'StyleMark':
       case 'EmphasisMark':
       case 'StrikethroughMark':
         return mark('hidden', from, to, owner)
@@ -138,6 +176,20 @@ export function spansOf(state: EditorState, from: number, to: number, carets: nu
   return spans
 }
 
+/** Returns the panels of the top-level `:::` and `<details>` callouts in a range. Their blocks have no common node. */
+export function fencedPanels(state: EditorState, from: number, to: number): Span[] {
+  const [panels, open]: [Span[], Span[]] = [[], []]
+  const slice: Slice = (from, to) => state.sliceDoc(from, to)
+  const start = Math.max(from - CALLOUT_CHARS_MAX, 0)
+  if (!/:::|<details/.test(slice(start, to))) return []
+  for (let block = syntaxTree(state).topNode.childAfter(start); block !== null && block.from <= to; block = block.nextSibling) {
+    const [opening, closed] = fencesOf(block, slice)
+    if (opening) open.push({ from: block.from, to, kind: 'panel', style: calloutClass(opening) })
+    if (closed > 0) for (const panel of open.splice(-closed)) panels.push({ ...panel, to: block.to })
+  }
+  return [...panels, ...open]
+}
+
 const CONTENTS = '[toc]'
 
 /** True for the table of contents placeholder. */
@@ -146,6 +198,8 @@ export const isContents = (paragraph: SyntaxNode, source: string): boolean =>
 
 /** Returns the URL and alt text of `![alt](url)`. */
 export function imageOf(image: SyntaxNode, slice: (from: number, to: number) => string): [string, string] {
+  const sized = sizedImage(slice(image.from, image.to))
+  if (sized !== undefined) return sized
   const [open, close] = image.getChildren('LinkMark')
   const url = image.getChildren('URL').find(url => close !== undefined && url.from > close.from)
   return [url ? slice(url.from, url.to).replace(/^<|>$/g, '') : '', open && close ? slice(open.to, close.from) : '']

@@ -15,6 +15,7 @@ import type { TextFormat } from './languages'
 import { toggleTask } from './live'
 import { outline } from './outline'
 import { Preview } from './preview'
+import { preparePrint } from './print'
 
 const MODES = ['edit', 'preview'] as const
 
@@ -144,7 +145,9 @@ export class Panes {
 
   /** Markdown prints as its preview, even if that is hidden on screen. */
   private readonly onPrint = (): void => {
-    if (this.form === 'markdown' && !this.isPrinting) this.draw()
+    if (this.form !== 'markdown') return
+    if (!this.isPrinting) this.draw()
+    preparePrint(this.preview.element)
   }
 
   /** Prints once all images, ranges and formulas have loaded. */

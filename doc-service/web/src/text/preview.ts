@@ -1,18 +1,20 @@
 // The reading view: renders the editor's own Markdown syntax tree to DOM elements.
 //
-// Only the elements below are created, and text is always set as text. Raw HTML is shown literally, and
-// nothing is loaded from external URLs.
+// Only the elements below are created, and text is always set as text. Unsupported HTML is shown
+// literally, and nothing is loaded from external URLs.
 
 import type { SyntaxNode, Tree } from '@lezer/common'
 import { classHighlighter, highlightCode } from '@lezer/highlight'
 import { messages } from '../messages'
 import { h } from '../ui/dom'
 import { embedOf } from './embeds'
+import { attribute, calloutClass, calloutType, elementOf, fencesOf, quoteMarker, type Slice, splitImageWidth } from './extensions'
 import type { Figures } from './figures'
 import { LANGUAGES } from './languages'
 import { proseParser } from './markdown'
 import { imageOf, isContents } from './markup'
 import { contentsElement, mathElement } from './parts'
+import { propertiesElement } from './properties'
 import { autolinkTarget } from './syntax'
 import { alignOf } from './tables'
 
@@ -21,6 +23,12 @@ const LINKS = /^(https?:|mailto:|tel:|#|\/(?!\/)|[^:/?#]+([/?#]|$))/i
 
 /** Maximum number of empty cells used to pad a short table row. */
 const FILLED_CELLS_MAX = 16
+
+/** Maximum nesting depth of callouts. Browsers cannot lay out very deep trees. */
+const CALLOUT_DEPTH_MAX = 32
+
+/** Comments inside unsupported HTML. */
+const COMMENTS = /<!--.*?(-->|$)|%%.*?%%/gs
 
 /** Simple elements and their tags. */
 const TAGS: Record<string, keyof HTMLElementTagNameMap> = {
@@ -32,8 +40,6 @@ const TAGS: Record<string, keyof HTMLElementTagNameMap> = {
   ATXHeading6: 'h6',
   SetextHeading1: 'h1',
   SetextHeading2: 'h2',
-  Paragraph: 'p',
-  Blockquote: 'blockquote',
   BulletList: 'ul',
   ListItem: 'li',
   Emphasis: 'em',
@@ -54,6 +60,10 @@ const HIDDEN = new Set([
   'LinkReference',
   'FootnoteLabel',
   'CodeInfo',
+  'Comment',
+  'StyleMark',
+  'TagMark',
+  'FenceMark',
 ])
 
 /** Elements that are highlighted as a whole. */
@@ -95,11 +105,13 @@ export class Preview {
     this.blocks = new Map()
     const shown: HTMLElement[] = []
     for (let node = tree.topNode.firstChild; node !== null; node = node.nextSibling) {
-      const text = source.slice(node.from, node.to)
+      const first: SyntaxNode = node
+      node = render.lastBlock(first)
+      const text = source.slice(first.from, node.to)
       // A link's URL may be defined in another block.
-      const element = (text.includes('[') ? undefined : known.get(text)?.pop()) ?? render.block(node)
+      const element = (text.includes('[') ? undefined : known.get(text)?.pop()) ?? render.block(first, node)
       if (element === null) continue
-      element.dataset.from = String(node.from)
+      element.dataset.from = String(first.from)
       this.blocks.set(text, [...(this.blocks.get(text) ?? []), element])
       shown.push(element)
     }
@@ -220,6 +232,8 @@ class Renderer {
   readonly contents: HTMLElement[] = []
   private isInLink = false
   private blockStart = 0
+  /** True while the current line has only hidden markup, so that it needs no line break. */
+  private isLineEmpty = true
 
   constructor(
     private readonly source: string,
@@ -229,11 +243,84 @@ class Renderer {
     private readonly highlighter?: Highlighter,
   ) {}
 
-  /** Returns a block's element, or `null` if it is hidden. */
-  block(node: SyntaxNode): HTMLElement | null {
-    this.blockStart = node.from
-    const made = this.node(node)
+  /** Returns the last block of the callout that starts with `first`, or else `first` itself. */
+  lastBlock(first: SyntaxNode): SyntaxNode {
+    for (let [node, depth] = [first, 0]; ; node = node.nextSibling) {
+      const [opening, closed] = fencesOf(node, this.slice)
+      depth += Number(opening !== undefined) - closed
+      if (depth <= 0 || node.nextSibling === null) return node
+    }
+  }
+
+  /** Returns the element for a top-level block or callout, or `null` if it is hidden. */
+  block(first: SyntaxNode, last: SyntaxNode): HTMLElement | null {
+    this.blockStart = first.from
+    const made = fencesOf(first, this.slice)[0] ? this.sequence(h('div'), first, last.to) : this.node(first)
     return made instanceof HTMLElement ? made : null
+  }
+
+  /** Fills an element with sibling blocks, and groups the ones in `:::` and `<details>` callouts. */
+  private sequence<E extends HTMLElement>(element: E, first: SyntaxNode | null, to: number): E {
+    const open: HTMLElement[] = []
+    for (let node = first; node !== null && node.from < to; node = node.nextSibling) {
+      const [opening, closed] = fencesOf(node, this.slice)
+      if (opening !== undefined && open.length < CALLOUT_DEPTH_MAX) {
+        const box = h(/^<|spoiler/.test(opening) ? 'details' : 'div', {
+          class: `callout ${calloutClass(opening)}`,
+          open: /\sopen/.test(opening),
+        })
+        ;(open.at(-1) ?? element).append(box)
+        open.push(box)
+      }
+      const [parent, made] = [open.at(-1) ?? element, this.node(node)]
+      if (parent.tagName === 'DETAILS' && parent.childElementCount === 0 && made instanceof HTMLElement) {
+        const title = made.querySelector(':scope > .callout-title')
+        if (title?.nextSibling?.nodeName === 'BR') title.nextSibling.remove()
+        if (title !== null) parent.append(h('summary', {}, title))
+      }
+      if (made !== null) parent.append(made)
+      if (closed > 0) open.splice(-closed)
+    }
+    return element
+  }
+
+  private quote(node: SyntaxNode): HTMLElement {
+    const marker = quoteMarker(node)
+    if (marker === undefined) return this.inside(h('blockquote'), node)
+    const fold = /\]([+-])/.exec(this.text(marker))?.[1]
+    const box = h(fold ? 'details' : 'div', { class: `callout ${calloutClass(this.text(marker))}`, open: fold === '+' })
+    return h('div', {}, this.inside(box, node))
+  }
+
+  /** Returns a paragraph, unless all of it is hidden. The rest of the line after a callout marker is the title. */
+  private paragraph(node: SyntaxNode): HTMLElement | null {
+    const [element, marker] = [h('p'), node.firstChild]
+    const isQuoted = marker?.name === 'CalloutMark' && quoteMarker(node.parent)?.from === marker.from
+    let end = node.from
+    if (isQuoted || (marker?.name === 'FenceMark' && this.source[marker.from] === ':' && marker.to < node.to)) {
+      end += this.text(node).search(/\n|$/)
+      const last = node.childBefore(end)!
+      end = last.name === 'HardBreak' ? last.from : Math.max(end, last.to)
+      const title = this.inside(h('b', { class: 'callout-title' }), node, marker.to, end)
+      if (this.slice(marker.to, end).trim() === '')
+        title.append(calloutType(this.text(marker)).replace(/^./, it => it.toUpperCase()))
+      element.append(title)
+    }
+    this.isLineEmpty = end === node.from
+    return this.inside(element, node, end).childNodes.length > 0 ? element : null
+  }
+
+  /** Renders a highlight or a pair of HTML tags. The only attribute that is kept is a link's URL. */
+  private styled(node: SyntaxNode): HTMLElement {
+    const tag = this.text(node.firstChild!)
+    const name = elementOf(tag) as keyof HTMLElementTagNameMap
+    if (name === 'summary') return this.inside(h('b', { class: 'callout-title' }), node)
+    if (name !== 'a') return this.inside(h(/^<kbd/i.test(tag) ? 'kbd' : name), node)
+    const [href, wasInLink] = [attribute(tag, 'href'), this.isInLink]
+    this.isInLink = true
+    const link = this.inside(LINKS.test(href) ? h('a', { href, target: '_blank', rel: 'noopener noreferrer' }) : h('span'), node)
+    this.isInLink = wasInLink
+    return link
   }
 
   private node(node: SyntaxNode): Node | null {
@@ -249,6 +336,19 @@ class Renderer {
     if (name.startsWith('Setext')) return this.inside(h(tag!), node, node.from, this.source.lastIndexOf('\n', node.to - 1))
     if (tag !== undefined) return this.inside(h(tag), node)
     switch (name) {
+      case 'Paragraph':
+        return this.paragraph(node)
+      case 'Blockquote':
+        return this.quote(node)
+      case 'Styled':
+        return this.styled(node)
+      case 'FrontMatter':
+        // The version history highlights changes in the source.
+        return this.highlighter
+          ? h('pre', { class: 'html' }, this.highlight(this.text(node), 0))
+          : propertiesElement(this.text(node))
+      case 'PageBreakMark':
+        return h('span', { class: 'page-break' })
       case 'OrderedList':
         return this.inside(h('ol', { start: parseInt(this.text(node), 10) }), node)
       case 'Task':
@@ -268,7 +368,7 @@ class Renderer {
       case 'BareLink':
         return this.link(node)
       case 'HTMLTag':
-        return /^<br( ?\/)?>$/.test(this.text(node)) ? h('br') : document.createTextNode(this.text(node))
+        return elementOf(this.text(node)) === 'br' ? h('br') : document.createTextNode(this.text(node))
       case 'Image':
         return this.image(node)
       case 'Math':
@@ -285,9 +385,8 @@ class Renderer {
       case 'Entity':
         return document.createTextNode(character(this.text(node)))
       case 'HTMLBlock':
-      case 'CommentBlock':
       case 'ProcessingInstructionBlock':
-        return h('pre', { class: 'html' }, this.highlight(this.text(node), node.from))
+        return h('pre', { class: 'html' }, this.highlight(this.text(node).replace(COMMENTS, ''), node.from))
       default:
         return document.createTextNode(this.text(node))
     }
@@ -295,10 +394,17 @@ class Renderer {
 
   /** Fills an element with the children of a node and the text between them. */
   private inside<E extends HTMLElement>(element: E, node: SyntaxNode, from = node.from, to = node.to): E {
-    const holdsBlocks = /List|Blockquote|Footnote/.test(node.name)
+    if (/List|Blockquote|Footnote/.test(node.name)) return this.sequence(element, node.firstChild, to)
+    this.isLineEmpty ||= /Cell|Heading|Task/.test(node.name)
+    const endLine = (): void => {
+      if (!this.isLineEmpty) element.append(h('br'))
+      this.isLineEmpty = true
+    }
     const append = (start: number, end: number): void => {
-      for (const part of holdsBlocks ? [] : this.source.slice(start, end).split(/(\n)/)) {
-        if (part !== '') element.append(part === '\n' ? h('br') : this.highlight(part, start))
+      for (const part of this.source.slice(start, end).split(/(\n)/)) {
+        this.isLineEmpty &&= part.trim() === ''
+        if (part === '\n') endLine()
+        else if (part !== '') element.append(this.highlight(part, start))
         start += part.length
       }
     }
@@ -308,6 +414,8 @@ class Renderer {
       append(at, child.from)
       const made = this.node(child)
       if (made !== null) element.append(made instanceof Text || ATOMS.has(child.name) ? this.highlight(made, child.from) : made)
+      this.isLineEmpty &&= made === null || child.name === 'PageBreakMark'
+      if (/TagMark|Styled/.test(child.name) && /div|summary/.test(elementOf(this.text(child)) ?? '')) endLine()
       at = child.to
     }
     append(at, to)
@@ -317,10 +425,8 @@ class Renderer {
   private task(node: SyntaxNode): HTMLElement {
     const marker = node.getChild('TaskMarker')
     const isDone = marker !== null && /x/i.test(this.text(marker))
-    let block = node
-    while (block.parent?.parent != null) block = block.parent
     // A block keeps its element when it moves, so the offset is relative to its start.
-    const at = (marker?.from ?? node.from) - block.from
+    const at = (marker?.from ?? node.from) - this.blockStart
     const box = h('input', { type: 'checkbox', disabled: !this.canTick, checked: isDone, 'data-at': at })
     const label = this.inside(h('span'), node, marker?.to ?? node.from)
     return h('label', { class: 'task' }, box, label)
@@ -385,7 +491,7 @@ class Renderer {
     const [address, words] = imageOf(node, (from, to) => this.source.slice(from, to))
     const embed = embedOf(address, this.figures?.text)
     if (embed !== null && this.figures !== undefined) return this.figures.element(embed, words)
-    const name = words || messages.picture
+    const name = splitImageWidth(words)[0] || messages.picture
     if (!LINKS.test(address)) return h('span', {}, name)
     return h('a', { href: address, class: 'picture', target: '_blank', rel: 'noopener noreferrer' }, name)
   }
@@ -397,6 +503,7 @@ class Renderer {
     return node
   }
 
+  private readonly slice: Slice = (from, to) => this.source.slice(from, to)
   private readonly text = (node: SyntaxNode): string => this.source.slice(node.from, node.to)
 }
 

@@ -2,6 +2,7 @@
 
 import { tags } from '@lezer/highlight'
 import { type MarkdownConfig, Strikethrough, TaskList } from '@lezer/markdown'
+import { extensions } from './extensions'
 import { isLazy, tableSyntax } from './table-syntax'
 
 const LABEL = /^\[\^([^\s[\]\\]{1,100})\]/
@@ -54,6 +55,10 @@ export const autolinkTarget = (text: string): string =>
 
 const isAlphanumeric = (code: number): boolean => (code >= 48 && code <= 57) || ((code | 32) >= 97 && (code | 32) <= 122)
 
+/** The last paragraph that was searched for bare links, and whether it may have any. */
+let searched: unknown
+let hasLinks = false
+
 /** The `Footnote` (starting with a `FootnoteLabel`), `FootnoteReference`, `Math` and `BareLink` nodes. */
 const extras: MarkdownConfig = {
   defineNodes: [
@@ -97,7 +102,9 @@ const extras: MarkdownConfig = {
       name: 'BareLink',
       parse(context, next, at) {
         if (!isAlphanumeric(next) || isAlphanumeric(context.char(at - 1))) return -1
-        if (INSIDE_WORD.test(context.slice(Math.max(at - 2, context.offset), at))) return -1
+        // Most paragraphs have no links, and checking every word is slow.
+        if (searched !== context) [searched, hasLinks] = [context, /@|:\/\/|www\./.test(context.text)]
+        if (!hasLinks || INSIDE_WORD.test(context.slice(Math.max(at - 2, context.offset), at))) return -1
         const length = bareLinkLength(context.slice(at, at + URL_CHARS_MAX + 2))
         return length > 0 ? context.addElement(context.elt('BareLink', at, at + length)) : -1
       },
@@ -132,4 +139,4 @@ const extras: MarkdownConfig = {
 }
 
 /** Everything that the dialect adds to CommonMark. */
-export const syntax = [tableSyntax, TaskList, Strikethrough, extras]
+export const syntax = [tableSyntax, TaskList, Strikethrough, extras, extensions]

@@ -56,6 +56,21 @@ export class NumberWidget extends WidgetType {
   }
 }
 
+/** A `<br>` tag. */
+export class LineBreakWidget extends WidgetType {
+  override eq(): boolean {
+    return true
+  }
+
+  override get lineBreaks(): number {
+    return 1
+  }
+
+  toDOM(): HTMLElement {
+    return h('span', {}, h('br'))
+  }
+}
+
 /** A formula. */
 export class MathWidget extends WidgetType {
   constructor(private readonly source: string) {

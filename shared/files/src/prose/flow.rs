@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 pub use pulldown_cmark::Alignment;
 use pulldown_cmark::{Event, Tag, TagEnd};
+use rustidocs_markdown::{PAGE_BREAK, callout_color};
 
 use super::tokens::{MarkdownToken, ParsedMarkdown};
 
@@ -35,6 +36,8 @@ pub enum FlowBlock {
     },
     /// A horizontal rule.
     Rule,
+    /// The start of a new page.
+    PageBreak,
 }
 
 /// A paragraph.
@@ -46,6 +49,8 @@ pub struct Paragraph {
     pub lists: usize,
     /// Quote nesting depth.
     pub quotes: usize,
+    /// The background of the enclosing callout, as red, green and blue.
+    pub background: Option<[u8; 3]>,
     /// The list marker, if this paragraph starts an item.
     pub marker: Option<Marker>,
     /// The paragraph's content.
@@ -118,6 +123,8 @@ pub enum Inline {
         address: String,
         /// The image's alt text.
         words: String,
+        /// The requested width in CSS pixels.
+        width: Option<u16>,
     },
 }
 
@@ -130,6 +137,14 @@ pub struct RunStyle {
     pub is_italic: bool,
     /// True if the text has strikethrough formatting.
     pub is_struck: bool,
+    /// True if underlined.
+    pub is_underlined: bool,
+    /// True if highlighted.
+    pub is_highlighted: bool,
+    /// True for subscript.
+    pub is_subscript: bool,
+    /// True for superscript.
+    pub is_superscript: bool,
     /// True for inline code.
     pub is_code: bool,
     /// The link target.
@@ -164,11 +179,12 @@ struct Builder {
     style: ParagraphStyle,
     /// The next item's marker for each open list.
     lists: Vec<Marker>,
-    quotes: usize,
+    /// The color of each open quote that is a callout.
+    quotes: Vec<Option<[u8; 3]>>,
     /// The marker of a list item whose first paragraph has not started yet.
     marker: Option<Marker>,
-    /// Counts of open bold, italic and strikethrough elements.
-    formats: [usize; 3],
+    /// Counts of open formatting elements, by HTML tag name.
+    formats: BTreeMap<String, isize>,
     link: Option<LinkTarget>,
     headings: usize,
 }
@@ -196,11 +212,18 @@ impl Builder {
                 self.end_paragraph();
                 self.blocks.push(FlowBlock::Rule);
             }
+            MarkdownToken::Event(Event::InlineHtml(html)) if **html == *PAGE_BREAK => {
+                self.blocks.push(FlowBlock::PageBreak)
+            }
+            MarkdownToken::Event(Event::InlineHtml(tag)) => self.format(tag),
             MarkdownToken::Event(_) => {}
             MarkdownToken::Math(math) => self.run(Inline::Math(math.replace('\n', " ")), false),
             MarkdownToken::Note(at) => self.run(Inline::Note(*at), false),
-            MarkdownToken::Picture { address, words } => {
-                self.run(Inline::Picture { address: address.clone(), words: words.clone() }, false);
+            MarkdownToken::Picture { address, words, width } => {
+                self.run(
+                    Inline::Picture { address: address.clone(), words: words.clone(), width: *width },
+                    false,
+                );
             }
             MarkdownToken::Contents => {
                 self.end_paragraph();
@@ -216,9 +239,9 @@ impl Builder {
 
     fn start(&mut self, tag: &Tag<'_>, ids: &BTreeMap<&str, usize>) {
         match tag {
-            Tag::Strong => self.formats[0] += 1,
-            Tag::Emphasis => self.formats[1] += 1,
-            Tag::Strikethrough => self.formats[2] += 1,
+            Tag::Strong => self.format("<b>"),
+            Tag::Emphasis => self.format("<i>"),
+            Tag::Strikethrough => self.format("<s>"),
             Tag::Link { dest_url, .. } => {
                 self.link = match dest_url.strip_prefix('#') {
                     Some(id) => ids.get(id).copied().map(LinkTarget::Heading),
@@ -252,7 +275,7 @@ impl Builder {
                 self.headings += 1;
             }
             Tag::CodeBlock(_) => self.style = ParagraphStyle::Code,
-            Tag::BlockQuote(_) => self.quotes += 1,
+            Tag::BlockQuote(kind) => self.quotes.push(kind.map(callout_color)),
             Tag::List(start) => {
                 self.lists
                     .push(start.map_or(Marker::Bullet, |number| Marker::Number { number, is_first: true }));
@@ -272,9 +295,9 @@ impl Builder {
 
     fn end(&mut self, tag: TagEnd) {
         match tag {
-            TagEnd::Strong => self.formats[0] -= 1,
-            TagEnd::Emphasis => self.formats[1] -= 1,
-            TagEnd::Strikethrough => self.formats[2] -= 1,
+            TagEnd::Strong => self.format("</b>"),
+            TagEnd::Emphasis => self.format("</i>"),
+            TagEnd::Strikethrough => self.format("</s>"),
             TagEnd::Link => self.link = None,
             TagEnd::TableCell => {
                 if let Some(FlowBlock::Table { rows, .. }) = self.blocks.last_mut()
@@ -286,21 +309,37 @@ impl Builder {
             _ => {
                 self.end_paragraph();
                 self.style = ParagraphStyle::Body;
-                self.quotes -= usize::from(matches!(tag, TagEnd::BlockQuote(_)));
+                self.quotes.pop_if(|_| matches!(tag, TagEnd::BlockQuote(_)));
                 self.lists.pop_if(|_| matches!(tag, TagEnd::List(_)));
             }
         }
     }
 
+    /// Opens or closes a formatting element.
+    fn format(&mut self, tag: &str) {
+        let count = self.formats.entry(tag.replace(['<', '/', '>'], "")).or_default();
+        *count += if tag.contains('/') { -1 } else { 1 };
+    }
+
     fn run(&mut self, content: Inline, is_code: bool) {
-        let [is_bold, is_italic, is_struck] = self.formats.map(|open| open > 0);
-        self.runs.push(FlowRun {
-            content,
-            look: RunStyle { is_bold, is_italic, is_struck, is_code, link: self.link.clone() },
-        });
+        let is_in = |name| self.formats.get(name).is_some_and(|count| *count > 0);
+        let look = RunStyle {
+            is_bold: is_in("b"),
+            is_italic: is_in("i"),
+            is_struck: is_in("s"),
+            is_underlined: is_in("u"),
+            is_highlighted: is_in("mark"),
+            is_subscript: is_in("sub"),
+            is_superscript: is_in("sup"),
+            is_code: is_code || is_in("code"),
+            link: self.link.clone(),
+        };
+        self.runs.push(FlowRun { content, look });
     }
 
     fn end_paragraph(&mut self) {
+        self.runs.pop_if(|run| matches!(run.content, Inline::Break));
+        let color = self.quotes.iter().take(DEPTH_MAX).rev().find_map(|color| *color);
         if !self.runs.is_empty()
             || self.marker.is_some()
             || matches!(self.style, ParagraphStyle::Heading { .. })
@@ -308,7 +347,8 @@ impl Builder {
             self.blocks.push(FlowBlock::Paragraph(Paragraph {
                 style: self.style,
                 lists: self.lists.len().min(DEPTH_MAX),
-                quotes: self.quotes.min(DEPTH_MAX),
+                quotes: self.quotes.len().min(DEPTH_MAX),
+                background: color.map(|color| color.map(|part| 255 - (255 - part) / 8)),
                 marker: self.marker.take(),
                 runs: std::mem::take(&mut self.runs),
             }));

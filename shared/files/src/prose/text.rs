@@ -66,7 +66,9 @@ impl TextExport {
         if !self.has_embeds() || self.source.len() > SOURCE_BYTES_MAX {
             return Vec::new();
         }
-        let addresses = Parser::new_ext(&self.source, OPTIONS).filter_map(|event| match event {
+        // A Markdown export also needs the images in comments, which the dialect skips.
+        let shown = rustidocs_markdown::parse(&self.source).into_iter().map(|(event, _)| event);
+        let addresses = Parser::new_ext(&self.source, OPTIONS).chain(shown).filter_map(|event| match event {
             Event::Start(Tag::Image { dest_url, .. }) => Some(Embed::parse(&dest_url)?.url()),
             _ => None,
         });
@@ -161,7 +163,7 @@ impl TextExport {
     }
 
     fn has_embeds(&self) -> bool {
-        is_markdown(&self.title) && self.source.contains("![")
+        is_markdown(&self.title) && ["![", "<img", "<IMG"].iter().any(|it| self.source.contains(it))
     }
 
     fn markdown(&self) -> Result<TextFile, FileError> {
@@ -201,7 +203,7 @@ impl TextExport {
     fn with_tables(&self, losses: &mut Losses) -> Result<String, FileError> {
         let source = &self.source;
         check_length(source)?;
-        let mut events = Parser::new_ext(source, OPTIONS).into_offset_iter();
+        let mut events = rustidocs_markdown::parse(source).into_iter();
         let (mut out, mut copied, mut open) = (String::new(), 0, Vec::new());
         while let Some((event, range)) = events.next() {
             let embed = match event {
@@ -284,6 +286,7 @@ fn table(rows: &[Vec<ExcerptCell>]) -> Vec<String> {
         let text: String = letters
             .flat_map(|it| "\\`*_[]<&~|$".contains(it).then_some('\\').into_iter().chain([it]))
             .collect();
+        let text = text.replace("%%", r"\%\%").replace("==", r"\=\=");
         if cell.bold && !text.is_empty() { format!("**{text}**") } else { text }
     };
     let row = |row: &[ExcerptCell]| line(&|column| row.get(column).map(written).unwrap_or_default());

@@ -15,6 +15,10 @@ const STYLE: &str = "\
 body { max-width: 46rem; margin: 2rem auto; padding: 0 1rem; font: 17px/1.6 system-ui, sans-serif }
 pre, code { font-family: ui-monospace, monospace; font-size: .9em; white-space: pre-wrap }
 blockquote { margin-left: 0; padding-left: 1rem; border-left: 3px solid #ccc }
+blockquote[class] { padding: .1rem 1rem; border-color: rgb(var(--color)); background: rgb(var(--color) / .125) }
+.markdown-alert-note { --color: 53 132 228 } .markdown-alert-tip { --color: 38 162 105 }
+.markdown-alert-important { --color: 145 65 172 } .markdown-alert-warning { --color: 229 165 10 }
+.markdown-alert-caution { --color: 224 27 36 } @media print { th, td { overflow-wrap: anywhere } }
 table { border-collapse: collapse } th, td { padding: .3rem .8rem; border: 1px solid #ccc; text-align: left }
 img { max-width: 100% } li:has(> input) { list-style: none } nav p { margin-block: 0 }";
 
@@ -36,7 +40,10 @@ pub(super) fn body(pieces: &ParsedMarkdown<'_>, text: &TextExport) -> Result<Str
     if shown.sum::<usize>() > CONTENT_BYTES_MAX {
         return Err(content_too_large());
     }
-    let mut html = String::new();
+    let mut html = pieces.front_matter.map(escape_markup).map_or(String::new(), |yaml| {
+        let lines = yaml[3..yaml.len() - 3].trim();
+        format!("<details {SOURCE_ATTRIBUTE}=\"{yaml}\"><summary>Properties</summary><pre>{lines}</pre></details>\n")
+    });
     let write = |part: &[MarkdownToken<'_>], html: &mut String| {
         let events = part.iter().filter_map(|piece| {
             let html = match piece {
@@ -46,11 +53,12 @@ pub(super) fn body(pieces: &ParsedMarkdown<'_>, text: &TextExport) -> Result<Str
                 MarkdownToken::Math(math) => {
                     format!("<span {SOURCE_ATTRIBUTE}=\"{0}\">{0}</span>", escape_markup(math))
                 }
-                MarkdownToken::Picture { address, words } => {
+                MarkdownToken::Picture { address, words, width } => {
+                    let width = width.map(|width| format!(" width=\"{width}\"")).unwrap_or_default();
                     let (picture, bytes) = text.image(address)?;
                     let data = STANDARD.encode(bytes);
                     format!(
-                        "<img src=\"data:{};base64,{data}\" alt=\"{}\">",
+                        "<img src=\"data:{};base64,{data}\" alt=\"{}\"{width}>",
                         picture.media_type,
                         escape_markup(words)
                     )

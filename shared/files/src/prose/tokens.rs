@@ -1,11 +1,11 @@
 //! Parsed Markdown, ready to be written in any format.
 //!
-//! As in the preview, raw HTML is shown literally and nothing is loaded from other servers.
+//! As in the preview, unsupported HTML is shown literally and nothing is loaded from other servers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pulldown_cmark::{CodeBlockKind, CowStr, Event, LinkType, Parser, Tag, TagEnd};
-use rustidocs_markdown::{Embed, OPTIONS, parse};
+use pulldown_cmark::{CodeBlockKind, CowStr, Event, LinkType, Tag, TagEnd};
+use rustidocs_markdown::{COMMENT, Embed, FRONT_MATTER, parse, split_image_width};
 
 use super::is_safe_url;
 use super::text::TextExport;
@@ -18,12 +18,12 @@ const ADDRESS_BYTES_MAX: usize = 8 * 1024;
 /// An element of a parsed document.
 #[derive(Debug, Clone)]
 pub(super) enum MarkdownToken<'a> {
-    /// A parser event other than HTML, an image, a footnote or math. Any URLs in it are safe.
+    /// A parser event other than an image, a footnote or math. Any HTML and URLs in it are safe.
     Event(Event<'a>),
     /// The table of contents.
     Contents,
     /// An image available in the [`TextExport`].
-    Picture { address: String, words: String },
+    Picture { address: String, words: String, width: Option<u16> },
     /// A footnote reference, as an index into [`ParsedMarkdown::notes`].
     Note(usize),
     /// Math, including the dollar signs.
@@ -46,6 +46,8 @@ pub(super) struct ParsedMarkdown<'a> {
     /// Footnotes, in order of first reference.
     pub(super) notes: Vec<Vec<MarkdownToken<'a>>>,
     pub(super) headings: Vec<Heading>,
+    /// The YAML source of the document's properties, including the `---` lines.
+    pub(super) front_matter: Option<&'a str>,
 }
 
 impl<'a> ParsedMarkdown<'a> {
@@ -107,6 +109,11 @@ impl<'a> ParsedMarkdown<'a> {
                     out.extend(is_link_kept.then_some(MarkdownToken::Event(event)));
                     continue;
                 }
+                Event::End(TagEnd::Paragraph)
+                    if out.pop_if(|it| matches!(it, MarkdownToken::Event(Event::Start(_)))).is_some() =>
+                {
+                    continue;
+                }
                 Event::End(TagEnd::TableCell) => {
                     cell_end = range.end;
                     event
@@ -120,7 +127,10 @@ impl<'a> ParsedMarkdown<'a> {
                 }
                 Event::Start(Tag::HtmlBlock) => Event::Start(Tag::CodeBlock(CodeBlockKind::Indented)),
                 Event::End(TagEnd::HtmlBlock) => Event::End(TagEnd::CodeBlock),
-                Event::Html(html) | Event::InlineHtml(html) => Event::Text(html),
+                Event::InlineHtml(html) if matches!(&*html, "" | COMMENT | FRONT_MATTER) => {
+                    pieces.front_matter = pieces.front_matter.or((*html == *FRONT_MATTER).then_some(written));
+                    continue;
+                }
                 event => event,
             };
             out.push(MarkdownToken::Event(event));
@@ -180,7 +190,7 @@ pub(super) fn text_until_end<'a>(events: impl Iterator<Item = Event<'a>>) -> Str
 /// Returns the indexes of the footnotes that are referenced in the body, keyed by lowercased label.
 fn referenced_footnotes(source: &str) -> BTreeMap<String, usize> {
     let (mut numbers, mut is_in_note) = (BTreeMap::new(), false);
-    for event in Parser::new_ext(if source.contains("[^") { source } else { "" }, OPTIONS) {
+    for (event, _) in parse(if source.contains("[^") { source } else { "" }) {
         match event {
             Event::Start(Tag::FootnoteDefinition(_)) => is_in_note = true,
             Event::End(TagEnd::FootnoteDefinition) => is_in_note = false,
@@ -203,8 +213,10 @@ fn push_image<'a>(
     losses: &mut Losses,
     out: &mut Vec<MarkdownToken<'a>>,
 ) {
+    let (words, width) = split_image_width(&words);
+    let words = words.to_owned();
     if text.image(&address).is_some() {
-        return out.push(MarkdownToken::Picture { address: address.to_string(), words });
+        return out.push(MarkdownToken::Picture { address: address.to_string(), words, width });
     }
     // Our own embeds have already been counted.
     let is_foreign = Embed::parse(&address).is_none();
@@ -237,3 +249,7 @@ fn link(dest_url: CowStr<'_>) -> MarkdownToken<'_> {
 fn is_toc_marker(paragraph: &str) -> bool {
     paragraph.trim().eq_ignore_ascii_case("[toc]")
 }
+
+#[cfg(test)]
+#[path = "tokens_test.rs"]
+mod tests;

@@ -10,12 +10,14 @@ use crate::parse;
 /// Block templates. `@` is a placeholder for inline content.
 const BLOCKS: &str = "@;@\n@;@  \n@;@\\\n@;# @;## @ ##;@\n===;---;- @;* @\n* @;- @\n  - @;- @\n  @;- [ ] @;- [x] @;\
     1. @\n1. @;3. @;0) @;1. @\n   1. @;> @;> @\n> @;> - @;```\n@\n```;| @ | @ |\n| --- | --- |\n| @ | @ |;\
-    |  | @ |\n|:-:|--:| \n|  | @ |\n| @ |;@ | @\n-|-\n@ | @ | @;> | @ |\n> |---|\n> | @ |;- @\n  | @ |\n  |---|";
+    |  | @ |\n|:-:|--:| \n|  | @ |\n| @ |;@ | @\n-|-\n@ | @ | @;> | @ |\n> |---|\n> | @ |;- @\n  | @ |\n  |---|;\
+    \n> [!faq] @\n> @;\n> [!BUG]\n> - @;:::success\n@\n:::;:::info @\n- @\n:::;%%\nword\n\n# word\n%% word;<!-- a\n\nb --> @";
 
 const INLINES: &str = "word é日本 *one* _one_ **two** ***three*** ~~old~~ ~one~ ~5 x^2^ :smile: `code` \\* a_b_c \
     &amp; a<br>b [*note*] [text](https://a.org) [https://a.org](https://b.org) <https://a.org> https://a.org \
     https://a.org?b=1&c=2, (https://a.org/b_(c)) http://localhost:8080/__init__.py www.a.org. \
-    **https://a.org/b** first_last@a.org a@b müller@a.org first\\_last@a.org 1\\|2 `1\\|2`";
+    **https://a.org/b** first_last@a.org a@b müller@a.org first\\_last@a.org 1\\|2 `1\\|2` \
+    ==new== ==*new*== a===b H<sub>2</sub>O <U>**a**</U> <sup>open <span>a</span> a<T> a%%*b*%% a<!--b--> `==a==`";
 
 /// Prints the structure as `doc-service/web/test/rendered.ts` does.
 fn render_structure(source: &str) -> String {
@@ -41,6 +43,9 @@ fn render_structure(source: &str) -> String {
                 format!("<{cell} {align:?}>").to_lowercase()
             }
             Event::Start(Tag::Item) => "<li>".into(),
+            Event::InlineHtml(tag) if tag.starts_with("</") => "</>".into(),
+            Event::InlineHtml(tag) => tag.replace(crate::COMMENT, ""),
+            Event::Start(Tag::BlockQuote(Some(kind))) => format!("<callout {kind:?}>").to_lowercase(),
             Event::Start(Tag::BlockQuote(_)) => "<blockquote>".into(),
             Event::Start(Tag::Emphasis) => "<em>".into(),
             Event::Start(Tag::Strong) => "<strong>".into(),

@@ -103,6 +103,7 @@ impl Writer<'_> {
                     self.write_xml("</w:p>");
                 }
                 FlowBlock::Table { columns, rows } => self.table(columns, rows)?,
+                FlowBlock::PageBreak => self.write_xml(r#"<w:p><w:r><w:br w:type="page"/></w:r></w:p>"#),
                 FlowBlock::Rule => {
                     self.write_xml(r#"<w:p><w:pPr><w:pStyle w:val="HorizontalLine"/></w:pPr></w:p>"#)
                 }
@@ -112,7 +113,7 @@ impl Writer<'_> {
     }
 
     /// Begins a paragraph.
-    fn begin_paragraph(&mut self, Paragraph { style, lists, quotes, marker, .. }: &Paragraph) {
+    fn begin_paragraph(&mut self, Paragraph { style, lists, quotes, marker, background, .. }: &Paragraph) {
         let style = match style {
             ParagraphStyle::Heading { level, .. } => &format!("Heading{level}"),
             ParagraphStyle::Contents { level, .. } => &format!("TOC{level}"),
@@ -140,6 +141,9 @@ impl Writer<'_> {
             self.write_xml(&format!(
                 r#"<w:numPr><w:ilvl w:val="{level}"/><w:numId w:val="{id}"/></w:numPr>"#
             ));
+        }
+        if let Some([red, green, blue]) = background {
+            self.write_xml(&format!(r#"<w:shd w:val="clear" w:fill="{red:02X}{green:02X}{blue:02X}"/>"#));
         }
         if *quotes > 0 || *lists > 0 && marker.is_none() {
             let (left, hanging) = (lists * INDENT + quotes * INDENT / 3, marker.map_or(0, |_| INDENT / 2));
@@ -227,8 +231,8 @@ impl Writer<'_> {
                     (Some("FootnoteReference"), format!(r#"<w:footnoteReference w:id="{}"/>"#, at + 1))
                 }
                 Inline::Note(at) => (Some("FootnoteReference"), text_xml(&(at + 1).to_string())),
-                Inline::Picture { address, words } => {
-                    (None, self.image(address, words, width).unwrap_or_default())
+                Inline::Picture { address, words, width: wanted } => {
+                    (None, self.image(address, words, *wanted, width).unwrap_or_default())
                 }
             };
             let run = format!("<w:r>{}{xml}</w:r>", run_properties(style, look));
@@ -243,11 +247,11 @@ impl Writer<'_> {
     }
 
     /// Returns an image at 96 DPI, scaled down to fit if needed.
-    fn image(&mut self, address: &str, words: &str, width: usize) -> Option<String> {
+    fn image(&mut self, address: &str, words: &str, wanted: Option<u16>, width: usize) -> Option<String> {
         /// English Metric Units per twip.
         const UNITS: f64 = 635.0;
         let (picture, _) = self.text.image(address)?;
-        let [x, y] = picture.size.map(|pixels| pixels as f64 * 15.0);
+        let [x, y] = picture.size_at(wanted).map(|pixels| pixels * 15.0);
         let scale = (width.max(INDENT) as f64 / x).min(HEIGHT as f64 / y).min(1.0) * UNITS;
         let size = format!(r#"cx="{}" cy="{}""#, (x * scale).ceil(), (y * scale).ceil());
         let target = self.relationship_id("image", format!("media/{}", picture.name).into());
@@ -307,7 +311,15 @@ fn text_xml(text: &str) -> String {
 
 fn run_properties(style: Option<&str>, look: &RunStyle) -> String {
     let mut xml = style.map(|style| format!(r#"<w:rStyle w:val="{style}"/>"#)).unwrap_or_default();
-    let switches = [(look.is_bold, "<w:b/>"), (look.is_italic, "<w:i/>"), (look.is_struck, "<w:strike/>")];
+    let switches = [
+        (look.is_bold, "<w:b/>"),
+        (look.is_italic, "<w:i/>"),
+        (look.is_struck, "<w:strike/>"),
+        (look.is_highlighted, r#"<w:highlight w:val="yellow"/>"#),
+        (look.is_underlined, r#"<w:u w:val="single"/>"#),
+        (look.is_subscript, r#"<w:vertAlign w:val="subscript"/>"#),
+        (look.is_superscript && !look.is_subscript, r#"<w:vertAlign w:val="superscript"/>"#),
+    ];
     xml.extend(switches.into_iter().filter_map(|(is_on, tag)| is_on.then_some(tag)));
     if xml.is_empty() { xml } else { format!("<w:rPr>{xml}</w:rPr>") }
 }
