@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::Command;
 use std::{fs, io};
 
-use crate::child::run_to_completion;
+use crate::child::Run;
 use crate::repository::root;
 use crate::{TaskResult, markdown};
 
@@ -21,7 +21,7 @@ pub(crate) fn build() -> TaskResult {
     copy_sources(&sources).map_err(|error| format!("failed to copy the documentation: {error}"))?;
     let mut mdbook = Command::new("mdbook");
     mdbook.arg("build").arg(&sources).arg("--dest-dir").arg(root().join("target/book"));
-    run_to_completion(mdbook).map_err(|error| format!("{error} (to install it: cargo install mdbook)"))
+    mdbook.run().map_err(|error| format!("{error} (to install it: cargo install mdbook)"))
 }
 
 fn copy_sources(sources: &Path) -> io::Result<()> {

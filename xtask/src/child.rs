@@ -1,14 +1,20 @@
 //! Child processes that are terminated when xtask exits.
 
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
-use std::thread;
+use std::net::TcpStream;
+use std::path::Path;
+use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
+use std::{io, thread};
 
 use rustix::process::{Pid, Signal, kill_process};
 
+use crate::repository::root;
+
 /// The result of a command. The error is a user-facing message.
 pub(crate) type TaskResult = Result<(), String>;
+
+/// Maximum time for a server to start.
+pub(crate) const START_DEADLINE: Duration = Duration::from_secs(30);
 
 /// Grace period for a process to exit before it is killed.
 const STOP_DEADLINE: Duration = Duration::from_secs(10);
@@ -19,8 +25,9 @@ const LIVES_AT_LEAST: Duration = Duration::from_secs(5);
 /// Creates a cargo command without the package environment variables inherited from `cargo xtask`. The build
 /// script of the ring crate depends on these variables, so switching between `cargo xtask` and cargo would
 /// otherwise rebuild everything that uses ring.
-pub(crate) fn cargo_command() -> Command {
-    let mut cargo = Command::new("cargo");
+pub(crate) fn cargo_command(arguments: &str) -> Command {
+    let mut cargo = command(&format!("cargo {arguments}"));
+    cargo.current_dir(root());
     for (name, _) in std::env::vars_os() {
         let is_ours = |start: &&str| name.to_string_lossy().starts_with(*start);
         if ["CARGO_MANIFEST_", "CARGO_PKG_"].iter().any(is_ours) {
@@ -30,22 +37,51 @@ pub(crate) fn cargo_command() -> Command {
     cargo
 }
 
-/// Runs a command to completion.
-pub(crate) fn run_to_completion(mut command: Command) -> TaskResult {
-    match command.status() {
-        Ok(status) if status.success() => Ok(()),
-        Ok(status) => Err(format!("{}: {status}", display_command(&command))),
-        Err(error) => Err(format!("{}: {error}", display_command(&command))),
+/// Creates a command from a program and its arguments, separated by spaces.
+pub(crate) fn command(line: &str) -> Command {
+    let mut words = line.split(' ');
+    let mut command = Command::new(words.next().unwrap_or_default());
+    command.args(words);
+    command
+}
+
+/// Runs a command to completion. If it fails, the error includes the command line.
+pub(crate) trait Run {
+    /// Runs the command.
+    fn run(&mut self) -> TaskResult;
+    /// Runs the command and returns its standard output.
+    fn read(&mut self) -> Result<String, String>;
+}
+
+impl Run for Command {
+    fn run(&mut self) -> TaskResult {
+        check(self.status(), self, |status| *status).map(drop)
+    }
+
+    fn read(&mut self) -> Result<String, String> {
+        let output = check(self.stderr(Stdio::inherit()).output(), self, |output| output.status)?;
+        Ok(String::from_utf8_lossy(&output.stdout).into_owned())
     }
 }
 
-/// Runs a command to completion and returns its output.
-pub(crate) fn output(mut command: Command) -> Result<String, String> {
-    match command.stderr(Stdio::inherit()).output() {
-        Ok(output) if output.status.success() => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
-        Ok(output) => Err(format!("{}: {}", display_command(&command), output.status)),
-        Err(error) => Err(format!("{}: {error}", display_command(&command))),
+fn check<T>(result: io::Result<T>, command: &Command, status: fn(&T) -> ExitStatus) -> Result<T, String> {
+    match result {
+        Ok(ended) if status(&ended).success() => Ok(ended),
+        Ok(ended) => Err(format!("{}: {}", display_command(command), status(&ended))),
+        Err(error) => Err(format!("{}: {error}", display_command(command))),
     }
+}
+
+/// Polls `condition` until it holds. Fails after [`START_DEADLINE`].
+pub(crate) fn wait_until(what: &str, mut condition: impl FnMut() -> Result<bool, String>) -> TaskResult {
+    let deadline = Instant::now() + START_DEADLINE;
+    while !condition()? {
+        if Instant::now() > deadline {
+            return Err(format!("timed out after {} s waiting until {what}", START_DEADLINE.as_secs()));
+        }
+        thread::sleep(Duration::from_millis(50));
+    }
+    Ok(())
 }
 
 /// Formats the command as a user would type it.
@@ -54,17 +90,14 @@ fn display_command(command: &Command) -> String {
     std::iter::once(command.get_program().to_string_lossy()).chain(arguments).collect::<Vec<_>>().join(" ")
 }
 
-fn spawn(program: &Path, arguments: &[String]) -> Result<Child, String> {
-    let mut command = Command::new("setpriv");
-    command.args(["--pdeathsig", "TERM", "--"]).arg(program).args(arguments);
-    command.spawn().map_err(|error| format!("{}: {error}", display_command(&command)))
+fn spawn(command: &mut Command) -> Result<Child, String> {
+    command.spawn().map_err(|error| format!("{}: {error}", display_command(command)))
 }
 
 /// A process that is stopped on drop. If xtask is killed, the kernel stops it.
 pub(crate) struct Service {
     name: &'static str,
-    program: PathBuf,
-    arguments: Vec<String>,
+    command: Command,
     child: Child,
     started: Instant,
 }
@@ -73,9 +106,26 @@ impl Service {
     /// Starts a process. `setpriv` (util-linux) makes the kernel terminate it when xtask exits for any
     /// reason.
     pub(crate) fn start(name: &'static str, program: &Path, arguments: &[&str]) -> Result<Service, String> {
-        let arguments: Vec<String> = arguments.iter().map(|argument| (*argument).to_owned()).collect();
-        let child = spawn(program, &arguments)?;
-        Ok(Service { name, program: program.to_owned(), arguments, child, started: Instant::now() })
+        Service::start_with_output(name, program, arguments, Stdio::inherit())
+    }
+
+    /// Starts a program that receives SIGTERM when xtask exits, and redirects its standard output.
+    pub(crate) fn start_with_output(
+        name: &'static str,
+        program: &Path,
+        arguments: &[&str],
+        output: Stdio,
+    ) -> Result<Service, String> {
+        let mut command = command("setpriv --pdeathsig TERM --");
+        let child = spawn(command.arg(program).args(arguments).stdout(output))?;
+        Ok(Service { name, command, child, started: Instant::now() })
+    }
+
+    /// Waits until the process accepts connections on a local port. Fails if it exits first.
+    pub(crate) fn wait_until_listening(&mut self, port: u16) -> TaskResult {
+        wait_until(&format!("{} is listening on port {port}", self.name), || {
+            self.exit_reason().map_or_else(|| Ok(TcpStream::connect(("127.0.0.1", port)).is_ok()), Err)
+        })
     }
 
     /// Restarts the process if it has exited, and prints a notice.
@@ -87,7 +137,7 @@ impl Service {
         if self.started.elapsed() < LIVES_AT_LEAST {
             return Err(how);
         }
-        self.child = spawn(&self.program, &self.arguments)?;
+        self.child = spawn(&mut self.command)?;
         eprintln!("xtask: {how}; restarted it with pid {}", self.pid());
         self.started = Instant::now();
         Ok(())

@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use crate::child::run_to_completion;
+use crate::child::{Run, command};
 use crate::repository::root;
 use crate::{TaskResult, build, setup};
 
@@ -13,9 +13,8 @@ const PYTHONS: [&str; 2] = ["redis-8", "redis-5"];
 /// Installs all the software and runs its tests.
 pub(crate) fn test() -> TaskResult {
     install()?;
-    let mut nextest = build::cargo(&["nextest", "run", "--lib", "--bins", "--tests"]);
-    nextest.args(["--ignore-default-filter", "-E", "binary(node) & test(/^programs::/)"]);
-    run_to_completion(nextest)
+    let mut nextest = build::cargo("nextest run --lib --bins --tests");
+    nextest.args(["--ignore-default-filter", "-E", "binary(node) & test(/^programs::/)"]).run()
 }
 
 /// Installs all the required software except for the npm packages.
@@ -31,12 +30,9 @@ pub(crate) fn install() -> TaskResult {
         if fs::read(&installed).is_ok_and(|old| fs::read(&list).is_ok_and(|new| old == new)) {
             continue;
         }
-        let mut create = Command::new("python3");
-        create.args(["-m", "venv", "--clear"]).arg(&folder);
-        run_to_completion(create)?;
+        command("python3 -m venv --clear").arg(&folder).run()?;
         let mut pip = Command::new(folder.join("bin/pip"));
-        pip.args(["install", "--quiet", "--no-deps", "--requirement"]).arg(&list);
-        run_to_completion(pip)?;
+        pip.args(["install", "--quiet", "--no-deps", "--requirement"]).arg(&list).run()?;
         fs::copy(&list, &installed).map_err(|error| format!("{}: {error}", installed.display()))?;
     }
     Ok(())

@@ -4,15 +4,12 @@
 //! skips tests that require starting one. Each unit runs against a fresh server, so failures are isolated.
 
 use std::fs::{self, File};
-use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::thread;
-use std::time::{Duration, Instant};
 
 use crate::bench::free_port;
-use crate::child::{Service, run_to_completion};
-use crate::repository::{profile_dir, root};
+use crate::child::{Run, Service};
+use crate::repository::{ensure_dir, path_error, profile_dir, root};
 use crate::{TaskResult, build, setup};
 
 /// The apt source entry for Debian 12.
@@ -31,8 +28,6 @@ const UNIT_S_MAX: &str = "900";
 
 /// Timeout per test, in seconds. A test that hangs waiting for a reply aborts its unit.
 const TEST_S_MAX: &str = "120";
-
-const START_DEADLINE: Duration = Duration::from_secs(20);
 
 /// Runs the given units, such as `unit/type/list`, or all units by default. Fails if our node exits, but not
 /// on test failures, since some tests cover Redis internals.
@@ -61,10 +56,6 @@ pub(crate) fn test(units: &[String]) -> TaskResult {
     Ok(())
 }
 
-fn path_error(path: &Path) -> impl Fn(std::io::Error) -> String {
-    move |error| format!("{}: {error}", path.display())
-}
-
 /// Downloads the suite if needed, without touching the system's apt state. Returns the directory containing
 /// `tests/`.
 fn download(folder: &Path) -> Result<PathBuf, String> {
@@ -73,7 +64,7 @@ fn download(folder: &Path) -> Result<PathBuf, String> {
         return Ok(suite);
     }
     for inner in [&folder.join("lists/partial"), &suite] {
-        fs::create_dir_all(inner).map_err(path_error(inner))?;
+        ensure_dir(inner)?;
     }
     fs::write(folder.join("sources.list"), SOURCES).map_err(path_error(folder))?;
     for task in [&["update"][..], &["source", "--download-only", "redis"]] {
@@ -86,8 +77,7 @@ fn download(folder: &Path) -> Result<PathBuf, String> {
         ] {
             apt.arg(format!("-oDir::{name}={}", folder.join(file).display()));
         }
-        apt.arg("--quiet").args(task).current_dir(folder);
-        run_to_completion(apt)?;
+        apt.arg("--quiet").args(task).current_dir(folder).run()?;
     }
     let mut files = fs::read_dir(folder).map_err(path_error(folder))?.flatten().map(|entry| entry.path());
     let archive = files.find(|file| file.to_string_lossy().ends_with(".orig.tar.gz"));
@@ -95,7 +85,7 @@ fn download(folder: &Path) -> Result<PathBuf, String> {
     tar.arg("-xzf").arg(archive.ok_or("no archive found in the redis source package")?);
     tar.args(["--strip-components=1", "--wildcards", "--no-wildcards-match-slash", "*/tests"])
         .current_dir(&suite);
-    run_to_completion(tar)?;
+    tar.run()?;
     Ok(suite)
 }
 
@@ -124,18 +114,12 @@ fn run(
     let (data, logs, port) = (suite.join("data"), suite.join("logs"), free_port()?);
     let _ = fs::remove_dir_all(&data);
     for folder in [&data, &logs] {
-        fs::create_dir_all(folder).map_err(path_error(folder))?;
+        ensure_dir(folder)?;
     }
     let (port_text, dir) = (port.to_string(), data.to_string_lossy());
     let common = ["--port", &port_text, "--dir", &dir, "--logfile", "log", "--enable-debug-command", "yes"];
     let mut server = Service::start("the server", program, &[&common, options].concat())?;
-    let deadline = Instant::now() + START_DEADLINE;
-    while TcpStream::connect(("127.0.0.1", port)).is_err() {
-        if Instant::now() > deadline {
-            return Err(server.exit_reason().unwrap_or(format!("{} failed to start", program.display())));
-        }
-        thread::sleep(Duration::from_millis(20));
-    }
+    server.wait_until_listening(port)?;
     let log = logs.join(name);
     let file = File::create(&log).map_err(path_error(&log))?;
     let mut tcl = Command::new("timeout");

@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use crate::TaskResult;
-use crate::child::run_to_completion;
+use crate::child::Run;
 use crate::repository::{profile_dir, root};
 use crate::{build, setup, web};
 
@@ -31,8 +31,7 @@ pub(crate) fn take(names: &[String]) -> TaskResult {
     build::test_binaries()?;
     let mut node = Command::new("node");
     node.arg("pictures/take.mjs").args(names).current_dir(root().join(SCRIPTS));
-    node.env("RUSTIDOCS_BINARIES", profile_dir("debug"));
-    run_to_completion(node)?;
+    node.env("RUSTIDOCS_BINARIES", profile_dir("debug")).run()?;
     println!("xtask: saved the screenshots to docs/pictures; review them before committing");
     Ok(())
 }

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use crate::TaskResult;
-use crate::child::{cargo_command, run_to_completion};
+use crate::child::{Run, cargo_command, command};
 use crate::repository::root;
 use crate::web;
 
@@ -126,18 +126,13 @@ pub(crate) fn install(wanted: &[&str]) -> TaskResult {
         ));
     }
     println!("xtask: installing {}", missing.join(" "));
-    run_to_completion(run_as_root("apt-get", &["update", "--quiet"]))?;
-    let mut arguments = vec!["install", "--yes", "--quiet", "--no-install-recommends"];
-    arguments.extend(&missing);
-    run_to_completion(run_as_root("apt-get", &arguments))
+    run_as_root("apt-get update --quiet").run()?;
+    run_as_root("apt-get install --yes --quiet --no-install-recommends").args(missing).run()
 }
 
 /// Checks for libraries and executables on a system without apt. Installs nothing.
 fn check_without_apt(purpose: Purpose) -> TaskResult {
-    let found = |library: &&&str| {
-        let status = Command::new("pkg-config").args(["--exists", library]).status();
-        status.is_ok_and(|status| status.success())
-    };
+    let found = |library: &str| command("pkg-config --exists").arg(library).run().is_ok();
     let missing: Vec<&str> = LIBRARIES.iter().filter(|library| !found(library)).copied().collect();
     if !missing.is_empty() {
         return Err(format!("pkg-config could not find {}. To install:\n{ELSEWHERE}", missing.join(", ")));
@@ -156,19 +151,16 @@ pub(crate) fn install_nextest() -> TaskResult {
         return Ok(());
     }
     println!("xtask: installing {} {}", NEXTEST.0, NEXTEST.1);
-    let mut cargo = Command::new("cargo");
-    cargo.args(["install", "--locked", "--quiet", NEXTEST.0, "--version", NEXTEST.1]);
-    run_to_completion(cargo)
+    command("cargo install --locked").args(["--quiet", NEXTEST.0, "--version", NEXTEST.1]).run()
 }
 
 /// Installs a tool from crates.io into `target/`, unless the requested version is already installed. Returns
 /// the path to the tool.
 pub(crate) fn install_cargo_tool(name: &str, version: &str) -> Result<PathBuf, String> {
     let tools = root().join("target/tools");
-    let mut install = cargo_command();
-    install.args(["install", name, "--version", version, "--locked", "--debug", "--quiet", "--root"]);
-    install.arg(&tools);
-    run_to_completion(install)?;
+    let mut install = cargo_command("install");
+    install.args([name, "--version", version, "--locked", "--debug", "--quiet", "--root"]);
+    install.arg(&tools).run()?;
     Ok(tools.join("bin").join(name))
 }
 
@@ -191,9 +183,7 @@ pub(crate) fn install_node_packages(folder: &Path) -> TaskResult {
     if !folder.join("package-lock.json").exists() || is_up_to_date(folder) {
         return Ok(());
     }
-    let mut npm = Command::new("npm");
-    npm.args(["ci", "--no-audit", "--no-fund"]).current_dir(folder);
-    run_to_completion(npm)
+    command("npm ci --no-audit --no-fund").current_dir(folder).run()
 }
 
 /// Returns true if the installed Node.js packages are at least as new as their lockfile.
@@ -227,14 +217,9 @@ fn is_root() -> bool {
 }
 
 /// Runs the command as root, using sudo if needed. Never prompts.
-pub(crate) fn run_as_root(program: &str, arguments: &[&str]) -> Command {
-    let mut command = if is_root() {
-        Command::new(program)
-    } else {
-        let mut sudo = Command::new("sudo");
-        sudo.args(["--preserve-env=DEBIAN_FRONTEND", program]);
-        sudo
-    };
-    command.args(arguments).env("DEBIAN_FRONTEND", "noninteractive");
+pub(crate) fn run_as_root(line: &str) -> Command {
+    let sudo = if is_root() { "" } else { "sudo --preserve-env=DEBIAN_FRONTEND " };
+    let mut command = command(&format!("{sudo}{line}"));
+    command.env("DEBIAN_FRONTEND", "noninteractive");
     command
 }

@@ -9,7 +9,7 @@ use std::thread;
 use std::time::Instant;
 
 use crate::TaskResult;
-use crate::child::{cargo_command, run_to_completion};
+use crate::child::{Run, cargo_command};
 use crate::repository::root;
 
 /// Number of seeds run in parallel.
@@ -72,8 +72,7 @@ pub(crate) fn sim(words: &[String]) -> TaskResult {
 /// Runs the real-process test for longer than `cargo xtask test` does. Accepts `[--minutes M | --seconds S]
 /// [--seed N]`.
 fn run_process_test(words: &[String]) -> TaskResult {
-    let mut cargo = cargo_command();
-    cargo.args(["test", "--locked", "--test", "service", "processes::"]);
+    let mut cargo = cargo_command("test --locked --test service processes::");
     cargo.args(["--", "--nocapture", "--test-threads=1"]).current_dir(root());
     cargo.env("RUSTIDOCS_SECONDS", (PROCESS_MINUTES * 60).to_string());
     cargo.env("RUSTIDOCS_AWAY_SECONDS", PROCESS_AWAY_SECONDS);
@@ -89,18 +88,15 @@ fn run_process_test(words: &[String]) -> TaskResult {
         };
     }
     // The test starts these binaries from the same profile.
-    let mut build = cargo_command();
-    build.args(["build", "--bins", "--locked"]).current_dir(root());
-    run_to_completion(build)?;
-    run_to_completion(cargo)
+    cargo_command("build --bins --locked").run()?;
+    cargo.run()
 }
 
 /// For each injected bug, runs the simulation with successive seeds until a run fails. If bug names are
 /// given, only those bugs are tested. Produces the table in sim/README.md.
 fn run_injected_bugs(names: &[String]) -> TaskResult {
     let program = build()?;
-    let listed = Command::new(&program).arg("plants").output().map_err(|error| error.to_string())?;
-    let listed = String::from_utf8_lossy(&listed.stdout).into_owned();
+    let listed = Command::new(&program).arg("plants").read()?;
     let mut missed = Vec::new();
     for plant in listed.lines().filter(|plant| names.is_empty() || names.iter().any(|name| name == plant)) {
         let rest = ["run", "--plant", plant].map(str::to_owned);
@@ -121,11 +117,7 @@ fn run_injected_bugs(names: &[String]) -> TaskResult {
 
 /// Builds the simulator. The node is compiled with optimizations because it runs for hours of simulated time.
 fn build() -> Result<PathBuf, String> {
-    let mut cargo = cargo_command();
-    cargo
-        .args(["build", "--package", "world", "--locked", "--config", "sim/optimised.toml"])
-        .current_dir(root());
-    run_to_completion(cargo)?;
+    cargo_command("build --package world --locked --config sim/optimised.toml").run()?;
     Ok(root().join("target/debug/sim"))
 }
 

@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::TaskResult;
-use crate::child::run_to_completion;
-use crate::repository::{profile_dir, root};
+use crate::child::Run;
+use crate::repository::{ensure_dir, profile_dir, root};
 use crate::tidy::source_files;
 
 /// The catalog directory. Its `LINGUAS` file lists the languages.
@@ -70,11 +70,9 @@ pub(crate) fn update() -> TaskResult {
             fs::copy(&template, &catalog).map_err(|error| format!("{}: {error}", catalog.display()))?;
         }
         let mut merge = tool("msgmerge", &["--quiet", "--update", "--backup=none", "--no-fuzzy-matching"]);
-        merge.arg(&catalog).arg(&template);
-        run_to_completion(merge)?;
+        merge.arg(&catalog).arg(&template).run()?;
         let mut clean = tool("msgattrib", &["--no-obsolete", "--no-location", "--no-wrap", "--output-file"]);
-        clean.arg(&catalog).arg(&catalog);
-        run_to_completion(clean)?;
+        clean.arg(&catalog).arg(&catalog).run()?;
     }
     Ok(())
 }
@@ -83,9 +81,10 @@ pub(crate) fn update() -> TaskResult {
 pub(crate) fn check() -> TaskResult {
     let template = write_template()?;
     catalogs()?.into_iter().try_for_each(|(_, catalog)| {
-        let mut compare = tool("msgcmp", &["--no-fuzzy-matching"]);
-        compare.arg(catalog).arg(&template);
-        run_to_completion(compare)
+        tool("msgcmp", &["--no-fuzzy-matching"])
+            .arg(catalog)
+            .arg(&template)
+            .run()
             .map_err(|_| "translations are missing: run `cargo xtask po` to add the messages".to_owned())
     })?;
     compile(&profile_dir("po"))
@@ -97,8 +96,7 @@ pub(crate) fn compile(folder: &Path) -> TaskResult {
         let mut compile = tool("msgfmt", &["--check", "--output-file"]);
         compile
             .arg(ensure_dir(&folder.join("locale").join(language).join("LC_MESSAGES"))?.join("rustidocs.mo"));
-        compile.arg(catalog);
-        run_to_completion(compile)?;
+        compile.arg(catalog).run()?;
     }
     Ok(())
 }
@@ -108,7 +106,7 @@ pub(crate) fn install(share: &Path) -> TaskResult {
     for (format, file, folder) in DATA {
         let mut merge = tool("msgfmt", &[format, "--template", file, "-d", PO, "--output-file"]);
         merge.arg(ensure_dir(&share.join(folder))?.join(Path::new(file).file_name().unwrap_or_default()));
-        run_to_completion(merge)?;
+        merge.run()?;
     }
     compile(share)
 }
@@ -150,7 +148,7 @@ fn write_template() -> Result<PathBuf, String> {
     fs::write(&code, entries).map_err(|error| format!("{}: {error}", code.display()))?;
     let mut all = tool("xgettext", &["--from-code=UTF-8", "--no-location", "--output"]);
     all.arg(&template).arg(code).arg(SHORTCUTS).args(DATA.map(|(_, file, _)| file));
-    run_to_completion(all).map(|()| template)
+    all.run().map(|()| template)
 }
 
 /// Extracts the messages and their plural forms from Rust or TypeScript code, escaped for use in a catalog.
@@ -202,11 +200,6 @@ fn tool(name: &str, arguments: &[&str]) -> Command {
 
 fn read(file: &Path) -> Result<String, String> {
     fs::read_to_string(file).map_err(|error| format!("{}: {error}", file.display()))
-}
-
-fn ensure_dir(folder: &Path) -> Result<PathBuf, String> {
-    fs::create_dir_all(folder).map_err(|error| format!("{}: {error}", folder.display()))?;
-    Ok(folder.to_owned())
 }
 
 #[cfg(test)]

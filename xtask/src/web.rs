@@ -2,10 +2,9 @@
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::time::SystemTime;
 
-use crate::child::run_to_completion;
+use crate::child::{Run, command};
 use crate::repository::root;
 use crate::{TaskResult, setup};
 
@@ -48,9 +47,7 @@ pub(crate) fn build() -> TaskResult {
 
 /// Runs a script from the web app's `package.json`.
 pub(crate) fn run(script: &str) -> TaskResult {
-    let mut npm = Command::new("npm");
-    npm.args(["run", "--silent", script]).current_dir(root().join(FOLDER));
-    run_to_completion(npm)
+    command("npm run --silent").arg(script).current_dir(root().join(FOLDER)).run()
 }
 
 /// Returns true if nothing has changed since the last build.

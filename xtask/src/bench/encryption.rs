@@ -1,19 +1,19 @@
 //! Measures a node's TLS overhead by running the same workload alternately with and without encryption.
 
 use std::path::Path;
-use std::process::Command;
 
 use super::node::Workload;
 use super::report::{Goal, ReportRow, ReportSection, median};
 use super::server::{BenchServer, ServerKind, free_port};
-use crate::child::run_to_completion;
+use crate::child::{Run, command};
+use crate::repository::ensure_dir;
 
 const LOAD: Workload = Workload::new("set", 100, 16, Goal::AtLeast(0.0));
 
 /// Runs this benchmark. Each round measures both modes in turn.
 pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
     let folder = std::env::temp_dir().join(format!("rustidocs-bench-tls-{}", std::process::id()));
-    std::fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
+    ensure_dir(&folder)?;
     let rows = measure_in_dir(&folder, rounds);
     // Leftover files are harmless.
     let _removed = std::fs::remove_dir_all(&folder);
@@ -27,10 +27,8 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
 
 fn measure_in_dir(folder: &Path, rounds: usize) -> Result<Vec<ReportRow>, String> {
     let (certificate, key) = (folder.join("node.crt"), folder.join("node.key"));
-    let mut openssl = Command::new("openssl");
-    openssl.args(["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]);
-    openssl.args(["-subj", "/CN=bench", "-out"]).arg(&certificate).arg("-keyout").arg(&key);
-    run_to_completion(openssl)?;
+    let mut openssl = command("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes");
+    openssl.args(["-subj", "/CN=bench", "-out"]).arg(&certificate).arg("-keyout").arg(&key).run()?;
     let (certificate, key) = (certificate.display().to_string(), key.display().to_string());
     let mut costs = Vec::new();
     for kind in [ServerKind::Ours, ServerKind::Redis] {
@@ -49,11 +47,6 @@ fn measure_in_dir(folder: &Path, rounds: usize) -> Result<Vec<ReportRow>, String
         let text = format!("{:.2} µs vs. {:.2} µs", middle(|round| round.0), middle(|round| round.1));
         costs.push((text, middle(|(encrypted, plain)| encrypted / plain)));
     }
-    Ok(vec![ReportRow {
-        what: "SET at pipeline 16: CPU time, TLS vs. plaintext".into(),
-        ours: costs[0].0.clone(),
-        peer: costs[1].0.clone(),
-        figure: costs[0].1,
-        goal: Goal::AtMost(1.35),
-    }])
+    let (what, (ours, ratio)) = ("SET at pipeline 16: CPU time, TLS vs. plaintext", costs[0].clone());
+    Ok(vec![ReportRow::new(what, ours, ratio, Goal::AtMost(1.35)).versus(costs[1].0.clone())])
 }

@@ -11,28 +11,14 @@ pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
     let most_ms = json_metric(&saved, "failover_save_latency_max_ms")?;
     let (ours, redis) = (json_metric(&json, "ours_ms")?, json_metric(&json, "redis_ms")?);
     let (one, quorum) = (json_metric(&json, "one_per_second")?, json_metric(&json, "quorum_per_second")?);
+    let failover = "time from killing a primary until its slots accept a write, ms";
+    let saving = "time from that write until all pending edits are saved, ms";
+    let throughput = "SET at pipeline 16: throughput, QUORUM vs. ONE";
     let rows = vec![
-        ReportRow {
-            what: "time from killing a primary until its slots accept a write, ms".into(),
-            ours: format!("{ours:.0}"),
-            peer: format!("{redis:.0}"),
-            figure: ours,
-            goal: Goal::AtMost(1_600.0),
-        },
-        ReportRow {
-            what: "time from that write until all pending edits are saved, ms".into(),
-            ours: format!("{saved_ms:.0} (max {most_ms:.0})"),
-            peer: String::new(),
-            figure: saved_ms,
-            goal: Goal::AtMost(1_000.0),
-        },
-        ReportRow {
-            what: "SET at pipeline 16: throughput, QUORUM vs. ONE".into(),
-            ours: format!("{quorum:.0}/s vs. {one:.0}/s"),
-            peer: String::new(),
-            figure: quorum / one,
-            goal: Goal::AtLeast(0.5),
-        },
+        ReportRow::new(failover, format!("{ours:.0}"), ours, Goal::AtMost(1_600.0))
+            .versus(format!("{redis:.0}")),
+        ReportRow::new(saving, format!("{saved_ms:.0} (max {most_ms:.0})"), saved_ms, Goal::AtMost(1_000.0)),
+        ReportRow::new(throughput, format!("{quorum:.0}/s vs. {one:.0}/s"), quorum / one, Goal::AtLeast(0.5)),
     ];
     let how = "The cluster has three primaries with one replica each, and every node runs in its own \
                process. The node timeout is 1 s, and the log is synced every second.\n\n\
@@ -42,10 +28,5 @@ pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
                characters per second.\n\
                - **QUORUM:** 50 clients write 100-byte values to one shard for five alternating rounds. \
                The clients share CPU cores with the nodes.";
-    Ok(vec![ReportSection {
-        title: "Failover and consistency".into(),
-        peer: "redis-server",
-        how: how.into(),
-        rows,
-    }])
+    Ok(vec![ReportSection::new("Failover and consistency", "redis-server", how, rows)])
 }

@@ -4,7 +4,7 @@
 use std::process::Command;
 
 use super::report::{Goal, ReportRow, ReportSection, json_metric};
-use crate::child::{cargo_command, output, run_to_completion};
+use crate::child::{Run, cargo_command};
 use crate::repository::profile_dir;
 use crate::{ecosystem, test};
 
@@ -12,12 +12,10 @@ use crate::{ecosystem, test};
 pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
     ecosystem::install()?;
     let valkey = test::install_from_conda_forge("valkey-server", "9.1")?.join("valkey-server");
-    let mut build = cargo_command();
-    build.args(["build", "--release", "-p", "cluster", "--bins", "--example", "lost_jobs"]);
-    run_to_completion(build)?;
+    cargo_command("build --release -p cluster --bins --example lost_jobs").run()?;
     let mut run = Command::new(profile_dir("release").join("examples/lost_jobs"));
     run.arg(rounds.to_string()).env("RUSTIDOCS_OTHER_SERVER", valkey);
-    let json = output(run)?;
+    let json = run.read()?;
     let count = |run: &str, what: &str| json_metric(&json, &format!("{run}_{what}"));
     let words = |run: &str| {
         let (lost, accepted) = (count(run, "lost")?, count(run, "accepted")?);
@@ -25,13 +23,8 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
         Ok::<String, String>(format!("{lost} of {accepted}; {repeated} rerun; {elected} elections"))
     };
     let row = |what: &str, run: &str, peer: String| {
-        Ok::<ReportRow, String>(ReportRow {
-            what: format!("{what}: accepted jobs that never ran"),
-            ours: words(run)?,
-            peer,
-            figure: count(run, "lost")?,
-            goal: Goal::AtMost(0.0),
-        })
+        let (what, lost) = (format!("{what}: accepted jobs that never ran"), count(run, "lost")?);
+        words(run).map(|ours| ReportRow::new(&what, ours, lost, Goal::AtMost(0.0)).versus(peer))
     };
     let rows = vec![
         row("BullMQ, 0.5 s stall", "short_ours", words("short_peer")?)?,
@@ -51,5 +44,5 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
          - Celery does not support Redis Cluster, so it runs only on our nodes, with `cluster-proxy`. It \
          can lose a job that is in transit to a worker ([Job queues](../building/queues.md#celery))."
     );
-    Ok(vec![ReportSection { title: "Lost jobs".into(), peer: "Valkey 9.1", how, rows }])
+    Ok(vec![ReportSection::new("Lost jobs", "Valkey 9.1", &how, rows)])
 }

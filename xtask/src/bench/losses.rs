@@ -9,13 +9,9 @@ pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
     let row = |case: &str, level: &str, what: &str, most: Option<f64>| {
         let (lost, redis) =
             (json_metric(&json, &format!("{case}_{level}"))?, json_metric(&json, &format!("{case}_redis"))?);
-        Ok::<ReportRow, String>(ReportRow {
-            what: format!("{what}, {}: writes lost", level.to_uppercase()),
-            ours: format!("{lost:.0}"),
-            peer: format!("{redis:.0}"),
-            figure: lost,
-            goal: Goal::AtMost(most.unwrap_or(redis)),
-        })
+        let what = format!("{what}, {}: writes lost", level.to_uppercase());
+        let goal = Goal::AtMost(most.unwrap_or(redis));
+        Ok::<_, String>(ReportRow::new(&what, format!("{lost:.0}"), lost, goal).versus(format!("{redis:.0}")))
     };
     let stalled = "a replica stalls for 0.5 s before its primary is killed";
     let stopped = "a primary is paused for two node timeouts and then resumes";
@@ -31,5 +27,5 @@ pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
                A write counts as lost if it was acknowledged but is missing after the failover. The table \
                shows our worst result and redis-server's median over five alternating rounds. \
                redis-server has no QUORUM mode, so both rows show the same value for it.";
-    Ok(vec![ReportSection { title: "Lost writes".into(), peer: "redis-server", how: how.into(), rows }])
+    Ok(vec![ReportSection::new("Lost writes", "redis-server", how, rows)])
 }

@@ -40,28 +40,31 @@ mod storage;
 
 pub(crate) use server::free_port;
 
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 use crate::TaskResult;
-use crate::child::{cargo_command, run_to_completion};
-use crate::repository::{profile_dir, root};
+use crate::child::{Run, cargo_command};
+use crate::repository::profile_dir;
 use crate::setup;
 
 /// All benchmarks, in run order.
-const PARTS: [&str; 12] = [
-    "node",
-    "encryption",
-    "documents",
-    "service",
-    "sheets",
-    "storage",
-    "window",
-    "failover",
-    "losses",
-    "jobs",
-    "moving",
-    "publish",
+const PARTS: [(&str, Measure); 12] = [
+    ("node", node::measure),
+    ("encryption", encryption::measure),
+    ("documents", |_| documents::measure()),
+    ("service", service::measure),
+    ("sheets", sheets::measure),
+    ("storage", |_| storage::measure()),
+    ("window", |_| desktop::measure()),
+    ("failover", |_| failover::measure()),
+    ("losses", |_| losses::measure()),
+    ("jobs", jobs::measure),
+    ("moving", |_| migration::measure()),
+    ("publish", |_| publish::measure()),
 ];
+
+/// Runs a benchmark for a number of rounds.
+type Measure = fn(usize) -> Result<Vec<report::ReportSection>, String>;
 
 /// Number of rounds for comparative benchmarks.
 const ROUNDS: usize = 5;
@@ -74,18 +77,18 @@ const RUNTIME_EXAMPLE: &[&str] = &["-p", "rustidocs-runtime", "--features", "tes
 pub(crate) fn bench(arguments: &[String]) -> TaskResult {
     let (options, parts): (Vec<&str>, Vec<&str>) =
         arguments.iter().map(String::as_str).partition(|word| word.starts_with("--"));
-    if let Some(unknown) = parts.iter().find(|part| !PARTS.contains(part)) {
-        return Err(format!("unknown benchmark: {unknown} (available: {})", PARTS.join(", ")));
+    let names = PARTS.map(|(name, _)| name);
+    if let Some(unknown) = parts.iter().find(|part| !names.contains(part)) {
+        return Err(format!("unknown benchmark: {unknown} (available: {})", names.join(", ")));
     }
     let rounds = match options[..] {
         [] => ROUNDS,
         ["--short"] => 1,
         _ => return Err(format!("unknown option: {} (available: --short)", options.join(" "))),
     };
-    let parts = if parts.is_empty() { PARTS.to_vec() } else { parts };
+    let parts = if parts.is_empty() { names.to_vec() } else { parts };
     setup::install_system_packages(setup::Purpose::Test)?;
-    let mut build = cargo_command();
-    build.args(["build", "--release", "--bins", "--example", "floor"]).current_dir(root());
+    let mut build = cargo_command("build --release --bins --example floor");
     if parts.contains(&"window") {
         build.arg("--examples");
     } else if parts.iter().all(|part| ["node", "encryption", "jobs"].contains(part)) {
@@ -95,35 +98,16 @@ pub(crate) fn bench(arguments: &[String]) -> TaskResult {
     } else {
         build.args(["--example", "load", "-p", "cluster", "-p", "doc-service"]);
     }
-    run_to_completion(build)?;
+    build.run()?;
     let mut sections = Vec::new();
-    for part in PARTS.into_iter().filter(|part| parts.contains(part)) {
-        sections.extend(match part {
-            "node" => node::measure(rounds)?,
-            "encryption" => encryption::measure(rounds)?,
-            "documents" => documents::measure()?,
-            "service" => service::measure(rounds)?,
-            "storage" => storage::measure()?,
-            "sheets" => sheets::measure(rounds)?,
-            "failover" => failover::measure()?,
-            "losses" => losses::measure()?,
-            "jobs" => jobs::measure(rounds)?,
-            "moving" => migration::measure()?,
-            "publish" => publish::measure()?,
-            _ => desktop::measure()?,
-        });
+    for (_, measure) in PARTS.iter().filter(|(name, _)| parts.contains(name)) {
+        sections.extend(measure(rounds)?);
     }
     report::publish(&sections, rounds == ROUNDS)
 }
 
 /// Builds and runs an example, and returns its output.
 fn run_example(name: &str, words: &[&str]) -> Result<String, String> {
-    let mut build = cargo_command();
-    build.args(["build", "--release", "--example", name]).args(words);
-    run_to_completion(build)?;
-    let output = Command::new(profile_dir("release").join("examples").join(name))
-        .stderr(Stdio::inherit())
-        .output()
-        .map_err(|error| format!("{name}: {error}"))?;
-    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    cargo_command("build --release --example").arg(name).args(words).run()?;
+    Command::new(profile_dir("release").join("examples").join(name)).read()
 }

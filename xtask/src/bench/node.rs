@@ -4,7 +4,7 @@ use std::process::Command;
 
 use super::report::{Goal, ReportRow, ReportSection, json_metric, median};
 use super::server::{BenchServer, ServerKind};
-use crate::child::output;
+use crate::child::Run;
 use crate::repository::root;
 
 /// Number of keys in each server.
@@ -42,13 +42,8 @@ pub(super) struct Workload {
 
 impl Workload {
     pub(super) const fn new(command: &'static str, value_bytes: u32, pipeline: u32, goal: Goal) -> Workload {
-        Workload {
-            command,
-            value_bytes,
-            pipeline,
-            requests: if pipeline == 1 { 30_000 } else { 250_000 },
-            goal,
-        }
+        let requests = if pipeline == 1 { 30_000 } else { 250_000 };
+        Workload { command, value_bytes, pipeline, requests, goal }
     }
 }
 
@@ -160,7 +155,7 @@ impl Workload {
         let mut node = Command::new("node");
         node.arg(root().join("cluster/tests/programs/js/bullmq-speed.mjs"));
         node.args([&server.port.to_string(), "node", &self.requests.to_string()]);
-        json_metric(&output(node)?, "per_second")
+        json_metric(&node.read()?, "per_second")
     }
 
     fn commands(&self, connection: &[&str]) -> Result<f64, String> {
@@ -170,11 +165,11 @@ impl Workload {
         if self.command == "evalsha" {
             let mut load = Command::new("redis-cli");
             load.args(connection).args(["SCRIPT", "LOAD", SCRIPT]);
-            benchmark.args(["EVALSHA", output(load)?.trim(), "1", "limit:__rand_int__", "3600000"]);
+            benchmark.args(["EVALSHA", load.read()?.trim(), "1", "limit:__rand_int__", "3600000"]);
         } else {
             benchmark.args(["-t", self.command, "-d", &self.value_bytes.max(1).to_string()]);
         }
-        let text = output(benchmark)?;
+        let text = benchmark.read()?;
         // The line is `"SET","120481.93",…` and follows a header line.
         text.lines()
             .find(|line| line.to_ascii_lowercase().starts_with(&format!("\"{}", self.command)))
@@ -214,5 +209,5 @@ fn measure_memory() -> Result<ReportSection, String> {
     }
     let how = "Resident memory, minus the baseline of an empty server. Keys and field values are 16 \
                bytes, field names 7 bytes, and members 11 bytes. Scores are integers.";
-    Ok(ReportSection { title: "Memory per key".into(), peer: "Valkey 9.1", how: how.into(), rows })
+    Ok(ReportSection::new("Memory per key", "Valkey 9.1", how, rows))
 }

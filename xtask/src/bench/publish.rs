@@ -22,5 +22,5 @@ pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
                bytes. CPU time is the user and system time of all six processes, measured over nine \
                rounds. The node timeout is 15 s, because at 1 s redis-server resets busy links and drops \
                messages.";
-    Ok(vec![ReportSection { title: "Pub/Sub".into(), peer: "redis-server", how: how.into(), rows }])
+    Ok(vec![ReportSection::new("Pub/Sub", "redis-server", how, rows)])
 }

@@ -42,13 +42,6 @@ impl Goal {
             Goal::AtMost(bound) => figure <= bound,
         }
     }
-
-    fn describe(self) -> String {
-        match self {
-            Goal::AtLeast(bound) => format!("≥ {bound}"),
-            Goal::AtMost(bound) => format!("≤ {bound}"),
-        }
-    }
 }
 
 /// One measurement.
@@ -66,6 +59,18 @@ pub(super) struct ReportRow {
     pub(super) goal: Goal,
 }
 
+impl ReportRow {
+    /// Creates a row without a measurement of another product.
+    pub(super) fn new(what: &str, ours: String, figure: f64, goal: Goal) -> ReportRow {
+        ReportRow { what: what.into(), ours, peer: String::new(), figure, goal }
+    }
+
+    /// Adds the other product's measurement.
+    pub(super) fn versus(self, peer: String) -> ReportRow {
+        ReportRow { peer, ..self }
+    }
+}
+
 /// A table, with its heading and a description of the measurement.
 pub(super) struct ReportSection {
     pub(super) title: String,
@@ -73,6 +78,12 @@ pub(super) struct ReportSection {
     pub(super) peer: &'static str,
     pub(super) how: String,
     pub(super) rows: Vec<ReportRow>,
+}
+
+impl ReportSection {
+    pub(super) fn new(title: &str, peer: &'static str, how: &str, rows: Vec<ReportRow>) -> ReportSection {
+        ReportSection { title: title.into(), peer, how: how.into(), rows }
+    }
 }
 
 /// Prints the sections. If `writes` is set, also replaces the matching sections in
@@ -123,17 +134,15 @@ fn markdown(section: &ReportSection) -> String {
         section.peer
     );
     for row in &section.rows {
+        let goal = match row.goal {
+            Goal::AtLeast(bound) => format!("≥ {bound}"),
+            Goal::AtMost(bound) => format!("≤ {bound}"),
+        };
         let reached = if row.goal.is_met(row.figure) { "yes" } else { "**no**" };
         let figure =
             if row.figure >= 100.0 { format!("{:.0}", row.figure) } else { format!("{:.2}", row.figure) };
-        let _ = writeln!(
-            text,
-            "| {} | {} | {} | {figure} | {} | {reached} |",
-            row.what,
-            row.ours,
-            row.peer,
-            row.goal.describe()
-        );
+        let _ =
+            writeln!(text, "| {} | {} | {} | {figure} | {goal} | {reached} |", row.what, row.ours, row.peer);
     }
     text
 }

@@ -3,16 +3,13 @@
 
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream};
-use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
-use std::thread;
-use std::time::{Duration, Instant};
+use std::net::{TcpListener, TcpStream};
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
 
-use crate::repository::profile_dir;
+use crate::child::Service;
+use crate::repository::{ensure_dir, profile_dir};
 use crate::test::install_from_conda_forge;
-
-const START_DEADLINE: Duration = Duration::from_secs(20);
 
 /// The server implementation.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -29,7 +26,7 @@ pub(super) enum ServerKind {
 /// A running server with its own directory. Dropping it stops the server and removes the directory.
 pub(super) struct BenchServer {
     pub(super) port: u16,
-    child: Child,
+    pub(super) process: Service,
     folder: PathBuf,
 }
 
@@ -37,50 +34,38 @@ impl BenchServer {
     /// Starts a standalone server, which owns every key, with extra `--NAME VALUE` options.
     pub(super) fn start(kind: ServerKind, appendonly: bool, options: &[&str]) -> Result<BenchServer, String> {
         let port = free_port()?;
-        let folder = std::env::temp_dir().join(format!("rustidocs-bench-{}-{port}", std::process::id()));
-        fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
         let program = match kind {
             ServerKind::Ours => profile_dir("release").join("rustidocs-node"),
             ServerKind::Floor => profile_dir("release").join("examples/floor"),
             ServerKind::Redis => PathBuf::from("redis-server"),
             ServerKind::Other(package, version) => install_from_conda_forge(package, version)?.join(package),
         };
-        let child = Command::new(&program)
-            .args([
-                "--port",
-                &port.to_string(),
-                "--bind",
-                "127.0.0.1",
-                "--save",
-                "",
-                "--cluster-enabled",
-                "no",
-            ])
-            .args(["--appendonly", if appendonly { "yes" } else { "no" }, "--appendfsync", "everysec"])
-            .arg("--dir")
-            .arg(&folder)
-            .args(options)
-            .stdout(Stdio::null())
-            .spawn()
-            .map_err(|error| format!("{}: {error}", program.display()))?;
-        let server = BenchServer { port, child, folder };
-        let deadline = Instant::now() + START_DEADLINE;
-        while TcpStream::connect(server.address()).is_err() {
-            if Instant::now() > deadline {
-                return Err(format!("{} is not listening on port {port}", program.display()));
-            }
-            thread::sleep(Duration::from_millis(20));
-        }
-        Ok(server)
+        let appendonly = if appendonly { "yes" } else { "no" };
+        let network = format!("--port {port} --bind 127.0.0.1 --cluster-enabled no");
+        let disk = ["--save", "", "--appendonly", appendonly, "--appendfsync", "everysec", "--dir", "DIR"];
+        BenchServer::spawn(&program, port, network.split(' ').chain(disk).chain(options.iter().copied()))
     }
 
-    fn address(&self) -> SocketAddr {
-        SocketAddr::from(([127, 0, 0, 1], self.port))
+    /// Starts `program` and waits until it listens on `port`. `DIR` at the start of an argument stands for
+    /// the server's temporary directory.
+    pub(super) fn spawn<'a>(
+        program: &Path,
+        port: u16,
+        arguments: impl IntoIterator<Item = &'a str>,
+    ) -> Result<BenchServer, String> {
+        let folder =
+            ensure_dir(&std::env::temp_dir().join(format!("rustidocs-bench-{}-{port}", std::process::id())))?;
+        let expand = |word: &str| word.strip_prefix("DIR").map(|rest| format!("{}{rest}", folder.display()));
+        let words: Vec<_> = arguments.into_iter().map(|word| expand(word).unwrap_or(word.into())).collect();
+        let words: Vec<_> = words.iter().map(String::as_str).collect();
+        let process = Service::start_with_output("the server", program, &words, Stdio::null())?;
+        let mut server = BenchServer { port, process, folder };
+        server.process.wait_until_listening(port).map(|()| server)
     }
 
     /// User and system CPU time so far, in seconds.
     pub(super) fn cpu_seconds(&self) -> f64 {
-        let stat = fs::read_to_string(format!("/proc/{}/stat", self.child.id())).unwrap_or_default();
+        let stat = fs::read_to_string(format!("/proc/{}/stat", self.process.pid())).unwrap_or_default();
         // The values are fields 14 and 15 (proc(5)). The name in field 2 may contain spaces.
         let fields: Vec<&str> = stat.rsplit(')').next().unwrap_or_default().split_whitespace().collect();
         let ticks: f64 = fields.iter().skip(11).take(2).filter_map(|field| field.parse::<f64>().ok()).sum();
@@ -89,7 +74,7 @@ impl BenchServer {
 
     /// Resident memory, in bytes.
     pub(super) fn resident_bytes(&self) -> f64 {
-        let statm = fs::read_to_string(format!("/proc/{}/statm", self.child.id())).unwrap_or_default();
+        let statm = fs::read_to_string(format!("/proc/{}/statm", self.process.pid())).unwrap_or_default();
         let pages: f64 = statm.split_whitespace().nth(1).and_then(|field| field.parse().ok()).unwrap_or(0.0);
         pages * rustix::param::page_size() as f64
     }
@@ -100,7 +85,7 @@ impl BenchServer {
         const BATCH: usize = 1_000;
         let failed =
             |error: std::io::Error| format!("failed to populate the server on port {}: {error}", self.port);
-        let stream = TcpStream::connect(self.address()).map_err(failed)?;
+        let stream = TcpStream::connect(("127.0.0.1", self.port)).map_err(failed)?;
         let mut replies = BufReader::new(stream.try_clone().map_err(failed)?).lines();
         let mut writer = stream;
         let bulk = |word: &str| format!("${}\r\n{word}\r\n", word.len());
@@ -123,8 +108,7 @@ impl BenchServer {
 
 impl Drop for BenchServer {
     fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+        self.process.stop();
         let _ = fs::remove_dir_all(&self.folder);
     }
 }

@@ -3,17 +3,15 @@
 //!
 //! The workloads come from `doc-service/examples/load`, which also reads the server processes' metrics.
 
-use std::net::{SocketAddr, TcpStream};
-use std::path::PathBuf;
-use std::process::{Command, Stdio};
+use std::process::Command;
+use std::thread;
 use std::time::{Duration, Instant};
-use std::{fs, thread};
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use super::report::{Goal, ReportRow, ReportSection, json_metric, median};
-use super::server::free_port;
-use crate::child::Service;
+use super::server::{BenchServer, free_port};
+use crate::child::{Run, command};
 use crate::repository::{profile_dir, root};
 use crate::setup;
 
@@ -22,7 +20,6 @@ const HOCUSPOCUS: &str = "xtask/hocuspocus";
 /// The CPU cores for the servers and the load generator.
 const SERVERS_CORE: &str = "0";
 const LOAD_CORE: &str = "1";
-const START_DEADLINE: Duration = Duration::from_secs(20);
 
 /// Options for the workloads that are described in [`HOW`].
 const TYPISTS: &str = "--clients 2 --typists 1 --per-second 4";
@@ -90,56 +87,32 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
     let letter = cpu(1.0, "keystrokes");
     let share = named("percent_of_core");
     let typists_row = |what, rounds| {
-        comparison_row(what, rounds, "typists", 0.0, named("sustained"))
+        row(what, rounds, "typists", 0.0, named("sustained"))
             .map(|row| ReportRow { goal: Goal::AtLeast(4.0), ..row })
     };
     let rows = vec![
         typists_row("typists on one core", &typists)?,
         typists_row("typists with cursors on one core", &with_cursors)?,
-        comparison_row("1,000 edits to one document: CPU time", &burst, "ms", 0.2, cpu(1e3, "edits"))?,
-        comparison_row("1,000 deliveries with 200 users typing: CPU time", &crowd, "ms", 0.5, deliveries)?,
-        comparison_row("keystroke latency with 200 users typing: p99", &crowd, "ms", 0.5, named("p99"))?,
-        comparison_row(
-            "one keystroke in a document with 270,000 edits: CPU time",
-            &long_text,
-            "ms",
-            0.8,
-            letter,
-        )?,
-        comparison_row("the same, including closing the document", &long_text, "ms", 0.8, |json| {
+        row("1,000 edits to one document: CPU time", &burst, "ms", 0.2, cpu(1e3, "edits"))?,
+        row("1,000 deliveries with 200 users typing: CPU time", &crowd, "ms", 0.5, deliveries)?,
+        row("keystroke latency with 200 users typing: p99", &crowd, "ms", 0.5, named("p99"))?,
+        row("one keystroke in a document with 270,000 edits: CPU time", &long_text, "ms", 0.8, letter)?,
+        row("the same, including closing the document", &long_text, "ms", 0.8, |json| {
             Ok(json_metric(json, "with_closing_ms")? / json_metric(json, "keystrokes")?)
         })?,
-        comparison_row(
-            "one keystroke, 200 documents with one user each: CPU time",
-            &many,
-            "ms",
-            0.5,
-            letter,
-        )?,
-        comparison_row(
+        row("one keystroke, 200 documents with one user each: CPU time", &many, "ms", 0.5, letter)?,
+        row(
             "1,000 deliveries in a room of 100 with 10 users typing: CPU time",
             &room,
             "ms",
             0.6,
             deliveries,
         )?,
-        comparison_row(
-            "one open document and its connection: memory",
-            &idle,
-            "KiB",
-            0.7,
-            named("kib_per_document"),
-        )?,
-        comparison_row(
-            "cold open of the long document: load time",
-            &cold_open,
-            "ms",
-            0.1,
-            named("median_ms"),
-        )?,
+        row("one open document and its connection: memory", &idle, "KiB", 0.7, named("kib_per_document"))?,
+        row("cold open of the long document: load time", &cold_open, "ms", 0.1, named("median_ms"))?,
         ReportRow {
             figure: median(idle.iter().map(|[ours, _]| share(ours)).collect::<Result<_, _>>()?),
-            ..comparison_row("1,000 idle open documents: CPU usage", &idle, "%", 1.0, share)?
+            ..row("1,000 idle open documents: CPU usage", &idle, "%", 1.0, share)?
         },
     ];
     let how = format!(
@@ -150,7 +123,7 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
          alternating rounds, and all clients must converge after each one.\n\n\
          {HOW}{counts}"
     );
-    Ok(vec![ReportSection { title: "Document service vs. Hocuspocus".into(), peer: "Hocuspocus", how, rows }])
+    Ok(vec![ReportSection::new("Document service vs. Hocuspocus", "Hocuspocus", &how, rows)])
 }
 
 /// Finds how many typists each server sustains. Each round uses fresh servers, and starts a little below the
@@ -175,7 +148,7 @@ fn capacity(rounds: usize, options: &str) -> Result<Rounds, String> {
 
 /// Builds the report row for a metric. The goal is the highest acceptable ratio of our result to the
 /// Hocuspocus result.
-fn comparison_row(
+fn row(
     what: &str,
     rounds: &Rounds,
     unit: &str,
@@ -200,60 +173,35 @@ fn comparison_row(
 /// A running document server with its own data directory.
 struct DocumentServer {
     protocol: &'static str,
-    address: String,
-    process: Service,
-    folder: PathBuf,
+    server: BenchServer,
 }
 
 impl DocumentServer {
     fn rustidocs() -> Result<DocumentServer, String> {
         let program = profile_dir("release").join("rustidocs-server").display().to_string();
-        DocumentServer::start("y-websocket", |port, folder| {
-            let listen = format!("127.0.0.1:{port}");
-            let flags = ["--listen", &listen, "--data", folder, "--idle-after", "1s", "--log", "warn"];
-            [program.as_str()].into_iter().chain(flags).map(str::to_owned).collect()
-        })
+        let port = free_port()?;
+        let flags = format!("--listen 127.0.0.1:{port} --data DIR --idle-after 1s --log warn");
+        DocumentServer::start("y-websocket", port, &[&program], &flags)
     }
 
     fn hocuspocus() -> Result<DocumentServer, String> {
         let packages = root().join(HOCUSPOCUS);
         let path = |file: &str| packages.join(file).display().to_string();
-        DocumentServer::start("hocuspocus", |port, folder| {
-            let database = format!("{folder}/documents.sqlite");
-            vec![path("node_modules/.bin/node"), path("server.mjs"), port.to_string(), database]
-        })
+        let (node, script, port) = (path("node_modules/.bin/node"), path("server.mjs"), free_port()?);
+        DocumentServer::start("hocuspocus", port, &[&node, &script], &format!("{port} DIR/documents.sqlite"))
     }
 
-    /// Starts the server. The `command` callback builds its command line from a port and a directory.
-    fn start(
-        protocol: &'static str,
-        command: impl Fn(u16, &str) -> Vec<String>,
-    ) -> Result<DocumentServer, String> {
-        let port = free_port()?;
-        let folder = std::env::temp_dir().join(format!("rustidocs-bench-{}-{port}", std::process::id()));
-        fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
-        let command = command(port, &folder.to_string_lossy());
-        let mut arguments = vec!["--cpu-list", SERVERS_CORE];
-        arguments.extend(command.iter().map(String::as_str));
-        let process = Service::start(protocol, "taskset".as_ref(), &arguments)?;
-        let mut server = DocumentServer { protocol, address: format!("127.0.0.1:{port}"), process, folder };
-        let deadline = Instant::now() + START_DEADLINE;
-        while TcpStream::connect(SocketAddr::from(([127, 0, 0, 1], port))).is_err() {
-            if let Some(how) = server.process.exit_reason() {
-                return Err(how);
-            }
-            if Instant::now() > deadline {
-                return Err(format!("{protocol}: nothing is listening on port {port}"));
-            }
-            thread::sleep(Duration::from_millis(50));
-        }
-        Ok(server)
+    /// Starts `program` on the servers' core.
+    fn start(protocol: &'static str, port: u16, program: &[&str], flags: &str) -> Result<Self, String> {
+        let arguments = [&["--cpu-list", SERVERS_CORE], program].concat().into_iter().chain(flags.split(' '));
+        Ok(DocumentServer { protocol, server: BenchServer::spawn("taskset".as_ref(), port, arguments)? })
     }
 
     /// Returns a paragraph with the wake-ups, system calls and allocations per keystroke.
     fn count_events(&self) -> Result<String, String> {
         let mut count = Command::new("bash");
-        count.arg(root().join(HOCUSPOCUS).join("count.sh")).args([&self.process.pid().to_string(), "2000"]);
+        let pid = self.server.process.pid().to_string();
+        count.arg(root().join(HOCUSPOCUS).join("count.sh")).args([&pid, "2000"]);
         let counting = thread::spawn(move || {
             // Skips opening the documents and saving them for the first time.
             thread::sleep(Duration::from_secs(5));
@@ -273,27 +221,12 @@ impl DocumentServer {
 
     /// Runs the load generator on new documents, and returns its result.
     fn run_load_generator(&self, options: &str) -> Result<String, String> {
-        let output = Command::new("taskset")
-            .args(["--cpu-list", LOAD_CORE])
+        let (protocol, port, pid) = (self.protocol, self.server.port, self.server.process.pid());
+        let json = command(&format!("taskset --cpu-list {LOAD_CORE}"))
             .arg(profile_dir("release").join("examples/load"))
-            .args(["--server", &self.address, "--protocol", self.protocol])
-            .args(["--pid", &self.process.pid().to_string()])
-            .args(options.split(' '))
-            .stderr(Stdio::inherit())
-            .output()
-            .map_err(|error| format!("load: {error}"))?;
-        if !output.status.success() {
-            return Err(format!("load {options}: {}", output.status));
-        }
-        let json = String::from_utf8_lossy(&output.stdout).trim().to_owned();
-        println!("{} {options}: {json}", self.protocol);
+            .args(format!("--server 127.0.0.1:{port} --protocol {protocol} --pid {pid} {options}").split(' '))
+            .read()?;
+        println!("{protocol} {options}: {}", json.trim());
         Ok(json)
-    }
-}
-
-impl Drop for DocumentServer {
-    fn drop(&mut self) {
-        self.process.stop();
-        let _ = fs::remove_dir_all(&self.folder);
     }
 }

@@ -1,9 +1,10 @@
 //! Measures the document service's resource usage with one large spreadsheet and with many spreadsheets. See
 //! `xtask/sheets/measure.py`.
 
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 use super::report::{Goal, ReportRow, ReportSection, json_metric, median};
+use crate::child::Run;
 use crate::repository::{profile_dir, root};
 
 const HOW: &str = "`rustidocs-server --data` imports a CSV file with 50,000 rows and 7 columns. CPU time \
@@ -20,13 +21,7 @@ const FORMULAS_HOW: &str = "An xlsx file has 10,000 rows with 3 constants and 9 
 fn run_script(name: &str, rounds: usize) -> Result<String, String> {
     let mut python = Command::new("python3");
     python.arg("-B").arg(root().join("xtask/sheets").join(name));
-    python.arg(profile_dir("release").join("rustidocs-server")).arg(rounds.to_string());
-    let output = python.stderr(Stdio::inherit()).output().map_err(|error| format!("python3: {error}"))?;
-    output
-        .status
-        .success()
-        .then(|| String::from_utf8_lossy(&output.stdout).into())
-        .ok_or(format!("{name} failed"))
+    python.arg(profile_dir("release").join("rustidocs-server")).arg(rounds.to_string()).read()
 }
 
 /// Compares opening a workbook with LibreOffice.
@@ -43,26 +38,14 @@ fn formulas(rounds: usize) -> Result<ReportSection, String> {
         row("import and calculate: CPU time", "import")?,
         row("import, calculate and show: CPU time", "show")?,
     ];
-    Ok(ReportSection {
-        title: "Opening 90,000 formulas".into(),
-        peer: "LibreOffice",
-        how: FORMULAS_HOW.into(),
-        rows,
-    })
+    Ok(ReportSection::new("Opening 90,000 formulas", "LibreOffice", FORMULAS_HOW, rows))
 }
 
 /// Runs this benchmark and returns its tables.
 pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
     let json = run_script("measure.py", 1)?;
     let row = |what: &str, name, unit, goal| {
-        let figure = json_metric(&json, name)?;
-        Ok::<_, String>(ReportRow {
-            what: what.into(),
-            ours: format!("{figure} {unit}"),
-            peer: String::new(),
-            figure,
-            goal,
-        })
+        json_metric(&json, name).map(|figure| ReportRow::new(what, format!("{figure} {unit}"), figure, goal))
     };
     let ratio = |what, large, small, goal| {
         let (row, small) = (row(what, large, "ms", Goal::AtMost(goal))?, json_metric(&json, small)?);
@@ -88,11 +71,6 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
             Goal::AtMost(694.0),
         )?,
     ];
-    let scale = ReportSection {
-        title: "Spreadsheets at scale".into(),
-        peer: "an empty sheet",
-        how: HOW.into(),
-        rows,
-    };
+    let scale = ReportSection::new("Spreadsheets at scale", "an empty sheet", HOW, rows);
     Ok(vec![scale, formulas(rounds)?])
 }

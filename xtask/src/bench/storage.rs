@@ -1,8 +1,9 @@
 //! Measures a service with many closed documents. See `xtask/storage/measure.py`.
 
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 use super::report::{Goal, ReportRow, ReportSection, json_metric};
+use crate::child::Run;
 use crate::repository::{profile_dir, root};
 
 const HOW: &str = "imported documents of 10 KB belong to 100 members. CPU time covers the service, its node and \
@@ -14,7 +15,7 @@ pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
     let count = std::env::var("RUSTIDOCS_BENCH_DOCUMENTS").unwrap_or_else(|_| "200000".into());
     let mut python = Command::new("python3");
     python.arg(root().join("xtask/storage/measure.py")).arg(profile_dir("release")).arg(&count);
-    let output = python.stderr(Stdio::inherit()).output().map_err(|error| format!("python3: {error}"))?;
+    let json = python.read()?;
     let mut rows = Vec::new();
     for (what, name, unit, goal) in [
         ("node memory that the system cannot reclaim", "node_mb", "MB", 418.0),
@@ -22,9 +23,8 @@ pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
         ("a member's first list after a restart", "first_list_ms", "ms", 55.0),
         ("backup after 100 documents changed", "incremental_backup_s", "s", 4.2),
     ] {
-        let figure = json_metric(&String::from_utf8_lossy(&output.stdout), name)?;
-        let (ours, goal) = (format!("{figure} {unit}"), Goal::AtMost(goal));
-        rows.push(ReportRow { what: what.into(), ours, peer: String::new(), figure, goal });
+        let figure = json_metric(&json, name)?;
+        rows.push(ReportRow::new(what, format!("{figure} {unit}"), figure, Goal::AtMost(goal)));
     }
     Ok(vec![ReportSection { title: "Many documents".into(), peer: "", how: format!("{count} {HOW}"), rows }])
 }

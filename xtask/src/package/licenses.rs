@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::{Package, read};
-use crate::child::{cargo_command, output};
+use crate::child::{Run, cargo_command, command};
 use crate::repository::root;
 use crate::{setup, web};
 
@@ -53,11 +53,9 @@ pub(super) fn third_party_notices(package: &Package) -> Result<String, String> {
 
 /// The third-party dependencies of these workspace crates.
 fn crates(ours: &[&str]) -> Result<Vec<Library>, String> {
-    let mut tree = cargo_command();
-    tree.args(["tree", "--locked", "--edges", "normal,no-proc-macro", "--prefix", "none"])
-        .current_dir(root());
+    let mut tree = cargo_command("tree --locked --edges normal,no-proc-macro --prefix none");
     tree.args(["--format", "{p}|{l}|"]).args(ours.iter().flat_map(|name| ["--package", name]));
-    let tree = output(tree)?;
+    let tree = tree.read()?;
     let registries: Vec<PathBuf> = entries(&setup::cargo_home().join("registry/src")).collect();
     let mut crates = BTreeSet::new();
     for line in tree.lines() {
@@ -78,10 +76,10 @@ fn crates(ours: &[&str]) -> Result<Vec<Library>, String> {
 fn npm_packages() -> Result<Vec<Library>, String> {
     let page = root().join(web::FOLDER);
     setup::install_node_packages(&page)?;
-    let mut npm = std::process::Command::new("npm");
-    npm.args(["ls", "--omit=dev", "--all", "--parseable"]).current_dir(&page);
+    let mut npm = command("npm ls --omit=dev --all --parseable");
+    npm.current_dir(&page);
     let library = |line: &str| Some((format!("{} (npm)", line.rsplit_once("node_modules/")?.1), line.into()));
-    Ok(output(npm)?.lines().filter_map(library).collect())
+    Ok(npm.read()?.lines().filter_map(library).collect())
 }
 
 fn is_license(file: &Path) -> bool {

@@ -13,7 +13,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::child::{cargo_command, output, run_to_completion};
+use crate::child::{Run, cargo_command, command};
 use crate::repository::{profile_dir, root};
 use crate::{TaskResult, setup, translations, web};
 
@@ -83,17 +83,10 @@ pub(crate) fn package(arguments: &[String]) -> TaskResult {
         prepare(package, &programs)?;
         let mut pack = Command::new(&cargo_deb);
         // The system xz is much faster than the one in our unoptimized cargo-deb.
-        pack.args([
-            "--no-build",
-            "--no-strip",
-            "--compress-system",
-            "--locked",
-            "--package",
-            package.manifest,
-        ]);
+        pack.args(["--no-build", "--no-strip", "--compress-system", "--locked"]);
+        pack.args(["--package", package.manifest]);
         // Otherwise cargo-deb warns that it does not build the files in target/package.
-        pack.arg("--quiet").arg("--output").arg(output_dir()).current_dir(root());
-        run_to_completion(pack)?;
+        pack.arg("--quiet").arg("--output").arg(output_dir()).current_dir(root()).run()?;
     }
     archive()
 }
@@ -102,9 +95,8 @@ pub(crate) fn package(arguments: &[String]) -> TaskResult {
 pub(crate) fn test(arguments: &[String]) -> TaskResult {
     package(arguments)?;
     setup::install(TEST_TOOLS)?;
-    let mut script = setup::run_as_root("bash", &[]);
-    script.arg(root().join("doc-service/packaging/debian/test.sh")).arg(output_dir());
-    run_to_completion(script)
+    let mut script = setup::run_as_root("bash");
+    script.arg(root().join("doc-service/packaging/debian/test.sh")).arg(output_dir()).run()
 }
 
 /// The output directory.
@@ -116,14 +108,13 @@ fn output_dir() -> PathBuf {
 fn build() -> Result<PathBuf, String> {
     setup::install_system_packages(setup::Purpose::Run)?;
     web::build()?;
-    let mut cargo = cargo_command();
-    cargo.args(["build", "--release", "--locked"]).current_dir(root());
+    let mut cargo = cargo_command("build --release --locked");
     // Build everything in one invocation so that the generator shares compiled dependencies with the
     // binaries.
     for name in ["cluster", "doc-service", "desktop-client", MANUALS] {
         cargo.args(["--package", name]);
     }
-    run_to_completion(cargo)?;
+    cargo.run()?;
     Ok(profile_dir("release"))
 }
 
@@ -134,12 +125,9 @@ fn prepare(package: &Package, programs: &Path) -> TaskResult {
     for name in package.programs {
         let program = output_dir().join("programs").join(name);
         write(&program, "")?;
-        let mut strip = Command::new("strip");
-        strip.args(["--remove-section=.comment", "-o"]).arg(&program).arg(programs.join(name));
-        run_to_completion(strip)?;
+        command("strip --remove-section=.comment -o").arg(&program).arg(programs.join(name)).run()?;
         let mut manuals = Command::new(programs.join(MANUALS));
-        manuals.arg(&program).arg(&share).arg(&day);
-        run_to_completion(manuals)?;
+        manuals.arg(&program).arg(&share).arg(&day).run()?;
     }
     write(
         &share.join(format!("doc/{}/libraries.txt", package.name)),
@@ -168,17 +156,16 @@ fn archive() -> TaskResult {
         tar.arg("--directory").arg(output_dir().join("files").join(package.name));
         tar.arg(format!("doc/{}/libraries.txt", package.name));
     }
-    tar.arg("--directory").arg(output_dir().join("files/rustidocs")).arg("locale");
-    run_to_completion(tar)?;
+    tar.arg("--directory").arg(output_dir().join("files/rustidocs")).arg("locale").run()?;
     println!("{}", file.display());
     Ok(())
 }
 
 /// Describes the last commit using a `git log` format.
 fn last_commit(format: &str) -> Result<String, String> {
-    let mut git = Command::new("git");
-    git.args(["log", "-1", &format!("--format={format}")]).current_dir(root());
-    Ok(output(git)?.trim().to_owned())
+    let mut git = command("git log -1");
+    git.arg(format!("--format={format}")).current_dir(root());
+    Ok(git.read()?.trim().to_owned())
 }
 
 fn read(path: &Path) -> Result<String, String> {

@@ -7,11 +7,12 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use super::{START_DEADLINE, localhost_address, wait_until_listening};
+use super::localhost_address;
 use crate::TaskResult;
-use crate::child::Service;
+use crate::child::{Service, wait_until};
+use crate::repository::ensure_dir;
 
 /// Port of the first node. The remaining nodes use consecutive ports.
 pub(super) const PORT: u16 = 7000;
@@ -35,7 +36,7 @@ pub(super) fn start(program: &Path, data: &Path) -> Result<Vec<Service>, String>
     let mut nodes = Vec::new();
     for port in ports() {
         let dir = data.join(port.to_string());
-        std::fs::create_dir_all(&dir).map_err(|error| format!("{}: {error}", dir.display()))?;
+        ensure_dir(&dir)?;
         let (dir, log, port) = (dir.to_string_lossy(), dir.join("log"), port.to_string());
         let log = log.to_string_lossy();
         let arguments = ["--port", &port, "--dir", &dir, "--logfile", &log];
@@ -43,7 +44,7 @@ pub(super) fn start(program: &Path, data: &Path) -> Result<Vec<Service>, String>
         nodes.push(Service::start("a cluster node", program, &[&arguments[..], &fixed].concat())?);
     }
     for (node, port) in nodes.iter_mut().zip(ports()) {
-        wait_until_listening(node, port).map_err(|why| {
+        node.wait_until_listening(port).map_err(|why| {
             format!("{why}; see {} for details", data.join(format!("{port}/log")).display())
         })?;
     }
@@ -94,17 +95,6 @@ fn form_cluster() -> TaskResult {
 
 fn all_nodes(is_so: impl Fn(u16) -> Result<bool, String>) -> Result<bool, String> {
     ports().try_fold(true, |all, port| Ok(all && is_so(port)?))
-}
-
-fn wait_until(what: &str, mut is_so: impl FnMut() -> Result<bool, String>) -> TaskResult {
-    let deadline = Instant::now() + START_DEADLINE;
-    while !is_so()? {
-        if Instant::now() > deadline {
-            return Err(format!("timed out after {} s waiting until {what}", START_DEADLINE.as_secs()));
-        }
-        thread::sleep(LOOK_EVERY);
-    }
-    Ok(())
 }
 
 /// The value of the line `name:value` in a reply.

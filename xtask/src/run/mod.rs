@@ -5,10 +5,10 @@
 mod cluster;
 mod samples;
 
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpListener};
 use std::process::Command;
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use crate::TaskResult;
 use crate::child::Service;
@@ -24,8 +24,6 @@ const WINDOW: &str = "rustidocs";
 const SERVICE_PORT: u16 = 8080;
 /// The document opened by default.
 const FIRST_DOCUMENT: &str = "notes";
-/// Timeout for starting a server and for forming the cluster.
-const START_DEADLINE: Duration = Duration::from_secs(30);
 
 /// Installs dependencies, builds the project, and starts the servers and the desktop app. Returns when the
 /// app is closed or a server exits.
@@ -117,7 +115,7 @@ fn start_service() -> Result<Service, String> {
     let arguments = ["--listen", &listen, "--cluster", &seed, "--objects", &objects.to_string_lossy()];
     let mut service =
         Service::start("the document service", &profile_dir("debug").join(SERVICE), &arguments)?;
-    wait_until_listening(&mut service, SERVICE_PORT)?;
+    service.wait_until_listening(SERVICE_PORT)?;
     Ok(service)
 }
 
@@ -129,19 +127,4 @@ fn has_display() -> bool {
     ["DISPLAY", "WAYLAND_DISPLAY"]
         .iter()
         .any(|name| std::env::var_os(name).is_some_and(|value| !value.is_empty()))
-}
-
-/// Waits until a server listens on its port.
-fn wait_until_listening(server: &mut Service, port: u16) -> TaskResult {
-    let deadline = Instant::now() + START_DEADLINE;
-    while TcpStream::connect(localhost_address(port)).is_err() {
-        if let Some(how) = server.exit_reason() {
-            return Err(how);
-        }
-        if Instant::now() > deadline {
-            return Err(format!("nothing is listening on port {port} after {} s", START_DEADLINE.as_secs()));
-        }
-        thread::sleep(Duration::from_millis(50));
-    }
-    Ok(())
 }

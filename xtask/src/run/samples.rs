@@ -3,7 +3,8 @@
 use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
 use std::net::TcpStream;
 
-use super::{FIRST_DOCUMENT, SERVICE_PORT, START_DEADLINE, cluster, localhost_address};
+use super::{FIRST_DOCUMENT, SERVICE_PORT, cluster, localhost_address};
+use crate::child::START_DEADLINE;
 
 const AUTHOR: &str = "RustiDocs Team";
 const WELCOME: &str = include_str!("welcome.md");

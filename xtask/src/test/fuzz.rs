@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use crate::child::{output, run_to_completion};
+use crate::child::Run;
 use crate::repository::root;
 use crate::{TaskResult, setup};
 
@@ -28,7 +28,7 @@ pub(super) fn test(names: &[String]) -> TaskResult {
     };
     let mut targets = Vec::new();
     for directory in CRATES {
-        let list = output(cargo_fuzz(directory, &["list"]))?;
+        let list = cargo_fuzz(directory, &["list"]).read()?;
         targets.extend(list.lines().map(|target| (directory, target.to_owned())));
     }
     if let Some(name) = names.iter().find(|name| targets.iter().all(|(_, target)| target != *name)) {
@@ -40,7 +40,7 @@ pub(super) fn test(names: &[String]) -> TaskResult {
         println!("xtask: fuzzing {target} in {directory}/fuzz");
         let mut run = cargo_fuzz(directory, &["run", "--sanitizer", "none", target, "--"]);
         run.args(OPTIONS);
-        if run_to_completion(run).is_err() {
+        if run.run().is_err() {
             failed.push(target.as_str());
         }
     }

@@ -12,9 +12,8 @@ mod timings;
 
 use std::num::NonZero;
 use std::path::PathBuf;
-use std::process::Command;
 
-use crate::child::run_to_completion;
+use crate::child::{Run, command};
 use crate::repository::{profile_dir, root};
 use crate::{TaskResult, build, ecosystem, openapi, package, redis_suite, setup, sim, translations, web};
 
@@ -61,7 +60,7 @@ pub(crate) fn test(arguments: &[String]) -> TaskResult {
         _ => {}
     }
     // Always build all crates, because selecting a subset would make cargo rebuild their dependencies.
-    let mut nextest = build::cargo(&["nextest", "run", "--lib", "--bins", "--tests"]);
+    let mut nextest = build::cargo("nextest run --lib --bins --tests");
     let mut words = arguments.iter();
     let (mut deep, mut selected) = (false, Vec::new());
     while let Some(word) = words.next() {
@@ -118,7 +117,7 @@ fn has_no_crate_argument(arguments: &[String]) -> bool {
 
 /// Runs the doctests, which nextest does not support.
 fn doctests() -> TaskResult {
-    run_to_completion(build::cargo(&["test", "--doc"]))
+    build::cargo("test --doc").run()
 }
 
 /// Runs service tests against Valkey and a recent Redis.
@@ -127,10 +126,9 @@ fn test_against_other_servers() -> TaskResult {
         let program = install_from_conda_forge(server, version)?.join(server);
         println!("xtask: testing the service against {server} {version}");
         let excluded = if server == "valkey-server" { "none()" } else { "test(::compat_valkey_)" };
-        let mut nextest = build::cargo(&["nextest", "run", "--tests", "--ignore-default-filter"]);
+        let mut nextest = build::cargo("nextest run --tests --ignore-default-filter");
         nextest.args(["-E", &format!("({ON_OTHER_SERVERS}) - {excluded}")]);
-        nextest.env("RUSTIDOCS_OTHER_SERVER", program);
-        run_to_completion(nextest)?;
+        nextest.env("RUSTIDOCS_OTHER_SERVER", program).run()?;
     }
     Ok(())
 }
@@ -142,10 +140,9 @@ pub(crate) fn install_from_conda_forge(package: &str, version: &str) -> Result<P
         if !setup::is_on_path("micromamba") {
             return Err(format!("micromamba is required to install {package} from conda-forge"));
         }
-        let mut install = Command::new("micromamba");
-        install.args(["create", "--yes", "--quiet", "--channel", "conda-forge", "--prefix"]).arg(&folder);
-        install.arg(format!("{package}={version}"));
-        run_to_completion(install)?;
+        let mut install = command("micromamba create --yes --quiet --channel conda-forge --prefix");
+        install.arg(&folder);
+        install.arg(format!("{package}={version}")).run()?;
     }
     Ok(folder.join("bin"))
 }

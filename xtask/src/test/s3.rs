@@ -6,8 +6,8 @@ use std::process::Command;
 
 use super::install_from_conda_forge;
 use crate::bench::free_port;
-use crate::child::{Service, output, run_to_completion};
-use crate::repository::root;
+use crate::child::{Run, Service};
+use crate::repository::{ensure_dir, root};
 use crate::{TaskResult, build};
 
 /// Starts a server with an empty bucket, given its binary directory, data directory and S3 port.
@@ -34,19 +34,19 @@ pub(super) fn test() -> TaskResult {
     for (package, version, start) in SERVERS {
         let (programs, folder) = (install_from_conda_forge(package, version)?, root().join("target/s3"));
         let _ = std::fs::remove_dir_all(&folder);
-        std::fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
+        ensure_dir(&folder)?;
         println!("xtask: testing the service against {package} {version}");
         let port = free_port()?;
         let _server = start(&programs, &folder.to_string_lossy(), port)?;
-        let mut nextest = build::cargo(&["nextest", "run", "--lib", "--bins", "--tests", "-E", TESTS]);
+        let mut nextest = build::cargo("nextest run --lib --bins --tests");
+        nextest.args(["-E", TESTS]);
         nextest.envs([
             ("AWS_ACCESS_KEY_ID", KEY_ID),
             ("AWS_SECRET_ACCESS_KEY", SECRET),
             ("AWS_REGION", REGION),
         ]);
         nextest.env("AWS_ENDPOINT", format!("http://127.0.0.1:{port}"));
-        nextest.env("RUSTIDOCS_TEST_BUCKET", format!("s3://{BUCKET}"));
-        run_to_completion(nextest)?;
+        nextest.env("RUSTIDOCS_TEST_BUCKET", format!("s3://{BUCKET}")).run()?;
     }
     Ok(())
 }
@@ -89,11 +89,10 @@ fn start_garage(programs: &Path, folder: &str, port: u16) -> Result<Service, Str
     );
     std::fs::write(&file, settings).map_err(|error| format!("{file}: {error}"))?;
     let server = start("Garage", "RUST_LOG=warn", &program, &["-c", &file, "server"].map(str::to_owned))?;
-    run_to_completion(curl(port, ""))?;
+    curl(port, "").run()?;
     let garage = |words: &str| {
         let mut command = Command::new(&program);
-        command.env("RUST_LOG", "warn").args(["-c", &file]).args(words.split_whitespace());
-        output(command)
+        command.env("RUST_LOG", "warn").args(["-c", &file]).args(words.split_whitespace()).read()
     };
     let node = garage("node id --quiet")?;
     garage(&format!(
@@ -118,7 +117,7 @@ fn create_bucket(port: u16) -> TaskResult {
     let mut put = curl(port, BUCKET);
     put.args(["--fail", "-X", "PUT", "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD"]);
     put.args(["--aws-sigv4", &format!("aws:amz:{REGION}:s3"), "--user", &format!("{KEY_ID}:{SECRET}")]);
-    run_to_completion(put)
+    put.run()
 }
 
 /// Builds a request that is retried until the server has started.

@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use crate::TaskResult;
-use crate::child::run_to_completion;
+use crate::child::Run;
 use crate::repository::root;
 
 /// Path of the report. nextest writes it here regardless of `CARGO_TARGET_DIR`.
@@ -14,11 +14,11 @@ const REPORT: &str = "target/nextest/default/junit.xml";
 const LISTED: usize = 20;
 
 /// Runs nextest, then prints the slowest tests.
-pub(super) fn run_and_report(nextest: Command) -> TaskResult {
+pub(super) fn run_and_report(mut nextest: Command) -> TaskResult {
     // If the build fails, the previous report must not be printed.
     let report = root().join(REPORT);
     let _ = fs::remove_file(&report);
-    let outcome = run_to_completion(nextest);
+    let outcome = nextest.run();
     if let Ok(xml) = fs::read_to_string(report) {
         println!("xtask: slowest tests (all times are in {REPORT})");
         for (seconds, name) in sorted_test_durations(&xml).iter().take(LISTED) {

@@ -3,7 +3,8 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
+
+use crate::child::{Run, cargo_command};
 
 /// Each crate's allowed dependencies, as in the table in ARCHITECTURE.md.
 const MAY_IMPORT: &[(&str, &[&str])] = &[
@@ -60,20 +61,10 @@ pub(super) fn check(root: &Path, faults: &mut Vec<String>) -> Result<(), String>
         check_manifest(name, allowed, &manifest, faults);
     }
     for name in WINDOWLESS {
-        check_tree(name, &dependency_tree(root, name)?, faults);
+        let mut tree = cargo_command("tree --locked --edges normal,build --prefix none --package");
+        check_tree(name, &tree.arg(name).read()?, faults);
     }
     Ok(())
-}
-
-/// All dependencies of a workspace crate, one per line.
-fn dependency_tree(root: &Path, name: &str) -> Result<String, String> {
-    let mut cargo = Command::new("cargo");
-    cargo.args(["tree", "--locked", "--package", name, "--edges", "normal,build", "--prefix", "none"]);
-    let output = cargo.current_dir(root).output().map_err(|error| format!("cargo tree: {error}"))?;
-    if !output.status.success() {
-        return Err(format!("cargo tree: {}", String::from_utf8_lossy(&output.stderr)));
-    }
-    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
 fn check_tree(name: &str, tree: &str, faults: &mut Vec<String>) {
