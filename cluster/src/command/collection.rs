@@ -1,7 +1,8 @@
 //! Helpers for collection commands: SCAN options, random members, index ranges and counted key lists.
 
-use super::{Args, CommandError, KeyContext, Reply, Result};
+use super::{Args, CommandError, KeyContext, Reply, Result, bail, ensure};
 use crate::glob;
+use crate::keyspace::value::Collection;
 use crate::keyspace::value::packed::Packed;
 use rustidocs_runtime::rng::Rng;
 use shared::limits::{COLLECTION_ENTRIES_MAX, RANDOM_MEMBERS_MAX};
@@ -77,25 +78,17 @@ pub fn parse_scan_count(args: Args<'_>, at: usize) -> Result<usize> {
 }
 
 /// Writes a SCAN reply: the next cursor and the entries.
-pub fn scan_reply(reply: &mut Reply<'_>, cursor: u64, found: &Packed) {
-    reply.array(2);
-    reply.bulk(cursor.to_string().as_bytes());
-    reply.array(found.len());
-    found.iter().for_each(|entry| reply.bulk(entry));
+pub fn scan_reply(reply: &mut Reply<'_>, cursor: u64, found: &Packed) -> Result {
+    reply.finish((cursor.to_string(), Vec::from_iter(found.iter())))
 }
 
-/// Writes the SCAN reply for a missing key.
-pub fn empty_scan_reply(reply: &mut Reply<'_>) {
-    scan_reply(reply, 0, &Packed::new());
-}
-
-/// Replies with the number of members added or removed, and marks the key as changed unless it is 0.
+/// Marks the key as changed if `count` is positive. Returns `count`.
 #[inline]
-pub(super) fn report_changes(context: &mut KeyContext<'_>, key: &[u8], count: usize, reply: &mut Reply<'_>) {
+pub(super) fn report_changes(context: &mut KeyContext<'_>, key: &[u8], count: usize) -> usize {
     if count > 0 {
         context.mark_changed(key);
     }
-    reply.count(count);
+    count
 }
 
 /// Returns the valid indices from `start` to `end`, inclusive. Negative numbers count from the end.
@@ -131,9 +124,9 @@ impl Sample {
     pub fn parse(args: Args<'_>, at: usize) -> Result<Sample> {
         let count = args.int(at)?;
         if count == i64::MIN {
-            return Err(CommandError::from_static(
-                "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807",
-            ));
+            bail!(
+                "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807"
+            );
         }
         let size = usize::try_from(count.unsigned_abs()).unwrap_or(usize::MAX);
         Ok(if count < 0 { Sample::Repeated(size) } else { Sample::Distinct(size) })
@@ -190,7 +183,7 @@ fn distinct_random_indices(len: usize, count: usize) -> Vec<usize> {
 /// Fails if the number of entries would overflow the collection's index.
 pub fn check_capacity(len: usize, more: usize) -> Result {
     if len.saturating_add(more) > COLLECTION_ENTRIES_MAX {
-        return Err(CommandError::from_static("ERR the value would exceed the maximum number of entries"));
+        bail!("ERR the value would exceed the maximum number of entries");
     }
     Ok(())
 }
@@ -256,12 +249,10 @@ pub fn parse_timeout_ms(args: Args<'_>, at: usize) -> Result<Option<u64>> {
     let range = CommandError::from_static("ERR timeout is not a float or out of range");
     let seconds = args.float(at).map_err(|_| range.clone())?;
     if seconds < 0.0 {
-        return Err(CommandError::from_static("ERR timeout is negative"));
+        bail!("ERR timeout is negative");
     }
     let ms = (seconds * 1_000.0).ceil();
-    if ms > i64::MAX as f64 {
-        return Err(CommandError::from_static("ERR timeout is out of range"));
-    }
+    ensure!(ms <= i64::MAX as f64, "ERR timeout is out of range");
     Ok((ms > 0.0).then_some(ms as u64))
 }
 
@@ -271,6 +262,30 @@ pub(crate) fn parse_integer_timeout_ms(args: Args<'_>, at: usize) -> Result<Opti
     let ms = args.int(at).map_err(|_| invalid)?;
     let ms = u64::try_from(ms).map_err(|_| CommandError::from_static("ERR timeout is negative"))?;
     Ok((ms > 0).then_some(ms))
+}
+
+/// Returns the first of `keys` that holds a collection to pop from. If there is none, blocks the client or
+/// replies with a null array. `timeout_at` is the index of the timeout, for commands that can block.
+pub(super) fn first_non_empty<'a, C: Collection>(
+    context: &mut KeyContext<'_>,
+    args: Args<'a>,
+    reply: &mut Reply<'_>,
+    keys: Range<usize>,
+    timeout_at: Option<usize>,
+) -> Result<Option<&'a [u8]>> {
+    let timeout = timeout_at.map(|at| parse_timeout_ms(args, at)).transpose()?;
+    let keys = keys.map(|at| args.at(at));
+    for key in keys.clone() {
+        let found = context.find::<C>(key).map(|found| found.map(|_| key));
+        if context.skip_wrong_type_if_unblocked(found)?.is_some() {
+            return Ok(Some(key));
+        }
+    }
+    match timeout {
+        Some(timeout) if context.may_block() => context.block_on_keys(keys, timeout, None),
+        _ => reply.null_array(),
+    }
+    Ok(None)
 }
 
 #[cfg(test)]

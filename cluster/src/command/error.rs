@@ -136,3 +136,24 @@ impl CommandError {
         self.to_string().split(' ').next().unwrap_or_default().to_owned()
     }
 }
+
+/// Returns early with a [`CommandError`], or with a format string that starts with the error code.
+macro_rules! bail {
+    ($text:literal $($arguments:tt)*) => {
+        return Err($crate::command::CommandError::owned(format!($text $($arguments)*)))
+    };
+    ($error:expr) => {
+        return Err($error)
+    };
+}
+
+/// Calls [`bail!`] unless the condition holds.
+macro_rules! ensure {
+    ($condition:expr, $($error:tt)+) => {
+        if !$condition {
+            $crate::command::bail!($($error)+);
+        }
+    };
+}
+
+pub(crate) use {bail, ensure};

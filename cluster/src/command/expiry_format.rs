@@ -1,6 +1,6 @@
 //! TTL arguments: relative or absolute, in seconds or milliseconds.
 
-use super::{Args, CommandError, Result};
+use super::{Args, CommandError, Result, ensure};
 
 /// The unit of a time argument, and whether the time is relative or absolute.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -16,6 +16,17 @@ pub enum ExpiryFormat {
 }
 
 impl ExpiryFormat {
+    /// Converts an expiry in Unix milliseconds to this format. Seconds are rounded to the nearest.
+    pub fn express(self, at: u64, now_ms: u64) -> i64 {
+        let number = match self {
+            ExpiryFormat::Seconds => at.saturating_sub(now_ms).saturating_add(500) / 1_000,
+            ExpiryFormat::Millis => at.saturating_sub(now_ms),
+            ExpiryFormat::UnixSeconds => at.saturating_add(500) / 1_000,
+            ExpiryFormat::UnixMillis => at,
+        };
+        i64::try_from(number).unwrap_or(i64::MAX)
+    }
+
     /// Returns the format selected by a SET or GETEX option.
     pub fn from_option(args: &Args<'_>, index: usize) -> Option<ExpiryFormat> {
         let forms = [
@@ -62,9 +73,7 @@ impl ExpiryFormat {
         command: &'static str,
     ) -> Result<u64> {
         let number = args.int(index)?;
-        if number <= 0 {
-            return Err(CommandError::InvalidExpire(command));
-        }
+        ensure!(number > 0, CommandError::InvalidExpire(command));
         let moment = self.to_unix_ms(number, now_ms, command)?;
         u64::try_from(moment).map_err(|_| CommandError::InvalidExpire(command))
     }

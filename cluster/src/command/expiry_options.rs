@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use super::expiry_format::ExpiryFormat;
-use super::{Args, CommandError, Result};
+use super::{Args, CommandError, Result, ensure};
 
 /// An expiry option.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,9 +50,7 @@ impl ExpiryOptions {
                     old.is_none_or(|old| matches!(old, Expiry::Time(other, _) if other == form))
                 }
             };
-            if !agrees {
-                return Err(CommandError::Syntax);
-            }
+            ensure!(agrees, CommandError::Syntax);
         }
         Ok(())
     }

@@ -109,7 +109,7 @@ impl<'c> KeyContext<'c> {
 
     /// Returns a random number below `bound`.
     pub fn random_below(&mut self, bound: u64) -> u64 {
-        self.effects.rng.below(bound)
+        self.effects.rng.0.below(bound)
     }
 
     /// Returns the slot of a key.
@@ -564,7 +564,7 @@ impl<'c> KeyContext<'c> {
             return None;
         }
         if used {
-            self.clock.touch(entry, &mut self.effects.rng);
+            self.clock.touch(entry, &mut self.effects.rng.0);
         }
         if entry.has_expired_fields(self.clock.now_ms) {
             return expired_fields::expire_on_access(partition, self.effects, (slot, position), &self.clock)

@@ -43,6 +43,8 @@ pub mod table;
 pub use args::{Args, OwnedRequest};
 pub use clock::Clock;
 pub use error::{CommandError, Result};
+pub(crate) use error::{bail, ensure};
 pub use key_context::KeyContext;
 pub use reply::Reply;
+pub(crate) use spec::with;
 pub use spec::{CommandGroup, CommandSpec, KeySpec, KeysCommand, flag};

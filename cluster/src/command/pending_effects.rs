@@ -61,6 +61,7 @@ pub(crate) struct WaitForKeys {
 }
 
 /// Side effects deferred until the end of a command or transaction.
+#[derive(Default)]
 pub struct PendingEffects {
     /// Commands to append to the log, as concatenated RESP arrays.
     pub(crate) payload: Vec<u8>,
@@ -101,7 +102,7 @@ pub struct PendingEffects {
     /// The contents of the most recently read compressed or cold string.
     pub(crate) decompressed: Vec<u8>,
     /// RNG for RANDOMKEY and LFU.
-    pub(crate) rng: Rng,
+    pub(crate) rng: SeededRng,
     /// Keys that the current command is blocked on.
     pub(crate) wait: Option<WaitForKeys>,
     /// Blocked clients that were served, with their replies.
@@ -116,34 +117,12 @@ pub struct PendingEffects {
     pub(crate) serves: bool,
 }
 
-impl Default for PendingEffects {
-    fn default() -> PendingEffects {
-        PendingEffects {
-            payload: Vec::new(),
-            borrowed: Keys::default(),
-            positions: Vec::new(),
-            changed: Keys::default(),
-            ready: Keys::default(),
-            changes: 0,
-            explicit: false,
-            several_slots: false,
-            parts: Vec::new(),
-            flushed: Vec::new(),
-            voids_caches: false,
-            removed: Vec::new(),
-            published: Keys::default(),
-            broadcast: Keys::default(),
-            undo: None,
-            touched: TouchedKeys::default(),
-            keyspace_events: KeyspaceEvents::default(),
-            decompressed: Vec::new(),
-            rng: Rng::from_system(),
-            wait: None,
-            appended: None,
-            unsynced_move: None,
-            served: Vec::new(),
-            serves: false,
-        }
+/// A random number generator that is seeded by the system.
+pub(crate) struct SeededRng(pub(crate) Rng);
+
+impl Default for SeededRng {
+    fn default() -> SeededRng {
+        SeededRng(Rng::from_system())
     }
 }
 

@@ -3,8 +3,9 @@
 use shared::resp::Protocol;
 use shared::resp::write::{self, Digits};
 
-use super::CommandError;
+use super::{CommandError, Result};
 use crate::keyspace::database::Database;
+use crate::keyspace::value::stream::StreamId;
 
 /// Appends one reply to an output buffer, in the client's protocol version.
 pub struct Reply<'o> {
@@ -15,6 +16,13 @@ pub struct Reply<'o> {
 }
 
 impl<'o> Reply<'o> {
+    /// The status `OK`.
+    pub const OK: Encoded = Encoded(b"+OK\r\n");
+    /// An array without elements.
+    pub const EMPTY_ARRAY: Encoded = Encoded(b"*0\r\n");
+    /// A null string.
+    pub const NULL: Option<i64> = None;
+
     /// Creates a reply that begins at the end of `out`.
     pub fn new(out: &'o mut Vec<u8>, protocol: Protocol) -> Reply<'o> {
         let start = out.len();
@@ -43,10 +51,17 @@ impl<'o> Reply<'o> {
         self.protocol == Protocol::Resp3
     }
 
-    /// Appends `+OK`.
+    /// Appends a value.
     #[inline]
-    pub fn ok(&mut self) {
-        self.out.extend_from_slice(b"+OK\r\n");
+    pub fn put(&mut self, value: impl ReplyValue) {
+        value.write_to(self);
+    }
+
+    /// Appends the last value of the reply, and returns `Ok` as the handler's result.
+    #[inline]
+    pub fn finish(&mut self, value: impl ReplyValue) -> Result {
+        self.put(value);
+        Ok(())
     }
 
     /// Appends a simple string, which must not contain a newline.
@@ -54,10 +69,11 @@ impl<'o> Reply<'o> {
         write::simple(self.out, text);
     }
 
-    /// Appends the lines of a HELP reply.
-    pub fn help(&mut self, lines: &[&str]) {
+    /// Finishes the reply with the lines of a HELP text.
+    pub fn help(&mut self, lines: &[&str]) -> Result {
         self.array(lines.len());
         lines.iter().for_each(|line| self.simple(line));
+        Ok(())
     }
 
     /// Appends a bulk string.
@@ -79,15 +95,6 @@ impl<'o> Reply<'o> {
         self.bulk(Database::split(stored).1);
     }
 
-    /// Appends a bulk string, or null.
-    #[inline]
-    pub fn bulk_or_null(&mut self, bytes: Option<&[u8]>) {
-        match bytes {
-            Some(bytes) => self.bulk(bytes),
-            None => self.null(),
-        }
-    }
-
     /// Appends an integer.
     #[inline]
     pub fn int(&mut self, value: i64) {
@@ -100,23 +107,6 @@ impl<'o> Reply<'o> {
         self.out.push(b':');
         self.out.extend_from_slice(digits.as_ref());
         self.out.extend_from_slice(b"\r\n");
-    }
-
-    /// Appends a count as an integer.
-    #[inline]
-    pub fn count(&mut self, count: usize) {
-        self.int(i64::try_from(count).unwrap_or(i64::MAX));
-    }
-
-    /// Appends an unsigned integer, capped at `i64::MAX`.
-    pub fn unsigned(&mut self, value: u64) {
-        self.int(i64::try_from(value).unwrap_or(i64::MAX));
-    }
-
-    /// Appends 1 for true and 0 for false.
-    #[inline]
-    pub fn flag(&mut self, value: bool) {
-        self.int(i64::from(value));
     }
 
     /// Appends a null string.
@@ -156,11 +146,6 @@ impl<'o> Reply<'o> {
     pub fn push(&mut self, len: usize) {
         self.pushes = true;
         write::push(self.out, self.protocol, len);
-    }
-
-    /// Appends a float.
-    pub fn double(&mut self, value: f64) {
-        write::double(self.out, self.protocol, value);
     }
 
     /// Appends a boolean, which is an integer in RESP2.
@@ -206,5 +191,71 @@ impl<'o> Reply<'o> {
     /// Appends bytes that are already encoded for this client.
     pub fn encoded(&mut self, bytes: &[u8]) {
         self.out.extend_from_slice(bytes);
+    }
+}
+
+/// A value whose type determines its RESP encoding:
+///
+/// - Integers are capped at `i64::MAX`, and booleans are the integers 1 and 0.
+/// - Bytes, text and stream IDs are bulk strings, and `None` is a null string.
+/// - Tuples and vectors are arrays.
+pub trait ReplyValue {
+    /// Appends the value to `reply`.
+    fn write_to(&self, reply: &mut Reply<'_>);
+}
+
+/// A value that is already encoded, and is the same in both protocol versions.
+pub struct Encoded(&'static [u8]);
+
+/// Implements [`ReplyValue`] for each type. Its type parameters are listed in brackets.
+macro_rules! reply_values {
+    ($reply:ident; $([$($parameter:ident),*] $type:ty: |$value:pat_param| $write:expr;)*) => {$(
+        impl<$($parameter: ReplyValue),*> ReplyValue for $type {
+            #[inline]
+            fn write_to(&self, $reply: &mut Reply<'_>) {
+                let $value = self;
+                $write;
+            }
+        }
+    )*};
+}
+
+reply_values! {
+    reply;
+    [] Encoded: |Encoded(bytes)| reply.encoded(bytes);
+    [] bool: |flag| reply.int(i64::from(*flag));
+    [] i32: |number| reply.int(i64::from(*number));
+    [] i64: |number| reply.int(*number);
+    [] u64: |number| reply.int(i64::try_from(*number).unwrap_or(i64::MAX));
+    [] usize: |count| reply.put(*count as u64);
+    [] f64: |number| write::double(reply.out, reply.protocol, *number);
+    [] [u8]: |bytes| reply.bulk(bytes);
+    [] Vec<u8>: |bytes| reply.bulk(bytes);
+    [] str: |text| reply.bulk(text.as_bytes());
+    [] String: |text| reply.bulk(text.as_bytes());
+    [] StreamId: |id| reply.bulk(id.format_into(&mut [0; StreamId::TEXT_BYTES_MAX]));
+    [T] Option<T>: |value| match value {
+        Some(value) => value.write_to(reply),
+        None => reply.null(),
+    };
+    [T] Vec<T>: |items| {
+        reply.array(items.len());
+        items.iter().for_each(|item| item.write_to(reply));
+    };
+    [A, B] (A, B): |(a, b)| write_array([a, b], reply);
+    [A, B, C] (A, B, C): |(a, b, c)| write_array([a, b, c], reply);
+    [A, B, C, D] (A, B, C, D): |(a, b, c, d)| write_array([a, b, c, d], reply);
+}
+
+#[inline]
+fn write_array<const N: usize>(items: [&dyn ReplyValue; N], reply: &mut Reply<'_>) {
+    reply.array(N);
+    items.iter().for_each(|item| item.write_to(reply));
+}
+
+impl<T: ReplyValue + ?Sized> ReplyValue for &T {
+    #[inline]
+    fn write_to(&self, reply: &mut Reply<'_>) {
+        T::write_to(self, reply);
     }
 }

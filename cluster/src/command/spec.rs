@@ -230,6 +230,15 @@ impl CommandGroup {
 /// A key command handler. Runs under the partition lock and never awaits.
 pub type KeysHandler = fn(&mut KeyContext<'_>, Args<'_>, &mut Reply<'_>) -> Result;
 
+/// Creates a handler that passes additional arguments to a function. It lets the variants of a command, such
+/// as LPUSH and RPUSH, share that function.
+macro_rules! with {
+    ($function:path, $($argument:expr),+) => {
+        |context, args, reply| $function(context, args, reply, $($argument),+)
+    };
+}
+pub(crate) use with;
+
 /// A key command and its handler.
 pub struct KeysCommand {
     /// The command's metadata.

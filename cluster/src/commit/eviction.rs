@@ -103,7 +103,7 @@ pub fn evict_until_under_limit(
 fn evict_by_sieve(node: &Node, ahead: &mut EvictionCandidates, effects: &mut PendingEffects) -> bool {
     let count = || EvictionCandidates::count_by(node, |stats| stats.sieve_len().1);
     for _ in 0..SIEVE_STEPS_MAX {
-        let drawn = ahead.pick_partition(&mut effects.rng).map(|index| node.keyspace.lock(index));
+        let drawn = ahead.pick_partition(&mut effects.rng.0).map(|index| node.keyspace.lock(index));
         let Some(mut partition) = drawn.filter(|partition| partition.sieve_len().1 > 0) else {
             *ahead = count();
             if ahead.is_empty() {
@@ -183,8 +183,8 @@ fn pick_victim(
         if matches!(policy.by, EvictionCriterion::Random | EvictionCriterion::Sieve) { 1 } else { samples };
     let mut best: Option<(u64, Box<[u8]>)> = None;
     for _ in 0..samples {
-        let partition = node.keyspace.lock(candidates.pick_partition(&mut effects.rng)?);
-        let Some(entry) = sample(&partition, policy.volatile, &mut effects.rng) else { continue };
+        let partition = node.keyspace.lock(candidates.pick_partition(&mut effects.rng.0)?);
+        let Some(entry) = sample(&partition, policy.volatile, &mut effects.rng.0) else { continue };
         let rank = rank(entry);
         if best.as_ref().is_none_or(|(highest, _)| rank > *highest) {
             best = Some((rank, entry.key().into()));

@@ -239,7 +239,7 @@ fn sample_hot_keys(
     let ratio = clock.hot_keys_ratio;
     // Sampling at a fixed interval could consistently miss a command that a client sends in a loop.
     if ratio != 0
-        && effects.rng.below(ratio.into()) == 0
+        && effects.rng.0.below(ratio.into()) == 0
         && spec.flags & (flag::CHANNEL_KEYS | flag::WHOLE_SLOT) == 0
     {
         spec.keys.for_each_key(args, &mut |index| {

@@ -23,7 +23,9 @@ use super::scripting::slow;
 use super::session::{ReplyMode, Session};
 use super::timing::CommandTiming;
 use crate::command::pending_effects::PendingEffects;
-use crate::command::{Args, Clock, CommandError, CommandSpec, OwnedRequest, Reply, Result, flag, stream};
+use crate::command::{
+    Args, Clock, CommandError, CommandSpec, OwnedRequest, Reply, Result, bail, flag, stream,
+};
 use crate::commit::route::{self, ClientFlags, Route};
 use crate::commit::{self, CommandOutcome, eviction};
 use crate::config::Config;
@@ -389,7 +391,7 @@ impl<'b> RequestBatch<'b> {
         if found.spec.has(flag::NO_MULTI) {
             transaction.failed = true;
             self.node.stats.record_rejected_call(found.stats_row(args));
-            return Err(CommandError::from_static("ERR Command not allowed inside a transaction"));
+            bail!("ERR Command not allowed inside a transaction");
         }
         if transaction.failed {
             // EXEC will reject the whole transaction, so there is no need to store the request.

@@ -14,7 +14,7 @@ use super::dispatch::{RequestBatch, RequestOutcome};
 use super::scripting::eval;
 use super::session::{ReplyMode, Session};
 use crate::command::pending_effects::PendingEffects;
-use crate::command::{Args, CommandError, CommandSpec, OwnedRequest, Reply, Result, flag};
+use crate::command::{Args, CommandError, CommandSpec, OwnedRequest, Reply, Result, bail, flag};
 use crate::commit;
 use crate::commit::route::Route;
 use crate::proxy::batch::ForwardBatch;
@@ -75,9 +75,7 @@ impl RequestBatch<'_> {
         reply.discard();
         if spec.name == "exec" && matches!(refusal, CommandError::Moved(..) | CommandError::Ask(..)) {
             if !self.watched {
-                return Err(CommandError::from_static(
-                    "TRYAGAIN The slot moved before the transaction was executed",
-                ));
+                bail!("TRYAGAIN The slot moved before the transaction was executed");
             }
             // The watched keys' slot has moved. Fail the transaction as if a key had changed.
             reply.null_array();
@@ -268,7 +266,7 @@ impl RequestBatch<'_> {
         }
         if !session.watch.keys.is_empty() {
             // The slot has moved to another node in the meantime, so EXEC will abort.
-            reply.ok();
+            reply.put(Reply::OK);
             return Ok(RequestOutcome::Done);
         }
         Ok(self.block_on_dedicated_connection(
@@ -320,7 +318,7 @@ impl RequestBatch<'_> {
         }
         // The slot has moved to this node in the meantime, so EXEC will abort.
         watch.invalidate();
-        reply.ok();
+        reply.put(Reply::OK);
         Ok(Some(RequestOutcome::Done))
     }
 
@@ -357,11 +355,11 @@ impl RequestBatch<'_> {
         let stranger = |(found, _): &&(ResolvedCommand, OwnedRequest)| !is_forwardable(*found);
         if let Some((found, _)) = transaction.queue.iter().find(stranger) {
             session.watch.clear(self.node);
-            return Err(CommandError::owned(format!(
+            bail!(
                 "EXECABORT Transaction discarded because of: cluster-proxy: the transaction would be \
                  forwarded to another node, but '{}' must run on this node",
                 found.spec.name
-            )));
+            );
         }
         // The slot owner cannot check this user's permissions, so reject the whole transaction here if a
         // permission was revoked.

@@ -2,7 +2,7 @@
 
 use super::command::{ResolvedCommand, SessionContext, metadata};
 use super::session::Session;
-use crate::command::{Args, CommandError, Reply, Result};
+use crate::command::{Args, Reply, Result, bail};
 use crate::node::{Node, redaction};
 
 /// The sender of a request.
@@ -21,11 +21,10 @@ pub enum Caller {
 /// Fails if called inside a transaction.
 pub fn monitor(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if context.in_transaction() {
-        return Err(CommandError::from_static("ERR MONITOR isn't allowed for DENY BLOCKING client"));
+        bail!("ERR MONITOR isn't allowed for DENY BLOCKING client");
     }
     context.node.monitors.add(&context.session.client);
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 /// Sends a request to all MONITOR clients. Call this before executing the request. This function never blocks

@@ -14,11 +14,12 @@ mod point;
 mod search;
 
 use self::point::{LATITUDE, LONGITUDE, Point};
+use self::search::SearchVariant;
 use super::flag::{DENY_OOM, MOVABLE_KEYS, READ, WRITE};
 use super::spec::ONE_KEY;
 use super::{
     Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, OwnedRequest, Reply, Result,
-    sorted_set,
+    sorted_set, with,
 };
 use crate::keyspace::value::SortedSet;
 
@@ -37,12 +38,12 @@ pub const COMMANDS: &[KeysCommand] = &[
     GEO.row("geopos", -2, READ, ONE_KEY, "3.2.0", "Returns the longitude and latitude of members.", geopos),
     GEO.row("geohash", -2, READ, ONE_KEY, "3.2.0", "Returns the geohashes of members.", geohash),
     GEO.row("geodist", -4, READ, ONE_KEY, "3.2.0", "Returns the distance between two members.", geodist),
-    GEO.row("geosearch", -7, READ, ONE_KEY, "6.2.0", "Returns the members in a circle, box or polygon.", search::geosearch),
-    GEO.row("geosearchstore", -8, STORES, TWO_KEYS, "6.2.0", "Stores the members in a circle, box or polygon.", search::geosearchstore),
-    GEO.row("georadius", -6, MAY_STORE, AROUND_POINT, "3.2.0", "Returns or stores the members near a location.", search::georadius),
-    GEO.row("georadius_ro", -6, READ, ONE_KEY, "3.2.10", "Returns the members near a location.", search::georadius_ro),
-    GEO.row("georadiusbymember", -5, MAY_STORE, AROUND_MEMBER, "3.2.0", "Returns or stores the members near a member.", search::georadiusbymember),
-    GEO.row("georadiusbymember_ro", -5, READ, ONE_KEY, "3.2.10", "Returns the members near a member.", search::georadiusbymember_ro),
+    GEO.row("geosearch", -7, READ, ONE_KEY, "6.2.0", "Returns the members in a circle, box or polygon.", with!(search::search, SearchVariant::Search)),
+    GEO.row("geosearchstore", -8, STORES, TWO_KEYS, "6.2.0", "Stores the members in a circle, box or polygon.", with!(search::search, SearchVariant::SearchStore)),
+    GEO.row("georadius", -6, MAY_STORE, AROUND_POINT, "3.2.0", "Returns or stores the members near a location.", with!(search::search, SearchVariant::Radius { by_member: false, may_store: true })),
+    GEO.row("georadius_ro", -6, READ, ONE_KEY, "3.2.10", "Returns the members near a location.", with!(search::search, SearchVariant::Radius { by_member: false, may_store: false })),
+    GEO.row("georadiusbymember", -5, MAY_STORE, AROUND_MEMBER, "3.2.0", "Returns or stores the members near a member.", with!(search::search, SearchVariant::Radius { by_member: true, may_store: true })),
+    GEO.row("georadiusbymember_ro", -5, READ, ONE_KEY, "3.2.10", "Returns the members near a member.", with!(search::search, SearchVariant::Radius { by_member: true, may_store: false })),
 ];
 
 /// `GEOADD key [NX | XX] [CH] longitude latitude member…`: executed and logged as ZADD.
@@ -84,9 +85,7 @@ fn geohash(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     let set = context.find(args.at(1))?;
     reply.array(args.len() - 2);
     for member in args.from(2) {
-        reply.bulk_or_null(
-            member_position(set, member).map(Point::geohash).as_ref().map(|letters| &letters[..]),
-        );
+        reply.put(member_position(set, member).map(Point::geohash).as_ref().map(|letters| &letters[..]));
     }
     Ok(())
 }

@@ -5,7 +5,7 @@ use shared::resp::double;
 use super::area::{Area, GeoShape, polygon_center};
 use super::point::Point;
 use super::{member_position, parse_point, parse_unit, reply_distance, reply_point};
-use crate::command::{Args, CommandError, KeyContext, Reply, Result, sorted_set};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result, bail, sorted_set};
 use crate::keyspace::value::SortedSet;
 use crate::keyspace::value::sorted_set::SortedSetEntry;
 use crate::keyspace::value::sorted_set::range::ScoreRange;
@@ -15,7 +15,7 @@ const MEMBERS_PER_EFFECT: usize = 512;
 
 /// The command variant, which determines its arguments.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum SearchVariant {
+pub(super) enum SearchVariant {
     Search,
     SearchStore,
     Radius { by_member: bool, may_store: bool },
@@ -50,38 +50,6 @@ struct Query<'a> {
     stores_distances: bool,
 }
 
-pub(super) fn geosearch(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    search(context, args, reply, SearchVariant::Search)
-}
-
-pub(super) fn geosearchstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    search(context, args, reply, SearchVariant::SearchStore)
-}
-
-pub(super) fn georadius(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    search(context, args, reply, SearchVariant::Radius { by_member: false, may_store: true })
-}
-
-pub(super) fn georadius_ro(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    search(context, args, reply, SearchVariant::Radius { by_member: false, may_store: false })
-}
-
-pub(super) fn georadiusbymember(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> Result {
-    search(context, args, reply, SearchVariant::Radius { by_member: true, may_store: true })
-}
-
-pub(super) fn georadiusbymember_ro(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> Result {
-    search(context, args, reply, SearchVariant::Radius { by_member: true, may_store: false })
-}
-
 /// Finds the keys of a GEORADIUS command whose options start at `first`. If several destination keys are
 /// given, the last one is used.
 pub(super) fn keys(args: &Args<'_>, first: usize, found: &mut dyn FnMut(usize)) {
@@ -95,7 +63,7 @@ pub(super) fn keys(args: &Args<'_>, first: usize, found: &mut dyn FnMut(usize)) 
     destination.into_iter().for_each(found);
 }
 
-fn search(
+pub(super) fn search(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
     reply: &mut Reply<'_>,
@@ -118,8 +86,7 @@ fn search(
     if !members.is_empty() || context.peek(key).is_some() {
         log_members(context, key, &members);
     }
-    sorted_set::range::store(context, key, members, reply);
-    Ok(())
+    reply.finish(sorted_set::range::store(context, key, members))
 }
 
 /// Logs the commands that overwrite a key with the given members.
@@ -226,7 +193,7 @@ impl<'a> Query<'a> {
     fn parse_circle(&mut self, args: &Args<'_>, at: usize) -> Result {
         let radius = args.float(at).map_err(|_| CommandError::from_static("ERR need numeric radius"))?;
         if radius < 0.0 {
-            return Err(CommandError::from_static("ERR radius cannot be negative"));
+            bail!("ERR radius cannot be negative");
         }
         self.unit_m = parse_unit(args, at + 1)?;
         self.shape = Some(GeoShape::Circle { radius: radius * self.unit_m });
@@ -238,7 +205,7 @@ impl<'a> Query<'a> {
         let width = args.float(at).map_err(|_| CommandError::from_static("ERR need numeric width"))?;
         let height = args.float(at + 1).map_err(|_| CommandError::from_static("ERR need numeric height"))?;
         if width < 0.0 || height < 0.0 {
-            return Err(CommandError::from_static("ERR height or width cannot be negative"));
+            bail!("ERR height or width cannot be negative");
         }
         self.unit_m = parse_unit(args, at + 2)?;
         let [half_width, half_height] = [width, height].map(|length| length * self.unit_m / 2.0);

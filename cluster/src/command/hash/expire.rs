@@ -82,25 +82,9 @@ fn parse_expiry(
     }
 }
 
-pub(super) fn hexpire(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    expire(context, args, reply, ExpiryFormat::Seconds, "hexpire")
-}
-
-pub(super) fn hpexpire(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    expire(context, args, reply, ExpiryFormat::Millis, "hpexpire")
-}
-
-pub(super) fn hexpireat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    expire(context, args, reply, ExpiryFormat::UnixSeconds, "hexpireat")
-}
-
-pub(super) fn hpexpireat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    expire(context, args, reply, ExpiryFormat::UnixMillis, "hpexpireat")
-}
-
 /// `HEXPIRE key time [NX | XX | GT | LT] FIELDS count field…`. For each field, replies 0 if the condition
 /// fails, 1 if the expiry is set, and 2 if the field is removed.
-fn expire(
+pub(super) fn expire(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
     reply: &mut Reply<'_>,
@@ -144,29 +128,12 @@ pub(super) fn hpersist(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut
     Ok(())
 }
 
-pub(super) fn httl(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply_expiries(context, args, reply, |at, now_ms| (at - now_ms + 500) / 1_000)
-}
-
-pub(super) fn hpttl(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply_expiries(context, args, reply, |at, now_ms| at - now_ms)
-}
-
-pub(super) fn hexpiretime(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply_expiries(context, args, reply, |at, _| at.saturating_add(500) / 1_000)
-}
-
-pub(super) fn hpexpiretime(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply_expiries(context, args, reply, |at, _| at)
-}
-
-/// Replies with the expiry of each field. `form` is called with the expiry and the current time; the expiry
-/// is never in the past.
-fn reply_expiries(
+/// Replies with the expiry of each field.
+pub(super) fn reply_expiries(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
     reply: &mut Reply<'_>,
-    form: fn(u64, u64) -> u64,
+    form: ExpiryFormat,
 ) -> Result {
     let fields = field_list::parse_without_options(&args, CommandError::Syntax)?;
     let now_ms = context.now_ms();
@@ -176,7 +143,7 @@ fn reply_expiries(
         reply.int(match hash.and_then(|hash| hash.expiry(args.at(at))) {
             None => NO_FIELD,
             Some(NEVER) => NO_DEADLINE,
-            Some(deadline) => i64::try_from(form(deadline, now_ms)).unwrap_or(i64::MAX),
+            Some(deadline) => form.express(deadline, now_ms),
         });
     }
     Ok(())
@@ -200,7 +167,7 @@ pub(super) fn hgetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
     let (mut hash, mut changed) = (context.find_mut::<Hash>(key)?, Vec::new());
     reply.array(fields.len());
     for name in fields.map(|at| args.at(at)) {
-        reply.bulk_or_null(hash.as_deref().and_then(|hash| hash.get(name)));
+        reply.put(hash.as_deref().and_then(|hash| hash.get(name)));
         if change.zip(hash.as_mut()).is_some_and(|(change, hash)| change.apply(hash, name)) {
             changed.push(name);
         }
@@ -223,8 +190,7 @@ pub(super) fn hsetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
     let old = context.hash(key)?;
     let existed = old.is_some();
     if options.key_exists.is_some_and(|wanted| wanted != existed) {
-        reply.int(0);
-        return Ok(());
+        return reply.finish(0);
     }
     let deadline = match options.expiry {
         Some(Expiry::Time(form, at)) => parse_expiry((form, at), &args, now_ms, "hsetex")?,
@@ -232,14 +198,12 @@ pub(super) fn hsetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
     };
     let exists = |name: &[u8]| old.is_some_and(|hash| hash.get(name).is_some());
     if options.fields_exist.is_some_and(|wanted| pairs.iter().any(|[name, _]| exists(name) != wanted)) {
-        reply.int(0);
-        return Ok(());
+        return reply.finish(0);
     }
     if deadline <= now_ms {
         let names: Vec<&[u8]> = pairs.iter().map(|[name, _]| *name).collect();
         set_already_expired(context, key, &names)?;
-        reply.int(1);
-        return Ok(());
+        return reply.finish(1);
     }
     let keeps = options.expiry == Some(Expiry::Keep);
     let mut hash = context.find_or_create::<Hash>(key)?;
@@ -262,8 +226,7 @@ pub(super) fn hsetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
     effect.extend([b"FIELDS", count.as_bytes()]);
     effect.extend(words);
     context.log_effect(&effect);
-    reply.int(1);
-    Ok(())
+    reply.finish(1)
 }
 
 /// Handles setting fields whose expiry is already in the past. The fields are removed, but subscribers still

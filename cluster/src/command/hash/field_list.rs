@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use crate::command::{Args, CommandError, Result};
+use crate::command::{Args, CommandError, Result, ensure};
 
 /// Error for a count that does not match the number of fields.
 pub(super) const WRONG_COUNT: CommandError = CommandError::from_static(
@@ -11,9 +11,7 @@ pub(super) const WRONG_COUNT: CommandError = CommandError::from_static(
 
 /// Parses `key FIELDS count field…`. Returns the indices of the fields.
 pub(super) fn parse_without_options(args: &Args<'_>, wrong_count: CommandError) -> Result<Range<usize>> {
-    if usize::try_from(args.int(3)?) != Ok(args.len() - 4) {
-        return Err(wrong_count);
-    }
+    ensure!(usize::try_from(args.int(3)?) == Ok(args.len() - 4), wrong_count);
     if args.is_keyword(2, "fields") { Ok(4..args.len()) } else { Err(CommandError::Syntax) }
 }
 

@@ -8,13 +8,13 @@ mod expire;
 mod field_list;
 
 use super::collection::{
-    Sample, ScanOptions, check_capacity, empty_scan_reply, parse_cursor, random_index, report_changes,
-    scan_reply,
+    Sample, ScanOptions, check_capacity, parse_cursor, random_index, report_changes, scan_reply,
 };
+use super::expiry_format::ExpiryFormat;
 use super::flag::{DENY_OOM, FAST, READ, WRITE};
 use super::long_double::LongDouble;
 use super::spec::ONE_KEY;
-use super::{Args, CommandError, CommandGroup, KeyContext, KeysCommand, Reply, Result};
+use super::{Args, CommandError, CommandGroup, KeyContext, KeysCommand, Reply, Result, ensure, with};
 use crate::keyspace::entry::NEVER;
 use crate::keyspace::value::packed::Packed;
 use crate::keyspace::value::{Hash, LiveHash};
@@ -43,21 +43,19 @@ pub const COMMANDS: &[KeysCommand] = &[
     HASH.row("hgetdel", -5, WRITE | FAST, ONE_KEY, "9.1.0", "Removes fields from a hash and returns their values.", hgetdel),
     HASH.row("hgetex", -5, WRITE | FAST, ONE_KEY, "9.0.0", "Returns the values of hash fields and sets their expiration time.", expire::hgetex),
     HASH.row("hsetex", -6, WRITE | DENY_OOM | FAST, ONE_KEY, "9.0.0", "Sets the values and expiration time of hash fields.", expire::hsetex),
-    HASH.row("hexpire", -6, WRITE | FAST, ONE_KEY, "9.0.0", "Sets fields to expire after a number of seconds.", expire::hexpire),
-    HASH.row("hpexpire", -6, WRITE | FAST, ONE_KEY, "9.0.0", "Sets fields to expire after a number of milliseconds.", expire::hpexpire),
-    HASH.row("hexpireat", -6, WRITE | FAST, ONE_KEY, "9.0.0", "Sets fields to expire at a Unix time in seconds.", expire::hexpireat),
-    HASH.row("hpexpireat", -6, WRITE | FAST, ONE_KEY, "9.0.0", "Sets fields to expire at a Unix time in milliseconds.", expire::hpexpireat),
+    HASH.row("hexpire", -6, WRITE | FAST, ONE_KEY, "9.0.0", "Sets fields to expire after a number of seconds.", with!(expire::expire, ExpiryFormat::Seconds, "hexpire")),
+    HASH.row("hpexpire", -6, WRITE | FAST, ONE_KEY, "9.0.0", "Sets fields to expire after a number of milliseconds.", with!(expire::expire, ExpiryFormat::Millis, "hpexpire")),
+    HASH.row("hexpireat", -6, WRITE | FAST, ONE_KEY, "9.0.0", "Sets fields to expire at a Unix time in seconds.", with!(expire::expire, ExpiryFormat::UnixSeconds, "hexpireat")),
+    HASH.row("hpexpireat", -6, WRITE | FAST, ONE_KEY, "9.0.0", "Sets fields to expire at a Unix time in milliseconds.", with!(expire::expire, ExpiryFormat::UnixMillis, "hpexpireat")),
     HASH.row("hpersist", -5, WRITE | FAST, ONE_KEY, "9.0.0", "Removes the expiration time of fields.", expire::hpersist),
-    HASH.row("httl", -5, READ | FAST, ONE_KEY, "9.0.0", "Returns the TTL of hash fields in seconds.", expire::httl),
-    HASH.row("hpttl", -5, READ | FAST, ONE_KEY, "9.0.0", "Returns the TTL of hash fields in milliseconds.", expire::hpttl),
-    HASH.row("hexpiretime", -5, READ | FAST, ONE_KEY, "9.0.0", "Returns the expiration time of fields as a Unix timestamp in seconds.", expire::hexpiretime),
-    HASH.row("hpexpiretime", -5, READ | FAST, ONE_KEY, "9.0.0", "Returns the expiration time of fields as a Unix timestamp in milliseconds.", expire::hpexpiretime),
+    HASH.row("httl", -5, READ | FAST, ONE_KEY, "9.0.0", "Returns the TTL of hash fields in seconds.", with!(expire::reply_expiries, ExpiryFormat::Seconds)),
+    HASH.row("hpttl", -5, READ | FAST, ONE_KEY, "9.0.0", "Returns the TTL of hash fields in milliseconds.", with!(expire::reply_expiries, ExpiryFormat::Millis)),
+    HASH.row("hexpiretime", -5, READ | FAST, ONE_KEY, "9.0.0", "Returns the expiration time of fields as a Unix timestamp in seconds.", with!(expire::reply_expiries, ExpiryFormat::UnixSeconds)),
+    HASH.row("hpexpiretime", -5, READ | FAST, ONE_KEY, "9.0.0", "Returns the expiration time of fields as a Unix timestamp in milliseconds.", with!(expire::reply_expiries, ExpiryFormat::UnixMillis)),
 ];
 
 fn set_fields(context: &mut KeyContext<'_>, args: Args<'_>, name: &str) -> Result<usize> {
-    if !args.len().is_multiple_of(2) {
-        return Err(CommandError::Arity(name.to_owned()));
-    }
+    ensure!(args.len().is_multiple_of(2), CommandError::Arity(name.to_owned()));
     let mut hash = context.find_or_create::<Hash>(args.at(1))?;
     check_capacity(hash.len(), args.len() / 2)?;
     let new = (2..args.len()).step_by(2).filter(|&at| hash.set(args.at(at), args.at(at + 1))).count();
@@ -66,14 +64,12 @@ fn set_fields(context: &mut KeyContext<'_>, args: Args<'_>, name: &str) -> Resul
 }
 
 fn hset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.count(set_fields(context, args, "hset")?);
-    Ok(())
+    reply.finish(set_fields(context, args, "hset")?)
 }
 
 fn hmset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     set_fields(context, args, "hmset")?;
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 fn hsetnx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -84,20 +80,18 @@ fn hsetnx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
         hash.set(args.at(2), args.at(3));
         context.mark_changed(args.at(1));
     }
-    reply.flag(new);
-    Ok(())
+    reply.finish(new)
 }
 
 fn hget(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let hash = context.hash(args.at(1))?;
-    reply.bulk_or_null(hash.and_then(|hash| hash.get(args.at(2))));
-    Ok(())
+    reply.finish(hash.and_then(|hash| hash.get(args.at(2))))
 }
 
 fn hmget(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let hash = context.hash(args.at(1))?;
     reply.array(args.len() - 2);
-    args.from(2).for_each(|name| reply.bulk_or_null(hash.and_then(|hash| hash.get(name))));
+    args.from(2).for_each(|name| reply.put(hash.and_then(|hash| hash.get(name))));
     Ok(())
 }
 
@@ -128,8 +122,7 @@ fn hvals(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
 fn hdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let hash = context.find_mut::<Hash>(args.at(1))?;
     let removed = hash.map_or(0, |mut hash| args.from(2).filter(|name| hash.remove(name)).count());
-    report_changes(context, args.at(1), removed, reply);
-    Ok(())
+    reply.finish(report_changes(context, args.at(1), removed))
 }
 
 /// `HGETDEL key FIELDS count field…`
@@ -139,7 +132,7 @@ fn hgetdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     let mut removed = false;
     reply.array(fields.len());
     for name in fields.map(|at| args.at(at)) {
-        reply.bulk_or_null(hash.as_deref().and_then(|hash| hash.get(name)));
+        reply.put(hash.as_deref().and_then(|hash| hash.get(name)));
         removed |= hash.as_mut().is_some_and(|hash| hash.remove(name));
     }
     if removed {
@@ -149,20 +142,17 @@ fn hgetdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
 }
 
 fn hlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.count(context.hash(args.at(1))?.map_or(0, LiveHash::len));
-    Ok(())
+    reply.finish(context.hash(args.at(1))?.map_or(0, LiveHash::len))
 }
 
 fn hstrlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let hash = context.hash(args.at(1))?;
-    reply.count(hash.and_then(|hash| hash.get(args.at(2))).map_or(0, <[u8]>::len));
-    Ok(())
+    reply.finish(hash.and_then(|hash| hash.get(args.at(2))).map_or(0, <[u8]>::len))
 }
 
 fn hexists(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let hash = context.hash(args.at(1))?;
-    reply.flag(hash.is_some_and(|hash| hash.get(args.at(2)).is_some()));
-    Ok(())
+    reply.finish(hash.is_some_and(|hash| hash.get(args.at(2)).is_some()))
 }
 
 fn hincrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -176,15 +166,12 @@ fn hincrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     let new = old.checked_add(increment);
     let new = new.ok_or(CommandError::from_static("ERR increment or decrement would overflow"))?;
     set_field(context, args, new.to_string().as_bytes())?;
-    reply.int(new);
-    Ok(())
+    reply.finish(new)
 }
 
 fn hincrbyfloat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let increment = LongDouble::parse(args.at(3)).ok_or(CommandError::NotAFloat)?;
-    if !increment.is_finite() {
-        return Err(CommandError::from_static("ERR value is NaN or Infinity"));
-    }
+    ensure!(increment.is_finite(), "ERR value is NaN or Infinity");
     let hash = context.hash(args.at(1))?;
     let old = LongDouble::parse(hash.and_then(|hash| hash.get(args.at(2))).unwrap_or(b"0"));
     let old = old.ok_or(CommandError::from_static("ERR hash value is not a float"))?;
@@ -195,8 +182,7 @@ fn hincrbyfloat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
     } else {
         context.log_effect(&[b"HSETEX", args.at(1), b"KEEPTTL", b"FIELDS", b"1", args.at(2), new.as_bytes()]);
     }
-    reply.bulk(new.as_bytes());
-    Ok(())
+    reply.finish(new)
 }
 
 /// Sets the field specified by argument 2, leaving its expiry unchanged. Returns the expiry.
@@ -214,10 +200,7 @@ fn set_field(context: &mut KeyContext<'_>, args: Args<'_>, value: &[u8]) -> Resu
 
 fn hscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let cursor = parse_cursor(args, 2)?;
-    let Some(hash) = context.hash(args.at(1))? else {
-        empty_scan_reply(reply);
-        return Ok(());
-    };
+    let Some(hash) = context.hash(args.at(1))? else { return scan_reply(reply, 0, &Packed::new()) };
     let options = ScanOptions::parse(args, 3, Some("novalues"))?;
     let mut found = Packed::new();
     let next = hash.scan(cursor, options.count, |name, value| {
@@ -228,8 +211,7 @@ fn hscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
             }
         }
     });
-    scan_reply(reply, next, &found);
-    Ok(())
+    scan_reply(reply, next, &found)
 }
 
 fn hrandfield(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -237,18 +219,14 @@ fn hrandfield(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
         let hash = context.hash(args.at(1))?;
         let index = hash.and_then(|hash| random_index(hash.len()));
         let field = hash.zip(index).and_then(|(hash, index)| hash.fields_at(&[index]).next());
-        reply.bulk_or_null(field.map(|(name, _)| name));
-        return Ok(());
+        return reply.finish(field.map(|(name, _)| name));
     }
     let sample = Sample::parse(args, 2)?;
     let with_values = args.len() == 4 && args.is_keyword(3, "withvalues");
     if args.len() > 4 || (args.len() == 4 && !with_values) {
         return Err(CommandError::Syntax);
     }
-    let Some(hash) = context.hash(args.at(1))? else {
-        reply.array(0);
-        return Ok(());
-    };
+    let Some(hash) = context.hash(args.at(1))? else { return reply.finish(Reply::EMPTY_ARRAY) };
     let indices = sample.indices(hash.len())?;
     let pairs = with_values && reply.is_resp3();
     reply.array(if with_values && !pairs { indices.len() * 2 } else { indices.len() });

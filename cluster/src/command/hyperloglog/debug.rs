@@ -2,7 +2,7 @@
 
 use super::estimator::{estimate, register_and_rank};
 use super::{find, format, sparse};
-use crate::command::{Args, CommandError, KeyContext, Reply, Result};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result, bail, ensure};
 use crate::keyspace::entry::KeyExpiry;
 
 /// Cardinalities checked by PFSELFTEST. The list is short because the command blocks other clients.
@@ -15,9 +15,7 @@ pub(super) fn pfdebug(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut 
     if args.is_keyword(1, "encoding") {
         reply.simple(if dense { "dense" } else { "sparse" });
     } else if args.is_keyword(1, "decode") {
-        if dense {
-            return Err(CommandError::from_static("ERR HLL encoding is not sparse"));
-        }
+        ensure!(!dense, "ERR HLL encoding is not sparse");
         reply.bulk(describe(value)?.as_bytes());
     } else if args.is_keyword(1, "todense") || args.is_keyword(1, "getreg") {
         let mut value = value.to_vec();
@@ -27,14 +25,14 @@ pub(super) fn pfdebug(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut 
             context.set_string(args.at(2), &value, KeyExpiry::Keep);
         }
         if args.is_keyword(1, "todense") {
-            reply.flag(!dense);
+            reply.put(!dense);
         } else {
             reply.array(ranks.len());
             ranks.into_iter().for_each(|rank| reply.int(rank.into()));
         }
     } else {
         let name = String::from_utf8_lossy(args.at(1));
-        return Err(CommandError::owned(format!("ERR Unknown PFDEBUG subcommand '{name}'")));
+        bail!("ERR Unknown PFDEBUG subcommand '{name}'");
     }
     Ok(())
 }
@@ -67,9 +65,8 @@ pub(super) fn pfselftest(_: &mut KeyContext<'_>, _: Args<'_>, reply: &mut Reply<
         added = checkpoint;
         let ranks = format::ranks(&dense)?;
         if ranks != format::ranks(&sparse)? || (estimate(&ranks)? - added).abs() > added / 20 {
-            return Err(CommandError::owned(format!("ERR TESTFAILED with {added} elements")));
+            bail!("ERR TESTFAILED with {added} elements");
         }
     }
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }

@@ -73,8 +73,7 @@ fn pfadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
             changed
         }
     };
-    reply.flag(changed);
-    Ok(())
+    reply.finish(changed)
 }
 
 /// Returns each register's maximum rank across the request's keys, and whether any key uses the dense
@@ -93,8 +92,7 @@ fn union(context: &mut KeyContext<'_>, args: Args<'_>) -> Result<(Vec<u8>, bool)
 fn pfcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let count =
         if args.len() > 2 { estimate(&union(context, args)?.0)? } else { count(context, args.at(1))? };
-    reply.int(count);
-    Ok(())
+    reply.finish(count)
 }
 
 /// Returns the cardinality estimate for one key and caches it in the value. The cached bytes are visible to
@@ -125,6 +123,5 @@ fn pfmerge(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     format::invalidate(&mut value);
     // If the keys span several slots, this value is logged instead of the request.
     context.set_string(args.at(1), &value, KeyExpiry::Keep);
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }

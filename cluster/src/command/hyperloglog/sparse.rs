@@ -10,7 +10,7 @@
 
 use super::estimator::REGISTERS;
 use super::{CORRUPT, HEADER_BYTES};
-use crate::command::Result;
+use crate::command::{Result, ensure};
 
 /// Maximum size of the sparse encoding, in bytes. This is Redis's default for `hll-sparse-max-bytes`. It is
 /// not configurable, because replaying the log must produce identical bytes on every node.
@@ -62,9 +62,7 @@ pub(super) fn append_run(out: &mut Vec<u8>, rank: u8, registers: usize) {
 pub(super) fn for_each_run(value: &[u8], mut each: impl FnMut(usize, RegisterRun)) -> Result {
     let (mut at, mut first) = (HEADER_BYTES, 0);
     while let Some(run) = run_at(value, at) {
-        if first + run.registers > REGISTERS {
-            return Err(CORRUPT);
-        }
+        ensure!(first + run.registers <= REGISTERS, CORRUPT);
         each(first, run);
         (at, first) = (at + run.bytes, first + run.registers);
     }

@@ -9,8 +9,7 @@ use crate::keyspace::entry::KeyEntry;
 ///
 /// Never fails.
 pub fn del(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.count(args.from(1).filter(|key| context.remove(key)).count());
-    Ok(())
+    reply.finish(args.from(1).filter(|key| context.remove(key)).count())
 }
 
 /// `EXISTS key…`: a key that is listed multiple times is counted multiple times.
@@ -19,8 +18,7 @@ pub fn del(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
 ///
 /// Never fails.
 pub fn exists(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.count(args.from(1).filter(|key| context.peek(key).is_some()).count());
-    Ok(())
+    reply.finish(args.from(1).filter(|key| context.peek(key).is_some()).count())
 }
 
 /// `TOUCH key…`: marks the keys as accessed, even if CLIENT NO-TOUCH is enabled.
@@ -30,8 +28,7 @@ pub fn exists(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 /// Never fails.
 pub fn touch(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     context.force_touch();
-    reply.count(args.from(1).filter(|key| context.exists(key)).count());
-    Ok(())
+    reply.finish(args.from(1).filter(|key| context.exists(key)).count())
 }
 
 /// `TYPE key`

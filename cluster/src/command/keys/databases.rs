@@ -2,7 +2,7 @@
 
 use shared::limits::PARTITIONS;
 
-use crate::command::{Args, CommandError, KeyContext, Reply, Result};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result, ensure};
 use crate::keyspace::database::Database;
 
 /// `MOVE key database`
@@ -13,15 +13,12 @@ use crate::keyspace::database::Database;
 pub fn move_key(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let from = args.at(1);
     let to = context.parse_database(&args, 2)?.stored_key(Database::split(from).1);
-    if from == &*to {
-        return Err(CommandError::from_static("ERR source and destination objects are the same"));
-    }
+    ensure!(from != &*to, "ERR source and destination objects are the same");
     let moves = context.exists(from) && !context.exists(&to);
     if moves && context.rename(from, &to) {
         context.signal_ready(&to);
     }
-    reply.flag(moves);
-    Ok(())
+    reply.finish(moves)
 }
 
 /// `SWAPDB database database`: locks all partitions while moving the keys between the two databases.
@@ -30,9 +27,7 @@ pub fn move_key(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
 ///
 /// Fails if the node is in cluster mode or either database does not exist.
 pub fn swapdb(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    if context.is_cluster() {
-        return Err(CommandError::from_static("ERR SWAPDB is not allowed in cluster mode"));
-    }
+    ensure!(!context.is_cluster(), "ERR SWAPDB is not allowed in cluster mode");
     for (index, error) in [(1, "ERR invalid first DB index"), (2, "ERR invalid second DB index")] {
         if !args.int(index).is_ok_and(|number| i32::try_from(number).is_ok()) {
             return Err(CommandError::from_static(error));
@@ -42,6 +37,5 @@ pub fn swapdb(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
     if one != other {
         (0..PARTITIONS).for_each(|index| context.swap_databases(index, one, other));
     }
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }

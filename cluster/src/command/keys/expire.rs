@@ -3,44 +3,8 @@
 use std::ops::Range;
 
 use crate::command::expiry_format::ExpiryFormat;
-use crate::command::{Args, CommandError, KeyContext, Reply, Result};
+use crate::command::{Args, KeyContext, Reply, Result, bail};
 use crate::keyspace::entry::{KeyEntry, NEVER};
-
-/// `EXPIRE key seconds [NX | XX | GT | LT]`
-///
-/// # Errors
-///
-/// Fails if the time is not an integer or is out of range, or if the options are unknown or conflicting.
-pub fn expire(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    set_expiry(context, &args, reply, ExpiryFormat::Seconds, "expire")
-}
-
-/// `PEXPIRE key milliseconds [NX | XX | GT | LT]`
-///
-/// # Errors
-///
-/// Fails if the time is not an integer or is out of range, or if the options are unknown or conflicting.
-pub fn pexpire(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    set_expiry(context, &args, reply, ExpiryFormat::Millis, "pexpire")
-}
-
-/// `EXPIREAT key unix-seconds [NX | XX | GT | LT]`
-///
-/// # Errors
-///
-/// Fails if the time is not an integer or is out of range, or if the options are unknown or conflicting.
-pub fn expireat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    set_expiry(context, &args, reply, ExpiryFormat::UnixSeconds, "expireat")
-}
-
-/// `PEXPIREAT key unix-milliseconds [NX | XX | GT | LT]`
-///
-/// # Errors
-///
-/// Fails if the time is not an integer or is out of range, or if the options are unknown or conflicting.
-pub fn pexpireat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    set_expiry(context, &args, reply, ExpiryFormat::UnixMillis, "pexpireat")
-}
 
 /// The conditions accepted by EXPIRE, HEXPIRE and related commands.
 #[derive(Default)]
@@ -62,19 +26,15 @@ impl Conditions {
                 () if args.is_keyword(index, "lt") => self.earlier = true,
                 () => {
                     let word = String::from_utf8_lossy(args.at(index));
-                    return Err(CommandError::owned(format!("ERR Unsupported option {word}")));
+                    bail!("ERR Unsupported option {word}");
                 }
             }
         }
         if self.none_yet && (self.one_already || self.later || self.earlier) {
-            return Err(CommandError::from_static(
-                "ERR NX and XX, GT or LT options at the same time are not compatible",
-            ));
+            bail!("ERR NX and XX, GT or LT options at the same time are not compatible");
         }
         if self.later && self.earlier {
-            return Err(CommandError::from_static(
-                "ERR GT and LT options at the same time are not compatible",
-            ));
+            bail!("ERR GT and LT options at the same time are not compatible");
         }
         Ok(())
     }
@@ -88,27 +48,30 @@ impl Conditions {
     }
 }
 
-fn set_expiry(
+/// `EXPIRE key time [NX | XX | GT | LT]` and its variants, which differ in the format of the time.
+///
+/// # Errors
+///
+/// Fails if the time is not an integer or is out of range, or if the options are unknown or conflicting.
+pub(super) fn set_expiry(
     context: &mut KeyContext<'_>,
-    args: &Args<'_>,
+    args: Args<'_>,
     reply: &mut Reply<'_>,
     form: ExpiryFormat,
     name: &'static str,
 ) -> Result {
     let key = args.at(1);
     let mut conditions = Conditions::default();
-    conditions.add(args, 3..args.len())?;
+    conditions.add(&args, 3..args.len())?;
     let now = context.now_ms();
     let at = u64::try_from(form.to_unix_ms(args.int(2)?, now, name)?).unwrap_or(0);
     // This lookup counts as an access. Reading an expiry does not.
     let old = context.entry(key).map(KeyEntry::expiry);
     if !old.is_some_and(|old| conditions.are_met(old, at)) {
-        reply.int(0);
-        return Ok(());
+        return reply.finish(0);
     }
     expire_at(context, key, at);
-    reply.int(1);
-    Ok(())
+    reply.finish(1)
 }
 
 /// Sets a key's expiry, or removes the key if that time has passed, and logs the effect.
@@ -132,58 +95,19 @@ pub fn persist(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
     if persisted {
         context.set_expiry(args.at(1), NEVER);
     }
-    reply.flag(persisted);
-    Ok(())
+    reply.finish(persisted)
 }
 
-/// `TTL key`
-///
-/// # Errors
-///
-/// Never fails.
-pub fn ttl(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let now = context.now_ms();
-    reply_expiry(context, &args, reply, |at| at.saturating_sub(now).saturating_add(500) / 1_000)
-}
-
-/// `PTTL key`
-///
-/// # Errors
-///
-/// Never fails.
-pub fn pttl(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let now = context.now_ms();
-    reply_expiry(context, &args, reply, |at| at.saturating_sub(now))
-}
-
-/// `EXPIRETIME key`
-///
-/// # Errors
-///
-/// Never fails.
-pub fn expiretime(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply_expiry(context, &args, reply, |at| at.saturating_add(500) / 1_000)
-}
-
-/// `PEXPIRETIME key`
-///
-/// # Errors
-///
-/// Never fails.
-pub fn pexpiretime(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply_expiry(context, &args, reply, |at| at)
-}
-
-fn reply_expiry(
+/// TTL, PTTL, EXPIRETIME and PEXPIRETIME. Replies -2 if the key is missing, and -1 if it has no expiry.
+pub(super) fn reply_expiry(
     context: &mut KeyContext<'_>,
-    args: &Args<'_>,
+    args: Args<'_>,
     reply: &mut Reply<'_>,
-    form: impl FnOnce(u64) -> u64,
+    form: ExpiryFormat,
 ) -> Result {
-    reply.int(match context.expiry(args.at(1)) {
+    reply.finish(match context.expiry(args.at(1)) {
         None => -2,
         Some(NEVER) => -1,
-        Some(at) => i64::try_from(form(at)).unwrap_or(i64::MAX),
-    });
-    Ok(())
+        Some(at) => form.express(at, context.now_ms()),
+    })
 }

@@ -11,8 +11,7 @@ use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 pub fn flushall(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     check_flush_mode(&args)?;
     context.flush(None);
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 /// `FLUSHDB [ASYNC | SYNC]`
@@ -23,8 +22,7 @@ pub fn flushall(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
 pub fn flushdb(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     check_flush_mode(&args)?;
     context.flush(Some(context.database()));
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 fn check_flush_mode(args: &Args<'_>) -> Result {

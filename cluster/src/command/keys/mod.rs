@@ -15,12 +15,13 @@ pub mod scan;
 pub mod sort;
 pub mod transfer;
 
+use super::expiry_format::ExpiryFormat;
 use super::flag::{
     ASKING, DENY_OOM, FAST, KEY_PATTERNS, MOVABLE_KEYS, NO_MULTI, READ, SURVEYS, WALKS, WHOLE, WHOLE_SLOT,
     WRITE,
 };
 use super::spec::{ALL_KEYS, ONE_KEY};
-use super::{Args, CommandGroup, CommandSpec, KeySpec, KeysCommand};
+use super::{Args, CommandGroup, CommandSpec, KeySpec, KeysCommand, with};
 
 const TWO_KEYS: KeySpec = KeySpec::Span { first: 1, last: 2, step: 1 };
 const SECOND: KeySpec = KeySpec::Span { first: 2, last: 2, step: 1 };
@@ -42,16 +43,16 @@ pub const COMMANDS: &[KeysCommand] = &[
     GENERIC.row("restore", -4, WRITE | DENY_OOM, ONE_KEY, "2.6.0", "Creates a key from a DUMP payload.", transfer::restore),
     CommandGroup::Server.row("restore-asking", -4, WRITE | DENY_OOM | ASKING, ONE_KEY, "3.0.0", "Creates a key from a DUMP payload in a slot being imported.", transfer::restore),
     GENERIC.row("sort", -2, WRITE | DENY_OOM | MOVABLE_KEYS | KEY_PATTERNS, KeySpec::Found { find: sort::keys, shown: 1 }, "1.0.0", "Sorts the elements of a list, set or sorted set, optionally storing them.", sort::sort),
-    GENERIC.row("sort_ro", -2, READ | MOVABLE_KEYS | KEY_PATTERNS, KeySpec::Found { find: sort::key, shown: 1 }, "7.0.0", "Sorts the elements of a list, set or sorted set.", sort::sort_ro),
+    GENERIC.row("sort_ro", -2, READ | MOVABLE_KEYS | KEY_PATTERNS, KeySpec::Found { find: sort::key, shown: 1 }, "7.0.0", "Sorts the elements of a list, set or sorted set.", sort::sort),
     GENERIC.row("object", -2, READ, SECOND, "2.2.3", "Inspects the internals of a value.", object::object),
-    GENERIC.row("expire", -3, WRITE | FAST, ONE_KEY, "1.0.0", "Sets a key to expire after a number of seconds.", expire::expire),
-    GENERIC.row("pexpire", -3, WRITE | FAST, ONE_KEY, "2.6.0", "Sets a key to expire after a number of milliseconds.", expire::pexpire),
-    GENERIC.row("expireat", -3, WRITE | FAST, ONE_KEY, "1.2.0", "Sets a key to expire at a Unix time in seconds.", expire::expireat),
-    GENERIC.row("pexpireat", -3, WRITE | FAST, ONE_KEY, "2.6.0", "Sets a key to expire at a Unix time in milliseconds.", expire::pexpireat),
-    GENERIC.row("ttl", 2, READ | FAST, ONE_KEY, "1.0.0", "Returns the TTL of a key in seconds.", expire::ttl),
-    GENERIC.row("pttl", 2, READ | FAST, ONE_KEY, "2.6.0", "Returns the TTL of a key in milliseconds.", expire::pttl),
-    GENERIC.row("expiretime", 2, READ | FAST, ONE_KEY, "7.0.0", "Returns the expiration time of a key as a Unix timestamp in seconds.", expire::expiretime),
-    GENERIC.row("pexpiretime", 2, READ | FAST, ONE_KEY, "7.0.0", "Returns the expiration time of a key as a Unix timestamp in milliseconds.", expire::pexpiretime),
+    GENERIC.row("expire", -3, WRITE | FAST, ONE_KEY, "1.0.0", "Sets a key to expire after a number of seconds.", with!(expire::set_expiry, ExpiryFormat::Seconds, "expire")),
+    GENERIC.row("pexpire", -3, WRITE | FAST, ONE_KEY, "2.6.0", "Sets a key to expire after a number of milliseconds.", with!(expire::set_expiry, ExpiryFormat::Millis, "pexpire")),
+    GENERIC.row("expireat", -3, WRITE | FAST, ONE_KEY, "1.2.0", "Sets a key to expire at a Unix time in seconds.", with!(expire::set_expiry, ExpiryFormat::UnixSeconds, "expireat")),
+    GENERIC.row("pexpireat", -3, WRITE | FAST, ONE_KEY, "2.6.0", "Sets a key to expire at a Unix time in milliseconds.", with!(expire::set_expiry, ExpiryFormat::UnixMillis, "pexpireat")),
+    GENERIC.row("ttl", 2, READ | FAST, ONE_KEY, "1.0.0", "Returns the TTL of a key in seconds.", with!(expire::reply_expiry, ExpiryFormat::Seconds)),
+    GENERIC.row("pttl", 2, READ | FAST, ONE_KEY, "2.6.0", "Returns the TTL of a key in milliseconds.", with!(expire::reply_expiry, ExpiryFormat::Millis)),
+    GENERIC.row("expiretime", 2, READ | FAST, ONE_KEY, "7.0.0", "Returns the expiration time of a key as a Unix timestamp in seconds.", with!(expire::reply_expiry, ExpiryFormat::UnixSeconds)),
+    GENERIC.row("pexpiretime", 2, READ | FAST, ONE_KEY, "7.0.0", "Returns the expiration time of a key as a Unix timestamp in milliseconds.", with!(expire::reply_expiry, ExpiryFormat::UnixMillis)),
     GENERIC.row("persist", 2, WRITE | FAST, ONE_KEY, "2.2.0", "Removes the expiration time of a key.", expire::persist),
     GENERIC.row("scan", -2, READ | WALKS, KeySpec::None, "2.8.0", "Iterates over all keys.", scan::scan),
     GENERIC.row("delmatch", 4, WRITE | NO_MULTI | WHOLE_SLOT, ONE_KEY, "7.0.0", "Removes a batch of matching keys from one slot (used by INVALIDATE).", scan::delmatch),

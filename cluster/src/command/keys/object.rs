@@ -1,7 +1,7 @@
 //! OBJECT: the internal representation of a value.
 
 use crate::command::args::parse_int;
-use crate::command::{Args, CommandError, KeyContext, Reply, Result};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result, bail, ensure};
 use crate::keyspace::entry::KeyEntry;
 
 /// Maximum size in bytes of a string that Redis embeds in its header (`embstr` in OBJECT ENCODING).
@@ -36,42 +36,32 @@ const HELP: &[&str] = &[
 /// eviction policy is LFU, and `IDLETIME` fails if it is LFU or SIEVE.
 pub fn object(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.is_keyword(1, "help") && args.len() == 2 {
-        reply.help(HELP);
-        return Ok(());
+        return reply.help(HELP);
     }
     let known = ["encoding", "freq", "idletime", "refcount"];
     let Some(what) = known.into_iter().find(|name| args.is_keyword(1, name)) else {
         return Err(CommandError::unknown_subcommand("object", args.at(1)));
     };
-    if args.len() != 3 {
-        return Err(CommandError::Arity(format!("object|{what}")));
-    }
+    ensure!(args.len() == 3, CommandError::Arity(format!("object|{what}")));
     let (now_ms, lfu, is_sieve) = (context.now_ms(), context.lfu(), context.is_sieve());
-    let Some(entry) = context.peek(args.at(2)) else {
-        reply.null();
-        return Ok(());
-    };
+    let Some(entry) = context.peek(args.at(2)) else { return reply.finish(Reply::NULL) };
     match (what, lfu) {
         ("encoding", _) => reply.bulk(encoding(entry).as_bytes()),
         ("refcount", _) => reply.int(1),
         ("freq", Some(lfu)) => reply.int(i64::from(lfu.frequency(entry.clock(), now_ms))),
         ("freq", None) => {
-            return Err(CommandError::from_static(
+            bail!(
                 "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when \
-                 switching between policies at runtime LRU and LFU data will take some time to adjust.",
-            ));
+                 switching between policies at runtime LRU and LFU data will take some time to adjust."
+            );
         }
-        _ if is_sieve => {
-            return Err(CommandError::from_static(
-                "ERR The SIEVE maxmemory policy is selected, idle time not tracked.",
-            ));
-        }
+        _ if is_sieve => bail!("ERR The SIEVE maxmemory policy is selected, idle time not tracked."),
         (_, None) => reply.int(i64::from(crate::keyspace::clock::idle_s(entry.clock(), now_ms))),
         (_, Some(_)) => {
-            return Err(CommandError::from_static(
+            bail!(
                 "ERR An LFU maxmemory policy is selected, idle time not tracked. Please note that when switching \
-                 between policies at runtime LRU and LFU data will take some time to adjust.",
-            ));
+                 between policies at runtime LRU and LFU data will take some time to adjust."
+            );
         }
     }
     Ok(())

@@ -74,14 +74,10 @@ pub fn scan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
     let mut found = Vec::new();
     let next = scan_entries(context, cursor, count, &mut |entry| {
         if filter.matches(entry) {
-            found.push(entry.key().to_vec());
+            found.push(Database::split(entry.key()).1.to_vec());
         }
     });
-    reply.array(2);
-    reply.bulk(next.to_string().as_bytes());
-    reply.array(found.len());
-    found.iter().for_each(|key| reply.key(key));
-    Ok(())
+    reply.finish((next.to_string(), found))
 }
 
 /// Calls `visit` on each entry starting at the cursor, and stops after about `count` entries. Returns the
@@ -174,11 +170,8 @@ pub fn delmatch(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
     }
     matching.retain(|key| context.remove(key));
     matching.iter().for_each(|key| context.log_effect(&[b"DEL", key]));
-    reply.array(3);
-    reply.bulk(next.map_or("0".to_owned(), |position| format!("{order}{position}")).as_bytes());
-    reply.count(seen);
-    reply.count(matching.len());
-    Ok(())
+    let cursor = next.map_or("0".to_owned(), |position| format!("{order}{position}"));
+    reply.finish((cursor, seen, matching.len()))
 }
 
 /// `KEYS pattern`
@@ -193,14 +186,11 @@ pub fn keys(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
     for index in 0..PARTITIONS {
         let partition = context.partitions().partition(index);
         if partition.database_len(database) > 0 {
-            found.extend(
-                partition.iter().filter(|entry| filter.matches(entry)).map(|entry| entry.key().to_vec()),
-            );
+            let entries = partition.iter().filter(|entry| filter.matches(entry));
+            found.extend(entries.map(|entry| Database::split(entry.key()).1.to_vec()));
         }
     }
-    reply.array(found.len());
-    found.iter().for_each(|key| reply.key(key));
-    Ok(())
+    reply.finish(found)
 }
 
 /// `RANDOMKEY`
@@ -239,8 +229,7 @@ pub fn randomkey(context: &mut KeyContext<'_>, _: Args<'_>, reply: &mut Reply<'_
             return Ok(());
         }
     }
-    reply.null();
-    Ok(())
+    reply.finish(Reply::NULL)
 }
 
 /// `DBSIZE`
@@ -250,8 +239,6 @@ pub fn randomkey(context: &mut KeyContext<'_>, _: Args<'_>, reply: &mut Reply<'_
 /// Never fails.
 pub fn dbsize(context: &mut KeyContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let database = context.database();
-    reply.count(
-        (0..PARTITIONS).map(|index| context.partitions().partition(index).database_len(database)).sum(),
-    );
-    Ok(())
+    let lens = (0..PARTITIONS).map(|index| context.partitions().partition(index).database_len(database));
+    reply.finish(lens.sum::<usize>())
 }

@@ -186,26 +186,16 @@ impl<'a> Query<'a> {
 
 /// `SORT key [BY pattern] [LIMIT offset count] [GET pattern]… [ASC | DESC] [ALPHA] [STORE key]`
 ///
+/// `SORT_RO` is the same without STORE.
+///
 /// # Errors
 ///
 /// Fails if an option is unknown, the key is not a list, set or sorted set, a weight is not a number, or the
 /// result is too large. In cluster mode, also fails if a pattern could refer to another slot.
 pub fn sort(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    run(context, &args, true, reply)
-}
-
-/// `SORT_RO`: SORT without STORE.
-///
-/// # Errors
-///
-/// Same as [`sort`].
-pub fn sort_ro(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    run(context, &args, false, reply)
-}
-
-fn run(context: &mut KeyContext<'_>, args: &Args<'_>, may_store: bool, reply: &mut Reply<'_>) -> Result {
+    let may_store = !args.is_keyword(0, "sort_ro");
     let key = args.at(1);
-    let mut query = Query::parse(args, may_store, context.is_cluster().then(|| Slot::for_key(key)))?;
+    let mut query = Query::parse(&args, may_store, context.is_cluster().then(|| Slot::for_key(key)))?;
     context.set_lookup_counting(true);
     let elements = query.elements(context, key)?;
     if query.gets.is_empty() {
@@ -219,13 +209,12 @@ fn run(context: &mut KeyContext<'_>, args: &Args<'_>, may_store: bool, reply: &m
     let values = collect_within_limit(values)?;
     let Some(destination) = query.store else {
         reply.array(values.len());
-        values.iter().for_each(|value| reply.bulk_or_null(value.as_deref()));
+        values.iter().for_each(|value| reply.put(value.as_deref()));
         return Ok(());
     };
     let values: Vec<_> = values.into_iter().map(Option::unwrap_or_default).collect();
     store(context, destination, &values);
-    reply.count(values.len());
-    Ok(())
+    reply.finish(values.len())
 }
 
 /// Collects values, failing if they exceed [`VALUES_BYTES_MAX`].

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use shared::limits::BULK_BYTES_MAX;
 
 use crate::command::expiry_format::ExpiryFormat;
-use crate::command::{Args, CommandError, KeyContext, Reply, Result};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result, bail, ensure};
 use crate::keyspace::database::Database;
 use crate::keyspace::entry::NEVER;
 use crate::keyspace::{clock, dump};
@@ -22,8 +22,7 @@ const BAD_DATA: CommandError = CommandError::from_static("ERR Bad data format");
 /// Returns [`CommandError::NoSuchKey`] if the key does not exist.
 pub fn rename(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     rename_key(context, &args, true)?;
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 /// `RENAMENX key newkey`
@@ -32,16 +31,12 @@ pub fn rename(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 ///
 /// Returns [`CommandError::NoSuchKey`] if the key does not exist.
 pub fn renamenx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let moved = rename_key(context, &args, false)?;
-    reply.flag(moved);
-    Ok(())
+    reply.finish(rename_key(context, &args, false)?)
 }
 
 fn rename_key(context: &mut KeyContext<'_>, args: &Args<'_>, replace: bool) -> Result<bool> {
     let (from, to) = (args.at(1), args.at(2));
-    if !context.exists(from) {
-        return Err(CommandError::NoSuchKey);
-    }
+    ensure!(context.exists(from), CommandError::NoSuchKey);
     if from == to {
         return Ok(replace);
     }
@@ -75,27 +70,20 @@ pub fn copy(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
         at += 1;
     }
     let to = &*database.stored_key(name);
-    if from == to {
-        return Err(CommandError::from_static("ERR source and destination objects are the same"));
-    }
+    ensure!(from != to, "ERR source and destination objects are the same");
     context.set_lookup_counting(true);
-    let Some(entry) = context.entry(from) else {
-        reply.flag(false);
-        return Ok(());
-    };
+    let Some(entry) = context.entry(from) else { return reply.finish(false) };
     let mut bytes = Vec::new();
     dump::dump(entry, &mut bytes)?;
     let deadline = entry.expiry();
     context.set_lookup_counting(false);
     if !replace && context.exists(to) {
-        reply.flag(false);
-        return Ok(());
+        return reply.finish(false);
     }
     let copied = dump::restore(to, &bytes, deadline, context.clock());
     context.put(copied.map_err(|error| CommandError::owned(format!("ERR {error}")))?);
     context.signal_ready(to);
-    reply.flag(true);
-    Ok(())
+    reply.finish(true)
 }
 
 /// Returns true if a COPY targets a database other than the source's.
@@ -110,9 +98,7 @@ pub(super) fn is_cross_database(args: &Args<'_>) -> bool {
 ///
 /// Fails if the value is cold and damaged.
 pub fn dump(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let bytes = context.entry(args.at(1)).map(rdb::dump).transpose()?;
-    reply.bulk_or_null(bytes.as_deref());
-    Ok(())
+    reply.finish(context.entry(args.at(1)).map(rdb::dump).transpose()?)
 }
 
 /// `RESTORE key ttl dump [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]`
@@ -144,12 +130,12 @@ pub fn restore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
         at += 1;
     }
     if !replace && context.exists(key) {
-        return Err(CommandError::from_static("BUSYKEY Target key name already exists."));
+        bail!("BUSYKEY Target key name already exists.");
     }
     let now = context.now_ms();
     let ttl = args.int(2)?;
     let deadline = match u64::try_from(ttl) {
-        Err(_) => return Err(CommandError::from_static("ERR Invalid TTL value, must be >= 0")),
+        Err(_) => bail!("ERR Invalid TTL value, must be >= 0"),
         Ok(0) => NEVER,
         Ok(at) if absolute => at,
         Ok(_) => ExpiryFormat::Millis.parse_positive(&args, 2, now, "restore")?,
@@ -182,8 +168,7 @@ pub fn restore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
         context.log_effect(&[b"RESTORE", key, time.to_string().as_bytes(), &logged, b"REPLACE", b"ABSTTL"]);
         context.signal_ready(key);
     }
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 fn restore_error(error: rdb::Error) -> CommandError {

@@ -7,11 +7,13 @@ mod transfer;
 use super::collection::{MUST_BE_POSITIVE, absolute_index, index_range, parse_non_negative, report_changes};
 use super::flag::{BLOCKING, DENY_OOM, FAST, MOVABLE_KEYS, READ, WRITE};
 use super::spec::ONE_KEY;
-use super::{Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply, Result};
+use super::{
+    Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply, Result, bail, ensure, with,
+};
 use crate::keyspace::undo::Edit;
 use crate::keyspace::value::List;
 use crate::keyspace::value::list::ListEnd;
-use transfer::{blmove, blmpop, blpop, brpop, brpoplpush, lmove, lmpop, rpoplpush};
+use transfer::{lmove, lmpop};
 
 const TWO_KEYS: KeySpec = KeySpec::Span { first: 1, last: 2, step: 1 };
 const ALL_BUT_LAST: KeySpec = KeySpec::Span { first: 1, last: -2, step: 1 };
@@ -25,12 +27,12 @@ const LIST: CommandGroup = CommandGroup::List;
 /// Commands defined in this module.
 #[rustfmt::skip]
 pub const COMMANDS: &[KeysCommand] = &[
-    LIST.row("lpush", -3, PUSH, ONE_KEY, "1.0.0", "Prepends elements to a list.", lpush),
-    LIST.row("rpush", -3, PUSH, ONE_KEY, "1.0.0", "Appends elements to a list.", rpush),
-    LIST.row("lpushx", -3, PUSH, ONE_KEY, "2.2.0", "Prepends elements to an existing list.", lpushx),
-    LIST.row("rpushx", -3, PUSH, ONE_KEY, "2.2.0", "Appends elements to an existing list.", rpushx),
-    LIST.row("lpop", -2, WRITE | FAST, ONE_KEY, "1.0.0", "Pops elements from the head of a list.", lpop),
-    LIST.row("rpop", -2, WRITE | FAST, ONE_KEY, "1.0.0", "Pops elements from the tail of a list.", rpop),
+    LIST.row("lpush", -3, PUSH, ONE_KEY, "1.0.0", "Prepends elements to a list.", with!(push, ListEnd::Left)),
+    LIST.row("rpush", -3, PUSH, ONE_KEY, "1.0.0", "Appends elements to a list.", with!(push, ListEnd::Right)),
+    LIST.row("lpushx", -3, PUSH, ONE_KEY, "2.2.0", "Prepends elements to an existing list.", with!(push_if_exists, ListEnd::Left)),
+    LIST.row("rpushx", -3, PUSH, ONE_KEY, "2.2.0", "Appends elements to an existing list.", with!(push_if_exists, ListEnd::Right)),
+    LIST.row("lpop", -2, WRITE | FAST, ONE_KEY, "1.0.0", "Pops elements from the head of a list.", with!(pop, ListEnd::Left)),
+    LIST.row("rpop", -2, WRITE | FAST, ONE_KEY, "1.0.0", "Pops elements from the tail of a list.", with!(pop, ListEnd::Right)),
     LIST.row("llen", 2, READ | FAST, ONE_KEY, "1.0.0", "Returns the length of a list.", llen),
     LIST.row("lindex", 3, READ, ONE_KEY, "1.0.0", "Returns the element at an index of a list.", lindex),
     LIST.row("lrange", 4, READ, ONE_KEY, "1.0.0", "Returns a range of list elements.", lrange),
@@ -40,62 +42,38 @@ pub const COMMANDS: &[KeysCommand] = &[
     LIST.row("ltrim", 4, WRITE, ONE_KEY, "1.0.0", "Trims a list to the specified range.", ltrim),
     LIST.row("lpos", -3, READ, ONE_KEY, "6.0.6", "Returns the indices of matching elements in a list.", lpos),
     LIST.row("lmove", 5, WRITE | DENY_OOM, TWO_KEYS, "6.2.0", "Moves an element from one list to another.", lmove),
-    LIST.row("rpoplpush", 3, WRITE | DENY_OOM, TWO_KEYS, "1.2.0", "Moves the tail of one list to the head of another.", rpoplpush),
+    LIST.row("rpoplpush", 3, WRITE | DENY_OOM, TWO_KEYS, "1.2.0", "Moves the tail of one list to the head of another.", lmove),
     LIST.row("lmpop", -4, WRITE | MOVABLE_KEYS, COUNTED_FIRST, "7.0.0", "Pops elements from the first non-empty list.", lmpop),
-    LIST.row("blpop", -3, WAITS, ALL_BUT_LAST, "2.0.0", "Pops the head of a list, blocking if empty.", blpop),
-    LIST.row("brpop", -3, WAITS, ALL_BUT_LAST, "2.0.0", "Pops the tail of a list, blocking if empty.", brpop),
-    LIST.row("blmove", 6, WAITS | DENY_OOM, TWO_KEYS, "6.2.0", "Moves an element between lists, blocking if empty.", blmove),
-    LIST.row("brpoplpush", 4, WAITS | DENY_OOM, TWO_KEYS, "2.2.0", "Blocking version of RPOPLPUSH.", brpoplpush),
-    LIST.row("blmpop", -5, WAITS | MOVABLE_KEYS, COUNTED_SECOND, "7.0.0", "Pops elements from a list, blocking if empty.", blmpop),
+    LIST.row("blpop", -3, WAITS, ALL_BUT_LAST, "2.0.0", "Pops the head of a list, blocking if empty.", with!(transfer::bpop, ListEnd::Left)),
+    LIST.row("brpop", -3, WAITS, ALL_BUT_LAST, "2.0.0", "Pops the tail of a list, blocking if empty.", with!(transfer::bpop, ListEnd::Right)),
+    LIST.row("blmove", 6, WAITS | DENY_OOM, TWO_KEYS, "6.2.0", "Moves an element between lists, blocking if empty.", lmove),
+    LIST.row("brpoplpush", 4, WAITS | DENY_OOM, TWO_KEYS, "2.2.0", "Blocking version of RPOPLPUSH.", lmove),
+    LIST.row("blmpop", -5, WAITS | MOVABLE_KEYS, COUNTED_SECOND, "7.0.0", "Pops elements from a list, blocking if empty.", lmpop),
 ];
 
-fn push(context: &mut KeyContext<'_>, args: Args<'_>, end: ListEnd, reply: &mut Reply<'_>) -> Result {
+fn push(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>, end: ListEnd) -> Result {
     let mut list = context.find_or_create::<List>(args.at(1))?;
     args.from(2).for_each(|element| list.push(end, element));
-    reply.count(list.len());
+    reply.put(list.len());
     context.mark_changed(args.at(1));
     context.signal_ready(args.at(1));
     Ok(())
 }
 
-fn lpush(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    push(context, args, ListEnd::Left, reply)
-}
-
-fn rpush(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    push(context, args, ListEnd::Right, reply)
-}
-
 fn push_if_exists(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
-    end: ListEnd,
     reply: &mut Reply<'_>,
+    end: ListEnd,
 ) -> Result {
     if context.find::<List>(args.at(1))?.is_some() {
-        return push(context, args, end, reply);
+        return push(context, args, reply, end);
     }
-    reply.int(0);
-    Ok(())
+    reply.finish(0)
 }
 
-fn lpushx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    push_if_exists(context, args, ListEnd::Left, reply)
-}
-
-fn rpushx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    push_if_exists(context, args, ListEnd::Right, reply)
-}
-
-fn pop(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    (name, end): (&str, ListEnd),
-    reply: &mut Reply<'_>,
-) -> Result {
-    if args.len() > 3 {
-        return Err(CommandError::Arity(name.to_owned()));
-    }
+fn pop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>, end: ListEnd) -> Result {
+    ensure!(args.len() <= 3, CommandError::Arity(if end == ListEnd::Left { "lpop" } else { "rpop" }.into()));
     let count = (args.len() > 2).then(|| parse_non_negative(args, 2, MUST_BE_POSITIVE)).transpose()?;
     let Some(mut list) = context.find_mut::<List>(args.at(1))? else {
         if count.is_some() {
@@ -106,8 +84,7 @@ fn pop(
         return Ok(());
     };
     if count == Some(0) {
-        reply.array(0);
-        return Ok(());
+        return reply.finish(Reply::EMPTY_ARRAY);
     }
     pop_elements(&mut list, end, count, reply);
     context.mark_changed(args.at(1));
@@ -117,7 +94,7 @@ fn pop(
 /// Pops up to `count` elements and replies with an array, or with a single element if there is no count.
 fn pop_elements(list: &mut Edit<'_, List>, end: ListEnd, count: Option<usize>, reply: &mut Reply<'_>) {
     let Some(count) = count else {
-        reply.bulk_or_null(list.peek(end));
+        reply.put(list.peek(end));
         return list.drop_from_end(end, 1);
     };
     let count = count.min(list.len());
@@ -129,35 +106,19 @@ fn pop_elements(list: &mut Edit<'_, List>, end: ListEnd, count: Option<usize>, r
     list.drop_from_end(end, count);
 }
 
-fn lpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    pop(context, args, ("lpop", ListEnd::Left), reply)
-}
-
-fn rpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    pop(context, args, ("rpop", ListEnd::Right), reply)
-}
-
 fn llen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.count(context.find(args.at(1))?.map_or(0, List::len));
-    Ok(())
+    reply.finish(context.find(args.at(1))?.map_or(0, List::len))
 }
 
 fn lindex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let Some(list) = context.find::<List>(args.at(1))? else {
-        reply.null();
-        return Ok(());
-    };
+    let Some(list) = context.find::<List>(args.at(1))? else { return reply.finish(Reply::NULL) };
     let index = absolute_index(args.int(2)?, list.len());
-    reply.bulk_or_null(index.and_then(|index| list.get(index)));
-    Ok(())
+    reply.finish(index.and_then(|index| list.get(index)))
 }
 
 fn lrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (start, end) = (args.int(2)?, args.int(3)?);
-    let Some(list) = context.find::<List>(args.at(1))? else {
-        reply.array(0);
-        return Ok(());
-    };
+    let Some(list) = context.find::<List>(args.at(1))? else { return reply.finish(Reply::EMPTY_ARRAY) };
     let range = index_range(start, end, list.len());
     reply.array(range.len());
     list.iter_from(range.start).take(range.len()).for_each(|element| reply.bulk(element));
@@ -167,26 +128,19 @@ fn lrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
 fn lset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let mut list = context.find_mut::<List>(args.at(1))?.ok_or(CommandError::NoSuchKey)?;
     let index = absolute_index(args.int(2)?, list.len());
-    if !index.is_some_and(|index| list.set(index, args.at(3))) {
-        return Err(CommandError::IndexOutOfRange);
-    }
+    ensure!(index.is_some_and(|index| list.set(index, args.at(3))), CommandError::IndexOutOfRange);
     context.mark_changed(args.at(1));
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 fn linsert(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let behind = args.choice(2, &[("before", 0), ("after", 1)]).ok_or(CommandError::Syntax)?;
-    let Some(mut list) = context.find_mut::<List>(args.at(1))? else {
-        reply.int(0);
-        return Ok(());
-    };
+    let Some(mut list) = context.find_mut::<List>(args.at(1))? else { return reply.finish(0) };
     let Some(pivot) = list.iter_from(0).position(|element| element == args.at(3)) else {
-        reply.int(-1);
-        return Ok(());
+        return reply.finish(-1);
     };
     list.insert(pivot + behind, args.at(4));
-    reply.count(list.len());
+    reply.put(list.len());
     context.mark_changed(args.at(1));
     Ok(())
 }
@@ -200,8 +154,7 @@ fn lrem(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
     };
     let list = context.find_mut::<List>(args.at(1))?;
     let removed = list.map_or(0, |mut list| list.remove_matching(args.at(3), limit, from));
-    report_changes(context, args.at(1), removed, reply);
-    Ok(())
+    reply.finish(report_changes(context, args.at(1), removed))
 }
 
 fn ltrim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -212,8 +165,7 @@ fn ltrim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
         list.drop_from_end(ListEnd::Left, range.start);
         context.mark_changed(args.at(1));
     }
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 /// LPOS options.
@@ -231,9 +183,7 @@ impl LposOptions {
     fn parse(args: Args<'_>) -> Result<LposOptions> {
         let mut search = LposOptions { skip: 0, from: ListEnd::Left, count: None, most: usize::MAX };
         for at in (3..args.len()).step_by(2) {
-            if args.get(at + 1).is_none() {
-                return Err(CommandError::Syntax);
-            }
+            ensure!(args.get(at + 1).is_some(), CommandError::Syntax);
             // 0 means no limit.
             let size = |text| {
                 parse_non_negative(args, at + 1, text).map(|size| if size == 0 { usize::MAX } else { size })
@@ -253,15 +203,15 @@ impl LposOptions {
 
     fn set_rank(&mut self, rank: i64) -> Result {
         if rank == i64::MIN {
-            return Err(CommandError::from_static(
-                "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807",
-            ));
+            bail!(
+                "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807"
+            );
         }
         if rank == 0 {
-            return Err(CommandError::from_static(
+            bail!(
                 "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... \
-                 or use negative to start from the end of the list",
-            ));
+                 or use negative to start from the end of the list"
+            );
         }
         self.skip = usize::try_from(rank.unsigned_abs() - 1).unwrap_or(usize::MAX);
         self.from = if rank < 0 { ListEnd::Right } else { ListEnd::Left };
@@ -276,7 +226,7 @@ impl LposOptions {
 
 fn lpos(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let search = LposOptions::parse(args)?;
-    let mut found = match context.find::<List>(args.at(1))? {
+    let found = match context.find::<List>(args.at(1))? {
         None => vec![],
         Some(list) if search.from == ListEnd::Left => search.matches(list.iter_from(0), args.at(2)),
         Some(list) => {
@@ -284,14 +234,5 @@ fn lpos(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
             search.matches(list.iter_rev(), args.at(2)).into_iter().map(|index| last - index).collect()
         }
     };
-    if search.count.is_some() {
-        reply.array(found.len());
-        found.drain(..).for_each(|index| reply.count(index));
-    } else {
-        match found.first() {
-            Some(index) => reply.count(*index),
-            None => reply.null(),
-        }
-    }
-    Ok(())
+    if search.count.is_some() { reply.finish(found) } else { reply.finish(found.first()) }
 }

@@ -1,18 +1,12 @@
 //! Blocking and non-blocking commands that pop list elements or move them between lists.
 
 use super::pop_elements;
-use crate::command::collection::{parse_multi_pop, parse_timeout_ms};
+use crate::command::collection::{first_non_empty, parse_multi_pop, parse_timeout_ms};
 use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::value::List;
 use crate::keyspace::value::list::ListEnd;
-use std::ops::Range;
 
 const ENDS: &[(&str, ListEnd)] = &[("left", ListEnd::Left), ("right", ListEnd::Right)];
-
-/// Parses the source and destination ends of LMOVE and BLMOVE.
-fn parse_ends(args: Args<'_>) -> Result<(ListEnd, ListEnd)> {
-    args.choice(3, ENDS).zip(args.choice(4, ENDS)).ok_or(CommandError::Syntax)
-}
 
 const fn pop_command_name(end: ListEnd) -> &'static [u8] {
     match end {
@@ -65,109 +59,58 @@ fn move_one(
     Ok(true)
 }
 
+/// `LMOVE source destination from to` and `RPOPLPUSH source destination`. BLMOVE and BRPOPLPUSH add a
+/// timeout, so the number of arguments identifies the command.
 pub(super) fn lmove(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    if !move_one(context, args, parse_ends(args)?, reply)? {
-        reply.null();
+    let (ends, timeout_at) = match args.len() {
+        ..5 => ((ListEnd::Right, ListEnd::Left), 3),
+        _ => (args.choice(3, ENDS).zip(args.choice(4, ENDS)).ok_or(CommandError::Syntax)?, 5),
+    };
+    let timeout = args.get(timeout_at).map(|_| parse_timeout_ms(args, timeout_at)).transpose()?;
+    if !move_one(context, args, ends, reply)? {
+        match timeout {
+            Some(timeout) if context.may_block() => {
+                context.block_on_keys(args.from(1).take(1), timeout, None)
+            }
+            _ => reply.null(),
+        }
     }
     Ok(())
 }
 
-pub(super) fn rpoplpush(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    if !move_one(context, args, (ListEnd::Right, ListEnd::Left), reply)? {
-        reply.null();
-    }
-    Ok(())
-}
-
-fn move_or_block(
+/// Pops from a list, and replies with its key and the elements.
+fn pop_with_key(
     context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    ends: (ListEnd, ListEnd),
-    timeout: Option<u64>,
-    reply: &mut Reply<'_>,
-) -> Result {
-    if move_one(context, args, ends, reply)? {
-        return Ok(());
-    }
-    if context.may_block() {
-        context.block_on_keys([args.at(1)].into_iter(), timeout, None);
-    } else {
-        reply.null();
-    }
-    Ok(())
-}
-
-pub(super) fn blmove(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    move_or_block(context, args, parse_ends(args)?, parse_timeout_ms(args, 5)?, reply)
-}
-
-pub(super) fn brpoplpush(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    move_or_block(context, args, (ListEnd::Right, ListEnd::Left), parse_timeout_ms(args, 3)?, reply)
-}
-
-/// Pops up to `count` elements from the first non-empty list. Replies with its key and the elements.
-fn pop_first_non_empty(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    keys: Range<usize>,
+    key: &[u8],
     (from, count): (ListEnd, Option<usize>),
     reply: &mut Reply<'_>,
-) -> Result<bool> {
-    for key in keys.map(|at| args.at(at)) {
-        let there = context.find::<List>(key).map(|list| list.map(List::len));
-        if context.skip_wrong_type_if_unblocked(there)?.is_none() {
-            continue;
-        }
-        let Some(mut list) = context.find_mut::<List>(key)? else { continue };
-        reply.array(2);
-        reply.key(key);
-        let taken = count.unwrap_or(1).min(list.len());
-        pop_elements(&mut list, from, count, reply);
-        context.mark_changed(key);
-        context.log_effect(&[pop_command_name(from), key, taken.to_string().as_bytes()]);
-        return Ok(true);
-    }
-    Ok(false)
+) -> Result {
+    let mut list = context.find_mut::<List>(key)?.ok_or(CommandError::NoSuchKey)?;
+    reply.array(2);
+    reply.key(key);
+    let taken = count.unwrap_or(1).min(list.len());
+    pop_elements(&mut list, from, count, reply);
+    context.mark_changed(key);
+    context.log_effect(&[pop_command_name(from), key, taken.to_string().as_bytes()]);
+    Ok(())
 }
 
-fn pop_or_block(
+/// BLPOP and BRPOP.
+pub(super) fn bpop(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
-    keys: Range<usize>,
-    what: (ListEnd, Option<usize>),
-    timeout: Option<u64>,
     reply: &mut Reply<'_>,
+    from: ListEnd,
 ) -> Result {
-    if pop_first_non_empty(context, args, keys.clone(), what, reply)? {
-        return Ok(());
-    }
-    if context.may_block() {
-        context.block_on_keys(keys.map(|at| args.at(at)), timeout, None);
-    } else {
-        reply.null_array();
-    }
-    Ok(())
-}
-
-pub(super) fn blpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let last = args.len() - 1;
-    pop_or_block(context, args, 1..last, (ListEnd::Left, None), parse_timeout_ms(args, last)?, reply)
+    let key = first_non_empty::<List>(context, args, reply, 1..last, Some(last))?;
+    key.map_or(Ok(()), |key| pop_with_key(context, key, (from, None), reply))
 }
 
-pub(super) fn brpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let last = args.len() - 1;
-    pop_or_block(context, args, 1..last, (ListEnd::Right, None), parse_timeout_ms(args, last)?, reply)
-}
-
+/// LMPOP and BLMPOP.
 pub(super) fn lmpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let (keys, from, count) = parse_multi_pop(args, 1, ENDS)?;
-    if !pop_first_non_empty(context, args, keys, (from, Some(count)), reply)? {
-        reply.null_array();
-    }
-    Ok(())
-}
-
-pub(super) fn blmpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let (keys, from, count) = parse_multi_pop(args, 2, ENDS)?;
-    pop_or_block(context, args, keys, (from, Some(count)), parse_timeout_ms(args, 1)?, reply)
+    let blocks = args.is_keyword(0, "blmpop");
+    let (keys, from, count) = parse_multi_pop(args, 1 + usize::from(blocks), ENDS)?;
+    let key = first_non_empty::<List>(context, args, reply, keys, blocks.then_some(1))?;
+    key.map_or(Ok(()), |key| pop_with_key(context, key, (from, Some(count)), reply))
 }

@@ -3,7 +3,8 @@
 //! Sets are read one at a time, so only one slot lock is needed and no set is borrowed twice.
 
 use crate::command::collection::{parse_non_negative, parse_numkeys};
-use crate::command::{Args, CommandError, KeyContext, Reply, Result};
+use crate::command::reply::ReplyValue;
+use crate::command::{Args, CommandError, KeyContext, Reply, Result, ensure};
 use crate::keyspace::value::Set;
 use crate::keyspace::value::packed::Packed;
 use std::ops::Range;
@@ -82,19 +83,22 @@ fn difference(context: &mut KeyContext<'_>, args: Args<'_>, keys: Range<usize>) 
     Ok(left)
 }
 
-fn reply_members(members: &Set, reply: &mut Reply<'_>) {
-    reply.set(members.len());
-    members.iter().for_each(|member| reply.bulk(&member));
+impl ReplyValue for Set {
+    fn write_to(&self, reply: &mut Reply<'_>) {
+        reply.set(self.len());
+        self.iter().for_each(|member| reply.bulk(&member));
+    }
 }
 
 /// Stores the members in a key, or removes the key if there are none. Replies with the count.
-fn store(context: &mut KeyContext<'_>, key: &[u8], members: Set, reply: &mut Reply<'_>) {
-    reply.count(members.len());
-    if members.is_empty() {
+fn store(context: &mut KeyContext<'_>, key: &[u8], members: Set, reply: &mut Reply<'_>) -> Result {
+    let len = members.len();
+    if len == 0 {
         context.remove(key);
     } else {
         context.set_collection(key, members);
     }
+    reply.finish(len)
 }
 
 fn collect_set(members: &Packed) -> Set {
@@ -106,11 +110,7 @@ fn collect_set(members: &Packed) -> Set {
 }
 
 pub(super) fn smembers(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    match context.find::<Set>(args.at(1))? {
-        Some(set) => reply_members(set, reply),
-        None => reply.set(0),
-    }
-    Ok(())
+    reply.finish(context.find(args.at(1))?.unwrap_or(&Set::new()))
 }
 
 pub(super) fn sinter(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -124,17 +124,14 @@ pub(super) fn sintercard(context: &mut KeyContext<'_>, args: Args<'_>, reply: &m
     let too_many = CommandError::from_static("ERR Number of keys can't be greater than number of args");
     let keys = parse_numkeys(args, 1, too_many)?;
     let limit = parse_limit(args, keys.end)?;
-    reply.count(intersection(context, args, keys, limit)?.len());
-    Ok(())
+    reply.finish(intersection(context, args, keys, limit)?.len())
 }
 
 /// Parses `[LIMIT limit]` starting at argument `first`. 0 means no limit.
 pub(in crate::command) fn parse_limit(args: Args<'_>, first: usize) -> Result<usize> {
     let mut limit = usize::MAX;
     for at in (first..args.len()).step_by(2) {
-        if !args.is_keyword(at, "limit") || at + 1 >= args.len() {
-            return Err(CommandError::Syntax);
-        }
+        ensure!(args.is_keyword(at, "limit") && at + 1 < args.len(), CommandError::Syntax);
         limit = match parse_non_negative(args, at + 1, "ERR LIMIT can't be negative")? {
             0 => usize::MAX,
             limit => limit,
@@ -144,29 +141,24 @@ pub(in crate::command) fn parse_limit(args: Args<'_>, first: usize) -> Result<us
 }
 
 pub(super) fn sunion(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply_members(&union(context, args, 1..args.len())?, reply);
-    Ok(())
+    reply.finish(union(context, args, 1..args.len())?)
 }
 
 pub(super) fn sdiff(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply_members(&difference(context, args, 1..args.len())?, reply);
-    Ok(())
+    reply.finish(difference(context, args, 1..args.len())?)
 }
 
 pub(super) fn sinterstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let members = collect_set(&intersection(context, args, 2..args.len(), usize::MAX)?);
-    store(context, args.at(1), members, reply);
-    Ok(())
+    store(context, args.at(1), members, reply)
 }
 
 pub(super) fn sunionstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let members = union(context, args, 2..args.len())?;
-    store(context, args.at(1), members, reply);
-    Ok(())
+    store(context, args.at(1), members, reply)
 }
 
 pub(super) fn sdiffstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let members = difference(context, args, 2..args.len())?;
-    store(context, args.at(1), members, reply);
-    Ok(())
+    store(context, args.at(1), members, reply)
 }

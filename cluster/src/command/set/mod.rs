@@ -5,12 +5,12 @@
 pub(super) mod algebra;
 
 use super::collection::{
-    MUST_BE_POSITIVE, Sample, ScanOptions, check_capacity, empty_scan_reply, parse_cursor,
-    parse_non_negative, random_index, report_changes, scan_reply,
+    MUST_BE_POSITIVE, Sample, ScanOptions, check_capacity, parse_cursor, parse_non_negative, random_index,
+    report_changes, scan_reply,
 };
 use super::flag::{DENY_OOM, FAST, MOVABLE_KEYS, READ, WRITE};
 use super::spec::{ALL_KEYS, ONE_KEY};
-use super::{Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply, Result};
+use super::{Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply, Result, ensure};
 use crate::keyspace::value::Set;
 use crate::keyspace::value::packed::Packed;
 use algebra::{sdiff, sdiffstore, sinter, sintercard, sinterstore, smembers, sunion, sunionstore};
@@ -47,39 +47,33 @@ fn sadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
     let mut set = context.find_or_create::<Set>(args.at(1))?;
     check_capacity(set.len(), args.len())?;
     let new = args.from(2).filter(|member| set.add(member)).count();
-    report_changes(context, args.at(1), new, reply);
-    Ok(())
+    reply.finish(report_changes(context, args.at(1), new))
 }
 
 fn srem(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let set = context.find_mut::<Set>(args.at(1))?;
     let removed = set.map_or(0, |mut set| args.from(2).filter(|member| set.remove(member)).count());
-    report_changes(context, args.at(1), removed, reply);
-    Ok(())
+    reply.finish(report_changes(context, args.at(1), removed))
 }
 
 fn sismember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let set: Option<&Set> = context.find(args.at(1))?;
-    reply.flag(set.is_some_and(|set| set.contains(args.at(2))));
-    Ok(())
+    reply.finish(set.is_some_and(|set| set.contains(args.at(2))))
 }
 
 fn smismember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let set: Option<&Set> = context.find(args.at(1))?;
     reply.array(args.len() - 2);
-    args.from(2).for_each(|member| reply.flag(set.is_some_and(|set| set.contains(member))));
+    args.from(2).for_each(|member| reply.put(set.is_some_and(|set| set.contains(member))));
     Ok(())
 }
 
 fn scard(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.count(context.find(args.at(1))?.map_or(0, Set::len));
-    Ok(())
+    reply.finish(context.find(args.at(1))?.map_or(0, Set::len))
 }
 
 fn spop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    if args.len() > 3 {
-        return Err(CommandError::Syntax);
-    }
+    ensure!(args.len() <= 3, CommandError::Syntax);
     let count = (args.len() > 2).then(|| parse_non_negative(args, 2, MUST_BE_POSITIVE)).transpose()?;
     let set = context.find_mut::<Set>(args.at(1))?;
     let Some(mut set) = set.filter(|_| count != Some(0)) else {
@@ -111,15 +105,12 @@ fn spop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
 }
 
 fn srandmember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    if args.len() > 3 {
-        return Err(CommandError::Syntax);
-    }
+    ensure!(args.len() <= 3, CommandError::Syntax);
     if args.len() == 2 {
         let set: Option<&Set> = context.find(args.at(1))?;
         let index = set.and_then(|set| random_index(set.len()));
         let member = set.zip(index).and_then(|(set, index)| set.at(index));
-        reply.bulk_or_null(member.as_deref());
-        return Ok(());
+        return reply.finish(member.as_deref());
     }
     let sample = Sample::parse(args, 2)?;
     let set: Option<&Set> = context.find(args.at(1))?;
@@ -151,16 +142,12 @@ fn smove(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
             context.log_effect(&[b"SADD", destination, member]);
         }
     }
-    reply.flag(moves);
-    Ok(())
+    reply.finish(moves)
 }
 
 fn sscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let cursor = parse_cursor(args, 2)?;
-    let Some(set) = context.find::<Set>(args.at(1))? else {
-        empty_scan_reply(reply);
-        return Ok(());
-    };
+    let Some(set) = context.find::<Set>(args.at(1))? else { return scan_reply(reply, 0, &Packed::new()) };
     let options = ScanOptions::parse(args, 3, None)?;
     let mut found = Packed::new();
     let next = set.scan(cursor, options.count, |member| {
@@ -168,6 +155,5 @@ fn sscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
             found.push_back(member);
         }
     });
-    scan_reply(reply, next, &found);
-    Ok(())
+    scan_reply(reply, next, &found)
 }

@@ -1,8 +1,7 @@
 //! ZADD and ZINCRBY.
 
-use super::reply_score_or_null;
 use crate::command::collection::check_capacity;
-use crate::command::{Args, CommandError, KeyContext, Reply, Result};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result, bail, ensure};
 use crate::keyspace::value::SortedSet;
 use crate::keyspace::value::sorted_set::InsertOutcome;
 use shared::resp::double;
@@ -43,20 +42,14 @@ impl Options {
     }
 
     fn check(&self, words: usize) -> Result {
-        let fault = match () {
-            () if words == 0 || !words.is_multiple_of(2) => return Err(CommandError::Syntax),
-            () if self.only_new && self.only_there => {
-                "ERR XX and NX options at the same time are not compatible"
-            }
-            () if (self.only_greater && self.only_less)
-                || (self.only_new && (self.only_greater || self.only_less)) =>
-            {
-                "ERR GT, LT, and/or NX options at the same time are not compatible"
-            }
-            () if self.increment && words > 2 => "ERR INCR option supports a single increment-element pair",
-            () => return Ok(()),
-        };
-        Err(CommandError::from_static(fault))
+        ensure!(words > 0 && words.is_multiple_of(2), CommandError::Syntax);
+        if self.only_new && self.only_there {
+            bail!("ERR XX and NX options at the same time are not compatible");
+        }
+        let conditions = u8::from(self.only_new) + u8::from(self.only_greater) + u8::from(self.only_less);
+        ensure!(conditions <= 1, "ERR GT, LT, and/or NX options at the same time are not compatible");
+        ensure!(!self.increment || words == 2, "ERR INCR option supports a single increment-element pair");
+        Ok(())
     }
 
     /// Returns the new score of a member, or `None` if the options leave it unchanged.
@@ -66,9 +59,7 @@ impl Options {
             return Ok(None);
         }
         let new = if self.increment { old + given } else { given };
-        if new.is_nan() {
-            return Err(NOT_A_NUMBER);
-        }
+        ensure!(!new.is_nan(), NOT_A_NUMBER);
         let stays = (self.only_less && new >= old) || (self.only_greater && new <= old);
         Ok((!stays).then_some(new))
     }
@@ -82,16 +73,14 @@ pub(in crate::command) fn zadd(
     let (options, first) = Options::parse(args)?;
     if options.increment {
         let score = increment_score(context, options, (args.at(1), args.float(first)?, args.at(first + 1)))?;
-        reply_score_or_null(score, reply);
-        return Ok(());
+        return reply.finish(score);
     }
     // Validate all scores before setting any.
     for at in (first..args.len()).step_by(2) {
         args.float(at)?;
     }
     if options.only_there && context.find::<SortedSet>(args.at(1))?.is_none() {
-        reply.int(0);
-        return Ok(());
+        return reply.finish(0);
     }
     let mut set = context.find_or_create::<SortedSet>(args.at(1))?;
     check_capacity(set.len(), args.len() / 2)?;
@@ -115,15 +104,13 @@ pub(in crate::command) fn zadd(
         context.mark_changed(args.at(1));
         context.signal_ready(args.at(1));
     }
-    reply.count(if options.count_changed { added + moved } else { added });
-    Ok(())
+    reply.finish(if options.count_changed { added + moved } else { added })
 }
 
 pub(super) fn zincrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let options = Options { increment: true, ..Options::default() };
     let score = increment_score(context, options, (args.at(1), args.float(2)?, args.at(3)))?;
-    reply_score_or_null(score, reply);
-    Ok(())
+    reply.finish(score)
 }
 
 /// Increments a member's score. Returns the new score, or `None` if the options leave it unchanged.

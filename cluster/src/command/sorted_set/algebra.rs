@@ -5,7 +5,7 @@
 use super::range::store;
 use super::reply_members;
 use crate::command::set::algebra::parse_limit;
-use crate::command::{Args, CommandError, KeyContext, Reply, Result};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result, ensure};
 use crate::keyspace::value::sorted_set::SortedSetEntry;
 use crate::keyspace::value::{Set, SortedSet, Value};
 use std::ops::Range;
@@ -37,7 +37,7 @@ impl Aggregate {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Operation {
+pub(super) enum Operation {
     Union,
     Intersection,
     Difference,
@@ -84,6 +84,14 @@ impl Query {
         Ok(query)
     }
 
+    fn compute(&self, context: &mut KeyContext<'_>, args: Args<'_>, kind: Operation) -> Result<SortedSet> {
+        match kind {
+            Operation::Union => union(context, args, self),
+            Operation::Intersection => intersection(context, args, self),
+            Operation::Difference => difference(context, args, self),
+        }
+    }
+
     fn weight(&self, nth: usize) -> f64 {
         self.weights.as_ref().and_then(|weights| weights.get(nth).copied()).unwrap_or(1.0)
     }
@@ -98,9 +106,7 @@ fn input_keys(context: &mut KeyContext<'_>, args: Args<'_>, count: usize) -> Res
         CommandError::owned(format!("ERR at least 1 input key is needed for '{name}' command"))
     })?;
     let first = count + 1;
-    if number > args.len() - first {
-        return Err(CommandError::Syntax);
-    }
+    ensure!(number <= args.len() - first, CommandError::Syntax);
     context.set_lookup_counting(true);
     for at in first..first + number {
         Input::find(context, args.at(at))?;
@@ -155,19 +161,6 @@ impl<'c> Input<'c> {
 fn apply_weight(weight: f64, score: f64) -> f64 {
     let product = weight * score;
     if product.is_nan() { 0.0 } else { product }
-}
-
-fn compute(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    operation: Operation,
-    query: &Query,
-) -> Result<SortedSet> {
-    match operation {
-        Operation::Union => union(context, args, query),
-        Operation::Intersection => intersection(context, args, query),
-        Operation::Difference => difference(context, args, query),
-    }
 }
 
 fn union(context: &mut KeyContext<'_>, args: Args<'_>, query: &Query) -> Result<SortedSet> {
@@ -225,58 +218,32 @@ fn difference(context: &mut KeyContext<'_>, args: Args<'_>, query: &Query) -> Re
     Ok(left)
 }
 
-fn compute_and_reply(
+pub(super) fn compute_and_reply(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
-    operation: Operation,
     reply: &mut Reply<'_>,
+    operation: Operation,
 ) -> Result {
     let query = Query::parse(context, args, 1, (operation, false))?;
-    let found = compute(context, args, operation, &query)?;
+    let found = query.compute(context, args, operation)?;
     reply_members(found.iter(), found.len(), query.with_scores, reply);
     Ok(())
 }
 
-fn compute_and_store(
+pub(super) fn compute_and_store(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
-    operation: Operation,
     reply: &mut Reply<'_>,
+    operation: Operation,
 ) -> Result {
     let query = Query::parse(context, args, 2, (operation, true))?;
-    let found = compute(context, args, operation, &query)?;
-    store(context, args.at(1), found, reply);
-    Ok(())
-}
-
-pub(super) fn zunion(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    compute_and_reply(context, args, Operation::Union, reply)
-}
-
-pub(super) fn zinter(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    compute_and_reply(context, args, Operation::Intersection, reply)
-}
-
-pub(super) fn zdiff(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    compute_and_reply(context, args, Operation::Difference, reply)
-}
-
-pub(super) fn zunionstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    compute_and_store(context, args, Operation::Union, reply)
-}
-
-pub(super) fn zinterstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    compute_and_store(context, args, Operation::Intersection, reply)
-}
-
-pub(super) fn zdiffstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    compute_and_store(context, args, Operation::Difference, reply)
+    let found = query.compute(context, args, operation)?;
+    reply.finish(store(context, args.at(1), found))
 }
 
 pub(super) fn zintercard(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let keys = input_keys(context, args, 1)?;
     let limit = parse_limit(args, keys.end)?;
     let query = Query { keys, weights: None, aggregate: Aggregate::Sum, with_scores: false };
-    reply.count(compute(context, args, Operation::Intersection, &query)?.len().min(limit));
-    Ok(())
+    reply.finish(intersection(context, args, &query)?.len().min(limit))
 }

@@ -12,12 +12,16 @@ mod algebra;
 mod pop;
 pub(super) mod range;
 
-use super::collection::{
-    Sample, ScanOptions, empty_scan_reply, parse_cursor, random_index, report_changes, scan_reply,
-};
+use algebra::Operation;
+use pop::PopEnd;
+use range::RangeKind;
+
+use super::collection::{Sample, ScanOptions, parse_cursor, random_index, report_changes, scan_reply};
 use super::flag::{BLOCKING, DENY_OOM, FAST, MOVABLE_KEYS, READ, WRITE};
 use super::spec::ONE_KEY;
-use super::{Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply, Result};
+use super::{
+    Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply, Result, ensure, with,
+};
 use crate::keyspace::value::SortedSet;
 use crate::keyspace::value::packed::Packed;
 use crate::keyspace::value::sorted_set::SortedSetEntry;
@@ -44,33 +48,33 @@ pub const COMMANDS: &[KeysCommand] = &[
     SORTED_SET.row("zscore", 3, READ | FAST, ONE_KEY, "1.2.0", "Returns the score of a member.", zscore),
     SORTED_SET.row("zmscore", -3, READ | FAST, ONE_KEY, "6.2.0", "Returns the scores of members.", zmscore),
     SORTED_SET.row("zcard", 2, READ | FAST, ONE_KEY, "1.2.0", "Returns the number of members in a sorted set.", zcard),
-    SORTED_SET.row("zrank", -3, READ | FAST, ONE_KEY, "2.0.0", "Returns a member's rank by ascending score.", zrank),
-    SORTED_SET.row("zrevrank", -3, READ | FAST, ONE_KEY, "2.0.0", "Returns a member's rank by descending score.", zrevrank),
-    SORTED_SET.row("zcount", 4, READ | FAST, ONE_KEY, "2.0.0", "Counts members in a range of scores.", range::zcount),
-    SORTED_SET.row("zlexcount", 4, READ | FAST, ONE_KEY, "2.8.9", "Counts members in a lexicographical range.", range::zlexcount),
-    SORTED_SET.row("zrange", -4, READ, ONE_KEY, "1.2.0", "Returns members in a range.", range::zrange),
+    SORTED_SET.row("zrank", -3, READ | FAST, ONE_KEY, "2.0.0", "Returns a member's rank by ascending score.", with!(rank, false)),
+    SORTED_SET.row("zrevrank", -3, READ | FAST, ONE_KEY, "2.0.0", "Returns a member's rank by descending score.", with!(rank, true)),
+    SORTED_SET.row("zcount", 4, READ | FAST, ONE_KEY, "2.0.0", "Counts members in a range of scores.", with!(range::count, RangeKind::Score)),
+    SORTED_SET.row("zlexcount", 4, READ | FAST, ONE_KEY, "2.8.9", "Counts members in a lexicographical range.", with!(range::count, RangeKind::Member)),
+    SORTED_SET.row("zrange", -4, READ, ONE_KEY, "1.2.0", "Returns members in a range.", with!(range::reply_range, (None, None))),
     SORTED_SET.row("zrangestore", -5, STORE, TWO_KEYS, "6.2.0", "Stores a range of members in a key.", range::zrangestore),
-    SORTED_SET.row("zrevrange", -4, READ, ONE_KEY, "1.2.0", "Returns members by rank, highest first.", range::zrevrange),
-    SORTED_SET.row("zrangebyscore", -4, READ, ONE_KEY, "1.0.5", "Returns members by score.", range::zrangebyscore),
-    SORTED_SET.row("zrevrangebyscore", -4, READ, ONE_KEY, "2.2.0", "Returns members by score, highest first.", range::zrevrangebyscore),
-    SORTED_SET.row("zrangebylex", -4, READ, ONE_KEY, "2.8.9", "Returns members by lexicographical range.", range::zrangebylex),
-    SORTED_SET.row("zrevrangebylex", -4, READ, ONE_KEY, "2.8.9", "Returns members by lexicographical range, highest first.", range::zrevrangebylex),
-    SORTED_SET.row("zremrangebyrank", 4, WRITE, ONE_KEY, "2.0.0", "Removes members by rank.", range::zremrangebyrank),
-    SORTED_SET.row("zremrangebyscore", 4, WRITE, ONE_KEY, "1.2.0", "Removes members by score.", range::zremrangebyscore),
-    SORTED_SET.row("zremrangebylex", 4, WRITE, ONE_KEY, "2.8.9", "Removes members by lexicographical range.", range::zremrangebylex),
-    SORTED_SET.row("zpopmin", -2, WRITE | FAST, ONE_KEY, "5.0.0", "Pops the lowest-scoring members.", pop::zpopmin),
-    SORTED_SET.row("zpopmax", -2, WRITE | FAST, ONE_KEY, "5.0.0", "Pops the highest-scoring members.", pop::zpopmax),
+    SORTED_SET.row("zrevrange", -4, READ, ONE_KEY, "1.2.0", "Returns members by rank, highest first.", with!(range::reply_range, (Some(RangeKind::Rank), Some(true)))),
+    SORTED_SET.row("zrangebyscore", -4, READ, ONE_KEY, "1.0.5", "Returns members by score.", with!(range::reply_range, (Some(RangeKind::Score), Some(false)))),
+    SORTED_SET.row("zrevrangebyscore", -4, READ, ONE_KEY, "2.2.0", "Returns members by score, highest first.", with!(range::reply_range, (Some(RangeKind::Score), Some(true)))),
+    SORTED_SET.row("zrangebylex", -4, READ, ONE_KEY, "2.8.9", "Returns members by lexicographical range.", with!(range::reply_range, (Some(RangeKind::Member), Some(false)))),
+    SORTED_SET.row("zrevrangebylex", -4, READ, ONE_KEY, "2.8.9", "Returns members by lexicographical range, highest first.", with!(range::reply_range, (Some(RangeKind::Member), Some(true)))),
+    SORTED_SET.row("zremrangebyrank", 4, WRITE, ONE_KEY, "2.0.0", "Removes members by rank.", with!(range::remove, RangeKind::Rank)),
+    SORTED_SET.row("zremrangebyscore", 4, WRITE, ONE_KEY, "1.2.0", "Removes members by score.", with!(range::remove, RangeKind::Score)),
+    SORTED_SET.row("zremrangebylex", 4, WRITE, ONE_KEY, "2.8.9", "Removes members by lexicographical range.", with!(range::remove, RangeKind::Member)),
+    SORTED_SET.row("zpopmin", -2, WRITE | FAST, ONE_KEY, "5.0.0", "Pops the lowest-scoring members.", with!(pop::pop, PopEnd::Lowest)),
+    SORTED_SET.row("zpopmax", -2, WRITE | FAST, ONE_KEY, "5.0.0", "Pops the highest-scoring members.", with!(pop::pop, PopEnd::Highest)),
     SORTED_SET.row("zmpop", -4, WRITE | MOVABLE_KEYS, COUNTED_FIRST, "7.0.0", "Pops members from the first non-empty sorted set.", pop::zmpop),
-    SORTED_SET.row("bzpopmin", -3, WRITE | FAST | BLOCKING, ALL_BUT_LAST, "5.0.0", "Blocking version of ZPOPMIN.", pop::bzpopmin),
-    SORTED_SET.row("bzpopmax", -3, WRITE | FAST | BLOCKING, ALL_BUT_LAST, "5.0.0", "Blocking version of ZPOPMAX.", pop::bzpopmax),
-    SORTED_SET.row("bzmpop", -5, WRITE | BLOCKING | MOVABLE_KEYS, COUNTED_SECOND, "7.0.0", "Blocking version of ZMPOP.", pop::bzmpop),
-    SORTED_SET.row("zunion", -3, SEVERAL, COUNTED_FIRST, "6.2.0", "Returns the union of sorted sets.", algebra::zunion),
-    SORTED_SET.row("zinter", -3, SEVERAL, COUNTED_FIRST, "6.2.0", "Returns the intersection of sorted sets.", algebra::zinter),
-    SORTED_SET.row("zdiff", -3, SEVERAL, COUNTED_FIRST, "6.2.0", "Returns the difference of sorted sets.", algebra::zdiff),
+    SORTED_SET.row("bzpopmin", -3, WRITE | FAST | BLOCKING, ALL_BUT_LAST, "5.0.0", "Blocking version of ZPOPMIN.", with!(pop::blocking_pop, PopEnd::Lowest)),
+    SORTED_SET.row("bzpopmax", -3, WRITE | FAST | BLOCKING, ALL_BUT_LAST, "5.0.0", "Blocking version of ZPOPMAX.", with!(pop::blocking_pop, PopEnd::Highest)),
+    SORTED_SET.row("bzmpop", -5, WRITE | BLOCKING | MOVABLE_KEYS, COUNTED_SECOND, "7.0.0", "Blocking version of ZMPOP.", pop::zmpop),
+    SORTED_SET.row("zunion", -3, SEVERAL, COUNTED_FIRST, "6.2.0", "Returns the union of sorted sets.", with!(algebra::compute_and_reply, Operation::Union)),
+    SORTED_SET.row("zinter", -3, SEVERAL, COUNTED_FIRST, "6.2.0", "Returns the intersection of sorted sets.", with!(algebra::compute_and_reply, Operation::Intersection)),
+    SORTED_SET.row("zdiff", -3, SEVERAL, COUNTED_FIRST, "6.2.0", "Returns the difference of sorted sets.", with!(algebra::compute_and_reply, Operation::Difference)),
     SORTED_SET.row("zintercard", -3, SEVERAL, COUNTED_FIRST, "7.0.0", "Returns the size of the intersection of sorted sets.", algebra::zintercard),
-    SORTED_SET.row("zunionstore", -4, STORE_SEVERAL, COUNTED_AND_STORED, "2.0.0", "Stores the union of sorted sets.", algebra::zunionstore),
-    SORTED_SET.row("zinterstore", -4, STORE_SEVERAL, COUNTED_AND_STORED, "2.0.0", "Stores the intersection of sorted sets.", algebra::zinterstore),
-    SORTED_SET.row("zdiffstore", -4, STORE_SEVERAL, COUNTED_AND_STORED, "6.2.0", "Stores the difference of sorted sets.", algebra::zdiffstore),
+    SORTED_SET.row("zunionstore", -4, STORE_SEVERAL, COUNTED_AND_STORED, "2.0.0", "Stores the union of sorted sets.", with!(algebra::compute_and_store, Operation::Union)),
+    SORTED_SET.row("zinterstore", -4, STORE_SEVERAL, COUNTED_AND_STORED, "2.0.0", "Stores the intersection of sorted sets.", with!(algebra::compute_and_store, Operation::Intersection)),
+    SORTED_SET.row("zdiffstore", -4, STORE_SEVERAL, COUNTED_AND_STORED, "6.2.0", "Stores the difference of sorted sets.", with!(algebra::compute_and_store, Operation::Difference)),
     SORTED_SET.row("zrandmember", -2, READ, ONE_KEY, "6.2.0", "Returns random members from a sorted set.", zrandmember),
     SORTED_SET.row("zscan", -3, READ, ONE_KEY, "2.8.0", "Iterates over members and scores.", zscan),
 ];
@@ -91,7 +95,7 @@ fn reply_members<'s>(
         }
         reply.bulk(entry.member);
         if with_scores {
-            reply.double(entry.score);
+            reply.put(entry.score);
         }
     }
 }
@@ -99,41 +103,29 @@ fn reply_members<'s>(
 fn zrem(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let set = context.find_mut::<SortedSet>(args.at(1))?;
     let removed = set.map_or(0, |mut set| args.from(2).filter(|member| set.remove(member).is_some()).count());
-    report_changes(context, args.at(1), removed, reply);
-    Ok(())
-}
-
-fn reply_score_or_null(score: Option<f64>, reply: &mut Reply<'_>) {
-    match score {
-        Some(score) => reply.double(score),
-        None => reply.null(),
-    }
+    reply.finish(report_changes(context, args.at(1), removed))
 }
 
 fn zscore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let set: Option<&SortedSet> = context.find(args.at(1))?;
-    reply_score_or_null(set.and_then(|set| set.score(args.at(2))), reply);
-    Ok(())
+    reply.finish(set.and_then(|set| set.score(args.at(2))))
 }
 
 fn zmscore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let set: Option<&SortedSet> = context.find(args.at(1))?;
     reply.array(args.len() - 2);
-    args.from(2).for_each(|member| reply_score_or_null(set.and_then(|set| set.score(member)), reply));
+    args.from(2).for_each(|member| reply.put(set.and_then(|set| set.score(member))));
     Ok(())
 }
 
 fn zcard(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.count(context.find(args.at(1))?.map_or(0, SortedSet::len));
-    Ok(())
+    reply.finish(context.find(args.at(1))?.map_or(0, SortedSet::len))
 }
 
 /// `ZRANK key member [WITHSCORE]`
-fn rank(context: &mut KeyContext<'_>, args: Args<'_>, reverse: bool, reply: &mut Reply<'_>) -> Result {
+fn rank(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>, reverse: bool) -> Result {
     let with_score = args.is_keyword(3, "withscore");
-    if args.len() > 4 {
-        return Err(CommandError::Arity(if reverse { "zrevrank" } else { "zrank" }.into()));
-    }
+    ensure!(args.len() <= 4, CommandError::Arity(if reverse { "zrevrank" } else { "zrank" }.into()));
     if args.len() == 4 && !with_score {
         return Err(CommandError::Syntax);
     }
@@ -141,24 +133,12 @@ fn rank(context: &mut KeyContext<'_>, args: Args<'_>, reverse: bool, reply: &mut
     let found = set
         .and_then(|set| set.rank(args.at(2)).map(|rank| if reverse { set.len() - 1 - rank } else { rank }));
     match found {
-        Some(rank) if with_score => {
-            reply.array(2);
-            reply.count(rank);
-            reply_score_or_null(set.and_then(|set| set.score(args.at(2))), reply);
-        }
-        Some(rank) => reply.count(rank),
+        Some(rank) if with_score => reply.put((rank, set.and_then(|set| set.score(args.at(2))))),
+        Some(rank) => reply.put(rank),
         None if with_score => reply.null_array(),
         None => reply.null(),
     }
     Ok(())
-}
-
-fn zrank(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    rank(context, args, false, reply)
-}
-
-fn zrevrank(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    rank(context, args, true, reply)
 }
 
 fn zrandmember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -166,18 +146,14 @@ fn zrandmember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
         let set: Option<&SortedSet> = context.find(args.at(1))?;
         let index = set.and_then(|set| random_index(set.len()));
         let entry = set.zip(index).and_then(|(set, index)| set.at(index));
-        reply.bulk_or_null(entry.map(|entry| entry.member));
-        return Ok(());
+        return reply.finish(entry.map(|entry| entry.member));
     }
     let sample = Sample::parse(args, 2)?;
     let with_scores = args.len() == 4 && args.is_keyword(3, "withscores");
     if args.len() > 4 || (args.len() == 4 && !with_scores) {
         return Err(CommandError::Syntax);
     }
-    let Some(set) = context.find::<SortedSet>(args.at(1))? else {
-        reply.array(0);
-        return Ok(());
-    };
+    let Some(set) = context.find::<SortedSet>(args.at(1))? else { return reply.finish(Reply::EMPTY_ARRAY) };
     let indices = sample.indices(set.len())?;
     let count = indices.len();
     reply_members(indices.into_iter().filter_map(|index| set.at(index)), count, with_scores, reply);
@@ -187,8 +163,7 @@ fn zrandmember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
 fn zscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let cursor = parse_cursor(args, 2)?;
     let Some(set) = context.find::<SortedSet>(args.at(1))? else {
-        empty_scan_reply(reply);
-        return Ok(());
+        return scan_reply(reply, 0, &Packed::new());
     };
     let options = ScanOptions::parse(args, 3, Some("noscores"))?;
     let mut found = Packed::new();
@@ -200,6 +175,5 @@ fn zscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
             }
         }
     });
-    scan_reply(reply, next, &found);
-    Ok(())
+    scan_reply(reply, next, &found)
 }

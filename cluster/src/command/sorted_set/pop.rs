@@ -1,15 +1,14 @@
 //! Blocking and non-blocking commands that pop a sorted set's lowest or highest members.
 
 use super::reply_members;
-use crate::command::collection::{MUST_BE_POSITIVE, parse_multi_pop, parse_non_negative, parse_timeout_ms};
-use crate::command::{Args, CommandError, KeyContext, Reply, Result};
+use crate::command::collection::{MUST_BE_POSITIVE, first_non_empty, parse_multi_pop, parse_non_negative};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result, ensure};
 use crate::keyspace::value::SortedSet;
 use crate::keyspace::value::packed::Packed;
-use std::ops::Range;
 
 /// Which end of the sorted set to pop from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum PopEnd {
+pub(super) enum PopEnd {
     Lowest,
     Highest,
 }
@@ -55,18 +54,14 @@ fn pop_members(
             }
             for entry in entries {
                 reply.bulk(entry.member);
-                reply.double(entry.score);
+                reply.put(entry.score);
             }
         }
         ReplyFormat::KeyAndPairs => {
             reply.array(2);
             reply.key(key);
             reply.array(count);
-            for entry in entries {
-                reply.array(2);
-                reply.bulk(entry.member);
-                reply.double(entry.score);
-            }
+            entries.iter().for_each(|entry| reply.put((entry.member, entry.score)));
         }
     }
     set.remove_ranks(ranks);
@@ -76,96 +71,38 @@ fn pop_members(
     Ok(())
 }
 
-fn pop(context: &mut KeyContext<'_>, args: Args<'_>, extreme: PopEnd, reply: &mut Reply<'_>) -> Result {
-    if args.len() > 3 {
-        return Err(CommandError::Syntax);
-    }
+pub(super) fn pop(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+    extreme: PopEnd,
+) -> Result {
+    ensure!(args.len() <= 3, CommandError::Syntax);
     let (count, form) = match args.get(2) {
         None => (1, ReplyFormat::Flat),
         Some(_) => (parse_non_negative(args, 2, MUST_BE_POSITIVE)?, ReplyFormat::Many),
     };
     if context.find::<SortedSet>(args.at(1))?.is_none() || count == 0 {
-        reply.array(0);
-        return Ok(());
+        return reply.finish(Reply::EMPTY_ARRAY);
     }
     pop_members(context, args.at(1), (extreme, count), form, reply)
 }
 
-pub(super) fn zpopmin(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    pop(context, args, PopEnd::Lowest, reply)
-}
-
-pub(super) fn zpopmax(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    pop(context, args, PopEnd::Highest, reply)
-}
-
-/// Pops members from the first non-empty key. Returns false if all are empty.
-fn pop_first_non_empty(
+pub(super) fn blocking_pop(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
-    keys: Range<usize>,
-    what: (PopEnd, usize),
-    form: ReplyFormat,
     reply: &mut Reply<'_>,
-) -> Result<bool> {
-    for key in keys.map(|at| args.at(at)) {
-        let there = context.find::<SortedSet>(key).map(|set| set.map(SortedSet::len));
-        if context.skip_wrong_type_if_unblocked(there)?.is_some() {
-            pop_members(context, key, what, form, reply)?;
-            return Ok(true);
-        }
-    }
-    Ok(false)
-}
-
-fn pop_or_block(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    keys: Range<usize>,
-    what: (PopEnd, usize),
-    (form, timeout): (ReplyFormat, Option<u64>),
-    reply: &mut Reply<'_>,
-) -> Result {
-    if pop_first_non_empty(context, args, keys.clone(), what, form, reply)? {
-        return Ok(());
-    }
-    if context.may_block() {
-        context.block_on_keys(keys.map(|at| args.at(at)), timeout, None);
-    } else {
-        reply.null_array();
-    }
-    Ok(())
-}
-
-fn blocking_pop(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
     extreme: PopEnd,
-    reply: &mut Reply<'_>,
 ) -> Result {
     let last = args.len() - 1;
-    let timeout = parse_timeout_ms(args, last)?;
-    pop_or_block(context, args, 1..last, (extreme, 1), (ReplyFormat::WithKey, timeout), reply)
+    let key = first_non_empty::<SortedSet>(context, args, reply, 1..last, Some(last))?;
+    key.map_or(Ok(()), |key| pop_members(context, key, (extreme, 1), ReplyFormat::WithKey, reply))
 }
 
-pub(super) fn bzpopmin(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    blocking_pop(context, args, PopEnd::Lowest, reply)
-}
-
-pub(super) fn bzpopmax(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    blocking_pop(context, args, PopEnd::Highest, reply)
-}
-
+/// ZMPOP and BZMPOP.
 pub(super) fn zmpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let (keys, end, count) = parse_multi_pop(args, 1, ENDS)?;
-    if !pop_first_non_empty(context, args, keys, (end, count), ReplyFormat::KeyAndPairs, reply)? {
-        reply.null_array();
-    }
-    Ok(())
-}
-
-pub(super) fn bzmpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let (keys, end, count) = parse_multi_pop(args, 2, ENDS)?;
-    let timeout = parse_timeout_ms(args, 1)?;
-    pop_or_block(context, args, keys, (end, count), (ReplyFormat::KeyAndPairs, timeout), reply)
+    let blocks = args.is_keyword(0, "bzmpop");
+    let (keys, end, count) = parse_multi_pop(args, 1 + usize::from(blocks), ENDS)?;
+    let key = first_non_empty::<SortedSet>(context, args, reply, keys, blocks.then_some(1))?;
+    key.map_or(Ok(()), |key| pop_members(context, key, (end, count), ReplyFormat::KeyAndPairs, reply))
 }

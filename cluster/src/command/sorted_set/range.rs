@@ -2,7 +2,7 @@
 
 use super::reply_members;
 use crate::command::collection::{index_range, report_changes};
-use crate::command::{Args, CommandError, KeyContext, Reply, Result, float};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result, bail, float};
 use crate::keyspace::value::SortedSet;
 use crate::keyspace::value::sorted_set::SortedSetEntry;
 use crate::keyspace::value::sorted_set::range::{LexBound, LexRange, ScoreRange};
@@ -10,7 +10,7 @@ use std::ops::Range;
 
 /// The type of a range's bounds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum RangeKind {
+pub(super) enum RangeKind {
     Rank,
     Score,
     Member,
@@ -34,7 +34,15 @@ enum Bounds<'a> {
     Member(LexRange<'a>),
 }
 
-impl Bounds<'_> {
+impl<'a> Bounds<'a> {
+    fn parse(args: Args<'a>, by: RangeKind, low: usize, high: usize) -> Result<Bounds<'a>> {
+        Ok(match by {
+            RangeKind::Rank => Bounds::Rank(args.int(low)?, args.int(high)?),
+            RangeKind::Score => Bounds::Score(parse_score_range(args.at(low), args.at(high))?),
+            RangeKind::Member => Bounds::Member(parse_lex_range(args.at(low), args.at(high))?),
+        })
+    }
+
     fn ranks(&self, set: &SortedSet, reverse: bool) -> Range<usize> {
         match self {
             Bounds::Score(range) => range.ranks(set),
@@ -77,22 +85,14 @@ impl<'a> Query<'a> {
         }
         let (by, reverse) = (by.unwrap_or(RangeKind::Rank), reverse.unwrap_or(false));
         if by == RangeKind::Rank && limit.is_some_and(|(_, count)| count != -1) {
-            return Err(CommandError::from_static(
-                "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX",
-            ));
+            bail!("ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX");
         }
         if by == RangeKind::Member && with_scores {
-            return Err(CommandError::from_static(
-                "ERR syntax error, WITHSCORES not supported in combination with BYLEX",
-            ));
+            bail!("ERR syntax error, WITHSCORES not supported in combination with BYLEX");
         }
         let (low, high) =
             if reverse && by != RangeKind::Rank { (first + 1, first) } else { (first, first + 1) };
-        let bounds = match by {
-            RangeKind::Rank => Bounds::Rank(args.int(low)?, args.int(high)?),
-            RangeKind::Score => Bounds::Score(parse_score_range(args.at(low), args.at(high))?),
-            RangeKind::Member => Bounds::Member(parse_lex_range(args.at(low), args.at(high))?),
-        };
+        let bounds = Bounds::parse(args, by, low, high)?;
         Ok(Query { bounds, reverse, with_scores, limit: limit.filter(|_| by != RangeKind::Rank) })
     }
 
@@ -136,17 +136,14 @@ fn parse_lex_range<'a>(min: &'a [u8], max: &'a [u8]) -> Result<LexRange<'a>> {
 }
 
 /// `implied` holds the kind of range and whether it is reversed, if the command's name determines them.
-fn reply_range(
+pub(super) fn reply_range(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
-    implied: (Option<RangeKind>, Option<bool>),
     reply: &mut Reply<'_>,
+    implied: (Option<RangeKind>, Option<bool>),
 ) -> Result {
     let query = Query::parse(args, 2, implied, false)?;
-    let Some(set) = context.find::<SortedSet>(args.at(1))? else {
-        reply.array(0);
-        return Ok(());
-    };
+    let Some(set) = context.find::<SortedSet>(args.at(1))? else { return reply.finish(Reply::EMPTY_ARRAY) };
     let ranks = query.ranks(set);
     let len = ranks.len();
     if query.reverse {
@@ -155,34 +152,6 @@ fn reply_range(
         reply_members(set.range_by_rank(ranks), len, query.with_scores, reply);
     }
     Ok(())
-}
-
-pub(super) fn zrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply_range(context, args, (None, None), reply)
-}
-
-pub(super) fn zrevrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply_range(context, args, (Some(RangeKind::Rank), Some(true)), reply)
-}
-
-pub(super) fn zrangebyscore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply_range(context, args, (Some(RangeKind::Score), Some(false)), reply)
-}
-
-pub(super) fn zrevrangebyscore(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> Result {
-    reply_range(context, args, (Some(RangeKind::Score), Some(true)), reply)
-}
-
-pub(super) fn zrangebylex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply_range(context, args, (Some(RangeKind::Member), Some(false)), reply)
-}
-
-pub(super) fn zrevrangebylex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply_range(context, args, (Some(RangeKind::Member), Some(true)), reply)
 }
 
 pub(super) fn zrangestore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -194,59 +163,40 @@ pub(super) fn zrangestore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &
             found.insert(member, score);
         }
     }
-    store(context, args.at(1), found, reply);
-    Ok(())
+    reply.finish(store(context, args.at(1), found))
 }
 
-/// Stores the members in a key, or removes the key if there are none. Replies with the count.
-pub(in crate::command) fn store(
-    context: &mut KeyContext<'_>,
-    key: &[u8],
-    members: SortedSet,
-    reply: &mut Reply<'_>,
-) {
-    reply.count(members.len());
-    if members.is_empty() {
+/// Stores `members` at `key`, or removes the key if there are none. Returns their number.
+pub(in crate::command) fn store(context: &mut KeyContext<'_>, key: &[u8], members: SortedSet) -> usize {
+    let len = members.len();
+    if len == 0 {
         context.remove(key);
     } else {
         context.set_collection(key, members);
         context.signal_ready(key);
     }
+    len
 }
 
-fn count(context: &mut KeyContext<'_>, key: &[u8], bounds: Bounds<'_>, reply: &mut Reply<'_>) -> Result {
-    let set: Option<&SortedSet> = context.find(key)?;
-    reply.count(set.map_or(0, |set| bounds.ranks(set, false).len()));
-    Ok(())
-}
-
-pub(super) fn zcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    count(context, args.at(1), Bounds::Score(parse_score_range(args.at(2), args.at(3))?), reply)
-}
-
-pub(super) fn zlexcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    count(context, args.at(1), Bounds::Member(parse_lex_range(args.at(2), args.at(3))?), reply)
-}
-
-fn remove(context: &mut KeyContext<'_>, key: &[u8], bounds: Bounds<'_>, reply: &mut Reply<'_>) -> Result {
-    let set = context.find_mut::<SortedSet>(key)?;
-    let removed = set.map_or(0, |mut set| set.remove_ranks(bounds.ranks(&set, false)));
-    report_changes(context, key, removed, reply);
-    Ok(())
-}
-
-pub(super) fn zremrangebyrank(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    remove(context, args.at(1), Bounds::Rank(args.int(2)?, args.int(3)?), reply)
-}
-
-pub(super) fn zremrangebyscore(
+pub(super) fn count(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
     reply: &mut Reply<'_>,
+    by: RangeKind,
 ) -> Result {
-    remove(context, args.at(1), Bounds::Score(parse_score_range(args.at(2), args.at(3))?), reply)
+    let (key, bounds) = (args.at(1), Bounds::parse(args, by, 2, 3)?);
+    let set: Option<&SortedSet> = context.find(key)?;
+    reply.finish(set.map_or(0, |set| bounds.ranks(set, false).len()))
 }
 
-pub(super) fn zremrangebylex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    remove(context, args.at(1), Bounds::Member(parse_lex_range(args.at(2), args.at(3))?), reply)
+pub(super) fn remove(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+    by: RangeKind,
+) -> Result {
+    let (key, bounds) = (args.at(1), Bounds::parse(args, by, 2, 3)?);
+    let set = context.find_mut::<SortedSet>(key)?;
+    let removed = set.map_or(0, |mut set| set.remove_ranks(bounds.ranks(&set, false)));
+    reply.finish(report_changes(context, key, removed))
 }

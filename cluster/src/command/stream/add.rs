@@ -3,9 +3,9 @@
 //! Nondeterministic inputs (`*`, `~` and the clock) are resolved before logging, so the log records the new
 //! entry's actual ID and the length after trimming.
 
-use super::{INVALID_ID, parse_id, reply_id};
+use super::{INVALID_ID, parse_id};
 use crate::command::notify::KeyspaceEvent;
-use crate::command::{Args, CommandError, KeyContext, Reply, Result};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result, bail, ensure};
 use crate::keyspace::undo::Edit;
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::id::parse_decimal;
@@ -64,9 +64,7 @@ impl Options {
                 options.id = Some(RequestedId::Next);
             } else if more > 0 && (args.is_keyword(at, "maxlen") || args.is_keyword(at, "minid")) {
                 if options.trim.is_some() {
-                    return Err(CommandError::from_static(
-                        "ERR syntax error, MAXLEN and MINID options at the same time are not compatible",
-                    ));
+                    bail!("ERR syntax error, MAXLEN and MINID options at the same time are not compatible");
                 }
                 let sign = if more > 1 { args.at(at + 1) } else { b"" };
                 let signed = matches!(sign, b"~" | b"=");
@@ -145,9 +143,7 @@ impl Options {
         );
         let last = stream.last_id();
         if last == StreamId::MAX {
-            return Err(CommandError::from_static(
-                "ERR The stream has exhausted the last possible ID, unable to add more items",
-            ));
+            bail!("ERR The stream has exhausted the last possible ID, unable to add more items");
         }
         let id = match self.id {
             Some(RequestedId::This(id)) => Some(id),
@@ -168,14 +164,12 @@ impl Options {
 pub(super) fn xadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let options = Options::parse(args, true)?;
     let words = args.len() - options.rest;
-    if words < 2 || !words.is_multiple_of(2) {
-        return Err(CommandError::Arity("xadd".to_owned()));
-    }
+    ensure!(words >= 2 && words.is_multiple_of(2), CommandError::Arity("xadd".to_owned()));
     if matches!(options.id, Some(RequestedId::This(StreamId::MIN))) {
-        return Err(CommandError::from_static("ERR The ID specified in XADD must be greater than 0-0"));
+        bail!("ERR The ID specified in XADD must be greater than 0-0");
     }
     if args.from(options.rest).map(<[u8]>::len).sum::<usize>() > STREAM_ENTRY_BYTES_MAX {
-        return Err(CommandError::from_static("ERR Elements are too large to be stored"));
+        bail!("ERR Elements are too large to be stored");
     }
     let (key, now_ms) = (args.at(1), context.now_ms());
     let added = match context.find_mut::<Stream>(key)? {
@@ -185,8 +179,7 @@ pub(super) fn xadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Rep
             added
         }
         None if options.only_there => {
-            reply.null();
-            return Ok(());
+            return reply.finish(Reply::NULL);
         }
         None => {
             let mut stream = Stream::new();
@@ -197,8 +190,7 @@ pub(super) fn xadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Rep
     };
     context.signal_ready(key);
     log_xadd(context, args, &options, &added);
-    reply_id(added.id, reply);
-    Ok(())
+    reply.finish(added.id)
 }
 
 /// Logs an XADD with the new entry's ID and the stream length after trimming. If the original request already
@@ -234,6 +226,5 @@ pub(super) fn xtrim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Re
             context.log_effect(&[b"XTRIM", args.at(1), b"MAXLEN", b"=", len.as_bytes()]);
         }
     }
-    reply.unsigned(removed);
-    Ok(())
+    reply.finish(removed)
 }

@@ -2,8 +2,8 @@
 
 use super::delivery::Delivery;
 use super::read::parse_range;
-use super::{find_group, parse_id, reply_entries, reply_id};
-use crate::command::{Args, CommandError, KeyContext, Reply, Result};
+use super::{find_group, parse_id, reply_entries};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result, bail};
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::StreamId;
 
@@ -63,7 +63,7 @@ impl Options {
                 at += 1;
             } else {
                 let word = String::from_utf8_lossy(args.at(at));
-                return Err(CommandError::owned(format!("ERR Unrecognized XCLAIM option '{word}'")));
+                bail!("ERR Unrecognized XCLAIM option '{word}'");
             }
             at += 1;
         }
@@ -130,7 +130,7 @@ pub(super) fn xautoclaim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &m
         }
     }
     reply.array(3);
-    reply_id(rest.next().map_or(StreamId::MIN, |(id, _)| *id), reply);
+    reply.put(rest.next().map_or(StreamId::MIN, |(id, _)| *id));
     reply_claimed(stream, &delivery.pending.keys().copied().collect::<Vec<_>>(), only_ids, reply);
     reply_claimed(stream, &delivery.lost, true, reply);
     delivery.commit(context)
@@ -159,7 +159,7 @@ fn parse_autoclaim_options(args: Args<'_>) -> Result<(usize, bool)> {
 fn reply_claimed(stream: &Stream, ids: &[StreamId], only_ids: bool, reply: &mut Reply<'_>) {
     if only_ids {
         reply.array(ids.len());
-        ids.iter().for_each(|id| reply_id(*id, reply));
+        ids.iter().for_each(|id| reply.put(*id));
     } else {
         reply_entries(ids.iter().filter_map(|id| stream.entry(*id)), reply);
     }

@@ -144,6 +144,5 @@ pub(super) fn xdelivered(context: &mut KeyContext<'_>, args: Args<'_>, reply: &m
         lost: Vec::new(),
     };
     delivery.apply(context)?;
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }

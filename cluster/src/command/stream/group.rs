@@ -2,9 +2,9 @@
 
 use super::delivery::Delivery;
 use super::read::parse_bound;
-use super::{missing_group_error, parse_id, reply_help};
+use super::{missing_group_error, parse_id};
 use crate::command::notify::KeyspaceEvent;
-use crate::command::{Args, CommandError, KeyContext, Reply, Result};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result, bail, ensure};
 use crate::keyspace::undo::Edit;
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::{ConsumerGroup, StreamId};
@@ -38,7 +38,7 @@ pub(super) fn xgroup(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
         ("destroy", 4) => destroy(context, args, reply),
         ("createconsumer", 5) => create_consumer(context, args, reply),
         ("delconsumer", 5) => delete_consumer(context, args, reply),
-        ("help", 2) => reply_help(HELP, reply),
+        ("help", 2) => reply.help(HELP),
         ("create" | "setid" | "destroy" | "createconsumer" | "delconsumer" | "help", _) => {
             Err(CommandError::Arity(format!("xgroup|{name}")))
         }
@@ -56,11 +56,7 @@ fn parse_options(args: Args<'_>, creates: bool) -> Result<(bool, Option<u64>)> {
         } else if args.is_keyword(at, "entriesread") && at + 1 < args.len() {
             at += 1;
             entries_read = match args.int(at)? {
-                ..-1 => {
-                    return Err(CommandError::from_static(
-                        "ERR value for ENTRIESREAD must be positive or -1",
-                    ));
-                }
+                ..-1 => bail!("ERR value for ENTRIESREAD must be positive or -1"),
                 count => u64::try_from(count).ok(),
             };
         } else {
@@ -94,28 +90,23 @@ fn create(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
     if last_id.is_none() && !makes_stream {
         return Err(NO_KEY);
     }
-    if args.len() > 8 {
-        return Err(CommandError::subcommand_syntax("xgroup", args.at(1)));
-    }
+    ensure!(args.len() <= 8, CommandError::subcommand_syntax("xgroup", args.at(1)));
     let after = if args.at(4) == b"$" { last_id.unwrap_or(StreamId::MIN) } else { parse_id(args, 4, 0)? };
     if !context.find_or_create::<Stream>(key)?.add_group(args.at(3), ConsumerGroup::new(after, entries_read))
     {
-        return Err(CommandError::from_static("BUSYGROUP Consumer Group name already exists"));
+        bail!("BUSYGROUP Consumer Group name already exists");
     }
     if last_id.is_none() {
         context.mark_changed(key);
     }
     report_change(context, args, "xgroup-create");
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 fn set_id(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (_, entries_read) = parse_options(args, false)?;
     let mut stream = stream_with_group(context, args)?;
-    if args.len() > 7 {
-        return Err(CommandError::subcommand_syntax("xgroup", args.at(1)));
-    }
+    ensure!(args.len() <= 7, CommandError::subcommand_syntax("xgroup", args.at(1)));
     let after = match args.at(4) {
         b"$" => stream.last_id(),
         end @ (b"-" | b"+") => parse_bound(end, 0)?.0,
@@ -125,8 +116,7 @@ fn set_id(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
         (group.last_id, group.entries_read) = (after, entries_read)
     });
     report_change(context, args, "xgroup-setid");
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 fn destroy(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -136,8 +126,7 @@ fn destroy(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
         // Wake blocked consumers so they get an error.
         context.signal_ready(args.at(2));
     }
-    reply.flag(existed);
-    Ok(())
+    reply.finish(existed)
 }
 
 fn create_consumer(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -149,8 +138,7 @@ fn create_consumer(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Rep
     if let Some(delivery) = &delivery {
         delivery.commit(context)?;
     }
-    reply.flag(delivery.is_some());
-    Ok(())
+    reply.finish(delivery.is_some())
 }
 
 fn delete_consumer(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -163,6 +151,5 @@ fn delete_consumer(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Rep
     if pending.is_some() {
         report_change(context, args, "xgroup-delconsumer");
     }
-    reply.count(pending.unwrap_or(0));
-    Ok(())
+    reply.finish(pending.unwrap_or(0))
 }

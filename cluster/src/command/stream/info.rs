@@ -1,9 +1,9 @@
 //! The XINFO command.
 
-use super::{missing_group_error, reply_entries, reply_entry, reply_help, reply_id};
+use super::{missing_group_error, reply_entries};
 use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::value::Stream;
-use crate::keyspace::value::stream::{ConsumerGroup, StreamEntry, StreamId};
+use crate::keyspace::value::stream::{ConsumerGroup, StreamId};
 
 /// Default COUNT for XINFO STREAM FULL.
 const FULL_ENTRIES: usize = 10;
@@ -23,7 +23,7 @@ const HELP: &[&str] = &[
 pub(super) fn xinfo(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (sub, words) = (args.at(1), args.len());
     match () {
-        () if args.is_keyword(1, "help") && words == 2 => reply_help(HELP, reply),
+        () if args.is_keyword(1, "help") && words == 2 => reply.help(HELP),
         () if args.is_keyword(1, "stream") && words >= 3 => stream(context, args, reply),
         () if args.is_keyword(1, "groups") && words == 3 => groups(context, args, reply),
         () if args.is_keyword(1, "consumers") && words == 4 => consumers(context, args, reply),
@@ -45,13 +45,13 @@ fn stream(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
     let keys = stream.block_count() as u64;
     // Redis reports the number of radix tree nodes here. We use a ring of blocks instead, so report the block
     // count plus one for the head.
-    reply.field("length").unsigned(stream.len());
-    reply.field("radix-tree-keys").unsigned(keys);
-    reply.field("radix-tree-nodes").unsigned(keys + 1);
-    reply_id(stream.last_id(), reply.field("last-generated-id"));
-    reply_id(stream.max_deleted_id(), reply.field("max-deleted-entry-id"));
-    reply.field("entries-added").unsigned(stream.entries_added());
-    reply_id(stream.first_id(), reply.field("recorded-first-entry-id"));
+    reply.field("length").put(stream.len());
+    reply.field("radix-tree-keys").put(keys);
+    reply.field("radix-tree-nodes").put(keys + 1);
+    reply.field("last-generated-id").put(stream.last_id());
+    reply.field("max-deleted-entry-id").put(stream.max_deleted_id());
+    reply.field("entries-added").put(stream.entries_added());
+    reply.field("recorded-first-entry-id").put(stream.first_id());
     match full {
         Some(count) => {
             reply_entries(stream.range(StreamId::MIN, StreamId::MAX).take(count), reply.field("entries"));
@@ -62,19 +62,12 @@ fn stream(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
                 .for_each(|(name, group)| reply_full_group(stream, (name, group), count, reply));
         }
         None => {
-            reply.field("groups").count(stream.groups().len());
-            reply_entry_or_null(stream.first(), reply.field("first-entry"));
-            reply_entry_or_null(stream.last(), reply.field("last-entry"));
+            reply.field("groups").put(stream.groups().len());
+            reply.field("first-entry").put(stream.first());
+            reply.field("last-entry").put(stream.last());
         }
     }
     Ok(())
-}
-
-fn reply_entry_or_null(entry: Option<StreamEntry<'_>>, reply: &mut Reply<'_>) {
-    match entry {
-        Some(entry) => reply_entry(entry, reply),
-        None => reply.null(),
-    }
 }
 
 /// Parses `[FULL [COUNT count]]`. Returns the number of entries to show, or `None` without FULL.
@@ -96,8 +89,8 @@ fn groups(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
     for (name, group) in stream.groups() {
         reply.map(6);
         reply.field("name").bulk(name);
-        reply.field("consumers").count(group.consumers().len());
-        reply.field("pending").count(group.pending().len());
+        reply.field("consumers").put(group.consumers().len());
+        reply.field("pending").put(group.pending().len());
         reply_progress(stream, group, reply);
     }
     Ok(())
@@ -111,7 +104,7 @@ fn consumers(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
     for (name, consumer) in group.consumers() {
         reply.map(4);
         reply.field("name").bulk(name);
-        reply.field("pending").count(consumer.pending().len());
+        reply.field("pending").put(consumer.pending().len());
         reply_time("idle", Some(now_ms.saturating_sub(consumer.seen_ms)), reply);
         reply_time("inactive", consumer.active_ms.map(|ms| now_ms.saturating_sub(ms)), reply);
     }
@@ -126,7 +119,7 @@ fn reply_full_group(
     reply: &mut Reply<'_>,
 ) {
     let begin_pending = |count: usize, reply: &mut Reply<'_>| {
-        reply.field("pel-count").count(count);
+        reply.field("pel-count").put(count);
         reply.field("pending").array(count.min(most));
     };
     reply.map(7);
@@ -134,11 +127,7 @@ fn reply_full_group(
     reply_progress(stream, group, reply);
     begin_pending(group.pending().len(), reply);
     for (id, pending) in group.pending().iter().take(most) {
-        reply.array(4);
-        reply_id(*id, reply);
-        reply.bulk(&pending.consumer);
-        reply.unsigned(pending.delivered_ms);
-        reply.unsigned(pending.deliveries);
+        reply.put((id, &*pending.consumer, pending.delivered_ms, pending.deliveries));
     }
     reply.field("consumers").array(group.consumers().len());
     for (name, consumer) in group.consumers() {
@@ -150,26 +139,16 @@ fn reply_full_group(
         for (id, pending) in
             consumer.pending().iter().take(most).filter_map(|id| group.pending().get_key_value(id))
         {
-            reply.array(3);
-            reply_id(*id, reply);
-            reply.unsigned(pending.delivered_ms);
-            reply.unsigned(pending.deliveries);
+            reply.put((id, pending.delivered_ms, pending.deliveries));
         }
     }
 }
 
 /// Adds the three fields that describe a group's read progress.
 fn reply_progress(stream: &Stream, group: &ConsumerGroup, reply: &mut Reply<'_>) {
-    reply_id(group.last_id, reply.field("last-delivered-id"));
-    for (name, count) in
-        [("entries-read", group.entries_read.map(u64::cast_signed)), ("lag", stream.lag(group))]
-    {
-        reply.bulk(name.as_bytes());
-        match count {
-            Some(count) => reply.int(count),
-            None => reply.null(),
-        }
-    }
+    reply.field("last-delivered-id").put(group.last_id);
+    reply.field("entries-read").put(group.entries_read.map(u64::cast_signed));
+    reply.field("lag").put(stream.lag(group));
 }
 
 /// Adds a field containing a time in milliseconds, or -1 if the event has never occurred.

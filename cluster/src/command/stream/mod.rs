@@ -18,8 +18,11 @@ mod read;
 mod read_group;
 
 use super::flag::{BLOCKING, DENY_OOM, FAST, MOVABLE_KEYS, READ, WRITE};
+use super::reply::ReplyValue;
 use super::spec::ONE_KEY;
-use super::{Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply, Result};
+use super::{
+    Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply, Result, bail, ensure, with,
+};
 use crate::command::collection::report_changes;
 use crate::keyspace::database::Database;
 use crate::keyspace::value::Stream;
@@ -39,8 +42,8 @@ pub const COMMANDS: &[KeysCommand] = &[
     STREAM.row("xtrim", -4, WRITE, ONE_KEY, "5.0.0", "Removes the oldest entries of a stream.", add::xtrim),
     STREAM.row("xdel", -3, WRITE | FAST, ONE_KEY, "5.0.0", "Removes entries from a stream.", xdel),
     STREAM.row("xlen", 2, READ | FAST, ONE_KEY, "5.0.0", "Returns the number of entries in a stream.", xlen),
-    STREAM.row("xrange", -4, READ, ONE_KEY, "5.0.0", "Returns entries in a range of IDs.", read::xrange),
-    STREAM.row("xrevrange", -4, READ, ONE_KEY, "5.0.0", "Returns entries in a range of IDs, in reverse order.", read::xrevrange),
+    STREAM.row("xrange", -4, READ, ONE_KEY, "5.0.0", "Returns entries in a range of IDs.", with!(read::range, false)),
+    STREAM.row("xrevrange", -4, READ, ONE_KEY, "5.0.0", "Returns entries in a range of IDs, in reverse order.", with!(read::range, true)),
     STREAM.row("xread", -4, READ | WAITS, AFTER_STREAMS, "5.0.0", "Returns entries after an ID, optionally blocking.", read::xread),
     STREAM.row("xinfo", -2, READ, SECOND, "5.0.0", "Returns information about a stream.", info::xinfo),
     STREAM.row("xsetid", -3, WRITE | DENY_OOM | FAST, ONE_KEY, "5.0.0", "Sets the last ID of a stream.", xsetid),
@@ -94,36 +97,25 @@ fn missing_group_error(key: &[u8], group: &[u8]) -> CommandError {
     CommandError::owned(format!("NOGROUP No such consumer group '{group}' for key name '{key}'"))
 }
 
-fn reply_help(lines: &[&str], reply: &mut Reply<'_>) -> Result {
-    reply.help(lines);
-    Ok(())
-}
-
-fn reply_entry(entry: StreamEntry<'_>, reply: &mut Reply<'_>) {
-    reply.array(2);
-    reply_id(entry.id, reply);
-    reply.array(entry.fields.len() * 2);
-    for (name, value) in entry.fields {
-        reply.bulk(name);
-        reply.bulk(value);
+impl ReplyValue for StreamEntry<'_> {
+    fn write_to(&self, reply: &mut Reply<'_>) {
+        reply.array(2);
+        reply.put(self.id);
+        reply.array(self.fields.len() * 2);
+        for (name, value) in self.fields.clone() {
+            reply.bulk(name);
+            reply.bulk(value);
+        }
     }
-}
-
-fn reply_id(id: StreamId, reply: &mut Reply<'_>) {
-    let mut text = [0; StreamId::TEXT_BYTES_MAX];
-    reply.bulk(id.format_into(&mut text));
 }
 
 /// Replies with an array of entries whose length is not known in advance.
 fn reply_entries<'s>(entries: impl Iterator<Item = StreamEntry<'s>>, reply: &mut Reply<'_>) {
-    let entries: Vec<StreamEntry<'s>> = entries.collect();
-    reply.array(entries.len());
-    entries.into_iter().for_each(|entry| reply_entry(entry, reply));
+    reply.put(Vec::from_iter(entries));
 }
 
 fn xlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.unsigned(context.find(args.at(1))?.map_or(0, Stream::len));
-    Ok(())
+    reply.finish(context.find(args.at(1))?.map_or(0, Stream::len))
 }
 
 fn xdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -137,8 +129,7 @@ fn xdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
             removed += usize::from(stream.delete(parse_id(args, at, 0)?));
         }
     }
-    report_changes(context, args.at(1), removed, reply);
-    Ok(())
+    reply.finish(report_changes(context, args.at(1), removed))
 }
 
 fn xsetid(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -153,9 +144,7 @@ fn xsetid(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
         } else if more && args.is_keyword(at, "maxdeletedid") {
             let id = parse_id(args, at + 1, 0)?;
             if last_id < id {
-                return Err(CommandError::from_static(
-                    "ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id",
-                ));
+                bail!("ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id");
             }
             max_deleted = Some(id).filter(|id| *id != StreamId::MIN);
         } else {
@@ -166,28 +155,18 @@ fn xsetid(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
     let mut stream = context.find_mut::<Stream>(args.at(1))?.ok_or(CommandError::NoSuchKey)?;
     // Older logs can contain such a command, because Redis 7.0 accepts it.
     if last_id < stream.max_deleted_id() && !is_replay {
-        return Err(CommandError::from_static(
-            "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id",
-        ));
+        bail!("ERR The ID specified in XSETID is smaller than current max_deleted_entry_id");
     }
-    validate_metadata(&stream, last_id, entries_added)?;
+    if let Some(top) = stream.last() {
+        ensure!(
+            last_id >= top.id,
+            "ERR The ID specified in XSETID is smaller than the target stream top item"
+        );
+        if entries_added.is_some_and(|added| added < stream.len()) {
+            bail!("ERR The entries_added specified in XSETID is smaller than the target stream length");
+        }
+    }
     stream.set_metadata(last_id, entries_added, max_deleted);
     context.mark_changed(args.at(1));
-    reply.ok();
-    Ok(())
-}
-
-/// Validates XSETID's new metadata against the stream's entries.
-fn validate_metadata(stream: &Stream, last_id: StreamId, entries_added: Option<u64>) -> Result {
-    let top = stream.last().map(|entry| entry.id);
-    let fault = match () {
-        () if top.is_some_and(|top| last_id < top) => {
-            "ERR The ID specified in XSETID is smaller than the target stream top item"
-        }
-        () if top.is_some() && entries_added.is_some_and(|added| added < stream.len()) => {
-            "ERR The entries_added specified in XSETID is smaller than the target stream length"
-        }
-        () => return Ok(()),
-    };
-    Err(CommandError::from_static(fault))
+    reply.finish(Reply::OK)
 }

@@ -1,8 +1,8 @@
 //! XACK and XPENDING, which operate on entries that have been delivered but not yet acknowledged.
 
 use super::read::parse_range;
-use super::{find_group, parse_id, reply_id};
-use crate::command::{Args, CommandError, KeyContext, Reply, Result};
+use super::{find_group, parse_id};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result, ensure};
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::{ConsumerGroup, PendingEntry, StreamId};
 
@@ -19,8 +19,7 @@ pub(super) fn xack(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Rep
     if count > 0 {
         context.mark_group_changed(args.at(1));
     }
-    reply.count(count);
-    Ok(())
+    reply.finish(count)
 }
 
 pub(super) fn xpending(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -28,13 +27,9 @@ pub(super) fn xpending(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut
         reply_summary(find_group(context, args.at(1), args.at(2), "")?.1, reply);
         return Ok(());
     }
-    if !(6..=9).contains(&args.len()) {
-        return Err(CommandError::Syntax);
-    }
+    ensure!((6..=9).contains(&args.len()), CommandError::Syntax);
     let (idle_ms, at) = if args.is_keyword(3, "idle") { (args.int(4)?, 5) } else { (0, 3) };
-    if args.len() < at + 3 {
-        return Err(CommandError::Syntax);
-    }
+    ensure!(args.len() >= at + 3, CommandError::Syntax);
     let most = usize::try_from(args.int(at + 2)?).unwrap_or(0);
     let (start, end) = parse_range(args.at(at), args.at(at + 1))?;
     let (now_ms, idle_ms) = (context.now_ms(), u64::try_from(idle_ms).unwrap_or(0));
@@ -49,36 +44,19 @@ pub(super) fn xpending(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut
         }
     };
     let found = from_start.take_while(|(id, _)| **id <= end).filter(|(_, pending)| idle(pending) >= idle_ms);
-    let found: Vec<_> = found.take(most).collect();
-    reply.array(found.len());
-    for (id, pending) in found {
-        reply.array(4);
-        reply_id(*id, reply);
-        reply.bulk(&pending.consumer);
-        reply.unsigned(idle(pending));
-        reply.unsigned(pending.deliveries);
-    }
-    Ok(())
+    let rows = found.map(|(id, pending)| (id, &*pending.consumer, idle(pending), pending.deliveries));
+    reply.finish(Vec::from_iter(rows.take(most)))
 }
 
 /// Replies with the pending count, the lowest and highest IDs, and per-consumer counts.
 fn reply_summary(group: &ConsumerGroup, reply: &mut Reply<'_>) {
     reply.array(4);
-    reply.count(group.pending().len());
-    for end in [group.pending().first_key_value(), group.pending().last_key_value()] {
-        match end {
-            Some((id, _)) => reply_id(*id, reply),
-            None => reply.null(),
-        }
-    }
+    reply.put(group.pending().len());
+    reply.put(group.pending().keys().next());
+    reply.put(group.pending().keys().next_back());
     if group.pending().is_empty() {
         return reply.null_array();
     }
     let busy = group.consumers().iter().filter(|(_, consumer)| !consumer.pending().is_empty());
-    reply.array(busy.clone().count());
-    for (name, consumer) in busy {
-        reply.array(2);
-        reply.bulk(name);
-        reply.bulk(consumer.pending().len().to_string().as_bytes());
-    }
+    reply.put(Vec::from_iter(busy.map(|(name, consumer)| (&**name, consumer.pending().len().to_string()))));
 }

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use super::{INVALID_ID, parse_id, reply_entries};
 use crate::command::collection::parse_integer_timeout_ms;
-use crate::command::{Args, CommandError, KeyContext, OwnedRequest, Reply, Result};
+use crate::command::{Args, CommandError, KeyContext, OwnedRequest, Reply, Result, bail, ensure};
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::StreamId;
 
@@ -31,20 +31,20 @@ pub(super) fn parse_range(start: &[u8], end: &[u8]) -> Result<(StreamId, StreamI
     Ok((start, end))
 }
 
-fn range(context: &mut KeyContext<'_>, args: Args<'_>, reverse: bool, reply: &mut Reply<'_>) -> Result {
+pub(super) fn range(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+    reverse: bool,
+) -> Result {
     let (low, high) = if reverse { (3, 2) } else { (2, 3) };
     let (start, end) = parse_range(args.at(low), args.at(high))?;
     let mut count = None;
     for at in (4..args.len()).step_by(2) {
-        if !args.is_keyword(at, "count") || at + 1 >= args.len() {
-            return Err(CommandError::Syntax);
-        }
+        ensure!(args.is_keyword(at, "count") && at + 1 < args.len(), CommandError::Syntax);
         count = Some(usize::try_from(args.int(at + 1)?).unwrap_or(0));
     }
-    let Some(stream) = context.find::<Stream>(args.at(1))? else {
-        reply.array(0);
-        return Ok(());
-    };
+    let Some(stream) = context.find::<Stream>(args.at(1))? else { return reply.finish(Reply::EMPTY_ARRAY) };
     let most = count.unwrap_or(usize::MAX);
     match () {
         () if most == 0 => reply.null_array(),
@@ -52,14 +52,6 @@ fn range(context: &mut KeyContext<'_>, args: Args<'_>, reverse: bool, reply: &mu
         () => reply_entries(stream.range(start, end).take(most), reply),
     }
     Ok(())
-}
-
-pub(super) fn xrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    range(context, args, false, reply)
-}
-
-pub(super) fn xrevrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    range(context, args, true, reply)
 }
 
 /// Arguments of XREAD and XREADGROUP.
@@ -97,10 +89,10 @@ impl StreamReadQuery {
                 query.first = at + 1;
                 if !more.is_multiple_of(2) {
                     let (name, symbol) = if in_group { ("xreadgroup", '>') } else { ("xread", '$') };
-                    return Err(CommandError::owned(format!(
+                    bail!(
                         "ERR Unbalanced '{name}' list of streams: for each stream key an ID or '{symbol}' \
                          must be specified."
-                    )));
+                    );
                 }
                 query.streams = more / 2;
                 return Ok(query);
@@ -111,9 +103,7 @@ impl StreamReadQuery {
                 query.acknowledges = false;
             } else if more > 1 && args.is_keyword(at, "group") || args.is_keyword(at, "noack") {
                 let option = String::from_utf8_lossy(args.at(at)).to_ascii_uppercase();
-                return Err(CommandError::owned(format!(
-                    "ERR The {option} option is only supported by XREADGROUP. You called XREAD instead."
-                )));
+                bail!("ERR The {option} option is only supported by XREADGROUP. You called XREAD instead.");
             } else {
                 return Err(CommandError::Syntax);
             }
@@ -144,9 +134,7 @@ impl StreamReadQuery {
                 b"$" => last.unwrap_or(StreamId::MIN),
                 b"+" => last.and_then(StreamId::previous).unwrap_or(StreamId::MIN),
                 b">" => {
-                    return Err(CommandError::from_static(
-                        "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.",
-                    ));
+                    bail!("ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.");
                 }
                 _ => parse_id(args, at, 0)?,
             });

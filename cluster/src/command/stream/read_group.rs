@@ -4,7 +4,7 @@ use std::ops::Bound;
 
 use super::delivery::Delivery;
 use super::read::{StreamReadQuery, begin_streams_reply, reply_stream_key};
-use super::{find_group, parse_id, reply_entries, reply_entry, reply_id};
+use super::{find_group, parse_id, reply_entries};
 use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::{ConsumerGroup, StreamId};
@@ -128,10 +128,10 @@ fn reply_history(stream: &Stream, ids: &[StreamId], reply: &mut Reply<'_>) {
     reply.array(ids.len());
     for id in ids {
         match stream.entry(*id) {
-            Some(entry) => reply_entry(entry, reply),
+            Some(entry) => reply.put(entry),
             None => {
                 reply.array(2);
-                reply_id(*id, reply);
+                reply.put(*id);
                 reply.null_array();
             }
         }

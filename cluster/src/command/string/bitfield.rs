@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use super::bits::parse_bit_offset;
-use crate::command::{Args, CommandError, KeyContext, Reply, Result};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result, bail};
 
 /// An integer's width and signedness.
 #[derive(Clone, Copy)]
@@ -55,10 +55,7 @@ pub fn bitfield(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
         let mut changed = false;
         for operation in &operations {
             let before = operation.width.load(bytes, operation.offset);
-            match operation.run(bytes) {
-                Some(number) => reply.int(number),
-                None => reply.null(),
-            }
+            reply.put(operation.run(bytes));
             changed |= operation.width.load(bytes, operation.offset) != before;
         }
         ((), changed)
@@ -74,7 +71,7 @@ pub fn bitfield(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
 pub fn bitfield_ro(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let operations = parse(&args)?;
     if operations.iter().any(|operation| operation.change.is_some()) {
-        return Err(CommandError::from_static("ERR BITFIELD_RO only supports the GET subcommand"));
+        bail!("ERR BITFIELD_RO only supports the GET subcommand");
     }
     read(context, &args, &operations, reply)
 }

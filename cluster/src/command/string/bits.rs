@@ -4,7 +4,7 @@ use shared::limits::BULK_BYTES_MAX;
 
 use super::range::{clamped_byte_range, is_inverted_range};
 use crate::command::args::parse_int;
-use crate::command::{Args, CommandError, KeyContext, Reply, Result};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result, bail, ensure};
 use crate::keyspace::entry::{KeyExpiry, NEVER};
 
 /// Parses a bit offset, in units of `unit` bits.
@@ -24,7 +24,7 @@ pub fn setbit(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
     let offset = parse_bit_offset(args.at(2), 1)?;
     let bit = match args.int(3) {
         Ok(bit @ (0 | 1)) => bit as u8,
-        _ => return Err(CommandError::from_static("ERR bit is not an integer or out of range")),
+        _ => bail!("ERR bit is not an integer or out of range"),
     };
     let (byte, shift) = (offset >> 3, 7 - (offset & 7));
     let old = context.edit_string(args.at(1), std::iter::once(byte..byte + 1), |bytes| {
@@ -32,8 +32,7 @@ pub fn setbit(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
         bytes[byte] = bytes[byte] & !(1 << shift) | bit << shift;
         (old, old != bit)
     })?;
-    reply.int(i64::from(old));
-    Ok(())
+    reply.finish(i64::from(old))
 }
 
 /// `GETBIT key offset`
@@ -45,8 +44,7 @@ pub fn setbit(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 pub fn getbit(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let offset = parse_bit_offset(args.at(2), 1)?;
     let value = context.string(args.at(1))?.unwrap_or_default();
-    reply.int(i64::from(value.get(offset >> 3).map_or(0, |byte| byte >> (7 - (offset & 7)) & 1)));
-    Ok(())
+    reply.finish(i64::from(value.get(offset >> 3).map_or(0, |byte| byte >> (7 - (offset & 7)) & 1)))
 }
 
 /// `BITOP AND | OR | XOR | NOT destination key…`: shorter strings are zero-padded.
@@ -60,9 +58,7 @@ pub fn bitop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
         () if args.is_keyword(1, "or") => Some(|a, b| a | b),
         () if args.is_keyword(1, "xor") => Some(|a, b| a ^ b),
         () if args.is_keyword(1, "not") && args.len() == 4 => None,
-        () if args.is_keyword(1, "not") => {
-            return Err(CommandError::from_static("ERR BITOP NOT must be called with a single source key."));
-        }
+        () if args.is_keyword(1, "not") => bail!("ERR BITOP NOT must be called with a single source key."),
         () => return Err(CommandError::Syntax),
     };
     context.set_lookup_counting(true);
@@ -84,8 +80,7 @@ pub fn bitop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
         // As in Redis, the encoding is `raw` even for short results.
         context.edit_string(args.at(2), std::iter::empty(), |_| ((), false))?;
     }
-    reply.count(len);
-    Ok(())
+    reply.finish(len)
 }
 
 /// Returns true if the argument at `index` is BIT, and false if it is BYTE or missing.
@@ -112,10 +107,7 @@ fn bit_range(start: i64, end: i64, by_bit: bool, len: usize) -> Option<std::ops:
 /// and the range is malformed.
 pub fn bitcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     // As in Redis, a missing key gives 0 before the other arguments are checked.
-    let Some(value) = context.string(args.at(1))? else {
-        reply.int(0);
-        return Ok(());
-    };
+    let Some(value) = context.string(args.at(1))? else { return reply.finish(0) };
     let range = match args.len() {
         2 => Some(0..value.len() * 8),
         3..=5 => {
@@ -128,8 +120,7 @@ pub fn bitcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
         }
         _ => return Err(CommandError::Syntax),
     };
-    reply.count(range.map_or(0, |range| count_set_bits(value, range)));
-    Ok(())
+    reply.finish(range.map_or(0, |range| count_set_bits(value, range)))
 }
 
 fn count_set_bits(value: &[u8], range: std::ops::Range<usize>) -> usize {
@@ -150,31 +141,22 @@ fn count_set_bits(value: &[u8], range: std::ops::Range<usize>) -> usize {
 pub fn bitpos(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bit = match args.int(2)? {
         bit @ (0 | 1) => bit == 1,
-        _ => return Err(CommandError::from_static("ERR The bit argument must be 1 or 0.")),
+        _ => bail!("ERR The bit argument must be 1 or 0."),
     };
-    let Some(value) = context.string(args.at(1))? else {
-        reply.int(if bit { -1 } else { 0 });
-        return Ok(());
-    };
-    if args.len() > 6 {
-        return Err(CommandError::Syntax);
-    }
+    let Some(value) = context.string(args.at(1))? else { return reply.finish(if bit { -1 } else { 0 }) };
+    ensure!(args.len() <= 6, CommandError::Syntax);
     let range = if args.len() == 3 {
         bit_range(0, -1, false, value.len())
     } else {
         let (start, by_bit) = (args.int(3)?, is_bit_unit(&args, 5)?);
         bit_range(start, if args.len() > 4 { args.int(4)? } else { -1 }, by_bit, value.len())
     };
-    let Some(range) = range else {
-        reply.int(-1);
-        return Ok(());
-    };
+    let Some(range) = range else { return reply.finish(-1) };
     let end_given = args.len() > 4;
     let found = find_first_bit(value, range.clone(), bit);
     // With no explicit end, the string is treated as zero-padded.
     let beyond = if !bit && !end_given { value.len() as i64 * 8 } else { -1 };
-    reply.int(found.map_or(beyond, |at| at as i64));
-    Ok(())
+    reply.finish(found.map_or(beyond, |at| at as i64))
 }
 
 fn find_first_bit(value: &[u8], range: std::ops::Range<usize>, bit: bool) -> Option<usize> {

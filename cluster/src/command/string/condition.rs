@@ -4,7 +4,7 @@
 
 use twox_hash::XxHash3_64;
 
-use crate::command::{Args, CommandError, KeyContext, Reply, Result};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result, bail};
 
 /// Digest length in hex digits.
 const DIGEST_DIGITS: usize = 16;
@@ -40,9 +40,7 @@ impl<'a> Condition<'a> {
             Some(value) if is_digest(self.operand) => {
                 value_digest(value).as_bytes().eq_ignore_ascii_case(self.operand)
             }
-            Some(_) => {
-                return Err(CommandError::from_static("ERR must be exactly 16 hexadecimal characters"));
-            }
+            Some(_) => bail!("ERR must be exactly 16 hexadecimal characters"),
         };
         Ok(is_equal == self.wants_equal)
     }
@@ -64,9 +62,7 @@ pub fn is_digest(text: &[u8]) -> bool {
 ///
 /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
 pub fn digest(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let digest = context.string(args.at(1))?.map(value_digest);
-    reply.bulk_or_null(digest.as_deref().map(str::as_bytes));
-    Ok(())
+    reply.finish(context.string(args.at(1))?.map(value_digest))
 }
 
 /// `DELIFEQ key value`, as in Valkey 9.
@@ -76,8 +72,7 @@ pub fn digest(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
 pub fn delifeq(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let holds = context.string(args.at(1))? == Some(args.at(2));
-    reply.flag(holds && remove(context, args.at(1)));
-    Ok(())
+    reply.finish(holds && remove(context, args.at(1)))
 }
 
 /// `DELEX key [IFEQ value | IFNE value | IFDEQ digest | IFDNE digest]`, as in Redis 8.4.
@@ -98,8 +93,7 @@ pub fn delex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
             .is_met(context.string(key).or_else(|error| error.if_wrong_type(Err(NO_STRING)))?)?,
         _ => return Err(CommandError::Arity("delex".into())),
     };
-    reply.flag(holds && remove(context, key));
-    Ok(())
+    reply.finish(holds && remove(context, key))
 }
 
 fn remove(context: &mut KeyContext<'_>, key: &[u8]) -> bool {

@@ -7,26 +7,6 @@ use crate::command::long_double::LongDouble;
 use crate::command::{Args, CommandError, KeyContext, Reply, Result};
 use crate::keyspace::entry::KeyExpiry;
 
-/// `INCR key`
-///
-/// # Errors
-///
-/// Returns [`CommandError::WrongType`] if the key holds the wrong type of value. Also fails on a non-integer
-/// value or overflow.
-pub fn incr(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    increment_by(context, args, reply, 1)
-}
-
-/// `DECR key`
-///
-/// # Errors
-///
-/// Returns [`CommandError::WrongType`] if the key holds the wrong type of value. Also fails on a non-integer
-/// value or overflow.
-pub fn decr(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    increment_by(context, args, reply, -1)
-}
-
 /// `INCRBY key increment`
 ///
 /// # Errors
@@ -49,7 +29,18 @@ pub fn decrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
     increment_by(context, args, reply, negated)
 }
 
-fn increment_by(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>, by: i64) -> Result {
+/// Adds `by` to the integer at the key.
+///
+/// # Errors
+///
+/// Returns [`CommandError::WrongType`] if the key holds the wrong type of value. Also fails on a non-integer
+/// value or overflow.
+pub(super) fn increment_by(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+    by: i64,
+) -> Result {
     let new = context.replace_string(args.at(1), |old| {
         let old = old.map_or(Some(0), parse_int).ok_or(CommandError::NotAnInteger)?;
         let new = old.checked_add(by);
@@ -73,6 +64,5 @@ pub fn incrbyfloat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Rep
     let new = old.sum(more).ok_or(infinite)?;
     context.set_string(key, new.as_bytes(), KeyExpiry::Keep);
     context.log_effect(&[b"SET", key, new.as_bytes(), b"KEEPTTL"]);
-    reply.bulk(new.as_bytes());
-    Ok(())
+    reply.finish(new)
 }

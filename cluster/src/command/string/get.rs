@@ -11,8 +11,7 @@ use crate::keyspace::entry::NEVER;
 ///
 /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
 pub fn get(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.bulk_or_null(context.string(args.at(1))?);
-    Ok(())
+    reply.finish(context.string(args.at(1))?)
 }
 
 /// `GETDEL key`
@@ -22,7 +21,7 @@ pub fn get(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
 /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
 pub fn getdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     context.set_lookup_counting(true);
-    reply.bulk_or_null(context.string(args.at(1))?);
+    reply.put(context.string(args.at(1))?);
     if context.remove(args.at(1)) {
         context.log_effect(&[b"DEL", args.at(1)]);
     }
@@ -46,10 +45,7 @@ pub fn getex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
     };
     // The time is not checked if the key does not exist.
     context.set_lookup_counting(true);
-    let Some(value) = context.string(key)? else {
-        reply.null();
-        return Ok(());
-    };
+    let Some(value) = context.string(key)? else { return reply.finish(Reply::NULL) };
     let at = match form {
         Some(form) => Some(form.parse_positive(&args, 3, now, "getex")?),
         None => persists.then_some(NEVER),

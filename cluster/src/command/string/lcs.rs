@@ -1,6 +1,6 @@
 //! LCS: the longest common subsequence of two strings.
 
-use crate::command::{Args, CommandError, KeyContext, Reply, Result};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result, bail, ensure};
 
 /// Maximum table size in cells. Larger inputs are rejected, because they would hold the lock for seconds.
 const CELLS_MAX: usize = 32 * 1024 * 1024;
@@ -40,13 +40,9 @@ pub fn lcs(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
         at += 1;
     }
     if len_only && index {
-        return Err(CommandError::from_static(
-            "ERR If you want both the length and indexes, please just use IDX.",
-        ));
+        bail!("ERR If you want both the length and indexes, please just use IDX.");
     }
-    if (a.len() + 1).saturating_mul(b.len() + 1) > CELLS_MAX {
-        return Err(CommandError::from_static("ERR String too long for LCS"));
-    }
+    ensure!((a.len() + 1).saturating_mul(b.len() + 1) <= CELLS_MAX, "ERR String too long for LCS");
     let (text, runs) = longest_common_subsequence(&a, b);
     if index {
         let runs: Vec<_> = runs.iter().filter(|run| run.a.1 - run.a.0 + 1 >= min).collect();
@@ -54,18 +50,15 @@ pub fn lcs(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
         reply.field("matches").array(runs.len());
         for run in runs {
             reply.array(if with_len { 3 } else { 2 });
-            for (first, last) in [run.a, run.b] {
-                reply.array(2);
-                reply.count(first);
-                reply.count(last);
-            }
+            reply.put(run.a);
+            reply.put(run.b);
             if with_len {
-                reply.count(run.a.1 - run.a.0 + 1);
+                reply.put(run.a.1 - run.a.0 + 1);
             }
         }
-        reply.field("len").count(text.len());
+        reply.field("len").put(text.len());
     } else if len_only {
-        reply.count(text.len());
+        reply.put(text.len());
     } else {
         reply.bulk(&text);
     }

@@ -17,9 +17,10 @@ pub mod multi_key;
 pub mod range;
 pub mod set;
 
+use super::expiry_format::ExpiryFormat;
 use super::flag::{DENY_OOM, FAST, MOVABLE_KEYS, QUICK, READ, WRITE};
 use super::spec::{ALL_KEYS, ONE_KEY};
-use super::{CommandGroup, KeySpec, KeysCommand};
+use super::{CommandGroup, KeySpec, KeysCommand, with};
 
 /// Key positions for MSET: every second argument, starting with the first.
 const PAIRS: KeySpec = KeySpec::Span { first: 1, last: -1, step: 2 };
@@ -40,8 +41,8 @@ pub const COMMANDS: &[KeysCommand] = &[
     STRING.row("get", 2, READ | FAST, ONE_KEY, "1.0.0", "Returns the value of a key.", get::get),
     STRING.row("set", -3, SETS | QUICK, ONE_KEY, "1.0.0", "Sets the value of a key.", set::set),
     STRING.row("setnx", 3, QUICKLY, ONE_KEY, "1.0.0", "Sets a key if it does not exist.", set::setnx),
-    STRING.row("setex", 4, SETS, ONE_KEY, "2.0.0", "Sets a key with a TTL in seconds.", set::setex),
-    STRING.row("psetex", 4, SETS, ONE_KEY, "2.6.0", "Sets a key with a TTL in milliseconds.", set::psetex),
+    STRING.row("setex", 4, SETS, ONE_KEY, "2.0.0", "Sets a key with a TTL in seconds.", with!(set::set_with_ttl, ExpiryFormat::Seconds, "setex")),
+    STRING.row("psetex", 4, SETS, ONE_KEY, "2.6.0", "Sets a key with a TTL in milliseconds.", with!(set::set_with_ttl, ExpiryFormat::Millis, "psetex")),
     STRING.row("getset", 3, QUICKLY, ONE_KEY, "1.0.0", "Sets a key and returns its previous value.", set::getset),
     STRING.row("getdel", 2, WRITE | FAST, ONE_KEY, "6.2.0", "Removes a key and returns its value.", get::getdel),
     STRING.row("getex", -2, WRITE | FAST, ONE_KEY, "6.2.0", "Returns the value of a key and sets its expiration time.", get::getex),
@@ -58,8 +59,8 @@ pub const COMMANDS: &[KeysCommand] = &[
     STRING.row("substr", 4, READ, ONE_KEY, "1.0.0", "Returns a substring (deprecated; use GETRANGE).", range::getrange),
     STRING.row("setrange", 4, SETS, ONE_KEY, "2.2.0", "Overwrites part of a string.", range::setrange),
     STRING.row("lcs", -3, READ, TWO_KEYS, "7.0.0", "Finds the longest common subsequence of two strings.", lcs::lcs),
-    STRING.row("incr", 2, QUICKLY, ONE_KEY, "1.0.0", "Increments a key's integer value by one.", counter::incr),
-    STRING.row("decr", 2, QUICKLY, ONE_KEY, "1.0.0", "Decrements a key's integer value by one.", counter::decr),
+    STRING.row("incr", 2, QUICKLY, ONE_KEY, "1.0.0", "Increments a key's integer value by one.", with!(counter::increment_by, 1)),
+    STRING.row("decr", 2, QUICKLY, ONE_KEY, "1.0.0", "Decrements a key's integer value by one.", with!(counter::increment_by, -1)),
     STRING.row("incrby", 3, QUICKLY, ONE_KEY, "1.0.0", "Increments a key's value by an integer.", counter::incrby),
     STRING.row("decrby", 3, QUICKLY, ONE_KEY, "1.0.0", "Decrements a key's value by an integer.", counter::decrby),
     STRING.row("incrbyfloat", 3, QUICKLY, ONE_KEY, "2.6.0", "Increments a key's value by a float.", counter::incrbyfloat),

@@ -4,7 +4,7 @@ use super::set::store;
 use crate::command::expiry_options::{Expiry, ExpiryOptions};
 use crate::command::key_context::PREFETCHED_KEYS;
 use crate::command::notify::KeyspaceEvent;
-use crate::command::{Args, CommandError, KeyContext, Reply, Result};
+use crate::command::{Args, CommandError, KeyContext, Reply, Result, ensure};
 use crate::keyspace::entry::{KeyExpiry, NEVER};
 
 /// `MGET key…`: returns null for missing or non-string keys.
@@ -15,7 +15,7 @@ use crate::keyspace::entry::{KeyExpiry, NEVER};
 pub fn mget(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply.array(args.len() - 1);
     for key in args.from(1) {
-        reply.bulk_or_null(context.string(key).or_else(|error| error.if_wrong_type(Ok(None)))?);
+        reply.put(context.string(key).or_else(|error| error.if_wrong_type(Ok(None)))?);
     }
     Ok(())
 }
@@ -31,8 +31,7 @@ pub fn mget(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 pub fn mset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     check_pairs(&args, "mset")?;
     set_pairs(context, &args);
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 /// `MSETNX key value…`: sets the given keys only if none of them exist.
@@ -46,8 +45,7 @@ pub fn msetnx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
     if new {
         set_pairs(context, &args);
     }
-    reply.flag(new);
-    Ok(())
+    reply.finish(new)
 }
 
 /// `MSETEX count key value… [NX | XX] [EX s | PX ms | EXAT s | PXAT ms | KEEPTTL]`: sets all keys, or none.
@@ -58,9 +56,7 @@ pub fn msetnx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 pub fn msetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let end =
         end_of_pairs(&args).ok_or(CommandError::from_static("ERR invalid numkeys value or out of range"))?;
-    if end > args.len() {
-        return Err(CommandError::Syntax);
-    }
+    ensure!(end <= args.len(), CommandError::Syntax);
     let mut options = ExpiryOptions::default();
     options.add(&args, end..args.len(), &["nx", "xx", "keepttl"])?;
     let deadline = match options.expiry {
@@ -79,8 +75,7 @@ pub fn msetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
             context.add_event(args.at(at), KeyspaceEvent::DEADLINE);
         }
     }
-    reply.flag(holds);
-    Ok(())
+    reply.finish(holds)
 }
 
 /// Finds the key arguments in an MSETEX request.

@@ -15,14 +15,12 @@ pub fn append(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
     let (key, tail) = (args.at(1), args.at(2));
     let Some(old) = context.string_len(key)? else {
         context.set_string(key, tail, KeyExpiry::At(NEVER));
-        reply.count(tail.len());
-        return Ok(());
+        return reply.finish(tail.len());
     };
     let new = checked_len(old, tail.len())?;
     context
         .edit_string(key, std::iter::once(old..new), |bytes| (bytes[old..new].copy_from_slice(tail), true))?;
-    reply.count(new);
-    Ok(())
+    reply.finish(new)
 }
 
 /// `STRLEN key`
@@ -31,8 +29,7 @@ pub fn append(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 ///
 /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
 pub fn strlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.count(context.string_len(args.at(1))?.unwrap_or(0));
-    Ok(())
+    reply.finish(context.string_len(args.at(1))?.unwrap_or(0))
 }
 
 /// `GETRANGE key start end`: offsets are inclusive, and negative ones count from the end.
@@ -44,8 +41,7 @@ pub fn strlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 pub fn getrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (start, end) = (args.int(2)?, args.int(3)?);
     let value = context.string(args.at(1))?.unwrap_or_default();
-    reply.bulk(byte_range(start, end, value.len()).map_or(&[], |range| &value[range]));
-    Ok(())
+    reply.finish(&value[byte_range(start, end, value.len()).unwrap_or(0..0)])
 }
 
 /// `SETRANGE key offset value`
@@ -60,15 +56,13 @@ pub fn setrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
         usize::try_from(args.int(2)?).map_err(|_| CommandError::from_static("ERR offset is out of range"))?;
     let old = context.string_len(key)?.unwrap_or(0);
     if value.is_empty() {
-        reply.count(old);
-        return Ok(());
+        return reply.finish(old);
     }
     let end = checked_len(offset, value.len())?;
     context.edit_string(key, std::iter::once(offset..end), |bytes| {
         (bytes[offset..end].copy_from_slice(value), true)
     })?;
-    reply.count(old.max(end));
-    Ok(())
+    reply.finish(old.max(end))
 }
 
 fn checked_len(old: usize, more: usize) -> Result<usize> {

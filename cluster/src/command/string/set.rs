@@ -64,15 +64,14 @@ pub fn set(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     let (key, value) = (args.at(1), args.at(2));
     if args.len() == 3 {
         context.set_string(key, value, KeyExpiry::At(NEVER));
-        reply.ok();
-        return Ok(());
+        return reply.finish(Reply::OK);
     }
     let options = Options::parse(&args)?;
     let now = context.now_ms();
     let at = options.time.map(|(form, index)| form.parse_positive(&args, index, now, "set")).transpose()?;
     if options.get {
         context.set_lookup_counting(true);
-        reply.bulk_or_null(context.string(key)?);
+        reply.put(context.string(key)?);
         context.set_lookup_counting(false);
     }
     let wanted = match options.condition {
@@ -88,7 +87,7 @@ pub fn set(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     let deadline = if options.keep { KeyExpiry::Keep } else { KeyExpiry::At(at.unwrap_or(NEVER)) };
     store(context, key, value, deadline);
     if !options.get {
-        reply.ok();
+        reply.put(Reply::OK);
     }
     Ok(())
 }
@@ -113,31 +112,16 @@ pub fn setnx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
     if new {
         context.set_string(args.at(1), args.at(2), KeyExpiry::At(NEVER));
     }
-    reply.flag(new);
-    Ok(())
+    reply.finish(new)
 }
 
-/// `SETEX key seconds value`
+/// `SETEX key seconds value` and `PSETEX key milliseconds value`
 ///
 /// # Errors
 ///
 /// Returns [`CommandError::NotAnInteger`] if the time is not an integer, or [`CommandError::InvalidExpire`]
 /// if it is not positive or overflows.
-pub fn setex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    set_with_ttl(context, args, reply, ExpiryFormat::Seconds, "setex")
-}
-
-/// `PSETEX key milliseconds value`
-///
-/// # Errors
-///
-/// Returns [`CommandError::NotAnInteger`] if the time is not an integer, or [`CommandError::InvalidExpire`]
-/// if it is not positive or overflows.
-pub fn psetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    set_with_ttl(context, args, reply, ExpiryFormat::Millis, "psetex")
-}
-
-fn set_with_ttl(
+pub(super) fn set_with_ttl(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
     reply: &mut Reply<'_>,
@@ -146,8 +130,7 @@ fn set_with_ttl(
 ) -> Result {
     let at = form.parse_positive(&args, 2, context.now_ms(), name)?;
     store(context, args.at(1), args.at(3), KeyExpiry::At(at));
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 /// `GETSET key value`
@@ -157,7 +140,7 @@ fn set_with_ttl(
 /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
 pub fn getset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     context.set_lookup_counting(true);
-    reply.bulk_or_null(context.string(args.at(1))?);
+    reply.put(context.string(args.at(1))?);
     store(context, args.at(1), args.at(2), KeyExpiry::At(NEVER));
     Ok(())
 }

@@ -18,7 +18,7 @@ use super::session::Session;
 use crate::acl::acl_file::UserTable;
 use crate::acl::log::{DenialReason, DeniedAttempt};
 use crate::acl::user::{AclUser, DEFAULT};
-use crate::command::{Args, CommandError, CommandGroup, CommandSpec, OwnedRequest, Result};
+use crate::command::{Args, CommandError, CommandGroup, CommandSpec, OwnedRequest, Result, bail};
 use crate::node::Node;
 use crate::node::clients::ClientInfo;
 use crate::pubsub::SubscriptionKind;
@@ -61,10 +61,10 @@ pub fn check(
 /// the commands that the script calls.
 pub(super) fn check_forwarded(session: &Session, spec: &CommandSpec) -> Result {
     if session.rights.is_some() && spec.group == CommandGroup::Scripting {
-        return Err(CommandError::from_static(
+        bail!(
             "NOPERM cluster-proxy: scripts from users with restricted permissions are not forwarded. Send \
-             the script to the owner of its keys",
-        ));
+             the script to the owner of its keys"
+        );
     }
     Ok(())
 }

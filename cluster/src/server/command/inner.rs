@@ -32,8 +32,7 @@ pub fn run(
             result
         }
         Handler::Session(_) if running.can_roll_back() && is_valid_publish(context, found, &args) => {
-            reply.count(running.publish_on_commit(args.at(1), args.at(2)));
-            Ok(())
+            reply.finish(running.publish_on_commit(args.at(1), args.at(2)))
         }
         Handler::Session(handler) => {
             let mut inner =

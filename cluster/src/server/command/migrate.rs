@@ -8,7 +8,7 @@ use tokio::sync::oneshot;
 
 use super::{CommandEntry, Handler, SessionContext};
 use crate::command::flag::{ASKING, MOVABLE_KEYS, NO_MULTI, SECRET, WRITE};
-use crate::command::{Args, CommandError, CommandGroup, KeySpec, Reply, Result};
+use crate::command::{Args, CommandError, CommandGroup, KeySpec, Reply, Result, bail};
 use crate::peer::MigrationTarget;
 use crate::slot_migration::migrate_keys::{Migration, migrate as run};
 
@@ -73,9 +73,7 @@ fn parse(context: &SessionContext<'_>, args: &Args<'_>) -> Result<Migration> {
             at += 2;
         } else if args.is_keyword(at, "keys") {
             if !args.at(3).is_empty() {
-                return Err(CommandError::from_static(
-                    "ERR When using MIGRATE KEYS option, the key argument must be set to the empty string",
-                ));
+                bail!("ERR When using MIGRATE KEYS option, the key argument must be set to the empty string");
             }
             listed = Some(args.from(at + 1).map(stored).collect());
             break;

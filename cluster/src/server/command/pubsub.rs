@@ -9,7 +9,7 @@ use super::subcommand::{self, Subcommand};
 use super::{CommandEntry, Handler, SessionContext};
 use crate::command::flag::{CHANNEL_KEYS, FAST, LOADING, PUBSUB, STALE, WHILE_SUBSCRIBED};
 use crate::command::spec::{ALL_KEYS, ONE_KEY};
-use crate::command::{Args, CommandError, CommandGroup, KeyContext, Reply, Result};
+use crate::command::{Args, CommandError, CommandGroup, KeyContext, Reply, Result, ensure, with};
 use crate::commit::route::{self, ClientFlags};
 use crate::pubsub::{Subscription, SubscriptionKind};
 
@@ -29,64 +29,54 @@ pub const COMMANDS: &[CommandEntry] = &[
         LISTEN,
         "2.0.0",
         "Subscribes to channels whose names match patterns.",
-        psubscribe,
+        subscribe,
     ),
-    GROUP.session_row("punsubscribe", -1, LISTEN, "2.0.0", "Unsubscribes from patterns.", punsubscribe),
+    GROUP.session_row("punsubscribe", -1, LISTEN, "2.0.0", "Unsubscribes from patterns.", unsubscribe),
     GROUP
         .session_row("ssubscribe", -2, SHARDED, "7.0.0", "Subscribes to sharded channels.", ssubscribe)
         .with_keys(ALL_KEYS),
     GROUP
-        .session_row(
-            "sunsubscribe",
-            -1,
-            SHARDED,
-            "7.0.0",
-            "Unsubscribes from sharded channels.",
-            sunsubscribe,
-        )
+        .session_row("sunsubscribe", -1, SHARDED, "7.0.0", "Unsubscribes from sharded channels.", unsubscribe)
         .with_keys(ALL_KEYS),
     GROUP.session_row("publish", 3, PUBSUB | FAST, "2.0.0", "Sends a message to a channel.", publish),
     CommandEntry {
         spec: GROUP.spec("spublish", 3, SPUBLISH, ONE_KEY, "7.0.0", "Sends a message to a sharded channel."),
         handler: Handler::Keys(spublish),
     },
-    GROUP.session_row("pubsub", -2, PUBSUB, "2.8.0", "Inspects channels and their subscribers.", pubsub),
+    GROUP.session_row(
+        "pubsub",
+        -2,
+        PUBSUB,
+        "2.8.0",
+        "Inspects channels and their subscribers.",
+        with!(subcommand::run, "pubsub", MEMBERS),
+    ),
 ];
 
 const MEMBERS: &[Subcommand] = &[
-    Subcommand::new("channels", -2, channels).with_help(&[
+    Subcommand::new("channels", -2, with!(active_channels, SubscriptionKind::Channel)).with_help(&[
         "CHANNELS [<pattern>]",
         "    Return the currently active channels matching a <pattern> (default: '*').",
     ]),
     Subcommand::new("numpat", 2, numpat)
         .with_help(&["NUMPAT", "    Return number of subscriptions to patterns."]),
-    Subcommand::new("numsub", -2, numsub).with_help(&[
+    Subcommand::new("numsub", -2, with!(subscriber_counts, SubscriptionKind::Channel)).with_help(&[
         "NUMSUB [<channel> ...]",
         "    Return the number of subscribers for the specified channels, excluding",
         "    pattern subscriptions(default: no channels).",
     ]),
-    Subcommand::new("shardchannels", -2, shardchannels).with_help(&[
+    Subcommand::new("shardchannels", -2, with!(active_channels, SubscriptionKind::Shard)).with_help(&[
         "SHARDCHANNELS [<pattern>]",
         "    Return the currently active shard level channels matching a <pattern> (default: '*').",
     ]),
-    Subcommand::new("shardnumsub", -2, shardnumsub).with_help(&[
+    Subcommand::new("shardnumsub", -2, with!(subscriber_counts, SubscriptionKind::Shard)).with_help(&[
         "SHARDNUMSUB [<shardchannel> ...]",
         "    Return the number of subscribers for the specified shard level channel(s)",
     ]),
 ];
 
-fn subscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    subscribe_generic(context, SubscriptionKind::Channel, "subscribe", args, reply);
-    Ok(())
-}
-
-fn psubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    subscribe_generic(context, SubscriptionKind::Pattern, "psubscribe", args, reply);
-    Ok(())
-}
-
 fn ssubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    subscribe_generic(context, SubscriptionKind::Shard, "ssubscribe", args, reply);
+    subscribe(context, args, reply)?;
     // The slot may have moved between the check and the subscribe, leaving a stale subscription.
     let (view, slot) = (&context.node.view, Slot::for_key(args.at(1)));
     let moved = route::check_slot(context.config, view, slot, CHANNEL_KEYS, ClientFlags::default());
@@ -99,13 +89,8 @@ fn ssubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Repl
     Ok(())
 }
 
-fn subscribe_generic(
-    context: &mut SessionContext<'_>,
-    scope: SubscriptionKind,
-    kind: &str,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) {
+fn subscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let (kind, scope) = command_kind(args);
     let session = &mut *context.session;
     let subscription = session.subscription.get_or_insert_with(|| {
         let outbox = Arc::clone(&session.client.outbox);
@@ -116,37 +101,28 @@ fn subscribe_generic(
     subscription.set_protocol(session.protocol);
     for name in args.from(1) {
         let count = subscription.subscribe(scope, name);
-        reply_confirmation(reply, kind, Some(name), count);
+        reply_confirmation(reply, &kind, Some(name), count);
     }
     // Sharded messages are published on this node, so the subscription does not need to be advertised to
     // other nodes.
     if let (Some(bus), SubscriptionKind::Channel | SubscriptionKind::Pattern) = (&context.node.bus, scope) {
         session.new_subscriptions = bus.unacked_interest_version();
     }
+    Ok(())
+}
+
+/// Returns the lowercase name of a subscribe or unsubscribe command, and what it subscribes to.
+fn command_kind(args: Args<'_>) -> (Vec<u8>, SubscriptionKind) {
+    let name = args.at(0).to_ascii_lowercase();
+    match &name[..] {
+        b"psubscribe" | b"punsubscribe" => (name, SubscriptionKind::Pattern),
+        b"ssubscribe" | b"sunsubscribe" => (name, SubscriptionKind::Shard),
+        _ => (name, SubscriptionKind::Channel),
+    }
 }
 
 fn unsubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    unsubscribe_generic(context, SubscriptionKind::Channel, "unsubscribe", args, reply);
-    Ok(())
-}
-
-fn punsubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    unsubscribe_generic(context, SubscriptionKind::Pattern, "punsubscribe", args, reply);
-    Ok(())
-}
-
-fn sunsubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    unsubscribe_generic(context, SubscriptionKind::Shard, "sunsubscribe", args, reply);
-    Ok(())
-}
-
-fn unsubscribe_generic(
-    context: &mut SessionContext<'_>,
-    scope: SubscriptionKind,
-    kind: &str,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) {
+    let (kind, scope) = command_kind(args);
     let names: Vec<Bytes> = match &context.session.subscription {
         Some(subscription) if args.len() == 1 => subscription.names(scope),
         _ => args.from(1).map(Bytes::copy_from_slice).collect(),
@@ -163,18 +139,19 @@ fn unsubscribe_generic(
     }
     if confirmed.is_empty() {
         let count = context.session.subscription.as_ref().map_or(0, |s| s.reported_count(scope));
-        reply_confirmation(reply, kind, None, count);
+        reply_confirmation(reply, &kind, None, count);
     }
     for (name, count) in confirmed {
-        reply_confirmation(reply, kind, Some(&name), count);
+        reply_confirmation(reply, &kind, Some(&name), count);
     }
+    Ok(())
 }
 
-fn reply_confirmation(reply: &mut Reply<'_>, kind: &str, name: Option<&[u8]>, count: usize) {
+fn reply_confirmation(reply: &mut Reply<'_>, kind: &[u8], name: Option<&[u8]>, count: usize) {
     reply.push(3);
-    reply.bulk(kind.as_bytes());
-    reply.bulk_or_null(name);
-    reply.count(count);
+    reply.bulk(kind);
+    reply.put(name);
+    reply.put(count);
 }
 
 fn publish(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -182,66 +159,40 @@ fn publish(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'
     if let Some(bus) = &context.node.bus {
         bus.publish(channel, message).map_err(|error| CommandError::owned(format!("ERR {error}")))?;
     }
-    reply.count(context.node.pubsub.deliver(channel, message));
-    Ok(())
+    reply.finish(context.node.pubsub.deliver(channel, message))
 }
 
 fn spublish(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.count(context.publish(args.at(1), args.at(2)));
-    Ok(())
+    reply.finish(context.publish(args.at(1), args.at(2)))
 }
 
-fn pubsub(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    subcommand::run("pubsub", MEMBERS, context, args, reply)
-}
-
-fn channels(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    write_active_channels(context, SubscriptionKind::Channel, args, reply)
-}
-
-fn shardchannels(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    write_active_channels(context, SubscriptionKind::Shard, args, reply)
-}
-
-fn write_active_channels(
+fn active_channels(
     context: &SessionContext<'_>,
-    scope: SubscriptionKind,
     args: Args<'_>,
     reply: &mut Reply<'_>,
+    scope: SubscriptionKind,
 ) -> Result {
-    if args.len() > 3 {
-        return Err(CommandError::subcommand_syntax("pubsub", args.at(1)));
-    }
+    ensure!(args.len() <= 3, CommandError::subcommand_syntax("pubsub", args.at(1)));
     let names = context.node.pubsub.active_channels(scope, args.get(2));
     reply.bulks(names);
     Ok(())
 }
 
-fn numsub(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    write_subscriber_counts(context, SubscriptionKind::Channel, args, reply);
-    Ok(())
-}
-
-fn shardnumsub(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    write_subscriber_counts(context, SubscriptionKind::Shard, args, reply);
-    Ok(())
-}
-
-fn write_subscriber_counts(
+fn subscriber_counts(
     context: &SessionContext<'_>,
-    scope: SubscriptionKind,
     args: Args<'_>,
     reply: &mut Reply<'_>,
-) {
+    scope: SubscriptionKind,
+) -> Result {
     // The reply is flat in both protocol versions, as in Redis.
     reply.array(2 * (args.len() - 2));
     for name in args.from(2) {
         reply.bulk(name);
-        reply.count(context.node.pubsub.subscriber_count(scope, name));
+        reply.put(context.node.pubsub.subscriber_count(scope, name));
     }
+    Ok(())
 }
 
 fn numpat(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.count(context.node.pubsub.pattern_count());
-    Ok(())
+    reply.finish(context.node.pubsub.pattern_count())
 }

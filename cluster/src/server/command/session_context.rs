@@ -99,7 +99,7 @@ impl<'c> SessionContext<'c> {
 
     /// Blocks the client until `outcome` resolves, then replies with its error or `+OK`.
     pub fn reply_ok_later(&mut self, outcome: impl Future<Output = Result> + Send + 'static) {
-        self.reply_later(outcome, |reply, ()| reply.ok());
+        self.reply_later(outcome, |reply, ()| reply.put(Reply::OK));
     }
 
     /// Returns whether the connection should be closed, along with the event that the client is blocked on,

@@ -1,7 +1,7 @@
 //! Commands with subcommands, such as `CLUSTER INFO` and `PUBSUB CHANNELS`.
 
 use super::{SessionContext, SessionHandler};
-use crate::command::{Args, CommandError, Reply, Result};
+use crate::command::{Args, CommandError, Reply, Result, ensure};
 
 /// A subcommand.
 pub struct Subcommand {
@@ -33,18 +33,20 @@ impl Subcommand {
 /// Fails if the subcommand is unknown, the number of arguments is wrong, or the subcommand itself returns an
 /// error.
 pub fn run(
-    family: &str,
-    members: &[Subcommand],
     context: &mut SessionContext<'_>,
     args: Args<'_>,
     reply: &mut Reply<'_>,
+    family: &str,
+    members: &[Subcommand],
 ) -> Result {
     if args.is_keyword(1, "help") {
-        if args.len() != 2 {
-            return Err(CommandError::Arity(format!("{family}|help")));
-        }
-        help(family, members, reply);
-        return Ok(());
+        ensure!(args.len() == 2, CommandError::Arity(format!("{family}|help")));
+        let head =
+            format!("{} <subcommand> [<arg> [value] [opt] ...]. Subcommands are:", family.to_uppercase());
+        let lines = members.iter().flat_map(|member| member.help).copied();
+        return reply.help(&Vec::from_iter(
+            [&*head].into_iter().chain(lines).chain(["HELP", "    Prints this help."]),
+        ));
     }
     let Some(member) = members.iter().find(|member| args.is_keyword(1, member.name)) else {
         return Err(CommandError::unknown_subcommand(family, args.at(1)));
@@ -54,14 +56,4 @@ pub fn run(
         return Err(CommandError::Arity(format!("{family}|{}", member.name)));
     }
     (member.handler)(context, args, reply)
-}
-
-fn help(family: &str, members: &[Subcommand], reply: &mut Reply<'_>) {
-    let head =
-        format!("{} <subcommand> [<arg> [value] [opt] ...]. Subcommands are:", family.to_ascii_uppercase());
-    reply.array(3 + members.iter().map(|member| member.help.len()).sum::<usize>());
-    reply.simple(&head);
-    members.iter().flat_map(|member| member.help).for_each(|line| reply.simple(line));
-    reply.simple("HELP");
-    reply.simple("    Prints this help.");
 }

@@ -7,7 +7,7 @@ use shared::slot::Slot;
 use super::{CommandEntry, Handler, ResolvedCommand, SessionContext, inner};
 use crate::command::flag::{self, FAST, NOT_QUEUED};
 use crate::command::spec::ALL_KEYS;
-use crate::command::{Args, CommandError, CommandGroup, OwnedRequest, Reply, Result};
+use crate::command::{Args, CommandError, CommandGroup, OwnedRequest, Reply, Result, bail, ensure};
 use crate::commit;
 use crate::commit::route::{self, Route};
 use crate::config::Config;
@@ -40,27 +40,19 @@ pub const COMMANDS: &[CommandEntry] = &[
 ];
 
 fn multi(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    if context.session.transaction.is_some() {
-        return Err(CommandError::from_static("ERR MULTI calls can not be nested"));
-    }
+    ensure!(context.session.transaction.is_none(), "ERR MULTI calls can not be nested");
     context.session.transaction = Some(Transaction::default());
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 fn discard(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    if context.session.transaction.take().is_none() {
-        return Err(CommandError::from_static("ERR DISCARD without MULTI"));
-    }
+    ensure!(context.session.transaction.take().is_some(), "ERR DISCARD without MULTI");
     context.session.watch.clear(context.node);
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 fn watch(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    if context.session.transaction.is_some() {
-        return Err(CommandError::from_static("ERR WATCH inside MULTI is not allowed"));
-    }
+    ensure!(context.session.transaction.is_none(), "ERR WATCH inside MULTI is not allowed");
     let Watch { flag, keys, .. } = &mut context.session.watch;
     for name in args.from(1) {
         let key = &*context.session.database.stored_key(name);
@@ -71,14 +63,12 @@ fn watch(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
         context.node.keyspace.lock(Slot::for_key(key).partition()).watched.watch(key, flag);
         keys.push(key.into());
     }
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 fn unwatch(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     context.session.watch.clear(context.node);
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 fn exec(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -108,23 +98,19 @@ fn run(
     watch: &Watch,
     reply: &mut Reply<'_>,
 ) -> Result<Option<SlowScriptGuard>> {
-    if transaction.failed {
-        return Err(CommandError::from_static("EXECABORT Transaction discarded because of previous errors."));
-    }
+    ensure!(!transaction.failed, "EXECABORT Transaction discarded because of previous errors.");
     let route = route(context, transaction, watch)?;
     let has_room = check_state(context, transaction).map_err(abort_error)?;
     if let Some((found, _)) = transaction.queue.iter().find(|(found, _)| found.spec.has(flag::LOCKS))
         && route != Route::NoKeys
     {
         let name = found.spec.name.to_uppercase();
-        return Err(CommandError::owned(format!(
+        bail!(
             "EXECABORT Transaction discarded because {name} cannot be combined with commands that \
              access keys."
-        )));
+        );
     }
-    let Some(effects) = context.effects.take() else {
-        return Err(CommandError::from_static("ERR EXEC inside EXEC"));
-    };
+    let Some(effects) = context.effects.take() else { bail!("ERR EXEC inside EXEC") };
     let (mut changed, mut rollback) = (false, None);
     let may_restart = transaction.queue.iter().all(|(found, _)| can_run_twice(*found));
     let place = ScriptEnv { has_room, is_whole_request: false, may_restart };

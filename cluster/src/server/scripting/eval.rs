@@ -9,7 +9,9 @@ use shared::slot::Slot;
 use super::host::ScriptHost;
 use super::interpreters::{error, with_libraries, with_script};
 use super::slow::{SlowScriptGuard, Timer};
-use crate::command::{Args, Clock, CommandError, CommandSpec, OwnedRequest, Reply, Result, flag};
+use crate::command::{
+    Args, Clock, CommandError, CommandSpec, OwnedRequest, Reply, Result, bail, ensure, flag,
+};
 use crate::commit::route::Route;
 use crate::commit::{self, Transaction};
 use crate::node::Node;
@@ -201,18 +203,12 @@ fn check_flags(
 ) -> Result {
     let SessionContext { node, config, .. } = context;
     if flags.has(ScriptFlags::NO_CLUSTER) && config.cluster_enabled {
-        return Err(CommandError::from_static(
-            "ERR Can not run script on cluster, 'no-cluster' flag is set.",
-        ));
+        bail!("ERR Can not run script on cluster, 'no-cluster' flag is set.");
     }
     if flags.has(ScriptFlags::NO_WRITES) {
         return Ok(());
     }
-    if spec.has(flag::READ) {
-        return Err(CommandError::from_static(
-            "ERR Can not execute a script with write flag using *_ro command.",
-        ));
-    }
+    ensure!(!spec.has(flag::READ), "ERR Can not execute a script with write flag using *_ro command.");
     node.check_write(config)?;
     if !has_room && !flags.has(ScriptFlags::ALLOW_OOM) {
         return Err(CommandError::OutOfMemory);

@@ -7,15 +7,15 @@ use rustidocs_lua::header;
 
 use super::interpreters::{Libraries, Library, error, with_libraries};
 use super::slow;
-use crate::command::{Args, CommandError, Reply, Result};
+use crate::command::{Args, CommandError, Reply, Result, ensure};
 use crate::keyspace::globals::Global;
 use crate::rdb::libraries;
 use crate::server::command::SessionContext;
-use crate::server::command::subcommand::{self, Subcommand};
+use crate::server::command::subcommand::Subcommand;
 use crate::{glob, rdb};
 
 #[rustfmt::skip]
-const MEMBERS: &[Subcommand] = &[
+pub(super) const MEMBERS: &[Subcommand] = &[
     Subcommand { name: "delete", arity: 3, handler: delete, help: &["DELETE <library>", "    Remove a library."] },
     Subcommand { name: "dump", arity: 2, handler: dump, help: &["DUMP", "    Return a serialized payload of all libraries for RESTORE."] },
     Subcommand { name: "flush", arity: -2, handler: flush, help: &["FLUSH [ASYNC|SYNC]", "    Remove all libraries."] },
@@ -25,10 +25,6 @@ const MEMBERS: &[Subcommand] = &[
     Subcommand { name: "restore", arity: -3, handler: restore, help: &["RESTORE <payload> [FLUSH|APPEND|REPLACE]", "    Restore libraries from a DUMP payload."] },
     Subcommand { name: "stats", arity: 2, handler: stats, help: &["STATS", "    Show the slow function that is currently running, and the number of functions."] },
 ];
-
-pub(super) fn function(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    subcommand::run("function", MEMBERS, context, args, reply)
-}
 
 /// Determines what happens to existing libraries when new libraries are added.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -48,9 +44,7 @@ fn add(
     policy: Policy,
     exists: fn(&str) -> String,
 ) -> Result {
-    if !context.evict_if_needed() {
-        return Err(CommandError::OutOfMemory);
-    }
+    ensure!(context.evict_if_needed(), CommandError::OutOfMemory);
     let mut names = BTreeSet::new();
     for source in new {
         if let Some(twice) = names.replace(header::library_name(source).map_err(error)?) {
@@ -80,8 +74,7 @@ fn load(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
     }
     let policy = if last > 2 { Policy::Replace } else { Policy::Append };
     add(context, &[source], policy, |name| format!("Library '{name}' already exists"))?;
-    reply.bulk(header::library_name(source).map_err(error)?.as_bytes());
-    Ok(())
+    reply.finish(header::library_name(source).map_err(error)?.as_bytes())
 }
 
 fn restore(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -102,12 +95,12 @@ fn restore(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'
         _ => error("given type is not a function".into()),
     })?;
     let sources: Vec<_> = sources.iter().map(Vec::as_slice).collect();
-    add(context, &sources, policy, |name| format!("Library {name} already exists")).map(|()| reply.ok())
+    add(context, &sources, policy, |name| format!("Library {name} already exists"))
+        .map(|()| reply.put(Reply::OK))
 }
 
 fn dump(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.bulk(&libraries::dump(&context.node.keyspace.globals.get(Global::Functions)));
-    Ok(())
+    reply.finish(&libraries::dump(&context.node.keyspace.globals.get(Global::Functions)))
 }
 
 fn delete(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -116,22 +109,19 @@ fn delete(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_
             libraries::split(stored).partition(|source| libraries::name(source) == Some(args.at(2)));
         if gone.is_empty() { Err(error("Library not found".into())) } else { Ok(libraries::join(&kept)) }
     })?;
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 fn flush(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    if args.len() > 3 {
-        return Err(CommandError::subcommand_syntax("function", args.at(1)));
-    }
+    ensure!(args.len() <= 3, CommandError::subcommand_syntax("function", args.at(1)));
     if args.len() == 3 && !args.is_keyword(2, "sync") && !args.is_keyword(2, "async") {
         return Err(error("FUNCTION FLUSH only supports SYNC|ASYNC option".into()));
     }
-    context.update_global(Global::Functions, |_| Ok(Vec::new())).map(|()| reply.ok())
+    context.update_global(Global::Functions, |_| Ok(Vec::new())).map(|()| reply.put(Reply::OK))
 }
 
 fn kill(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    slow::kill(context.node, true).map(|()| reply.ok())
+    slow::kill(context.node, true).map(|()| reply.put(Reply::OK))
 }
 
 fn list(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -163,7 +153,7 @@ fn describe(library: &Library, with_code: bool, reply: &mut Reply<'_>) {
     for function in &library.functions {
         reply.map(3);
         reply.field("name").bulk(function.name.as_bytes());
-        reply.field("description").bulk_or_null(function.description.as_ref().map(String::as_bytes));
+        reply.field("description").put(function.description.as_ref().map(String::as_bytes));
         reply.field("flags").set(function.flags.names().count());
         function.flags.names().for_each(|name| reply.simple(name));
     }
@@ -181,16 +171,16 @@ fn stats(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -
             reply.map(3);
             reply.field("name").bulk(script.name.as_bytes());
             reply.field("command").bulks(call);
-            reply.field("duration_ms").count(script.began.elapsed().as_millis() as usize);
+            reply.field("duration_ms").put(script.began.elapsed().as_millis() as usize);
         }
         None => reply.null(),
     }
     reply.field("engines").map(1);
     reply.field("LUA").map(2);
     with_libraries(context.node, |libraries| {
-        reply.field("libraries_count").count(libraries.loaded.len());
-        let functions = libraries.loaded.iter().map(|library| library.functions.len()).sum();
-        reply.field("functions_count").count(functions);
+        reply.field("libraries_count").put(libraries.loaded.len());
+        let functions = libraries.loaded.iter().map(|library| library.functions.len()).sum::<usize>();
+        reply.field("functions_count").put(functions);
         Ok(())
     })
 }

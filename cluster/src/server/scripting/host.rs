@@ -7,7 +7,9 @@ use shared::resp::Protocol;
 use shared::slot::Slot;
 
 use super::slow::Timer;
-use crate::command::{Args, CommandError, CommandSpec, OwnedRequest, Reply, Result, flag, stream};
+use crate::command::{
+    Args, CommandError, CommandSpec, OwnedRequest, Reply, Result, bail, ensure, flag, stream,
+};
 use crate::commit::Transaction;
 use crate::commit::route::{self, Route};
 use crate::server::access::{self, Context, requirements};
@@ -89,22 +91,16 @@ impl ScriptHost<'_, '_, '_> {
     /// Checks that the script is allowed to run a command, and acquires a lock for that command.
     fn admit(&mut self, found: ResolvedCommand, args: &Args<'_>) -> Result {
         let (node, config, spec) = (self.context.node, self.context.config, found.spec);
-        if !spec.accepts_arity(args.len()) {
-            return Err(CommandError::from_static(
-                "ERR Wrong number of args calling Redis command from script",
-            ));
-        }
+        ensure!(spec.accepts_arity(args.len()), "ERR Wrong number of args calling Redis command from script");
         let is_session = matches!(found.handler, Handler::Session(_));
         if self.timer.abort_error().is_some() || is_session && !self.may_call(spec, args) {
-            return Err(CommandError::from_static("ERR This Redis command is not allowed from script"));
+            bail!("ERR This Redis command is not allowed from script");
         }
         access::check(node, self.context.session, found, args, Context::Lua)?;
         let writes = spec.has(flag::WRITE);
         let acts = writes || matches!(spec.name, "publish" | "spublish");
         if self.is_read_only && acts {
-            return Err(CommandError::from_static(
-                "ERR Write commands are not allowed from read-only scripts.",
-            ));
+            bail!("ERR Write commands are not allowed from read-only scripts.");
         }
         let route = self.route(spec, args)?;
         self.running.lock_route(&route);
@@ -161,11 +157,11 @@ impl ScriptHost<'_, '_, '_> {
                     || config.cluster_proxy
                     || session.always_forwards =>
             {
-                return Err(CommandError::owned(format!(
+                bail!(
                     "ERR '{}' operates on all keys of a node. In cluster mode, it is only allowed \
                      in scripts that declare no keys, with cluster-proxy disabled",
                     spec.name
-                )));
+                );
             }
             _ => {}
         }

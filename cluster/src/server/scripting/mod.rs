@@ -16,7 +16,8 @@ pub mod slow;
 
 use super::command::{CommandEntry, SessionHandler};
 use crate::command::flag::{READ, SCRIPT, STALE};
-use crate::command::{CommandGroup, KeySpec};
+use crate::command::{CommandGroup, KeySpec, with};
+use crate::server::command::subcommand;
 
 const fn eval_command(
     name: &'static str,
@@ -46,6 +47,6 @@ pub const COMMANDS: &[CommandEntry] = &[
     eval_command("evalsha_ro", READ, "7.0.0", "Runs a cached read-only script by its SHA-1."),
     eval_command("fcall", 0, "7.0.0", "Calls a function."),
     eval_command("fcall_ro", READ, "7.0.0", "Calls a read-only function."),
-    container_command("script", "2.6.0", "Manages scripts.", script::script),
-    container_command("function", "7.0.0", "Manages function libraries.", function::function),
+    container_command("script", "2.6.0", "Manages scripts.", with!(subcommand::run, "script", script::MEMBERS)),
+    container_command("function", "7.0.0", "Manages function libraries.", with!(subcommand::run, "function", function::MEMBERS)),
 ];

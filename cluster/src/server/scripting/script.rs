@@ -2,12 +2,12 @@
 
 use super::eval::{self, NO_SCRIPT};
 use super::slow;
-use crate::command::{Args, CommandError, Reply, Result};
+use crate::command::{Args, Reply, Result, bail};
 use crate::server::command::SessionContext;
-use crate::server::command::subcommand::{self, Subcommand};
+use crate::server::command::subcommand::Subcommand;
 
 #[rustfmt::skip]
-const MEMBERS: &[Subcommand] = &[
+pub(super) const MEMBERS: &[Subcommand] = &[
     Subcommand { name: "exists", arity: -3, handler: exists, help: &["EXISTS <sha1> [<sha1> ...]", "    Check which scripts are cached."] },
     Subcommand { name: "flush", arity: -2, handler: flush, help: &["FLUSH [ASYNC|SYNC]", "    Clear the script cache."] },
     Subcommand { name: "kill", arity: 2, handler: kill, help: &["KILL", "    Kill a slow script and roll back its writes."] },
@@ -15,27 +15,22 @@ const MEMBERS: &[Subcommand] = &[
     Subcommand { name: "show", arity: 3, handler: show, help: &["SHOW <sha1>", "    Return the source of a script."] },
 ];
 
-pub(super) fn script(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    subcommand::run("script", MEMBERS, context, args, reply)
-}
-
 fn exists(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply.array(args.len() - 2);
-    args.from(2).for_each(|sha| reply.flag(context.node.scripts.get(sha, context.clock.now_ms).is_some()));
+    args.from(2).for_each(|sha| reply.put(context.node.scripts.get(sha, context.clock.now_ms).is_some()));
     Ok(())
 }
 
 fn flush(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.len() > 3 || args.len() == 3 && !args.is_keyword(2, "sync") && !args.is_keyword(2, "async") {
-        return Err(CommandError::from_static("ERR SCRIPT FLUSH only support SYNC|ASYNC option"));
+        bail!("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
     }
     context.node.scripts.flush();
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 fn kill(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    slow::kill(context.node, false).map(|()| reply.ok())
+    slow::kill(context.node, false).map(|()| reply.put(Reply::OK))
 }
 
 fn load(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -44,6 +39,5 @@ fn load(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 }
 
 fn show(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.bulk(&context.node.scripts.get(args.at(2), context.clock.now_ms).ok_or(NO_SCRIPT)?.source);
-    Ok(())
+    reply.finish(&*context.node.scripts.get(args.at(2), context.clock.now_ms).ok_or(NO_SCRIPT)?.source)
 }

@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::{LOCK_STALL_MS, SCRIPT_WRITES_BYTES_MAX};
 
-use crate::command::{Args, CommandError, CommandSpec, Result};
+use crate::command::{Args, CommandError, CommandSpec, Result, ensure};
 use crate::commit::Transaction;
 use crate::config::Config;
 use crate::node::Node;
@@ -190,9 +190,7 @@ pub(super) fn kill(node: &Node, is_function: bool) -> Result {
         .scripts
         .oldest_slow_script()
         .ok_or(CommandError::from_static("NOTBUSY No scripts in execution right now."))?;
-    if script.call.is_some() != is_function {
-        return Err(busy_error(&script));
-    }
+    ensure!(script.call.is_some() == is_function, busy_error(&script));
     script.is_killed.store(true, Ordering::SeqCst);
     Ok(())
 }

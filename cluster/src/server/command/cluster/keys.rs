@@ -7,10 +7,10 @@ use shared::limits::SLOTS;
 use shared::slot::Slot;
 
 use super::slots::parse_slot;
-use super::{Args, CommandError, Reply, SessionContext, bus};
+use super::{CommandError, SessionContext, bus};
 use crate::command::collection::parse_scan_count;
 use crate::command::flag::{WHOLE_SLOT, WRITE};
-use crate::command::{CommandGroup, CommandSpec, KeyContext, KeySpec, Result};
+use crate::command::{Args, CommandGroup, CommandSpec, KeyContext, KeySpec, Reply, Result, bail, ensure};
 use crate::commit::route::Route;
 use crate::keyspace::database::Database;
 use crate::keyspace::entry::KeyEntry;
@@ -77,7 +77,7 @@ impl<'a> ScanOptions<'a> {
                 let types = ["string", "list", "set", "zset", "hash", "stream"];
                 if !types.iter().any(|name| args.is_keyword(at + 1, name)) {
                     let name = String::from_utf8_lossy(value);
-                    return Err(CommandError::owned(format!("ERR unknown type name '{name}'")));
+                    bail!("ERR unknown type name '{name}'");
                 }
                 options.type_name = Some(value);
             } else if args.is_keyword(at, "count") {
@@ -85,7 +85,7 @@ impl<'a> ScanOptions<'a> {
             } else if !args.is_keyword(at, "slot") {
                 return Err(CommandError::Syntax);
             } else if options.slot.replace(parse_slot(value)?).is_some() {
-                return Err(CommandError::from_static("ERR SLOT option can only be specified once"));
+                bail!("ERR SLOT option can only be specified once");
             }
         }
         Ok(options)
@@ -116,23 +116,17 @@ pub(super) fn clusterscan(context: &mut SessionContext<'_>, args: Args<'_>, repl
         cursor => {
             let start = parse_cursor(cursor, order).ok_or(CommandError::from_static("ERR Invalid cursor"))?;
             if options.slot.is_some_and(|slot| slot != start.0) {
-                return Err(CommandError::from_static("ERR Cursor slot mismatch with SLOT argument"));
+                bail!("ERR Cursor slot mismatch with SLOT argument");
             }
             scan_local_slots(node, start, &options, &mut |entry| {
                 if options.matches(entry, context.session.database, context.clock.now_ms) {
-                    found.push(entry.key().to_vec());
+                    found.push(Database::split(entry.key()).1.to_vec());
                 }
             })?
         }
     };
-    reply.array(2);
-    match next {
-        Some((slot, from)) => reply.bulk(format!("{order}-{{{}}}-{from}", TAGS[slot.index()]).as_bytes()),
-        None => reply.bulk(ENDS),
-    }
-    reply.array(found.len());
-    found.iter().for_each(|key| reply.key(key));
-    Ok(())
+    let cursor = next.map(|(slot, from)| format!("{order}-{{{}}}-{from}", TAGS[slot.index()]));
+    reply.finish((cursor.as_ref().map_or(ENDS, String::as_bytes), found))
 }
 
 /// Returns a cursor's slot and its position in this process's key order.
@@ -154,9 +148,7 @@ fn scan_local_slots(
     while visited < options.count {
         let partition = node.keyspace.lock(slot.partition());
         if !has_all_keys(node, slot) && slot == first {
-            return Err(CommandError::owned(format!(
-                "TRYAGAIN The keys of slot {slot} are split across two nodes"
-            )));
+            bail!("TRYAGAIN The keys of slot {slot} are split across two nodes");
         } else if !has_all_keys(node, slot) {
             break;
         }
@@ -181,11 +173,7 @@ pub(super) fn stats(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mu
     let counted = |slot: Slot| (slot, node.keyspace.lock(slot.partition()).count_in_slot(slot));
     let rows: Vec<_> = if args.is_keyword(2, "slotsrange") && args.len() == 5 {
         let (first, last) = (parse_slot(args.at(3))?, parse_slot(args.at(4))?);
-        if first > last {
-            return Err(CommandError::owned(format!(
-                "ERR Start slot number {first} is greater than end slot number {last}"
-            )));
-        }
+        ensure!(first <= last, "ERR Start slot number {first} is greater than end slot number {last}");
         own.filter(|slot| (first..=last).contains(slot)).map(counted).collect()
     } else if args.is_keyword(2, "orderby") {
         let (limit, ascending) = parse_order_by(&args)?;
@@ -203,18 +191,16 @@ pub(super) fn stats(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mu
     reply.array(rows.len());
     for (slot, keys) in rows {
         reply.array(2);
-        reply.count(slot.index());
+        reply.put(slot.index());
         reply.map(1);
-        reply.field("key-count").count(keys);
+        reply.field("key-count").put(keys);
     }
     Ok(())
 }
 
 /// Parses the ORDERBY arguments. Returns the slot limit and whether the order is ascending.
 fn parse_order_by(args: &Args<'_>) -> Result<(usize, bool)> {
-    if !args.is_keyword(3, "key-count") {
-        return Err(CommandError::from_static("ERR Unrecognized sort metric for ORDERBY."));
-    }
+    ensure!(args.is_keyword(3, "key-count"), "ERR Unrecognized sort metric for ORDERBY.");
     let (mut limit, mut ascending, mut at) = (STATS_LIMIT_DEFAULT, false, 4);
     while at < args.len() {
         if args.is_keyword(at, "limit") && at + 1 < args.len() {
@@ -245,11 +231,9 @@ pub(super) fn flush(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mu
         return Err(CommandError::Syntax);
     }
     let Some(effects) = &mut context.effects else {
-        return Err(CommandError::from_static("ERR CLUSTER FLUSHSLOT cannot run in a transaction"));
+        bail!("ERR CLUSTER FLUSHSLOT cannot run in a transaction");
     };
-    if node.clients.current_pause().is_some() {
-        return Err(CommandError::from_static("TRYAGAIN Writes are paused"));
-    }
+    ensure!(node.clients.current_pause().is_none(), "TRYAGAIN Writes are paused");
     node.check_state(&FLUSHSLOT, context.config)?;
     commit::run(node, effects, (&FLUSHSLOT, clear_slot, args), &route, context.clock, reply).map(drop)
 }
@@ -259,6 +243,5 @@ fn clear_slot(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
     drop(context.partitions().partition(slot.partition()).take_slot(slot));
     // In a slot's log, this flushes only that slot.
     context.log_effect(&[b"FLUSHALL"]);
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }

@@ -7,8 +7,9 @@ use shared::node_id::NodeId;
 use shared::slot_set::SlotSet;
 
 use super::slots::parse_range;
-use super::{Args, CommandError, Reply, Result, SessionContext, bus, rejection_error};
+use super::{CommandError, Result, SessionContext, bus, rejection_error};
 use crate::bus::bus::random_node_id;
+use crate::command::{Args, Reply, bail, ensure};
 use crate::node::migration_job::{MigrationDirection, MigrationJob};
 use crate::server::blocked::BlockReason;
 use crate::slot_migration::frame::VERSION;
@@ -21,7 +22,7 @@ pub(super) fn migrate(context: &mut SessionContext<'_>, args: Args<'_>, reply: &
     let bus = bus(context)?;
     let migrations = &context.node.slot_migrations;
     if context.node.log.store().is_none() {
-        return Err(CommandError::from_static("ERR slot migration requires the log: appendonly must be yes"));
+        bail!("ERR slot migration requires the log: appendonly must be yes");
     }
     let (mut jobs, mut all) = (Vec::new(), SlotSet::new());
     let mut at = 2;
@@ -29,36 +30,29 @@ pub(super) fn migrate(context: &mut SessionContext<'_>, args: Args<'_>, reply: &
         let (slots, target, next) = parse_group(&args, at, &mut all)?;
         bus.read(|engine| engine.check_can_hand_off(&slots, target)).map_err(rejection_error)?;
         if let Some(slot) = migrations.first_overlap(&slots) {
-            return Err(CommandError::owned(format!("ERR Slot {slot} is already being migrated")));
+            bail!("ERR Slot {slot} is already being migrated");
         }
         let id = TransferId(random_node_id());
         jobs.push(Arc::new(MigrationJob::new(id, MigrationDirection::Export, slots, bus.my_id(), target)));
         at = next;
     }
     migrations.add(jobs).map_err(rejection_error)?;
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 /// Parses one `SLOTSRANGE … NODE …` group starting at `at`. Returns its slots, its node, and the next group's
 /// index.
 fn parse_group(args: &Args<'_>, at: usize, all: &mut SlotSet) -> Result<(SlotSet, NodeId, usize)> {
-    if !args.is_keyword(at, "slotsrange") {
-        return Err(CommandError::Syntax);
-    }
+    ensure!(args.is_keyword(at, "slotsrange"), CommandError::Syntax);
     let (mut slots, mut at) = (SlotSet::new(), at + 1);
     while at + 1 < args.len() && !args.is_keyword(at, "node") {
         for slot in parse_range(args, at)? {
-            if !all.insert(slot) {
-                return Err(CommandError::owned(format!("ERR Slot {slot} specified multiple times")));
-            }
+            ensure!(all.insert(slot), "ERR Slot {slot} specified multiple times");
             slots.insert(slot);
         }
         at += 2;
     }
-    if slots.is_empty() || !args.is_keyword(at, "node") || at + 1 >= args.len() {
-        return Err(CommandError::Syntax);
-    }
+    ensure!(!slots.is_empty() && args.is_keyword(at, "node") && at + 1 < args.len(), CommandError::Syntax);
     let name = String::from_utf8_lossy(args.at(at + 1)).into_owned();
     let node = name.parse().map_err(|_| CommandError::owned(format!("ERR Unknown node {name}")))?;
     Ok((slots, node, at + 2))
@@ -70,8 +64,7 @@ pub(super) fn cancel(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut 
     let active =
         |job: &Arc<MigrationJob>| job.operation == MigrationDirection::Export && job.state().is_active();
     context.node.slot_migrations.all().into_iter().filter(active).for_each(|job| job.cancel());
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 /// `CLUSTER GETSLOTMIGRATIONS`: returns active and recently finished migrations.
@@ -89,13 +82,13 @@ pub(super) fn show(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Re
         reply.field("source_node").bulk(job.source.to_string().as_bytes());
         reply.field("state").bulk(status.state.name().as_bytes());
         reply.field("message").bulk(status.message.as_bytes());
-        reply.field("create_time").unsigned(job.created_ms / 1_000);
-        reply.field("last_update_time").unsigned(status.updated_ms / 1_000);
-        reply.field("last_ack_time").unsigned(status.acked_ms / 1_000);
+        reply.field("create_time").put(job.created_ms / 1_000);
+        reply.field("last_update_time").put(status.updated_ms / 1_000);
+        reply.field("last_ack_time").put(status.acked_ms / 1_000);
         // This node never forks, so there is no copy-on-write.
-        reply.field("cow_size").unsigned(0);
-        reply.field("remaining_repl_size").unsigned(job.remaining_bytes.load(Ordering::Relaxed));
-        reply.field("slots_sent").unsigned(job.slots_done.load(Ordering::Relaxed));
+        reply.field("cow_size").put(0);
+        reply.field("remaining_repl_size").put(job.remaining_bytes.load(Ordering::Relaxed));
+        reply.field("slots_sent").put(job.slots_done.load(Ordering::Relaxed));
     }
     Ok(())
 }
@@ -109,14 +102,10 @@ pub(super) fn show(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Re
 /// cluster, has no log, or cannot currently accept these slots.
 pub fn slotsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bus = bus(context)?;
-    if args.int(1)? != VERSION as i64 {
-        return Err(CommandError::owned(format!("ERR this node only supports SLOTSYNC version {VERSION}")));
-    }
-    if args.len() != 5 {
-        return Err(CommandError::Arity("slotsync".to_owned()));
-    }
+    ensure!(args.int(1)? == VERSION as i64, "ERR this node only supports SLOTSYNC version {VERSION}");
+    ensure!(args.len() == 5, CommandError::Arity("slotsync".to_owned()));
     if context.node.log.store().is_none() {
-        return Err(CommandError::from_static("ERR slot migration requires the log: appendonly must be yes"));
+        bail!("ERR slot migration requires the log: appendonly must be yes");
     }
     let text = |index| std::str::from_utf8(args.at(index)).unwrap_or_default();
     let id: TransferId = text(2).parse().map_err(rejection_error)?;
@@ -124,9 +113,9 @@ pub fn slotsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
     let slots = parse_slots(text(4)).map_err(rejection_error)?;
     bus.read(|engine| engine.check_can_accept(id, source, &slots)).map_err(rejection_error)?;
     if let Some(slot) = context.node.slot_migrations.first_overlap(&slots) {
-        return Err(CommandError::owned(format!("ERR Slot {slot} is already being migrated")));
+        bail!("ERR Slot {slot} is already being migrated");
     }
-    reply.ok();
+    reply.put(Reply::OK);
     context.block_on(BlockReason::SlotImport(Box::new(Offer { id, source, slots })));
     Ok(())
 }

@@ -16,11 +16,12 @@ mod slots;
 
 use std::sync::Arc;
 
+use self::slots::SlotOperation;
 use super::subcommand::{self, Subcommand};
 use super::{CommandEntry, SessionContext};
 use crate::bus::Bus;
 use crate::command::flag::{LOCKS, NO_MULTI, READ, STALE};
-use crate::command::{Args, CommandError, CommandGroup, KeySpec, Reply, Result};
+use crate::command::{CommandError, CommandGroup, KeySpec, Result, with};
 
 const CLUSTER: CommandGroup = CommandGroup::Cluster;
 
@@ -28,7 +29,7 @@ const CLUSTER: CommandGroup = CommandGroup::Cluster;
 pub const COMMANDS: &[CommandEntry] = &[
     CLUSTER
         .spec("cluster", -2, STALE | LOCKS, KeySpec::None, "3.0.0", "Manages the cluster.")
-        .handled_by(cluster),
+        .handled_by(with!(subcommand::run, "cluster", MEMBERS)),
     CLUSTER
         .spec(
             "clusterscan",
@@ -42,9 +43,9 @@ pub const COMMANDS: &[CommandEntry] = &[
 ];
 
 const MEMBERS: &[Subcommand] = &[
-    Subcommand::new("addslots", -3, slots::add)
+    Subcommand::new("addslots", -3, with!(slots::update, SlotOperation::Add))
         .with_help(&["ADDSLOTS <slot> [<slot> ...]", "    Assign slots to current node."]),
-    Subcommand::new("addslotsrange", -4, slots::add_range).with_help(&[
+    Subcommand::new("addslotsrange", -4, with!(slots::update, SlotOperation::Add)).with_help(&[
         "ADDSLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...]",
         "    Assign slots which are between <start-slot> and <end-slot> to current node.",
     ]),
@@ -58,9 +59,9 @@ const MEMBERS: &[Subcommand] = &[
     ]),
     Subcommand::new("countkeysinslot", 3, slots::count_keys)
         .with_help(&["COUNTKEYSINSLOT <slot>", "    Return the number of keys in <slot>."]),
-    Subcommand::new("delslots", -3, slots::delete)
+    Subcommand::new("delslots", -3, with!(slots::update, SlotOperation::Delete))
         .with_help(&["DELSLOTS <slot> [<slot> ...]", "    Delete slots information from current node."]),
-    Subcommand::new("delslotsrange", -4, slots::delete_range).with_help(&[
+    Subcommand::new("delslotsrange", -4, with!(slots::update, SlotOperation::Delete)).with_help(&[
         "DELSLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...]",
         "    Delete slots information which are between <start-slot> and <end-slot> from current node.",
     ]),
@@ -134,10 +135,6 @@ const MEMBERS: &[Subcommand] = &[
         "    start, end, master and replicas IP addresses, ports and ids",
     ]),
 ];
-
-fn cluster(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    subcommand::run("cluster", MEMBERS, context, args, reply)
-}
 
 /// Returns the cluster bus, or an error if the node is not in cluster mode.
 fn bus(context: &SessionContext<'_>) -> Result<Arc<Bus>> {

@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use shared::node_id::NodeId;
 
-use super::{Args, CommandError, Reply, Result, SessionContext, bus, rejection_error, save_error};
+use super::{CommandError, Result, SessionContext, bus, rejection_error, save_error};
 use crate::bus::bus::random_node_id;
 use crate::bus::ports::BUS_PORT_OFFSET;
 use crate::command::args::parse_int;
+use crate::command::{Args, Reply, bail, ensure};
 use crate::commit;
 use crate::engine::admin::{BumpResult, ClusterAdminError};
 use crate::engine::failover::handover::FailoverMode;
@@ -17,9 +18,7 @@ use crate::topology::{Member, describe};
 
 pub(super) fn meet(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bus = bus(context)?;
-    if args.len() > 5 {
-        return Err(CommandError::subcommand_syntax("cluster", args.at(1)));
-    }
+    ensure!(args.len() <= 5, CommandError::subcommand_syntax("cluster", args.at(1)));
     let number = |index: usize, what: &str| {
         parse_int(args.at(index)).ok_or_else(|| {
             let word = String::from_utf8_lossy(args.at(index));
@@ -35,16 +34,14 @@ pub(super) fn meet(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut
     let as_port = |number: i64| u16::try_from(number).ok().filter(|&port| port > 0).ok_or_else(bad);
     let (port, bus_port) = (as_port(port)?, as_port(bus_port)?);
     bus.execute(|engine, now, rng| engine.meet(ip, port, bus_port, now, rng)).map_err(save_error)?;
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 pub(super) fn forget(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bus = bus(context)?;
     let id = parse_node_id(args.at(2))?;
     bus.execute(|engine, now, _| engine.forget(id, now)).map_err(save_error)?.map_err(rejection_error)?;
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 /// `CLUSTER REPLICAS node`
@@ -55,7 +52,7 @@ pub(super) fn replicas(context: &mut SessionContext<'_>, args: Args<'_>, reply: 
     bus.read(|engine| {
         let topology = engine.topology();
         if !topology.member(id).is_some_and(Member::is_primary) {
-            return Err(CommandError::from_static("ERR The specified node is not a master"));
+            bail!("ERR The specified node is not a master");
         }
         let replicas: Vec<_> = topology.replicas(id).collect();
         reply.bulks(replicas.into_iter().map(|member| describe::node(topology, member, clock, encrypted)));
@@ -67,9 +64,7 @@ pub(super) fn replicas(context: &mut SessionContext<'_>, args: Args<'_>, reply: 
 pub(super) fn replicate(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bus = bus(context)?;
     let id = parse_node_id(args.at(2))?;
-    if context.node.log.store().is_none() {
-        return Err(CommandError::from_static("ERR a replica requires a log: appendonly must be yes"));
-    }
+    ensure!(context.node.log.store().is_some(), "ERR a replica requires a log: appendonly must be yes");
     let is_empty = context.node.keyspace.is_empty();
     bus.execute(|engine, now, rng| engine.replicate(id, is_empty, now, rng))
         .map_err(save_error)?
@@ -77,16 +72,13 @@ pub(super) fn replicate(context: &mut SessionContext<'_>, args: Args<'_>, reply:
     if let Some(source) = context.node.my_primary() {
         context.node.replication.follow(&context.node.keyspace, source);
     }
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 /// `CLUSTER FAILOVER [FORCE|TAKEOVER]`
 pub(super) fn failover(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bus = bus(context)?;
-    if args.len() > 3 {
-        return Err(CommandError::subcommand_syntax("cluster", args.at(1)));
-    }
+    ensure!(args.len() <= 3, CommandError::subcommand_syntax("cluster", args.at(1)));
     let mode = match args.get(2) {
         None => FailoverMode::HandOver,
         Some(_) if args.is_keyword(2, "force") => FailoverMode::Force,
@@ -96,8 +88,7 @@ pub(super) fn failover(context: &mut SessionContext<'_>, args: Args<'_>, reply: 
     bus.execute(|engine, now, rng| engine.fail_over(mode, now, rng))
         .map_err(save_error)?
         .map_err(rejection_error)?;
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 pub(super) fn count_failure_reports(
@@ -108,8 +99,7 @@ pub(super) fn count_failure_reports(
     let id = parse_known_node(context, args)?;
     let bus = bus(context)?;
     let now = bus.now();
-    reply.count(bus.read(|engine| engine.failure_reports(id, now)));
-    Ok(())
+    reply.finish(bus.read(|engine| engine.failure_reports(id, now)))
 }
 
 pub(super) fn bump_epoch(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -130,38 +120,31 @@ pub(super) fn set_config_epoch(
     bus.execute(|engine, _, _| engine.set_config_epoch(epoch))
         .map_err(save_error)?
         .map_err(rejection_error)?;
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 pub(super) fn save_config(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     bus(context)?.save_config().map_err(save_error)?;
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 pub(super) fn reset(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bus = bus(context)?;
-    if args.len() > 3 {
-        return Err(CommandError::subcommand_syntax("cluster", args.at(1)));
-    }
+    ensure!(args.len() <= 3, CommandError::subcommand_syntax("cluster", args.at(1)));
     let hard = match args.get(2) {
         None => false,
         Some(_) => args.choice(2, &[("soft", false), ("hard", true)]).ok_or(CommandError::Syntax)?,
     };
     let replica = context.node.replication.is_replica();
     if !replica && !context.node.keyspace.is_empty() {
-        return Err(CommandError::from_static(
-            "ERR CLUSTER RESET can't be called with master nodes containing keys",
-        ));
+        bail!("ERR CLUSTER RESET can't be called with master nodes containing keys");
     }
     if replica && context.in_transaction() {
-        return Err(CommandError::from_static("ERR a replica cannot be reset inside a transaction"));
+        bail!("ERR a replica cannot be reset inside a transaction");
     }
     bus.execute(|engine, now, rng| engine.reset(hard.then(random_node_id), now, rng)).map_err(save_error)?;
     if !replica {
-        reply.ok();
-        return Ok(());
+        return reply.finish(Reply::OK);
     }
     // A replica's data is only a copy of its primary's data, so delete all of it.
     let node = Arc::clone(context.node);
@@ -190,9 +173,7 @@ fn parse_node_id(word: &[u8]) -> Result<NodeId> {
 
 /// `CLUSTER RELAY host port`: the address must be the client address of a member that this node can reach.
 pub(super) fn relay(context: &mut SessionContext<'_>, args: Args<'_>, _: &mut Reply<'_>) -> Result {
-    if context.in_transaction() {
-        return Err(CommandError::from_static("ERR Command not allowed inside a transaction"));
-    }
+    ensure!(!context.in_transaction(), "ERR Command not allowed inside a transaction");
     let (host, port, encrypted) = (args.at(2), args.int(3)?, context.session.client.encrypted);
     let target = bus(context)?.read(|engine| {
         engine.topology().peers().filter(|peer| peer.has_joined() && peer.is_reachable()).find_map(|peer| {

@@ -7,8 +7,9 @@ use rustidocs_runtime::time::{self, Duration};
 use shared::node_id::NodeId;
 use shared::slot::Slot;
 
-use super::{Args, Reply, Result, SessionContext, bus, endpoint};
+use super::{Result, SessionContext, bus, endpoint};
 use crate::bus::Bus;
+use crate::command::{Args, Reply};
 use crate::config::validated::EndpointType;
 use crate::engine::{Engine, LinkId};
 use crate::topology::{Health, Member, describe};
@@ -84,14 +85,12 @@ pub(super) fn nodes(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut R
 
 pub(super) fn my_id(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let id = bus(context)?.read(|engine| engine.topology().my_id());
-    reply.bulk(id.to_string().as_bytes());
-    Ok(())
+    reply.finish(id.to_string())
 }
 
 pub(super) fn my_shard_id(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let id = bus(context)?.read(|engine| engine.topology().me().shard);
-    reply.bulk(id.to_string().as_bytes());
-    Ok(())
+    reply.finish(id.to_string())
 }
 
 pub(super) fn slots(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -108,7 +107,7 @@ pub(super) fn slots(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut R
             reply.int(i64::from(last.number()));
             for member in [owner].into_iter().chain(replicas) {
                 reply.array(4);
-                reply.bulk_or_null(endpoint::for_member(member, preferred).as_deref().map(str::as_bytes));
+                reply.put(endpoint::for_member(member, preferred));
                 reply.int(i64::from(member.address.map_or(0, |a| a.for_transport(encrypted).port)));
                 reply.bulk(member.id.to_string().as_bytes());
                 // The node's other addresses.
@@ -183,7 +182,7 @@ fn write_shard_node(member: &Member, offset: u64, preferred: EndpointType, reply
         reply.field("hostname").bulk(name.as_bytes());
     }
     reply.field("role").bulk(if member.primary.is_none() { b"master" } else { b"replica" });
-    reply.field("replication-offset").unsigned(offset);
+    reply.field("replication-offset").put(offset);
     reply.field("health").bulk(if member.is_reachable() { b"online" } else { b"fail" });
 }
 
@@ -226,8 +225,8 @@ fn write_link((peer, direction): (NodeId, &str), since_unix_ms: u64, waiting: us
     reply.map(6);
     reply.field("direction").bulk(direction.as_bytes());
     reply.field("node").bulk(peer.to_string().as_bytes());
-    reply.field("create-time").unsigned(since_unix_ms);
+    reply.field("create-time").put(since_unix_ms);
     reply.field("events").bulk(if waiting > 0 { b"rw" } else { b"r" });
-    reply.field("send-buffer-allocated").count(waiting);
-    reply.field("send-buffer-used").count(waiting);
+    reply.field("send-buffer-allocated").put(waiting);
+    reply.field("send-buffer-used").put(waiting);
 }

@@ -8,10 +8,11 @@ use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 use tokio::sync::OwnedSemaphorePermit;
 
-use super::{Args, CommandError, Reply, Result, SessionContext, bus, rejection_error, save_error};
+use super::{CommandError, Result, SessionContext, bus, rejection_error, save_error};
 use crate::bus::Bus;
 use crate::bus::bus::random_node_id;
 use crate::command::args::parse_int;
+use crate::command::{Args, Reply, bail, ensure};
 use crate::engine::Engine;
 use crate::engine::admin::ClusterAdminError;
 use crate::node::Node;
@@ -24,44 +25,24 @@ const KEYS_ANSWERED_MAX: i64 = i32::MAX as i64;
 
 /// An ADDSLOTS or DELSLOTS operation. All arguments are validated before any slot changes.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum SlotOperation {
+pub(super) enum SlotOperation {
     Add,
     Delete,
 }
 
-pub(super) fn add(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let slots = args.from(2).map(parse_slot).collect::<Result<Vec<_>, _>>()?;
-    update_slots(context, &slots, SlotOperation::Add, reply)
-}
-
-pub(super) fn delete(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let slots = args.from(2).map(parse_slot).collect::<Result<Vec<_>, _>>()?;
-    update_slots(context, &slots, SlotOperation::Delete, reply)
-}
-
-pub(super) fn add_range(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let slots = parse_ranges(args, "cluster|addslotsrange")?;
-    update_slots(context, &slots, SlotOperation::Add, reply)
-}
-
-pub(super) fn delete_range(
+pub(super) fn update(
     context: &mut SessionContext<'_>,
     args: Args<'_>,
     reply: &mut Reply<'_>,
-) -> Result {
-    let slots = parse_ranges(args, "cluster|delslotsrange")?;
-    update_slots(context, &slots, SlotOperation::Delete, reply)
-}
-
-fn update_slots(
-    context: &SessionContext<'_>,
-    slots: &[Slot],
     change: SlotOperation,
-    reply: &mut Reply<'_>,
 ) -> Result {
+    let slots = match ["addslotsrange", "delslotsrange"].into_iter().find(|name| args.is_keyword(1, name)) {
+        Some(name) => parse_ranges(args, &format!("cluster|{name}"))?,
+        None => args.from(2).map(parse_slot).collect::<Result<_>>()?,
+    };
     let ordered = bus(context)?.execute(|engine, _, _| {
         let mut set = SlotSet::new();
-        for &slot in slots {
+        for &slot in &slots {
             match (change, engine.topology().owner(slot)) {
                 (SlotOperation::Add, Some(_)) => {
                     return Err(rejection_error(ClusterAdminError::Busy(slot.number())));
@@ -69,9 +50,7 @@ fn update_slots(
                 (SlotOperation::Delete, None) => {
                     return Err(rejection_error(ClusterAdminError::Unassigned(slot.number())));
                 }
-                _ if !set.insert(slot) => {
-                    return Err(CommandError::owned(format!("ERR Slot {slot} specified multiple times")));
-                }
+                _ if !set.insert(slot) => bail!("ERR Slot {slot} specified multiple times"),
                 _ => {}
             }
         }
@@ -82,8 +61,7 @@ fn update_slots(
         .map_err(rejection_error)
     });
     ordered.map_err(save_error)??;
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 /// `CLUSTER SETSLOT slot (MIGRATING node | IMPORTING node | STABLE | NODE node)`
@@ -115,12 +93,9 @@ pub(super) fn set(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut 
     } else if with_node("node") {
         return assign(context, bus, slot, args.at(4), reply);
     } else {
-        return Err(CommandError::from_static(
-            "ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP",
-        ));
+        bail!("ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP");
     }
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 /// Rejects a slot that is part of an active or queued atomic migration, because that migration would delete
@@ -158,8 +133,7 @@ fn assign(
         });
         return Ok(());
     }
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 /// Claims a slot that this node has imported.
@@ -209,17 +183,13 @@ fn send_to_engine(
 
 pub(super) fn flush(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bus = bus(context)?;
-    if !context.node.keyspace.is_empty() {
-        return Err(CommandError::from_static("ERR DB must be empty to perform CLUSTER FLUSHSLOTS."));
-    }
+    ensure!(context.node.keyspace.is_empty(), "ERR DB must be empty to perform CLUSTER FLUSHSLOTS.");
     bus.execute(|engine, _, _| engine.flush_slots()).map_err(save_error)?;
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 pub(super) fn keyslot(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.int(i64::from(Slot::for_key(args.at(2)).number()));
-    Ok(())
+    reply.finish(i64::from(Slot::for_key(args.at(2)).number()))
 }
 
 /// `CLUSTER COUNTKEYSINSLOT slot`: counts the slot's keys in the client's database. Returns zero for a slot
@@ -232,12 +202,11 @@ pub(super) fn count_keys(context: &mut SessionContext<'_>, args: Args<'_>, reply
     let number = args.int(2)?;
     let slot = slot_from_number(number).ok_or(CommandError::from_static("ERR Invalid slot"))?;
     let imports = bus(context)?.read(|engine| engine.topology().moves.importing.contains_key(&slot));
-    reply.count(if imports {
+    reply.finish(if imports {
         0
     } else {
         context.node.keyspace.count_in_slot(slot, context.session.database)
-    });
-    Ok(())
+    })
 }
 
 pub(super) fn keys(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -245,7 +214,7 @@ pub(super) fn keys(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut
     let (number, limit) = (args.int(2)?, args.int(3)?);
     let (Some(slot), Ok(limit)) = (slot_from_number(number), usize::try_from(limit.min(KEYS_ANSWERED_MAX)))
     else {
-        return Err(CommandError::from_static("ERR Invalid slot or number of keys"));
+        bail!("ERR Invalid slot or number of keys");
     };
     let keys = context.node.keyspace.keys_in_slot(slot, context.session.database, limit);
     reply.bulks(keys);
@@ -264,18 +233,12 @@ pub(super) fn parse_slot(word: &[u8]) -> Result<Slot> {
 /// Parses the first and last slot of a range, starting at argument `at`.
 pub(super) fn parse_range(args: &Args<'_>, at: usize) -> Result<impl Iterator<Item = Slot>> {
     let (first, last) = (parse_slot(args.at(at))?, parse_slot(args.at(at + 1))?);
-    if first > last {
-        return Err(CommandError::owned(format!(
-            "ERR start slot number {first} is greater than end slot number {last}"
-        )));
-    }
+    ensure!(first <= last, "ERR start slot number {first} is greater than end slot number {last}");
     Ok((first.number()..=last.number()).filter_map(Slot::new))
 }
 
 fn parse_ranges(args: Args<'_>, name: &str) -> Result<Vec<Slot>> {
-    if !args.len().is_multiple_of(2) {
-        return Err(CommandError::Arity(name.to_owned()));
-    }
+    ensure!(args.len().is_multiple_of(2), CommandError::Arity(name.to_owned()));
     let mut slots = Vec::new();
     for pair in (2..args.len()).step_by(2) {
         slots.extend(parse_range(&args, pair)?);

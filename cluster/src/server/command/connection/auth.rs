@@ -4,7 +4,7 @@ use shared::resp::Protocol;
 
 use crate::acl::log::{DenialReason, DeniedAttempt};
 use crate::acl::user::DEFAULT;
-use crate::command::{Args, CommandError, Reply, Result};
+use crate::command::{Args, CommandError, Reply, Result, bail};
 use crate::server::access;
 use crate::server::command::SessionContext;
 
@@ -25,14 +25,13 @@ pub fn auth(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
         _ => return Err(CommandError::Syntax),
     };
     if args.len() == 2 && access::user(context.node, DEFAULT).is_some_and(|user| user.passwords().is_none()) {
-        return Err(CommandError::from_static(
+        bail!(
             "ERR AUTH <password> called without any password configured for the default user. Are you sure your \
-             configuration is correct?",
-        ));
+             configuration is correct?"
+        );
     }
     authenticate(context, args.at(0), user, password)?;
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 /// Authenticates a client. `command` is the command name for ACL LOG.
@@ -48,9 +47,7 @@ fn authenticate(context: &mut SessionContext<'_>, command: &[u8], user: &[u8], p
         };
         let client = super::list::format_line(node, &context.session.client, context.clock.now_ms);
         access::record_denial(node, client, refusal);
-        return Err(CommandError::from_static(
-            "WRONGPASS invalid username-password pair or user is disabled.",
-        ));
+        bail!("WRONGPASS invalid username-password pair or user is disabled.");
     }
     access::log_in(node, context.session, user);
     Ok(())
@@ -80,7 +77,7 @@ pub fn hello(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply
             args.int(1).map_err(|_| {
                 CommandError::from_static("ERR Protocol version is not an integer or out of range")
             })?;
-            return Err(CommandError::from_static("NOPROTO unsupported protocol version"));
+            bail!("NOPROTO unsupported protocol version");
         }
     };
     let (mut at, mut credentials, mut name) = (2, None, None);
@@ -93,17 +90,17 @@ pub fn hello(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply
             at += 2;
         } else {
             let option = String::from_utf8_lossy(args.at(at));
-            return Err(CommandError::owned(format!("ERR Syntax error in HELLO option '{option}'")));
+            bail!("ERR Syntax error in HELLO option '{option}'");
         }
     }
     if let Some((user, password)) = credentials {
         authenticate(context, args.at(0), user, password)?;
     }
     if !context.session.authenticated {
-        return Err(CommandError::from_static(
+        bail!(
             "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> \
-             <pass> option can be used to authenticate the client and select the RESP protocol version at the same time",
-        ));
+             <pass> option can be used to authenticate the client and select the RESP protocol version at the same time"
+        );
     }
     if let Some(name) = name {
         *context.session.client.name.lock() = name;

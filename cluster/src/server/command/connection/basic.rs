@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use shared::resp::Protocol;
 
-use crate::command::{Args, CommandError, Reply, Result};
+use crate::command::{Args, CommandError, Reply, Result, ensure};
 use crate::commit::route::ClientFlags;
 use crate::keyspace::database::Database;
 use crate::server::access;
@@ -17,13 +17,9 @@ use crate::server::session::ReplyMode;
 ///
 /// Returns [`CommandError::Arity`] if more than one message is given.
 pub fn ping(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    if args.len() > 2 {
-        return Err(CommandError::Arity("ping".into()));
-    }
+    ensure!(args.len() <= 2, CommandError::Arity("ping".into()));
     if context.session.is_subscribed() && !reply.is_resp3() {
-        reply.array(2);
-        reply.bulk(b"pong");
-        reply.bulk(args.get(1).unwrap_or_default());
+        reply.put(("pong", args.get(1).unwrap_or_default()));
     } else if let Some(message) = args.get(1) {
         reply.bulk(message);
     } else {
@@ -38,8 +34,7 @@ pub fn ping(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
 ///
 /// Never fails.
 pub fn echo(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.bulk(args.at(1));
-    Ok(())
+    reply.finish(args.at(1))
 }
 
 /// `QUIT`
@@ -49,8 +44,7 @@ pub fn echo(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
 /// Never fails.
 pub fn quit(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     context.close();
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 /// `RESET`: returns the connection to its initial state.
@@ -93,8 +87,7 @@ pub fn reset(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_
 /// Fails if the database does not exist.
 pub fn select(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     context.session.select(Database::parse(&args, 1, context.config.databases)?);
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 /// `ASKING`
@@ -103,12 +96,9 @@ pub fn select(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Repl
 ///
 /// Fails if the node is not in cluster mode.
 pub fn asking(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    if !context.config.cluster_enabled {
-        return Err(CommandError::from_static("ERR This instance has cluster support disabled"));
-    }
+    ensure!(context.config.cluster_enabled, "ERR This instance has cluster support disabled");
     context.session.flags.asking = true;
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 /// `READONLY`, `READWRITE`. Outside cluster mode, these commands take effect only after CLIENT CAPA REDIRECT,
@@ -121,6 +111,5 @@ pub fn readonly(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
     let session = &mut *context.session;
     session.flags.readonly = args.is_keyword(0, "readonly");
     session.client.readonly.store(session.flags.readonly, Ordering::Relaxed);
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }

@@ -5,12 +5,12 @@ use std::sync::atomic::Ordering;
 use rustidocs_runtime::time::{Duration, Instant};
 
 use super::{list, proxy, tracking};
-use crate::command::{Args, CommandError, CommandSpec, Reply, Result, flag};
+use crate::command::{Args, CommandError, CommandSpec, Reply, Result, bail, flag};
 use crate::config::Consistency;
 use crate::node::Node;
 use crate::node::role::ReplicationRole;
 use crate::server::command::SessionContext;
-use crate::server::command::subcommand::{self, Subcommand};
+use crate::server::command::subcommand::Subcommand;
 use crate::server::session::{ReplyMode, Session};
 
 /// Maximum client or library name length, in bytes. Names are visible to other clients.
@@ -20,7 +20,7 @@ const NAME_BYTES_MAX: usize = 1_024;
 const PAUSE_MS_MAX: i64 = 24 * 3_600 * 1_000;
 
 #[rustfmt::skip]
-const MEMBERS: &[Subcommand] = &[
+pub(super) const MEMBERS: &[Subcommand] = &[
     Subcommand { name: "id", arity: 2, handler: id, help: &["ID", "    Return the ID of the current connection."] },
     Subcommand { name: "info", arity: 2, handler: list::info, help: &["INFO", "    Return information about the current client connection."] },
     Subcommand { name: "list", arity: -2, handler: list::list, help: &["LIST [<filter> <value> ...]", "    Return information about client connections. Accepts the same filters as KILL."] },
@@ -46,18 +46,8 @@ const MEMBERS: &[Subcommand] = &[
     Subcommand { name: "getredir", arity: 2, handler: tracking::getredir, help: &["GETREDIR", "    Return the client ID we are redirecting to when tracking is enabled."] },
 ];
 
-/// `CLIENT subcommand …`
-///
-/// # Errors
-///
-/// Fails if the subcommand is unknown, has the wrong number of arguments, or returns an error.
-pub fn client(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    subcommand::run("client", MEMBERS, context, args, reply)
-}
-
 fn id(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.int(context.session.client.id as i64);
-    Ok(())
+    reply.finish(context.session.client.id as i64)
 }
 
 /// Validates a client name and returns it as a string.
@@ -69,30 +59,26 @@ fn id(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> R
 pub fn validate_name(name: &[u8]) -> Result<String> {
     let allowed = |byte: &u8| (b'!'..=b'~').contains(byte);
     if !name.iter().all(allowed) || name.len() > NAME_BYTES_MAX {
-        return Err(CommandError::from_static(
-            "ERR Client names cannot contain spaces, newlines or special characters.",
-        ));
+        bail!("ERR Client names cannot contain spaces, newlines or special characters.");
     }
     Ok(String::from_utf8_lossy(name).into_owned())
 }
 
 fn setname(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     *context.session.client.name.lock() = validate_name(args.at(2))?;
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 fn getname(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let name = context.session.client.name.lock().clone();
-    reply.bulk_or_null(Some(name.as_bytes()).filter(|name| !name.is_empty()));
-    Ok(())
+    reply.finish(Some(name.as_bytes()).filter(|name| !name.is_empty()))
 }
 
 fn setinfo(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (is_name, is_version) = (args.is_keyword(2, "lib-name"), args.is_keyword(2, "lib-ver"));
     if !is_name && !is_version {
         let option = String::from_utf8_lossy(args.at(2));
-        return Err(CommandError::owned(format!("ERR Unrecognized option '{option}'")));
+        bail!("ERR Unrecognized option '{option}'");
     }
     let option = if is_name { "lib-name" } else { "lib-ver" };
     let value = validate_name(args.at(3)).map_err(|_| {
@@ -100,8 +86,7 @@ fn setinfo(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'
     })?;
     let mut library = context.session.client.library.lock();
     *(if is_name { &mut library.0 } else { &mut library.1 }) = value;
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 /// Unknown capabilities are ignored, as in Valkey, so newer clients can announce them.
@@ -109,8 +94,7 @@ fn capa(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
     if (2..args.len()).any(|index| args.is_keyword(index, "redirect")) {
         context.session.client.follows_redirects.store(true, Ordering::Relaxed);
     }
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 /// Applies CLIENT CAPA REDIRECT to a command on a replica.
@@ -125,7 +109,7 @@ pub fn redirect_to_primary(node: &Node, spec: &CommandSpec, session: &Session) -
         && (spec.has(flag::WRITE) || spec.has(flag::READ) && !session.flags.readonly)
         && let ReplicationRole::Replica { source, .. } = node.replication.role()
     {
-        return Err(CommandError::owned(format!("REDIRECT {}:{}", source.host, source.port)));
+        bail!("REDIRECT {}:{}", source.host, source.port);
     }
     Ok(())
 }
@@ -135,13 +119,11 @@ fn reply_mode(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Repl
     let replies = args.choice(2, &modes).ok_or(CommandError::Syntax)?;
     if replies != ReplyMode::On && context.in_transaction() {
         // The client would mistake a later reply for the missing one.
-        return Err(CommandError::from_static(
-            "ERR CLIENT REPLY OFF and SKIP cannot run in a transaction: EXEC must reply to every command",
-        ));
+        bail!("ERR CLIENT REPLY OFF and SKIP cannot run in a transaction: EXEC must reply to every command");
     }
     let before = &mut context.session.replies;
     if replies == ReplyMode::On {
-        reply.ok();
+        reply.put(Reply::OK);
     }
     if replies != ReplyMode::SkipNext || *before != ReplyMode::Off {
         *before = replies;
@@ -155,27 +137,24 @@ fn parse_on_off(args: &Args<'_>) -> Result<bool> {
 
 fn no_evict(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     context.session.client.no_evict.store(parse_on_off(&args)?, Ordering::Relaxed);
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 fn no_touch(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     context.session.no_touch = parse_on_off(&args)?;
     context.session.client.no_touch.store(context.session.no_touch, Ordering::Relaxed);
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 fn consistency(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let level = Consistency::parse(args.at(2))
         .ok_or(CommandError::from_static("ERR CLIENT CONSISTENCY must be ONE, QUORUM or ALL"))?;
     if level != Consistency::One && context.node.log.store().is_none() {
-        return Err(CommandError::from_static("ERR persistence is disabled: appendonly must be yes"));
+        bail!("ERR persistence is disabled: appendonly must be yes");
     }
     context.session.asked_consistency = Some(level);
     context.session.consistency = level;
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 fn pause(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -185,19 +164,17 @@ fn pause(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
         3 => true,
         4 if args.is_keyword(3, "all") => true,
         4 if args.is_keyword(3, "write") => false,
-        _ => return Err(CommandError::from_static("ERR CLIENT PAUSE mode must be WRITE or ALL")),
+        _ => bail!("ERR CLIENT PAUSE mode must be WRITE or ALL"),
     };
     let timeout = u64::try_from(timeout.min(PAUSE_MS_MAX))
         .map_err(|_| CommandError::from_static("ERR timeout is negative"))?;
     context.node.clients.pause(Instant::now() + Duration::from_millis(timeout), all);
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 fn unpause(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     context.node.clients.unpause();
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 fn unblock(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -206,10 +183,9 @@ fn unblock(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'
         3 => false,
         4 if args.is_keyword(3, "timeout") => false,
         4 if args.is_keyword(3, "error") => true,
-        _ => return Err(CommandError::from_static("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")),
+        _ => bail!("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR"),
     };
     let client = u64::try_from(id).ok().and_then(|id| context.node.clients.get(id));
     let unblock = client.and_then(|client| client.unblock.lock().take());
-    reply.flag(unblock.is_some_and(|unblock| unblock.send(with_error).is_ok()));
-    Ok(())
+    reply.finish(unblock.is_some_and(|unblock| unblock.send(with_error).is_ok()))
 }

@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use super::list::flags;
-use crate::command::{Args, CommandError, Result};
+use crate::command::{Args, CommandError, Result, ensure};
 use crate::node::clients::ClientInfo;
 use crate::server::command::SessionContext;
 
@@ -109,9 +109,7 @@ fn build_predicate<'a>(
         b"maxage" | b"idle" => {
             let name = String::from_utf8_lossy(name).into_owned();
             let seconds = number.map_err(|_| refused(format!("{name} is not an integer or out of range")))?;
-            if seconds <= 0 {
-                return Err(refused(format!("{name} should be greater than 0")));
-            }
+            ensure!(seconds > 0, refused(format!("{name} should be greater than 0")));
             Box::new(move |client| {
                 let since_ms =
                     if name == "idle" { client.last_ms.load(Ordering::Relaxed) } else { client.since_ms };

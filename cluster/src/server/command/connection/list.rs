@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use super::filter::Filter;
-use crate::command::{Args, CommandError, Reply, Result};
+use crate::command::{Args, Reply, Result, bail};
 use crate::node::Node;
 use crate::node::clients::ClientInfo;
 use crate::node::traffic::Traffic;
@@ -109,8 +109,8 @@ pub fn kill(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
         }
     }
     match (old_form, killed) {
-        (true, 0) => return Err(CommandError::from_static("ERR No such client")),
-        (true, _) => reply.ok(),
+        (true, 0) => bail!("ERR No such client"),
+        (true, _) => reply.put(Reply::OK),
         (false, _) => reply.int(killed),
     }
     Ok(())

@@ -14,9 +14,9 @@ pub mod list;
 pub mod proxy;
 mod tracking;
 
-use super::CommandEntry;
-use crate::command::CommandGroup;
+use super::{CommandEntry, subcommand};
 use crate::command::flag::{FAST, NO_AUTH, NOT_QUEUED, SECRET, WHILE_SUBSCRIBED};
+use crate::command::{CommandGroup, with};
 
 const CONNECTION: CommandGroup = CommandGroup::Connection;
 
@@ -33,5 +33,5 @@ pub const COMMANDS: &[CommandEntry] = &[
     CommandGroup::Cluster.session_row("readwrite", 1, FAST, "3.0.0", "Disables reads from a replica for the connection.", basic::readonly),
     CONNECTION.session_row("auth", -2, FAST | NO_AUTH | SECRET, "1.0.0", "Authenticates the connection.", auth::auth),
     CONNECTION.session_row("hello", -1, FAST | NO_AUTH | SECRET, "6.0.0", "Negotiates the protocol and optionally authenticates.", auth::hello),
-    CONNECTION.session_row("client", -2, 0, "2.4.0", "Manages client connections.", client::client),
+    CONNECTION.session_row("client", -2, 0, "2.4.0", "Manages client connections.", with!(subcommand::run, "client", client::MEMBERS)),
 ];

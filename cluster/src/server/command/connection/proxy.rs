@@ -28,12 +28,12 @@ pub fn proxy(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply
         }
         3 if args.is_keyword(2, "resume") => {
             session.forwarded.iter_mut().for_each(|forwarded| forwarded.resume());
-            reply.ok();
+            reply.put(Reply::OK);
         }
         4 if args.is_keyword(2, "claim") => {
             session.promotions = forwarded_session::validate_token(node, args.at(3))?;
             session.generation = node.log.store().map(Store::generation);
-            reply.ok();
+            reply.put(Reply::OK);
         }
         _ => return Err(CommandError::Syntax),
     }

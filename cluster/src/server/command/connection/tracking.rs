@@ -2,7 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
-use crate::command::{Args, CommandError, Reply, Result};
+use crate::command::{Args, CommandError, Reply, Result, bail, ensure};
 use crate::server::command::SessionContext;
 use crate::server::tracking::{Tracking, TrackingMode};
 
@@ -31,9 +31,7 @@ impl<'a> Options<'a> {
             let has_value = at + 1 < args.len();
             match args.at(at).to_ascii_lowercase().as_slice() {
                 b"redirect" if has_value && options.redirect != 0 => {
-                    return Err(CommandError::from_static(
-                        "ERR A client can only redirect to a single other client",
-                    ));
+                    bail!("ERR A client can only redirect to a single other client");
                 }
                 b"redirect" if has_value => {
                     at += 1;
@@ -67,7 +65,7 @@ impl<'a> Options<'a> {
             ))
         };
         if !self.bcast && !self.prefixes.is_empty() {
-            return Err(CommandError::from_static("ERR PREFIX option requires BCAST mode to be enabled"));
+            bail!("ERR PREFIX option requires BCAST mode to be enabled");
         }
         if old.is_some_and(|old| (old == TrackingMode::Broadcast) != self.bcast) {
             return Err(switch("BCAST mode on/off"));
@@ -93,10 +91,10 @@ impl<'a> Options<'a> {
     fn check_prefixes(&self, old: &[Vec<u8>]) -> Result {
         let is_long = self.prefixes.iter().any(|prefix| prefix.len() > PREFIX_BYTES_MAX);
         if is_long || old.len() + self.prefixes.len() > PREFIXES_MAX {
-            return Err(CommandError::owned(format!(
+            bail!(
                 "ERR A client can have at most {PREFIXES_MAX} prefixes of up to \
                  {PREFIX_BYTES_MAX} bytes each."
-            )));
+            );
         }
         for (index, prefix) in self.prefixes.iter().enumerate() {
             let old = old.iter().map(|other| ("an existing", &other[..]));
@@ -106,9 +104,9 @@ impl<'a> Options<'a> {
                 others.find(|(_, other)| other.starts_with(prefix) || prefix.starts_with(other))
             {
                 let (prefix, other) = (prefix.escape_ascii(), other.escape_ascii());
-                return Err(CommandError::owned(format!(
+                bail!(
                     "ERR Prefix '{prefix}' overlaps with {kind} prefix '{other}'. Prefixes for a single client must not overlap."
-                )));
+                );
             }
         }
         Ok(())
@@ -121,15 +119,12 @@ pub(super) fn tracking(context: &mut SessionContext<'_>, args: Args<'_>, reply: 
     let mut options = Options::parse(context, &args)?;
     if args.is_keyword(2, "off") {
         context.session.stop_tracking();
-        reply.ok();
-        return Ok(());
+        return reply.finish(Reply::OK);
     }
-    if !args.is_keyword(2, "on") {
-        return Err(CommandError::Syntax);
-    }
+    ensure!(args.is_keyword(2, "on"), CommandError::Syntax);
     if options.bcast && context.in_transaction() {
         // This takes every partition lock, and the transaction may hold one.
-        return Err(CommandError::from_static("ERR CLIENT TRACKING with BCAST cannot run in a transaction"));
+        bail!("ERR CLIENT TRACKING with BCAST cannot run in a transaction");
     }
     let session = &mut *context.session;
     let mode = options.mode(session.tracking.as_ref().map(|old| old.mode))?;
@@ -147,8 +142,7 @@ pub(super) fn tracking(context: &mut SessionContext<'_>, args: Args<'_>, reply: 
     let mut prefixes = tracking.pushes.prefixes.write();
     prefixes.extend(options.prefixes.iter().map(|prefix| prefix.to_vec()));
     client.prefixes.store(prefixes.len(), Ordering::Relaxed);
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 fn prefixes(tracking: Option<&Tracking>) -> Vec<Vec<u8>> {
@@ -166,13 +160,10 @@ pub(super) fn caching(context: &mut SessionContext<'_>, args: Args<'_>, reply: &
         () => return Err(CommandError::Syntax),
     };
     if tracking.mode != mode {
-        return Err(CommandError::owned(format!(
-            "ERR CLIENT CACHING {word} is only valid when tracking is enabled in {option} mode."
-        )));
+        bail!("ERR CLIENT CACHING {word} is only valid when tracking is enabled in {option} mode.");
     }
     tracking.caching = true;
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 /// `CLIENT TRACKINGINFO`
@@ -202,6 +193,5 @@ pub(super) fn info(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut
 
 /// `CLIENT GETREDIR`
 pub(super) fn getredir(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.int(context.session.client.redirect_id());
-    Ok(())
+    reply.finish(context.session.client.redirect_id())
 }

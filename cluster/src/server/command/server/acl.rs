@@ -7,9 +7,9 @@ use crate::acl::catalog::CATEGORIES;
 use crate::acl::log::DenialReason;
 use crate::acl::selector::Selector;
 use crate::acl::user::hex;
-use crate::command::{Args, CommandError, Reply, Result};
+use crate::command::{Args, CommandError, Reply, Result, bail};
 use crate::server::access::{self, requirements};
-use crate::server::command::subcommand::{self, Subcommand};
+use crate::server::command::subcommand::Subcommand;
 use crate::server::command::{SessionContext, metadata, table};
 
 /// Default and maximum GENPASS password length, in bits.
@@ -20,7 +20,7 @@ const PASSWORD_BITS_MAX: i64 = 4096;
 const LOG_ENTRIES: i64 = 10;
 
 #[rustfmt::skip]
-const MEMBERS: &[Subcommand] = &[
+pub(super) const MEMBERS: &[Subcommand] = &[
     Subcommand { name: "cat", arity: -2, handler: cat, help: &["CAT [<category>]", "    List all command categories, or the commands in a category."] },
     Subcommand { name: "deluser", arity: -3, handler: users::deluser, help: &["DELUSER <username> [<username> ...]", "    Delete users and close their connections."] },
     Subcommand { name: "dryrun", arity: -4, handler: dryrun, help: &["DRYRUN <username> <command> [<arg> ...]", "    Check whether a user can run a command, without running it."] },
@@ -35,18 +35,8 @@ const MEMBERS: &[Subcommand] = &[
     Subcommand { name: "whoami", arity: 2, handler: whoami, help: &["WHOAMI", "    Return the current connection's username."] },
 ];
 
-/// `ACL subcommand …`
-///
-/// # Errors
-///
-/// Fails if the subcommand is unknown, has the wrong number of arguments, or returns an error.
-pub fn acl(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    subcommand::run("acl", MEMBERS, context, args, reply)
-}
-
 fn whoami(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.bulk(&context.session.client.user.lock());
-    Ok(())
+    reply.finish(&*context.session.client.user.lock())
 }
 
 fn names(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -64,8 +54,7 @@ fn list(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) ->
 fn getuser(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let user = access::user(context.node, args.at(2));
     let Some((user, [root, others @ ..])) = user.as_ref().map(|user| (user, user.selectors())) else {
-        reply.null();
-        return Ok(());
+        return reply.finish(Reply::NULL);
     };
     write_selector(root, 3, reply, |reply| {
         reply.field("flags").set(1 + usize::from(user.passwords().is_none()));
@@ -111,9 +100,7 @@ fn cat(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Res
             .filter(|facts| facts.is_in_category(category))
             .map(|facts| facts.name)
             .collect(),
-        Some(category) => {
-            return Err(CommandError::owned(format!("ERR Unknown category '{}'", quoted(category))));
-        }
+        Some(category) => bail!("ERR Unknown category '{}'", quoted(category)),
     };
     reply.bulks(names);
     Ok(())
@@ -126,15 +113,14 @@ fn genpass(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
         _ => return Err(CommandError::subcommand_syntax("acl", args.at(1))),
     };
     if !(1..=PASSWORD_BITS_MAX).contains(&bits) {
-        return Err(CommandError::owned(format!(
+        bail!(
             "ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to {PASSWORD_BITS_MAX}"
-        )));
+        );
     }
     let mut bytes = vec![0; (bits as usize).div_ceil(8)];
     rng::fill_secret(&mut bytes)
         .map_err(|error| CommandError::owned(format!("ERR cannot generate random bytes: {error}")))?;
-    reply.bulk(&hex(&bytes)[..(bits as usize).div_ceil(4)]);
-    Ok(())
+    reply.finish(&hex(&bytes)[..(bits as usize).div_ceil(4)])
 }
 
 fn dryrun(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -155,7 +141,7 @@ fn dryrun(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_
         return Err(CommandError::Arity(facts.name.to_owned()));
     }
     match requirements::check(&user, found, &request, context.session.database) {
-        Ok(()) => reply.ok(),
+        Ok(()) => reply.put(Reply::OK),
         Err(denial) => {
             let verb = if denial.denied == DenialReason::Command { "run" } else { "access" };
             let (object, kind) = (quoted(&denial.object), denial.denied.name());
@@ -171,8 +157,7 @@ fn log(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
         2 => LOG_ENTRIES,
         3 if args.is_keyword(2, "reset") => {
             context.node.users.log.clear();
-            reply.ok();
-            return Ok(());
+            return reply.finish(Reply::OK);
         }
         3 => args.int(2)?,
         _ => return Err(CommandError::subcommand_syntax("acl", args.at(1))),
@@ -188,11 +173,11 @@ fn log(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
         reply.field("object").bulk(&refusal.object);
         reply.field("username").bulk(&refusal.user);
         let age_ms = context.clock.now_ms.saturating_sub(entry.last_ms);
-        reply.field("age-seconds").double(age_ms as f64 / 1_000.0);
+        reply.field("age-seconds").put(age_ms as f64 / 1_000.0);
         reply.field("client-info").bulk(entry.client.as_bytes());
-        reply.field("entry-id").unsigned(entry.id);
-        reply.field("timestamp-created").unsigned(entry.first_ms);
-        reply.field("timestamp-last-updated").unsigned(entry.last_ms);
+        reply.field("entry-id").put(entry.id);
+        reply.field("timestamp-created").put(entry.first_ms);
+        reply.field("timestamp-last-updated").put(entry.last_ms);
     }
     Ok(())
 }

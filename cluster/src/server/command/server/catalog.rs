@@ -1,6 +1,6 @@
 //! COMMAND: command metadata for clients.
 
-use crate::command::{Args, CommandError, CommandSpec, KeySpec, Reply, Result};
+use crate::command::{Args, CommandError, CommandSpec, KeySpec, Reply, Result, bail, ensure};
 use crate::glob;
 use crate::server::command::SessionContext;
 use crate::server::command::metadata::{self, Argument, CommandMetadata, KeyMetadata, access};
@@ -26,7 +26,7 @@ pub fn command(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Rep
     if args.len() == 1 {
         return info(context, args, reply);
     }
-    subcommand::run("command", MEMBERS, context, args, reply)
+    subcommand::run(context, args, reply, "command", MEMBERS)
 }
 
 /// Writes one command: name, arity, flags, first key, last key, step, ACL categories, tips, key
@@ -95,8 +95,7 @@ fn write_key_spec(keys: &KeyMetadata, reply: &mut Reply<'_>) {
 }
 
 fn count(_: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.count(table::all().len());
-    Ok(())
+    reply.finish(table::all().len())
 }
 
 /// Looks up a command or subcommand, ignoring case.
@@ -242,12 +241,8 @@ fn getkeysandflags(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply
 fn key_positions(request: &Args<'_>) -> Result<Vec<usize>> {
     let found =
         table::find(request.at(0)).ok_or(CommandError::from_static("ERR Invalid command specified"))?;
-    if matches!(found.spec.keys, KeySpec::None) {
-        return Err(CommandError::from_static("ERR The command has no key arguments"));
-    }
-    if !found.spec.accepts_arity(request.len()) {
-        return Err(CommandError::from_static("ERR Invalid number of arguments specified for command"));
-    }
+    ensure!(!matches!(found.spec.keys, KeySpec::None), "ERR The command has no key arguments");
+    ensure!(found.spec.accepts_arity(request.len()), "ERR Invalid number of arguments specified for command");
     let mut keys = Vec::new();
     found.spec.keys.for_each_key(request, &mut |index| keys.push(index));
     if keys.is_empty()
@@ -256,7 +251,7 @@ fn key_positions(request: &Args<'_>) -> Result<Vec<usize>> {
         return Ok(keys);
     }
     if keys.is_empty() || !found.spec.keys.has_all_keys(request) {
-        return Err(CommandError::from_static("ERR Invalid arguments specified for command"));
+        bail!("ERR Invalid arguments specified for command");
     }
     Ok(keys)
 }

@@ -3,42 +3,24 @@
 use crate::command::{Args, CommandError, Reply, Result};
 use crate::node::command_log::CommandLog;
 use crate::server::command::SessionContext;
-use crate::server::command::subcommand::{self, Subcommand};
+use crate::server::command::subcommand::Subcommand;
 
 /// Default count for SLOWLOG GET.
 const COUNT_DEFAULT: i64 = 10;
 
 #[rustfmt::skip]
-const SLOWLOG: &[Subcommand] = &[
+pub(super) const SLOWLOG: &[Subcommand] = &[
     Subcommand { name: "get", arity: -2, handler: get, help: &["GET [<count>]", "    Return top <count> entries from the slowlog (default: 10, -1 mean all)."] },
     Subcommand { name: "len", arity: 2, handler: len, help: &["LEN", "    Return the length of the slowlog."] },
     Subcommand { name: "reset", arity: 2, handler: reset, help: &["RESET", "    Reset the slowlog."] },
 ];
 
 #[rustfmt::skip]
-const COMMANDLOG: &[Subcommand] = &[
+pub(super) const COMMANDLOG: &[Subcommand] = &[
     Subcommand { name: "get", arity: 4, handler: get, help: &["GET <count> (SLOW|LARGE-REQUEST|LARGE-REPLY)", "    Return the newest entries in the specified log; -1 returns all."] },
     Subcommand { name: "len", arity: 3, handler: len, help: &["LEN (SLOW|LARGE-REQUEST|LARGE-REPLY)", "    Return the length of the specified log."] },
     Subcommand { name: "reset", arity: 3, handler: reset, help: &["RESET (SLOW|LARGE-REQUEST|LARGE-REPLY)", "    Reset the specified log."] },
 ];
-
-/// `SLOWLOG subcommand …`
-///
-/// # Errors
-///
-/// Fails if the subcommand is unknown, has the wrong number of arguments, or returns an error.
-pub fn slowlog(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    subcommand::run("slowlog", SLOWLOG, context, args, reply)
-}
-
-/// `COMMANDLOG subcommand … type`
-///
-/// # Errors
-///
-/// Fails if the subcommand or log type is unknown, or if the arguments are invalid.
-pub fn commandlog(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    subcommand::run("commandlog", COMMANDLOG, context, args, reply)
-}
 
 /// Returns the log a request refers to.
 fn select_log<'c>(context: &'c SessionContext<'_>, args: &Args<'_>) -> Result<&'c CommandLog> {
@@ -75,12 +57,10 @@ fn get(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
 }
 
 fn len(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.count(select_log(context, &args)?.len());
-    Ok(())
+    reply.finish(select_log(context, &args)?.len())
 }
 
 fn reset(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     select_log(context, &args)?.clear();
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }

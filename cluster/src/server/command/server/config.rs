@@ -5,29 +5,20 @@ use std::collections::BTreeMap;
 use rustidocs_runtime::fs;
 
 use super::users;
-use crate::command::{Args, CommandError, Reply, Result};
+use crate::command::{Args, CommandError, Reply, Result, bail, ensure};
 use crate::commit::eviction;
 use crate::config::rewrite;
 use crate::node::role::ReplicationRole;
 use crate::server::command::SessionContext;
-use crate::server::command::subcommand::{self, Subcommand};
+use crate::server::command::subcommand::Subcommand;
 
 #[rustfmt::skip]
-const MEMBERS: &[Subcommand] = &[
+pub(super) const MEMBERS: &[Subcommand] = &[
     Subcommand { name: "get", arity: -3, handler: get, help: &["GET <pattern>", "    Return parameters matching the glob-like <pattern> and their values."] },
     Subcommand { name: "set", arity: -4, handler: set, help: &["SET <directive> <value>", "    Set the configuration <directive> to <value>."] },
     Subcommand { name: "resetstat", arity: 2, handler: resetstat, help: &["RESETSTAT", "    Reset statistics reported by the INFO command."] },
     Subcommand { name: "rewrite", arity: 2, handler: rewrite, help: &["REWRITE", "    Rewrite the configuration file."] },
 ];
-
-/// `CONFIG subcommand …`
-///
-/// # Errors
-///
-/// Fails if the subcommand is unknown, has the wrong number of arguments, or returns an error.
-pub fn config(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    subcommand::run("config", MEMBERS, context, args, reply)
-}
 
 fn get(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let settings = context.node.settings();
@@ -50,9 +41,7 @@ fn get(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
 }
 
 fn set(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    if !args.len().is_multiple_of(2) {
-        return Err(CommandError::Arity("config|set".into()));
-    }
+    ensure!(args.len().is_multiple_of(2), CommandError::Arity("config|set".into()));
     let text = |word: &[u8]| String::from_utf8_lossy(word).into_owned();
     let pairs: Vec<_> = (2..args.len())
         .step_by(2)
@@ -71,14 +60,12 @@ fn set(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
         // Evict only as much as one write would. Later writes continue the eviction.
         eviction::evict_until_under_limit(node, &node.config(), effects, context.clock.now_ms);
     }
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 fn resetstat(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     context.node.stats.reset(&context.node.keyspace, &context.node.clients);
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 fn rewrite(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -93,15 +80,12 @@ fn rewrite(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>)
             settings.force_set("replicaof", &[&host, &port]).map_err(CommandError::owned)?;
         }
     }
-    let Some(file) = &settings.file else {
-        return Err(CommandError::from_static("ERR The server is running without a config file"));
-    };
+    let Some(file) = &settings.file else { bail!("ERR The server is running without a config file") };
     let failed = |error: std::io::Error| CommandError::owned(format!("ERR Rewriting config file: {error}"));
     let old = fs::read_to_string(file).map_err(failed)?;
     let new = file.with_extension("conf.new");
     fs::write(&new, users::merge_into_config(context.node, rewrite::rewrite_contents(&old, &settings)))
         .map_err(failed)?;
     fs::rename(&new, file).map_err(failed)?;
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }

@@ -6,7 +6,7 @@ use persistence::Store;
 use rustidocs_runtime::{task, time};
 
 use super::snapshot::snapshot;
-use crate::command::{Args, CommandError, Reply, Result};
+use crate::command::{Args, CommandError, Reply, Result, bail};
 use crate::log::snapshot_file;
 use crate::node::Node;
 use crate::server::command::SessionContext;
@@ -19,7 +19,7 @@ fn require_store(node: &Node) -> Result<&Store> {
 /// Starts writing the RDB file on another thread. The work continues even if the client disconnects.
 fn start_snapshot(node: &Arc<Node>) -> Result<task::JoinHandle<Result>> {
     if std::mem::replace(&mut node.log.snapshot.lock().is_running, true) {
-        return Err(CommandError::from_static("ERR Background save already in progress"));
+        bail!("ERR Background save already in progress");
     }
     let node = Arc::clone(node);
     Ok(task::spawn_blocking(move || {
@@ -87,8 +87,7 @@ pub fn bgrewriteaof(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut R
 /// Fails if the log is disabled.
 pub fn lastsave(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     require_store(context.node)?;
-    reply.int(context.node.log.snapshot.lock().saved_s as i64);
-    Ok(())
+    reply.finish(context.node.log.snapshot.lock().saved_s as i64)
 }
 
 /// `SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]`. The log, if enabled, is always flushed.
@@ -99,7 +98,7 @@ pub fn lastsave(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply
 /// shutdown is never pending.
 pub fn shutdown(context: &mut SessionContext<'_>, args: Args<'_>, _: &mut Reply<'_>) -> Result {
     if args.len() == 2 && args.is_keyword(1, "abort") {
-        return Err(CommandError::from_static("ERR No shutdown in progress."));
+        bail!("ERR No shutdown in progress.");
     }
     let known = ["nosave", "save", "now", "force"];
     if (1..args.len()).any(|index| !known.iter().any(|word| args.is_keyword(index, word))) {

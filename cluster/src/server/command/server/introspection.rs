@@ -6,7 +6,7 @@ use rustidocs_runtime::time::{self as clock, Duration};
 use shared::resp::write;
 use shared::slot::Slot;
 
-use crate::command::{Args, CommandError, Reply, Result};
+use crate::command::{Args, CommandError, Reply, Result, bail};
 use crate::config::validated::DebugAccess;
 use crate::keyspace::cold::Spill;
 use crate::keyspace::digest::value_digest;
@@ -39,10 +39,7 @@ const DEBUG: &[Subcommand] = &[
 /// Never fails.
 pub fn time(_: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let now = clock::now_us();
-    reply.array(2);
-    reply.bulk((now / 1_000_000).to_string().as_bytes());
-    reply.bulk((now % 1_000_000).to_string().as_bytes());
-    Ok(())
+    reply.finish(((now / 1_000_000).to_string(), (now % 1_000_000).to_string()))
 }
 
 /// `MODULE LIST`: tools use this to discover available commands.
@@ -52,14 +49,13 @@ pub fn time(_: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> R
 /// Fails for any subcommand other than LIST.
 pub fn module(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if ["load", "loadex", "unload"].iter().any(|name| args.is_keyword(1, name)) {
-        return Err(CommandError::from_static("ERR this server cannot load modules"));
+        bail!("ERR this server cannot load modules");
     }
-    subcommand::run("module", MODULE, context, args, reply)
+    subcommand::run(context, args, reply, "module", MODULE)
 }
 
 fn module_list(_: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.array(0);
-    Ok(())
+    reply.finish(Reply::EMPTY_ARRAY)
 }
 
 /// `LOLWUT [VERSION version]`: draws the distribution of keys across slots and prints the version.
@@ -92,15 +88,13 @@ pub fn debug(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply
     if !(context.config.debug_for == DebugAccess::All
         || context.config.debug_for == DebugAccess::Local && is_local)
     {
-        return Err(CommandError::from_static(
-            "ERR DEBUG command not allowed: set enable-debug-command and restart the node",
-        ));
+        bail!("ERR DEBUG command not allowed: set enable-debug-command and restart the node");
     }
     if context.in_transaction() && !args.is_keyword(1, "sleep") && !args.is_keyword(1, "protocol") {
         // Most other DEBUG subcommands take locks that the transaction may already hold.
-        return Err(CommandError::from_static("ERR only DEBUG SLEEP and PROTOCOL can run in a transaction"));
+        bail!("ERR only DEBUG SLEEP and PROTOCOL can run in a transaction");
     }
-    subcommand::run("debug", DEBUG, context, args, reply)
+    subcommand::run(context, args, reply, "debug", DEBUG)
 }
 
 /// `DEBUG SLEEP seconds`. Inside a transaction, the sleep is deferred until after EXEC because the
@@ -109,8 +103,7 @@ fn sleep(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
     let seconds = args.float(2)?.clamp(0.0, SLEEP_S_MAX);
     if context.in_transaction() {
         *context.session.sleep_after_exec.get_or_insert_default() += Duration::from_secs_f64(seconds);
-        reply.ok();
-        return Ok(());
+        return reply.finish(Reply::OK);
     }
     context.reply_ok_later(async move {
         clock::sleep(Duration::from_secs_f64(seconds)).await;
@@ -121,14 +114,12 @@ fn sleep(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
 
 fn set_active_expire(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     context.node.keyspace.expires_lazily.store(args.int(2)? == 0, Ordering::Relaxed);
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 fn allow_script_debug(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     context.node.scripts.may_debug.store(args.int(2)? != 0, Ordering::Relaxed);
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 /// `DEBUG PROTOCOL type`: returns the same sample replies as Redis, because client test suites depend on
@@ -137,7 +128,7 @@ fn protocol(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
     match &args.at(2).to_ascii_lowercase()[..] {
         b"string" => reply.bulk(b"Hello World"),
         b"integer" => reply.int(12_345),
-        b"double" => reply.double(3_141.0 / 1_000.0),
+        b"double" => reply.put(3_141.0 / 1_000.0),
         b"bignum" => {
             let protocol = reply.protocol();
             write::big_number(reply.output(), protocol, "1234567999999999999999999999999999999");
@@ -167,10 +158,10 @@ fn protocol(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
         b"verbatim" => reply.verbatim("This is a verbatim\nstring"),
         kind @ (b"true" | b"false") => reply.bool(kind == b"true"),
         _ => {
-            return Err(CommandError::from_static(
+            bail!(
                 "ERR valid types are string, integer, double, bignum, null, array, set, map, attrib, \
-                 verbatim, true and false",
-            ));
+                 verbatim, true and false"
+            );
         }
     }
     Ok(())
@@ -193,8 +184,7 @@ fn digest_value(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
 
 fn spill(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     context.node.keyspace.spill(0, Spill::All);
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 fn object(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {

@@ -4,16 +4,16 @@ use std::fmt::Write;
 
 use rustidocs_runtime::time::Duration;
 
-use crate::command::{Args, CommandError, Reply, Result};
+use crate::command::{Args, Reply, Result, bail};
 use crate::node::latency::LatencyHistory;
 use crate::server::command::SessionContext;
-use crate::server::command::subcommand::{self, Subcommand};
+use crate::server::command::subcommand::Subcommand;
 
 /// Maximum LATENCY GRAPH bar length, in characters.
 const BAR_COLUMNS: u64 = 50;
 
 #[rustfmt::skip]
-const MEMBERS: &[Subcommand] = &[
+pub(super) const MEMBERS: &[Subcommand] = &[
     Subcommand { name: "doctor", arity: 2, handler: doctor, help: &["DOCTOR", "    Return a latency analysis report with advice."] },
     Subcommand { name: "graph", arity: 3, handler: graph, help: &["GRAPH <event>", "    Return an ASCII latency graph for an event."] },
     Subcommand { name: "histogram", arity: -2, handler: histogram, help: &["HISTOGRAM [<command> ...]", "    Return a cumulative latency histogram for the given commands (default: all)."] },
@@ -21,15 +21,6 @@ const MEMBERS: &[Subcommand] = &[
     Subcommand { name: "latest", arity: 2, handler: latest, help: &["LATEST", "    Return the latest and maximum latency for each event."] },
     Subcommand { name: "reset", arity: -2, handler: reset, help: &["RESET [<event> ...]", "    Reset the given events (default: all)."] },
 ];
-
-/// `LATENCY subcommand …`
-///
-/// # Errors
-///
-/// Fails if the subcommand is unknown, has the wrong number of arguments, or returns an error.
-pub fn latency(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    subcommand::run("latency", MEMBERS, context, args, reply)
-}
 
 /// True if the request includes `name` or does not specify any names.
 fn is_selected(args: &Args<'_>, name: &str) -> bool {
@@ -61,9 +52,7 @@ fn latest(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) 
     reply.array(events.len());
     for (name, history) in events {
         let (at_s, took_ms) = history.spikes.back().map_or((0, 0), |last| (last.at_s, last.took_ms));
-        reply.array(4);
-        reply.bulk(name.as_bytes());
-        [at_s, took_ms, history.longest_ms].into_iter().for_each(|number| reply.int(number as i64));
+        reply.put((name, at_s, took_ms, history.longest_ms));
     }
     Ok(())
 }
@@ -75,24 +64,17 @@ fn find_event(context: &SessionContext<'_>, args: &Args<'_>) -> Option<(&'static
 
 fn history(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (_, history) = find_event(context, &args).unwrap_or_default();
-    reply.array(history.spikes.len());
-    for spike in history.spikes {
-        reply.array(2);
-        reply.int(spike.at_s as i64);
-        reply.int(spike.took_ms as i64);
-    }
-    Ok(())
+    reply.finish(Vec::from_iter(history.spikes.iter().map(|spike| (spike.at_s, spike.took_ms))))
 }
 
 fn reset(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.count(context.node.latency.reset(|name| is_selected(&args, name)));
-    Ok(())
+    reply.finish(context.node.latency.reset(|name| is_selected(&args, name)))
 }
 
 fn graph(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let Some((name, history)) = find_event(context, &args) else {
         let name = String::from_utf8_lossy(args.at(2));
-        return Err(CommandError::owned(format!("ERR No samples available for event '{name}'")));
+        bail!("ERR No samples available for event '{name}'");
     };
     let durations = || history.spikes.iter().map(|spike| spike.took_ms);
     let (low, high) = (durations().min().unwrap_or(0), durations().max().unwrap_or(0));

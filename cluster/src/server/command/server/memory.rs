@@ -30,15 +30,12 @@ pub fn memory(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
             if args.len() == 5 && (!args.is_keyword(3, "samples") || args.int(4)? < 0) {
                 return Err(CommandError::Syntax);
             }
-            match context.peek(args.at(2)) {
-                Some(entry) => reply.count(entry.memory() + TABLE_ENTRY_BYTES),
-                None => reply.null(),
-            }
+            reply.put(context.peek(args.at(2)).map(|entry| entry.memory() + TABLE_ENTRY_BYTES));
         }
         2 if args.is_keyword(1, "stats") => stats(context, reply),
         2 if args.is_keyword(1, "doctor") => reply.verbatim("Sam, I detected no issues in this instance."),
-        2 if args.is_keyword(1, "purge") => reply.ok(),
-        2 if args.is_keyword(1, "help") => reply.help(HELP),
+        2 if args.is_keyword(1, "purge") => reply.put(Reply::OK),
+        2 if args.is_keyword(1, "help") => reply.help(HELP)?,
         _ => return Err(CommandError::unknown_subcommand("memory", args.at(1))),
     }
     Ok(())
@@ -62,6 +59,6 @@ fn stats(context: &mut KeyContext<'_>, reply: &mut Reply<'_>) {
     ];
     reply.map(figures.len());
     for (name, figure) in figures {
-        reply.field(name).count(figure);
+        reply.field(name).put(figure);
     }
 }

@@ -26,9 +26,9 @@ mod tag_digests;
 mod users;
 
 use super::cluster::migrations::slotsync;
-use super::{CommandEntry, Handler};
+use super::{CommandEntry, Handler, subcommand};
 use crate::command::flag::{ADMIN, BLOCKING, FAST, LOCKS, NO_MULTI, READ, SECRET, WALKS};
-use crate::command::{Args, CommandGroup, KeySpec};
+use crate::command::{Args, CommandGroup, KeySpec, with};
 use crate::server::monitor;
 
 /// Finds the key argument of MEMORY USAGE.
@@ -45,21 +45,21 @@ const SERVER: CommandGroup = CommandGroup::Server;
 /// This module's commands.
 #[rustfmt::skip]
 pub const COMMANDS: &[CommandEntry] = &[
-    SERVER.session_row("config", -2, ADMIN | SECRET, "2.0.0", "Manages settings.", config::config),
+    SERVER.session_row("config", -2, ADMIN | SECRET, "2.0.0", "Manages settings.", with!(subcommand::run, "config", config::MEMBERS)),
     SERVER.session_row("command", -1, 0, "2.8.13", "Describes all commands.", catalog::command),
-    SERVER.session_row("acl", -2, ADMIN | SECRET, "6.0.0", "Manages users.", acl::acl),
+    SERVER.session_row("acl", -2, ADMIN | SECRET, "6.0.0", "Manages users.", with!(subcommand::run, "acl", acl::MEMBERS)),
     SERVER.session_row("info", -1, 0, "1.0.0", "Returns node information and statistics.", info::info),
     SERVER.session_row("time", 1, FAST, "2.6.0", "Returns the server time.", introspection::time),
     SERVER.session_row("role", 1, FAST, "2.8.12", "Returns whether the node is a primary or a replica.", replication::role),
-    SERVER.session_row("slowlog", -2, ADMIN, "2.2.12", "Manages the slow log.", command_log::slowlog),
-    SERVER.session_row("commandlog", -2, ADMIN, "8.1.0", "Manages the logs of slow commands and large requests and replies.", command_log::commandlog),
+    SERVER.session_row("slowlog", -2, ADMIN, "2.2.12", "Manages the slow log.", with!(subcommand::run, "slowlog", command_log::SLOWLOG)),
+    SERVER.session_row("commandlog", -2, ADMIN, "8.1.0", "Manages the logs of slow commands and large requests and replies.", with!(subcommand::run, "commandlog", command_log::COMMANDLOG)),
     SERVER.session_row("monitor", 1, ADMIN, "1.0.0", "Streams all commands processed by the node.", monitor::monitor),
     SERVER.session_row("module", -2, ADMIN, "4.0.0", "Manages modules.", introspection::module),
     SERVER.session_row("lolwut", -1, FAST, "5.0.0", "Returns computer art and the version.", introspection::lolwut),
-    SERVER.session_row("hotkeys", -2, ADMIN, "7.0.0", "Reports the most frequently accessed keys.", hot_keys::hotkeys),
-    SERVER.session_row("latency", -2, ADMIN, "2.8.13", "Reports latency diagnostics.", latency::latency),
+    SERVER.session_row("hotkeys", -2, ADMIN, "7.0.0", "Reports the most frequently accessed keys.", with!(subcommand::run, "hotkeys", hot_keys::MEMBERS)),
+    SERVER.session_row("latency", -2, ADMIN, "2.8.13", "Reports latency diagnostics.", with!(subcommand::run, "latency", latency::MEMBERS)),
     SERVER.session_row("debug", -2, ADMIN, "1.0.0", "Provides debugging commands.", introspection::debug),
-    CommandGroup::Generic.session_row("invalidate", -2, 0, "7.0.0", "Removes keys by pattern across the cluster.", invalidate::invalidate),
+    CommandGroup::Generic.session_row("invalidate", -2, 0, "7.0.0", "Removes keys by pattern across the cluster.", with!(subcommand::run, "invalidate", invalidate::MEMBERS)),
     SERVER.session_row("save", 1, ADMIN | NO_MULTI, "1.0.0", "Writes all data to an RDB file.", disk::save),
     SERVER.session_row("bgsave", -1, ADMIN, "1.0.0", "Writes an RDB file in the background.", disk::bgsave),
     SERVER.session_row("bgrewriteaof", 1, ADMIN, "1.0.0", "Rewrites the log in the background.", disk::bgrewriteaof),

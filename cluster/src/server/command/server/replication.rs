@@ -5,12 +5,13 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use futures_util::FutureExt;
 use persistence::{Generation, LogHistory, Offsets};
 use rustidocs_runtime::time::{self, Duration};
 use shared::epoch::Epoch;
 
 use crate::command::collection::parse_integer_timeout_ms;
-use crate::command::{Args, CommandError, Reply, Result};
+use crate::command::{Args, CommandError, Reply, Result, bail, ensure};
 use crate::node::Node;
 use crate::node::replicas::Feeds;
 use crate::node::role::{LinkState, ReplicationRole};
@@ -32,17 +33,15 @@ const PROMOTION_TIMEOUT: Duration = Duration::from_secs(60);
 /// while the replica has partial data, and on the first attempt if an import from Redis or Valkey is
 /// incomplete.
 pub fn replicaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    if context.config.cluster_enabled {
-        return Err(CommandError::from_static("ERR REPLICAOF not allowed in cluster mode."));
-    }
+    ensure!(!context.config.cluster_enabled, "ERR REPLICAOF not allowed in cluster mode.");
     let replication = &context.node.replication;
     if args.is_keyword(1, "no") && args.is_keyword(2, "one") {
         if replication.is_replica() {
             if replication.is_partial() {
-                return Err(CommandError::from_static(
+                bail!(
                     "ERR this replica has only part of its primary's data because the sync did not finish. \
-                     Restart it to continue with the partial data",
-                ));
+                     Restart it to continue with the partial data"
+                );
             }
             replication.warn_about_incomplete_import()?;
             let link = replication.link.lock().clone();
@@ -54,14 +53,11 @@ pub fn replicaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut R
                 return Ok(());
             }
         }
-        reply.ok();
-        return Ok(());
+        return reply.finish(Reply::OK);
     }
     let port = args.int(2).ok().and_then(|port| u16::try_from(port).ok());
     let port = port.ok_or(CommandError::from_static("ERR Invalid master port"))?;
-    if context.node.log.store().is_none() {
-        return Err(CommandError::from_static("ERR a replica requires a log: appendonly must be yes"));
-    }
+    ensure!(context.node.log.store().is_some(), "ERR a replica requires a log: appendonly must be yes");
     let source = PrimaryAddress { host: String::from_utf8_lossy(args.at(1)).into_owned(), port };
     reply.simple(become_replica(context.node, source));
     Ok(())
@@ -97,30 +93,20 @@ fn become_replica(node: &Node, source: PrimaryAddress) -> &'static str {
 /// Also fails if this node has no log, is a replica, or cannot currently act as a primary.
 pub fn replsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.int(1)? != LINK_VERSION as i64 {
-        return Err(CommandError::owned(format!(
-            "ERR this node only supports REPLSYNC version {LINK_VERSION}"
-        )));
+        bail!("ERR this node only supports REPLSYNC version {LINK_VERSION}");
     }
-    if args.len() != 9 {
-        return Err(CommandError::Arity("replsync".to_owned()));
-    }
+    ensure!(args.len() == 9, CommandError::Arity("replsync".to_owned()));
     let port = args.int(2).ok().and_then(|port| u16::try_from(port).ok());
     let port = port.ok_or(CommandError::from_static("ERR invalid port"))?;
     let history = LogHistory::decode(args.at(3))
         .map_err(|what| CommandError::owned(format!("ERR invalid log history: {what}")))?;
     let ends = parse_offsets(args.at(4)).ok_or(CommandError::from_static("ERR invalid offsets"))?;
     if context.node.log.store().is_none() {
-        return Err(CommandError::from_static(
-            "ERR a primary with replicas requires a log: appendonly must be yes",
-        ));
+        bail!("ERR a primary with replicas requires a log: appendonly must be yes");
     }
-    if context.node.replication.is_replica() {
-        return Err(CommandError::from_static("ERR this node is itself a replica"));
-    }
+    ensure!(!context.node.replication.is_replica(), "ERR this node is itself a replica");
     if !context.node.replication.can_feed_replicas() {
-        return Err(CommandError::from_static(
-            "ERR this node cannot accept replicas: it failed to record itself on disk as the log writer",
-        ));
+        bail!("ERR this node cannot accept replicas: it failed to record itself on disk as the log writer");
     }
     let copy = match (args.at(5), args.at(6)) {
         (b"-", _) => None,
@@ -136,7 +122,7 @@ pub fn replsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
             let peer = context.session.client.peer;
             let from = SocketAddr::new(peer.ip().to_canonical(), port);
             if copy.is_some_and(|copy| !bus.read(|engine| engine.is_genuine_replica(copy.node, run, from))) {
-                return Err(CommandError::from_static("ERR this ID is already used by another node"));
+                bail!("ERR this ID is already used by another node");
             }
             let term = args.int(7).ok().and_then(|term| u64::try_from(term).ok());
             if let (Some(copy), Some(term), Some(store)) = (copy, term, context.node.log.store())
@@ -186,17 +172,10 @@ pub fn role(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>
     let node = context.node;
     match node.replication.role() {
         ReplicationRole::Primary => {
-            reply.array(3);
-            reply.bulk(b"master");
-            reply.int(offset(node) as i64);
-            let feeds = node.replication.feeds.all();
-            reply.array(feeds.len());
-            for feed in feeds {
-                reply.array(3);
-                reply.bulk(feed.address.ip().to_string().as_bytes());
-                reply.bulk(feed.address.port().to_string().as_bytes());
-                reply.bulk(feed.offset().to_string().as_bytes());
-            }
+            let replicas = node.replication.feeds.all().into_iter().map(|feed| {
+                (feed.address.ip().to_string(), feed.address.port().to_string(), feed.offset().to_string())
+            });
+            reply.put(("master", offset(node) as i64, Vec::from_iter(replicas)));
         }
         ReplicationRole::Replica { source, .. } => {
             let source = primary(node, source);
@@ -352,9 +331,9 @@ fn unknown_writes_error() -> CommandError {
 /// were made.
 pub fn wait(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if context.node.replication.is_replica() {
-        return Err(CommandError::from_static(
-            "ERR WAIT cannot be used with replica instances. Please also note that since Redis 4.0 if a replica is configured to be writable (which is not the default) writes to replicas are just local and are not propagated.",
-        ));
+        bail!(
+            "ERR WAIT cannot be used with replica instances. Please also note that since Redis 4.0 if a replica is configured to be writable (which is not the default) writes to replicas are just local and are not propagated."
+        );
     }
     let replicas = args.int(1)?;
     let timeout = parse_integer_timeout_ms(args, 2)?.map(Duration::from_millis);
@@ -362,8 +341,7 @@ pub fn wait(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
     let promotions = context.session.promotions;
     let held = context.node.replication.feeds.count_applied(generation) as i64;
     if held >= replicas || context.in_transaction() {
-        reply.int(held);
-        return Ok(());
+        return reply.finish(held);
     }
     let node = Arc::clone(context.node);
     let applied = async move {
@@ -385,7 +363,7 @@ pub fn wait(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
         check_still_primary(&node, generation, promotions)?;
         Ok(feeds.count_applied(generation))
     };
-    context.reply_later(applied, |reply, replicas| reply.count(replicas));
+    context.reply_later(applied, |reply, replicas| reply.put(replicas));
     Ok(())
 }
 
@@ -402,26 +380,23 @@ pub fn wait(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
 /// were made. Also fails if the log has failed, or if `numlocal` is 1 and the log is disabled.
 pub fn waitaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if context.node.replication.is_replica() {
-        return Err(CommandError::from_static(
-            "ERR WAITAOF cannot be used with replica instances. Please also note that writes to replicas are just local and are not propagated.",
-        ));
+        bail!(
+            "ERR WAITAOF cannot be used with replica instances. Please also note that writes to replicas are just local and are not propagated."
+        );
     }
     let local = args.int(1)?;
-    if !(0..=1).contains(&local) {
-        return Err(CommandError::from_static("ERR value is out of range, must be between 0 and 1"));
-    }
+    ensure!((0..=1).contains(&local), "ERR value is out of range, must be between 0 and 1");
     let replicas = args.int(2)?;
-    if replicas < 0 {
-        return Err(CommandError::from_static("ERR value is out of range, must be positive"));
-    }
+    ensure!(replicas >= 0, "ERR value is out of range, must be positive");
     let timeout = parse_integer_timeout_ms(args, 3)?.map(Duration::from_millis);
     let Some(store) = context.node.log.store() else {
-        if local == 1 {
-            return Err(CommandError::from_static(
-                "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.",
-            ));
+        ensure!(local != 1, "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.");
+        // A node without a log has no replicas, so waiting for one can only time out.
+        if replicas == 0 || context.in_transaction() {
+            return reply.finish((0, 0));
         }
-        return waitaof_without_log(context, replicas, timeout, reply);
+        context.reply_later(wait_for_timeout(timeout).map(Ok), |reply, ()| reply.put((0, 0)));
+        return Ok(());
     };
     let generation = last_write_generation(context)?;
     let promotions = context.session.promotions;
@@ -429,8 +404,7 @@ pub fn waitaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Rep
     let enough = (local == 0 || durable) && copies >= replicas;
     if context.in_transaction() || enough {
         store.check().map_err(|error| CommandError::Misconfigured(error.to_string()))?;
-        reply_durability(reply, (durable, copies));
-        return Ok(());
+        return reply.finish((durable, copies));
     }
     let node = Arc::clone(context.node);
     // Start the fsyncs before sending replies to earlier requests.
@@ -456,7 +430,7 @@ pub fn waitaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Rep
         let status = durability_status(&node, generation);
         result.and(check_still_primary(&node, generation, promotions)).map(|()| status)
     };
-    context.reply_later(status, reply_durability);
+    context.reply_later(status, |reply, status| reply.put(status));
     Ok(())
 }
 
@@ -467,30 +441,4 @@ fn durability_status(node: &Node, generation: Generation) -> (bool, i64) {
     let feeds = &node.replication.feeds;
     let durable = node.log.store().is_some_and(|store| store.durable() >= generation);
     (durable && feeds.is_saved(generation), feeds.count_durable(generation) as i64)
-}
-
-fn reply_durability(reply: &mut Reply<'_>, (durable, copies): (bool, i64)) {
-    reply.array(2);
-    reply.flag(durable);
-    reply.int(copies);
-}
-
-/// Handles WAITAOF when the log is disabled. The node then has no replicas, so a nonzero count is never
-/// reached.
-fn waitaof_without_log(
-    context: &mut SessionContext<'_>,
-    replicas: i64,
-    timeout: Option<Duration>,
-    reply: &mut Reply<'_>,
-) -> Result {
-    if replicas == 0 || context.in_transaction() {
-        reply_durability(reply, (false, 0));
-        return Ok(());
-    }
-    let timed_out = async move {
-        wait_for_timeout(timeout).await;
-        Ok((false, 0))
-    };
-    context.reply_later(timed_out, reply_durability);
-    Ok(())
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use rustidocs_runtime::{task, time};
 use shared::slot::Slot;
 
-use crate::command::{Args, CommandError, Reply, Result};
+use crate::command::{Args, CommandError, Reply, Result, bail, ensure};
 use crate::keyspace::PartitionLocks;
 use crate::keyspace::globals::Global;
 use crate::node::Node;
@@ -19,9 +19,7 @@ use crate::server::command::SessionContext;
 ///
 /// Fails if an option is unknown or its value is missing or invalid.
 pub fn replconf(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    if args.len().is_multiple_of(2) {
-        return Err(CommandError::Syntax);
-    }
+    ensure!(!args.len().is_multiple_of(2), CommandError::Syntax);
     let wish = &mut context.session.snapshot;
     for at in (1..args.len()).step_by(2) {
         match &args.at(at).to_ascii_lowercase()[..] {
@@ -31,12 +29,11 @@ pub fn replconf(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
             b"capa" | b"listening-port" | b"ip-address" | b"version" => {}
             _ => {
                 let option = crate::rdb::file::quoted(args.at(at));
-                return Err(CommandError::owned(format!("ERR Unrecognized REPLCONF option: {option}")));
+                bail!("ERR Unrecognized REPLCONF option: {option}");
             }
         }
     }
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 /// `SYNC`: sends a length-prefixed snapshot, without a bulk string's trailing CRLF.
@@ -48,10 +45,10 @@ pub fn replconf(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
 pub fn sync(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) -> Result {
     let (node, wish) = (Arc::clone(context.node), context.session.snapshot);
     if !wish.rdb_only {
-        return Err(CommandError::from_static(
+        bail!(
             "ERR only another rustidocs-node can replicate from this node. For a snapshot, use \
-             redis-cli --rdb",
-        ));
+             redis-cli --rdb"
+        );
     }
     context.block_on(BlockReason::Reply(Box::pin(async move {
         let built = task::spawn_blocking(move || snapshot(&node, wish.functions_only)).await;
@@ -74,9 +71,7 @@ pub(super) fn snapshot(node: &Node, functions_only: bool) -> Result<Vec<u8>> {
         Some(PartitionLocks::All(locked, _)) => std::mem::take(locked),
         _ => Vec::new(),
     };
-    if node.replication.is_partial() {
-        return Err(CommandError::Loading);
-    }
+    ensure!(!node.replication.is_partial(), CommandError::Loading);
     let mut writer =
         SnapshotWriter::new(time::now_ms() / 1_000, &node.keyspace.globals.get(Global::Functions));
     let mut cold = Vec::new();

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use shared::slot::{Slot, hash_tag};
 
-use crate::command::{Args, CommandError, Reply, Result};
+use crate::command::{Args, CommandError, Reply, Result, ensure};
 use crate::glob;
 use crate::keyspace::digest::digest;
 use crate::server::command::SessionContext;
@@ -18,9 +18,7 @@ pub(super) fn tagdigests(context: &mut SessionContext<'_>, args: Args<'_>, reply
     let (node, mut digests, mut visited) = (context.node, Vec::new(), 0);
     let first = u16::try_from(args.int(1)?).ok().and_then(Slot::new);
     let mut next = Some(first.ok_or(CommandError::from_static("ERR Invalid or out of range slot"))?);
-    if node.log.is_damaged() {
-        return Err(CommandError::from_static("DAMAGED Some slots need repair"));
-    }
+    ensure!(!node.log.is_damaged(), "DAMAGED Some slots need repair");
     while let Some(slot) = next.filter(|_| visited < PAGE_KEYS) {
         let (partition, mut sums) = (node.keyspace.lock(slot.partition()), BTreeMap::<_, u64>::new());
         for entry in partition.table(slot).iter().filter(|entry| entry.is_alive(context.clock.now_ms)) {
@@ -36,7 +34,7 @@ pub(super) fn tagdigests(context: &mut SessionContext<'_>, args: Args<'_>, reply
         (visited, next) = (visited + partition.table(slot).len(), Slot::new(slot.number() + 1));
     }
     reply.array(2);
-    reply.count(next.map_or(0, Slot::index));
+    reply.put(next.map_or(0, Slot::index));
     reply.array(2 * digests.len());
     for (tag, digest) in digests {
         reply.bulk(&tag);

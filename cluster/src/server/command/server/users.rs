@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use crate::acl::acl_file::{self, UserTable};
 use crate::acl::user::{AclUser, DEFAULT};
 use crate::acl::users::has_stored_changes;
-use crate::command::{Args, CommandError, Reply, Result};
+use crate::command::{Args, CommandError, Reply, Result, bail};
 use crate::keyspace::globals::Global;
 use crate::node::Node;
 use crate::server::access;
@@ -29,14 +29,13 @@ pub(super) fn setuser(context: &mut SessionContext<'_>, args: Args<'_>, reply: &
             node.users.stored_changes_with_user(stored, &new)
         })
     })?;
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 /// `ACL DELUSER username…`
 pub(super) fn deluser(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.from(2).any(|name| name == DEFAULT) {
-        return Err(CommandError::from_static("ERR The 'default' user cannot be removed"));
+        bail!("ERR The 'default' user cannot be removed");
     }
     let (node, config, mut names) = (context.node, context.config, args.from(2).collect::<Vec<_>>());
     names.sort_unstable();
@@ -47,8 +46,7 @@ pub(super) fn deluser(context: &mut SessionContext<'_>, args: Args<'_>, reply: &
             node.users.stored_changes_without_user(&stored, name, config)
         }))
     })?;
-    reply.count(names.len());
-    Ok(())
+    reply.finish(names.len())
 }
 
 /// `ACL LOAD`: a primary also discards its stored ACL changes. A replica keeps the changes received from its
@@ -68,8 +66,7 @@ pub(super) fn load(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Re
             Ok(Vec::new())
         })?;
     }
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 /// `ACL SAVE`
@@ -80,8 +77,7 @@ pub(super) fn save(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Re
     acl_file::write(&file, &table).map_err(failed)?;
     // ACL LOAD on a primary drops the stored changes, so its replicas fall back to their own user files.
     users.configure(UserTable::clone(&table));
-    reply.ok();
-    Ok(())
+    reply.finish(Reply::OK)
 }
 
 /// Updates the default user's password after CONFIG SET changes `requirepass`.
@@ -151,7 +147,7 @@ fn update_users(context: &mut SessionContext<'_>, change: impl FnOnce(&[u8]) -> 
     }
     // During a handover, the primary has already sent its final log offset to the replica.
     if node.clients.current_pause().is_some() {
-        return Err(CommandError::from_static("TRYAGAIN Users cannot be changed while writes are paused"));
+        bail!("TRYAGAIN Users cannot be changed while writes are paused");
     }
     context.update_global(Global::Users, change)?;
     enforce_acl_change(context);
