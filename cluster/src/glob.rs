@@ -4,15 +4,6 @@
 
 /// Returns true if `text` matches `pattern`.
 pub fn matches(pattern: &[u8], text: &[u8]) -> bool {
-    matches_by(pattern, text, |a, b| a == b)
-}
-
-/// Returns true if `text` matches `pattern`, ignoring case.
-pub fn matches_ignoring_case(pattern: &[u8], text: &[u8]) -> bool {
-    matches_by(&pattern.to_ascii_lowercase(), &text.to_ascii_lowercase(), |a, b| a == b)
-}
-
-fn matches_by(pattern: &[u8], text: &[u8], same: impl Fn(u8, u8) -> bool) -> bool {
     let (mut p, mut t) = (0, 0);
     // Where to backtrack on a mismatch: just after the last star in the pattern, and one character further in
     // the text.
@@ -23,37 +14,36 @@ fn matches_by(pattern: &[u8], text: &[u8], same: impl Fn(u8, u8) -> bool) -> boo
             p += 1;
             continue;
         }
-        match match_char(&pattern[p..], text[t], &same) {
-            Some(taken) => {
-                p += taken;
-                t += 1;
-            }
-            None => match retry {
-                Some((star, from)) => {
-                    retry = Some((star, from + 1));
-                    (p, t) = (star, from + 1);
-                }
-                None => return false,
-            },
+        if let Some(taken) = match_char(&pattern[p..], text[t]) {
+            (p, t) = (p + taken, t + 1);
+        } else {
+            let Some((star, from)) = retry else { return false };
+            (p, t) = (star, from + 1);
+            retry = Some((p, t));
         }
     }
     pattern[p..].iter().all(|&byte| byte == b'*')
 }
 
+/// Returns true if `text` matches `pattern`, ignoring case.
+pub fn matches_ignoring_case(pattern: &[u8], text: &[u8]) -> bool {
+    matches(&pattern.to_ascii_lowercase(), &text.to_ascii_lowercase())
+}
+
 /// Matches one character against the first (non-star) element of `pattern`. Returns the element's length, or
 /// `None` on a mismatch.
-fn match_char(pattern: &[u8], character: u8, same: &impl Fn(u8, u8) -> bool) -> Option<usize> {
+fn match_char(pattern: &[u8], character: u8) -> Option<usize> {
     match *pattern {
         [] => None,
         [b'?', ..] => Some(1),
-        [b'[', ..] => match_class(pattern, character, same),
-        [b'\\', escaped, ..] => same(escaped, character).then_some(2),
-        [literal, ..] => same(literal, character).then_some(1),
+        [b'[', ..] => match_class(pattern, character),
+        [b'\\', escaped, ..] => (escaped == character).then_some(2),
+        [literal, ..] => (literal == character).then_some(1),
     }
 }
 
 /// Like [`match_char`], for a character class. An unclosed class extends to the end of the pattern.
-fn match_class(pattern: &[u8], character: u8, same: &impl Fn(u8, u8) -> bool) -> Option<usize> {
+fn match_class(pattern: &[u8], character: u8) -> Option<usize> {
     let negated = pattern.get(1) == Some(&b'^');
     let mut at = if negated { 2 } else { 1 };
     let mut found = false;
@@ -65,7 +55,7 @@ fn match_class(pattern: &[u8], character: u8, same: &impl Fn(u8, u8) -> bool) ->
                 break;
             }
             [b'\\', escaped, ..] => {
-                found |= same(escaped, character);
+                found |= escaped == character;
                 at += 2;
             }
             [low, b'-', high, ..] => {
@@ -73,7 +63,7 @@ fn match_class(pattern: &[u8], character: u8, same: &impl Fn(u8, u8) -> bool) ->
                 at += 3;
             }
             [literal, ..] => {
-                found |= same(literal, character);
+                found |= literal == character;
                 at += 1;
             }
         }

@@ -53,13 +53,13 @@ pub fn main(args: impl Iterator<Item = String>) -> ExitCode {
         return ExitCode::SUCCESS;
     }
     let mut args = args.into_iter().peekable();
-    if args.next_if_eq("rebalance").is_some() {
-        return run_rebalance(args);
-    }
-    if let Some(task) = args.next_if(|task| task == "check" || task == "repair") {
-        let ran = repair::run(task == "repair", &args.collect::<Vec<_>>());
-        let is_sound = ran.inspect_err(|why| eprintln!("rustidocs-node {task}: {why}")).unwrap_or(false);
-        return if is_sound { ExitCode::SUCCESS } else { ExitCode::FAILURE };
+    if let Some(task) = args.next_if(|task| ["rebalance", "check", "repair"].contains(&task.as_str())) {
+        let ran = match task.as_str() {
+            "rebalance" => run_rebalance(args).map(|()| true),
+            _ => repair::run(task == "repair", &args.collect::<Vec<_>>()),
+        };
+        let succeeded = ran.inspect_err(|why| eprintln!("rustidocs-node {task}: {why}")).unwrap_or(false);
+        return if succeeded { ExitCode::SUCCESS } else { ExitCode::FAILURE };
     }
     let ran = match args.next_if(|task| task == "local" || task == "machine").as_deref() {
         Some("local") => run_local(args),
@@ -173,18 +173,10 @@ fn run_machine(args: impl Iterator<Item = String>) -> Result<(), String> {
 }
 
 /// Runs `rebalance`, a cluster client that prints progress to the terminal.
-fn run_rebalance(args: impl Iterator<Item = String>) -> ExitCode {
-    let ran = RebalanceArgs::parse(args, std::env::var("REDISCLI_AUTH").ok()).and_then(|arguments| {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-        runtime.map_err(|error| error.to_string())?.block_on(rebalance::run(arguments))
-    });
-    match ran {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(why) => {
-            eprintln!("rustidocs-node rebalance: {why}");
-            ExitCode::FAILURE
-        }
-    }
+fn run_rebalance(args: impl Iterator<Item = String>) -> Result<(), String> {
+    let arguments = RebalanceArgs::parse(args, std::env::var("REDISCLI_AUTH").ok())?;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    runtime.map_err(|error| error.to_string())?.block_on(rebalance::run(arguments))
 }
 
 /// One-time process setup, shared by all nodes.

@@ -77,9 +77,7 @@ pub enum StartError {
 
 /// Locks `nodes.conf` through a separate lock file, because each write replaces the file itself.
 fn lock(nodes_conf: &Path) -> Result<File, StartError> {
-    let mut name = nodes_conf.as_os_str().to_owned();
-    name.push(".lock");
-    let path = PathBuf::from(name);
+    let path = nodes_conf.with_added_extension("lock");
     let unlockable = |why: std::io::Error| StartError::Save { path: path.clone(), why: why.to_string() };
     let file = OpenOptions::new().write(true).create(true).truncate(false).open(&path).map_err(unlockable)?;
     match file.try_lock() {
@@ -330,10 +328,7 @@ impl Bus {
             // Wake the driver before the next tick to keep `CLUSTER MEET` fast.
             self.dial_wanted.notify_one();
         }
-        match &state.unsaved {
-            Some(unsaved) => Err(unsaved.why.clone()),
-            None => Ok(answer),
-        }
+        state.unsaved.as_ref().map_or(Ok(answer), |unsaved| Err(unsaved.why.clone()))
     }
 
     /// Rewrites `nodes.conf` in full, for `CLUSTER SAVECONFIG` and at shutdown.
@@ -343,10 +338,7 @@ impl Bus {
     pub fn save_config(&self) -> Result<(), String> {
         let state = &mut *self.state.lock();
         self.try_save(state, NodesConf::checkpoint);
-        match &state.unsaved {
-            Some(unsaved) => Err(unsaved.why.clone()),
-            None => Ok(()),
-        }
+        state.unsaved.as_ref().map_or(Ok(()), |unsaved| Err(unsaved.why.clone()))
     }
 
     /// Passes an event to the engine and applies the effects.

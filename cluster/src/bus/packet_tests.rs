@@ -1,7 +1,10 @@
 //! Tests that valid packets are decoded and all other input is rejected.
 
 use super::*;
-use crate::topology::{CopyId, InSyncSet, RunId, Shard, ShardId, ShardTerms};
+use crate::engine::{
+    Claim, ClaimRequest, GossipEntry, GossipedHealth, Heartbeat, InSyncAck, TransferQuery, Vote, VoteRequest,
+};
+use crate::topology::{Address, CopyId, InSyncSet, RunId, Shard, ShardId, ShardTerms, TransferId};
 use persistence::StoreId;
 use proptest::prelude::*;
 use shared::epoch::Epoch;
@@ -310,4 +313,25 @@ fn plaintext_addresses_are_compatible_with_pre_tls_nodes() {
     assert_eq!(heartbeat.address, address("10.0.0.1", 7_000));
     assert_eq!(heartbeat.rumors[0].address, Some(address("::1", 7_001)));
     assert_eq!(encode(sender, &message)[..], old, "this node writes the same bytes");
+}
+
+/// Pins the field order, which round trips cannot check because encoding and decoding share it.
+#[test]
+fn vote_request_layout_is_stable() {
+    let (node, store) = (NodeId::from_bytes([1; _]), StoreId::from_bytes([2; _]));
+    let in_sync = InSyncSet { term: Epoch(5), version: 6, copies: [CopyId { node, store }].into() };
+    let request = VoteRequest {
+        epoch: Epoch(3),
+        shard: ShardId(node),
+        store,
+        slots: SlotSet::new(),
+        config_epoch: Epoch(4),
+        in_sync: Some(in_sync),
+        manual: false,
+        resigned: Some(Epoch(7)),
+    };
+    let (number, copy) = (u64::to_be_bytes, [&node.as_bytes()[..], store.as_bytes()].concat());
+    let head = [&number(3)[..], &copy, &[0; SlotSet::WIRE_BYTES], &number(4)].concat();
+    let expected = [&head[..], &[1], &number(5), &number(6), &[1], &copy, &[0, 1], &number(7)].concat();
+    assert_eq!(encode(node, &Message::VoteRequest(Box::new(request)))[PACKET_BYTES_MIN..], expected);
 }

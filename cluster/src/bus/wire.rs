@@ -1,4 +1,4 @@
-//! Wire encoding of numbers, IDs and addresses. All numbers are big-endian.
+//! Wire encoding of the values in packet bodies. All numbers are big-endian.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -11,255 +11,236 @@ use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 
 use super::packet::PacketError;
-use crate::topology::{Address, CopyId, Hostname, InSyncSet, Shard, ShardId, ShardTerms};
+use crate::engine::{
+    Claim, ClaimRequest, GossipEntry, GossipedHealth, Heartbeat, InSyncAck, TransferQuery, Vote, VoteRequest,
+};
+use crate::topology::{Address, CopyId, Hostname, InSyncSet, RunId, Shard, ShardId, TransferId};
 
 /// Flag set in the byte preceding the IP address if the address has a TLS port. Other addresses keep their
 /// pre-TLS encoding, so old and new nodes can interoperate during a rolling upgrade.
 const WITH_TLS_PORT: u8 = 0x80;
 
-/// Reads a packet body sequentially. Missing or invalid fields are errors.
-pub(super) struct PacketReader<'p> {
-    rest: &'p [u8],
+type Result<T> = std::result::Result<T, PacketError>;
+
+/// A value that can be part of a packet body.
+pub(super) trait Wire: Sized {
+    /// Appends the value.
+    fn put(&self, out: &mut Vec<u8>);
+    /// Reads a value from the front of `body`, and advances it. Missing or invalid fields are errors.
+    fn read(body: &mut &[u8]) -> Result<Self>;
 }
 
-impl<'p> PacketReader<'p> {
-    pub(super) fn new(body: &'p [u8]) -> PacketReader<'p> {
-        PacketReader { rest: body }
-    }
+/// Reads a value of the type that the caller expects.
+pub(super) fn read<T: Wire>(body: &mut &[u8]) -> Result<T> {
+    T::read(body)
+}
 
-    pub(super) fn take(&mut self, count: usize) -> Result<&'p [u8], PacketError> {
-        let (taken, rest) = self.rest.split_at_checked(count).ok_or(PacketError::Short)?;
-        self.rest = rest;
-        Ok(taken)
-    }
+/// Reads `count` bytes.
+pub(super) fn take<'p>(body: &mut &'p [u8], count: usize) -> Result<&'p [u8]> {
+    body.split_off(..count).ok_or(PacketError::Short)
+}
 
-    fn array<const N: usize>(&mut self) -> Result<[u8; N], PacketError> {
-        let mut bytes = [0; N];
-        bytes.copy_from_slice(self.take(N)?);
-        Ok(bytes)
-    }
+fn check(is_valid: bool, otherwise: &'static str) -> Result<()> {
+    if is_valid { Ok(()) } else { Err(PacketError::Value(otherwise)) }
+}
 
-    pub(super) fn u8(&mut self) -> Result<u8, PacketError> {
-        Ok(u8::from_be_bytes(self.array()?))
-    }
-
-    pub(super) fn u16(&mut self) -> Result<u16, PacketError> {
-        Ok(u16::from_be_bytes(self.array()?))
-    }
-
-    pub(super) fn epoch(&mut self) -> Result<Epoch, PacketError> {
-        match u64::from_be_bytes(self.array()?) {
-            epoch if epoch <= EPOCH_MAX => Ok(Epoch(epoch)),
-            _ => Err(PacketError::Value("an out-of-range epoch")),
-        }
-    }
-
-    pub(super) fn flag(&mut self) -> Result<bool, PacketError> {
-        match self.u8()? {
-            0 => Ok(false),
-            1 => Ok(true),
-            _ => Err(PacketError::Value("a boolean that is neither 0 nor 1")),
-        }
-    }
-
-    pub(super) fn node_id(&mut self) -> Result<NodeId, PacketError> {
-        Ok(NodeId::from_bytes(self.array()?))
-    }
-
-    pub(super) fn u32(&mut self) -> Result<u32, PacketError> {
-        Ok(u32::from_be_bytes(self.array()?))
-    }
-
-    pub(super) fn u64(&mut self) -> Result<u64, PacketError> {
-        Ok(u64::from_be_bytes(self.array()?))
-    }
-
-    pub(super) fn shard(&mut self) -> Result<ShardId, PacketError> {
-        self.node_id().map(ShardId)
-    }
-
-    pub(super) fn store(&mut self) -> Result<StoreId, PacketError> {
-        Ok(StoreId::from_bytes(self.array()?))
-    }
-
-    pub(super) fn in_sync_set(&mut self) -> Result<InSyncSet, PacketError> {
-        let (term, version) = (self.epoch()?, self.u64()?);
-        let count = usize::from(self.u8()?);
-        if count > IN_SYNC_COPIES_MAX {
-            return Err(PacketError::Value("an in-sync set with too many members"));
-        }
-        let mut copies = BTreeSet::new();
-        for _ in 0..count {
-            let copy = CopyId { node: self.node_id()?, store: self.store()? };
-            if copies.last().is_some_and(|last| *last >= copy) {
-                return Err(PacketError::Value("unsorted copies"));
+/// Encodes each struct as the listed fields, in that order.
+macro_rules! structs {
+    ($($type:ident { $($field:tt),+ })*) => {$(
+        impl Wire for $type {
+            fn put(&self, out: &mut Vec<u8>) {
+                $(self.$field.put(out);)+
             }
-            copies.insert(copy);
+
+            fn read(body: &mut &[u8]) -> Result<Self> {
+                Ok($type { $($field: read(body)?),+ })
+            }
         }
-        Ok(InSyncSet { term, version, copies })
+    )*};
+}
+
+structs! {
+    Heartbeat {
+        current_epoch, config_epoch, primary, shard, term, candidate_epoch, serving, offset, stamp, lease_ms,
+        overruled, terms, priority, address, hostname, keeps_log, run, up, slots, rumors
+    }
+    GossipEntry { node, address, health }
+    Claim { node, config_epoch, shard, term, slots }
+    InSyncSet { term, version, copies }
+    InSyncAck { term, version, terms }
+    VoteRequest { epoch, shard, store, slots, config_epoch, in_sync, manual, resigned }
+    Vote { epoch, shard, recorded, others }
+    Shard { term, votes, recorded }
+    TransferQuery { id, slots }
+    ClaimRequest { id, slot }
+    CopyId { node, store }
+    RunId { 0 }
+    ShardId { 0 }
+    TransferId { 0 }
+}
+
+/// Encodes each type as a simpler one, with a conversion to it and a fallible conversion back.
+macro_rules! conversions {
+    ($($type:ty: |$value:ident| $encode:expr, |$raw:ident| $decode:expr;)*) => {$(
+        impl Wire for $type {
+            fn put(&self, out: &mut Vec<u8>) {
+                let $value = self;
+                $encode.put(out);
+            }
+
+            fn read(body: &mut &[u8]) -> Result<Self> {
+                read(body).and_then(|$raw| $decode)
+            }
+        }
+    )*};
+}
+
+conversions! {
+    u8: |number| number.to_be_bytes(), |bytes| Ok(u8::from_be_bytes(bytes));
+    u16: |number| number.to_be_bytes(), |bytes| Ok(u16::from_be_bytes(bytes));
+    u32: |number| number.to_be_bytes(), |bytes| Ok(u32::from_be_bytes(bytes));
+    u64: |number| number.to_be_bytes(), |bytes| Ok(u64::from_be_bytes(bytes));
+    NodeId: |id| id.as_bytes(), |bytes| Ok(NodeId::from_bytes(bytes));
+    StoreId: |id| id.as_bytes(), |bytes| Ok(StoreId::from_bytes(bytes));
+    SlotSet: |slots| slots.to_wire(), |bytes| Ok(SlotSet::from_wire(&bytes));
+    Slot: |slot| slot.number(), |number| Slot::new(number).ok_or(PacketError::Value("an out-of-range slot"));
+    Epoch: |epoch| epoch.0, |raw| check(raw <= EPOCH_MAX, "an out-of-range epoch").and(Ok(Epoch(raw)));
+    Box<VoteRequest>: |request| request.as_ref(), |request| Ok(Box::new(request));
+    bool: |flag| u8::from(*flag), |byte| match byte {
+        0_u8 | 1 => Ok(byte == 1),
+        _ => Err(PacketError::Value("a boolean that is neither 0 nor 1")),
+    };
+    GossipedHealth: |health| *health as u8, |byte| match byte {
+        0_u8 => Ok(GossipedHealth::Reachable),
+        1 => Ok(GossipedHealth::Suspected),
+        2 => Ok(GossipedHealth::Failed),
+        _ => Err(PacketError::Value("an unknown health state")),
+    };
+}
+
+impl<const N: usize> Wire for [u8; N] {
+    fn put(&self, out: &mut Vec<u8>) {
+        out.extend_from_slice(self);
     }
 
-    /// Reads a list length, which cannot exceed the maximum cluster size.
-    pub(super) fn count(&mut self) -> Result<usize, PacketError> {
-        match usize::from(self.u16()?) {
-            count if count <= CLUSTER_NODES_MAX => Ok(count),
-            _ => Err(PacketError::Value("a count above the node limit")),
+    fn read(body: &mut &[u8]) -> Result<Self> {
+        take(body, N)?.try_into().map_err(|_| PacketError::Short)
+    }
+}
+
+/// A flag that says whether the value is present, followed by the value if it is.
+impl<T: Wire> Wire for Option<T> {
+    fn put(&self, out: &mut Vec<u8>) {
+        self.is_some().put(out);
+        self.iter().for_each(|value| value.put(out));
+    }
+
+    fn read(body: &mut &[u8]) -> Result<Self> {
+        bool::read(body)?.then(|| read(body)).transpose()
+    }
+}
+
+/// Appends the length of a list with one item per node or shard, and returns it.
+fn put_count(len: usize, out: &mut Vec<u8>) -> usize {
+    // A cluster has at most this many nodes, and no more shards than nodes, so the count fits.
+    let count = u16::try_from(len.min(CLUSTER_NODES_MAX)).unwrap_or(u16::MAX);
+    count.put(out);
+    count.into()
+}
+
+/// Reads a list length, which cannot exceed the maximum cluster size.
+fn read_count(body: &mut &[u8]) -> Result<usize> {
+    let count = usize::from(u16::read(body)?);
+    check(count <= CLUSTER_NODES_MAX, "a count above the node limit").and(Ok(count))
+}
+
+impl Wire for Vec<GossipEntry> {
+    fn put(&self, out: &mut Vec<u8>) {
+        self.iter().take(put_count(self.len(), out)).for_each(|entry| entry.put(out));
+    }
+
+    fn read(body: &mut &[u8]) -> Result<Self> {
+        (0..read_count(body)?).map(|_| read(body)).collect()
+    }
+}
+
+/// A map keyed and sorted by node or shard ID.
+impl<K: Wire + Ord, V: Wire> Wire for BTreeMap<K, V> {
+    fn put(&self, out: &mut Vec<u8>) {
+        for (key, value) in self.iter().take(put_count(self.len(), out)) {
+            key.put(out);
+            value.put(out);
         }
     }
 
-    /// Reads a map keyed and sorted by node or shard ID.
-    fn map<K: Ord, V>(
-        &mut self,
-        key: impl Fn(NodeId) -> K,
-        value: impl Fn(&mut Self) -> Result<V, PacketError>,
-    ) -> Result<BTreeMap<K, V>, PacketError> {
+    fn read(body: &mut &[u8]) -> Result<Self> {
         let mut map = BTreeMap::new();
-        for _ in 0..self.count()? {
-            let key = key(self.node_id()?);
-            if map.last_key_value().is_some_and(|(last, _)| *last >= key) {
-                return Err(PacketError::Value("unsorted names"));
-            }
-            map.insert(key, value(self)?);
+        for _ in 0..read_count(body)? {
+            let key = K::read(body)?;
+            check(map.keys().next_back() < Some(&key), "unsorted names")?;
+            map.insert(key, read(body)?);
         }
         Ok(map)
     }
+}
 
-    pub(super) fn terms(&mut self) -> Result<ShardTerms, PacketError> {
-        self.map(ShardId, PacketReader::epoch)
+impl Wire for BTreeSet<CopyId> {
+    fn put(&self, out: &mut Vec<u8>) {
+        // The number of nodes that a primary lists always fits in one byte.
+        out.push(u8::try_from(self.len().min(IN_SYNC_COPIES_MAX)).unwrap_or(u8::MAX));
+        self.iter().take(IN_SYNC_COPIES_MAX).for_each(|copy| copy.put(out));
     }
 
-    pub(super) fn known_shards(&mut self) -> Result<BTreeMap<ShardId, Shard>, PacketError> {
-        self.map(ShardId, |reader| {
-            Ok(Shard {
-                term: reader.epoch()?,
-                votes: reader.map(|candidate| candidate, PacketReader::epoch)?,
-                recorded: if reader.flag()? { Some(reader.in_sync_set()?) } else { None },
-            })
-        })
+    fn read(body: &mut &[u8]) -> Result<Self> {
+        let count = usize::from(u8::read(body)?);
+        check(count <= IN_SYNC_COPIES_MAX, "an in-sync set with too many members")?;
+        let copies = (0..count).map(|_| read(body)).collect::<Result<Vec<CopyId>>>()?;
+        check(copies.is_sorted_by(|one, next| one < next), "unsorted copies")?;
+        Ok(copies.into_iter().collect())
+    }
+}
+
+impl Wire for Address {
+    fn put(&self, out: &mut Vec<u8>) {
+        let with_tls_port = if self.tls_port == 0 { 0 } else { WITH_TLS_PORT };
+        match self.ip {
+            None => out.push(with_tls_port),
+            Some(IpAddr::V4(ip)) => out.extend([4 | with_tls_port].into_iter().chain(ip.octets())),
+            Some(IpAddr::V6(ip)) => out.extend([6 | with_tls_port].into_iter().chain(ip.octets())),
+        }
+        self.port.put(out);
+        if self.tls_port != 0 {
+            self.tls_port.put(out);
+        }
+        self.bus_port.put(out);
     }
 
-    pub(super) fn slot(&mut self) -> Result<Slot, PacketError> {
-        Slot::new(self.u16()?).ok_or(PacketError::Value("an out-of-range slot"))
-    }
-
-    pub(super) fn slots(&mut self) -> Result<SlotSet, PacketError> {
-        Ok(SlotSet::from_wire(&self.array()?))
-    }
-
-    pub(super) fn address(&mut self) -> Result<Address, PacketError> {
-        let kind = self.u8()?;
+    fn read(body: &mut &[u8]) -> Result<Self> {
+        let kind = u8::read(body)?;
         let ip = match kind & !WITH_TLS_PORT {
             0 => None,
-            4 => Some(IpAddr::from(self.array::<4>()?)),
-            6 => Some(IpAddr::from(self.array::<16>()?)),
+            4 => Some(IpAddr::from(read::<[u8; 4]>(body)?)),
+            6 => Some(IpAddr::from(read::<[u8; 16]>(body)?)),
             _ => return Err(PacketError::Value("an unknown IP version")),
         };
-        let port = self.u16()?;
-        let tls_port = match kind & WITH_TLS_PORT {
-            0 => 0,
-            _ => match self.u16()? {
-                0 => return Err(PacketError::Value("an invalid TLS port")),
-                port => port,
-            },
-        };
-        Ok(Address { ip, port, tls_port, bus_port: self.u16()? })
+        let port = read(body)?;
+        let tls_port = (kind & WITH_TLS_PORT != 0).then(|| u16::read(body)).transpose()?;
+        check(tls_port != Some(0), "an invalid TLS port")?;
+        Ok(Address { ip, port, tls_port: tls_port.unwrap_or(0), bus_port: read(body)? })
+    }
+}
+
+impl Wire for Hostname {
+    fn put(&self, out: &mut Vec<u8>) {
+        let name = self.get().unwrap_or_default();
+        // A hostname's length always fits in one byte.
+        out.push(u8::try_from(name.len()).unwrap_or_default());
+        out.extend_from_slice(name.as_bytes());
     }
 
-    pub(super) fn hostname(&mut self) -> Result<Hostname, PacketError> {
-        let length = usize::from(self.u8()?);
-        let name = std::str::from_utf8(self.take(length)?).ok().and_then(|name| name.parse().ok());
+    fn read(body: &mut &[u8]) -> Result<Self> {
+        let length = usize::from(u8::read(body)?);
+        let name = std::str::from_utf8(take(body, length)?).ok().and_then(|name| name.parse().ok());
         name.ok_or(PacketError::Value("an invalid hostname"))
     }
-
-    /// All remaining bytes, for a variable-length body.
-    pub(super) fn rest(self) -> &'p [u8] {
-        self.rest
-    }
-
-    /// Finishes reading. Fails if there are trailing bytes.
-    pub(super) fn finish(self) -> Result<(), PacketError> {
-        if self.rest.is_empty() { Ok(()) } else { Err(PacketError::Long) }
-    }
-}
-
-pub(super) fn put_address(out: &mut Vec<u8>, address: Address) {
-    let with_tls_port = if address.tls_port == 0 { 0 } else { WITH_TLS_PORT };
-    match address.ip {
-        None => out.push(with_tls_port),
-        Some(IpAddr::V4(ip)) => {
-            out.push(4 | with_tls_port);
-            out.extend_from_slice(&ip.octets());
-        }
-        Some(IpAddr::V6(ip)) => {
-            out.push(6 | with_tls_port);
-            out.extend_from_slice(&ip.octets());
-        }
-    }
-    out.extend_from_slice(&address.port.to_be_bytes());
-    if address.tls_port != 0 {
-        out.extend_from_slice(&address.tls_port.to_be_bytes());
-    }
-    out.extend_from_slice(&address.bus_port.to_be_bytes());
-}
-
-pub(super) fn put_hostname(out: &mut Vec<u8>, hostname: &Hostname) {
-    let name = hostname.get().unwrap_or_default();
-    // A hostname's length always fits in one byte.
-    out.push(u8::try_from(name.len()).unwrap_or_default());
-    out.extend_from_slice(name.as_bytes());
-}
-
-pub(super) fn put_shard(out: &mut Vec<u8>, shard: ShardId) {
-    out.extend_from_slice(shard.0.as_bytes());
-}
-
-pub(super) fn put_in_sync_set(out: &mut Vec<u8>, set: &InSyncSet) {
-    put_epoch(out, set.term);
-    out.extend_from_slice(&set.version.to_be_bytes());
-    // The number of nodes that a primary lists always fits in one byte.
-    out.push(u8::try_from(set.copies.len().min(IN_SYNC_COPIES_MAX)).unwrap_or(u8::MAX));
-    for copy in set.copies.iter().take(IN_SYNC_COPIES_MAX) {
-        out.extend_from_slice(copy.node.as_bytes());
-        out.extend_from_slice(copy.store.as_bytes());
-    }
-}
-
-pub(super) fn put_epoch(out: &mut Vec<u8>, epoch: Epoch) {
-    out.extend_from_slice(&epoch.0.to_be_bytes());
-}
-
-/// Appends a flag that says whether the value is present, followed by the value if it is.
-pub(super) fn put_optional<T>(out: &mut Vec<u8>, value: Option<T>, put: impl FnOnce(&mut Vec<u8>, T)) {
-    out.push(u8::from(value.is_some()));
-    if let Some(value) = value {
-        put(out, value);
-    }
-}
-
-fn put_map<K: Copy, V>(
-    out: &mut Vec<u8>,
-    map: &BTreeMap<K, V>,
-    name: impl Fn(K) -> NodeId,
-    put: impl Fn(&mut Vec<u8>, &V),
-) {
-    // A cluster has at most this many nodes, and no more shards than nodes, so the count fits.
-    let count = u16::try_from(map.len().min(CLUSTER_NODES_MAX)).unwrap_or(u16::MAX);
-    out.extend_from_slice(&count.to_be_bytes());
-    for (&key, value) in map.iter().take(usize::from(count)) {
-        out.extend_from_slice(name(key).as_bytes());
-        put(out, value);
-    }
-}
-
-pub(super) fn put_terms(out: &mut Vec<u8>, terms: &ShardTerms) {
-    put_map(out, terms, |shard| shard.0, |out, term| put_epoch(out, *term));
-}
-
-pub(super) fn put_known_shards(out: &mut Vec<u8>, shards: &BTreeMap<ShardId, Shard>) {
-    let put = |out: &mut Vec<u8>, shard: &Shard| {
-        put_epoch(out, shard.term);
-        put_map(out, &shard.votes, |candidate| candidate, |out, epoch| put_epoch(out, *epoch));
-        put_optional(out, shard.recorded.as_ref(), put_in_sync_set);
-    };
-    put_map(out, shards, |shard| shard.0, put);
 }

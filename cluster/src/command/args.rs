@@ -62,6 +62,24 @@ impl<'a> Args<'a> {
         choices.iter().find(|(word, _)| self.is_keyword(index, word)).map(|(_, value)| *value)
     }
 
+    /// Parses the arguments from `first` on as options. `parse` receives each name in lower case, and takes
+    /// that option's values.
+    #[inline]
+    pub(crate) fn for_each_option(
+        self,
+        first: usize,
+        mut parse: impl FnMut(&[u8], &mut OptionValues<'a>) -> Result,
+    ) -> Result {
+        // Longer than every option, so a truncated word matches none.
+        let mut name = [0; 16];
+        let mut values = OptionValues { args: self, rest: first..self.len() };
+        while let Some(word) = values.rest.next().map(|at| self.at(at)) {
+            name.iter_mut().zip(word).for_each(|(lower, byte)| *lower = byte.to_ascii_lowercase());
+            parse(&name[..word.len().min(name.len())], &mut values)?;
+        }
+        Ok(())
+    }
+
     /// Parses the argument at `index` as an integer, using the same strict rules as Redis.
     ///
     /// # Errors
@@ -160,6 +178,27 @@ impl OwnedRequest {
     /// Returns the request's memory usage in bytes.
     pub fn memory_bytes(&self) -> usize {
         self.bytes.len() + size_of_val(&*self.words)
+    }
+}
+
+/// The arguments that follow an option's name. Taking one that is missing is a syntax error.
+pub(crate) struct OptionValues<'a> {
+    args: Args<'a>,
+    rest: Range<usize>,
+}
+
+impl<'a> OptionValues<'a> {
+    /// Takes a value, and returns its index in the request.
+    pub(crate) fn index(&mut self) -> Result<usize> {
+        self.rest.next().ok_or(CommandError::Syntax)
+    }
+
+    pub(crate) fn bytes(&mut self) -> Result<&'a [u8]> {
+        self.index().map(|at| self.args.at(at))
+    }
+
+    pub(crate) fn int(&mut self) -> Result<i64> {
+        self.index().and_then(|at| self.args.int(at))
     }
 }
 

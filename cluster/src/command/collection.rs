@@ -1,6 +1,6 @@
 //! Helpers for collection commands: SCAN options, random members, index ranges and counted key lists.
 
-use super::{Args, CommandError, KeyContext, Reply, Result, bail, ensure};
+use super::{Args, CommandError, KeyContext, Reply, Result, bail};
 use crate::glob;
 use crate::keyspace::value::Collection;
 use crate::keyspace::value::packed::Packed;
@@ -32,23 +32,15 @@ impl<'a> ScanOptions<'a> {
     /// [`CommandError::NotAnInteger`] if the count is not an integer.
     pub fn parse(args: Args<'a>, first: usize, only_names: Option<&str>) -> Result<ScanOptions<'a>> {
         let mut options = ScanOptions { pattern: None, count: 10, only_names: false };
-        let mut at = first;
-        while at < args.len() {
-            if only_names.is_some_and(|option| args.is_keyword(at, option)) {
-                options.only_names = true;
-                at += 1;
-                continue;
+        args.for_each_option(first, |name, values| {
+            match name {
+                _ if only_names.map(str::as_bytes) == Some(name) => options.only_names = true,
+                b"count" => options.count = parse_scan_count(args, values.index()?)?,
+                b"match" => options.pattern = Some(values.bytes()?).filter(|pattern| *pattern != b"*"),
+                _ => return Err(CommandError::Syntax),
             }
-            let Some(value) = args.get(at + 1) else { return Err(CommandError::Syntax) };
-            if args.is_keyword(at, "count") {
-                options.count = parse_scan_count(args, at + 1)?;
-            } else if args.is_keyword(at, "match") {
-                options.pattern = (value != b"*").then_some(value);
-            } else {
-                return Err(CommandError::Syntax);
-            }
-            at += 2;
-        }
+            Ok(())
+        })?;
         Ok(options)
     }
 
@@ -252,7 +244,9 @@ pub fn parse_timeout_ms(args: Args<'_>, at: usize) -> Result<Option<u64>> {
         bail!("ERR timeout is negative");
     }
     let ms = (seconds * 1_000.0).ceil();
-    ensure!(ms <= i64::MAX as f64, "ERR timeout is out of range");
+    if ms > i64::MAX as f64 {
+        bail!("ERR timeout is out of range");
+    }
     Ok((ms > 0.0).then_some(ms as u64))
 }
 

@@ -174,13 +174,8 @@ impl<'o> Reply<'o> {
     }
 
     /// Returns the number of bytes written.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.out.len() - self.start
-    }
-
-    /// Returns true if the reply is still empty.
-    pub fn is_empty(&self) -> bool {
-        self.out.len() == self.start
     }
 
     /// Returns the output buffer, for appending one encoded value.

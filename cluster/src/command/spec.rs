@@ -205,25 +205,22 @@ impl CommandGroup {
         arity: i16,
         flags: u32,
         keys: KeySpec,
-        since: &'static str,
         summary: &'static str,
     ) -> CommandSpec {
-        CommandSpec { name, arity, flags, keys, group: self, since, summary }
+        CommandSpec { name, arity, flags, keys, group: self, summary }
     }
 
     /// Creates a table row for a key command in this group.
-    #[allow(clippy::too_many_arguments, reason = "each argument is a column of the command table")]
     pub const fn row(
         self,
         name: &'static str,
         arity: i16,
         flags: u32,
         keys: KeySpec,
-        since: &'static str,
         summary: &'static str,
         handler: KeysHandler,
     ) -> KeysCommand {
-        KeysCommand { spec: self.spec(name, arity, flags, keys, since, summary), handler }
+        KeysCommand { spec: self.spec(name, arity, flags, keys, summary), handler }
     }
 }
 
@@ -259,8 +256,6 @@ pub struct CommandSpec {
     pub keys: KeySpec,
     /// Group in COMMAND DOCS.
     pub group: CommandGroup,
-    /// The Redis version that introduced the command.
-    pub since: &'static str,
     /// One-sentence summary.
     pub summary: &'static str,
 }

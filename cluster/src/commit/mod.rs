@@ -90,13 +90,8 @@ pub fn run(
             Decision::WaitForKey(key) => {
                 let again = Some(OwnedRequest::copy(&args));
                 let wait = WaitForKeys { keys: vec![key], timeout_ms: None, again };
-                return Ok(CommandOutcome::Blocked(enqueue(
-                    &mut locks,
-                    wait,
-                    (spec, &args),
-                    None,
-                    reply.protocol(),
-                )));
+                let wait = enqueue(&mut locks, wait, (spec, &args), None, reply.protocol());
+                return Ok(CommandOutcome::Blocked(wait));
             }
         }
     }
@@ -189,15 +184,12 @@ impl Transaction<'_> {
     /// Removes a key if it has expired, so that its watchers see the change.
     pub fn expire(&mut self, key: &[u8]) {
         self.effects.next_command();
-        KeyContext::new(
-            &mut self.locks,
-            self.effects,
-            self.slot,
-            self.clock,
-            (false, false),
-            &self.node.pubsub,
-        )
-        .peek(key);
+        self.context(self.clock, false).peek(key);
+    }
+
+    /// Returns the context for a command that cannot block.
+    fn context(&mut self, clock: Clock, reads: bool) -> KeyContext<'_> {
+        KeyContext::new(&mut self.locks, self.effects, self.slot, clock, (reads, false), &self.node.pubsub)
     }
 
     /// Runs one command of the transaction.
@@ -214,15 +206,7 @@ impl Transaction<'_> {
         sample_hot_keys(self.node, self.effects, (spec, &args), self.clock);
         let reads = !spec.has(flag::WRITE);
         let keeps_expired = self.clock.keeps_expired || reads && is_uncacheable_pfcount(self.node, spec);
-        let context = KeyContext::new(
-            &mut self.locks,
-            self.effects,
-            self.slot,
-            Clock { keeps_expired, ..self.clock },
-            (reads, false),
-            &self.node.pubsub,
-        );
-        let result = context.run(handler, args, reply);
+        let result = self.context(Clock { keeps_expired, ..self.clock }, reads).run(handler, args, reply);
         record_effects(self.node, &mut self.locks, self.effects, (spec, args));
         result
     }

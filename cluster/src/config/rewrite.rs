@@ -46,19 +46,9 @@ fn push_line(new: &mut String, name: &str, text: &str) {
             let words: Vec<_> = text.split(' ').collect();
             words.chunks(4).for_each(|row| push(new, &[name, &row.join(" ")]));
         }
-        SettingKind::Words(_) | SettingKind::Percentages | SettingKind::Save if !text.is_empty() => {
-            push(new, &[name, text])
-        }
-        SettingKind::Bool
-        | SettingKind::Int(..)
-        | SettingKind::Memory(_)
-        | SettingKind::OneOf(_)
-        | SettingKind::Permissions => push(new, &[name, text]),
-        SettingKind::Text
-        | SettingKind::Events
-        | SettingKind::Words(_)
-        | SettingKind::Percentages
-        | SettingKind::Save => push(new, &[name, &quoted(text)]),
+        SettingKind::Text | SettingKind::Events => push(new, &[name, &quoted(text)]),
+        _ if text.is_empty() => push(new, &[name, &quoted(text)]),
+        _ => push(new, &[name, text]),
     }
 }
 

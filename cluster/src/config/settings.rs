@@ -41,12 +41,8 @@ pub enum SetError {
 
 impl Default for RawSettings {
     fn default() -> RawSettings {
-        RawSettings {
-            texts: ROWS.iter().map(|row| row.2.to_owned()).collect(),
-            file: None,
-            notes: Vec::new(),
-            users: Vec::new(),
-        }
+        let texts = ROWS.iter().map(|row| row.2.to_owned()).collect();
+        RawSettings { texts, file: None, notes: Vec::new(), users: Vec::new() }
     }
 }
 

@@ -108,11 +108,6 @@ impl BlockedClients {
         self.keys.keys().map(|key| &**key)
     }
 
-    /// Returns the number of entries in all queues.
-    pub fn len(&self) -> usize {
-        self.keys.values().map(VecDeque::len).sum()
-    }
-
     /// Returns true if no client is blocked.
     pub fn is_empty(&self) -> bool {
         self.keys.is_empty()

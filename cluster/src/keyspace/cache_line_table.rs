@@ -30,16 +30,6 @@ struct Line {
     entries: [KeyEntry; LANES],
 }
 
-impl Line {
-    fn empty() -> Line {
-        Line {
-            tags: [0; LANES],
-            passed: 0,
-            entries: [KeyEntry::vacant(), KeyEntry::vacant(), KeyEntry::vacant()],
-        }
-    }
-}
-
 /// A hash table of entries.
 #[derive(Default)]
 pub struct CacheLineTable {
@@ -54,18 +44,19 @@ fn tag(hash: u64) -> u16 {
 }
 
 impl CacheLineTable {
-    /// Creates an empty table without allocating.
-    pub fn new() -> CacheLineTable {
-        CacheLineTable::default()
-    }
-
     /// Creates a table with the given capacity.
     pub fn with_capacity(entries: usize) -> CacheLineTable {
         let count = match entries {
             0 => 0,
             _ => (entries * 6).div_ceil(FULL_SIXTHS * LANES).next_power_of_two(),
         };
-        CacheLineTable { lines: (0..count).map(|_| Line::empty()).collect(), len: 0 }
+        CacheLineTable::with_lines(count)
+    }
+
+    fn with_lines(count: usize) -> CacheLineTable {
+        let empty =
+            |_| Line { tags: [0; LANES], passed: 0, entries: std::array::from_fn(|_| KeyEntry::vacant()) };
+        CacheLineTable { lines: (0..count).map(empty).collect(), len: 0 }
     }
 
     /// Returns the number of entries.
@@ -199,10 +190,7 @@ impl CacheLineTable {
     fn grow(&mut self, hash_of: &impl Fn(&KeyEntry) -> u64) {
         // Rehashing reads every key. Prefetching them together costs one memory stall instead of many.
         self.iter().for_each(KeyEntry::prefetch);
-        let mut larger = CacheLineTable {
-            lines: (0..(self.lines.len() * 2).max(1)).map(|_| Line::empty()).collect(),
-            len: 0,
-        };
+        let mut larger = CacheLineTable::with_lines((self.lines.len() * 2).max(1));
         for entry in self.drain() {
             larger.put(hash_of(&entry), entry);
         }
@@ -250,7 +238,7 @@ mod tests {
     proptest! {
         #[test]
         fn behaves_like_reference_map(steps in prop::collection::vec((any::<bool>(), 0..60u8), 0..400)) {
-            let (mut lines, mut map) = (CacheLineTable::new(), HashMap::new());
+            let (mut lines, mut map) = (CacheLineTable::default(), HashMap::new());
             for (number, (put, key)) in steps.into_iter().enumerate() {
                 let value = number.to_string();
                 let entry = KeyEntry::string(&[key], value.as_bytes(), NEVER, 0);

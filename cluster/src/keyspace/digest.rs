@@ -178,7 +178,7 @@ mod tests {
     }
 
     fn hash<'f>(fields: impl Iterator<Item = (&'f Text, &'f Text)>) -> Value {
-        let mut hash = Hash::new();
+        let mut hash = Hash::default();
         fields.for_each(|(name, value)| {
             hash.set(name, value);
         });
@@ -186,7 +186,7 @@ mod tests {
     }
 
     fn set<'m>(members: impl Iterator<Item = &'m Text>) -> Value {
-        let mut set = Set::new();
+        let mut set = Set::default();
         members.for_each(|member| {
             set.add(member);
         });
@@ -216,7 +216,7 @@ mod tests {
             let others: BTreeSet<Text> =
                 others.into_iter().chain((0..more).map(|number| format!("{number}").into_bytes())).collect();
             // Grow past the packed size, then shrink again.
-            let mut other = Hash::new();
+            let mut other = Hash::default();
             others.iter().for_each(|name| { other.set(name, b""); });
             fields.iter().rev().for_each(|(name, value)| { other.set(name, value); });
             others.iter().filter(|name| !fields.contains_key(*name)).for_each(|name| { other.remove(name); });
@@ -227,7 +227,7 @@ mod tests {
         fn set_digest_ignores_insertion_order_and_encoding(
             members in btree_set(prop_oneof![text(), any::<i16>().prop_map(|number| number.to_string().into_bytes())], 1..40),
         ) {
-            let mut grown = Set::new();
+            let mut grown = Set::default();
             grown.add(b"no number");
             (0..200).for_each(|number| { grown.add(format!("more {number}").as_bytes()); });
             members.iter().rev().for_each(|member| { grown.add(member); });
@@ -244,11 +244,11 @@ mod tests {
         ) {
             let whole = |texts: &[Text]| {
                 let [key, value, ..] = texts else { unreachable!() };
-                let mut list = List::new();
+                let mut list = List::default();
                 texts.iter().for_each(|text| list.push(ListEnd::Right, text));
-                let mut sorted = SortedSet::new();
+                let mut sorted = SortedSet::default();
                 texts.iter().for_each(|text| { sorted.insert(text, 1.5); });
-                let mut stream = Stream::new();
+                let mut stream = Stream::default();
                 (1..).zip(texts).for_each(|(ms, text)| { stream.append(StreamId::new(ms, 1), [(&key[..], &text[..])].into_iter()); });
                 let entries = [
                     KeyEntry::string(key, value, NEVER, 3),
@@ -287,7 +287,7 @@ mod tests {
         assert_ne!(entry(NEVER, 1), entry(5, 1));
         assert_ne!(entry(6, 1), entry(5, 1));
         let [never, early, late] = [NEVER, 5, 6].map(|deadline| {
-            let mut hash = Hash::new();
+            let mut hash = Hash::default();
             hash.set(b"f", b"v");
             hash.set_expiry(b"f", deadline);
             digest_of(hash.into())

@@ -72,7 +72,7 @@ pub enum SlotKeys {
 impl Partition {
     /// Creates an empty partition. Expiry scanning starts at `now_ms`.
     pub fn new(hasher: KeyHasher, now_ms: u64) -> Partition {
-        let tables = (0..SLOTS_PER_PARTITION).map(|_| SlotTable::new()).collect();
+        let tables = (0..SLOTS_PER_PARTITION).map(|_| SlotTable::default()).collect();
         Partition {
             tables,
             hasher,
@@ -415,7 +415,7 @@ impl Partition {
         (self.keys, self.memory, self.volatile) = (0, 0, 0);
         self.sizes.clear();
         self.sieve.iter_mut().for_each(|sieve| **sieve = Sieve::default());
-        let empty = (0..SLOTS_PER_PARTITION).map(|_| SlotTable::new()).collect();
+        let empty = (0..SLOTS_PER_PARTITION).map(|_| SlotTable::default()).collect();
         std::mem::replace(&mut self.tables, empty)
     }
 
@@ -442,11 +442,6 @@ impl Partition {
         };
         let used = self.tables.iter().enumerate().filter(|(_, table)| !table.is_empty());
         used.filter_map(|(index, _)| number(index)).collect()
-    }
-
-    /// Returns the number of keys with an expiry.
-    pub fn volatile_key_count(&self) -> usize {
-        self.volatile
     }
 
     /// Returns all entries, in no particular order.
@@ -476,7 +471,7 @@ impl Partition {
     }
 
     /// Returns the number of keys.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.keys
     }
 
@@ -484,11 +479,6 @@ impl Partition {
     pub fn database_len(&self, database: Database) -> usize {
         let mut sizes = database_sizes::all(Size { keys: self.keys, volatile: 0 }, &self.sizes.others);
         sizes.find(|(known, _)| *known == database).map_or(0, |(_, size)| size.keys)
-    }
-
-    /// Returns true if there are no entries.
-    pub fn is_empty(&self) -> bool {
-        self.keys == 0
     }
 }
 

@@ -59,11 +59,6 @@ struct Leaf {
 }
 
 impl SlotTable {
-    /// Creates an empty table.
-    pub fn new() -> SlotTable {
-        SlotTable(TableLayout::One(CacheLineTable::new()))
-    }
-
     /// Returns the number of keys.
     #[inline]
     pub fn len(&self) -> usize {
@@ -126,7 +121,7 @@ impl SlotTable {
             directory.len -= 1;
         }
         if self.is_empty() {
-            *self = SlotTable::new();
+            *self = SlotTable::default();
         }
         Some(entry)
     }
@@ -237,7 +232,7 @@ impl SlotTable {
 
 impl Default for SlotTable {
     fn default() -> SlotTable {
-        SlotTable::new()
+        SlotTable(TableLayout::One(CacheLineTable::default()))
     }
 }
 
@@ -308,7 +303,7 @@ mod tests {
     }
 
     fn filled_table(hasher: KeyHasher, count: usize) -> SlotTable {
-        let mut table = SlotTable::new();
+        let mut table = SlotTable::default();
         for number in 0..count {
             let key = key(number);
             table.insert(hasher.hash(&key), KeyEntry::string(&key, b"v", NEVER, 0), hasher);

@@ -64,16 +64,6 @@ impl TimingWheel {
         TimingWheel { now: now_ms / TICK_MS, levels: Default::default(), len: 0 }
     }
 
-    /// Returns the number of entries, including stale ones.
-    pub fn len(&self) -> usize {
-        self.len
-    }
-
-    /// Returns true if there are no entries.
-    pub fn is_empty(&self) -> bool {
-        self.len == 0
-    }
-
     /// Adds a key.
     pub fn insert(&mut self, key: ExpiringKey) {
         self.add_to_bucket(key, self.now + 1);
@@ -177,7 +167,7 @@ mod tests {
                     waiting.swap_remove(position);
                 }
                 let late = waiting.iter().filter(|key| key.expiry_ms() + 2 * TICK_MS < now).count();
-                assert_eq!((late, wheel.len()), (0, waiting.len()), "seed {seed}");
+                assert_eq!((late, wheel.len), (0, waiting.len()), "seed {seed}");
             }
         }
     }
@@ -187,9 +177,9 @@ mod tests {
         let mut wheel = TimingWheel::new(0);
         (0..10_000).for_each(|hash| wheel.insert(ExpiringKey::new(hash, 0, 1_000_000 + hash)));
         wheel.sweep(5_000, |_| false);
-        assert_eq!(wheel.len(), 10_000);
+        assert_eq!(wheel.len, 10_000);
         wheel.sweep(10, |key| key.hash < 10);
-        assert_eq!(wheel.len(), 10);
+        assert_eq!(wheel.len, 10);
     }
 
     #[test]

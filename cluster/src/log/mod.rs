@@ -26,6 +26,7 @@ use crate::keyspace::Keyspace;
 const REWRITE_LOOK_MS: u64 = 500;
 
 /// The node's append-only log. Nothing is written to it unless `appendonly` is enabled.
+#[derive(Default)]
 pub struct Log {
     store: Option<Store>,
     /// Slot ranges that cannot be served because their files are corrupt.
@@ -59,21 +60,8 @@ impl Log {
         damaged: Vec<usize>,
         replay: &impl Replay,
     ) -> Result<Log, persistence::Error> {
-        let mut log = Log {
-            store: None,
-            damaged,
-            asks: AtomicU64::new(0),
-            asked: AtomicU32::new(0),
-            rewrite_failed: AtomicU32::new(0),
-            rewrites: AtomicU64::new(0),
-            snapshot: Mutex::new(SnapshotStatus {
-                is_running: false,
-                has_failed: false,
-                saved_s: time::now_ms() / 1_000,
-            }),
-            intake: Default::default(),
-            applied_up_to: AtomicU64::new(u64::MAX),
-        };
+        let mut log = Log { damaged, applied_up_to: AtomicU64::new(u64::MAX), ..Log::default() };
+        log.snapshot.get_mut().saved_s = time::now_ms() / 1_000;
         if !config.appendonly {
             return Ok(log);
         }
@@ -106,13 +94,8 @@ impl Log {
         if rustidocs_runtime::sim::trigger_bug("answer-before-append") {
             return Ok(self.append_later(slot, effects));
         }
-        match &self.store {
-            None => Ok(None),
-            Some(store) => match store.append(slot, |buffer| buffer.extend_from_slice(effects)) {
-                Ok(appended) => Ok(Some(appended)),
-                Err(error) => Err(to_command_error(&error)),
-            },
-        }
+        let Some(store) = &self.store else { return Ok(None) };
+        store.append(slot, |buffer| buffer.extend_from_slice(effects)).map(Some).map_err(to_command_error)
     }
 
     /// Atomically appends a multi-slot write to the logs of its slots. After a crash, either all of its
@@ -125,10 +108,7 @@ impl Log {
         &self,
         effects: impl Iterator<Item = (Slot, &'e [u8])>,
     ) -> Result<Option<AppendOutcome>, CommandError> {
-        self.store
-            .as_ref()
-            .map(|store| store.append_atomic(effects).map_err(|error| to_command_error(&error)))
-            .transpose()
+        self.store.as_ref().map(|store| store.append_atomic(effects).map_err(to_command_error)).transpose()
     }
 
     /// Injects a bug that sends the reply just before the write is logged.
@@ -150,10 +130,7 @@ impl Log {
     /// Returns [`CommandError::Misconfigured`] if an earlier failure has stopped the store.
     #[inline]
     pub fn check(&self) -> Result<(), CommandError> {
-        match &self.store {
-            None => Ok(()),
-            Some(store) => store.check().map_err(|error| to_command_error(&error)),
-        }
+        self.store().map_or(Ok(()), Store::check).map_err(to_command_error)
     }
 
     /// Returns the store, if there is one.
@@ -178,10 +155,7 @@ impl Log {
     /// Returns true if a range is being rewritten or BGREWRITEAOF has not finished.
     pub fn is_rewriting(&self) -> bool {
         self.asked.load(Ordering::Acquire) != 0
-            || self
-                .store
-                .as_ref()
-                .is_some_and(|store| store.status().ranges.iter().any(|range| range.rewriting))
+            || self.store().is_some_and(|store| store.status().ranges.iter().any(|range| range.rewriting))
     }
 
     /// Returns true if any range's last rewrite failed, in which case its log keeps growing.
@@ -202,7 +176,7 @@ impl Log {
     pub async fn wait_durable(&self, generation: Generation) -> Result<(), CommandError> {
         match &self.store {
             None => Ok(()),
-            Some(store) => store.wait_durable(generation).await.map_err(|error| to_command_error(&error)),
+            Some(store) => store.wait_durable(generation).await.map_err(to_command_error),
         }
     }
 
@@ -303,7 +277,7 @@ impl Log {
     }
 }
 
-fn to_command_error(error: &persistence::Error) -> CommandError {
+fn to_command_error(error: persistence::Error) -> CommandError {
     CommandError::Misconfigured(error.to_string())
 }
 

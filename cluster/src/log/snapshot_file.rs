@@ -15,7 +15,7 @@ use crate::config::Config;
 const TAIL_BYTES: u64 = 4_096;
 
 /// The progress of snapshots, for `LASTSAVE` and `INFO`.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 pub struct SnapshotStatus {
     /// True while a snapshot is being written. Only one is written at a time.
     pub is_running: bool,

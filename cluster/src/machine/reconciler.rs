@@ -15,6 +15,7 @@ use shared::slot_set::SlotSet;
 use super::plan::{self, LayoutStep, Peer};
 use super::{LocalNode, MachineArgs, bootstrap};
 use crate::engine::Engine;
+use crate::rebalance::plan::migrate_request;
 use crate::start::RunningNode;
 use crate::topology::{Member, Topology};
 
@@ -151,11 +152,7 @@ async fn execute_step(node: &LocalNode, step: &LayoutStep, peers: &[Peer]) -> Re
         LayoutStep::Move(_) if node.node.slot_migrations.all().iter().any(|job| job.state().is_active()) => {}
         LayoutStep::Move(step) => {
             let slots: SlotSet = step.slots.iter().take(SLOTS_AT_ONCE).collect();
-            let bounds = slots.ranges().into_iter().flat_map(|range| [*range.start(), *range.end()]);
-            let words: Vec<String> =
-                bounds.map(|slot| slot.to_string()).chain(["NODE".into(), step.to.to_string()]).collect();
-            let command = ["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE"].into_iter();
-            node.execute(&command.chain(words.iter().map(String::as_str)).collect::<Vec<_>>()).await?;
+            node.execute(&Vec::from_iter(migrate_request(&slots, step.to).split(' '))).await?;
             tracing::info!("moving {} slots to {}", slots.len(), machine(step.to));
         }
     }

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 
 use parking_lot::Mutex;
 use rustidocs_runtime::time::{Duration, Instant};
-use shared::limits::{SLOTS, TRANSFERS_MAX, TRANSFERS_SHOWN_MAX};
+use shared::limits::{TRANSFERS_MAX, TRANSFERS_SHOWN_MAX};
 use shared::node_id::NodeId;
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
@@ -15,7 +15,7 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 use super::migration_job::{MigrationDirection, MigrationJob, MigrationState};
 use crate::engine::ClaimRequest;
 use crate::keyspace::Keyspace;
-use crate::topology::TransferId;
+use crate::topology::{AtomicSlotSet, TransferId};
 
 /// How often to resend a release request to a slot's previous owner, in case the first request was lost.
 pub(crate) const ASK_EVERY: Duration = Duration::from_millis(200);
@@ -29,7 +29,7 @@ pub struct SlotMigrations {
     /// All running migrations and a limited history of finished migrations, oldest first.
     jobs: Mutex<VecDeque<Arc<MigrationJob>>>,
     /// Bit `n % 64` of word `n / 64` is set while slot `n` is being imported.
-    importing: ImportingBits,
+    importing: AtomicSlotSet,
     /// Exported slots whose keys are being deleted.
     pub(crate) emptied: Mutex<SlotSet>,
     /// Notified when a migration is queued.
@@ -40,14 +40,6 @@ pub struct SlotMigrations {
     pub claim_requests: ClaimRequests,
     /// This node's pending ownership claims for slots that it has imported one key at a time.
     pub claims: SlotClaims,
-}
-
-struct ImportingBits([AtomicU64; SLOTS / 64]);
-
-impl Default for ImportingBits {
-    fn default() -> ImportingBits {
-        ImportingBits([const { AtomicU64::new(0) }; SLOTS / 64])
-    }
 }
 
 /// The error returned when this node is already involved in too many migrations.
@@ -101,19 +93,11 @@ impl SlotMigrations {
     /// changes to the slot's data.
     #[inline]
     pub fn is_importing(&self, slot: Slot) -> bool {
-        let word = &self.importing.0[slot.index() / 64];
-        word.load(Ordering::Relaxed) & (1 << (slot.index() % 64)) != 0
+        self.importing.contains(slot, Ordering::Relaxed)
     }
 
     pub(crate) fn set_importing(&self, slots: &SlotSet, importing: bool) {
-        for slot in slots.iter() {
-            let (word, bit) = (&self.importing.0[slot.index() / 64], 1 << (slot.index() % 64));
-            if importing {
-                word.fetch_or(bit, Ordering::Relaxed);
-            } else {
-                word.fetch_and(!bit, Ordering::Relaxed);
-            }
-        }
+        slots.iter().for_each(|slot| self.importing.set(slot, importing));
     }
 
     /// Called when FLUSHALL clears a slot. If the slot was being imported, its migration must restart.

@@ -82,7 +82,7 @@ impl Feed {
 }
 
 /// All links to replicas.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Feeds {
     list: Mutex<FeedList>,
     /// Incremented on each acknowledgment so that waiting tasks recheck their conditions.
@@ -158,19 +158,8 @@ impl Feeds {
     /// have been set.
     pub fn new(cluster: bool) -> Feeds {
         let waited_for = if cluster { None } else { Some(BTreeSet::new()) };
-        Feeds {
-            list: Mutex::new(FeedList { waited_for, ..FeedList::default() }),
-            acks: watch::Sender::new(0),
-            wanted: watch::Sender::new(0),
-            ended: watch::Sender::new(0),
-            asks: AtomicU64::new(0),
-            shard_changes: AtomicU64::new(1),
-            departures: AtomicU64::new(1),
-            departures_known: AtomicU64::new(0),
-            sent: SendProgress::default(),
-            sync_timer: SyncTimer::default(),
-            write_timer: SyncTimer::default(),
-        }
+        let list = Mutex::new(FeedList { waited_for, ..FeedList::default() });
+        Feeds { list, shard_changes: AtomicU64::new(1), departures: AtomicU64::new(1), ..Feeds::default() }
     }
 }
 

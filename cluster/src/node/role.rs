@@ -18,9 +18,10 @@ use crate::log::Log;
 use crate::topology::PrimaryAddress;
 
 /// The role of a node.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub enum ReplicationRole {
     /// The node accepts writes.
+    #[default]
     Primary,
     /// The node replicates another node.
     Replica {
@@ -33,9 +34,10 @@ pub enum ReplicationRole {
 }
 
 /// The state of a replica's link.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum LinkState {
     /// Not connected. The replica keeps retrying.
+    #[default]
     Connect,
     /// The connection is being opened.
     Connecting,
@@ -58,7 +60,7 @@ impl LinkState {
 }
 
 /// The status of the link to the primary.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct LinkStatus {
     /// The state of the link.
     pub state: LinkState,
@@ -84,6 +86,7 @@ pub struct ForeignLink {
 }
 
 /// A node's role and replication links.
+#[derive(Default)]
 pub struct Replication {
     role: watch::Sender<ReplicationRole>,
     /// True if the node is a replica. This is cached from the role for use on the command hot path.
@@ -116,22 +119,7 @@ impl Replication {
     /// Creates the state for the given initial role and cluster mode.
     pub fn new(role: ReplicationRole, cluster: bool) -> Replication {
         let replica = AtomicBool::new(role != ReplicationRole::Primary);
-        let link = LinkStatus { state: LinkState::Connect, heard_ms: 0, trouble: None, foreign: None };
-        Replication {
-            role: watch::Sender::new(role),
-            replica,
-            link: Mutex::new(link),
-            feeds: Feeds::new(cluster),
-            ranges_received: AtomicU64::new(0),
-            ranges_equal: AtomicU64::new(0),
-            slots_received: AtomicU64::new(0),
-            digests: Digests::default(),
-            partial: AtomicBool::new(false),
-            is_author: AtomicBool::new(false),
-            changing: Mutex::default(),
-            promoted: watch::Sender::new(0),
-            promotions: AtomicU64::new(0),
-        }
+        Replication { role: watch::Sender::new(role), replica, feeds: Feeds::new(cluster), ..Self::default() }
     }
 
     /// True if the node is a replica, in which case only replication modifies keys. If read under a partition
@@ -236,8 +224,7 @@ impl Replication {
         (0..PARTITIONS).for_each(|partition| drop(keyspace.lock(partition)));
         drop(keyspace.globals.lock());
         self.feeds.close_all();
-        *self.link.lock() =
-            LinkStatus { state: LinkState::Connect, heard_ms: 0, trouble: None, foreign: None };
+        *self.link.lock() = LinkStatus::default();
         self.role.send_replace(ReplicationRole::Replica { source, may_replace: true });
     }
 

@@ -106,13 +106,8 @@ impl ForwardBatch {
     }
 
     /// Number of requests to send.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.parts.iter().filter(|part| part.reply.is_none()).count()
-    }
-
-    /// True if there are no requests to send.
-    pub fn is_empty(&self) -> bool {
-        self.len() == 0
     }
 
     /// Adds a request to the batch. Its reply will be inserted at byte offset `at` in the local replies.

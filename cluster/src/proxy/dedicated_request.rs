@@ -96,6 +96,10 @@ pub struct DedicatedOutcome {
 }
 
 impl DedicatedOutcome {
+    fn new(reply: &[u8]) -> DedicatedOutcome {
+        DedicatedOutcome { reply: reply.to_vec(), ..DedicatedOutcome::default() }
+    }
+
     fn error(text: &str) -> DedicatedOutcome {
         let mut reply = Vec::new();
         write::error(&mut reply, text);
@@ -152,18 +156,13 @@ impl Execution<'_> {
 
     async fn watch(&self, slot: Slot, request: &[u8], watch: Option<RemoteWatch>) -> DedicatedOutcome {
         count_forwarded(self.node, 1);
-        let mut ok = Vec::new();
-        write::simple(&mut ok, "OK");
+        let ok = b"+OK\r\n";
         let Some(mut watch) = watch else {
             let (_never, mut unblocked) = oneshot::channel();
             return match self.send_with_retries(slot, request, false, &mut unblocked).await {
                 Ok((connection, replies)) => {
                     let watch = RemoteWatch { slot, connection: Some(connection) };
-                    DedicatedOutcome {
-                        reply: replies.last().to_vec(),
-                        watch: Some(watch),
-                        ..DedicatedOutcome::default()
-                    }
+                    DedicatedOutcome { watch: Some(watch), ..DedicatedOutcome::new(replies.last()) }
                 }
                 Err(error) => DedicatedOutcome::error(&error),
             };
@@ -176,7 +175,7 @@ impl Execution<'_> {
             let answered = connection.send_request(self.node, request, 1, Some(deadline)).await;
             watch.connection = answered.is_ok_and(|replies| replies.last() == ok).then_some(connection);
         }
-        DedicatedOutcome { reply: ok, watch: Some(watch), ..DedicatedOutcome::default() }
+        DedicatedOutcome { watch: Some(watch), ..DedicatedOutcome::new(ok) }
     }
 
     /// Runs EXEC. The request is never retried, because the keys are watched only on this connection.
@@ -194,7 +193,7 @@ impl Execution<'_> {
             Ok(replies) => {
                 let wrote = Some((connection.address(), replies.token.clone()));
                 pool::release(connection);
-                DedicatedOutcome { reply: replies.last().to_vec(), wrote, ..DedicatedOutcome::default() }
+                DedicatedOutcome { wrote, ..DedicatedOutcome::new(replies.last()) }
             }
             Err(Failure::NotSent(_) | Failure::Refused(_)) => nothing,
             Err(Failure::Unknown(why)) => DedicatedOutcome::error(&retry::unknown_outcome_error(&why)),

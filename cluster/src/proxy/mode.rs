@@ -21,11 +21,7 @@ pub struct SessionMode {
 impl SessionMode {
     /// Returns a number that uniquely identifies this mode.
     pub(super) fn code(self) -> usize {
-        let consistency = match self.consistency {
-            Consistency::One => 0,
-            Consistency::Quorum => 1,
-            Consistency::All => 2,
-        };
+        let consistency = self.consistency as usize;
         let resp3 = usize::from(self.protocol == Protocol::Resp3);
         self.database.number() << 4 | consistency << 2 | resp3 << 1 | usize::from(self.no_touch)
     }

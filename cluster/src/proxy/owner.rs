@@ -13,6 +13,7 @@ use super::mode::SessionMode;
 use super::replies::Replies;
 use crate::keyspace::database::Database;
 use crate::node::Node;
+use crate::replication::handshake::authenticate;
 
 /// Connect timeout limits, in milliseconds. The node timeout is clamped to this range.
 const CONNECT_MS_MIN: u64 = 500;
@@ -63,23 +64,15 @@ pub(super) async fn connect(
     mode: SessionMode,
     is_shared: bool,
 ) -> Result<(RespConnection, Replies, i64), Failure> {
-    let settings = node.settings();
-    let setting = |name: &str| settings.get(name).unwrap_or_default().to_owned();
-    let (user, password) = (setting("masteruser"), setting("masterauth"));
     let timeout = node.config().cluster_node_timeout_ms.clamp(CONNECT_MS_MIN, CONNECT_MS_MAX);
     let deadline = Instant::now() + Duration::from_millis(timeout);
 
     let mut request = Vec::new();
-    let mut before = 0;
+    let mut before = usize::from(authenticate(node, &mut request));
     let mut say = |words: &[&str]| {
         write::request(&mut request, words);
         before += 1;
     };
-    match (user.is_empty(), password.is_empty()) {
-        (_, true) => {}
-        (true, false) => say(&["AUTH", &password]),
-        (false, false) => say(&["AUTH", &user, &password]),
-    }
     if mode.protocol == Protocol::Resp3 {
         say(&["HELLO", "3"]);
     }

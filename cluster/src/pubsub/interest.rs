@@ -63,6 +63,7 @@ pub enum InterestUpdate {
 }
 
 /// The topics this node is interested in.
+#[derive(Default)]
 pub struct Interest {
     wanted: Mutex<InterestState>,
     /// The current version. Changing it wakes the task that updates the peers.
@@ -83,12 +84,6 @@ struct InterestState {
     last_added: u64,
     /// Recent topic changes. The last entry corresponds to the current `version`.
     recent: VecDeque<InterestTopic>,
-}
-
-impl Default for Interest {
-    fn default() -> Interest {
-        Interest { wanted: Mutex::default(), version: watch::Sender::new(0) }
-    }
 }
 
 impl Interest {

@@ -101,9 +101,8 @@ impl PubSub {
 
     /// Cancels sharded subscriptions for slots that moved to another node, and notifies the subscribers.
     pub fn on_slots_lost(&self, slots: &SlotSet) {
-        let mut names: Vec<Bytes> = self.shard_channels.iter().map(|entry| entry.key().clone()).collect();
+        let mut names = self.active_channels(SubscriptionKind::Shard, None);
         names.retain(|name| slots.contains(Slot::for_key(name)));
-        names.sort();
         let limit = *self.limit.read();
         for name in names {
             let subscribers = find(&self.shard_channels, &name).map(|found| found.all()).unwrap_or_default();
@@ -187,18 +186,13 @@ impl PubSub {
 
     /// Returns the sorted names of the channels that have subscribers, optionally filtered by a pattern.
     pub fn active_channels(&self, scope: SubscriptionKind, pattern: Option<&[u8]>) -> Vec<Bytes> {
-        let wanted = |name: &Bytes| pattern.is_none_or(|pattern| glob::matches(pattern, name));
+        let keys = |channels: &Channels| channels.iter().map(|entry| entry.key().clone()).collect();
         let mut names: Vec<Bytes> = match scope {
-            SubscriptionKind::Channel => {
-                self.channels.iter().map(|entry| entry.key().clone()).filter(wanted).collect()
-            }
-            SubscriptionKind::Shard => {
-                self.shard_channels.iter().map(|entry| entry.key().clone()).filter(wanted).collect()
-            }
-            SubscriptionKind::Pattern => {
-                self.patterns.read().keys().filter(|name| wanted(name)).cloned().collect()
-            }
+            SubscriptionKind::Channel => keys(&self.channels),
+            SubscriptionKind::Shard => keys(&self.shard_channels),
+            SubscriptionKind::Pattern => self.patterns.read().keys().cloned().collect(),
         };
+        names.retain(|name| pattern.is_none_or(|pattern| glob::matches(pattern, name)));
         names.sort();
         names
     }

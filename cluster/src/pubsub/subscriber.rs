@@ -25,6 +25,11 @@ pub enum SubscriptionKind {
     Shard,
 }
 
+impl SubscriptionKind {
+    /// All kinds.
+    pub const ALL: [Self; 3] = [Self::Channel, Self::Pattern, Self::Shard];
+}
+
 /// The registry's view of a subscribed connection.
 pub struct Subscriber {
     outbox: Arc<Outbox>,
@@ -94,8 +99,7 @@ impl Subscriber {
     /// Returns true if every subscription satisfies `test`.
     pub fn all_subscriptions_match(&self, test: impl Fn(SubscriptionKind, &[u8]) -> bool) -> bool {
         let mut names = self.names.lock();
-        let mut scopes =
-            [SubscriptionKind::Channel, SubscriptionKind::Pattern, SubscriptionKind::Shard].into_iter();
+        let mut scopes = SubscriptionKind::ALL.into_iter();
         scopes.all(|scope| names.for_scope(scope).iter().all(|name| test(scope, name)))
     }
 
@@ -169,7 +173,7 @@ impl Subscription {
 
 impl Drop for Subscription {
     fn drop(&mut self) {
-        for scope in [SubscriptionKind::Channel, SubscriptionKind::Pattern, SubscriptionKind::Shard] {
+        for scope in SubscriptionKind::ALL {
             for name in self.names(scope) {
                 self.pubsub.unsubscribe(&self.subscriber, scope, &name);
             }

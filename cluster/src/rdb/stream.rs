@@ -48,7 +48,7 @@ pub(super) enum StreamLayout {
 }
 
 pub(super) fn read(input: &mut RdbInput<'_>, layout: StreamLayout) -> Result<Stream, Error> {
-    let mut stream = Stream::new();
+    let mut stream = Stream::default();
     for _ in 0..input.length()? {
         let base = (*input.string()?).try_into().map_err(|_| Error::Damaged("invalid ID length"))?;
         let listpack = input.string()?;

@@ -179,7 +179,7 @@ fn unpack(
 }
 
 fn read_list(input: &mut RdbInput<'_>, kind: u8) -> Result<List, Error> {
-    let mut list = List::new();
+    let mut list = List::default();
     let nodes = if kind == LIST_ZIPLIST { 1 } else { input.length()? };
     for _ in 0..nodes {
         let is_plain = match kind {
@@ -201,7 +201,7 @@ fn read_list(input: &mut RdbInput<'_>, kind: u8) -> Result<List, Error> {
 }
 
 fn read_set(input: &mut RdbInput<'_>, kind: u8) -> Result<Set, Error> {
-    let mut set = Set::new();
+    let mut set = Set::default();
     let mut add = |member: &[u8]| if set.add(member) { Ok(()) } else { Err(TWICE) };
     match kind {
         SET => (0..input.length()?).try_for_each(|_| add(&input.string()?))?,
@@ -211,7 +211,7 @@ fn read_set(input: &mut RdbInput<'_>, kind: u8) -> Result<Set, Error> {
 }
 
 fn read_sorted_set(input: &mut RdbInput<'_>, kind: u8) -> Result<SortedSet, Error> {
-    let mut set = SortedSet::new();
+    let mut set = SortedSet::default();
     let mut add = |member: &[u8], score: f64| match score.is_nan() {
         true => Err(Error::Damaged("a score is not a number")),
         false if set.insert(member, score) == InsertOutcome::Added => Ok(()),
@@ -238,7 +238,7 @@ fn read_sorted_set(input: &mut RdbInput<'_>, kind: u8) -> Result<SortedSet, Erro
 }
 
 fn read_hash(input: &mut RdbInput<'_>, kind: u8) -> Result<Hash, Error> {
-    let mut hash = Hash::new();
+    let mut hash = Hash::default();
     let mut add = |name: &[u8], value: &[u8], deadline: u64| {
         if !hash.set(name, value) {
             return Err(TWICE);

@@ -6,12 +6,11 @@ use rustidocs_runtime::time::{self, Duration};
 use shared::limits::SLOTS;
 use shared::resp::Value;
 use shared::slot::Slot;
-use shared::slot_set::SlotSet;
 use tokio::signal;
 
 use super::RebalanceArgs;
 use super::overview::{ClusterOverview, send_command};
-use super::plan::SlotMove;
+use super::plan::{SlotMove, migrate_request};
 
 /// Number of slots moved per migration. Limits the amount of work lost if the run is interrupted.
 const SLOTS_AT_ONCE: usize = 1_024;
@@ -83,15 +82,8 @@ impl<'m> SlotMover<'m> {
 
     async fn migrate(&mut self, step: &SlotMove, slots: &[Slot]) -> Result<(), String> {
         let from = self.source(step);
-        let ranges = slots.iter().copied().collect::<SlotSet>().ranges();
-        let bounds: Vec<String> =
-            ranges.iter().flat_map(|range| [range.start().to_string(), range.end().to_string()]).collect();
-        let target = step.to.to_string();
-        let words: Vec<&str> = ["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE"]
-            .into_iter()
-            .chain(bounds.iter().map(String::as_str))
-            .chain(["NODE", &target])
-            .collect();
+        let request = migrate_request(&slots.iter().copied().collect(), step.to);
+        let words: Vec<&str> = request.split(' ').collect();
         send_command(self.arguments, &from, &words).await?;
         let mut failures = 0;
         loop {
@@ -112,7 +104,7 @@ impl<'m> SlotMover<'m> {
                     return Err(format!("{state}: {}", string_field(job, "message")));
                 }
                 _ => {
-                    let sent = number_field(job, "slots_sent");
+                    let sent = job.field("slots_sent").and_then(Value::as_int).unwrap_or(0).max(0) as usize;
                     self.show_progress(sent.min(slots.len()), step);
                 }
             }
@@ -153,17 +145,5 @@ const _: () = assert!(SLOTS_AT_ONCE < SLOTS);
 
 /// Returns a string field of a migration.
 fn string_field<'v>(job: &'v Value, name: &str) -> &'v str {
-    value(job, name).and_then(Value::as_str).unwrap_or_default()
-}
-
-fn number_field(job: &Value, name: &str) -> usize {
-    value(job, name)
-        .and_then(Value::as_int)
-        .and_then(|number| usize::try_from(number).ok())
-        .unwrap_or_default()
-}
-
-fn value<'v>(job: &'v Value, name: &str) -> Option<&'v Value> {
-    let pairs = job.elements()?;
-    pairs.as_chunks::<2>().0.iter().find(|[key, _]| key.as_str() == Some(name)).map(|[_, value]| value)
+    job.field(name).and_then(Value::as_str).unwrap_or_default()
 }

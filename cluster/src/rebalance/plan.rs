@@ -73,6 +73,12 @@ pub fn plan(primaries: &[Primary], drained: &[NodeId]) -> Result<Vec<SlotMove>, 
     Ok(steps)
 }
 
+/// Returns the command that migrates `slots` to a node, with spaces between its arguments.
+pub(crate) fn migrate_request(slots: &SlotSet, to: NodeId) -> String {
+    let ranges = slots.ranges().into_iter().map(|range| format!("{} {} ", range.start(), range.end()));
+    format!("CLUSTER MIGRATESLOTS SLOTSRANGE {}NODE {to}", String::from_iter(ranges))
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

@@ -65,18 +65,11 @@ pub(crate) fn chunks(entries: &[u8], about: usize) -> impl Iterator<Item = &[u8]
 /// Iterates over entries, yielding an error if one is truncated.
 pub(crate) fn parse_entries(mut entries: &[u8]) -> impl Iterator<Item = Result<&[u8], TruncatedEntry>> {
     std::iter::from_fn(move || {
-        let (len, rest) = match entries.split_first_chunk() {
-            Some((len, rest)) => (u32::from_le_bytes(*len) as usize, rest),
-            None if entries.is_empty() => return None,
-            None => {
-                entries = &[];
-                return Some(Err(TruncatedEntry));
-            }
-        };
-        let Some((entry, behind)) = rest.split_at_checked(len) else {
-            entries = &[];
-            return Some(Err(TruncatedEntry));
-        };
+        let rest = Some(std::mem::take(&mut entries)).filter(|rest| !rest.is_empty())?;
+        let split = rest
+            .split_first_chunk()
+            .and_then(|(len, rest)| rest.split_at_checked(u32::from_le_bytes(*len) as usize));
+        let Some((entry, behind)) = split else { return Some(Err(TruncatedEntry)) };
         entries = behind;
         Some(Ok(entry))
     })

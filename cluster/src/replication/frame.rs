@@ -8,6 +8,7 @@ use shared::limits::{ITEM_BYTES_MAX, RANGES, RECORD_BYTES_TARGET, SLOTS_PER_RANG
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 
+use super::codec::{Field, fixed_size, frames, put_frame};
 use crate::node::replicas::Ack;
 
 /// Link protocol version. Must match on both sides.
@@ -19,9 +20,6 @@ pub const HEADER_BYTES: usize = 5;
 /// Maximum frame size in bytes. This is large enough for a record that contains a single item of the maximum
 /// size.
 pub const FRAME_BYTES_MAX: usize = ITEM_BYTES_MAX + RECORD_BYTES_TARGET + 4096;
-
-/// Ack length, in bytes.
-pub const ACK_BYTES: usize = 24;
 
 /// Bytes per slot in [`RangeDigests`].
 const SLOT_DIGEST_BYTES: usize = 18;
@@ -154,167 +152,24 @@ const DIGEST: u8 = 9;
 const SAME: u8 = 10;
 const RANGE_DIGESTS: u8 = 11;
 
-/// Starts a frame of the given kind. [`patch_length`] fills in its length.
-pub(crate) fn open(out: &mut Vec<u8>, kind: u8) -> usize {
-    out.extend_from_slice(&[kind, 0, 0, 0, 0]);
-    out.len()
+frames! {
+    PrimaryFrame<'a>;
+    PLAN => Self::Plan { ends, modes, history }
+    RECORDS => Self::Records { range, bytes }
+    BEGIN => Self::Begin { range, start }
+    SLOT => Self::Slot { slot, cut, entries }
+    SAME => Self::Same { slot, cut }
+    END => Self::End { range }
+    SHARD => Self::Shard { config_epoch, slots, transfers }
+    DIGEST => Self::Digest { slot, cut, held, digest, keys }
+    GENERATION => Self::Generation { generation, wanted }
 }
 
-pub(crate) fn patch_length(out: &mut [u8], from: usize) {
-    let len = (out.len() - from) as u32;
-    out[from - 4..from].copy_from_slice(&len.to_le_bytes());
-}
+frames! { Ack; ACK => Ack { applied, durable, offset } }
 
-impl PrimaryFrame<'_> {
-    /// Appends the frame.
-    pub fn encode(&self, out: &mut Vec<u8>) {
-        match self {
-            PrimaryFrame::Plan { history, ends, modes } => {
-                let at = open(out, PLAN);
-                ends.iter().for_each(|end| out.extend_from_slice(&end.to_le_bytes()));
-                out.extend(modes.iter().map(|mode| u8::from(*mode == SyncMode::Full)));
-                out.extend_from_slice(history);
-                patch_length(out, at);
-            }
-            PrimaryFrame::Records { range, bytes } => {
-                let at = open(out, RECORDS);
-                out.push(*range as u8);
-                out.extend_from_slice(bytes);
-                patch_length(out, at);
-            }
-            PrimaryFrame::Begin { range, start } => {
-                let at = open(out, BEGIN);
-                out.push(*range as u8);
-                out.extend_from_slice(&start.to_le_bytes());
-                patch_length(out, at);
-            }
-            PrimaryFrame::Slot { slot, cut, entries } => {
-                let at = open(out, SLOT);
-                out.extend_from_slice(&slot.number().to_le_bytes());
-                out.extend_from_slice(&cut.to_le_bytes());
-                out.extend_from_slice(entries);
-                patch_length(out, at);
-            }
-            PrimaryFrame::Same { slot, cut } => {
-                let at = open(out, SAME);
-                out.extend_from_slice(&slot.number().to_le_bytes());
-                out.extend_from_slice(&cut.to_le_bytes());
-                patch_length(out, at);
-            }
-            PrimaryFrame::End { range } => {
-                let at = open(out, END);
-                out.push(*range as u8);
-                patch_length(out, at);
-            }
-            PrimaryFrame::Shard { config_epoch, slots, transfers } => {
-                let at = open(out, SHARD);
-                out.extend_from_slice(&config_epoch.to_le_bytes());
-                out.extend_from_slice(&slots[..]);
-                out.extend_from_slice(transfers);
-                patch_length(out, at);
-            }
-            PrimaryFrame::Digest { slot, cut, held, digest, keys } => {
-                let at = open(out, DIGEST);
-                out.extend_from_slice(&slot.number().to_le_bytes());
-                [cut, held, digest].iter().for_each(|number| out.extend_from_slice(&number.to_le_bytes()));
-                out.extend_from_slice(keys);
-                patch_length(out, at);
-            }
-            PrimaryFrame::Generation { generation, wanted } => {
-                let at = open(out, GENERATION);
-                out.extend_from_slice(&generation.to_le_bytes());
-                out.extend_from_slice(&wanted.to_le_bytes());
-                patch_length(out, at);
-            }
-        }
-    }
-
-    /// Decodes the payload of a frame of type `kind`. Returns `None` if the payload is invalid.
-    pub fn decode(kind: u8, bytes: &[u8]) -> Option<PrimaryFrame<'_>> {
-        match kind {
-            PLAN => {
-                let (told, rest) = bytes.split_at_checked(RANGES * 8)?;
-                let (letters, history) = rest.split_at_checked(RANGES)?;
-                let (mut ends, mut modes) = ([0; RANGES], [SyncMode::Partial; RANGES]);
-                for (end, bytes) in ends.iter_mut().zip(told.as_chunks::<8>().0) {
-                    *end = u64::from_le_bytes(*bytes);
-                }
-                for (mode, letter) in modes.iter_mut().zip(letters) {
-                    *mode = match letter {
-                        0 => SyncMode::Partial,
-                        1 => SyncMode::Full,
-                        _ => return None,
-                    };
-                }
-                Some(PrimaryFrame::Plan { history, ends, modes })
-            }
-            RECORDS => {
-                let (range, bytes) = parse_range(bytes)?;
-                Some(PrimaryFrame::Records { range, bytes })
-            }
-            BEGIN => {
-                let (range, rest) = parse_range(bytes)?;
-                (rest.len() == 8).then_some(())?;
-                Some(PrimaryFrame::Begin { range, start: parse_u64(rest)? })
-            }
-            SLOT => {
-                let (slot, rest) = bytes.split_first_chunk::<2>()?;
-                let (cut, entries) = rest.split_first_chunk::<8>()?;
-                let slot = Slot::new(u16::from_le_bytes(*slot))?;
-                Some(PrimaryFrame::Slot { slot, cut: u64::from_le_bytes(*cut), entries })
-            }
-            SAME => {
-                let (slot, cut) = bytes.split_first_chunk::<2>()?;
-                (cut.len() == 8).then_some(())?;
-                Some(PrimaryFrame::Same { slot: Slot::new(u16::from_le_bytes(*slot))?, cut: parse_u64(cut)? })
-            }
-            END => parse_range(bytes)
-                .filter(|(_, rest)| rest.is_empty())
-                .map(|(range, _)| PrimaryFrame::End { range }),
-            SHARD => {
-                let (epoch, rest) = bytes.split_first_chunk::<8>()?;
-                let (slots, transfers) = rest.split_first_chunk::<{ SlotSet::WIRE_BYTES }>()?;
-                Some(PrimaryFrame::Shard { config_epoch: u64::from_le_bytes(*epoch), slots, transfers })
-            }
-            DIGEST => {
-                let (slot, rest) = bytes.split_first_chunk::<2>()?;
-                let (numbers, keys) = rest.split_at_checked(24)?;
-                let slot = Slot::new(u16::from_le_bytes(*slot))?;
-                let (cut, held, digest) =
-                    (parse_u64(numbers)?, parse_u64(&numbers[8..])?, parse_u64(&numbers[16..])?);
-                Some(PrimaryFrame::Digest { slot, cut, held, digest, keys })
-            }
-            GENERATION => {
-                (bytes.len() == 16).then_some(())?;
-                Some(PrimaryFrame::Generation {
-                    generation: parse_u64(bytes)?,
-                    wanted: parse_u64(&bytes[8..])?,
-                })
-            }
-            _ => None,
-        }
-    }
-}
-
-impl Ack {
-    /// Appends the frame.
-    pub fn encode(&self, out: &mut Vec<u8>) {
-        let at = open(out, ACK);
-        for number in [self.applied, self.durable, self.offset] {
-            out.extend_from_slice(&number.to_le_bytes());
-        }
-        patch_length(out, at);
-    }
-
-    /// Decodes the payload of a frame of type `kind`. Returns `None` if the payload is invalid.
-    pub fn decode(kind: u8, bytes: &[u8]) -> Option<Ack> {
-        (kind == ACK && bytes.len() == ACK_BYTES).then_some(())?;
-        Some(Ack {
-            applied: parse_u64(bytes)?,
-            durable: parse_u64(&bytes[8..])?,
-            offset: parse_u64(&bytes[16..])?,
-        })
-    }
+fixed_size! {
+    SyncMode: |mode| [u8::from(mode == SyncMode::Full)],
+        |[byte]| [SyncMode::Partial, SyncMode::Full].get(usize::from(byte)).copied();
 }
 
 impl RangeDigests {
@@ -326,29 +181,26 @@ impl RangeDigests {
 
     /// Appends the frame.
     pub fn encode(&self, out: &mut Vec<u8>) {
-        let at = open(out, RANGE_DIGESTS);
-        out.push(self.range as u8);
-        for (slot, SlotDigest { held, digest }) in &self.slots {
-            out.extend_from_slice(&slot.number().to_le_bytes());
-            out.extend_from_slice(&held.to_le_bytes());
-            out.extend_from_slice(&digest.to_le_bytes());
-        }
-        patch_length(out, at);
+        put_frame(out, RANGE_DIGESTS, |out| {
+            self.range.put(out);
+            for (slot, SlotDigest { held, digest }) in &self.slots {
+                slot.put(out);
+                held.put(out);
+                digest.put(out);
+            }
+        });
     }
 
     /// Decodes the payload of a frame of type `kind`. Returns `None` if the payload is invalid.
-    pub fn decode(kind: u8, bytes: &[u8]) -> Option<RangeDigests> {
-        let (range, rest) = parse_range(bytes).filter(|_| kind == RANGE_DIGESTS)?;
-        let (slots, cut_short) = rest.as_chunks::<SLOT_DIGEST_BYTES>();
-        let slots = slots.iter().map(|bytes| {
-            let (slot, numbers) = bytes.split_first_chunk::<2>()?;
-            let slot = Slot::new(u16::from_le_bytes(*slot)).filter(|slot| slot.range() == range)?;
-            let digest = SlotDigest { held: parse_u64(numbers)?, digest: parse_u64(&numbers[8..])? };
-            (digest.held > 0).then_some((slot, digest))
-        });
-        let slots: Vec<_> = slots.collect::<Option<_>>()?;
-        let in_order = slots.is_sorted_by(|(a, _), (b, _)| a.index() < b.index());
-        (in_order && cut_short.is_empty()).then_some(RangeDigests { range, slots })
+    pub fn decode(kind: u8, mut bytes: &[u8]) -> Option<RangeDigests> {
+        let range = usize::take(&mut bytes).filter(|_| kind == RANGE_DIGESTS)?;
+        let mut slots = Vec::new();
+        while !bytes.is_empty() {
+            let slot = Slot::take(&mut bytes).filter(|slot| slot.range() == range)?;
+            let held = u64::take(&mut bytes).filter(|held| *held > 0)?;
+            slots.push((slot, SlotDigest { held, digest: u64::take(&mut bytes)? }));
+        }
+        slots.is_sorted_by(|(a, _), (b, _)| a.index() < b.index()).then_some(RangeDigests { range, slots })
     }
 }
 
@@ -370,16 +222,6 @@ pub fn peek(bytes: &[u8], most: usize) -> Result<Option<(u8, usize)>, FrameTooLa
 /// A frame exceeds the size limit.
 #[derive(Debug, PartialEq, Eq)]
 pub struct FrameTooLarge;
-
-fn parse_u64(bytes: &[u8]) -> Option<u64> {
-    bytes.first_chunk().map(|bytes| u64::from_le_bytes(*bytes))
-}
-
-fn parse_range(bytes: &[u8]) -> Option<(usize, &[u8])> {
-    let (range, rest) = bytes.split_first()?;
-    let range = usize::from(*range);
-    (range < RANGES).then_some((range, rest))
-}
 
 #[cfg(test)]
 mod tests {

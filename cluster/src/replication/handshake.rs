@@ -41,7 +41,7 @@ pub(super) async fn foreign_handshake(
     send_handshake(node, &mut stream, &mut input, &words).await.map_err(HandshakeError::classify_replsync)?;
     // Without this, Valkey uses an older format with no field expiry. Redis does not support the option.
     let mut request = Vec::new();
-    encode(&mut request, &[b"REPLCONF", b"version", b"9.0.0"]);
+    write::request(&mut request, &["REPLCONF", "version", "9.0.0"]);
     match exchange(&mut stream, &mut input, &request, 1).await {
         Ok(_) | Err(HandshakeError::Refused(_)) => Ok((stream, input)),
         Err(error) => Err(error),
@@ -73,7 +73,7 @@ pub(crate) async fn send_handshake(
 ) -> Result<Value, HandshakeError> {
     let mut request = Vec::new();
     let answers = 1 + usize::from(authenticate(node, &mut request));
-    encode(&mut request, words);
+    write::request(&mut request, words);
     exchange(stream, input, &request, answers).await
 }
 
@@ -105,22 +105,16 @@ async fn exchange(
 
 /// Appends an AUTH command if this node has a password for connecting to other nodes. Returns true if the
 /// command was appended.
-fn authenticate(node: &Node, request: &mut Vec<u8>) -> bool {
+pub(crate) fn authenticate(node: &Node, request: &mut Vec<u8>) -> bool {
     let settings = node.settings();
     let setting = |name: &str| settings.get(name).unwrap_or_default();
     let (user, password) = (setting("masteruser"), setting("masterauth"));
     match (user.is_empty(), password.is_empty()) {
         (_, true) => return false,
-        (true, false) => encode(request, &[b"AUTH", password.as_bytes()]),
-        (false, false) => encode(request, &[b"AUTH", user.as_bytes(), password.as_bytes()]),
+        (true, false) => write::request(request, &["AUTH", password]),
+        (false, false) => write::request(request, &["AUTH", user, password]),
     }
     true
-}
-
-/// Encodes `words` as a request.
-fn encode(out: &mut Vec<u8>, words: &[&[u8]]) {
-    write::array(out, words.len());
-    words.iter().for_each(|word| write::bulk(out, word));
 }
 
 /// Connects to a primary and reports this replica's state. Returns the connection and any bytes already read,

@@ -7,7 +7,7 @@
 //!
 //! # Layout
 //!
-//! - [`frame`]: link messages. `entries`: the encoding of slot entries within them.
+//! - [`frame`]: link messages. `codec`: their fields. `entries`: the encoding of slot entries within them.
 //! - [`digests`]: compares replica data with the primary's. `catch_up`: does the same during a full sync.
 //! - [`feed`]: the primary's side of a link.
 //! - [`link`]: the replica's side of a link. `handshake`: connection setup. [`ingest`]: applies frames to the
@@ -17,6 +17,7 @@
 
 mod buffered;
 mod catch_up;
+pub(crate) mod codec;
 pub mod digests;
 pub(crate) mod entries;
 pub mod feed;

@@ -60,13 +60,13 @@ pub fn bind(config: &Config, port: u16) -> Result<(Vec<TcpListener>, u16), Liste
     Ok((listeners, port))
 }
 
-/// Binds `http-port`, if it is set, in the same way as [`bind`].
+/// Binds `port`, unless it is 0, in the same way as [`bind`].
 ///
 /// # Errors
 ///
 /// See [`bind`].
-pub fn bind_http(config: &Config) -> Result<Vec<TcpListener>, ListenError> {
-    if config.http_port == 0 { Ok(Vec::new()) } else { Ok(bind(config, config.http_port)?.0) }
+pub fn bind_if_set(config: &Config, port: u16) -> Result<Vec<TcpListener>, ListenError> {
+    if port == 0 { Ok(Vec::new()) } else { Ok(bind(config, port)?.0) }
 }
 
 /// Binds `unixsocket` in the current runtime, if it is set.

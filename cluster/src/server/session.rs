@@ -219,11 +219,7 @@ impl Session {
         client.watched.store(self.watch.keys.len(), Ordering::Relaxed);
         client.resp3.store(self.protocol == Protocol::Resp3, Ordering::Relaxed);
         if let Some(subscription) = &self.subscription {
-            for (count, scope) in client.listens.iter().zip([
-                SubscriptionKind::Channel,
-                SubscriptionKind::Pattern,
-                SubscriptionKind::Shard,
-            ]) {
+            for (count, scope) in client.listens.iter().zip(SubscriptionKind::ALL) {
                 count.store(subscription.names(scope).len(), Ordering::Relaxed);
             }
         }

@@ -10,7 +10,7 @@ use crate::start::RunningNode;
 
 /// This module's commands.
 pub(crate) const COMMANDS: &[CommandEntry] = &[CommandEntry {
-    spec: CommandGroup::Server.spec("test.panic", 1, flag::READ, KeySpec::None, "7.0.0", "Panics."),
+    spec: CommandGroup::Server.spec("test.panic", 1, flag::READ, KeySpec::None, "Panics."),
     handler: Handler::Keys(panicking_command),
 }];
 

@@ -2,10 +2,9 @@
 //! format ([`crate::replication::frame`]).
 
 use shared::epoch::Epoch;
-use shared::limits::EPOCH_MAX;
 use shared::slot::Slot;
 
-use crate::replication::frame::{open, patch_length};
+use crate::replication::codec::{Field, frames, put_frame};
 
 /// Protocol version. Must match on both sides.
 pub const VERSION: u64 = 1;
@@ -70,100 +69,30 @@ const REFUSED: u8 = 7;
 /// Maximum response size, in bytes.
 pub const ANSWER_BYTES_MAX: usize = 1_024;
 
-impl SourceFrame<'_> {
-    /// Appends the frame.
-    pub fn encode(&self, out: &mut Vec<u8>) {
-        match self {
-            SourceFrame::Slot { slot, first, entries } => {
-                let at = open(out, SLOT);
-                out.extend_from_slice(&slot.number().to_le_bytes());
-                out.push(u8::from(*first));
-                out.extend_from_slice(entries);
-                patch_length(out, at);
-            }
-            SourceFrame::Effect { slot, effect } => {
-                let at = open(out, EFFECT);
-                out.extend_from_slice(&slot.number().to_le_bytes());
-                out.extend_from_slice(effect);
-                patch_length(out, at);
-            }
-            SourceFrame::Sync { durable } => {
-                let at = open(out, SYNC);
-                out.push(u8::from(*durable));
-                patch_length(out, at);
-            }
-            SourceFrame::Take { epoch } => {
-                let at = open(out, TAKE);
-                out.extend_from_slice(&epoch.0.to_le_bytes());
-                patch_length(out, at);
-            }
-        }
-    }
-
-    /// Decodes the payload of a frame of type `kind`. Returns `None` if the payload is invalid.
-    pub fn decode(kind: u8, bytes: &[u8]) -> Option<SourceFrame<'_>> {
-        match kind {
-            SLOT => {
-                let (slot, rest) = parse_slot(bytes)?;
-                let (first, entries) = rest.split_first()?;
-                Some(SourceFrame::Slot { slot, first: parse_flag(*first)?, entries })
-            }
-            EFFECT => parse_slot(bytes).map(|(slot, effect)| SourceFrame::Effect { slot, effect }),
-            SYNC => match bytes {
-                [durable] => Some(SourceFrame::Sync { durable: parse_flag(*durable)? }),
-                _ => None,
-            },
-            TAKE => Some(SourceFrame::Take { epoch: parse_epoch(bytes)? }),
-            _ => None,
-        }
-    }
+frames! {
+    SourceFrame<'a>;
+    SLOT => Self::Slot { slot, first, entries }
+    EFFECT => Self::Effect { slot, effect }
+    SYNC => Self::Sync { durable }
+    TAKE => Self::Take { epoch }
 }
 
-impl TargetFrame {
-    /// Appends the frame.
-    pub fn encode(&self, out: &mut Vec<u8>) {
-        match self {
-            TargetFrame::Ack => {
-                let at = open(out, ACK);
-                patch_length(out, at);
-            }
-            TargetFrame::Taken { epoch } => {
-                let at = open(out, TAKEN);
-                out.extend_from_slice(&epoch.0.to_le_bytes());
-                patch_length(out, at);
-            }
-            TargetFrame::Refused { why } => {
-                let at = open(out, REFUSED);
-                let end = why.floor_char_boundary(ANSWER_BYTES_MAX);
-                out.extend_from_slice(&why.as_bytes()[..end]);
-                patch_length(out, at);
-            }
-        }
+frames! {
+    TargetFrame;
+    ACK => Self::Ack {}
+    TAKEN => Self::Taken { epoch }
+    REFUSED => Self::Refused { why }
+}
+
+/// The rest of the frame, truncated to [`ANSWER_BYTES_MAX`].
+impl Field<'_> for String {
+    fn put(&self, out: &mut Vec<u8>) {
+        out.extend_from_slice(&self.as_bytes()[..self.floor_char_boundary(ANSWER_BYTES_MAX)]);
     }
 
-    /// Decodes the payload of a frame of type `kind`. Returns `None` if the payload is invalid.
-    pub fn decode(kind: u8, bytes: &[u8]) -> Option<TargetFrame> {
-        match kind {
-            ACK => bytes.is_empty().then_some(TargetFrame::Ack),
-            TAKEN => Some(TargetFrame::Taken { epoch: parse_epoch(bytes)? }),
-            REFUSED => Some(TargetFrame::Refused { why: std::str::from_utf8(bytes).ok()?.to_owned() }),
-            _ => None,
-        }
+    fn take(bytes: &mut &[u8]) -> Option<Self> {
+        String::from_utf8(std::mem::take(bytes).to_vec()).ok()
     }
-}
-
-fn parse_slot(bytes: &[u8]) -> Option<(Slot, &[u8])> {
-    let (slot, rest) = bytes.split_first_chunk::<2>()?;
-    Some((Slot::new(u16::from_le_bytes(*slot))?, rest))
-}
-
-fn parse_flag(byte: u8) -> Option<bool> {
-    (byte < 2).then_some(byte == 1)
-}
-
-fn parse_epoch(bytes: &[u8]) -> Option<Epoch> {
-    let number = u64::from_le_bytes(bytes.try_into().ok()?);
-    (number <= EPOCH_MAX).then_some(Epoch(number))
 }
 
 #[cfg(test)]

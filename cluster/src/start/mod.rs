@@ -40,18 +40,9 @@ use crate::keyspace::Keyspace;
 use crate::log::replay::KeyspaceReplay;
 use crate::log::{Log, damage};
 use crate::node::Node;
-use crate::node::clients::Clients;
-use crate::node::command_log::CommandLogs;
-use crate::node::hot_keys::HotKeys;
-use crate::node::invalidations::Invalidations;
-use crate::node::latency::LatencyMonitor;
-use crate::node::migrations::SlotMigrations;
-use crate::node::monitors::Monitors;
 use crate::node::role::{Replication, ReplicationRole};
-use crate::node::scripts::Scripts;
-use crate::node::stats::{Proxy, Stats};
+use crate::node::stats::Stats;
 use crate::node::workers::Workers;
-use crate::peer::TargetPool;
 use crate::pubsub::PubSub;
 use crate::replication;
 use crate::server::access;
@@ -122,27 +113,14 @@ impl RunningNode {
         let workers = Workers::start(config.workers).map_err(NodeError::Worker)?;
         let tls = Arc::new(Tls::default());
         tls.read(&config).map_err(NodeError::Certificate)?;
-        let (listeners, port, encrypted) = {
+        let (encrypted, (listeners, port), http, unix) = {
             let _runtime = workers.enter(0);
-            match config.tls.port {
-                // Here, `port 0` means Unix socket only.
-                0 if config.port == 0 && config.unix_socket.is_some() => (Vec::new(), 0, Vec::new()),
-                0 => {
-                    let (listeners, port) = listener::bind(&config, config.port)?;
-                    (listeners, port, Vec::new())
-                }
-                tls_port => {
-                    let (encrypted, _) = listener::bind(&config, tls_port)?;
-                    // Here, `port 0` means TLS only.
-                    let plain =
-                        if config.port == 0 { Vec::new() } else { listener::bind(&config, config.port)?.0 };
-                    (plain, config.port, encrypted)
-                }
-            }
-        };
-        let (http, unix) = {
-            let _runtime = workers.enter(0);
-            (listener::bind_http(&config)?, listener::bind_unix(&config)?)
+            let encrypted = listener::bind_if_set(&config, config.tls.port)?;
+            // With TLS or a Unix socket, `port 0` disables the plaintext port.
+            let is_disabled = config.port == 0 && (config.tls.port != 0 || config.unix_socket.is_some());
+            let plain = if is_disabled { (Vec::new(), 0) } else { listener::bind(&config, config.port)? };
+            let http = listener::bind_if_set(&config, config.http_port)?;
+            (encrypted, plain, http, listener::bind_unix(&config)?)
         };
         let pubsub = Arc::new(PubSub::new(config.output_limit_pubsub));
         let (view, bus) = if config.cluster_enabled {
@@ -188,18 +166,18 @@ impl RunningNode {
             log,
             replication,
             users,
-            clients: Clients::default(),
+            clients: Default::default(),
             stats,
-            command_logs: CommandLogs::default(),
-            latency: LatencyMonitor::default(),
-            monitors: Monitors::default(),
-            hot_keys: HotKeys::default(),
-            invalidations: Invalidations::default(),
-            scripts: Scripts::default(),
+            command_logs: Default::default(),
+            latency: Default::default(),
+            monitors: Default::default(),
+            hot_keys: Default::default(),
+            invalidations: Default::default(),
+            scripts: Default::default(),
             view,
-            targets: TargetPool::default(),
-            slot_migrations: SlotMigrations::default(),
-            proxy: Proxy::default(),
+            targets: Default::default(),
+            slot_migrations: Default::default(),
+            proxy: Default::default(),
             bus,
             pubsub,
             workers,

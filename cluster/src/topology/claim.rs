@@ -80,9 +80,7 @@ impl Topology {
         }
         outcome
     }
-}
 
-impl Topology {
     fn shard_of(&self, node: NodeId) -> Option<ShardId> {
         self.member(node).map(|member| member.shard)
     }

@@ -20,12 +20,7 @@ impl WallClock {
 /// Formats one line per node, including nodes that are still in the handshake. `encrypted` selects the TLS
 /// ports.
 pub fn nodes(topology: &Topology, clock: WallClock, encrypted: bool) -> String {
-    let mut text = String::new();
-    for member in topology.members() {
-        text.push_str(&node(topology, member, clock, encrypted));
-        text.push('\n');
-    }
-    text
+    topology.members().map(|member| node(topology, member, clock, encrypted) + "\n").collect()
 }
 
 /// Describes every node for `nodes.conf`, with its shard ID after its address as in Redis 7.2.

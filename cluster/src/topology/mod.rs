@@ -10,10 +10,11 @@
 //! - [`transfer`]: streaming slot transfers between two shards.
 //! - [`shard`]: records about a primary and its replicas, needed for lossless failover.
 //! - [`nodes_conf`], [`describe`]: the text of `nodes.conf` and `CLUSTER NODES`.
-//! - [`view`]: the slot ownership data used to route requests.
+//! - [`view`]: the slot ownership data used to route requests; `atomic_slots`: its lock-free slot sets.
 //! - [`moment`]: monotonic timestamps for measuring elapsed time.
 
 pub mod address;
+mod atomic_slots;
 pub mod claim;
 pub mod contact;
 pub mod describe;
@@ -35,6 +36,7 @@ use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 
 pub use address::{Address, Hostname};
+pub(crate) use atomic_slots::AtomicSlotSet;
 pub use claim::ClaimOutcome;
 pub use contact::{Contact, OutboundLink, RunId};
 pub use member::{Health, JoinStage, Member};
@@ -156,13 +158,8 @@ impl Topology {
     }
 
     /// Number of known nodes, including the local node and nodes that are still in the handshake.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.members.len()
-    }
-
-    /// Always false: this node is always a member.
-    pub fn is_empty(&self) -> bool {
-        false
     }
 
     /// Number of nodes that own slots. A majority of these nodes forms a quorum.

@@ -11,18 +11,12 @@ use shared::node_id::{NodeId, ParseNodeIdError};
 
 /// A shard ID, which stays the same when the primary changes. It is initially the ID of the shard's first
 /// primary, and is randomly generated after CLUSTER RESET.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ShardId(pub NodeId);
 
 impl fmt::Display for ShardId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.fmt(f)
-    }
-}
-
-impl fmt::Debug for ShardId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "ShardId({self})")
     }
 }
 

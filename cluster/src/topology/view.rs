@@ -14,7 +14,7 @@ use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 use tokio::sync::watch;
 
-use super::{Address, MonotonicTime, Topology};
+use super::{Address, AtomicSlotSet, MonotonicTime, Topology};
 
 /// Identifies the node that serves a slot, which determines the reply that a client receives.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,9 +48,8 @@ pub enum Ownership {
 /// The cluster's slot map, shared by all of a node's connections.
 #[derive(Debug)]
 pub struct ClusterView {
-    /// Bit `n % 64` of word `n / 64` is set while this node serves slot `n` completely. All bits are clear
-    /// while the cluster is down.
-    mine: [AtomicU64; SLOTS / 64],
+    /// The slots that this node serves completely. Empty while the cluster is down.
+    mine: AtomicSlotSet,
     table: RwLock<Arc<OwnerTable>>,
     /// The engine's start time, measured from system boot. This clock keeps running during suspend, so leases
     /// still expire.
@@ -99,7 +98,7 @@ impl Owners {
 }
 
 /// A table of all slot owners, used to route commands for slots that this node does not serve.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct OwnerTable {
     up: bool,
     /// Maps each slot to an index into `addresses`.
@@ -130,39 +129,18 @@ const _: () = assert!(CLUSTER_NODES_MAX < NOBODY as usize);
 impl ClusterView {
     /// The view of a standalone node, which serves every slot (`cluster-enabled no`).
     pub fn standalone() -> ClusterView {
-        let table = OwnerTable {
-            up: true,
-            owners: vec![MINE; SLOTS].into(),
-            addresses: vec![Address::UNKNOWN],
-            encrypted: false,
-            moving: BTreeMap::new(),
-            followed: SlotSet::new(),
-            names: Vec::new(),
-        };
-        ClusterView {
-            mine: [const { AtomicU64::new(u64::MAX) }; SLOTS / 64],
-            table: RwLock::new(Arc::new(table)),
-            started: time::uptime(),
-            leased_until: AtomicU64::new(u64::MAX),
-            encrypted: false,
-            changes: watch::Sender::new(0),
-        }
+        let (view, owners) = (ClusterView::down(false), vec![MINE; SLOTS].into());
+        let table = OwnerTable { up: true, owners, addresses: vec![Address::UNKNOWN], ..Default::default() };
+        view.mine.replace(&Slot::all().collect());
+        ClusterView { table: RwLock::new(Arc::new(table)), leased_until: AtomicU64::new(u64::MAX), ..view }
     }
 
     /// Creates the view for a cluster node that does not serve any slots yet. `encrypted` is true if nodes
     /// connect to each other with TLS.
     pub fn down(encrypted: bool) -> ClusterView {
-        let table = OwnerTable {
-            up: false,
-            owners: vec![NOBODY; SLOTS].into(),
-            addresses: Vec::new(),
-            encrypted,
-            moving: BTreeMap::new(),
-            followed: SlotSet::new(),
-            names: Vec::new(),
-        };
+        let table = OwnerTable { owners: vec![NOBODY; SLOTS].into(), encrypted, ..OwnerTable::default() };
         ClusterView {
-            mine: [const { AtomicU64::new(0) }; SLOTS / 64],
+            mine: AtomicSlotSet::default(),
             table: RwLock::new(Arc::new(table)),
             started: time::uptime(),
             leased_until: AtomicU64::new(0),
@@ -207,7 +185,7 @@ impl ClusterView {
     /// True if this node currently serves the slot. This is the only check on the hot path.
     #[inline]
     pub fn serves_slot(&self, slot: Slot) -> bool {
-        self.mine[slot.index() / 64].load(Ordering::Relaxed) & (1 << (slot.index() % 64)) != 0
+        self.mine.contains(slot, Ordering::Relaxed)
     }
 
     /// The node that serves the slot.
@@ -296,42 +274,14 @@ impl ClusterView {
             moving.extend(topology.pending_claims().map(|slot| (slot, Ownership::InTransfer)));
         }
         let names = topology.members().filter(|m| m.has_joined()).map(|m| m.id).collect();
-        self.retain_served_slots(&served);
+        self.mine.retain(&served);
         let followed = topology.my_primary().map(|primary| primary.slots().clone()).unwrap_or_default();
-        *self.table.write() = Arc::new(OwnerTable {
-            up,
-            owners: owners.into(),
-            addresses,
-            encrypted: self.encrypted,
-            moving,
-            followed,
-            names,
-        });
-        self.store(&served);
+        let (owners, encrypted) = (owners.into(), self.encrypted);
+        let table = OwnerTable { up, owners, addresses, encrypted, moving, followed, names };
+        *self.table.write() = Arc::new(table);
+        self.mine.replace(&served);
         self.changes.send_modify(|count| *count += 1);
     }
-
-    fn retain_served_slots(&self, slots: &SlotSet) {
-        for (word, keep) in self.mine.iter().zip(words(slots)) {
-            word.fetch_and(keep, Ordering::Relaxed);
-        }
-    }
-
-    fn store(&self, slots: &SlotSet) {
-        for (word, bits) in self.mine.iter().zip(words(slots)) {
-            word.store(bits, Ordering::Relaxed);
-        }
-    }
-}
-
-/// Converts the slot set from its little-endian wire format to 64-bit words.
-fn words(slots: &SlotSet) -> impl Iterator<Item = u64> {
-    let wire = slots.to_wire();
-    (0..SLOTS / 64).map(move |word| {
-        let mut bytes = [0; 8];
-        bytes.copy_from_slice(&wire[word * 8..word * 8 + 8]);
-        u64::from_le_bytes(bytes)
-    })
 }
 
 #[cfg(test)]

@@ -87,12 +87,7 @@ impl IncomingLinks {
     }
 
     /// Number of entries.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.links.lock().len()
-    }
-
-    /// True if there are no links.
-    pub fn is_empty(&self) -> bool {
-        self.len() == 0
     }
 }

@@ -14,7 +14,7 @@ use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 
 use super::super::packet::{PACKET_BYTES_MIN, PacketError, PacketFrame, PacketKind, begin, finish};
-use super::super::wire::PacketReader;
+use super::super::wire::{self, Wire};
 use crate::pubsub::interest::{InterestTopic, InterestUpdate, Topics};
 
 /// Maximum size of a published message plus its channel, in bytes.
@@ -48,41 +48,41 @@ pub enum LinkPacket<'p> {
 /// # Errors
 /// Fails if the frame is not a valid message link packet.
 pub fn read(frame: PacketFrame<'_>) -> Result<LinkPacket<'_>, PacketError> {
-    let mut reader = PacketReader::new(frame.body);
+    let mut rest = frame.body;
+    let body = &mut rest;
     let packet = match frame.kind {
-        PacketKind::Publisher => LinkPacket::Publisher(reader.node_id()?),
+        PacketKind::Publisher => LinkPacket::Publisher(wire::read(body)?),
         PacketKind::Publish => {
-            let channel = usize::try_from(reader.u32()?).unwrap_or(usize::MAX);
-            let channel = reader.take(channel)?;
-            return Ok(LinkPacket::Publish { channel, payload: reader.rest() });
+            let channel = usize::try_from(u32::read(body)?).unwrap_or(usize::MAX);
+            let channel = wire::take(body, channel)?;
+            return Ok(LinkPacket::Publish { channel, payload: rest });
         }
         PacketKind::Interest => {
-            let version = reader.u64()?;
-            let topics = Topics { patterns: reader.flag()?, slots: reader.slots()? };
+            let version = u64::read(body)?;
+            let topics = Topics { patterns: wire::read(body)?, slots: wire::read(body)? };
             LinkPacket::Interest(version, InterestUpdate::Full(topics))
         }
         PacketKind::InterestChanges => {
-            LinkPacket::Interest(reader.u64()?, InterestUpdate::Changes(read_changes(&mut reader)?))
+            LinkPacket::Interest(u64::read(body)?, InterestUpdate::Changes(read_changes(body)?))
         }
-        PacketKind::InterestHeard => LinkPacket::Heard(reader.u64()?),
+        PacketKind::InterestHeard => LinkPacket::Heard(u64::read(body)?),
         other => return Err(PacketError::Link(other)),
     };
-    reader.finish()?;
-    Ok(packet)
+    if rest.is_empty() { Ok(packet) } else { Err(PacketError::Long) }
 }
 
-fn read_changes(reader: &mut PacketReader<'_>) -> Result<Vec<(InterestTopic, bool)>, PacketError> {
-    let count = usize::from(reader.u16()?);
+fn read_changes(body: &mut &[u8]) -> Result<Vec<(InterestTopic, bool)>, PacketError> {
+    let count = usize::from(u16::read(body)?);
     if count > INTEREST_CHANGES_MAX {
         return Err(PacketError::Value("too many changes"));
     }
     let mut changes = Vec::with_capacity(count);
     for _ in 0..count {
-        let topic = match reader.u16()? {
+        let topic = match u16::read(body)? {
             PATTERNS => InterestTopic::Patterns,
             slot => InterestTopic::Slot(Slot::new(slot).ok_or(PacketError::Value("an invalid slot"))?),
         };
-        changes.push((topic, reader.flag()?));
+        changes.push((topic, wire::read(body)?));
     }
     Ok(changes)
 }

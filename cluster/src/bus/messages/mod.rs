@@ -113,13 +113,8 @@ impl MessageLinks {
         let mut packet: Option<Bytes> = None;
         let mut sent = 0;
         for link in self.outgoing.read().iter().filter(|link| link.interests.should_forward(slot)) {
-            let packet = match &packet {
-                Some(packet) => packet.clone(),
-                None => packet
-                    .insert(link_packet::encode_publish(me, channel, payload).ok_or(MessageTooLong)?)
-                    .clone(),
-            };
-            match link.queue.push(packet) {
+            packet = packet.or_else(|| link_packet::encode_publish(me, channel, payload));
+            match link.queue.push(packet.clone().ok_or(MessageTooLong)?) {
                 true => sent += 1,
                 false => {
                     tracing::warn!(peer = %link.peer, "peer is not reading published messages; resetting its link");

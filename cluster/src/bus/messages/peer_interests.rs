@@ -1,33 +1,23 @@
 //! Tracks the subscriptions of the peer on a message link.
 
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 
-use shared::limits::SLOTS;
 use shared::slot::Slot;
 
 use super::super::packet::PacketError;
 use crate::pubsub::interest::{InterestTopic, InterestUpdate, Topics};
+use crate::topology::AtomicSlotSet;
 
 /// A summary of a peer's subscriptions (2 KiB). Checked for every published message, using one or two atomic
 /// loads and no lock.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct PeerInterests {
     /// True if the peer has reported its subscriptions on the current connection.
     known: AtomicBool,
     /// True if the peer has pattern subscriptions.
     patterns: AtomicBool,
     /// Bit `n % 64` of word `n / 64` is set if the peer subscribes to a channel in slot `n`.
-    slots: [AtomicU64; SLOTS / 64],
-}
-
-impl Default for PeerInterests {
-    fn default() -> PeerInterests {
-        PeerInterests {
-            known: AtomicBool::new(false),
-            patterns: AtomicBool::new(false),
-            slots: [const { AtomicU64::new(0) }; SLOTS / 64],
-        }
-    }
+    slots: AtomicSlotSet,
 }
 
 impl PeerInterests {
@@ -35,8 +25,7 @@ impl PeerInterests {
     /// have a matching subscription or has not reported its subscriptions yet.
     #[inline]
     pub fn should_forward(&self, slot: Slot) -> bool {
-        let word = self.slots[slot.index() / 64].load(Ordering::Acquire);
-        word & (1 << (slot.index() % 64)) != 0
+        self.slots.contains(slot, Ordering::Acquire)
             || self.patterns.load(Ordering::Acquire)
             || !self.known.load(Ordering::Acquire)
     }
@@ -69,11 +58,7 @@ impl PeerInterests {
     }
 
     fn replace(&self, topics: &Topics) {
-        let wire = topics.slots.to_wire();
-        for (word, bytes) in self.slots.iter().zip(wire.chunks_exact(8)) {
-            let bits = bytes.iter().rev().fold(0, |bits, &byte| bits << 8 | u64::from(byte));
-            word.store(bits, Ordering::Release);
-        }
+        self.slots.replace(&topics.slots);
         self.patterns.store(topics.patterns, Ordering::Release);
         // Set this last. Until then, every message is sent.
         self.known.store(true, Ordering::Release);
@@ -82,13 +67,7 @@ impl PeerInterests {
     fn set_interest(&self, topic: InterestTopic, wanted: bool) {
         match topic {
             InterestTopic::Patterns => self.patterns.store(wanted, Ordering::Release),
-            InterestTopic::Slot(slot) => {
-                let (word, bit) = (&self.slots[slot.index() / 64], 1 << (slot.index() % 64));
-                match wanted {
-                    true => word.fetch_or(bit, Ordering::AcqRel),
-                    false => word.fetch_and(!bit, Ordering::AcqRel),
-                };
-            }
+            InterestTopic::Slot(slot) => self.slots.set(slot, wanted),
         }
     }
 }

@@ -34,16 +34,16 @@ const GEO: CommandGroup = CommandGroup::Geo;
 /// Commands defined in this module.
 #[rustfmt::skip]
 pub const COMMANDS: &[KeysCommand] = &[
-    GEO.row("geoadd", -5, STORES, ONE_KEY, "3.2.0", "Sets the coordinates of members.", geoadd),
-    GEO.row("geopos", -2, READ, ONE_KEY, "3.2.0", "Returns the longitude and latitude of members.", geopos),
-    GEO.row("geohash", -2, READ, ONE_KEY, "3.2.0", "Returns the geohashes of members.", geohash),
-    GEO.row("geodist", -4, READ, ONE_KEY, "3.2.0", "Returns the distance between two members.", geodist),
-    GEO.row("geosearch", -7, READ, ONE_KEY, "6.2.0", "Returns the members in a circle, box or polygon.", with!(search::search, SearchVariant::Search)),
-    GEO.row("geosearchstore", -8, STORES, TWO_KEYS, "6.2.0", "Stores the members in a circle, box or polygon.", with!(search::search, SearchVariant::SearchStore)),
-    GEO.row("georadius", -6, MAY_STORE, AROUND_POINT, "3.2.0", "Returns or stores the members near a location.", with!(search::search, SearchVariant::Radius { by_member: false, may_store: true })),
-    GEO.row("georadius_ro", -6, READ, ONE_KEY, "3.2.10", "Returns the members near a location.", with!(search::search, SearchVariant::Radius { by_member: false, may_store: false })),
-    GEO.row("georadiusbymember", -5, MAY_STORE, AROUND_MEMBER, "3.2.0", "Returns or stores the members near a member.", with!(search::search, SearchVariant::Radius { by_member: true, may_store: true })),
-    GEO.row("georadiusbymember_ro", -5, READ, ONE_KEY, "3.2.10", "Returns the members near a member.", with!(search::search, SearchVariant::Radius { by_member: true, may_store: false })),
+    GEO.row("geoadd", -5, STORES, ONE_KEY, "Sets the coordinates of members.", geoadd),
+    GEO.row("geopos", -2, READ, ONE_KEY, "Returns the longitude and latitude of members.", geopos),
+    GEO.row("geohash", -2, READ, ONE_KEY, "Returns the geohashes of members.", geohash),
+    GEO.row("geodist", -4, READ, ONE_KEY, "Returns the distance between two members.", geodist),
+    GEO.row("geosearch", -7, READ, ONE_KEY, "Returns the members in a circle, box or polygon.", with!(search::search, SearchVariant::Search)),
+    GEO.row("geosearchstore", -8, STORES, TWO_KEYS, "Stores the members in a circle, box or polygon.", with!(search::search, SearchVariant::SearchStore)),
+    GEO.row("georadius", -6, MAY_STORE, AROUND_POINT, "Returns or stores the members near a location.", with!(search::search, SearchVariant::Radius { by_member: false, may_store: true })),
+    GEO.row("georadius_ro", -6, READ, ONE_KEY, "Returns the members near a location.", with!(search::search, SearchVariant::Radius { by_member: false, may_store: false })),
+    GEO.row("georadiusbymember", -5, MAY_STORE, AROUND_MEMBER, "Returns or stores the members near a member.", with!(search::search, SearchVariant::Radius { by_member: true, may_store: true })),
+    GEO.row("georadiusbymember_ro", -5, READ, ONE_KEY, "Returns the members near a member.", with!(search::search, SearchVariant::Radius { by_member: true, may_store: false })),
 ];
 
 /// `GEOADD key [NX | XX] [CH] longitude latitude member…`: executed and logged as ZADD.

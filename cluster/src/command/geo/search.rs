@@ -78,7 +78,7 @@ pub(super) fn search(
         query.write_reply(&found, reply);
         return Ok(());
     };
-    let mut members = SortedSet::new();
+    let mut members = SortedSet::default();
     for (entry, distance) in found {
         members.insert(entry.member, if query.stores_distances { distance } else { entry.score });
     }

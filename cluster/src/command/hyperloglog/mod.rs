@@ -26,11 +26,11 @@ const HYPERLOGLOG: CommandGroup = CommandGroup::HyperLogLog;
 /// Commands defined in this module.
 #[rustfmt::skip]
 pub const COMMANDS: &[KeysCommand] = &[
-    HYPERLOGLOG.row("pfadd", -2, WRITE | DENY_OOM | FAST, ONE_KEY, "2.8.9", "Adds elements to a HyperLogLog.", pfadd),
-    HYPERLOGLOG.row("pfcount", -2, READ, ALL_KEYS, "2.8.9", "Estimates the number of distinct elements in HyperLogLogs.", pfcount),
-    HYPERLOGLOG.row("pfmerge", -2, WRITE | DENY_OOM, ALL_KEYS, "2.8.9", "Merges multiple HyperLogLogs into one.", pfmerge),
-    HYPERLOGLOG.row("pfdebug", 3, WRITE | DENY_OOM | ADMIN, SECOND, "2.8.9", "Shows or changes the encoding of a HyperLogLog.", debug::pfdebug),
-    HYPERLOGLOG.row("pfselftest", 1, ADMIN, KeySpec::None, "2.8.9", "Runs a self-test of both HyperLogLog encodings.", debug::pfselftest),
+    HYPERLOGLOG.row("pfadd", -2, WRITE | DENY_OOM | FAST, ONE_KEY, "Adds elements to a HyperLogLog.", pfadd),
+    HYPERLOGLOG.row("pfcount", -2, READ, ALL_KEYS, "Estimates the number of distinct elements in HyperLogLogs.", pfcount),
+    HYPERLOGLOG.row("pfmerge", -2, WRITE | DENY_OOM, ALL_KEYS, "Merges multiple HyperLogLogs into one.", pfmerge),
+    HYPERLOGLOG.row("pfdebug", 3, WRITE | DENY_OOM | ADMIN, SECOND, "Shows or changes the encoding of a HyperLogLog.", debug::pfdebug),
+    HYPERLOGLOG.row("pfselftest", 1, ADMIN, KeySpec::None, "Runs a self-test of both HyperLogLog encodings.", debug::pfselftest),
 ];
 
 /// Header size in bytes.

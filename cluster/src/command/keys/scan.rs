@@ -58,19 +58,15 @@ pub fn scan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
     let database = context.database();
     let mut filter = Filter { database, pattern: None, type_name: None, now_ms: context.now_ms() };
     let mut count = COUNT_DEFAULT;
-    for at in (2..args.len()).step_by(2) {
-        if at + 1 == args.len() {
-            return Err(CommandError::Syntax);
-        } else if args.is_keyword(at, "match") {
-            filter.pattern = Some(args.at(at + 1)).filter(|pattern| *pattern != b"*");
-        } else if args.is_keyword(at, "type") {
-            filter.type_name = Some(String::from_utf8_lossy(args.at(at + 1)).to_lowercase());
-        } else if args.is_keyword(at, "count") {
-            count = parse_scan_count(args, at + 1)?;
-        } else {
-            return Err(CommandError::Syntax);
+    args.for_each_option(2, |name, values| {
+        match name {
+            b"match" => filter.pattern = Some(values.bytes()?).filter(|pattern| *pattern != b"*"),
+            b"type" => filter.type_name = Some(String::from_utf8_lossy(values.bytes()?).to_lowercase()),
+            b"count" => count = parse_scan_count(args, values.index()?)?,
+            _ => return Err(CommandError::Syntax),
         }
-    }
+        Ok(())
+    })?;
     let mut found = Vec::new();
     let next = scan_entries(context, cursor, count, &mut |entry| {
         if filter.matches(entry) {

@@ -57,18 +57,15 @@ fn rename_key(context: &mut KeyContext<'_>, args: &Args<'_>, replace: bool) -> R
 /// Fails if an option is unknown, the database does not exist, or the source and destination are the same.
 pub fn copy(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (from, (mut database, name)) = (args.at(1), Database::split(args.at(2)));
-    let (mut at, mut replace) = (3, false);
-    while at < args.len() {
-        if args.is_keyword(at, "replace") {
-            replace = true;
-        } else if args.is_keyword(at, "db") && at + 1 < args.len() {
-            database = context.parse_database(&args, at + 1)?;
-            at += 1;
-        } else {
-            return Err(CommandError::Syntax);
+    let mut replace = false;
+    args.for_each_option(3, |name, values| {
+        match name {
+            b"replace" => replace = true,
+            b"db" => database = context.parse_database(&args, values.index()?)?,
+            _ => return Err(CommandError::Syntax),
         }
-        at += 1;
-    }
+        Ok(())
+    })?;
     let to = &*database.stored_key(name);
     ensure!(from != to, "ERR source and destination objects are the same");
     context.set_lookup_counting(true);
@@ -109,26 +106,21 @@ pub fn dump(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 /// invalid, or if the payload is corrupt.
 pub fn restore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let key = args.at(1);
-    let (mut at, mut replace, mut absolute) = (4, false, false);
-    let (mut idle_s, mut frequency) = (None, None);
-    while at < args.len() {
-        if args.is_keyword(at, "replace") {
-            replace = true;
-        } else if args.is_keyword(at, "absttl") {
-            absolute = true;
-        } else if args.is_keyword(at, "idletime") && at + 1 < args.len() && frequency.is_none() {
-            let bad = CommandError::from_static("ERR Invalid IDLETIME value, must be >= 0");
-            idle_s = Some(u64::try_from(args.int(at + 1)?).map_err(|_| bad)?);
-            at += 1;
-        } else if args.is_keyword(at, "freq") && at + 1 < args.len() && idle_s.is_none() {
-            let bad = CommandError::from_static("ERR Invalid FREQ value, must be >= 0 and <= 255");
-            frequency = Some(u8::try_from(args.int(at + 1)?).map_err(|_| bad)?);
-            at += 1;
-        } else {
-            return Err(CommandError::Syntax);
+    let (mut replace, mut absolute, mut idle_s, mut frequency) = (false, false, None, None);
+    let bad_idle = |_| CommandError::from_static("ERR Invalid IDLETIME value, must be >= 0");
+    let bad_freq = |_| CommandError::from_static("ERR Invalid FREQ value, must be >= 0 and <= 255");
+    args.for_each_option(4, |name, values| {
+        match name {
+            b"replace" => replace = true,
+            b"absttl" => absolute = true,
+            b"idletime" if frequency.is_none() => {
+                idle_s = Some(u64::try_from(values.int()?).map_err(bad_idle)?)
+            }
+            b"freq" if idle_s.is_none() => frequency = Some(u8::try_from(values.int()?).map_err(bad_freq)?),
+            _ => return Err(CommandError::Syntax),
         }
-        at += 1;
-    }
+        Ok(())
+    })?;
     if !replace && context.exists(key) {
         bail!("BUSYKEY Target key name already exists.");
     }

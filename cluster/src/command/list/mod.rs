@@ -27,28 +27,28 @@ const LIST: CommandGroup = CommandGroup::List;
 /// Commands defined in this module.
 #[rustfmt::skip]
 pub const COMMANDS: &[KeysCommand] = &[
-    LIST.row("lpush", -3, PUSH, ONE_KEY, "1.0.0", "Prepends elements to a list.", with!(push, ListEnd::Left)),
-    LIST.row("rpush", -3, PUSH, ONE_KEY, "1.0.0", "Appends elements to a list.", with!(push, ListEnd::Right)),
-    LIST.row("lpushx", -3, PUSH, ONE_KEY, "2.2.0", "Prepends elements to an existing list.", with!(push_if_exists, ListEnd::Left)),
-    LIST.row("rpushx", -3, PUSH, ONE_KEY, "2.2.0", "Appends elements to an existing list.", with!(push_if_exists, ListEnd::Right)),
-    LIST.row("lpop", -2, WRITE | FAST, ONE_KEY, "1.0.0", "Pops elements from the head of a list.", with!(pop, ListEnd::Left)),
-    LIST.row("rpop", -2, WRITE | FAST, ONE_KEY, "1.0.0", "Pops elements from the tail of a list.", with!(pop, ListEnd::Right)),
-    LIST.row("llen", 2, READ | FAST, ONE_KEY, "1.0.0", "Returns the length of a list.", llen),
-    LIST.row("lindex", 3, READ, ONE_KEY, "1.0.0", "Returns the element at an index of a list.", lindex),
-    LIST.row("lrange", 4, READ, ONE_KEY, "1.0.0", "Returns a range of list elements.", lrange),
-    LIST.row("lset", 4, WRITE | DENY_OOM, ONE_KEY, "1.0.0", "Replaces the element at an index of a list.", lset),
-    LIST.row("linsert", 5, WRITE | DENY_OOM, ONE_KEY, "2.2.0", "Inserts an element before or after another list element.", linsert),
-    LIST.row("lrem", 4, WRITE, ONE_KEY, "1.0.0", "Removes matching elements from a list.", lrem),
-    LIST.row("ltrim", 4, WRITE, ONE_KEY, "1.0.0", "Trims a list to the specified range.", ltrim),
-    LIST.row("lpos", -3, READ, ONE_KEY, "6.0.6", "Returns the indices of matching elements in a list.", lpos),
-    LIST.row("lmove", 5, WRITE | DENY_OOM, TWO_KEYS, "6.2.0", "Moves an element from one list to another.", lmove),
-    LIST.row("rpoplpush", 3, WRITE | DENY_OOM, TWO_KEYS, "1.2.0", "Moves the tail of one list to the head of another.", lmove),
-    LIST.row("lmpop", -4, WRITE | MOVABLE_KEYS, COUNTED_FIRST, "7.0.0", "Pops elements from the first non-empty list.", lmpop),
-    LIST.row("blpop", -3, WAITS, ALL_BUT_LAST, "2.0.0", "Pops the head of a list, blocking if empty.", with!(transfer::bpop, ListEnd::Left)),
-    LIST.row("brpop", -3, WAITS, ALL_BUT_LAST, "2.0.0", "Pops the tail of a list, blocking if empty.", with!(transfer::bpop, ListEnd::Right)),
-    LIST.row("blmove", 6, WAITS | DENY_OOM, TWO_KEYS, "6.2.0", "Moves an element between lists, blocking if empty.", lmove),
-    LIST.row("brpoplpush", 4, WAITS | DENY_OOM, TWO_KEYS, "2.2.0", "Blocking version of RPOPLPUSH.", lmove),
-    LIST.row("blmpop", -5, WAITS | MOVABLE_KEYS, COUNTED_SECOND, "7.0.0", "Pops elements from a list, blocking if empty.", lmpop),
+    LIST.row("lpush", -3, PUSH, ONE_KEY, "Prepends elements to a list.", with!(push, ListEnd::Left)),
+    LIST.row("rpush", -3, PUSH, ONE_KEY, "Appends elements to a list.", with!(push, ListEnd::Right)),
+    LIST.row("lpushx", -3, PUSH, ONE_KEY, "Prepends elements to an existing list.", with!(push_if_exists, ListEnd::Left)),
+    LIST.row("rpushx", -3, PUSH, ONE_KEY, "Appends elements to an existing list.", with!(push_if_exists, ListEnd::Right)),
+    LIST.row("lpop", -2, WRITE | FAST, ONE_KEY, "Pops elements from the head of a list.", with!(pop, ListEnd::Left)),
+    LIST.row("rpop", -2, WRITE | FAST, ONE_KEY, "Pops elements from the tail of a list.", with!(pop, ListEnd::Right)),
+    LIST.row("llen", 2, READ | FAST, ONE_KEY, "Returns the length of a list.", llen),
+    LIST.row("lindex", 3, READ, ONE_KEY, "Returns the element at an index of a list.", lindex),
+    LIST.row("lrange", 4, READ, ONE_KEY, "Returns a range of list elements.", lrange),
+    LIST.row("lset", 4, WRITE | DENY_OOM, ONE_KEY, "Replaces the element at an index of a list.", lset),
+    LIST.row("linsert", 5, WRITE | DENY_OOM, ONE_KEY, "Inserts an element before or after another list element.", linsert),
+    LIST.row("lrem", 4, WRITE, ONE_KEY, "Removes matching elements from a list.", lrem),
+    LIST.row("ltrim", 4, WRITE, ONE_KEY, "Trims a list to the specified range.", ltrim),
+    LIST.row("lpos", -3, READ, ONE_KEY, "Returns the indices of matching elements in a list.", lpos),
+    LIST.row("lmove", 5, WRITE | DENY_OOM, TWO_KEYS, "Moves an element from one list to another.", lmove),
+    LIST.row("rpoplpush", 3, WRITE | DENY_OOM, TWO_KEYS, "Moves the tail of one list to the head of another.", lmove),
+    LIST.row("lmpop", -4, WRITE | MOVABLE_KEYS, COUNTED_FIRST, "Pops elements from the first non-empty list.", lmpop),
+    LIST.row("blpop", -3, WAITS, ALL_BUT_LAST, "Pops the head of a list, blocking if empty.", with!(transfer::bpop, ListEnd::Left)),
+    LIST.row("brpop", -3, WAITS, ALL_BUT_LAST, "Pops the tail of a list, blocking if empty.", with!(transfer::bpop, ListEnd::Right)),
+    LIST.row("blmove", 6, WAITS | DENY_OOM, TWO_KEYS, "Moves an element between lists, blocking if empty.", lmove),
+    LIST.row("brpoplpush", 4, WAITS | DENY_OOM, TWO_KEYS, "Blocking version of RPOPLPUSH.", lmove),
+    LIST.row("blmpop", -5, WAITS | MOVABLE_KEYS, COUNTED_SECOND, "Pops elements from a list, blocking if empty.", lmpop),
 ];
 
 fn push(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>, end: ListEnd) -> Result {
@@ -182,22 +182,17 @@ struct LposOptions {
 impl LposOptions {
     fn parse(args: Args<'_>) -> Result<LposOptions> {
         let mut search = LposOptions { skip: 0, from: ListEnd::Left, count: None, most: usize::MAX };
-        for at in (3..args.len()).step_by(2) {
-            ensure!(args.get(at + 1).is_some(), CommandError::Syntax);
-            // 0 means no limit.
-            let size = |text| {
-                parse_non_negative(args, at + 1, text).map(|size| if size == 0 { usize::MAX } else { size })
-            };
-            if args.is_keyword(at, "rank") {
-                search.set_rank(args.int(at + 1)?)?;
-            } else if args.is_keyword(at, "count") {
-                search.count = Some(size("ERR COUNT can't be negative")?);
-            } else if args.is_keyword(at, "maxlen") {
-                search.most = size("ERR MAXLEN can't be negative")?;
-            } else {
-                return Err(CommandError::Syntax);
+        // 0 means no limit.
+        let size = |at, text| parse_non_negative(args, at, text).map(|n| if n == 0 { usize::MAX } else { n });
+        args.for_each_option(3, |name, values| {
+            match name {
+                b"rank" => search.set_rank(values.int()?)?,
+                b"count" => search.count = Some(size(values.index()?, "ERR COUNT can't be negative")?),
+                b"maxlen" => search.most = size(values.index()?, "ERR MAXLEN can't be negative")?,
+                _ => return Err(CommandError::Syntax),
             }
-        }
+            Ok(())
+        })?;
         Ok(search)
     }
 

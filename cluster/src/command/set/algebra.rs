@@ -44,7 +44,7 @@ fn intersection(
 }
 
 fn union(context: &mut KeyContext<'_>, args: Args<'_>, keys: Range<usize>) -> Result<Set> {
-    let mut all = Set::new();
+    let mut all = Set::default();
     context.set_lookup_counting(true);
     for at in keys {
         for member in context.find::<Set>(args.at(at))?.iter().flat_map(|set| set.iter()) {
@@ -64,7 +64,7 @@ fn difference(context: &mut KeyContext<'_>, args: Args<'_>, keys: Range<usize>) 
         sizes.extend(context.find(args.at(at))?.map(Set::len));
     }
     context.set_lookup_counting(false);
-    let Some(first) = context.find::<Set>(args.at(keys.start))? else { return Ok(Set::new()) };
+    let Some(first) = context.find::<Set>(args.at(keys.start))? else { return Ok(Set::default()) };
     let by_members = first.len() * sizes.len() / 2 <= sizes.iter().sum();
     let mut left: Packed = first.iter().collect();
     if by_members {
@@ -102,7 +102,7 @@ fn store(context: &mut KeyContext<'_>, key: &[u8], members: Set, reply: &mut Rep
 }
 
 fn collect_set(members: &Packed) -> Set {
-    let mut set = Set::new();
+    let mut set = Set::default();
     members.iter().for_each(|member| {
         set.add(member);
     });
@@ -110,7 +110,7 @@ fn collect_set(members: &Packed) -> Set {
 }
 
 pub(super) fn smembers(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.finish(context.find(args.at(1))?.unwrap_or(&Set::new()))
+    reply.finish(context.find(args.at(1))?.unwrap_or(&Set::default()))
 }
 
 pub(super) fn sinter(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {

@@ -62,25 +62,22 @@ impl Query {
         let keys = input_keys(context, args, count)?;
         let mut query =
             Query { keys: keys.clone(), weights: None, aggregate: Aggregate::Sum, with_scores: false };
-        let mut at = keys.end;
-        while at < args.len() {
-            let left = args.len() - at - 1;
-            if operation != Operation::Difference && left >= keys.len() && args.is_keyword(at, "weights") {
-                let weight = |at| {
-                    args.float(at).map_err(|_| CommandError::from_static("ERR weight value is not a float"))
-                };
-                query.weights = Some((at + 1..=at + keys.len()).map(weight).collect::<Result<_, _>>()?);
-                at += keys.len();
-            } else if operation != Operation::Difference && left >= 1 && args.is_keyword(at, "aggregate") {
-                query.aggregate = args.choice(at + 1, AGGREGATES).ok_or(CommandError::Syntax)?;
-                at += 1;
-            } else if !stores && args.is_keyword(at, "withscores") {
-                query.with_scores = true;
-            } else {
-                return Err(CommandError::Syntax);
+        let weight =
+            |at| args.float(at).map_err(|_| CommandError::from_static("ERR weight value is not a float"));
+        args.for_each_option(keys.end, |name, values| {
+            match name {
+                b"withscores" if !stores => query.with_scores = true,
+                b"weights" if operation != Operation::Difference => {
+                    let indices = keys.clone().map(|_| values.index()).collect::<Result<Vec<_>>>()?;
+                    query.weights = Some(indices.into_iter().map(weight).collect::<Result<_>>()?);
+                }
+                b"aggregate" if operation != Operation::Difference => {
+                    query.aggregate = args.choice(values.index()?, AGGREGATES).ok_or(CommandError::Syntax)?
+                }
+                _ => return Err(CommandError::Syntax),
             }
-            at += 1;
-        }
+            Ok(())
+        })?;
         Ok(query)
     }
 
@@ -164,7 +161,7 @@ fn apply_weight(weight: f64, score: f64) -> f64 {
 }
 
 fn union(context: &mut KeyContext<'_>, args: Args<'_>, query: &Query) -> Result<SortedSet> {
-    let mut all = SortedSet::new();
+    let mut all = SortedSet::default();
     for (nth, at) in query.keys.clone().enumerate() {
         Input::find(context, args.at(at))?.for_each(|member, score| {
             let score = apply_weight(query.weight(nth), score);
@@ -181,14 +178,14 @@ fn intersection(context: &mut KeyContext<'_>, args: Args<'_>, query: &Query) -> 
         order.push((Input::find(context, args.at(at))?.len(), nth, at));
     }
     order.sort_unstable();
-    let mut found = SortedSet::new();
+    let mut found = SortedSet::default();
     let Some(((_, nth, at), rest)) = order.split_first() else { return Ok(found) };
     Input::find(context, args.at(*at))?.for_each(|member, score| {
         found.insert(member, apply_weight(query.weight(*nth), score));
     });
     for (_, nth, at) in rest {
         let input = Input::find(context, args.at(*at))?;
-        let mut both = SortedSet::new();
+        let mut both = SortedSet::default();
         for SortedSetEntry { member, score } in found.iter() {
             if let Some(other) = input.score(member) {
                 // As in Redis, zero times infinity gives 0 only in the first set, and NaN in the others.
@@ -201,7 +198,7 @@ fn intersection(context: &mut KeyContext<'_>, args: Args<'_>, query: &Query) -> 
 }
 
 fn difference(context: &mut KeyContext<'_>, args: Args<'_>, query: &Query) -> Result<SortedSet> {
-    let mut left = SortedSet::new();
+    let mut left = SortedSet::default();
     Input::find(context, args.at(query.keys.start))?.for_each(|member, score| {
         left.insert(member, score);
     });
@@ -209,7 +206,7 @@ fn difference(context: &mut KeyContext<'_>, args: Args<'_>, query: &Query) -> Re
         let other = Input::find(context, args.at(at))?;
         // Rebuild the set so that its encoding suits the remaining members. The removed members may have
         // required a less compact encoding.
-        let mut rest = SortedSet::new();
+        let mut rest = SortedSet::default();
         for entry in left.iter().filter(|entry| other.score(entry.member).is_none()) {
             rest.insert(entry.member, entry.score);
         }

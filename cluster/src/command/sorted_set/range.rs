@@ -65,24 +65,18 @@ impl<'a> Query<'a> {
         stores: bool,
     ) -> Result<Query<'a>> {
         let (mut by, mut reverse, mut with_scores, mut limit) = (by, reverse, false, None);
-        let mut at = first + 2;
-        while at < args.len() {
-            if !stores && args.is_keyword(at, "withscores") {
-                with_scores = true;
-            } else if args.is_keyword(at, "limit") && at + 2 < args.len() {
-                limit = Some((args.int(at + 1)?, args.int(at + 2)?));
-                at += 2;
-            } else if reverse.is_none() && args.is_keyword(at, "rev") {
-                reverse = Some(true);
-            } else if by.is_none() && args.is_keyword(at, "bylex") {
-                by = Some(RangeKind::Member);
-            } else if by.is_none() && args.is_keyword(at, "byscore") {
-                by = Some(RangeKind::Score);
-            } else {
-                return Err(CommandError::Syntax);
+        let integers = |one, other| Ok::<_, CommandError>((args.int(one)?, args.int(other)?));
+        args.for_each_option(first + 2, |name, values| {
+            match name {
+                b"withscores" if !stores => with_scores = true,
+                b"limit" => limit = Some(integers(values.index()?, values.index()?)?),
+                b"rev" if reverse.is_none() => reverse = Some(true),
+                b"bylex" if by.is_none() => by = Some(RangeKind::Member),
+                b"byscore" if by.is_none() => by = Some(RangeKind::Score),
+                _ => return Err(CommandError::Syntax),
             }
-            at += 1;
-        }
+            Ok(())
+        })?;
         let (by, reverse) = (by.unwrap_or(RangeKind::Rank), reverse.unwrap_or(false));
         if by == RangeKind::Rank && limit.is_some_and(|(_, count)| count != -1) {
             bail!("ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX");
@@ -156,7 +150,7 @@ pub(super) fn reply_range(
 
 pub(super) fn zrangestore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let query = Query::parse(args, 3, (None, None), true)?;
-    let mut found = SortedSet::new();
+    let mut found = SortedSet::default();
     context.set_lookup_counting(true);
     if let Some(set) = context.find::<SortedSet>(args.at(2))? {
         for SortedSetEntry { member, score } in set.range_by_rank(query.ranks(set)) {

@@ -182,7 +182,7 @@ pub(super) fn xadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Rep
             return reply.finish(Reply::NULL);
         }
         None => {
-            let mut stream = Stream::new();
+            let mut stream = Stream::default();
             let added = options.append(&mut Edit::detached(&mut stream), args, now_ms)?;
             context.set_collection(key, stream);
             added

@@ -3,7 +3,8 @@
 use super::delivery::Delivery;
 use super::read::parse_range;
 use super::{find_group, parse_id, reply_entries};
-use crate::command::{Args, CommandError, KeyContext, Reply, Result, bail};
+use crate::command::collection::parse_positive;
+use crate::command::{Args, CommandError, KeyContext, Reply, Result, bail, ensure};
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::StreamId;
 
@@ -35,37 +36,23 @@ impl Options {
     fn parse(args: Args<'_>, mut at: usize, now_ms: u64) -> Result<Options> {
         let mut options = Options { delivered_ms: now_ms, ..Options::default() };
         while at < args.len() {
-            let takes = |name: &str| args.is_keyword(at, name) && at + 1 < args.len();
-            let number = |name: &str| {
-                let invalid =
-                    |_| CommandError::owned(format!("ERR Invalid {name} option argument for XCLAIM"));
-                args.int(at + 1).map(|number| u64::try_from(number).ok()).map_err(invalid)
-            };
-            // An out-of-range timestamp is not an error, because the client's clock may be skewed.
-            if args.is_keyword(at, "force") {
-                options.forces = true;
-            } else if args.is_keyword(at, "justid") {
-                options.only_ids = true;
-            } else if takes("idle") {
-                options.delivered_ms =
-                    number("IDLE")?.and_then(|ms| now_ms.checked_sub(ms)).unwrap_or(now_ms);
-                at += 1;
-            } else if takes("time") {
-                // During log replay, there is no current time to compare against.
-                let time = number("TIME")?.filter(|ms| *ms <= now_ms || now_ms == 0);
-                options.delivered_ms = time.unwrap_or(now_ms);
-                at += 1;
-            } else if takes("retrycount") {
-                options.deliveries = number("RETRYCOUNT")?;
-                at += 1;
-            } else if takes("lastid") {
-                options.last_id = parse_id(args, at + 1, 0)?;
-                at += 1;
-            } else {
-                let word = String::from_utf8_lossy(args.at(at));
-                bail!("ERR Unrecognized XCLAIM option '{word}'");
+            let name = String::from_utf8_lossy(args.at(at)).to_ascii_uppercase();
+            let invalid = |_| CommandError::owned(format!("ERR Invalid {name} option argument for XCLAIM"));
+            let number = || args.int(at + 1).map(|number| u64::try_from(number).ok()).map_err(invalid);
+            // An out-of-range timestamp is not an error, because the client's clock may be skewed. During log
+            // replay, there is no current time to compare against.
+            let is_past = |ms: &u64| *ms <= now_ms || now_ms == 0;
+            let ago = |ms| now_ms.checked_sub(ms);
+            match (name.as_str(), at + 1 < args.len()) {
+                ("FORCE", _) => options.forces = true,
+                ("JUSTID", _) => options.only_ids = true,
+                ("IDLE", true) => options.delivered_ms = number()?.and_then(ago).unwrap_or(now_ms),
+                ("TIME", true) => options.delivered_ms = number()?.filter(is_past).unwrap_or(now_ms),
+                ("RETRYCOUNT", true) => options.deliveries = number()?,
+                ("LASTID", true) => options.last_id = parse_id(args, at + 1, 0)?,
+                _ => bail!("ERR Unrecognized XCLAIM option '{}'", String::from_utf8_lossy(args.at(at))),
             }
-            at += 1;
+            at += if name == "FORCE" || name == "JUSTID" { 1 } else { 2 };
         }
         Ok(options)
     }
@@ -139,20 +126,16 @@ pub(super) fn xautoclaim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &m
 /// Parses `[COUNT count] [JUSTID]`.
 fn parse_autoclaim_options(args: Args<'_>) -> Result<(usize, bool)> {
     let (mut most, mut only_ids) = (AUTOCLAIM_ENTRIES, false);
-    let mut at = 6;
-    while at < args.len() {
-        if args.is_keyword(at, "count") && at + 1 < args.len() {
-            at += 1;
-            let count = args.int(at).ok().filter(|count| (1..=AUTOCLAIM_ENTRIES_MAX).contains(count));
-            let count = count.and_then(|count| usize::try_from(count).ok());
-            most = count.ok_or(CommandError::from_static("ERR COUNT must be > 0"))?;
-        } else if args.is_keyword(at, "justid") {
-            only_ids = true;
-        } else {
-            return Err(CommandError::Syntax);
+    const BAD_COUNT: &str = "ERR COUNT must be > 0";
+    args.for_each_option(6, |name, values| {
+        match name {
+            b"count" => most = parse_positive(args, values.index()?, BAD_COUNT)?,
+            b"justid" => only_ids = true,
+            _ => return Err(CommandError::Syntax),
         }
-        at += 1;
-    }
+        ensure!(most as i64 <= AUTOCLAIM_ENTRIES_MAX, "{BAD_COUNT}");
+        Ok(())
+    })?;
     Ok((most, only_ids))
 }
 

@@ -38,27 +38,27 @@ const STREAM: CommandGroup = CommandGroup::Stream;
 /// Commands defined in this module.
 #[rustfmt::skip]
 pub const COMMANDS: &[KeysCommand] = &[
-    STREAM.row("xadd", -5, ADD, ONE_KEY, "5.0.0", "Appends an entry to a stream.", add::xadd),
-    STREAM.row("xtrim", -4, WRITE, ONE_KEY, "5.0.0", "Removes the oldest entries of a stream.", add::xtrim),
-    STREAM.row("xdel", -3, WRITE | FAST, ONE_KEY, "5.0.0", "Removes entries from a stream.", xdel),
-    STREAM.row("xlen", 2, READ | FAST, ONE_KEY, "5.0.0", "Returns the number of entries in a stream.", xlen),
-    STREAM.row("xrange", -4, READ, ONE_KEY, "5.0.0", "Returns entries in a range of IDs.", with!(read::range, false)),
-    STREAM.row("xrevrange", -4, READ, ONE_KEY, "5.0.0", "Returns entries in a range of IDs, in reverse order.", with!(read::range, true)),
-    STREAM.row("xread", -4, READ | WAITS, AFTER_STREAMS, "5.0.0", "Returns entries after an ID, optionally blocking.", read::xread),
-    STREAM.row("xinfo", -2, READ, SECOND, "5.0.0", "Returns information about a stream.", info::xinfo),
-    STREAM.row("xsetid", -3, WRITE | DENY_OOM | FAST, ONE_KEY, "5.0.0", "Sets the last ID of a stream.", xsetid),
-    STREAM.row("xgroup", -2, WRITE | DENY_OOM, SECOND, "5.0.0", "Creates and removes consumer groups and their consumers.", group::xgroup),
-    STREAM.row("xreadgroup", -7, WRITE | WAITS, AFTER_STREAMS, "5.0.0", "Reads entries for a consumer in a group, optionally blocking.", read_group::xreadgroup),
-    STREAM.row("xack", -4, WRITE | FAST, ONE_KEY, "5.0.0", "Acknowledges entries that a group has read.", pending::xack),
-    STREAM.row("xpending", -3, READ, ONE_KEY, "5.0.0", "Returns the entries that a group has not acknowledged.", pending::xpending),
-    STREAM.row("xclaim", -6, WRITE | FAST, ONE_KEY, "5.0.0", "Transfers pending entries to another consumer.", claim::xclaim),
-    STREAM.row("xautoclaim", -6, WRITE | FAST, ONE_KEY, "6.2.0", "Transfers idle pending entries to another consumer.", claim::xautoclaim),
+    STREAM.row("xadd", -5, ADD, ONE_KEY, "Appends an entry to a stream.", add::xadd),
+    STREAM.row("xtrim", -4, WRITE, ONE_KEY, "Removes the oldest entries of a stream.", add::xtrim),
+    STREAM.row("xdel", -3, WRITE | FAST, ONE_KEY, "Removes entries from a stream.", xdel),
+    STREAM.row("xlen", 2, READ | FAST, ONE_KEY, "Returns the number of entries in a stream.", xlen),
+    STREAM.row("xrange", -4, READ, ONE_KEY, "Returns entries in a range of IDs.", with!(read::range, false)),
+    STREAM.row("xrevrange", -4, READ, ONE_KEY, "Returns entries in a range of IDs, in reverse order.", with!(read::range, true)),
+    STREAM.row("xread", -4, READ | WAITS, AFTER_STREAMS, "Returns entries after an ID, optionally blocking.", read::xread),
+    STREAM.row("xinfo", -2, READ, SECOND, "Returns information about a stream.", info::xinfo),
+    STREAM.row("xsetid", -3, WRITE | DENY_OOM | FAST, ONE_KEY, "Sets the last ID of a stream.", xsetid),
+    STREAM.row("xgroup", -2, WRITE | DENY_OOM, SECOND, "Creates and removes consumer groups and their consumers.", group::xgroup),
+    STREAM.row("xreadgroup", -7, WRITE | WAITS, AFTER_STREAMS, "Reads entries for a consumer in a group, optionally blocking.", read_group::xreadgroup),
+    STREAM.row("xack", -4, WRITE | FAST, ONE_KEY, "Acknowledges entries that a group has read.", pending::xack),
+    STREAM.row("xpending", -3, READ, ONE_KEY, "Returns the entries that a group has not acknowledged.", pending::xpending),
+    STREAM.row("xclaim", -6, WRITE | FAST, ONE_KEY, "Transfers pending entries to another consumer.", claim::xclaim),
+    STREAM.row("xautoclaim", -6, WRITE | FAST, ONE_KEY, "Transfers idle pending entries to another consumer.", claim::xautoclaim),
 ];
 
 /// An internal command that appears only in the log.
 #[rustfmt::skip]
 pub(super) static DELIVERED: KeysCommand =
-    STREAM.row("xdelivered", -9, WRITE, ONE_KEY, "", "Applies the result of a read or claim.", delivery::xdelivered);
+    STREAM.row("xdelivered", -9, WRITE, ONE_KEY, "Applies the result of a read or claim.", delivery::xdelivered);
 
 /// Returns true if a request is exempt from its command's [`DENY_OOM`] flag. Needed because all XGROUP
 /// subcommands share one command table entry.

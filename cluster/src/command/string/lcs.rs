@@ -23,22 +23,16 @@ pub fn lcs(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     let a = context.string(args.at(1)).map_err(not_strings)?.unwrap_or_default().to_vec();
     let b = context.string(args.at(2)).map_err(not_strings)?.unwrap_or_default();
     let (mut len_only, mut index, mut with_len, mut min) = (false, false, false, 0);
-    let mut at = 3;
-    while at < args.len() {
-        if args.is_keyword(at, "len") {
-            len_only = true;
-        } else if args.is_keyword(at, "idx") {
-            index = true;
-        } else if args.is_keyword(at, "withmatchlen") {
-            with_len = true;
-        } else if args.is_keyword(at, "minmatchlen") && at + 1 < args.len() {
-            min = usize::try_from(args.int(at + 1)?).unwrap_or(0);
-            at += 1;
-        } else {
-            return Err(CommandError::Syntax);
+    args.for_each_option(3, |name, values| {
+        match name {
+            b"len" => len_only = true,
+            b"idx" => index = true,
+            b"withmatchlen" => with_len = true,
+            b"minmatchlen" => min = usize::try_from(values.int()?).unwrap_or(0),
+            _ => return Err(CommandError::Syntax),
         }
-        at += 1;
-    }
+        Ok(())
+    })?;
     if len_only && index {
         bail!("ERR If you want both the length and indexes, please just use IDX.");
     }

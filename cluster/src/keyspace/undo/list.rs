@@ -63,7 +63,7 @@ impl Edit<'_, List> {
     /// Saves the `count` elements at one end, which are about to be removed.
     fn save_end(&mut self, end: ListEnd, count: usize) {
         self.save(|list| {
-            let mut saved = List::new();
+            let mut saved = List::default();
             let save = |element| saved.push(ListEnd::Left, element);
             match end {
                 ListEnd::Left => list.iter_from(0).take(count).for_each(save),

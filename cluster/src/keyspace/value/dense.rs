@@ -53,16 +53,6 @@ struct IndexEntry {
     at: u32,
 }
 
-/// Result of [`DenseTable::remove`].
-#[derive(Debug)]
-pub struct Removed<R> {
-    /// The removed record.
-    pub record: R,
-    /// The position the record was removed from. The record that was previously last, if any, has been moved
-    /// here.
-    pub at: usize,
-}
-
 impl<R: Record> DenseTable<R> {
     /// Creates an empty collection with room for `capacity` records.
     pub fn with_capacity(capacity: usize) -> DenseTable<R> {
@@ -75,13 +65,8 @@ impl<R: Record> DenseTable<R> {
     }
 
     /// Returns the number of records.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.records.len()
-    }
-
-    /// Returns true if there are no entries.
-    pub fn is_empty(&self) -> bool {
-        self.records.is_empty()
     }
 
     /// Returns the combined size of the vector, table and records in bytes.
@@ -139,8 +124,8 @@ impl<R: Record> DenseTable<R> {
         }
     }
 
-    /// Removes the record with this key. The last record takes its position.
-    pub fn remove(&mut self, key: &[u8]) -> Option<Removed<R>> {
+    /// Removes the record with this key and returns its position, which the last record takes.
+    pub fn remove(&mut self, key: &[u8]) -> Option<usize> {
         let hash = self.hash(key);
         let records = &self.records;
         let same = |entry: &IndexEntry| {
@@ -158,7 +143,7 @@ impl<R: Record> DenseTable<R> {
         let record = self.records.swap_remove(at);
         self.heap_bytes -= record.heap_bytes();
         self.shrink();
-        Some(Removed { record, at })
+        Some(at)
     }
 
     /// Calls `visit` for up to `count` records, from `cursor` toward the front. Cursor 0 starts a scan.

@@ -73,16 +73,11 @@ impl Record for Field {
 
 impl Default for Hash {
     fn default() -> Hash {
-        Hash::new()
+        Hash { repr: Repr::Packed(ForwardPacked::new()) }
     }
 }
 
 impl Hash {
-    /// Creates an empty hash.
-    pub const fn new() -> Hash {
-        Hash { repr: Repr::Packed(ForwardPacked::new()) }
-    }
-
     /// Returns the number of fields.
     pub fn len(&self) -> usize {
         match &self.repr {
@@ -176,8 +171,8 @@ impl Hash {
             Repr::Packed(packed) => packed.find(name, 2).map(|at| packed.remove(at, 2)).is_some(),
             Repr::Indexed(dense) => dense.remove(name).is_some(),
             Repr::Expiring(expiring) => {
-                let Some(removed) = expiring.fields.remove(name) else { return false };
-                expiring.deadlines.swap_remove(removed.at, expiring.fields.len());
+                let Some(at) = expiring.fields.remove(name) else { return false };
+                expiring.deadlines.swap_remove(at, expiring.fields.len());
                 true
             }
         }
@@ -319,7 +314,7 @@ impl Hash {
         let with_deadlines = bytes.strip_prefix(&[WITH_DEADLINES]);
         let mut reader = ValueReader::open(with_deadlines.unwrap_or(bytes))?;
         let count = reader.count(2)?;
-        let mut hash = Hash::new();
+        let mut hash = Hash::default();
         if count > HASH_PACKED_ENTRIES_MAX {
             hash.repr = Repr::Indexed(Box::new(DenseTable::with_capacity(count)));
         }
@@ -406,7 +401,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(64))]
         #[test]
         fn hash_matches_map_model(steps in proptest::collection::vec(step(), 0..1500)) {
-            let mut hash = Hash::new();
+            let mut hash = Hash::default();
             let mut model = BTreeMap::new();
             for step in steps {
                 match step {
@@ -438,7 +433,7 @@ mod tests {
 
         #[test]
         fn each_field_keeps_its_own_ttl(steps in proptest::collection::vec((0..6, 0u16..30, 0u64..20), 0..200)) {
-            let (mut hash, mut model) = (Hash::new(), BTreeMap::new());
+            let (mut hash, mut model) = (Hash::default(), BTreeMap::new());
             for (step, n, time) in steps {
                 match step {
                     0 | 1 => prop_assert_eq!(hash.set(&name(n), b"v"), model.insert(name(n), NEVER).is_none()),
@@ -475,12 +470,12 @@ mod tests {
 
     #[test]
     fn encoding_thresholds_match_redis() {
-        let mut hash = Hash::new();
+        let mut hash = Hash::default();
         (0..512).for_each(|n| assert!(hash.set(&name(n), b"1")));
         assert_eq!(hash.encoding(), "listpack");
         hash.set(&name(512), b"1");
         assert_eq!(hash.encoding(), "hashtable");
-        let mut hash = Hash::new();
+        let mut hash = Hash::default();
         hash.set(b"f", &[b'x'; 64]);
         assert_eq!(hash.encoding(), "listpack");
         hash.set(b"f", &[b'x'; 65]);
@@ -489,7 +484,7 @@ mod tests {
 
     #[test]
     fn rejects_corrupt_input() {
-        let mut hash = Hash::new();
+        let mut hash = Hash::default();
         hash.set(b"a", b"1");
         let mut bytes = vec![];
         hash.encode(&mut bytes);

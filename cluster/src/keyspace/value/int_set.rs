@@ -12,19 +12,9 @@ pub struct IntSet {
 }
 
 impl IntSet {
-    /// Creates an empty set without allocating.
-    pub const fn new() -> IntSet {
-        IntSet { bytes: Vec::new(), width: 0 }
-    }
-
     /// Returns the number of integers.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.bytes.len() / usize::from(self.width.max(1))
-    }
-
-    /// Returns true if there are no entries.
-    pub fn is_empty(&self) -> bool {
-        self.bytes.is_empty()
     }
 
     /// Returns the allocation size in bytes.
@@ -122,7 +112,7 @@ mod tests {
     proptest! {
         #[test]
         fn int_set_matches_sorted_set_model(steps in proptest::collection::vec((any::<bool>(), number()), 0..200)) {
-            let mut set = IntSet::new();
+            let mut set = IntSet::default();
             let mut model = BTreeSet::new();
             for (add, number) in steps {
                 if add {

@@ -152,7 +152,7 @@ mod tests {
 
     #[test]
     fn values_round_trip_with_their_type_tag() {
-        let mut hash = Hash::new();
+        let mut hash = Hash::default();
         hash.set(b"f", b"v");
         let value = Value::from(hash);
         let mut bytes = vec![];
@@ -164,15 +164,18 @@ mod tests {
 
     #[test]
     fn restoring_an_empty_collection_is_allowed_only_for_streams() {
-        for empty in
-            [Value::from(Hash::new()), List::new().into(), Set::new().into(), SortedSet::new().into()]
-        {
+        for empty in [
+            Value::from(Hash::default()),
+            List::default().into(),
+            Set::default().into(),
+            SortedSet::default().into(),
+        ] {
             let mut bytes = vec![];
             empty.encode(&mut bytes).unwrap();
             assert!(Value::decode(empty.tag(), &bytes).is_err(), "{}", empty.type_name());
         }
         let mut bytes = vec![];
-        Stream::new().encode(&mut bytes);
+        Stream::default().encode(&mut bytes);
         assert!(!Value::decode(5, &bytes).unwrap().is_empty());
     }
 }

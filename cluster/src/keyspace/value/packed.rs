@@ -263,6 +263,11 @@ impl Packed {
         self.remove(self.first(), count);
     }
 
+    /// Iterates over the entries from `index` on.
+    pub fn iter_from(&self, index: usize) -> PackedIter<'_> {
+        PackedIter { front: self.position(index), ..self.iter() }
+    }
+
     /// Removes the last `count` entries.
     pub fn drop_back(&mut self, count: usize) {
         let keep = self.len.saturating_sub(count);
@@ -281,13 +286,6 @@ impl Packed {
         self.len = self.len.min(index);
         self.shrink();
         tail
-    }
-
-    /// Appends all entries of `other`.
-    pub fn append(&mut self, other: &Packed) {
-        reserve(&mut self.bytes, other.entry_bytes());
-        self.bytes.extend_from_slice(&other.bytes[other.start..]);
-        self.len += other.len;
     }
 
     fn widen_gap(&mut self, needed: usize) {
@@ -428,7 +426,7 @@ mod tests {
                     }
                     Step::SplitAndJoin(at) => {
                         let tail = packed.split_off(at);
-                        packed.append(&tail);
+                        tail.iter().for_each(|element| packed.push_back(element));
                     }
                 }
                 prop_assert_eq!(packed.len(), model.len());

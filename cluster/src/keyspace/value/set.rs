@@ -24,16 +24,11 @@ enum Repr {
 
 impl Default for Set {
     fn default() -> Set {
-        Set::new()
+        Set { repr: Repr::Integers(IntSet::default()) }
     }
 }
 
 impl Set {
-    /// Creates an empty set.
-    pub const fn new() -> Set {
-        Set { repr: Repr::Integers(IntSet::new()) }
-    }
-
     /// Returns the number of members.
     pub fn len(&self) -> usize {
         match &self.repr {
@@ -170,7 +165,7 @@ impl Set {
     pub fn decode(bytes: &[u8]) -> Result<Set, DecodeError> {
         let mut reader = ValueReader::open(bytes)?;
         let count = reader.count(1)?;
-        let mut set = Set::new();
+        let mut set = Set::default();
         if count > SET_INTEGERS_MAX.max(SET_PACKED_ENTRIES_MAX) {
             set.repr = Repr::Indexed(Box::new(DenseTable::with_capacity(count)));
         }
@@ -273,7 +268,7 @@ mod tests {
             integers_only: bool,
             steps in proptest::collection::vec((0u8..8, member()), 0..1200),
         ) {
-            let mut set = Set::new();
+            let mut set = Set::default();
             let mut model = BTreeSet::new();
             for (kind, member) in steps {
                 if integers_only && member[0] == b'm' {
@@ -322,14 +317,14 @@ mod tests {
 
     #[test]
     fn encoding_thresholds_match_redis() {
-        let mut set = Set::new();
+        let mut set = Set::default();
         (0..512).for_each(|n: i32| assert!(set.add(n.to_string().as_bytes())));
         assert_eq!(set.encoding(), "intset");
         assert!(!set.add(b"511"));
         assert_eq!(set.encoding(), "intset");
         set.add(b"512");
         assert_eq!((set.encoding(), set.len()), ("hashtable", 513));
-        let mut set = Set::new();
+        let mut set = Set::default();
         set.add(b"1");
         set.add(b"a");
         assert_eq!((set.encoding(), set.len()), ("listpack", 2));

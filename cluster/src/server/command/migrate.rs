@@ -23,7 +23,6 @@ pub const COMMANDS: &[CommandEntry] = &[CommandEntry {
         -6,
         WRITE | MOVABLE_KEYS | NO_MULTI | ASKING | SECRET,
         KeySpec::Found { find: keys, shown: 3 },
-        "2.6.0",
         "Moves keys to another node.",
     ),
     handler: Handler::Session(migrate),
@@ -58,30 +57,20 @@ fn parse(context: &SessionContext<'_>, args: &Args<'_>) -> Result<Migration> {
     let text = |index: usize| String::from_utf8_lossy(args.at(index)).into_owned();
     let stored = |name| Box::from(context.session.database.stored_key(name));
     let (mut copy, mut replace, mut auth, mut listed) = (false, false, None, None);
-    let mut at = 6;
-    while at < args.len() {
-        let behind = args.len() - at - 1;
-        if args.is_keyword(at, "copy") {
-            copy = true;
-        } else if args.is_keyword(at, "replace") {
-            replace = true;
-        } else if args.is_keyword(at, "auth") && behind >= 1 {
-            auth = Some(vec![args.at(at + 1).to_vec()]);
-            at += 1;
-        } else if args.is_keyword(at, "auth2") && behind >= 2 {
-            auth = Some(vec![args.at(at + 1).to_vec(), args.at(at + 2).to_vec()]);
-            at += 2;
-        } else if args.is_keyword(at, "keys") {
-            if !args.at(3).is_empty() {
-                bail!("ERR When using MIGRATE KEYS option, the key argument must be set to the empty string");
+    args.for_each_option(6, |name, values| {
+        match name {
+            b"copy" => copy = true,
+            b"replace" => replace = true,
+            b"auth" => auth = Some(vec![values.bytes()?.to_vec()]),
+            b"auth2" => auth = Some(vec![values.bytes()?.to_vec(), values.bytes()?.to_vec()]),
+            b"keys" if !args.at(3).is_empty() => {
+                bail!("ERR When using MIGRATE KEYS option, the key argument must be set to the empty string")
             }
-            listed = Some(args.from(at + 1).map(stored).collect());
-            break;
-        } else {
-            return Err(CommandError::Syntax);
+            b"keys" => listed = Some(std::iter::from_fn(|| values.bytes().ok()).map(stored).collect()),
+            _ => return Err(CommandError::Syntax),
         }
-        at += 1;
-    }
+        Ok(())
+    })?;
     let (database, timeout) = (args.int(4)?, args.int(5)?);
     let timeout = u64::try_from(if timeout <= 0 { TIMEOUT_MS } else { timeout }).unwrap_or_default();
     Ok(Migration {

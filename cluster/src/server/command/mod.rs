@@ -93,11 +93,10 @@ impl CommandGroup {
         name: &'static str,
         arity: i16,
         flags: u32,
-        since: &'static str,
         summary: &'static str,
         handler: SessionHandler,
     ) -> CommandEntry {
         let flags = flags | flag::LOADING | flag::STALE;
-        self.spec(name, arity, flags, KeySpec::None, since, summary).handled_by(handler)
+        self.spec(name, arity, flags, KeySpec::None, summary).handled_by(handler)
     }
 }

@@ -21,33 +21,31 @@ const SPUBLISH: u32 = PUBSUB | LOADING | STALE | FAST | CHANNEL_KEYS;
 
 /// This module's commands.
 pub const COMMANDS: &[CommandEntry] = &[
-    GROUP.session_row("subscribe", -2, LISTEN, "2.0.0", "Subscribes to channels.", subscribe),
-    GROUP.session_row("unsubscribe", -1, LISTEN, "2.0.0", "Unsubscribes from channels.", unsubscribe),
+    GROUP.session_row("subscribe", -2, LISTEN, "Subscribes to channels.", subscribe),
+    GROUP.session_row("unsubscribe", -1, LISTEN, "Unsubscribes from channels.", unsubscribe),
     GROUP.session_row(
         "psubscribe",
         -2,
         LISTEN,
-        "2.0.0",
         "Subscribes to channels whose names match patterns.",
         subscribe,
     ),
-    GROUP.session_row("punsubscribe", -1, LISTEN, "2.0.0", "Unsubscribes from patterns.", unsubscribe),
+    GROUP.session_row("punsubscribe", -1, LISTEN, "Unsubscribes from patterns.", unsubscribe),
     GROUP
-        .session_row("ssubscribe", -2, SHARDED, "7.0.0", "Subscribes to sharded channels.", ssubscribe)
+        .session_row("ssubscribe", -2, SHARDED, "Subscribes to sharded channels.", ssubscribe)
         .with_keys(ALL_KEYS),
     GROUP
-        .session_row("sunsubscribe", -1, SHARDED, "7.0.0", "Unsubscribes from sharded channels.", unsubscribe)
+        .session_row("sunsubscribe", -1, SHARDED, "Unsubscribes from sharded channels.", unsubscribe)
         .with_keys(ALL_KEYS),
-    GROUP.session_row("publish", 3, PUBSUB | FAST, "2.0.0", "Sends a message to a channel.", publish),
+    GROUP.session_row("publish", 3, PUBSUB | FAST, "Sends a message to a channel.", publish),
     CommandEntry {
-        spec: GROUP.spec("spublish", 3, SPUBLISH, ONE_KEY, "7.0.0", "Sends a message to a sharded channel."),
+        spec: GROUP.spec("spublish", 3, SPUBLISH, ONE_KEY, "Sends a message to a sharded channel."),
         handler: Handler::Keys(spublish),
     },
     GROUP.session_row(
         "pubsub",
         -2,
         PUBSUB,
-        "2.8.0",
         "Inspects channels and their subscribers.",
         with!(subcommand::run, "pubsub", MEMBERS),
     ),

@@ -65,7 +65,7 @@ mod tests {
             assert_eq!(spec.name, spec.name.to_ascii_lowercase());
             let found = find(spec.name.to_ascii_uppercase().as_bytes()).unwrap();
             assert_eq!(found.index, index, "{} appears twice in the table", spec.name);
-            assert!(!spec.summary.is_empty() && !spec.since.is_empty(), "{}", spec.name);
+            assert!(!spec.summary.is_empty(), "{}", spec.name);
         }
         for unknown in ["", "nosuch", "GETT", "averyveryverylongnamethatnocommandhas"] {
             assert!(find(unknown.as_bytes()).is_none());

@@ -23,20 +23,19 @@ const GROUP: CommandGroup = CommandGroup::Transactions;
 
 /// This module's commands.
 pub const COMMANDS: &[CommandEntry] = &[
-    GROUP.session_row("multi", 1, FAST | NOT_QUEUED, "1.2.0", "Begins a transaction.", multi),
-    GROUP.session_row("exec", 1, NOT_QUEUED, "1.2.0", "Runs a transaction.", exec),
-    GROUP.session_row("discard", 1, FAST | NOT_QUEUED, "2.0.0", "Discards a transaction.", discard),
+    GROUP.session_row("multi", 1, FAST | NOT_QUEUED, "Begins a transaction.", multi),
+    GROUP.session_row("exec", 1, NOT_QUEUED, "Runs a transaction.", exec),
+    GROUP.session_row("discard", 1, FAST | NOT_QUEUED, "Discards a transaction.", discard),
     GROUP
         .session_row(
             "watch",
             -2,
             FAST | NOT_QUEUED,
-            "2.2.0",
             "Watches keys and aborts the next transaction if they change.",
             watch,
         )
         .with_keys(ALL_KEYS),
-    GROUP.session_row("unwatch", 1, FAST | NOT_QUEUED, "2.2.0", "Stops watching all keys.", unwatch),
+    GROUP.session_row("unwatch", 1, FAST | NOT_QUEUED, "Stops watching all keys.", unwatch),
 ];
 
 fn multi(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {

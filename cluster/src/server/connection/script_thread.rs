@@ -35,13 +35,8 @@ impl Connection {
             };
             input.drain(..bytes);
             session.slow_script = None;
-            let suspend = Suspension {
-                outcome: batch.end(&mut session),
-                own: scratch.output,
-                blocked_on,
-                yields: false,
-            };
-            (session, input, suspend)
+            let outcome = batch.end(&mut session);
+            (session, input, Suspension { outcome, own: scratch.output, blocked_on, yields: false })
         });
         let mut suspend;
         (self.session, self.input, suspend) = ran.await.map_err(|_| CloseReason::Gone)?;

@@ -100,7 +100,7 @@ fn restore(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'
 }
 
 fn dump(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.finish(&libraries::dump(&context.node.keyspace.globals.get(Global::Functions)))
+    reply.finish(libraries::dump(&context.node.keyspace.globals.get(Global::Functions)))
 }
 
 fn delete(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {

@@ -19,34 +19,24 @@ use crate::command::flag::{READ, SCRIPT, STALE};
 use crate::command::{CommandGroup, KeySpec, with};
 use crate::server::command::subcommand;
 
-const fn eval_command(
-    name: &'static str,
-    flags: u32,
-    since: &'static str,
-    summary: &'static str,
-) -> CommandEntry {
+const fn eval_command(name: &'static str, flags: u32, summary: &'static str) -> CommandEntry {
     const KEYS: KeySpec = KeySpec::Counted { count: 2, destination: 0 };
-    CommandGroup::Scripting.spec(name, -3, flags | SCRIPT, KEYS, since, summary).handled_by(eval::eval)
+    CommandGroup::Scripting.spec(name, -3, flags | SCRIPT, KEYS, summary).handled_by(eval::eval)
 }
 
-const fn container_command(
-    name: &'static str,
-    since: &'static str,
-    summary: &'static str,
-    run: SessionHandler,
-) -> CommandEntry {
-    CommandGroup::Scripting.spec(name, -2, STALE, KeySpec::None, since, summary).handled_by(run)
+const fn container_command(name: &'static str, summary: &'static str, run: SessionHandler) -> CommandEntry {
+    CommandGroup::Scripting.spec(name, -2, STALE, KeySpec::None, summary).handled_by(run)
 }
 
 /// This module's commands.
 #[rustfmt::skip]
 pub const COMMANDS: &[CommandEntry] = &[
-    eval_command("eval", 0, "2.6.0", "Runs a Lua script."),
-    eval_command("eval_ro", READ, "7.0.0", "Runs a read-only Lua script."),
-    eval_command("evalsha", 0, "2.6.0", "Runs a cached script by its SHA-1."),
-    eval_command("evalsha_ro", READ, "7.0.0", "Runs a cached read-only script by its SHA-1."),
-    eval_command("fcall", 0, "7.0.0", "Calls a function."),
-    eval_command("fcall_ro", READ, "7.0.0", "Calls a read-only function."),
-    container_command("script", "2.6.0", "Manages scripts.", with!(subcommand::run, "script", script::MEMBERS)),
-    container_command("function", "7.0.0", "Manages function libraries.", with!(subcommand::run, "function", function::MEMBERS)),
+    eval_command("eval", 0, "Runs a Lua script."),
+    eval_command("eval_ro", READ, "Runs a read-only Lua script."),
+    eval_command("evalsha", 0, "Runs a cached script by its SHA-1."),
+    eval_command("evalsha_ro", READ, "Runs a cached read-only script by its SHA-1."),
+    eval_command("fcall", 0, "Calls a function."),
+    eval_command("fcall_ro", READ, "Calls a read-only function."),
+    container_command("script", "Manages scripts.", with!(subcommand::run, "script", script::MEMBERS)),
+    container_command("function", "Manages function libraries.", with!(subcommand::run, "function", function::MEMBERS)),
 ];

@@ -227,32 +227,16 @@ impl NodesConf {
             Some(journal) => Ok(journal),
             None => create_journal(&journal_path(&self.path), self.texts).map(Arc::new),
         };
-        self.end = match journal {
-            Ok(journal) => Some(JournalTail {
-                journal,
-                position: RecordPosition { base, number: 0 },
-                offset: 0,
-                last: 0,
-            }),
-            Err(error) => {
-                // The main file was saved, and only the journal could not be created.
-                tracing::warn!(%error, "nodes.conf has no journal");
-                None
-            }
-        };
+        // After an error, the main file is saved, and only the journal is missing.
+        let journal = journal.inspect_err(|error| tracing::warn!(%error, "nodes.conf has no journal"));
+        let position = RecordPosition { base, number: 0 };
+        self.end = journal.ok().map(|journal| JournalTail { journal, position, offset: 0, last: 0 });
         Ok(())
     }
 }
 
 fn journal_path(nodes_conf: &Path) -> PathBuf {
-    append_extension(nodes_conf, ".journal")
-}
-
-/// Appends an extension to the path's file name.
-fn append_extension(path: &Path, extension: &str) -> PathBuf {
-    let mut name = path.as_os_str().to_owned();
-    name.push(extension);
-    PathBuf::from(name)
+    nodes_conf.with_added_extension("journal")
 }
 
 /// Loads the file and its journal. Returns `None` if the file is missing or empty (Redis leaves an empty file
@@ -295,14 +279,11 @@ fn split_journal_number(text: &str) -> (&str, Option<u64>) {
 
 /// Reads the journal. A missing journal is treated as empty.
 fn read_journal(path: &Path) -> Result<Vec<u8>, LoadError> {
-    let file = match File::open(path) {
-        Ok(file) => file,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-        Err(source) => return Err(LoadError::Read { path: path.to_owned(), source }),
-    };
     let mut bytes = Vec::new();
-    match file.take(NODES_CONF_JOURNAL_BYTES as u64).read_to_end(&mut bytes) {
+    match File::open(path).and_then(|file| file.take(NODES_CONF_JOURNAL_BYTES as u64).read_to_end(&mut bytes))
+    {
         Ok(_) => Ok(bytes),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
         Err(source) => Err(LoadError::Read { path: path.to_owned(), source }),
     }
 }
@@ -318,7 +299,7 @@ fn create_journal(path: &Path, text: u64) -> io::Result<Journal> {
 
 /// Replaces the file with this text.
 fn replace(path: &Path, text: &str) -> io::Result<()> {
-    let new = append_extension(path, ".new");
+    let new = path.with_added_extension("new");
     let mut file = File::create(&new)?;
     file.write_all(text.as_bytes())?;
     file.sync_all()?;

@@ -108,23 +108,20 @@ fn build_topology(nodes: Vec<ParsedNode>) -> Result<Topology, ParseNodesConfErro
     topology.me_mut().config_epoch = me.member.config_epoch;
     topology.me_mut().shard = me.member.shard;
     topology.me_mut().primary = me.member.primary;
-    let my_id = me.member.id;
     for ParsedNode { member, slots, moves, myself } in nodes {
         let id = member.id;
         if myself {
             topology.moves = moves;
-        }
-        if !myself {
-            if topology.member(id).is_some() {
-                return Err(ParseNodesConfError::Whole("duplicate node name"));
-            }
+        } else if topology.member(id).is_some() {
+            return Err(ParseNodesConfError::Whole("duplicate node name"));
+        } else {
             topology.insert(member);
         }
         for slot in slots.iter() {
             if topology.owner(slot).is_some() {
                 return Err(ParseNodesConfError::Whole("two nodes own the same slot"));
             }
-            topology.assign(slot, if myself { my_id } else { id });
+            topology.assign(slot, id);
         }
     }
     let is_mine = |slot: &Slot| topology.me().slots().contains(*slot);

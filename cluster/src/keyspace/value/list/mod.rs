@@ -3,9 +3,8 @@
 //!
 //! # Layout
 //!
-//! - `node`: one node; `nodes`: the ring of nodes; [`iter`]: the iterator.
+//! - `node`: one node; `nodes`: the ring of nodes.
 
-pub mod iter;
 mod node;
 mod nodes;
 #[cfg(test)]
@@ -13,7 +12,6 @@ mod tests;
 
 use shared::limits::LIST_NODE_BYTES_MAX;
 
-use self::iter::ListIter;
 use self::node::{drop_entries, fits, push, remove_matching};
 use self::nodes::Nodes;
 use super::codec::{self, DecodeError, ValueReader, put_bytes, put_varint};
@@ -44,16 +42,11 @@ pub enum ListEnd {
 
 impl Default for List {
     fn default() -> List {
-        List::new()
+        List { repr: Repr::One(Packed::new()), len: 0 }
     }
 }
 
 impl List {
-    /// Creates an empty list.
-    pub const fn new() -> List {
-        List { repr: Repr::One(Packed::new()), len: 0 }
-    }
-
     /// Returns the number of elements.
     pub const fn len(&self) -> usize {
         self.len
@@ -198,15 +191,15 @@ impl List {
     }
 
     /// Iterates over the elements starting at `index`.
-    pub fn iter_from(&self, index: usize) -> ListIter<'_> {
-        let (nodes, node, within) = match &self.repr {
-            Repr::One(node) => (None, Some(node), index),
+    pub fn iter_from(&self, index: usize) -> impl Iterator<Item = &[u8]> + Clone {
+        let (first, rest, within) = match &self.repr {
+            Repr::One(node) => (Some(node), Default::default(), index),
             Repr::Many(nodes) => match nodes.locate(index, self.len) {
-                Some((node, within)) => (Some((&nodes.ring, node + 1)), nodes.ring.get(node), within),
-                None => (None, None, 0),
+                Some((node, within)) => (nodes.ring.get(node), nodes.ring.range(node + 1..), within),
+                None => Default::default(),
             },
         };
-        ListIter { nodes, node: node.map(|node| (node, node.position(within))) }
+        first.into_iter().flat_map(move |node| node.iter_from(within)).chain(rest.flat_map(Packed::iter))
     }
 
     /// Iterates from tail to head.
@@ -232,7 +225,7 @@ impl List {
     /// Returns [`DecodeError`] on a version mismatch, truncated input or trailing bytes.
     pub fn decode(bytes: &[u8]) -> Result<List, DecodeError> {
         let mut reader = ValueReader::open(bytes)?;
-        let mut list = List::new();
+        let mut list = List::default();
         for _ in 0..reader.count(1)? {
             list.push(ListEnd::Right, reader.bytes()?);
         }

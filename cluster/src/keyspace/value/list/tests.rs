@@ -53,7 +53,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(96))]
     #[test]
     fn list_matches_deque_model(steps in proptest::collection::vec(step(), 0..200)) {
-        let mut list = List::new();
+        let mut list = List::default();
         let mut model: VecDeque<Vec<u8>> = VecDeque::new();
         for step in steps {
             let element = |length: usize| vec![b'x'; length];
@@ -116,7 +116,7 @@ proptest! {
 
 #[test]
 fn oversized_element_gets_its_own_node() {
-    let mut list = List::new();
+    let mut list = List::default();
     let large = vec![1; LIST_NODE_BYTES_MAX * 3];
     for element in [&b"a"[..], &large, b"b"] {
         list.push(ListEnd::Right, element);
@@ -127,7 +127,7 @@ fn oversized_element_gets_its_own_node() {
 
 #[test]
 fn drained_list_releases_memory() {
-    let mut list = List::new();
+    let mut list = List::default();
     (0..100_000).for_each(|n: u32| list.push(ListEnd::Right, &n.to_le_bytes()));
     assert!(list.memory_bytes() < 100_000 * 7, "{}", list.memory_bytes());
     list.drop_from_end(ListEnd::Left, 99_999);

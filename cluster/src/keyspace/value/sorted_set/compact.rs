@@ -27,10 +27,6 @@ pub(super) struct MemberLocation {
 }
 
 impl CompactSortedSet {
-    pub(super) const fn new() -> CompactSortedSet {
-        CompactSortedSet { bytes: Vec::new(), len: 0 }
-    }
-
     pub(super) const fn len(&self) -> usize {
         self.len
     }
@@ -173,7 +169,7 @@ mod tests {
             1e300,
         ];
         for score in scores {
-            let mut compact = CompactSortedSet::new();
+            let mut compact = CompactSortedSet::default();
             compact.insert(SortedSetEntry { member: b"m", score });
             assert_eq!(
                 compact.find(b"m").map(|found| found.score.to_bits()),
@@ -185,7 +181,7 @@ mod tests {
 
     #[test]
     fn integer_scores_are_stored_compactly() {
-        let mut compact = CompactSortedSet::new();
+        let mut compact = CompactSortedSet::default();
         compact.insert(SortedSetEntry { member: b"member", score: 60.0 });
         assert_eq!(compact.bytes.len(), 8);
     }

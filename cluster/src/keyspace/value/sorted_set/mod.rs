@@ -84,16 +84,11 @@ fn is_before(a: SortedSetEntry<'_>, b: SortedSetEntry<'_>) -> bool {
 
 impl Default for SortedSet {
     fn default() -> SortedSet {
-        SortedSet::new()
+        SortedSet { repr: Repr::Compact(CompactSortedSet::default()) }
     }
 }
 
 impl SortedSet {
-    /// Creates an empty sorted set.
-    pub const fn new() -> SortedSet {
-        SortedSet { repr: Repr::Compact(CompactSortedSet::new()) }
-    }
-
     /// Returns the number of members.
     pub fn len(&self) -> usize {
         match &self.repr {
@@ -295,7 +290,7 @@ impl SortedSet {
     pub fn decode(bytes: &[u8]) -> Result<SortedSet, DecodeError> {
         let mut reader = ValueReader::open(bytes)?;
         let count = reader.count(9)?;
-        let mut set = SortedSet::new();
+        let mut set = SortedSet::default();
         if count > SORTED_SET_COMPACT_ENTRIES_MAX {
             set.repr = Repr::Indexed(Box::new(IndexedSortedSet::with_capacity(count)));
         }
@@ -382,8 +377,8 @@ impl IndexedSortedSet {
         let of_moved = (moved.member.as_ref() != member)
             .then(|| self.rank(SortedSetEntry { member: &moved.member, score: moved.score }));
         let removed = self.members.remove(member);
-        if let (Some(rank), Some(removed)) = (of_moved, removed) {
-            self.order.set_record_index(rank, removed.at as u32);
+        if let (Some(rank), Some(at)) = (of_moved, removed) {
+            self.order.set_record_index(rank, at as u32);
         }
     }
 }

@@ -59,7 +59,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
     #[test]
     fn sorted_set_matches_sorted_vector_model(steps in proptest::collection::vec(step(), 0..1_000)) {
-        let (mut set, mut model): (SortedSet, Model) = (SortedSet::new(), vec![]);
+        let (mut set, mut model): (SortedSet, Model) = (SortedSet::default(), vec![]);
         for step in steps {
             match step {
                 Step::Insert(n, score) => {
@@ -96,7 +96,7 @@ proptest! {
         scores in proptest::collection::vec(score(), 0..300),
         (min, min_exclusive, max, max_exclusive) in (score(), any::<bool>(), score(), any::<bool>()),
     ) {
-        let mut set = SortedSet::new();
+        let mut set = SortedSet::default();
         for (n, score) in scores.iter().enumerate() {
             set.insert(&member(n as u16), *score);
         }
@@ -119,7 +119,7 @@ proptest! {
 
 #[test]
 fn lex_ranges_filter_members_with_equal_scores() {
-    let mut set = SortedSet::new();
+    let mut set = SortedSet::default();
     for name in ["a", "b", "c", "d", "e"] {
         set.insert(name.as_bytes(), 0.0);
     }
@@ -138,19 +138,19 @@ fn lex_ranges_filter_members_with_equal_scores() {
 
 #[test]
 fn encoding_thresholds_match_redis() {
-    let mut set = SortedSet::new();
+    let mut set = SortedSet::default();
     (0..128).for_each(|n| assert_eq!(set.insert(&member(n), 1.0), InsertOutcome::Added));
     assert_eq!(set.encoding(), "listpack");
     set.insert(&member(128), 1.0);
     assert_eq!((set.encoding(), set.len()), ("skiplist", 129));
-    let mut set = SortedSet::new();
+    let mut set = SortedSet::default();
     set.insert(&[b'x'; 65], 1.0);
     assert_eq!(set.encoding(), "skiplist");
 }
 
 #[test]
 fn rejects_corrupt_input() {
-    let mut set = SortedSet::new();
+    let mut set = SortedSet::default();
     set.insert(b"a", 1.0);
     set.insert(b"b", 2.0);
     let mut bytes = vec![];

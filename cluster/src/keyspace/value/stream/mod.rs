@@ -50,11 +50,6 @@ pub enum TrimStrategy {
 }
 
 impl Stream {
-    /// Creates an empty stream.
-    pub fn new() -> Stream {
-        Stream::default()
-    }
-
     /// Returns the number of entries.
     pub const fn len(&self) -> u64 {
         self.len

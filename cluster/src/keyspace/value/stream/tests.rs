@@ -54,7 +54,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
     #[test]
     fn stream_matches_sorted_map_model(steps in proptest::collection::vec(step(), 0..700), (from, to) in (0usize..900, 0usize..900)) {
-        let mut stream = Stream::new();
+        let mut stream = Stream::default();
         let mut model: BTreeMap<StreamId, Pairs> = BTreeMap::new();
         let (mut last, mut deleted, mut added) = (StreamId::MIN, StreamId::MIN, 0);
         let mut given = vec![];
@@ -118,7 +118,7 @@ proptest! {
 
     #[test]
     fn decoding_with_a_corrupted_byte_never_panics(at in 0usize..500, to: u8) {
-        let mut stream = Stream::new();
+        let mut stream = Stream::default();
         for n in 1..40 {
             stream.append(StreamId::new(n, 0), [(&b"u"[..], &b"value"[..])].into_iter());
         }
@@ -143,7 +143,7 @@ fn group() -> ConsumerGroup {
 }
 
 fn log(entries: u64) -> Stream {
-    let mut stream = Stream::new();
+    let mut stream = Stream::default();
     for n in 1..=entries {
         stream.append(
             StreamId::new(1_700_000_000_000 + n / 20, n % 20 + 1),
@@ -166,7 +166,7 @@ fn approximate_trim_drops_whole_blocks_within_limit() {
 
 #[test]
 fn approximate_trim_keeps_block_whose_last_entry_was_deleted() {
-    let mut stream = Stream::new();
+    let mut stream = Stream::default();
     for ms in 1..=5 {
         stream.append(StreamId::new(ms, 0), [(&b"a"[..], &b"b"[..])].into_iter());
     }
@@ -204,7 +204,7 @@ fn short_stream_reserves_no_space_for_more_blocks() {
 
 #[test]
 fn next_id_is_monotonic_when_clock_goes_backward() {
-    let mut stream = Stream::new();
+    let mut stream = Stream::default();
     assert_eq!(stream.next_id(5), Some(StreamId::new(5, 0)));
     stream.append(StreamId::new(10, 3), [(&b"a"[..], &b"b"[..])].into_iter());
     assert_eq!(stream.next_id(5), Some(StreamId::new(10, 4)));
@@ -216,7 +216,7 @@ fn next_id_is_monotonic_when_clock_goes_backward() {
 
 #[test]
 fn lowering_the_last_id_allows_reusing_deleted_ids() {
-    let mut stream = Stream::new();
+    let mut stream = Stream::default();
     let fields = || [(&b"a"[..], &b"b"[..])].into_iter();
     for ms in [1, 2, 9] {
         stream.append(StreamId::new(ms, 0), fields());

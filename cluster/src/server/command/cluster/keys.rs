@@ -221,7 +221,7 @@ fn parse_order_by(args: &Args<'_>) -> Result<(usize, bool)> {
 
 /// Treats CLUSTER FLUSHSLOT as a write to every key in its slot.
 const FLUSHSLOT: CommandSpec =
-    CommandGroup::Cluster.spec("cluster", -3, WRITE | WHOLE_SLOT, KeySpec::None, "", "");
+    CommandGroup::Cluster.spec("cluster", -3, WRITE | WHOLE_SLOT, KeySpec::None, "");
 
 /// `CLUSTER FLUSHSLOT slot [ASYNC | SYNC]`: deletes a local slot's keys from all databases.
 pub(super) fn flush(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {

@@ -27,16 +27,17 @@ const CLUSTER: CommandGroup = CommandGroup::Cluster;
 
 /// This module's commands.
 pub const COMMANDS: &[CommandEntry] = &[
-    CLUSTER
-        .spec("cluster", -2, STALE | LOCKS, KeySpec::None, "3.0.0", "Manages the cluster.")
-        .handled_by(with!(subcommand::run, "cluster", MEMBERS)),
+    CLUSTER.spec("cluster", -2, STALE | LOCKS, KeySpec::None, "Manages the cluster.").handled_by(with!(
+        subcommand::run,
+        "cluster",
+        MEMBERS
+    )),
     CLUSTER
         .spec(
             "clusterscan",
             -2,
             READ | NO_MULTI,
             keys::CURSOR,
-            "9.1.0",
             "Iterates over the keys of the whole cluster.",
         )
         .handled_by(keys::clusterscan),

@@ -43,16 +43,14 @@ pub(super) fn update(
     let ordered = bus(context)?.execute(|engine, _, _| {
         let mut set = SlotSet::new();
         for &slot in &slots {
-            match (change, engine.topology().owner(slot)) {
-                (SlotOperation::Add, Some(_)) => {
-                    return Err(rejection_error(ClusterAdminError::Busy(slot.number())));
+            let is_owned = engine.topology().owner(slot).is_some();
+            match change {
+                SlotOperation::Add => ensure!(!is_owned, "ERR {}", ClusterAdminError::Busy(slot.number())),
+                SlotOperation::Delete => {
+                    ensure!(is_owned, "ERR {}", ClusterAdminError::Unassigned(slot.number()))
                 }
-                (SlotOperation::Delete, None) => {
-                    return Err(rejection_error(ClusterAdminError::Unassigned(slot.number())));
-                }
-                _ if !set.insert(slot) => bail!("ERR Slot {slot} specified multiple times"),
-                _ => {}
             }
+            ensure!(set.insert(slot), "ERR Slot {slot} specified multiple times");
         }
         match change {
             SlotOperation::Add => engine.add_slots(&set),

@@ -23,15 +23,15 @@ const CONNECTION: CommandGroup = CommandGroup::Connection;
 /// This module's commands.
 #[rustfmt::skip]
 pub const COMMANDS: &[CommandEntry] = &[
-    CONNECTION.session_row("ping", -1, FAST | WHILE_SUBSCRIBED, "1.0.0", "Checks that the node is responding.", basic::ping),
-    CONNECTION.session_row("echo", 2, FAST, "1.0.0", "Returns the given string.", basic::echo),
-    CONNECTION.session_row("quit", -1, FAST | NO_AUTH | WHILE_SUBSCRIBED | NOT_QUEUED, "1.0.0", "Closes the connection.", basic::quit),
-    CONNECTION.session_row("reset", 1, FAST | NO_AUTH | WHILE_SUBSCRIBED | NOT_QUEUED, "6.2.0", "Resets the connection.", basic::reset),
-    CONNECTION.session_row("select", 2, FAST, "1.0.0", "Selects the database for the connection.", basic::select),
-    CommandGroup::Cluster.session_row("asking", 1, FAST, "3.0.0", "Allows the next command to access a slot being imported.", basic::asking),
-    CommandGroup::Cluster.session_row("readonly", 1, FAST, "3.0.0", "Enables reads from a replica for the connection.", basic::readonly),
-    CommandGroup::Cluster.session_row("readwrite", 1, FAST, "3.0.0", "Disables reads from a replica for the connection.", basic::readonly),
-    CONNECTION.session_row("auth", -2, FAST | NO_AUTH | SECRET, "1.0.0", "Authenticates the connection.", auth::auth),
-    CONNECTION.session_row("hello", -1, FAST | NO_AUTH | SECRET, "6.0.0", "Negotiates the protocol and optionally authenticates.", auth::hello),
-    CONNECTION.session_row("client", -2, 0, "2.4.0", "Manages client connections.", with!(subcommand::run, "client", client::MEMBERS)),
+    CONNECTION.session_row("ping", -1, FAST | WHILE_SUBSCRIBED, "Checks that the node is responding.", basic::ping),
+    CONNECTION.session_row("echo", 2, FAST, "Returns the given string.", basic::echo),
+    CONNECTION.session_row("quit", -1, FAST | NO_AUTH | WHILE_SUBSCRIBED | NOT_QUEUED, "Closes the connection.", basic::quit),
+    CONNECTION.session_row("reset", 1, FAST | NO_AUTH | WHILE_SUBSCRIBED | NOT_QUEUED, "Resets the connection.", basic::reset),
+    CONNECTION.session_row("select", 2, FAST, "Selects the database for the connection.", basic::select),
+    CommandGroup::Cluster.session_row("asking", 1, FAST, "Allows the next command to access a slot being imported.", basic::asking),
+    CommandGroup::Cluster.session_row("readonly", 1, FAST, "Enables reads from a replica for the connection.", basic::readonly),
+    CommandGroup::Cluster.session_row("readwrite", 1, FAST, "Disables reads from a replica for the connection.", basic::readonly),
+    CONNECTION.session_row("auth", -2, FAST | NO_AUTH | SECRET, "Authenticates the connection.", auth::auth),
+    CONNECTION.session_row("hello", -1, FAST | NO_AUTH | SECRET, "Negotiates the protocol and optionally authenticates.", auth::hello),
+    CONNECTION.session_row("client", -2, 0, "Manages client connections.", with!(subcommand::run, "client", client::MEMBERS)),
 ];

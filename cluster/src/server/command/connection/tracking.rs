@@ -26,34 +26,26 @@ struct Options<'a> {
 
 impl<'a> Options<'a> {
     fn parse(context: &SessionContext<'_>, args: &Args<'a>) -> Result<Options<'a>> {
-        let (mut options, mut at) = (Options::default(), 3);
-        while at < args.len() {
-            let has_value = at + 1 < args.len();
-            match args.at(at).to_ascii_lowercase().as_slice() {
-                b"redirect" if has_value && options.redirect != 0 => {
-                    bail!("ERR A client can only redirect to a single other client");
+        let mut options = Options::default();
+        args.for_each_option(3, |name, values| {
+            match name {
+                b"redirect" => {
+                    let at = values.index()?;
+                    ensure!(options.redirect == 0, "ERR A client can only redirect to a single other client");
+                    let client =
+                        u64::try_from(args.int(at)?).ok().and_then(|id| context.node.clients.get(id));
+                    let unknown = "ERR The client ID you want redirect to does not exist";
+                    options.redirect = client.ok_or(CommandError::from_static(unknown))?.id;
                 }
-                b"redirect" if has_value => {
-                    at += 1;
-                    let id = u64::try_from(args.int(at)?)
-                        .ok()
-                        .filter(|id| context.node.clients.get(*id).is_some());
-                    let unknown =
-                        CommandError::from_static("ERR The client ID you want redirect to does not exist");
-                    options.redirect = id.ok_or(unknown)?;
-                }
-                b"prefix" if has_value => {
-                    at += 1;
-                    options.prefixes.push(args.at(at));
-                }
+                b"prefix" => options.prefixes.push(values.bytes()?),
                 b"bcast" => options.bcast = true,
                 b"optin" => options.optin = true,
                 b"optout" => options.optout = true,
                 b"noloop" => options.noloop = true,
                 _ => return Err(CommandError::Syntax),
             }
-            at += 1;
-        }
+            Ok(())
+        })?;
         Ok(options)
     }
 

@@ -1,5 +1,6 @@
 //! COMMAND: command metadata for clients.
 
+use crate::command::reply::ReplyValue;
 use crate::command::{Args, CommandError, CommandSpec, KeySpec, Reply, Result, bail, ensure};
 use crate::glob;
 use crate::server::command::SessionContext;
@@ -54,24 +55,29 @@ fn write_fields(facts: &CommandMetadata, (first, last, step): (i64, i64, i64), r
     reply.array(10);
     reply.bulk(facts.name.as_bytes());
     reply.int(facts.arity);
-    write_names(&facts.flags, reply);
+    reply.put(Names(&facts.flags));
     [first, last, step].into_iter().for_each(|place| reply.int(place));
-    write_names(&facts.categories, reply);
+    reply.put(Names(&facts.categories));
     reply.set(facts.tips.len());
     facts.tips.iter().for_each(|tip| reply.bulk(tip.as_bytes()));
     reply.set(facts.keys.len());
     facts.keys.iter().for_each(|keys| write_key_spec(keys, reply));
 }
 
-fn write_names(names: &[&str], reply: &mut Reply<'_>) {
-    reply.set(names.len());
-    names.iter().for_each(|name| reply.simple(name));
+/// A set of simple strings.
+struct Names<'n>(&'n [&'n str]);
+
+impl ReplyValue for Names<'_> {
+    fn write_to(&self, reply: &mut Reply<'_>) {
+        reply.set(self.0.len());
+        self.0.iter().for_each(|name| reply.simple(name));
+    }
 }
 
 /// Writes key positions in the Redis 7.0+ format.
 fn write_key_spec(keys: &KeyMetadata, reply: &mut Reply<'_>) {
     reply.map(3);
-    write_names(&keys.flags, reply.field("flags"));
+    reply.field("flags").put(Names(&keys.flags));
     for (name, parts) in [("begin_search", &keys.begin), ("find_keys", &keys.find)] {
         let (kind, values) = parts.split_first().unwrap_or((&"unknown", &[]));
         let fields: &[&str] = match *kind {
@@ -126,9 +132,7 @@ fn docs(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Re
     } else {
         args.from(2).filter_map(find_metadata).collect()
     };
-    reply.map(shown.len());
-    shown.into_iter().for_each(|facts| write_docs(facts, reply));
-    Ok(())
+    reply.finish(Docs(shown))
 }
 
 /// Writes a command's name and documentation.
@@ -138,58 +142,52 @@ fn write_docs(facts: &CommandMetadata, reply: &mut Reply<'_>) {
     let summary = if facts.summary.is_empty() { spec.summary } else { facts.summary };
     let members: Vec<_> = metadata::subcommands(facts.name).collect();
     reply.bulk(facts.name.as_bytes());
-    let more = [
-        !facts.doc_flags.is_empty(),
-        facts.deprecated_since.is_some(),
-        !facts.arguments.is_empty(),
-        !members.is_empty(),
-    ];
-    reply.map(3 + more.into_iter().filter(|has| *has).count());
-    for (name, text) in [("summary", summary), ("since", facts.since), ("group", spec.group.name())] {
-        reply.field(name).bulk(text.as_bytes());
-    }
-    if !facts.doc_flags.is_empty() {
-        write_names(&facts.doc_flags, reply.field("doc_flags"));
-    }
-    if let Some(since) = facts.deprecated_since {
-        reply.field("deprecated_since").bulk(since.as_bytes());
-    }
-    if !facts.arguments.is_empty() {
-        write_arguments(&facts.arguments, reply.field("arguments"));
-    }
-    if !members.is_empty() {
-        reply.field("subcommands").map(members.len());
-        members.into_iter().for_each(|member| write_docs(member, reply));
+    write_present(
+        reply,
+        &[
+            ("summary", true, &summary),
+            ("since", true, &facts.since),
+            ("group", true, &spec.group.name()),
+            ("doc_flags", !facts.doc_flags.is_empty(), &Names(&facts.doc_flags)),
+            ("deprecated_since", facts.deprecated_since.is_some(), &facts.deprecated_since),
+            ("arguments", !facts.arguments.is_empty(), &facts.arguments),
+            ("subcommands", !members.is_empty(), &Docs(members)),
+        ],
+    );
+}
+
+/// Writes a map of the fields that are marked as present.
+fn write_present(reply: &mut Reply<'_>, fields: &[(&str, bool, &dyn ReplyValue)]) {
+    let fields = fields.iter().filter(|(_, is_present, _)| *is_present);
+    reply.map(fields.clone().count());
+    fields.for_each(|(name, _, value)| reply.field(name).put(value));
+}
+
+/// A map from command names to their documentation.
+struct Docs(Vec<&'static CommandMetadata>);
+
+impl ReplyValue for Docs {
+    fn write_to(&self, reply: &mut Reply<'_>) {
+        reply.map(self.0.len());
+        self.0.iter().for_each(|facts| write_docs(facts, reply));
     }
 }
 
-fn write_arguments(arguments: &[Argument], reply: &mut Reply<'_>) {
-    reply.array(arguments.len());
-    for argument in arguments {
-        let texts = [
-            ("token", argument.token),
-            ("since", argument.since),
-            ("deprecated_since", argument.deprecated_since),
-        ];
-        let shown = texts.iter().filter(|(_, text)| text.is_some()).count();
-        let more = [argument.key.is_some(), !argument.flags.is_empty(), !argument.parts.is_empty()];
-        reply.map(2 + shown + more.into_iter().filter(|has| *has).count());
-        reply.field("name").bulk(argument.name.as_bytes());
-        reply.field("type").bulk(argument.kind.as_bytes());
-        if let Some(key) = argument.key {
-            reply.field("key_spec_index").int(key);
-        }
-        for (name, text) in texts {
-            if let Some(text) = text {
-                reply.field(name).bulk(text.as_bytes());
-            }
-        }
-        if !argument.flags.is_empty() {
-            write_names(&argument.flags, reply.field("flags"));
-        }
-        if !argument.parts.is_empty() {
-            write_arguments(&argument.parts, reply.field("arguments"));
-        }
+impl ReplyValue for Argument {
+    fn write_to(&self, reply: &mut Reply<'_>) {
+        write_present(
+            reply,
+            &[
+                ("name", true, &self.name),
+                ("type", true, &self.kind),
+                ("key_spec_index", self.key.is_some(), &self.key),
+                ("token", self.token.is_some(), &self.token),
+                ("since", self.since.is_some(), &self.since),
+                ("deprecated_since", self.deprecated_since.is_some(), &self.deprecated_since),
+                ("flags", !self.flags.is_empty(), &Names(&self.flags)),
+                ("arguments", !self.parts.is_empty(), &self.parts),
+            ],
+        );
     }
 }
 
@@ -201,14 +199,13 @@ fn list(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Re
         2 => {}
         5 if args.is_keyword(2, "filterby") => {
             let wanted = args.at(4);
-            if args.is_keyword(3, "pattern") {
-                shown.retain(|facts| glob::matches_ignoring_case(wanted, facts.name.as_bytes()));
-            } else if args.is_keyword(3, "aclcat") {
-                shown.retain(|facts| facts.is_in_category(wanted));
-            } else if args.is_keyword(3, "module") {
-                shown.clear();
-            } else {
-                return Err(CommandError::Syntax);
+            match &args.at(3).to_ascii_lowercase()[..] {
+                b"pattern" => {
+                    shown.retain(|facts| glob::matches_ignoring_case(wanted, facts.name.as_bytes()))
+                }
+                b"aclcat" => shown.retain(|facts| facts.is_in_category(wanted)),
+                b"module" => shown.clear(),
+                _ => return Err(CommandError::Syntax),
             }
         }
         _ => return Err(CommandError::Syntax),
@@ -230,9 +227,8 @@ fn getkeysandflags(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply
     let facts = find_metadata(&member).or_else(|| find_metadata(inner.at(0)));
     reply.array(keys.len());
     for index in keys {
-        reply.array(2);
-        reply.bulk(inner.at(index));
-        write_names(&facts.map(|facts| access::key_flags(facts, &inner, index)).unwrap_or_default(), reply);
+        let flags = facts.map(|facts| access::key_flags(facts, &inner, index)).unwrap_or_default();
+        reply.put((inner.at(index), Names(&flags)));
     }
     Ok(())
 }
