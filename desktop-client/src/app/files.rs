@@ -8,6 +8,7 @@ use adw::prelude::*;
 use bytes::Bytes;
 use gtk::gio;
 use relm4::{ComponentController, ComponentSender, RelmRemoveAllExt, adw, gtk};
+use rustidocs_files::losses::LossPlaces;
 use rustidocs_files::text::{self, CsvDialect, ENCODINGS};
 use rustidocs_files::{
     self as file, FileError, Format, ImportOptions, ImportedSpreadsheet, Losses, process, prose,
@@ -87,7 +88,13 @@ impl App {
             Page::Text(page) if is_printed => {
                 text_files::print(window, handle.clone(), title, page.model().source())
             }
-            Page::Text(page) => text_files::save(window, handle.clone(), title, page.model().source()),
+            Page::Text(page) => text_files::save(
+                window,
+                handle.clone(),
+                title,
+                page.model().source(),
+                self.window.comments.located_threads(),
+            ),
         }
     }
 }
@@ -244,7 +251,22 @@ pub(super) async fn confirm_data_loss(
     losses: &Losses,
     accept: &str,
 ) -> bool {
-    let parts = losses.localized_descriptions(plural).join("\n• ");
+    confirm_data_loss_near(window, [heading, accept], losses, &LossPlaces::default()).await
+}
+
+/// Like [`confirm_data_loss`], but also says where the content is.
+pub(super) async fn confirm_data_loss_near(
+    window: &adw::ApplicationWindow,
+    [heading, accept]: [&str; 2],
+    losses: &Losses,
+    places: &LossPlaces,
+) -> bool {
+    let parts =
+        losses.localized_descriptions(plural).into_iter().zip(places.of(losses)).map(|(loss, places)| {
+            let places = places.join("”, “");
+            if places.is_empty() { loss } else { tr!("{loss}, near “{places}”", loss, places) }
+        });
+    let parts = parts.collect::<Vec<_>>().join("\n• ");
     let body = tr!("The following won’t be preserved:\n• {parts}", parts);
     present(&question_dialog(window, [heading, &body, accept]), || ()).await.is_some()
 }

@@ -12,7 +12,9 @@ use gtk::{gio, glib};
 use hyper::Method;
 use relm4::{adw, gtk};
 use rustidocs_document::DocumentKind;
+use rustidocs_editor::comments::Thread;
 use rustidocs_files::Format;
+use rustidocs_files::losses::LossPlaces;
 use rustidocs_files::prose::{self, EmbedContent, TextExport};
 use rustidocs_files::{FileError, Losses};
 use rustidocs_markdown::Embed;
@@ -22,7 +24,7 @@ use serde_json::Value;
 use shared::limits::FILE_BYTES_MAX;
 
 use super::AppMsg;
-use super::files::{confirm_data_loss, error_message, in_background, spawn_task};
+use super::files::{confirm_data_loss, confirm_data_loss_near, error_message, in_background, spawn_task};
 use crate::convert::locale_name;
 use crate::i18n::{tr, trn};
 use crate::session::url::path_segment;
@@ -43,6 +45,8 @@ struct ImportResponse {
     /// The ID of the new document, or `None` if no document was created.
     id: Option<String>,
     not_kept: Losses,
+    #[serde(default)]
+    not_kept_near: LossPlaces,
     #[serde(default)]
     others: Vec<Value>,
 }
@@ -66,8 +70,8 @@ pub(super) async fn open(
             .map_err(|_| tr("The server sent an invalid response.").to_owned())
     };
     let mut made = send(&format!("{address}&lossless=1")).await?;
-    if made.id.is_none()
-        && confirm_data_loss(window, &tr!("Open “{name}”?", name), &made.not_kept, tr("_Open")).await
+    let labels = [&tr!("Open “{name}”?", name), tr("_Open")];
+    if made.id.is_none() && confirm_data_loss_near(window, labels, &made.not_kept, &made.not_kept_near).await
     {
         made = send(&address).await?;
     }
@@ -87,9 +91,15 @@ pub(super) async fn open(
 }
 
 /// Prompts for a format and file name, and saves a text document.
-pub(super) fn save(window: &adw::ApplicationWindow, handle: DocumentHandle, title: String, source: String) {
+pub(super) fn save(
+    window: &adw::ApplicationWindow,
+    handle: DocumentHandle,
+    title: String,
+    source: String,
+    threads: Vec<Thread>,
+) {
     spawn_task(window, tr("Couldn’t save the file"), async move |window| {
-        write(window, &handle, &title, source).await
+        write(window, &handle, &title, source, threads).await
     });
 }
 
@@ -111,6 +121,7 @@ async fn write(
     handle: &DocumentHandle,
     title: &str,
     source: String,
+    threads: Vec<Thread>,
 ) -> Result<(), String> {
     let heading = tr!("Export “{title}”?", title);
     let place = async |name: &str, losses: &Losses| {
@@ -126,7 +137,8 @@ async fn write(
         return printing::run(window.upcast_ref(), print::operation(title, text, flow), Some(path)).await;
     }
     let Some(format) = Format::from_name(&answer) else { return Ok(()) };
-    let text = fetch_embeds(handle, title, source, async |_| true).await?;
+    let mut text = fetch_embeds(handle, title, source, async |_| true).await?;
+    text.threads = threads;
     let file = in_background(move || text.export(format)).await?.map_err(error_message)?;
     let Some(path) = place(&file.name, &file.losses).await else { return Ok(()) };
     if file.name.ends_with(".zip")

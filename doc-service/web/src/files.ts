@@ -3,7 +3,7 @@
 import { documentPath, LIST_PATH, pagePath } from './address'
 import { type DocumentInfo, requestFile, upload } from './api'
 import { DELIMITED_EXTENSIONS, ENCODINGS, FILE_BYTES_MAX, IMPORT_EXTENSIONS, WORKBOOK_EXTENSIONS } from './generated/constants'
-import type { CsvDialect, Format, ImportedDocument, Losses, Preview } from './generated/http'
+import type { CsvDialect, Format, ImportedDocument, Losses, LossPlaces, Preview } from './generated/http'
 import { messages } from './messages'
 import { openDialog } from './ui/dialog'
 import { fill, h, notify } from './ui/dom'
@@ -52,10 +52,10 @@ async function createDocuments(name: string, file: Blob, shownName = name): Prom
     if (made.id !== undefined) location.assign(made.others === undefined ? pagePath(made.id) : LIST_PATH)
     return made
   }
-  const { id, not_kept: losses = {} } = await send(true)
+  const { id, not_kept: losses = {}, not_kept_near: places } = await send(true)
   const run = async (): Promise<void> => void (await send(false))
   if (id === undefined)
-    openDialog(messages.files.openQuestion(shownName), lossWarnings(losses), { label: messages.files.open, run })
+    openDialog(messages.files.openQuestion(shownName), lossWarnings(losses, places ?? {}), { label: messages.files.open, run })
 }
 
 /**
@@ -170,10 +170,12 @@ export function save(content: Blob, name: string): void {
   setTimeout(() => URL.revokeObjectURL(address), 10_000)
 }
 
-function lossWarnings(losses: Losses): HTMLElement[] {
+function lossWarnings(losses: Losses, places: LossPlaces = {}): HTMLElement[] {
   const parts = Object.entries(losses) as Array<[keyof Losses, number]>
-  const name = (part: keyof Losses, count: number): string =>
-    (messages.files.parts[part]?.(count) ?? part).replace(/^./, first => first.toUpperCase())
+  const name = (part: keyof Losses, count: number): string => {
+    const loss = (messages.files.parts[part]?.(count) ?? part).replace(/^./, first => first.toUpperCase())
+    return places[part]?.length ? messages.files.near(loss, places[part].join('”, “')) : loss
+  }
   return [h('p', {}, messages.files.notKept), h('ul', {}, ...parts.map(([part, count]) => h('li', {}, name(part, count))))]
 }
 

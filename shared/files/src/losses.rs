@@ -10,6 +10,31 @@ use shared::messages::{msgid, msgid_plural};
 #[serde(transparent)]
 pub struct Losses(BTreeMap<LossKind, usize>);
 
+/// Where items of each kind were lost: the opening words of up to three paragraphs at or before them.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, utoipa::ToSchema)]
+#[serde(transparent)]
+pub struct LossPlaces(BTreeMap<LossKind, Vec<String>>);
+
+impl LossPlaces {
+    const PLACES_MAX: usize = 3;
+    const PLACE_CHARS_MAX: usize = 32;
+
+    pub(crate) fn add(&mut self, kind: LossKind, paragraph: impl Iterator<Item = char>) {
+        let mut rest = paragraph.skip_while(|it| it.is_whitespace());
+        let start: String = rest.by_ref().take(Self::PLACE_CHARS_MAX).collect();
+        let place = start.split_whitespace().collect::<Vec<_>>().join(" ") + rest.next().map_or("", |_| "…");
+        let places = self.0.entry(kind).or_default();
+        if places.len() < Self::PLACES_MAX && !place.is_empty() && !places.contains(&place) {
+            places.push(place);
+        }
+    }
+
+    /// Returns the places for each of the [descriptions](Losses::descriptions) of these losses.
+    pub fn of(&self, losses: &Losses) -> Vec<&[String]> {
+        losses.0.keys().map(|kind| self.0.get(kind).map_or(&[][..], Vec::as_slice)).collect()
+    }
+}
+
 /// A kind of lost feature. Its JSON name is a machine-readable code.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, utoipa::ToSchema,
@@ -37,7 +62,7 @@ pub enum LossKind {
     Filters,
     /// Row and column groups.
     Groups,
-    /// Cell hyperlinks.
+    /// Hyperlinks.
     Links,
     /// Pivot tables. Their values are kept.
     PivotTables,
@@ -85,13 +110,25 @@ pub enum LossKind {
     Merges,
     /// Characters that are invalid in a text file's encoding.
     Letters,
-    /// Fonts, colors, underlining and alignment in a text document.
+    /// Fonts, colors and alignment in a text document.
     TextLooks,
+    /// Colors applied by hand to text or empty cells.
+    TextColors,
+    /// Hidden text.
+    HiddenText,
+    /// Characters of symbol fonts with no known equivalent.
+    Symbols,
+    /// Unsupported list number formats and numbering fields.
+    Numbering,
+    /// Headings and tables inside table cells. Their text is kept.
+    CellBlocks,
+    /// Cropping that could not be applied to an image.
+    Cropping,
     /// Page headers and footers.
     Headers,
     /// Comments in a text document.
     Comments,
-    /// Tracked changes. They are accepted on import.
+    /// Tracked changes that cannot become suggestions. They are accepted on import.
     TrackedChanges,
     /// Equation layout. The text is kept.
     Equations,
@@ -211,7 +248,13 @@ impl LossKind {
             LossKind::Filters => uncounted(msgid("filters (hidden rows stay hidden)")),
             LossKind::ChartDetails => uncounted(msgid("chart labels and axis scales")),
             LossKind::RuleDetails => uncounted(msgid("some conditional formatting and dropdown settings")),
-            LossKind::TextLooks => uncounted(msgid("fonts, colors, underlining, and alignment")),
+            LossKind::TextLooks => uncounted(msgid("fonts, colors, and alignment")),
+            LossKind::TextColors => uncounted(msgid("text and cell colors")),
+            LossKind::HiddenText => uncounted(msgid("hidden text")),
+            LossKind::Symbols => uncounted(msgid("some symbols (shown as �)")),
+            LossKind::Numbering => uncounted(msgid("some automatic numbering")),
+            LossKind::CellBlocks => uncounted(msgid("headings and tables in cells (text is kept)")),
+            LossKind::Cropping => uncounted(msgid("cropping (the whole image is shown)")),
             LossKind::Headers => uncounted(msgid("headers and footers")),
             LossKind::Comments => msgid_plural("{count} comment", "{count} comments"),
             LossKind::TrackedChanges => msgid_plural(

@@ -2,6 +2,9 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
+#[path = "text_documents/docx.rs"]
+mod docx;
+
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use rustidocs_files::Format;
@@ -121,23 +124,26 @@ fn converts_browser_and_word_processor_html_to_markdown() {
     let table = "<table><tr><td colspan=2><p><b>a|b</b></p></td><td>c</td><tr><td rowspan=2>1<td><p>2<p>two<td>3<tr><td>4<td>5</table>";
     for (html, markdown) in [
         (google, "## Plan\n\n**Bring tea** *now*\n\n- one\n  - deep\n- [x] done\n"),
-        (table, "| a\\|b |       | c |\n| ---- | ----- | - |\n| 1    | 2 two | 3 |\n|      | 4     | 5 |\n"),
+        (
+            table,
+            "| a\\|b |          | c |\n| ---- | -------- | - |\n| 1    | 2<br>two | 3 |\n|      | 4        | 5 |\n",
+        ),
         (
             "<span>See<span>&nbsp;</span></span><a href='https://a.example/x y'>2*3</a>, <s>m</s><sup>2</sup>",
-            "See [2\\*3](<https://a.example/x y>), ~~m~~²\n",
+            "See [2\\*3](<https://a.example/x y>), ~~m~~<sup>2</sup>\n",
         ),
         ("<h1>T<script>x()</script></h1><a href='javascript:x()'>safe</a><p hidden>no", "# T\n\nsafe\n"),
         ("<pre><code class='language-rust'>a<br>  *b*</code></pre>", "```rust\na\n  *b*\n```\n"),
         (
             "<ol><li value=3><b>Note:</b>tea<a href='#sdfootnote1sym'><sup>1</sup></a></ol>",
-            "3. **Note**:tea¹\n",
+            "3. <b>Note:</b>tea<sup>1</sup>\n",
         ),
         (
             "<p>10<sup>6</sup> 2<sup>k</sup> 1<sup>st</sup> H<span style='vertical-align:sub'>2</span>",
-            "10⁶ 2^(k) 1st H₂\n",
+            "10<sup>6</sup> 2<sup>k</sup> 1<sup>st</sup> H<sub>2</sub>\n",
         ),
         ("<math><mfrac><mn>1</mn><mn>2</mn></mfrac></math>", "(1)/(2)\n"),
-        ("これは<b>「重要」</b>です b<b>(c)</b>d", "これは「**重要**」です b(**c**)d\n"),
+        ("これは<b>「重要」</b>です b<b>(c)</b>d", "これは<b>「重要」</b>です b<b>(c)</b>d\n"),
         ("<ol reversed><li>two<li>one</ol>", "- 2\\. two\n- 1\\. one\n"),
         ("<table><tr><td><h1>Only layout</h1></table>", "# Only layout\n"),
         ("<math><annotation encoding='application/x-tex'>a_1</annotation></math>", "$a_1$\n"),
@@ -202,19 +208,6 @@ fn imports_archive_with_folders_and_images() {
         read.notes.iter().map(|it| (&*it.folder, &*it.title, &*it.text, it.pictures.len())).collect();
     assert_eq!(notes, [("Notes/2026", "May", &*may, 1), ("Notes", "log.txt", "Größe und Maße", 0)]);
     assert_eq!(codes(&read.losses), json!({ "pictures": 1, "note_links": 1, "files": 2 }));
-}
-
-#[test]
-fn docx_conversion_reports_unsupported_content() {
-    let relations =
-        br#"<Relationships><Relationship Id="a" Type="x/officeDocument" Target="d.xml"/></Relationships>"#;
-    let body = br#"<document><body><p><del><r><delText>old</delText></r></del><ins><r><rPr><u/></rPr><t>new </t></r></ins>
-        <r><fldChar fldCharType="begin"/></r><r><instrText> HYPERLINK "https://a.example" </instrText></r>
-        <r><t>link</t></r><r><fldChar fldCharType="end"/></r><r><drawing><chart/></drawing></r></p></body></document>"#;
-    let file = zip([("_rels/.rels".to_owned(), &relations[..]), ("d.xml".to_owned(), body)]).unwrap();
-    let read = read_documents(&file, "a.docx").unwrap();
-    assert_eq!(read.notes[0].text, "new [link](https://a.example)\n");
-    assert_eq!(codes(&read.losses), json!({ "charts": 1, "text_looks": 1, "tracked_changes": 2 }));
 }
 
 #[test]

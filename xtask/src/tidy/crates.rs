@@ -14,7 +14,7 @@ const MAY_IMPORT: &[(&str, &[&str])] = &[
     (DOCUMENT, &["shared"]),
     (SHEET, &["shared", DOCUMENT]),
     (CALC, &["shared", DOCUMENT, SHEET]),
-    (FILES, &["shared", DOCUMENT, SHEET, CALC, MARKDOWN]),
+    (FILES, &["shared", DOCUMENT, SHEET, CALC, EDITOR, MARKDOWN]),
     (EDITOR, &["shared", DOCUMENT, SHEET, CALC]),
     (MARKDOWN, &[DOCUMENT]),
     ("persistence", &["shared", RUNTIME]),

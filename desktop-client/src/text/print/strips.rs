@@ -335,7 +335,7 @@ impl Typesetter<'_> {
             }
             _ => {}
         }
-        for FlowRun { content, look } in runs {
+        for FlowRun { content, look, .. } in runs {
             let start = text.len();
             match content {
                 Inline::Text(words) | Inline::Math(words) => text.push_str(&words.replace('\0', "\u{fffd}")),

@@ -222,7 +222,9 @@ fn byline(thread: &str, comment: &Comment, act: &IntentHandler) -> gtk::Box {
     author.set_hexpand(true);
     author.append(&wrapping_label(&author_label(&comment.author), &["heading"]));
     let time = (comment.time > 0).then(|| format_date_time(comment.time));
-    let when: Vec<&str> = time.as_deref().into_iter().chain(comment.edited.then(|| tr("Edited"))).collect();
+    let when =
+        [time.as_deref(), comment.edited.then(|| tr("Edited")), comment.imported.then(|| tr("Imported"))];
+    let when: Vec<&str> = when.into_iter().flatten().collect();
     author.append(&wrapping_label(&when.join(" · "), &["caption", "dim-label"]));
     head.append(&author);
     let mut items = Vec::new();

@@ -430,6 +430,20 @@ impl Comments {
         threads
     }
 
+    /// Returns the open document's threads with their current places, for an export.
+    pub fn located_threads(&self) -> Vec<Thread> {
+        let mut threads = self.threads();
+        threads.retain(|it| !it.comments.is_empty());
+        let places = self.open.borrow().as_ref().map(|it| it.subject.mark(&Vec::from_iter(&threads)));
+        // Remove the highlights of resolved threads again.
+        self.draw();
+        threads
+            .into_iter()
+            .zip(places.unwrap_or_default())
+            .map(|(it, place)| Thread { place, ..it })
+            .collect()
+    }
+
     fn draw(&self) {
         let threads = self.threads();
         let (Some(open), Some(store)) = (&mut *self.open.borrow_mut(), self.store()) else { return };

@@ -1,4 +1,4 @@
-//! Tests spreadsheet import and export against other applications.
+//! Tests import and export against other applications.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -55,6 +55,33 @@ fn run(program: &str, arguments: &[&str], folder: &Path) -> String {
     let printed = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{program} failed (install it with cargo xtask setup): {printed}");
     String::from_utf8_lossy(&output.stdout).into_owned()
+}
+
+#[test]
+fn comments_and_suggestions_round_trip_through_docx() {
+    let stage = ServiceFixture::rustidocs();
+    let send = |id: &str, command| {
+        request(&stage.service, "POST", &format!("/documents/{id}/comments"), Some(command)).json()
+    };
+    let get = |path: &str| exchange(&stage.service, "GET", &format!("/documents/{path}"), b"").2;
+    import(&stage.service, "name=a.md&id=a", "Zoë pays **100** today.\n".as_bytes());
+    send("a", json!({ "do": "add", "name": "Ana", "find": "100", "suggestion": "900" }));
+    send("a", json!({ "do": "add", "id": "t", "name": "Ben", "find": "today", "text": "Why?" }));
+    send("a", json!({ "do": "reply", "name": "Ana", "thread": "t", "text": "It is due." }));
+    send("a", json!({ "do": "resolve", "thread": "t" }));
+
+    assert_eq!(import(&stage.service, "name=b.docx&id=b", &get("a?format=docx"))["not_kept"], json!({}));
+    let list: Value = serde_json::from_slice(&get("b/comments")).unwrap();
+    let on = |quote| {
+        list["threads"].as_array().unwrap().iter().find(|it| it["anchor"]["text"]["quote"] == quote).unwrap()
+    };
+    let reply = &on("today")["comments"][1];
+    assert_eq!(
+        json!([on("today")["state"], reply["author"], reply["text"], reply["imported"]]),
+        json!(["resolved", { "name": "Ana" }, "It is due.", true])
+    );
+    send("b", json!({ "do": "accept", "thread": on("100")["id"] }));
+    assert_eq!(get("b?format=text"), "Zoë pays **900** today.\n".as_bytes());
 }
 
 #[test]

@@ -15,7 +15,8 @@ fn import_keeps_images_and_export_omits_inaccessible_ranges() {
     // The JSON quotes around these bodies just become part of the page text.
     let page = json!(format!("<h1>Plan</h1><img src={PIXEL}><video></video>"));
     let asked = root.try_request("POST /files?name=Plan.html&id=plan&lossless=1", page.clone());
-    assert_eq!((asked.status, asked.json()), (200, json!({ "not_kept": { "objects": 1 } })));
+    let notice = json!({ "not_kept": { "objects": 1 }, "not_kept_near": { "objects": ["Plan"] } });
+    assert_eq!((asked.status, asked.json()), (200, notice));
     assert_eq!(root.try_request("GET /documents/plan", Value::Null).status, 404);
     let made = root.request("POST /files?name=Plan.html&id=plan", page.clone());
     assert_eq!([&made["kind"], &made["title"]], ["text", "Plan"]);

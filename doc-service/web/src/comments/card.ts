@@ -112,14 +112,14 @@ export function rejectedCard({ command, refusal = '' }: UnsentAction, retry: () 
 }
 
 function byline(thread: string, comment: Comment, on: Handlers): HTMLElement {
-  const { id, author, time, edited } = comment
+  const { id, author, time, edited, imported } = comment
   const items: MenuItem[] = []
   if (comment.may_edit) items.push({ label: words.edit, run: () => on.edit(thread, comment) })
   if (comment.may_delete) {
     const label = id === thread ? words.deleteThread : words.deleteComment
     items.push({ label, isDangerous: true, run: () => on.send({ do: 'delete', thread, comment: id }) })
   }
-  const when = [time > 0 && formatMinute(time), edited && words.edited].filter(Boolean).join(' · ')
+  const when = [time > 0 && formatMinute(time), edited && words.edited, imported && words.imported].filter(Boolean).join(' · ')
   return row(
     h('div', { class: 'comment-author' }, h('b', {}, nameOf(author)), h('time', {}, when)),
     items.length > 0 && menuButton(words.about, () => items),

@@ -30,7 +30,7 @@ export type ClusterReport = { last_backup?: number | null, machines: Array<Machi
 export type Command = (Operation) & ({ sheet?: string })
 export type CommandResult = { added?: number | null, emptied?: number | null, extended?: string | null, hidden?: number | null, ids?: Array<string> | null, partial?: boolean | null, places?: number | null, range?: string | null, replaced?: number | null, sheet?: string | null, text?: string | null, unlisted?: boolean | null }
 export type CommandResults = { results: Array<CommandResult> }
-export type Comment = { author: Author, edited?: boolean, id: string, may_delete?: boolean, may_edit?: boolean, mentions?: Array<Author>, text: string, time: number }
+export type Comment = { author: Author, edited?: boolean, id: string, imported?: boolean, may_delete?: boolean, may_edit?: boolean, mentions?: Array<Author>, text: string, time: number }
 export type CommentAction = { anchor?: CommentAnchor | null, cell?: string | null, do: "add", find?: string | null, suggestion?: string | null, text?: string }
   | { do: "reply", text: string, thread: string }
   | { comment: string, do: "edit", text: string, thread: string }
@@ -75,7 +75,7 @@ export type FolderChange = { path: string }
 export type FolderList = { folders: Array<SharedFolder> }
 export type Format = "text" | "markdown" | "bundle" | "html" | "docx" | "csv" | "tsv" | "xlsx" | "json" | "raw" | "yjs"
 export type ImageUploadResponse = { address: string }
-export type ImportedDocument = (Meta) & ({ not_kept: Losses, others?: Array<Meta> })
+export type ImportedDocument = (Meta) & ({ not_kept: Losses, not_kept_near?: LossPlaces | null, others?: Array<Meta> })
 export type InboxItem = { by: Author, document?: string | null, id: string, kind: InboxKind, role?: AccessRole | null, time: number, title: string }
 export type InboxKind = "mention" | "reply" | "share" | "access_request" | "session_ending"
 export type InboxList = { items: Array<InboxItem> }
@@ -83,7 +83,8 @@ export type Index = string | number
 export type IssuedCredential = { address?: string | null, member: TeamMember, token?: string | null }
 export type LinkChange = { role: AccessRole }
 export type LinkList = { has_hidden: boolean, links: Array<ShareLink> }
-export type Losses = Partial<Record<"charts" | "chart_details" | "pictures" | "notes" | "conditional_formats" | "rule_details" | "input_rules" | "frozen_panes" | "filters" | "groups" | "links" | "pivot_tables" | "cell_details" | "sparklines" | "page_details" | "sheet_details" | "shapes" | "tables" | "table_details" | "macros" | "protection" | "rich_texts" | "all_but_cells" | "sheet_formulas" | "formulas" | "values" | "uncompared_values" | "names" | "sheets" | "sheet_names" | "long_texts" | "merges" | "letters" | "text_looks" | "headers" | "comments" | "tracked_changes" | "equations" | "objects" | "ranges" | "cut_ranges" | "note_links" | "cells" | "files", number>>
+export type LossPlaces = Partial<Record<"charts" | "chart_details" | "pictures" | "notes" | "conditional_formats" | "rule_details" | "input_rules" | "frozen_panes" | "filters" | "groups" | "links" | "pivot_tables" | "cell_details" | "sparklines" | "page_details" | "sheet_details" | "shapes" | "tables" | "table_details" | "macros" | "protection" | "rich_texts" | "all_but_cells" | "sheet_formulas" | "formulas" | "values" | "uncompared_values" | "names" | "sheets" | "sheet_names" | "long_texts" | "merges" | "letters" | "text_looks" | "text_colors" | "hidden_text" | "symbols" | "numbering" | "cell_blocks" | "cropping" | "headers" | "comments" | "tracked_changes" | "equations" | "objects" | "ranges" | "cut_ranges" | "note_links" | "cells" | "files", Array<string>>>
+export type Losses = Partial<Record<"charts" | "chart_details" | "pictures" | "notes" | "conditional_formats" | "rule_details" | "input_rules" | "frozen_panes" | "filters" | "groups" | "links" | "pivot_tables" | "cell_details" | "sparklines" | "page_details" | "sheet_details" | "shapes" | "tables" | "table_details" | "macros" | "protection" | "rich_texts" | "all_but_cells" | "sheet_formulas" | "formulas" | "values" | "uncompared_values" | "names" | "sheets" | "sheet_names" | "long_texts" | "merges" | "letters" | "text_looks" | "text_colors" | "hidden_text" | "symbols" | "numbering" | "cell_blocks" | "cropping" | "headers" | "comments" | "tracked_changes" | "equations" | "objects" | "ranges" | "cut_ranges" | "note_links" | "cells" | "files", number>>
 export type MachineReport = { is_up: boolean, name: string, replicas: Array<ReplicaReport>, slots: number }
 export type MemberChange = { budget?: Budget | null, email?: string | null, name?: string | null, role?: AccessRole | null, suspended?: boolean | null }
 export type MemberList = { members: Array<TeamMember> }
@@ -94,7 +95,7 @@ export type NamedVersion = { id: string }
 export type NewDocument = { content?: string | null, editor?: Dialect | null, folder?: string | null, format?: Format | null, id?: string | null, keep_deleted?: boolean, kind: DocumentKind, root?: string | null, title?: string | null, workspace?: string | null }
 export type NewLink = { expires?: string | null, name?: string | null, role: AccessRole }
 export type NewSession = { member: TeamMember, token?: string | null }
-export type NotImported = Preview | { not_kept: Losses }
+export type NotImported = Preview | { not_kept: Losses, not_kept_near: LossPlaces }
 export type Operation = { at: CellRef, do: "type", text: string }
   | { do: "set_values", range: RangeRef, raw?: boolean, values: Array<Array<CellValue>> }
   | { do: "append_rows", raw?: boolean, table?: string | null, values: Array<Array<CellValue>> } | (RecordBatch) & ({ table: string }) & ({ do: "add_records" }) | (RecordBatch) & ({ table: string }) & ({ do: "update_records" }) | (RecordBatch) & ({ table: string }) & ({ do: "upsert_records" }) | { do: "delete_records", ids: Array<string>, table: string }

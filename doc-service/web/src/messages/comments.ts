@@ -23,6 +23,7 @@ export const comments = {
   commentHint: tr('Comment or mention with @'),
   replyHint: tr('Reply or mention with @'),
   edit: tr('Edit'),
+  imported: tr('Imported'),
   edited: tr('Edited'),
   save: tr('Save'),
   mention: tr('Mention someone'),

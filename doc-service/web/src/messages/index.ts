@@ -383,6 +383,7 @@ export const messages = {
     opened: (name: string) => tr('Imported “{name}”', { name }),
     saved: (title: string) => tr('Download “{title}”', { title }),
     notKept: tr('The following won’t be preserved:'),
+    near: (loss: string, places: string) => tr('{loss}, near “{places}”', { loss, places }),
     howToRead: (name: string) => tr('Import settings for “{name}”', { name }),
     preview: tr('Data preview'),
     encoding: tr('Encoding'),
@@ -436,7 +437,13 @@ export const messages = {
       merges: (count: number) => trn('{count} merged range', '{count} merged ranges', count),
       letters: (count: number) =>
         trn('{count} unreadable character (check the encoding)', '{count} unreadable characters (check the encoding)', count),
-      text_looks: () => tr('fonts, colors, underlining, and alignment'),
+      text_looks: () => tr('fonts, colors, and alignment'),
+      text_colors: () => tr('text and cell colors'),
+      hidden_text: () => tr('hidden text'),
+      symbols: () => tr('some symbols (shown as �)'),
+      numbering: () => tr('some automatic numbering'),
+      cell_blocks: () => tr('headings and tables in cells (text is kept)'),
+      cropping: () => tr('cropping (the whole image is shown)'),
       headers: () => tr('headers and footers'),
       comments: (count: number) => trn('{count} comment', '{count} comments', count),
       tracked_changes: (count: number) =>

@@ -77,6 +77,9 @@ pub struct Comment {
     /// True if the author has edited the text.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub edited: bool,
+    /// True if the comment came from a file, so its author and time are unverified.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub imported: bool,
     /// True if the requesting user can edit the comment.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub may_edit: bool,
@@ -107,7 +110,7 @@ impl Comment {
     /// their keys distinguish them.
     fn is_authored_by(&self, user: &Commenter) -> bool {
         let has_key = if self.key.is_some() { self.key == user.key } else { self.author.link.is_none() };
-        self.author.is_same_as(&user.author) && has_key
+        self.author.is_same_as(&user.author) && has_key && !self.imported
     }
 }
 

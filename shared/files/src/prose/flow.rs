@@ -2,6 +2,7 @@
 //! represented as paragraph properties.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 pub use pulldown_cmark::Alignment;
@@ -104,6 +105,8 @@ pub struct FlowRun {
     pub content: Inline,
     /// The run's formatting.
     pub look: RunStyle,
+    /// The byte range in the Markdown source. Empty for generated text.
+    pub source: Range<usize>,
 }
 
 /// The content of a run.
@@ -187,6 +190,8 @@ struct Builder {
     formats: BTreeMap<String, isize>,
     link: Option<LinkTarget>,
     headings: usize,
+    /// The source range of the next run.
+    source: Range<usize>,
 }
 
 impl Builder {
@@ -195,7 +200,9 @@ impl Builder {
             MarkdownToken::Event(Event::Start(tag)) => self.start(tag, ids),
             MarkdownToken::Event(Event::End(tag)) => self.end(*tag),
             MarkdownToken::Event(Event::Text(code)) if self.style == ParagraphStyle::Code => {
+                let mut at = self.source.start;
                 for line in code.split_inclusive('\n') {
+                    (self.source, at) = (at..at + line.trim_end_matches('\n').len(), at + line.len());
                     self.run(Inline::Text(line.trim_end_matches('\n').to_owned()), false);
                     if line.ends_with('\n') {
                         self.end_paragraph();
@@ -218,6 +225,7 @@ impl Builder {
             MarkdownToken::Event(Event::InlineHtml(tag)) => self.format(tag),
             MarkdownToken::Event(_) => {}
             MarkdownToken::Math(math) => self.run(Inline::Math(math.replace('\n', " ")), false),
+            MarkdownToken::Source(range) => self.source = range.clone(),
             MarkdownToken::Note(at) => self.run(Inline::Note(*at), false),
             MarkdownToken::Picture { address, words, width } => {
                 self.run(
@@ -334,7 +342,7 @@ impl Builder {
             is_code: is_code || is_in("code"),
             link: self.link.clone(),
         };
-        self.runs.push(FlowRun { content, look });
+        self.runs.push(FlowRun { content, look, source: std::mem::take(&mut self.source) });
     }
 
     fn end_paragraph(&mut self) {

@@ -24,6 +24,7 @@
 //!
 //! - `notes`: the documents in a file or archive, with their images.
 //! - `docx`: reads and writes Word's format. `from_html`: converts HTML to Markdown.
+//! - `marks`: tracks the positions of comments and suggestions through a conversion.
 //!
 //! Export:
 //!
@@ -37,6 +38,7 @@ mod docx;
 mod excerpt;
 pub mod flow;
 mod from_html;
+mod marks;
 mod notes;
 mod text;
 mod to_html;
@@ -44,7 +46,7 @@ mod tokens;
 
 pub use archive::zip;
 pub use excerpt::{Excerpt, ExcerptCell};
-pub use notes::{Note, Notes, is_text, pad_for_paste};
+pub use notes::{ImportedThread, Note, Notes, is_text, pad_for_paste};
 pub(crate) use notes::{read, read_clipboard};
 pub use text::{EmbedContent, TextExport, TextFile};
 

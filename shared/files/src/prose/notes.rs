@@ -7,6 +7,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use percent_encoding::percent_decode_str;
 use pulldown_cmark::{Event, LinkType, Options, Parser, Tag};
+use rustidocs_editor::comments::Comment;
 use rustidocs_markdown::{DocumentImage, Embed, OPTIONS, PICTURE_BYTES_MAX, PICTURES_MAX};
 use serde::{Deserialize, Serialize};
 use shared::limits::FILE_BYTES_MAX;
@@ -16,7 +17,7 @@ use super::{CONTENT_BYTES_MAX, COPY_ATTRIBUTE, NOTES_MAX, content_too_large, doc
 use crate::FileError;
 use crate::extensions::{DELIMITED, DOCUMENTS, WORKBOOKS};
 use crate::import::{COMPOUND, is_binary};
-use crate::losses::{LossKind, Losses};
+use crate::losses::{LossKind, LossPlaces, Losses};
 use crate::package::{Package, resolve_path};
 
 /// The imported documents.
@@ -29,6 +30,8 @@ pub struct Notes {
     pub pictures: BTreeMap<String, (DocumentImage, Vec<u8>)>,
     /// Features that were not preserved.
     pub losses: Losses,
+    /// Where they were.
+    pub places: LossPlaces,
 }
 
 /// An imported document.
@@ -42,6 +45,21 @@ pub struct Note {
     pub text: String,
     /// Names of the images used in the document.
     pub pictures: BTreeSet<String>,
+    /// The document's comments and suggestions.
+    pub threads: Vec<ImportedThread>,
+}
+
+/// A comment thread or tracked change from a file.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct ImportedThread {
+    /// A non-empty byte range in the document's text.
+    pub range: Range<usize>,
+    /// The suggested replacement for the range.
+    pub suggestion: Option<String>,
+    /// True if the thread was marked as done.
+    pub is_resolved: bool,
+    /// At least one comment. They have no ids yet.
+    pub comments: Vec<Comment>,
 }
 
 /// Returns true if a file with this name is imported as a text document rather than a spreadsheet.
@@ -80,15 +98,21 @@ pub(crate) fn read(file: &[u8], name: &str) -> Result<Notes, FileError> {
 /// Reads clipboard HTML on this thread.
 pub(crate) fn read_clipboard(html: &[u8]) -> Result<Notes, FileError> {
     let (mut reader, html) = (Reader::default(), decode_text(html));
-    let converted = from_html::convert(&html, &mut reader.read.losses)?;
+    let converted = from_html::convert(&html, &mut reader.read)?;
     if !converted.is_plain && !html.contains(&format!("<div {COPY_ATTRIBUTE}")) {
-        let note = reader.import_images(&converted.markdown, "", None)?;
+        let note = reader.import_images(&converted.markdown, "")?;
         reader.read.notes.push(note);
     }
     Ok(reader.read)
 }
 
 impl Notes {
+    /// Records a loss in or after the paragraph with this text.
+    pub(super) fn record_loss(&mut self, kind: LossKind, paragraph: &str) {
+        self.losses.add(kind, 1);
+        self.places.add(kind, paragraph.chars().filter(|it| !super::marks::is_mark(*it)));
+    }
+
     /// Stores an image. Returns its name, or `None` if it is not allowed in a document.
     pub(crate) fn store_image(&mut self, bytes: Vec<u8>) -> Option<String> {
         let picture = DocumentImage::from_bytes(&bytes).ok()?;
@@ -152,16 +176,22 @@ impl<'f> Reader<'f> {
         let (note, title) = match ending.as_str() {
             _ if file.starts_with(COMPOUND) => return Err(FileError::LockedOrOld),
             "docx" => {
-                let mut package = Package::open(file)?;
-                let markdown = docx::read(&mut package, &mut self.read.losses)?;
-                (self.import_images(&markdown, "", Some(&mut package))?, stem)
+                let note = docx::read(file, &mut self.read)?;
+                self.count_bytes(
+                    note.pictures
+                        .iter()
+                        .filter_map(|it| self.read.pictures.get(it))
+                        .map(|it| it.1.len())
+                        .sum(),
+                )?;
+                (note, stem)
             }
             _ if is_binary(file) || file.starts_with(b"%PDF") => return Err(FileError::Unknown),
             "html" | "htm" => {
-                let markdown = from_html::convert(&decode_text(file), &mut self.read.losses)?.markdown;
-                (self.import_images(&markdown, folder, None)?, stem)
+                let markdown = from_html::convert(&decode_text(file), &mut self.read)?.markdown;
+                (self.import_images(&markdown, folder)?, stem)
             }
-            "md" | "markdown" => (self.import_images(&decode_text(file), folder, None)?, stem),
+            "md" | "markdown" => (self.import_images(&decode_text(file), folder)?, stem),
             _ => (Note { text: decode_text(file), ..Note::default() }, name),
         };
         self.count_bytes(note.text.len())?;
@@ -170,22 +200,15 @@ impl<'f> Reader<'f> {
     }
 
     /// Stores a document's images and rewrites their URLs to point to the stored files. Images come from the
-    /// `docx` file, the archive, or data URLs.
-    fn import_images(
-        &mut self,
-        source: &str,
-        folder: &str,
-        mut docx: Option<&mut Package<'_>>,
-    ) -> Result<Note, FileError> {
+    /// archive or from data URLs.
+    fn import_images(&mut self, source: &str, folder: &str) -> Result<Note, FileError> {
         let (mut note, mut copied) = (Note::default(), 0);
         for (range, address, words) in self.find_images(source) {
             let is_data = scheme(&address) == Some("data");
-            let name = match &mut docx {
-                _ if is_data => decode_data_url(&address).and_then(|bytes| self.read.store_image(bytes)),
-                Some(docx) => {
-                    docx.bytes(&address, PICTURE_BYTES_MAX)?.and_then(|bytes| self.read.store_image(bytes))
-                }
-                None => self.import_archive_image(folder, &address)?,
+            let name = if is_data {
+                decode_data_url(&address).and_then(|bytes| self.read.store_image(bytes))
+            } else {
+                self.import_archive_image(folder, &address)?
             };
             let name = name.filter(|name| note.pictures.len() < PICTURES_MAX || note.pictures.contains(name));
             self.read.losses.add_if(LossKind::Pictures, name.is_none());
@@ -200,7 +223,7 @@ impl<'f> Reader<'f> {
                     }
                     picture.markdown(&words)
                 }
-                None if is_data || docx.is_some() => words,
+                None if is_data => words,
                 // Keep the URL so the user can see which image is missing.
                 None => continue,
             };

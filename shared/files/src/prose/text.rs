@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use pulldown_cmark::{Event, Parser, Tag, TagEnd};
+use rustidocs_editor::comments::Thread;
 use rustidocs_markdown::{DocumentImage, Embed, OPTIONS, PICTURES_MAX, is_markdown};
 use rustidocs_sheet::style::Align;
 
@@ -32,6 +33,8 @@ pub enum EmbedContent {
 pub struct TextExport {
     title: String,
     source: String,
+    /// The comments and suggestions, with their places. Only docx files include them.
+    pub threads: Vec<Thread>,
     /// Images by URL.
     pub(super) pictures: BTreeMap<String, (DocumentImage, Vec<u8>)>,
     /// The Markdown table lines for each embedded range, and whether the range was truncated.
@@ -112,14 +115,19 @@ impl TextExport {
         let (bytes, ending) = match format {
             Format::Bundle => return self.markdown(),
             Format::Html => {
-                let source = self.expanded_markdown(&mut losses)?;
+                let source = self.expand(&self.source, &mut losses)?;
                 let body = to_html::body(&ParsedMarkdown::parse(&source, self, &mut losses), self)?;
                 (to_html::page(&escape_markup(&self.title), &body).into_bytes(), "html")
             }
             Format::Docx => {
-                let flow;
-                (flow, losses) = self.flow()?;
-                (docx::write(&flow, self, &self.title)?, "docx")
+                check_length(&self.source)?;
+                let mut source = self.source.clone();
+                let mut tracking = docx::Tracking::new(&mut source, self.threads.clone());
+                let source = tracking.take_marks(&self.expand(&source, &mut losses)?);
+                let flow = Flow::from_markdown(&ParsedMarkdown::parse(&source, self, &mut losses));
+                let file = docx::write(&flow, self, &self.title, &mut tracking)?;
+                losses.add(LossKind::Comments, tracking.omitted());
+                (file, "docx")
             }
             _ => return Err(FileError::WrongFormat),
         };
@@ -135,7 +143,7 @@ impl TextExport {
     pub fn for_clipboard(&self) -> Result<String, FileError> {
         let losses = &mut Losses::default();
         let body =
-            to_html::body(&ParsedMarkdown::parse(&self.expanded_markdown(losses)?, self, losses), self)?;
+            to_html::body(&ParsedMarkdown::parse(&self.expand(&self.source, losses)?, self, losses), self)?;
         Ok(format!("<meta charset=\"utf-8\"><div {COPY_ATTRIBUTE}>{body}</div>"))
     }
 
@@ -147,7 +155,7 @@ impl TextExport {
     /// Fails if the text is too large.
     pub fn flow(&self) -> Result<(Flow, Losses), FileError> {
         let mut losses = Losses::default();
-        let source = self.expanded_markdown(&mut losses)?;
+        let source = self.expand(&self.source, &mut losses)?;
         Ok((Flow::from_markdown(&ParsedMarkdown::parse(&source, self, &mut losses)), losses))
     }
 
@@ -168,7 +176,11 @@ impl TextExport {
 
     fn markdown(&self) -> Result<TextFile, FileError> {
         let mut losses = Losses::default();
-        let source = if self.has_embeds() { self.with_tables(&mut losses)? } else { self.source.clone() };
+        let source = if self.has_embeds() {
+            self.with_tables(&self.source, &mut losses)?
+        } else {
+            self.source.clone()
+        };
         if !is_markdown(&self.title) {
             let (name, content_type) = (self.title.replace(['/', '\\'], "-"), "text/plain; charset=utf-8");
             return Ok(TextFile { bytes: source.into_bytes(), name, content_type, losses });
@@ -185,23 +197,22 @@ impl TextExport {
 
     /// Returns the document as Markdown for rendering. Plain text and source code are wrapped in a code
     /// block.
-    fn expanded_markdown(&self, losses: &mut Losses) -> Result<String, FileError> {
-        check_length(&self.source)?;
+    fn expand(&self, source: &str, losses: &mut Losses) -> Result<String, FileError> {
+        check_length(source)?;
         if self.has_embeds() {
-            return self.with_tables(losses);
+            return self.with_tables(source, losses);
         }
         if is_markdown(&self.title) {
-            return Ok(self.source.clone());
+            return Ok(source.to_owned());
         }
-        let longest = self.source.split(|letter| letter != '`').map(str::len).max().unwrap_or(0);
+        let longest = source.split(|letter| letter != '`').map(str::len).max().unwrap_or(0);
         let fence = "`".repeat(longest.max(2) + 1);
-        Ok(format!("{fence}\n{}\n{fence}", self.source.trim_end_matches('\n')))
+        Ok(format!("{fence}\n{}\n{fence}", source.trim_end_matches('\n')))
     }
 
     /// Returns the Markdown source with embedded ranges replaced by tables and charts replaced by images.
     /// Also counts the embeds whose content is missing.
-    fn with_tables(&self, losses: &mut Losses) -> Result<String, FileError> {
-        let source = &self.source;
+    fn with_tables(&self, source: &str, losses: &mut Losses) -> Result<String, FileError> {
         check_length(source)?;
         let mut events = rustidocs_markdown::parse(source).into_iter();
         let (mut out, mut copied, mut open) = (String::new(), 0, Vec::new());

@@ -48,6 +48,7 @@ pub(super) fn body(pieces: &ParsedMarkdown<'_>, text: &TextExport) -> Result<Str
         let events = part.iter().filter_map(|piece| {
             let html = match piece {
                 MarkdownToken::Event(event) => return Some(event.clone()),
+                MarkdownToken::Source(_) => return None,
                 MarkdownToken::Contents => table_of_contents(&pieces.headings),
                 MarkdownToken::Note(at) => format!("<sup><a href=\"#note:{0}\">{0}</a></sup>", at + 1),
                 MarkdownToken::Math(math) => {

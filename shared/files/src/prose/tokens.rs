@@ -3,6 +3,7 @@
 //! As in the preview, unsupported HTML is shown literally and nothing is loaded from other servers.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use pulldown_cmark::{CodeBlockKind, CowStr, Event, LinkType, Tag, TagEnd};
 use rustidocs_markdown::{COMMENT, Embed, FRONT_MATTER, parse, split_image_width};
@@ -20,6 +21,8 @@ const ADDRESS_BYTES_MAX: usize = 8 * 1024;
 pub(super) enum MarkdownToken<'a> {
     /// A parser event other than an image, a footnote or math. Any HTML and URLs in it are safe.
     Event(Event<'a>),
+    /// The byte range of the next token's content in the source.
+    Source(Range<usize>),
     /// The table of contents.
     Contents,
     /// An image available in the [`TextExport`].
@@ -62,6 +65,7 @@ impl<'a> ParsedMarkdown<'a> {
         while let Some((event, range)) = events.next() {
             let (written, out) =
                 (&source[range.clone()], note.map_or(&mut pieces.body, |at: usize| &mut pieces.notes[at]));
+            out.extend(content_range(&event, range.start, written).map(MarkdownToken::Source));
             let event = match event {
                 Event::Start(Tag::Paragraph) if note.is_none() && !has_contents && is_toc_marker(written) => {
                     text_until_end(events.by_ref().map(|(event, _)| event));
@@ -153,10 +157,7 @@ impl<'a> ParsedMarkdown<'a> {
                 MarkdownToken::Event(Event::HardBreak) => words.push(' '),
                 MarkdownToken::Math(math) => words.push_str(math),
                 MarkdownToken::Event(Event::End(TagEnd::Heading(level))) => {
-                    let name = words.trim().to_lowercase().replace(char::is_whitespace, "-");
-                    let name = name.replace(|it: char| !it.is_alphanumeric() && !"-_".contains(it), "");
-                    let count = taken.entry(name.clone()).and_modify(|count| *count += 1).or_default();
-                    let name = if *count == 0 { name } else { format!("{name}-{count}") };
+                    let name = heading_id(&words, &mut taken);
                     let heading =
                         Heading { level: *level as usize, words: std::mem::take(&mut words), id: name };
                     if let MarkdownToken::Event(Event::Start(Tag::Heading { id, .. })) = &mut self.body[start]
@@ -169,6 +170,14 @@ impl<'a> ParsedMarkdown<'a> {
             }
         }
     }
+}
+
+/// Returns a heading's id. `taken` counts the ids of the previous headings.
+pub(super) fn heading_id(words: &str, taken: &mut BTreeMap<String, usize>) -> String {
+    let name = words.trim().to_lowercase().replace(char::is_whitespace, "-");
+    let name = name.replace(|it: char| !it.is_alphanumeric() && !"-_".contains(it), "");
+    let count = taken.entry(name.clone()).and_modify(|count| *count += 1).or_default();
+    if *count == 0 { name } else { format!("{name}-{count}") }
 }
 
 /// Consumes the rest of the current element and returns its text.
@@ -185,6 +194,17 @@ pub(super) fn text_until_end<'a>(events: impl Iterator<Item = Event<'a>>) -> Str
         }
     }
     words
+}
+
+/// Returns the source range of an event that displays something. `written` is its source, at byte `start`.
+fn content_range(event: &Event<'_>, start: usize, written: &str) -> Option<Range<usize>> {
+    let fence = match event {
+        Event::Code(code) => written.len().saturating_sub(code.len()) / 2,
+        Event::Start(Tag::Image { .. }) => 0,
+        Event::Start(_) | Event::End(_) | Event::InlineHtml(_) => return None,
+        _ => 0,
+    };
+    Some(start + fence..start + written.len() - fence)
 }
 
 /// Returns the indexes of the footnotes that are referenced in the body, keyed by lowercased label.

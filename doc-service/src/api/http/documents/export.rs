@@ -29,6 +29,7 @@ use crate::api::http::{Caller, HttpError, PathParam, QueryParams};
 use crate::auth::{AccessRole, Claims};
 use crate::replica::Replicas;
 use crate::replica::calls::call::{ApiTask, Body, ReadOp, Rendering};
+use crate::replica::calls::comments::CommentContext;
 use crate::replica::calls::{ApiCall, reads};
 use crate::store::export::ExportError;
 use crate::store::redaction::without_deleted;
@@ -135,7 +136,7 @@ pub(super) async fn respond(
             (format, file_response(format.content_type(), bytes, &losses))
         }
         Body::Unrendered(format, source) => {
-            let file = render(replicas, claims, id, format, source, locale).await?;
+            let file = render(replicas, claims, id, format, source, locale, version.is_none()).await?;
             (format, file_response(file.content_type, file.bytes, &file.losses))
         }
     };
@@ -165,12 +166,17 @@ async fn render(
     format: Format,
     source: String,
     locale: Option<&str>,
+    is_current: bool,
 ) -> Result<TextFile, HttpError> {
     let (service, locale) = (replicas.service(), locale.filter(|name| Locale::try_from_name(name).is_some()));
     let meta = service.info(id).await?;
     // Concurrent exports with all their images could exhaust memory.
     let _place = service.files.acquire(claims.holder()).await;
     let mut text = TextExport::new(&meta.title, source);
+    if format == Format::Docx && is_current {
+        let comments = CommentContext { replicas, id, claims, role: service.auth.role(claims, id).await? };
+        text.threads = comments.list(None, (None, None), true).await?.threads.unwrap_or_default();
+    }
     let embeds;
     (embeds, text) = run_with_permit(service, claims, move || Ok((text.embeds(), text))).await?;
     for embed in embeds {

@@ -5,6 +5,7 @@ use axum::extract::{Query, Request};
 use axum::http::StatusCode;
 use rustidocs_document::DocumentKind;
 use rustidocs_document::update::entries;
+use rustidocs_files::losses::LossPlaces;
 use rustidocs_files::text::{self, CsvDialect, Preview};
 use rustidocs_files::{ImportOptions, ImportedSpreadsheet, Losses, process, prose};
 use rustidocs_runtime::rng::random_u64;
@@ -32,6 +33,8 @@ struct ImportedDocument {
     meta: Meta,
     /// Content that could not be imported.
     not_kept: Losses,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    not_kept_near: Option<LossPlaces>,
     /// The additional documents that were created, if the file contains multiple notes.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     others: Vec<Meta>,
@@ -47,6 +50,7 @@ enum NotImported {
     Losing {
         /// Content that would be lost by importing the file as a text document.
         not_kept: Losses,
+        not_kept_near: LossPlaces,
     },
 }
 
@@ -124,17 +128,16 @@ pub async fn import(
             return Err(HttpError::bad_request("previews are only available for spreadsheets"));
         }
         let read = text_files::read(&service, &claims, move || process::read_documents(&file, &name)).await?;
-        let not_kept = read.losses.clone();
+        let (not_kept, not_kept_near) = (read.losses.clone(), read.places.clone());
         if import.lossless == Switch::On && !not_kept.is_empty() {
-            return Ok((StatusCode::OK, Json(json!(NotImported::Losing { not_kept }))));
+            return Ok((StatusCode::OK, Json(json!(NotImported::Losing { not_kept, not_kept_near }))));
         }
         let wanted = NewDocument { id: import.id, title: import.title, workspace, ..NewDocument::default() };
         let mut made = text_files::create(&service, &claims, wanted, read).await?.into_iter();
         let meta = made.next().ok_or_else(|| HttpError::bad_request("the file contains no text"))?;
-        return Ok((
-            StatusCode::CREATED,
-            Json(json!(ImportedDocument { meta, not_kept, others: made.collect() })),
-        ));
+        let made =
+            ImportedDocument { meta, not_kept, not_kept_near: Some(not_kept_near), others: made.collect() };
+        return Ok((StatusCode::CREATED, Json(json!(made))));
     }
     if import.lossless == Switch::On {
         return Err(HttpError::bad_request("`lossless` only applies to text documents"));
@@ -169,5 +172,6 @@ pub async fn import(
     };
     let meta = Meta { sharing: service.auth.initial_sharing(&claims).await?, ..Catalog::build_meta(new)? };
     let meta = super::create_with_content(service, claims, meta, sheet).await?;
-    Ok((StatusCode::CREATED, Json(json!(ImportedDocument { meta, not_kept: losses, others: Vec::new() }))))
+    let made = ImportedDocument { meta, not_kept: losses, not_kept_near: None, others: Vec::new() };
+    Ok((StatusCode::CREATED, Json(json!(made))))
 }

@@ -1,13 +1,15 @@
 //! Imports text documents from files. Also serves `/pastes/{ID}`, which converts pasted HTML to Markdown.
 
+use std::mem::take;
 use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Query, Request};
 use bytes::Bytes;
 use rustidocs_document::{DocumentKind, TextDocument};
+use rustidocs_editor::comments::{CommentAnchor, Locator, Thread, ThreadState};
 use rustidocs_files::losses::LossKind;
-use rustidocs_files::prose::{Note, Notes, pad_for_paste};
+use rustidocs_files::prose::{ImportedThread, Note, Notes, pad_for_paste};
 use rustidocs_files::{Losses, process};
 use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::rng::random_u64;
@@ -25,6 +27,7 @@ use crate::room::save::initial_content::InitialContent;
 use crate::service::Service;
 use crate::store::budgets::mib;
 use crate::store::catalog::{Catalog, CatalogError, Meta, NewDocument};
+use crate::store::comments::{Comments, Threads, random_id};
 
 /// Query parameters for `POST /pastes/{ID}`.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -126,19 +129,24 @@ pub(crate) async fn create(
         Some(meta) => service.reserve_storage(meta, bytes).await?,
         None => None,
     };
-    let texts: Vec<String> = read.notes.iter_mut().map(|note| std::mem::take(&mut note.text)).collect();
+    let texts: Vec<_> = read.notes.iter_mut().map(|it| (take(&mut it.text), take(&mut it.threads))).collect();
     let weight_max = import_weight_max(service, claims);
-    let encode = move || texts.into_iter().map(|text| encode_text_document(&text, weight_max)).collect();
-    let wholes: Vec<InitialContent> = run_with_permit(service, claims, encode).await?;
+    let encode =
+        move || texts.into_iter().map(|(text, threads)| encode_text(&text, threads, weight_max)).collect();
+    let wholes: Vec<_> = run_with_permit(service, claims, encode).await?;
     let (service, claims) = (Arc::clone(service), claims.clone());
     // Finish creating the documents even if the client disconnects.
     let made = task::spawn(async move {
         let (_space, mut count) = (space, 0);
         let all = async {
-            for ((whole, meta), note) in wholes.into_iter().zip(&metas).zip(&read.notes) {
+            for (((whole, threads), meta), note) in wholes.into_iter().zip(&metas).zip(&read.notes) {
                 whole.create(&service.catalog.on_behalf_of(&claims), meta, LogId::START).await?;
                 count += 1;
                 store_images(&service, meta, note, &read).await?;
+                if !threads.is_empty() {
+                    let json = serde_json::json!(threads).to_string();
+                    Comments::for_document(&service.client, &meta.id).import(meta, json.as_bytes()).await?;
+                }
             }
             Ok::<_, CatalogError>(())
         };
@@ -172,11 +180,29 @@ async fn store_images(service: &Service, meta: &Meta, note: &Note, read: &Notes)
     Ok(())
 }
 
-fn encode_text_document(text: &str, weight_max: usize) -> Result<InitialContent, HttpError> {
+/// Builds a document, and anchors its threads in it.
+fn encode_text(
+    text: &str,
+    threads: Vec<ImportedThread>,
+    weight_max: usize,
+) -> Result<(InitialContent, Threads), HttpError> {
     let mut document = TextDocument::new(random_u64() % FIRST_RESERVED_CLIENT).map_err(Problem::corrupt)?;
     document.splice(0, 0, text, 0).map_err(Problem::corrupt)?;
     let state = document.document().snapshot().map_err(Problem::corrupt)?;
-    Ok(InitialContent::from_state(DocumentKind::Text, state.into(), weight_max)?)
+    let (content, locator) =
+        (InitialContent::from_state(DocumentKind::Text, state.into(), weight_max)?, Locator::new(&document));
+    let threads =
+        threads.into_iter().filter_map(|ImportedThread { range, suggestion, is_resolved, mut comments }| {
+            text.get(range.clone())?;
+            let [start, end] = [range.start, range.end].map(|byte| locator.text().byte_to_scalar(byte));
+            comments.iter_mut().for_each(|comment| comment.id = random_id());
+            let (id, anchor) =
+                (comments.first()?.id.clone(), CommentAnchor::Text(locator.anchor(start..end)?.into()));
+            let state = if is_resolved { ThreadState::Resolved } else { ThreadState::Open };
+            let (closed_by, place, for_me) = Default::default();
+            Some((id.clone(), Thread { id, anchor, suggestion, state, closed_by, comments, place, for_me }))
+        });
+    Ok((content, threads.collect()))
 }
 
 /// Acquires a permit for the caller, then runs a slow task on another thread.

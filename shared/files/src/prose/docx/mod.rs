@@ -2,18 +2,20 @@
 //!
 //! # Layout
 //!
-//! - `read`: converts a docx file to HTML. `styles`: reads the file's styles and numbering definitions.
-//! - `write`: exports a document, using the styles in `styles.xml`.
+//! - `read`: imports paragraphs, lists and tables. `inline`: their content. `review`: comments and changes.
+//! - `styles`, `numbering`, `math`, `symbols`: what the file's styles, lists, equations and fonts mean.
+//! - `write`: exports a document, using the styles in `styles.xml`. `tracking`: its comments and changes.
 
+mod inline;
+mod math;
+mod numbering;
 mod read;
+mod review;
 mod styles;
+mod symbols;
+mod tracking;
 mod write;
 
 pub(super) use read::read;
+pub(super) use tracking::Tracking;
 pub(super) use write::write;
-
-/// Indentation per list level in twips, matching Word.
-const INDENT: usize = 720;
-
-/// Bullets for open and completed tasks.
-const BOXES: [&str; 2] = ["☐", "☑"];

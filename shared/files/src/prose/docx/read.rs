@@ -1,384 +1,350 @@
-//! Converts a docx file to Markdown via HTML. Images use their path inside the docx package as their URL.
+//! Converts a docx file to Markdown via HTML: its parts, paragraphs, lists and tables.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::INDENT;
-use super::styles::{DocxListItem, ParagraphRole, Styles};
+use rustidocs_markdown::PAGE_BREAK;
+
+use super::numbering::{Counters, ListItem};
+use super::review::{DELETIONS, INSERTIONS, Review};
+use super::styles::{ParagraphRole, Styles, is_color, is_on, left_indent};
 use crate::FileError;
 use crate::element::Element;
-use crate::losses::{LossKind, Losses};
-use crate::package::{Package, resolve_path};
-use crate::prose::from_html::{self, record_formatting_loss};
-use crate::prose::{SOURCE_ATTRIBUTE, escape_markup};
+use crate::losses::LossKind;
+use crate::package::{Package, Relationship};
+use crate::prose::from_html::{self, loss, raw_markdown};
+use crate::prose::marks::is_mark;
+use crate::prose::{Note, Notes, escape_markup};
 
-/// Converts a file to Markdown.
-pub(in crate::prose) fn read(package: &mut Package<'_>, losses: &mut Losses) -> Result<String, FileError> {
+/// Stands for a page break in a paragraph's HTML.
+pub(super) const PAGE_END: char = '\x0c';
+
+/// The largest difference between two indentations that look the same, in twips.
+const INDENT_TOLERANCE: i64 = 120;
+
+/// Converts a file to a document, and adds its images and losses to `imported`.
+pub(in crate::prose) fn read(file: &[u8], imported: &mut Notes) -> Result<Note, FileError> {
+    let mut package = Package::open(file)?;
     let main = package.relationships("")?.into_iter().find(|it| it.kind == "officeDocument");
     let main = main.ok_or(FileError::Unknown)?.target;
     let related = package.relationships(&main)?;
     let part = |kind: &str| related.iter().find(|it| it.kind == kind).map_or("", |it| &it.target);
-    package.visit_trees(part("comments"), &["comment"], |_| losses.add(LossKind::Comments, 1))?;
-    let mut has_headers = false;
     for header in related.iter().filter(|it| matches!(&*it.kind, "header" | "footer")) {
-        package.visit_trees(&header.target, &["t", "drawing"], |_| has_headers = true)?;
+        package.visit_trees(&header.target, &["p"], |it| {
+            // Page numbers are not lost, because printing and exporting add them.
+            let text = it.joined_text("t");
+            let has_words = text.replace("Page", "").replace("of", "").contains(char::is_alphabetic);
+            if has_words || ["blip", "imagedata", "textpath"].iter().any(|name| !it.find_all(name).is_empty())
+            {
+                imported.record_loss(LossKind::Headers, &text);
+            }
+        })?;
     }
-    losses.add_if(LossKind::Headers, has_headers);
-
-    let styles = Styles::read(package, part("styles"), part("numbering"))?;
     let mut reader = Reader {
-        styles,
-        losses,
-        targets: relationship_targets(package, &main)?,
+        styles: &Styles::read(&mut package, part("styles"), part("numbering"))?,
+        review: Review::read(&mut package, part("comments"), part("commentsExtended"))?,
+        package,
+        imported,
+        omitted: DELETIONS,
+        counters: Counters::default(),
+        targets: BTreeMap::new(),
+        images: BTreeSet::new(),
         notes: BTreeMap::new(),
+        sections: Vec::new(),
         fields: Vec::new(),
         boxes: String::new(),
     };
-    let mut body = None;
-    package.visit_trees(&main, &["body"], |it| body = Some(reader.blocks(&it)))?;
-    let mut markdown = from_html::convert(&body.ok_or(FileError::Unknown)?, reader.losses)?.markdown;
-
-    let mut notes = BTreeMap::new();
-    for kind in ["footnote", "endnote"] {
-        let part = part(&format!("{kind}s"));
-        reader.targets = relationship_targets(package, part)?;
-        package.visit_trees(part, &[kind], |note| {
-            let number = note
-                .attribute("id")
-                .and_then(|id| reader.notes.get(&(format!("{kind}Reference"), id)).copied());
-            notes.extend(number.map(|number| (number, reader.blocks(&note))));
-        })?;
-    }
-    for (number, html) in notes {
-        let note = from_html::convert(&html, reader.losses)?.markdown;
-        let indented = note.trim_end().replace('\n', "\n    ").replace("\n    \n", "\n\n");
-        markdown.push_str(&format!("\n[^{number}]: {indented}\n"));
-    }
-    Ok(markdown)
+    let parts = [&*main, part("footnotes"), part("endnotes")];
+    let revised = reader.convert(parts)?;
+    (reader.omitted, reader.counters) = (INSERTIONS, Counters::default());
+    let original = if reader.review.has_changes() { &reader.convert(parts)? } else { &revised };
+    Ok(Note { pictures: reader.images, ..reader.review.finish(original, &revised, reader.imported) })
 }
 
-/// Returns a part's link and image targets by id.
-fn relationship_targets(
-    package: &mut Package<'_>,
-    part: &str,
-) -> Result<BTreeMap<String, String>, FileError> {
-    let ((folder, name), mut targets) = (part.rsplit_once('/').unwrap_or(("", part)), BTreeMap::new());
-    package.visit_trees(&resolve_path(folder, &format!("_rels/{name}.rels")), &["Relationship"], |it| {
-        let is_inside = it.attribute("TargetMode").as_deref() != Some("External");
-        let target = it
-            .attribute("Target")
-            .map(|target| if is_inside { resolve_path(folder, &target) } else { target });
-        targets.extend(it.attribute("Id").zip(target));
-    })?;
-    Ok(targets)
-}
-
-struct Reader<'l> {
-    styles: Styles,
-    losses: &'l mut Losses,
-    targets: BTreeMap<String, String>,
-    /// The numbers assigned to footnotes and endnotes, keyed by reference element name and id.
-    notes: BTreeMap<(String, String), usize>,
+pub(super) struct Reader<'f> {
+    pub(super) package: Package<'f>,
+    pub(super) styles: &'f Styles,
+    pub(super) imported: &'f mut Notes,
+    pub(super) review: Review,
+    /// The tracked changes that are not in the version being converted.
+    pub(super) omitted: [&'static str; 2],
+    counters: Counters,
+    /// The current part's link and image targets by id.
+    pub(super) targets: BTreeMap<String, Relationship>,
+    /// The names of the stored images.
+    pub(super) images: BTreeSet<String>,
+    /// The numbers assigned to footnotes and endnotes, keyed by element name and id.
+    pub(super) notes: BTreeMap<(String, String), usize>,
+    /// Whether each remaining section starts a page, last section first.
+    sections: Vec<bool>,
     /// The field codes of the Word fields that are currently open.
-    fields: Vec<String>,
+    pub(super) fields: Vec<String>,
     /// Text boxes in the current paragraph. They are emitted after the paragraph ends.
-    boxes: String,
+    pub(super) boxes: String,
 }
 
 /// The HTML generated for paragraphs and tables, along with the elements that have not been closed yet.
 #[derive(Default)]
 struct Blocks {
     html: String,
-    /// The previous paragraph's role, if consecutive paragraphs with that role are grouped into one HTML
-    /// element.
+    /// The previous paragraph's role, if consecutive paragraphs with that role share one HTML element.
     group: Option<ParagraphRole>,
-    /// The level and the last number of each open list.
-    lists: Vec<(usize, Option<u32>)>,
+    /// The last item of each open list.
+    lists: Vec<ListItem>,
+    /// Content that joins the next paragraph, because the break between them is an omitted change.
+    joined: String,
 }
 
 impl Reader<'_> {
-    fn blocks(&mut self, parent: &Element) -> String {
+    /// Converts the body, footnotes and endnotes, given the paths of their parts.
+    fn convert(&mut self, parts: [&str; 3]) -> Result<String, FileError> {
+        let (mut texts, mut ignored) = (BTreeMap::<usize, String>::new(), Notes::default());
+        for part in parts {
+            self.targets =
+                self.package.relationships(part)?.into_iter().map(|it| (it.id.clone(), it)).collect();
+            let mut trees = Vec::new();
+            self.package.visit_trees(part, &["body", "footnote", "endnote"], |it| trees.push(it))?;
+            for tree in trees {
+                let note =
+                    self.notes.get(&(tree.name().to_owned(), tree.attribute("id").unwrap_or_default()));
+                let is_used =
+                    |it: &usize| texts.get(&0).is_some_and(|body| body.contains(&format!("[^{it}]")));
+                let Some(number) = note.copied().filter(is_used).or((tree.name() == "body").then_some(0))
+                else {
+                    continue;
+                };
+                let starts_page = |it: &Element| it.setting("type").is_none_or(|it| it.ends_with("Page"));
+                self.sections = tree.find_all("sectPr").into_iter().skip(1).rev().map(starts_page).collect();
+                let html = self.blocks(&tree);
+                // Losses are only counted in one of the two versions.
+                let report = if self.omitted == DELETIONS { &mut *self.imported } else { &mut ignored };
+                texts.insert(number, from_html::convert(&html, report)?.markdown);
+            }
+        }
+        let mut markdown = texts.remove(&0).ok_or(FileError::Unknown)?;
+        for (number, note) in texts {
+            let indented = note.trim_end().replace('\n', "\n    ").replace("\n    \n", "\n\n");
+            markdown.push_str(&format!("\n[^{number}]: {indented}\n"));
+        }
+        Ok(markdown)
+    }
+
+    pub(super) fn blocks(&mut self, parent: &Element) -> String {
         let mut out = Blocks::default();
         self.add_blocks(parent, &mut out);
-        out.close(None, 0);
+        out.add("");
         out.html
     }
 
     fn add_blocks(&mut self, parent: &Element, out: &mut Blocks) {
         for child in &parent.children {
             match child.name() {
-                "p" => self.paragraph(child, out),
-                "tbl" => {
-                    out.close(None, 0);
-                    out.html.push_str(&self.table(child));
+                "p" | "oMathPara" => self.paragraph(child, out),
+                "tbl" => out.add(&self.table(child)),
+                "altChunk" => out.add(&loss(LossKind::Objects, true)),
+                name if self.omitted.contains(&name) => out.joined += &self.review.marks_within(child),
+                "sdtPr" | "Fallback" => {}
+                _ => {
+                    out.joined += &self.review.mark(child);
+                    self.add_blocks(child, out);
                 }
-                "altChunk" => self.losses.add(LossKind::Objects, 1),
-                "sdt" | "sdtContent" | "customXml" | "ins" => self.add_blocks(child, out),
-                _ => {}
             }
         }
     }
 
+    /// Returns the marks for the tracked changes of a row or paragraph break, and whether it is omitted.
+    fn tracking(&mut self, properties: Option<&Element>) -> (String, bool) {
+        let Some(properties) = properties else { return Default::default() };
+        (self.review.marks_within(properties), self.omitted.iter().any(|it| properties.child(it).is_some()))
+    }
+
     fn paragraph(&mut self, paragraph: &Element, out: &mut Blocks) {
-        let role = self.styles.role(paragraph);
-        let item = self.styles.next_list_item(paragraph);
-        let property = |name, key| self.styles.property(paragraph, "pPr", name)?.attribute(key);
-        let levels =
-            property("ind", "left").and_then(|left| left.parse::<usize>().ok()).unwrap_or(0) / INDENT;
-        if property("jc", "val").is_some_and(|side| !matches!(&*side, "left" | "start")) {
-            record_formatting_loss(self.losses);
+        let (styles, own) = (self.styles, |name| paragraph.child("pPr")?.child(name));
+        let mut role = styles.role(paragraph);
+        out.joined += &self.inline(paragraph, paragraph, role);
+        let ends_page = own("sectPr").is_some() && self.sections.pop() == Some(true);
+        let (marks, is_omitted) = self.tracking(own("rPr"));
+        out.joined += &marks;
+        if is_omitted && self.boxes.is_empty() {
+            return;
         }
-        let mut words = String::new();
-        self.inline(paragraph, paragraph, role, &mut words);
-        match (role, item) {
-            (ParagraphRole::Heading(level), item) => {
-                out.close(None, 0);
-                // Markdown does not number headings.
-                item.inspect(|_| record_formatting_loss(self.losses));
-                out.html.push_str(&format!("<h{level}>{words}</h{level}>"));
+        let html = std::mem::take(&mut out.joined);
+        // Word does not count a paragraph that is only a section break. It counts hidden ones.
+        let mut item = if own("sectPr").is_some() && is_blank(&html) {
+            None
+        } else {
+            self.counters.next(styles, paragraph)
+        };
+        item.take_if(|_| is_blank(&html) && own("rPr").and_then(|it| it.child("vanish")).is_some_and(is_on));
+        // A code block can only contain plain text: it would turn 10³ into 103.
+        let meaningful = ["<img", "<span", "<a ", "<sup>", "<sub>", "<s>"];
+        if role == ParagraphRole::Code && meaningful.iter().any(|it| html.contains(it)) {
+            role = ParagraphRole::Body;
+        }
+        let starts_page = styles.property(paragraph, "pageBreakBefore").is_some_and(is_on);
+        for (at, words) in html.split(PAGE_END).enumerate() {
+            if at > 0 || starts_page {
+                out.add(PAGE_BREAK);
             }
-            (ParagraphRole::Contents, _) => out.close(Some(role), 0),
-            (_, Some(item)) => {
-                out.item(&item, Some(role).filter(|role| *role == ParagraphRole::Quote));
-                out.html.push_str(&format!("<p>{words}</p>"));
-            }
-            (ParagraphRole::Rule, None) => {
-                out.close(None, 0);
-                out.html.push_str(&format!("{words}<hr>"));
-            }
-            (ParagraphRole::Code, None) => {
-                out.close(Some(role), levels);
-                out.html.push_str(&format!("{words}\n"));
-            }
-            (ParagraphRole::Body, None) if words.is_empty() => {}
-            (_, None) => {
-                let kept = if role == ParagraphRole::Continuation { levels.max(1) } else { 0 };
-                out.close(Some(role).filter(|role| *role == ParagraphRole::Quote), kept);
-                out.html.push_str(&format!("<p>{words}</p>"));
+            let is_numbered = item.as_ref().is_some_and(|it| !it.is_bullet) && !html.contains(PAGE_END);
+            if is_blank(words) && !is_numbered && !matches!(role, ParagraphRole::Code | ParagraphRole::Rule) {
+                out.html.extend([words, if out.group == Some(ParagraphRole::Code) { "\n" } else { "" }]);
+            } else {
+                out.paragraph(words, role, item.take(), paragraph, styles);
             }
         }
+        out.html += &loss(LossKind::TrackedChanges, own("pPrChange").is_some());
+        self.boxes.extend(ends_page.then_some(PAGE_BREAK));
         if !self.boxes.is_empty() {
-            out.close(None, 0);
-            out.html.push_str(&std::mem::take(&mut self.boxes));
+            out.add(&std::mem::take(&mut self.boxes));
         }
     }
 
     fn table(&mut self, table: &Element) -> String {
-        let mut html = String::from("<table>");
+        let mut html = String::new();
         for row in table.find_all("tr") {
-            let own = row.child("trPr");
-            if own.and_then(|it| it.child("del")).is_some() {
-                self.losses.add(LossKind::TrackedChanges, 1);
+            let (marks, is_omitted) = self.tracking(row.child("trPr"));
+            // HTML allows no text between rows, so the marks end the previous cell.
+            let marks = if is_omitted { self.review.marks_within(row) } else { marks };
+            html.insert_str(html.rfind("</td>").unwrap_or(html.len()), &marks);
+            if is_omitted {
                 continue;
             }
-            let skipped = own.and_then(|it| it.setting("gridBefore")?.parse::<u8>().ok()).unwrap_or(0);
-            html.push_str(&format!("<tr>{}", "<td></td>".repeat(skipped.into())));
+            let skipped = row.child("trPr").and_then(|it| it.setting("gridBefore")?.parse::<u8>().ok());
+            html += &format!("<tr>{}", "<td></td>".repeat(skipped.unwrap_or(0).into()));
             for cell in row.find_all("tc") {
-                let property = |name| cell.child("tcPr")?.child(name)?.attribute("val");
-                self.losses.add_if(LossKind::Merges, property("vMerge").as_deref() == Some("restart"));
-                let span = escape_markup(&property("gridSpan").unwrap_or_default());
-                html.push_str(&format!("<td colspan=\"{span}\">{}</td>", self.blocks(cell)));
+                let property = |name, key| cell.child("tcPr")?.child(name)?.attribute(key);
+                let span = escape_markup(&property("gridSpan", "val").unwrap_or_default());
+                let mut content = self.blocks(cell);
+                content += &loss(
+                    LossKind::TextColors,
+                    is_blank(&content) && property("shd", "fill").is_some_and(is_color),
+                );
+                content += &loss(
+                    LossKind::Merges,
+                    span.is_empty() && property("vMerge", "val").as_deref() == Some("restart"),
+                );
+                html += &format!("<td colspan=\"{span}\">{content}</td>");
             }
-            html.push_str("</tr>");
+            html += "</tr>";
         }
-        html + "</table>"
-    }
-
-    /// Appends the content of a paragraph or of an element inside a paragraph.
-    fn inline(&mut self, parent: &Element, paragraph: &Element, role: ParagraphRole, out: &mut String) {
-        for child in &parent.children {
-            match child.name() {
-                "pPr" | "sdtPr" | "Fallback" => {}
-                "r" => self.run(child, paragraph, role, out),
-                "del" | "moveFrom" => self.losses.add(LossKind::TrackedChanges, 1),
-                "oMath" => {
-                    self.losses.add(LossKind::Equations, 1);
-                    let parts: Vec<&str> = child.find_all("t").iter().map(|it| it.text.as_str()).collect();
-                    out.push_str(&format!("<code>{}</code>", escape_markup(&parts.join(" "))));
-                }
-                name => {
-                    self.losses.add_if(LossKind::TrackedChanges, name == "ins");
-                    let address = match name {
-                        "hyperlink" => {
-                            child.attribute("id").and_then(|id| self.targets.get(&id)).map(|address| {
-                                child
-                                    .attribute("anchor")
-                                    .map_or(address.clone(), |anchor| format!("{address}#{anchor}"))
-                            })
-                        }
-                        _ => child.attribute("instr").and_then(|field| hyperlink_target(&field)),
-                    };
-                    let mut words = String::new();
-                    self.inline(child, paragraph, role, &mut words);
-                    out.push_str(&link(address, words));
-                }
-            }
-        }
-    }
-
-    fn run(&mut self, run: &Element, paragraph: &Element, role: ParagraphRole, out: &mut String) {
-        let mut html = String::new();
-        for child in &run.children {
-            match child.name() {
-                "t" => html.push_str(&escape_markup(&child.text)),
-                "tab" => html.push('\t'),
-                "br" | "cr" => html.push_str("<br>"),
-                "noBreakHyphen" => html.push('\u{2011}'),
-                "sym" => self.losses.add(LossKind::Letters, 1),
-                "instrText" => {
-                    self.fields.last_mut().into_iter().for_each(|field| field.push_str(&child.text))
-                }
-                "fldChar" => match child.attribute("fldCharType").as_deref() {
-                    Some("begin") => self.fields.push(String::new()),
-                    Some("end") => drop(self.fields.pop()),
-                    _ => {}
-                },
-                mark @ ("footnoteReference" | "endnoteReference") => {
-                    let (key, next) =
-                        ((mark.to_owned(), child.attribute("id").unwrap_or_default()), self.notes.len() + 1);
-                    out.push_str(&source("span", &format!("[^{}]", self.notes.entry(key).or_insert(next))));
-                }
-                "drawing" | "pict" | "object" => self.drawing(child, &mut html),
-                "AlternateContent" => {
-                    child.children.iter().take(1).for_each(|it| self.drawing(it, &mut html))
-                }
-                _ => {}
-            }
-        }
-        // Ignore character formatting inherited from a heading or quote style, since the role already implies
-        // it. Body styles still apply, for example to make text bold.
-        let property = |name| {
-            let of_paragraph =
-                || self.styles.property(paragraph, "rPr", name).filter(|_| role == ParagraphRole::Body);
-            self.styles.property(run, "rPr", name).or_else(of_paragraph)
-        };
-        let is_on = |name| property(name).is_some_and(|it| !is_off(it));
-        if html.is_empty() || is_on("vanish") {
-            return;
-        }
-        if self.styles.names(run).any(|name| name == "tex") {
-            return out.push_str(&source("span", &run.joined_text("t")));
-        }
-        let height = property("vertAlign").and_then(|it| it.attribute("val"));
-        let tags = [
-            (is_on("b"), "b"),
-            (is_on("i"), "i"),
-            (is_on("strike") || is_on("dstrike"), "s"),
-            (height.as_deref() == Some("superscript"), "sup"),
-            (height.as_deref() == Some("subscript"), "sub"),
-        ];
-        for (_, tag) in tags.into_iter().filter(|(is_on, _)| *is_on) {
-            html = format!("<{tag}>{html}</{tag}>");
-        }
-        if let Some(font) = property("rFonts").and_then(|it| it.attribute("ascii")) {
-            html = format!("<span face=\"{}\">{html}</span>", escape_markup(&font));
-        }
-        let mut own = run.child("rPr").into_iter().flat_map(|it| &it.children);
-        if own.any(|it| matches!(it.name(), "color" | "u" | "highlight" | "sz" | "rFonts") && !is_off(it)) {
-            record_formatting_loss(self.losses);
-        }
-        out.push_str(&link(self.fields.iter().rev().find_map(|field| hyperlink_target(field)), html));
-    }
-
-    fn drawing(&mut self, drawing: &Element, out: &mut String) {
-        let boxes = drawing.find_all("txbxContent");
-        for content in &boxes {
-            let html = std::mem::take(&mut self.boxes) + &self.blocks(content);
-            self.boxes = html;
-        }
-        if !boxes.is_empty() {
-            return;
-        }
-        let words =
-            drawing.find_all("docPr").first().and_then(|it| it.attribute("descr")).unwrap_or_default();
-        let pictures = [drawing.find_all("blip"), drawing.find_all("imagedata")].concat();
-        for picture in &pictures {
-            let id = ["embed", "link", "id"].iter().find_map(|name| picture.attribute(name));
-            let address = id.and_then(|id| self.targets.get(&id)).map_or("", String::as_str);
-            out.push_str(&format!(
-                "<img src=\"{}\" alt=\"{}\">",
-                escape_markup(address),
-                escape_markup(&words)
-            ));
-        }
-        if pictures.is_empty() {
-            self.losses.add(
-                if drawing.find_all("chart").is_empty() { LossKind::Objects } else { LossKind::Charts },
-                1,
-            );
-        }
+        let grids = self.styles.chain(table).flat_map(|it| {
+            [
+                it.find_all("insideV"),
+                it.find_all("tcBorders").iter().filter_map(|it| it.child("left")).collect(),
+            ]
+        });
+        let has_grid =
+            grids.into_iter().find(|it| !it.is_empty()).is_some_and(|it| it.into_iter().any(is_on));
+        format!("<table border={}>{html}</table>", u8::from(has_grid))
     }
 }
 
 impl Blocks {
+    /// Adds a block outside of any list or quote.
+    fn add(&mut self, html: &str) {
+        self.close(None, 0);
+        self.html += &format!("<div>{}</div>{html}", std::mem::take(&mut self.joined));
+    }
+
+    fn paragraph(
+        &mut self,
+        words: &str,
+        role: ParagraphRole,
+        item: Option<ListItem>,
+        source: &Element,
+        styles: &Styles,
+    ) {
+        let quote = Some(role).filter(|role| *role == ParagraphRole::Quote);
+        let label = item.as_ref().filter(|it| !it.is_bullet && !it.label.is_empty());
+        let label = label
+            .map(|it| format!("{}{} ", escape_markup(&it.label), loss(LossKind::Numbering, !it.is_exact)))
+            .unwrap_or_default();
+        let indent = styles.chain(source).find_map(left_indent).unwrap_or(0);
+        let encloses = |open: &&ListItem| match &item {
+            // Pandoc gives the later paragraphs of an item a blank bullet.
+            Some(item) if item.label.is_empty() && !item.is_bullet => open.level <= item.level,
+            Some(item) if item.list != open.list && (item.indent - open.indent).abs() > INDENT_TOLERANCE => {
+                open.indent < item.indent
+            }
+            Some(item) => open.level < item.level,
+            None => indent > 0 && open.indent <= indent + INDENT_TOLERANCE,
+        };
+        let depth = self.lists.iter().take_while(encloses).count();
+        match (role, item) {
+            (ParagraphRole::Heading(level), _) => {
+                let bookmarks =
+                    source.find_all("bookmarkStart").into_iter().filter_map(|it| it.attribute("name"));
+                let anchors: String =
+                    bookmarks.map(|it| format!("<a name=\"{}\"></a>", escape_markup(&it))).collect();
+                self.add(&format!("<h{level}>{anchors}{label}{words}</h{level}>"));
+            }
+            (ParagraphRole::Contents, _) => self.close(Some(role), 0),
+            (_, Some(item)) if item.is_bullet || item.number().is_some() => {
+                self.item(item, words, quote, depth)
+            }
+            (ParagraphRole::Rule, _) => self.add(&format!("{words}<hr>")),
+            (ParagraphRole::Code, _) => {
+                self.close(Some(role), depth);
+                self.html += &format!("{label}{words}\n");
+            }
+            _ => {
+                self.close(quote, depth.max(usize::from(role == ParagraphRole::Continuation)));
+                self.html += &format!("<p>{label}{words}</p>");
+            }
+        }
+    }
+
     /// Closes open elements so that output can continue in `group`, at no more than the given list depth.
     fn close(&mut self, group: Option<ParagraphRole>, lists: usize) {
         let goes_on = group == self.group;
-        if !goes_on && self.group == Some(ParagraphRole::Code) {
+        if self.group == Some(ParagraphRole::Code) {
+            if goes_on {
+                return;
+            }
             self.html.push_str("</pre>");
         }
         // Lists nest inside quotes, and code nests inside lists.
         let is_quote = |group| group == Some(ParagraphRole::Quote);
-        let lists = if is_quote(group) == is_quote(self.group) { lists } else { 0 };
-        while self.lists.len() > lists {
-            self.close_list();
-        }
+        let lists = if is_quote(group) == is_quote(self.group) { lists.min(self.lists.len()) } else { 0 };
+        let closed = self.lists.drain(lists..).rev();
+        self.html.extend(closed.map(|it| if it.number().is_some() { "</li></ol>" } else { "</li></ul>" }));
         if !goes_on {
             self.html.push_str(if is_quote(self.group) { "</blockquote>" } else { "" });
             self.html.push_str(&match group {
                 Some(ParagraphRole::Code) => "<pre>\n".to_owned(),
                 Some(ParagraphRole::Quote) => "<blockquote>".to_owned(),
-                Some(ParagraphRole::Contents) => source("p", "[TOC]"),
+                Some(ParagraphRole::Contents) => format!("<p>{}</p>", raw_markdown("[TOC]")),
                 _ => String::new(),
             });
         }
         self.group = group;
     }
 
-    fn close_list(&mut self) {
-        let is_numbered = self.lists.pop().is_some_and(|(_, number)| number.is_some());
-        self.html.push_str(if is_numbered { "</li></ol>" } else { "</li></ul>" });
-    }
-
-    fn item(
-        &mut self,
-        &DocxListItem { level, number, is_done }: &DocxListItem,
-        group: Option<ParagraphRole>,
-    ) {
-        self.close(group, usize::MAX);
-        let ends = |&(open, last): &(usize, Option<u32>)| {
-            open > level || open == level && last.map(|last| last.saturating_add(1)) != number
-        };
-        while self.lists.last().is_some_and(ends) {
-            self.close_list();
-        }
-        self.html.push_str(&match (self.lists.pop_if(|(open, _)| *open == level), number) {
+    /// Adds a list item inside `depth` other items.
+    fn item(&mut self, item: ListItem, words: &str, group: Option<ParagraphRole>, depth: usize) {
+        let follows =
+            self.lists.get(depth).is_some_and(|last| last.number() == item.number().map(|it| it - 1));
+        self.close(group, depth + usize::from(follows));
+        self.html += &match (self.lists.pop_if(|_| follows), item.number()) {
             (Some(_), _) => "</li><li>".to_owned(),
             (None, Some(start)) => format!("<ol start=\"{start}\"><li>"),
             (None, None) => "<ul><li>".to_owned(),
-        });
-        self.lists.push((level, number));
-        self.html.extend(
-            is_done.map(|it| if it { "<input type=checkbox checked>" } else { "<input type=checkbox>" }),
-        );
+        };
+        // A task's checkbox is either its bullet or, in older versions of pandoc, its first character.
+        let boxes = ['☐', '☑', '☒'];
+        let rest = words.strip_prefix(boxes).filter(|rest| !rest.contains(boxes));
+        if let Some(checkbox) = rest.map_or(&*item.label, |_| words).matches(boxes).next() {
+            self.html +=
+                if checkbox == "☐" { "<input type=checkbox>" } else { "<input type=checkbox checked>" };
+        }
+        self.html +=
+            &format!("<p>{}{}</p>", rest.unwrap_or(words), loss(LossKind::Numbering, !item.is_exact));
+        self.lists.push(item);
     }
 }
 
-fn is_off(property: &Element) -> bool {
-    matches!(property.attribute("val").as_deref(), Some("0" | "false" | "off" | "none" | "auto"))
-}
-
-/// Returns the URL from a field instruction such as `HYPERLINK "https://example.org"`.
-fn hyperlink_target(field: &str) -> Option<String> {
-    Some(field.trim().strip_prefix("HYPERLINK")?.trim().strip_prefix('"')?.split('"').next()?.to_owned())
-}
-
-fn link(address: Option<String>, html: String) -> String {
-    match address {
-        Some(address) => format!("<a href=\"{}\">{html}</a>", escape_markup(&address)),
-        None => html,
-    }
-}
-
-fn source(tag: &str, markdown: &str) -> String {
-    format!("<{tag} {SOURCE_ATTRIBUTE}=\"{}\"></{tag}>", escape_markup(markdown))
+/// Returns true if generated HTML has no content.
+fn is_blank(html: &str) -> bool {
+    let mut text = html.split(['<', '>']).step_by(2).flat_map(str::chars);
+    text.all(|it| it.is_whitespace() || is_mark(it)) && !html.contains("<img") && !html.contains("<span")
 }

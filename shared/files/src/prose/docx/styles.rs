@@ -1,11 +1,11 @@
 //! A docx file's styles and numbering definitions.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use super::BOXES;
 use crate::FileError;
 use crate::element::Element;
 use crate::package::Package;
+use crate::prose::from_html::is_monospace;
 
 /// Maximum style inheritance depth, which guards against inheritance cycles.
 const ANCESTORS_MAX: usize = 16;
@@ -14,14 +14,8 @@ const ANCESTORS_MAX: usize = 16;
 pub(super) struct Styles {
     styles: BTreeMap<String, Element>,
     /// The `num` and `abstractNum` elements by id.
-    numberings: BTreeMap<String, Element>,
-    definitions: BTreeMap<String, Element>,
-    /// The last number used per definition and level. Numbering instances that share a definition share a
-    /// counter.
-    counters: BTreeMap<(String, usize), u32>,
-    /// Numbering instances and levels that already have an item. A start override only applies to the first
-    /// item.
-    begun: BTreeSet<(String, usize)>,
+    pub(super) numberings: BTreeMap<String, Element>,
+    pub(super) definitions: BTreeMap<String, Element>,
 }
 
 /// A paragraph's semantic role.
@@ -37,16 +31,6 @@ pub(super) enum ParagraphRole {
     Contents,
     /// A subsequent paragraph in a list item.
     Continuation,
-}
-
-/// A paragraph that starts a list item.
-pub(super) struct DocxListItem {
-    /// Zero-based nesting level.
-    pub(super) level: usize,
-    /// The item's number, or `None` for a bulleted item.
-    pub(super) number: Option<u32>,
-    /// Whether the item is checked, if it is a task.
-    pub(super) is_done: Option<bool>,
 }
 
 impl Styles {
@@ -66,39 +50,35 @@ impl Styles {
         Ok(all)
     }
 
-    /// Returns the style of a paragraph or run, followed by its ancestors.
-    fn inheritance_chain(&self, element: &Element) -> impl Iterator<Item = &Element> {
-        let (properties, name) = if element.name() == "p" { ("pPr", "pStyle") } else { ("rPr", "rStyle") };
-        let first = element.child(properties).and_then(|it| self.styles.get(&it.setting(name)?));
-        std::iter::successors(first, |style| self.styles.get(&style.setting("basedOn")?)).take(ANCESTORS_MAX)
+    /// Returns a paragraph, run or table, followed by its style and the style's ancestors.
+    pub(super) fn chain<'e>(&'e self, element: &'e Element) -> impl Iterator<Item = &'e Element> {
+        let parent = |it: &&Element| match it.name() {
+            "style" => self.styles.get(&it.setting("basedOn")?),
+            name => self.styles.get(&it.child(&format!("{name}Pr"))?.setting(&format!("{name}Style"))?),
+        };
+        std::iter::successors(Some(element), parent).take(ANCESTORS_MAX)
     }
 
     /// Returns the lowercased names of these styles. Unlike ids, names are always in English.
-    pub(super) fn names(&self, element: &Element) -> impl Iterator<Item = String> {
-        self.inheritance_chain(element).filter_map(|style| Some(style.setting("name")?.to_lowercase()))
+    pub(super) fn names<'e>(&'e self, element: &'e Element) -> impl Iterator<Item = String> {
+        self.chain(element).filter_map(|style| Some(style.setting("name")?.to_lowercase()))
     }
 
-    /// Returns a paragraph or run property, set directly or by its style. `group` is `pPr` or `rPr`.
-    pub(super) fn property<'e>(
-        &'e self,
-        element: &'e Element,
-        group: &str,
-        name: &str,
-    ) -> Option<&'e Element> {
-        [element]
-            .into_iter()
-            .chain(self.inheritance_chain(element))
-            .find_map(|it| it.child(group)?.child(name))
+    /// Returns a paragraph property, set directly or by a style.
+    pub(super) fn property<'e>(&'e self, paragraph: &'e Element, name: &str) -> Option<&'e Element> {
+        self.chain(paragraph).find_map(|it| it.child("pPr")?.child(name))
     }
 
     pub(super) fn role(&self, paragraph: &Element) -> ParagraphRole {
+        // A table of contents is regenerated, so other text that uses its styles must not be taken for one.
+        let is_entry = || ["hyperlink", "fldChar", "tab"].iter().any(|it| !paragraph.find_all(it).is_empty());
         let named = |name: String| {
             let level = |start: &str| name.strip_prefix(start)?.parse::<usize>().ok();
             Some(match name.as_str() {
                 _ if let Some(level) = level("heading ") => ParagraphRole::Heading(level.clamp(1, 6)),
-                _ if level("toc ").or(level("contents ")).is_some() => ParagraphRole::Contents,
+                _ if level("toc ").or(level("contents ")).is_some() && is_entry() => ParagraphRole::Contents,
                 "title" => ParagraphRole::Heading(1),
-                "subtitle" | "toc heading" | "contents heading" => ParagraphRole::Body,
+                "subtitle" => ParagraphRole::Body,
                 "quote" | "intense quote" | "quotations" | "block quotation" | "block text" => {
                     ParagraphRole::Quote
                 }
@@ -108,37 +88,43 @@ impl Styles {
                 _ => return None,
             })
         };
-        let outline = || match self.property(paragraph, "pPr", "outlineLvl")?.attribute("val")?.parse() {
+        let outline = || match self.property(paragraph, "outlineLvl")?.attribute("val")?.parse() {
             Ok(level @ 0..6usize) => Some(ParagraphRole::Heading(level + 1)),
             _ => None,
         };
-        self.names(paragraph).find_map(named).or_else(outline).unwrap_or(ParagraphRole::Body)
-    }
-
-    /// If the paragraph starts a list item, returns the item and advances the list counter.
-    pub(super) fn next_list_item(&mut self, paragraph: &Element) -> Option<DocxListItem> {
-        let own = self.property(paragraph, "pPr", "numPr")?;
-        let (id, level) = (own.setting("numId")?, own.setting("ilvl").unwrap_or_else(|| "0".to_owned()));
-        let numbering = self.numberings.get(&id)?;
-        let is_level = |it: &&Element| it.attribute("ilvl").as_ref() == Some(&level);
-        let changed = numbering.children.iter().find(is_level);
-        let definition = numbering.setting("abstractNumId")?;
-        let defined = || self.definitions.get(&definition)?.children.iter().find(is_level);
-        let form = changed.and_then(|it| it.child("lvl")).or_else(defined)?;
-        let own_start = changed.and_then(|it| it.setting("startOverride")?.parse().ok());
-        let start = form.setting("start").and_then(|start| start.parse().ok()).unwrap_or(1);
-        let is_bullet = match form.setting("numFmt").as_deref() {
-            Some("none") => return None,
-            kind => kind == Some("bullet"),
+        // Most authors format code by choosing a font.
+        let code = || {
+            let font = |run: &Element| {
+                [run]
+                    .into_iter()
+                    .chain(self.chain(paragraph))
+                    .find_map(|it| it.child("rPr")?.child("rFonts")?.attribute("ascii"))
+            };
+            let mut runs = paragraph
+                .find_all("r")
+                .into_iter()
+                .filter(|it| it.child("t").or(it.child("delText")).is_some())
+                .peekable();
+            (runs.peek().is_some() && runs.all(|it| font(it).is_some_and(|it| is_monospace(&it))))
+                .then_some(ParagraphRole::Code)
         };
-        let is_done =
-            BOXES.iter().position(|it| form.setting("lvlText").as_deref() == Some(it)).map(|at| at == 1);
-        let level = level.parse::<usize>().ok()?.min(8);
-        (level + 1..9).for_each(|deeper| _ = self.counters.remove(&(definition.clone(), deeper)));
-        let next =
-            self.counters.get(&(definition.clone(), level)).map_or(start, |last| last.saturating_add(1));
-        let number = own_start.filter(|_| self.begun.insert((id, level))).unwrap_or(next);
-        self.counters.insert((definition, level), number);
-        Some(DocxListItem { level, number: (!is_bullet).then_some(number), is_done })
+        self.names(paragraph).find_map(named).or_else(outline).or_else(code).unwrap_or(ParagraphRole::Body)
     }
+}
+
+/// Returns the left indentation that a paragraph, style or list level sets, in twips.
+pub(super) fn left_indent(element: &Element) -> Option<i64> {
+    let indent = element.child("pPr")?.child("ind")?;
+    Some(i64::from(indent.attribute("left").or(indent.attribute("start"))?.parse::<f64>().ok()? as i32))
+}
+
+/// Returns false if a property is explicitly turned off.
+pub(super) fn is_on(property: &Element) -> bool {
+    !matches!(property.attribute("val").as_deref(), Some("0" | "false" | "off" | "none" | "nil"))
+}
+
+/// Returns true if an `RRGGBB` color is clearly different from black, white and gray.
+pub(super) fn is_color(hex: String) -> bool {
+    let [_, red, green, blue] = u32::from_str_radix(&hex, 16).unwrap_or(0).to_be_bytes();
+    red.max(green).max(blue) - red.min(green).min(blue) > 96
 }

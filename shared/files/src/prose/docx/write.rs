@@ -3,28 +3,52 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::{BOXES, INDENT};
+use super::Tracking;
 use crate::FileError;
 use crate::prose::flow::{
     Alignment, Flow, FlowBlock, FlowRun, Inline, LinkTarget, Marker, Paragraph, ParagraphStyle, RunStyle,
 };
 use crate::prose::{CONTENT_BYTES_MAX, TextExport, content_too_large, escape_markup, zip};
 
+const PAGE_BREAK: &str = r#"<w:p><w:r><w:br w:type="page"/></w:r></w:p>"#;
+const DECLARATION: &str = r#"<?xml version="1.0" encoding="UTF-8" standalone="yes"?>"#;
+const MICROSOFT: &str = "http://schemas.microsoft.com/office";
 const SCHEMAS: &str = "http://schemas.openxmlformats.org";
 
-/// Page setup for A4 with one-inch margins. Page and content area dimensions are in twips.
-const PAGE: &str = r#"<w:sectPr><w:pgSz w:w="11906" w:h="16838"/><w:pgMar w:top="1440" w:right="1440" w:bottom="1440" w:left="1440" w:header="720" w:footer="720" w:gutter="0"/></w:sectPr>"#;
-const WIDTH: usize = 9026;
+/// The width and height of an A4 page, and its margins, in twips.
+const PAGE: [usize; 2] = [11_906, 16_838];
+const MARGIN: usize = 1_440;
+/// The space for content, in twips.
+const WIDTH: usize = PAGE[0] - 2 * MARGIN;
 const HEIGHT: usize = 13_000;
+
+/// The font size of body text, in half points.
+const FONT_SIZE: usize = 22;
+/// The width of a typical character per half point of font size, and of a cell's margins, in twips.
+const CHARACTER_WIDTH: usize = 6;
+const CELL_PADDING: usize = 230;
+
+/// Indentation per list level in twips, matching Word.
+const INDENT: usize = 720;
+
+/// Bullets for open and completed tasks.
+const BOXES: [&str; 2] = ["☐", "☑"];
 
 /// Numbering ids 1 to 3 are reserved for bullets and the two checkbox states. Numbered lists use the
 /// subsequent ids.
 const BULLETS: usize = 3;
 
 /// Generates the docx file.
-pub(in crate::prose) fn write(flow: &Flow, text: &TextExport, title: &str) -> Result<Vec<u8>, FileError> {
+pub(in crate::prose) fn write(
+    flow: &Flow,
+    text: &TextExport,
+    title: &str,
+    tracking: &mut Tracking,
+) -> Result<Vec<u8>, FileError> {
     let mut writer = Writer {
         text,
+        tracking,
+        font_size: None,
         xml: String::new(),
         targets: BTreeMap::new(),
         lists: Vec::new(),
@@ -34,37 +58,59 @@ pub(in crate::prose) fn write(flow: &Flow, text: &TextExport, title: &str) -> Re
         is_in_note: false,
     };
     writer.blocks(&flow.blocks, WIDTH)?;
-    let body = format!("<w:body>{}{PAGE}</w:body>", std::mem::take(&mut writer.xml));
-    let parts = ["styles", "numbering", "footnotes", "settings"];
-    let related = parts.map(|part| relationship_xml(part, part, &format!("{part}.xml"))).concat()
-        + &writer.take_relationships();
+    // Avoid empty pages around landscape tables: a new section already starts a page.
+    let [before, after] = [false, true].map(|it| spacer(&section(it)));
+    let body = std::mem::take(&mut writer.xml).replace(&format!("{PAGE_BREAK}{before}"), &before);
+    let body =
+        body.replace(&format!("{after}{PAGE_BREAK}"), &after).replace(&format!("{after}{before}"), &after);
+    let landscape = body.strip_suffix(&after).map(|rest| [rest, &spacer(""), &section(true)].concat());
+    let body = format!("<w:body>{}</w:body>", landscape.unwrap_or(body + &section(false)));
+    let mut related = writer.take_relationships();
     writer.footnotes(&flow.notes)?;
+    let of_notes = writer.take_relationships();
     let of_package = relationship_xml("document", "officeDocument", "word/document.xml")
         + &format!(
             r#"<Relationship Id="core" Type="{SCHEMAS}/package/2006/relationships/metadata/core-properties" Target="docProps/core.xml"/>"#
         );
-    let settings = r#"<w:footnotePr><w:footnote w:id="-1"/><w:footnote w:id="0"/></w:footnotePr><w:compat><w:compatSetting w:name="compatibilityMode" w:uri="http://schemas.microsoft.com/office/word" w:val="15"/></w:compat>"#;
+    // Only a word processor can lay out the pages, so it has to fill in the numbers in the table of contents.
+    let update = if body.contains("instr=\"PAGEREF") { "<w:updateFields/>" } else { "" };
+    let settings = format!(
+        r#"{update}<w:footnotePr><w:footnote w:id="-1"/><w:footnote w:id="0"/></w:footnotePr><w:compat><w:compatSetting w:name="compatibilityMode" w:uri="http://schemas.microsoft.com/office/word" w:val="15"/></w:compat>"#
+    );
+    let footer = r#"<w:p><w:pPr><w:jc w:val="center"/></w:pPr><w:fldSimple w:instr="PAGE"><w:r><w:t>1</w:t></w:r></w:fldSimple></w:p>"#;
+    let parts = [
+        ("styles", "w:styles", include_str!("styles.xml")),
+        ("numbering", "w:numbering", &numbering(&writer.lists)),
+        ("footnotes", "w:footnotes", &writer.xml),
+        ("settings", "w:settings", &settings),
+        ("footer", "w:ftr", footer),
+        ("comments", "w:comments", &writer.tracking.parts[0]),
+        ("commentsExtended", "w15:commentsEx", &writer.tracking.parts[1]),
+    ];
+    related.extend(parts.map(|(name, ..)| relationship_xml(name, name, &format!("{name}.xml"))));
     let files = [
-        ("[Content_Types].xml", content_types(&parts)),
+        ("[Content_Types].xml", content_types(&parts.map(|it| it.0))),
         ("_rels/.rels", relationships_xml(&of_package)),
         ("docProps/core.xml", properties(title)),
-        ("word/document.xml", part("document", &body)),
+        ("word/document.xml", part("w:document", &body)),
         ("word/_rels/document.xml.rels", relationships_xml(&related)),
-        ("word/styles.xml", part("styles", include_str!("styles.xml"))),
-        ("word/numbering.xml", part("numbering", &numbering(&writer.lists))),
-        ("word/footnotes.xml", part("footnotes", &writer.xml)),
-        ("word/_rels/footnotes.xml.rels", relationships_xml(&writer.take_relationships())),
-        ("word/settings.xml", part("settings", settings)),
-    ]
-    .map(|(path, xml)| {
-        (path, format!("<?xml version=\"1.0\" encoding=\"UTF-8\" standalone=\"yes\"?>\n{xml}"))
-    });
-    let pictures = text.pictures.values().map(|(it, bytes)| (format!("word/media/{}", it.name), &bytes[..]));
-    zip(files.iter().map(|(path, xml)| ((*path).to_owned(), xml.as_bytes())).chain(pictures))
+        ("word/_rels/footnotes.xml.rels", relationships_xml(&of_notes)),
+    ];
+    let parts = parts.map(|(name, root, content)| (format!("word/{name}.xml"), part(root, content)));
+    let files = files.into_iter().map(|(path, xml)| (path.to_owned(), xml)).chain(parts);
+    let files: Vec<_> = files.map(|(path, xml)| (path, format!("{DECLARATION}\n{xml}"))).collect();
+    // Images in hidden parts of the document must not leak.
+    let shown =
+        text.pictures.values().filter(|(it, _)| related.contains(&it.name) || of_notes.contains(&it.name));
+    let pictures = shown.map(|(it, bytes)| (format!("word/media/{}", it.name), &bytes[..]));
+    zip(files.iter().map(|(path, xml)| (path.clone(), xml.as_bytes())).chain(pictures))
 }
 
 struct Writer<'t> {
     text: &'t TextExport,
+    tracking: &'t mut Tracking,
+    /// The reduced font size of the current table, in half points.
+    font_size: Option<usize>,
     xml: String,
     /// Maps each relationship in the current part, identified by its kind and target, to its numeric id.
     targets: BTreeMap<(&'static str, Arc<str>), usize>,
@@ -92,28 +138,38 @@ impl Writer<'_> {
                     if self.is_in_note && at == 0 {
                         self.note_number();
                     }
-                    // Wrapping the entries in a field lets a word processor update the table of contents.
+                    // A field lets Word update the table of contents. It is hidden from LibreOffice, which
+                    // does not calculate page numbers inside it.
+                    let for_word = |xml| {
+                        format!(
+                            r#"<mc:AlternateContent><mc:Choice Requires="w15">{xml}</mc:Choice><mc:Fallback/></mc:AlternateContent>"#
+                        )
+                    };
                     if is_entry(Some(at)) && !is_entry(at.checked_sub(1)) {
-                        self.write_xml(r#"<w:r><w:fldChar w:fldCharType="begin"/></w:r><w:r><w:instrText xml:space="preserve"> TOC \o "1-6" \h \n </w:instrText></w:r><w:r><w:fldChar w:fldCharType="separate"/></w:r>"#);
+                        self.xml += &for_word(
+                            r#"<w:r><w:fldChar w:fldCharType="begin"/></w:r><w:r><w:instrText>TOC \o "1-6" \h</w:instrText></w:r><w:r><w:fldChar w:fldCharType="separate"/></w:r>"#,
+                        );
                     }
                     self.content(paragraph, width)?;
                     if is_entry(Some(at)) && !is_entry(Some(at + 1)) {
-                        self.write_xml(r#"<w:r><w:fldChar w:fldCharType="end"/></w:r>"#);
+                        self.xml += &for_word(r#"<w:r><w:fldChar w:fldCharType="end"/></w:r>"#);
                     }
                     self.write_xml("</w:p>");
                 }
                 FlowBlock::Table { columns, rows } => self.table(columns, rows)?,
-                FlowBlock::PageBreak => self.write_xml(r#"<w:p><w:r><w:br w:type="page"/></w:r></w:p>"#),
+                FlowBlock::PageBreak => self.write_xml(PAGE_BREAK),
                 FlowBlock::Rule => {
                     self.write_xml(r#"<w:p><w:pPr><w:pStyle w:val="HorizontalLine"/></w:pPr></w:p>"#)
                 }
             }
         }
+        let end = self.xml.strip_suffix("</w:p>").unwrap_or(&self.xml).len();
+        self.xml.insert_str(end, &self.tracking.close_comments(usize::MAX));
         Ok(())
     }
 
     /// Begins a paragraph.
-    fn begin_paragraph(&mut self, Paragraph { style, lists, quotes, marker, background, .. }: &Paragraph) {
+    fn begin_paragraph(&mut self, Paragraph { style, lists, quotes, marker, background, runs }: &Paragraph) {
         let style = match style {
             ParagraphStyle::Heading { level, .. } => &format!("Heading{level}"),
             ParagraphStyle::Contents { level, .. } => &format!("TOC{level}"),
@@ -149,6 +205,9 @@ impl Writer<'_> {
             let (left, hanging) = (lists * INDENT + quotes * INDENT / 3, marker.map_or(0, |_| INDENT / 2));
             self.write_xml(&format!(r#"<w:ind w:left="{left}" w:hanging="{hanging}"/>"#));
         }
+        let end = runs.last().and_then(|last| self.tracking.line_end(last));
+        let change = end.and_then(|end| self.tracking.block(end..end + 1));
+        self.xml.extend(change.map(|it| format!("<w:rPr>{it}</w:rPr>")));
         self.write_xml("</w:pPr>");
     }
 
@@ -158,9 +217,12 @@ impl Writer<'_> {
                 format!(r#"<w:bookmarkStart w:id="{at}" w:name="_Toc{at}"/>"#),
                 format!(r#"<w:bookmarkEnd w:id="{at}"/>"#),
             ),
-            ParagraphStyle::Contents { index, .. } => {
-                (format!(r#"<w:hyperlink w:anchor="_Toc{index}">"#), "</w:hyperlink>".to_owned())
-            }
+            ParagraphStyle::Contents { index, .. } => (
+                format!(r#"<w:hyperlink w:anchor="_Toc{index}">"#),
+                format!(
+                    r#"<w:r><w:tab/></w:r><w:fldSimple w:instr="PAGEREF _Toc{index} \h"/></w:hyperlink>"#
+                ),
+            ),
             _ => Default::default(),
         };
         self.write_xml(&start);
@@ -173,27 +235,43 @@ impl Writer<'_> {
     }
 
     fn table(&mut self, columns: &[Alignment], rows: &[Vec<Vec<FlowRun>>]) -> Result<(), FileError> {
-        // Column widths are proportional to text length.
-        let letters = |runs: &Vec<FlowRun>| -> usize {
-            runs.iter()
-                .map(|run| if let Inline::Text(text) = &run.content { text.chars().count() } else { 10 })
-                .sum()
+        // Each column needs room for its longest word, and wants room for its longest text, in characters.
+        let longest = |column: usize, separators: &[char]| {
+            let runs = rows.iter().filter_map(|row| row.get(column)).flatten();
+            runs.flat_map(|run| run_text(run).split(separators))
+                .map(|it| it.chars().count())
+                .fold(2, usize::max)
         };
-        let longest =
-            |column: usize| rows.iter().filter_map(|row| row.get(column)).map(letters).max().unwrap_or(0);
-        let wishes: Vec<usize> =
-            (0..columns.len()).map(|column| longest(column).clamp(3, 40) * 140 + 300).collect();
-        let all: usize = wishes.iter().sum();
-        let widths: Vec<usize> = wishes.iter().map(|wish| wish * WIDTH / all.max(WIDTH)).collect();
-        self.write_xml(r#"<w:tbl><w:tblPr><w:tblStyle w:val="TableGrid"/><w:tblW w:w="0" w:type="auto"/></w:tblPr><w:tblGrid>"#);
+        let sizes: Vec<_> =
+            (0..columns.len()).map(|it| (longest(it, &[' ']).min(14), longest(it, &[]).min(40))).collect();
+        let (needed, wanted) = sizes.iter().fold((1, 2), |sum, it| (sum.0 + it.0, sum.1 + it.1));
+        // A wide table gets a smaller font and, if that is not enough, a landscape page.
+        let room = |page: usize| (page - 2 * MARGIN).saturating_sub(CELL_PADDING * columns.len());
+        let is_landscape = room(PAGE[0]) < needed * CHARACTER_WIDTH * 16 && !self.is_in_note;
+        let room = room(PAGE[usize::from(is_landscape)]);
+        let character = (room / needed).min(CHARACTER_WIDTH * FONT_SIZE);
+        self.font_size = Some((character / CHARACTER_WIDTH).max(10)).filter(|it| *it < FONT_SIZE);
+        let extra = ((room - needed * character) / (wanted - needed)).min(character);
+        let widths: Vec<_> =
+            sizes.iter().map(|it| CELL_PADDING + it.0 * character + (it.1 - it.0) * extra).collect();
+        // A heading right before the table moves to the landscape page with it.
+        let heading = self.xml.rfind("<w:p>").filter(|at| self.xml[*at..].contains("w:val=\"Heading"));
+        let start = heading.unwrap_or(self.xml.len());
+        if is_landscape && start > 0 {
+            self.xml.insert_str(start, &spacer(&section(false)));
+        }
+        self.write_xml(r#"<w:tbl><w:tblPr><w:tblStyle w:val="TableGrid"/><w:tblW w:w="0" w:type="auto"/><w:tblLayout w:type="fixed"/></w:tblPr><w:tblGrid>"#);
         widths.iter().for_each(|width| self.write_xml(&format!(r#"<w:gridCol w:w="{width}"/>"#)));
         self.write_xml("</w:tblGrid>");
         for (at, row) in rows.iter().enumerate() {
             // A row that cannot be split must fit on a page.
-            let is_short = row.iter().all(|runs| letters(runs) < 100);
+            let is_short =
+                row.iter().all(|runs| runs.iter().map(|it| run_text(it).len()).sum::<usize>() < 100);
             let (whole, head) =
                 (if is_short { "<w:cantSplit/>" } else { "" }, if at == 0 { "<w:tblHeader/>" } else { "" });
-            self.write_xml(&format!("<w:tr><w:trPr>{whole}{head}</w:trPr>"));
+            let span = row.iter().flatten().map(|it| it.source.clone()).reduce(|all, it| all.start..it.end);
+            let change = span.and_then(|it| self.tracking.block(it)).unwrap_or_default();
+            self.write_xml(&format!("<w:tr><w:trPr>{whole}{head}{change}</w:trPr>"));
             let style = if at == 0 { "TableHeading" } else { "TableContents" };
             for ((runs, width), alignment) in row.iter().zip(&widths).zip(columns) {
                 let side = match alignment {
@@ -210,12 +288,15 @@ impl Writer<'_> {
             self.write_xml("</w:tr>");
         }
         // Without a paragraph between them, adjacent tables would merge.
-        self.write_xml(r#"</w:tbl><w:p><w:pPr><w:pStyle w:val="AfterTable"/></w:pPr></w:p>"#);
+        self.xml += &format!("</w:tbl>{}", spacer(&if is_landscape { section(true) } else { String::new() }));
+        self.font_size = None;
         Ok(())
     }
 
     fn runs(&mut self, runs: &[FlowRun], width: usize) -> Result<(), FileError> {
-        for FlowRun { content, look } in runs {
+        for FlowRun { content, look, source } in
+            &runs.iter().flat_map(|it| self.tracking.split(it)).collect::<Vec<_>>()
+        {
             let link = look.link.as_ref().map(|link| match link {
                 LinkTarget::Address(address) => {
                     format!(r#"r:id="{}""#, self.relationship_id("hyperlink", address.clone()))
@@ -235,7 +316,8 @@ impl Writer<'_> {
                     (None, self.image(address, words, *wanted, width).unwrap_or_default())
                 }
             };
-            let run = format!("<w:r>{}{xml}</w:r>", run_properties(style, look));
+            let run = format!("<w:r>{}{xml}</w:r>", run_properties(style, look, self.font_size));
+            let run = self.tracking.run(run, source);
             self.write_xml(
                 &link.map_or(run.clone(), |link| format!("<w:hyperlink {link}>{run}</w:hyperlink>")),
             );
@@ -282,11 +364,8 @@ impl Writer<'_> {
     }
 
     fn note_number(&mut self) {
-        let number = format!(
-            "<w:r>{}<w:footnoteRef/></w:r>",
-            run_properties(Some("FootnoteReference"), &RunStyle::default())
-        );
-        self.write_xml(&format!("{number}<w:r>{}</w:r>", text_xml(" ")));
+        self.xml += r#"<w:r><w:rPr><w:rStyle w:val="FootnoteReference"/></w:rPr><w:footnoteRef/></w:r>"#;
+        self.xml += &format!("<w:r>{}</w:r>", text_xml(" "));
     }
 
     /// Returns the id for a relationship from the current part.
@@ -304,17 +383,38 @@ impl Writer<'_> {
     }
 }
 
-fn text_xml(text: &str) -> String {
+/// Returns a run's text, or a stand-in of typical width.
+fn run_text(run: &FlowRun) -> &str {
+    if let Inline::Text(text) | Inline::Math(text) = &run.content { text } else { "(picture)" }
+}
+
+/// Returns the low paragraph that follows a table or ends a section.
+fn spacer(section: &str) -> String {
+    format!(r#"<w:p><w:pPr><w:pStyle w:val="AfterTable"/>{section}</w:pPr></w:p>"#)
+}
+
+/// Returns the properties of the section that ends here.
+fn section(is_landscape: bool) -> String {
+    let ([width, height], orientation) =
+        if is_landscape { ([PAGE[1], PAGE[0]], "landscape") } else { (PAGE, "portrait") };
+    format!(
+        r#"<w:sectPr><w:footerReference w:type="default" r:id="footer"/><w:pgSz w:w="{width}" w:h="{height}" w:orient="{orientation}"/><w:pgMar w:top="{MARGIN}" w:right="{MARGIN}" w:bottom="{MARGIN}" w:left="{MARGIN}" w:header="720" w:footer="720" w:gutter="0"/></w:sectPr>"#
+    )
+}
+
+pub(super) fn text_xml(text: &str) -> String {
     let parts = escape_markup(text).replace('\t', r#"</w:t><w:tab/><w:t xml:space="preserve">"#);
     format!(r#"<w:t xml:space="preserve">{parts}</w:t>"#)
 }
 
-fn run_properties(style: Option<&str>, look: &RunStyle) -> String {
+fn run_properties(style: Option<&str>, look: &RunStyle, size: Option<usize>) -> String {
+    let size = size.map(|it| format!(r#"<w:sz w:val="{it}"/>"#)).unwrap_or_default();
     let mut xml = style.map(|style| format!(r#"<w:rStyle w:val="{style}"/>"#)).unwrap_or_default();
     let switches = [
         (look.is_bold, "<w:b/>"),
         (look.is_italic, "<w:i/>"),
         (look.is_struck, "<w:strike/>"),
+        (true, &size),
         (look.is_highlighted, r#"<w:highlight w:val="yellow"/>"#),
         (look.is_underlined, r#"<w:u w:val="single"/>"#),
         (look.is_subscript, r#"<w:vertAlign w:val="subscript"/>"#),
@@ -361,18 +461,23 @@ fn part(root: &str, content: &str) -> String {
         ("r", "officeDocument/2006/relationships"),
         ("wp", "drawingml/2006/wordprocessingDrawing"),
         ("a", "drawingml/2006/main"),
+        ("mc", "markup-compatibility/2006"),
         ("pic", "drawingml/2006/picture"),
     ];
     let namespaces =
         namespaces.map(|(prefix, path)| format!(r#" xmlns:{prefix}="{SCHEMAS}/{path}""#)).concat();
-    format!("<w:{root}{namespaces}>{content}</w:{root}>")
+    let extensions =
+        format!(r#"xmlns:w14="{MICROSOFT}/word/2010/wordml" xmlns:w15="{MICROSOFT}/word/2012/wordml""#);
+    format!(r#"<{root}{namespaces} {extensions} mc:Ignorable="w14 w15">{content}</{root}>"#)
 }
 
 fn relationship_xml(id: &str, kind: &str, target: &str) -> String {
     let mode = if kind == "hyperlink" { r#" TargetMode="External""# } else { "" };
+    let (host, version) =
+        if kind == "commentsExtended" { (MICROSOFT, "2011") } else { (SCHEMAS, "officeDocument/2006") };
     let target = escape_markup(&target.replace(' ', "%20"));
     format!(
-        r#"<Relationship Id="{id}" Type="{SCHEMAS}/officeDocument/2006/relationships/{kind}" Target="{target}"{mode}/>"#
+        r#"<Relationship Id="{id}" Type="{host}/{version}/relationships/{kind}" Target="{target}"{mode}/>"#
     )
 }
 

@@ -7,16 +7,22 @@
 mod style;
 mod writer;
 
+use std::collections::BTreeMap;
+
 use htmd::element_handler::{HandlerResult, Handlers};
 use htmd::node::Node;
 use htmd::options::{BulletListMarker, LinkStyle, Options};
 use htmd::{Element, HtmlToMarkdown};
+use rustidocs_markdown::PAGE_BREAK;
+pub(super) use style::is_monospace;
 use style::{ElementStyle, InlineFormat};
-use writer::{AMPERSAND, HtmlWriter, SOURCE_TAG, escape_text};
+use writer::{AMPERSAND, BACKSLASH, HtmlWriter, SOURCE_TAG, escape_text};
 
-use super::{SOURCE_ATTRIBUTE, escape_markup, is_safe_url};
+use super::marks::is_mark;
+use super::tokens::heading_id;
+use super::{Notes, SOURCE_ATTRIBUTE, escape_markup, is_safe_url};
 use crate::FileError;
-use crate::losses::{LossKind, Losses};
+use crate::losses::LossKind;
 use crate::package::corrupt_file_error;
 
 /// Maximum element nesting depth.
@@ -27,7 +33,22 @@ const SPAN_MAX: usize = 64;
 
 /// Elements whose only effect in Markdown is to start a new paragraph.
 const BLOCKS: &str = "p div section article main header footer aside nav address center figure figcaption \
-                      details summary dl dt dd caption fieldset form tr td th li";
+                      details summary dl dt dd caption fieldset form tr td th li pre h1 h2 h3 h4 h5 h6";
+
+const HEADINGS: [&str; 6] = ["h1", "h2", "h3", "h4", "h5", "h6"];
+
+/// Maximum length of a table row whose cells are padded to line up, in bytes.
+const PADDED_ROW_BYTES_MAX: usize = 160;
+
+/// Returns HTML that converts to exactly this Markdown.
+pub(super) fn raw_markdown(markdown: &str) -> String {
+    format!("<span {SOURCE_ATTRIBUTE}=\"{}\"></span>", escape_markup(markdown))
+}
+
+/// Returns HTML that reports a loss at its position, if `is_lost` is true.
+pub(super) fn loss(kind: LossKind, is_lost: bool) -> String {
+    if is_lost { format!("<wbr data-loss='{}'>", serde_json::json!(kind)) } else { String::new() }
+}
 
 /// Markdown converted from HTML.
 pub(super) struct ConvertedMarkdown {
@@ -37,8 +58,8 @@ pub(super) struct ConvertedMarkdown {
     pub(super) is_plain: bool,
 }
 
-/// Converts an HTML page or fragment.
-pub(super) fn convert(html: &str, losses: &mut Losses) -> Result<ConvertedMarkdown, FileError> {
+/// Converts an HTML page or fragment, and records its losses in `report`.
+pub(super) fn convert(html: &str, report: &mut Notes) -> Result<ConvertedMarkdown, FileError> {
     let options = Options {
         bullet_list_marker: BulletListMarker::Dash,
         link_style: LinkStyle::InlinedPreferAutolinks,
@@ -46,15 +67,53 @@ pub(super) fn convert(html: &str, losses: &mut Losses) -> Result<ConvertedMarkdo
         ol_number_spacing: 1,
         ..Options::default()
     };
-    let converter = HtmlToMarkdown::builder().options(options).add_handler(vec![SOURCE_TAG], source).build();
+    // Padding would count the marks, and would make a change to one cell affect every row.
+    let padded_max = if html.contains(is_mark) { 0 } else { PADDED_ROW_BYTES_MAX };
+    let table = move |handlers: &dyn Handlers, element: &Element| {
+        let table = handlers.fallback(element)?.content;
+        Some(
+            if table.lines().any(|it| it.len() > padded_max) { remove_padding(&table) } else { table }.into(),
+        )
+    };
+    let builder = HtmlToMarkdown::builder().options(options).add_handler(vec!["table"], table);
+    // A heading cannot start a list, so its number needs no escape.
+    let heading = |handlers: &dyn Handlers, element: &Element| {
+        let text = handlers.fallback(element)?.content;
+        let rest = text.trim_start_matches(|it: char| it.is_ascii_digit() || "\n# ".contains(it));
+        Some(text.replacen('\\', "", usize::from(rest.starts_with("\\."))).into())
+    };
+    let converter =
+        builder.add_handler(HEADINGS.to_vec(), heading).add_handler(vec![SOURCE_TAG], source).build();
     let tree = converter.html_to_tree(html).map_err(corrupt_file_error)?;
-    let mut walk = Normalizer { out: HtmlWriter::default(), losses, depth: 0, is_source: false };
+    let (anchors, (out, place)) = (heading_anchors(&tree.root()), Default::default());
+    let mut walk = Normalizer { out, report, anchors, place, lists: 0, depth: 0, is_source: false };
     walk.children(&tree.root(), &InlineFormat::default())?;
     let is_plain = walk.is_source || !walk.out.has_formats;
-    let mut markdown =
-        converter.convert(walk.out.finish().as_str()).map_err(corrupt_file_error)?.replace(AMPERSAND, "&");
+    let mut markdown = converter.convert(walk.out.finish().as_str()).map_err(corrupt_file_error)?;
     markdown.extend((!markdown.is_empty()).then_some('\n'));
+    let markdown = walk.out.first_marks + &markdown.replace(AMPERSAND, "&").replace(BACKSLASH, "\\");
     Ok(ConvertedMarkdown { markdown, is_plain })
+}
+
+fn remove_padding(table: &str) -> String {
+    let rows = table.trim().lines().enumerate().map(|(at, row)| match at {
+        1 => format!("|{}\n", " --- |".repeat(row.matches(" |").count())),
+        _ => row.split(" |").map(str::trim_end).collect::<Vec<_>>().join(" |") + "\n",
+    });
+    format!("\n\n{}\n", rows.collect::<String>())
+}
+
+/// Maps the ids and bookmarks in each heading to the heading's id in Markdown.
+fn heading_anchors(root: &Node<'_>) -> BTreeMap<String, String> {
+    let (mut anchors, mut taken) = (BTreeMap::new(), BTreeMap::new());
+    for heading in descendants(root).iter().filter(|it| is_heading(it)) {
+        let id =
+            heading_id(&text_content(heading).split_whitespace().collect::<Vec<_>>().join(" "), &mut taken);
+        let names =
+            descendants(heading).into_iter().filter_map(|it| attribute(&it, "name").or(attribute(&it, "id")));
+        anchors.extend(names.chain([id.clone()]).map(|name| (name, id.clone())));
+    }
+    anchors
 }
 
 fn source(_: &dyn Handlers, element: &Element) -> Option<HandlerResult> {
@@ -63,13 +122,22 @@ fn source(_: &dyn Handlers, element: &Element) -> Option<HandlerResult> {
 
 struct Normalizer<'l> {
     out: HtmlWriter,
-    losses: &'l mut Losses,
+    report: &'l mut Notes,
+    anchors: BTreeMap<String, String>,
+    /// The latest paragraph with words, which tells the user where something was lost.
+    place: String,
+    /// The number of open lists in the current cell.
+    lists: usize,
     depth: usize,
     /// True once a block of source code in Visual Studio Code's clipboard format has been encountered.
     is_source: bool,
 }
 
 impl Normalizer<'_> {
+    fn lose(&mut self, kind: LossKind) {
+        self.report.record_loss(kind, &self.place);
+    }
+
     fn children(&mut self, node: &Node<'_>, look: &InlineFormat) -> Result<(), FileError> {
         self.descend(|walk| children(node).try_for_each(|child| walk.node(&child, look)))
     }
@@ -90,14 +158,31 @@ impl Normalizer<'_> {
             return Ok(());
         };
         let (style, is_block) = (ElementStyle::from_node(node), BLOCKS.split(' ').any(|block| block == tag));
-        let look = &look.for_element(node, &style);
+        let look = &mut look.for_element(node, &style);
+        if let Some(text) = (tag == "p" || is_heading(node)).then(|| text_content(node))
+            && text.contains(char::is_alphabetic)
+        {
+            self.place = text;
+        }
+        match attribute(node, "href").filter(|url| tag == "a" && !url.is_empty()) {
+            Some(url) if let Some(id) = url.strip_prefix('#').and_then(|it| self.anchors.get(it)) => {
+                look.link = Some(format!("#{id}"))
+            }
+            Some(url) if url.starts_with('#') || !is_safe_url(&url) => {
+                // A link with mixed formatting can consist of several elements.
+                if node.next_sibling().is_none_or(|next| !attribute_equals(&next, "href", &url)) {
+                    self.lose(LossKind::Links);
+                }
+            }
+            url => look.link = url.or(look.link.take()),
+        }
         if style.is_hidden {
             // Wikipedia hides its formulas and shows them as images.
             node.find(|it| it.tag_name() == Some("math")).inspect(|math| self.math(math, look));
             return Ok(());
         }
         if style.has_other_looks {
-            record_formatting_loss(self.losses);
+            self.lose(LossKind::TextLooks);
         }
         self.is_source |= tag == "div" && style.is_source && self.out.is_empty();
         if is_block {
@@ -108,10 +193,8 @@ impl Normalizer<'_> {
                 self.out.write_raw_markdown(&source, look)
             }
             "head" | "script" | "style" | "noscript" | "template" | "select" | "button" => {}
-            "video" | "audio" | "iframe" | "object" | "embed" | "canvas" => {
-                self.losses.add(LossKind::Objects, 1)
-            }
-            "svg" => self.losses.add(LossKind::Pictures, 1),
+            "video" | "audio" | "iframe" | "object" | "embed" | "canvas" => self.lose(LossKind::Objects),
+            "svg" => self.lose(LossKind::Pictures),
             "math" => self.math(node, look),
             "br" => self.out.line_break(),
             "hr" => self.out.block(&format!("<p>{}</p>", writer::source("---"))),
@@ -119,23 +202,37 @@ impl Normalizer<'_> {
             "input" if attribute_equals(node, "type", "checkbox") => {
                 self.out.write_task_checkbox(node.attr("checked").is_some())
             }
-            _ if let Some(small) =
-                style.is_raised.and_then(|is_raised| format_script(&text_content(node), is_raised)) =>
+            "wbr" => match attribute(node, "data-loss").and_then(|it| serde_json::from_str(&it).ok()) {
+                // Links have a color of their own.
+                Some(kind) if kind != LossKind::TextColors || look.link.is_none() => self.lose(kind),
+                _ => {}
+            },
+            "div"
+                if node.first_child().is_none()
+                    && attribute_equals(node, "style", "page-break-after: always") =>
             {
-                self.out.has_formats = true;
-                self.out.write_text(&small, look);
+                let html = format!("<p>{}</p>", writer::source(PAGE_BREAK));
+                if !self.out.is_empty() && !self.out.ends_with(&html) {
+                    self.out.block(&html);
+                }
             }
-            "h1" | "h2" | "h3" | "h4" | "h5" | "h6" => {
-                self.write_single_line(tag, |walk| walk.children(node, &look.without_bold()))?;
+            _ if is_heading(node) && self.out.is_in_line() => {
+                look.is_bold = true;
+                self.lose(LossKind::CellBlocks);
+                self.children(node, look)?;
             }
-            "pre" => self.code(node, look),
+            _ if is_heading(node) => {
+                self.write_single_line(tag, |walk| walk.children(node, &look.without_bold()))?
+            }
+            "pre" => self.code(node, look)?,
             "blockquote" => {
                 self.out.block("<blockquote>");
                 self.children(node, look)?;
                 self.out.block("</blockquote>");
             }
-            "ul" | "ol" if !self.out.is_in_line() => self.list(node, tag, look)?,
-            "table" if !self.out.is_in_line() => self.table(node, look)?,
+            "ul" | "ol" if self.out.is_in_line() => self.list_in_cell(node, tag, look)?,
+            "ul" | "ol" => self.list(node, tag, look)?,
+            "table" => self.table(node, look)?,
             _ => self.children(node, look)?,
         }
         if is_block {
@@ -150,10 +247,6 @@ impl Normalizer<'_> {
         tag: &str,
         work: impl FnOnce(&mut Self) -> Result<(), FileError>,
     ) -> Result<(), FileError> {
-        if self.out.is_in_line() {
-            self.out.write_separator();
-            return work(self);
-        }
         self.out.begin_line(tag);
         work(self)?;
         self.out.end_line(tag);
@@ -162,13 +255,15 @@ impl Normalizer<'_> {
 
     fn image(&mut self, node: &Node<'_>, look: &InlineFormat) {
         let [address, words] = ["src", "alt"].map(|name| attribute(node, name).unwrap_or_default());
+        let width = attribute(node, "width").and_then(|it| it.parse::<u16>().ok()).map(|it| format!("|{it}"));
+        let alt = words.split_whitespace().collect::<Vec<_>>().join(" ") + &width.unwrap_or_default();
         if address.starts_with("data:") || !address.is_empty() && is_safe_url(&address) {
             self.out.inline(
-                &format!("<img src=\"{}\" alt=\"{}\">", escape_text(&address), escape_text(&words)),
+                &format!("<img src=\"{}\" alt=\"{}\">", escape_text(&address), escape_text(&alt)),
                 look,
             );
         } else {
-            self.losses.add(LossKind::Pictures, 1);
+            self.lose(LossKind::Pictures);
             self.out.write_text(&words, look);
         }
     }
@@ -179,25 +274,47 @@ impl Normalizer<'_> {
                 .out
                 .write_raw_markdown(&format!("${}$", text_content(&tex).trim().replace('\n', " ")), look),
             None => {
-                self.losses.add(LossKind::Equations, 1);
+                self.lose(LossKind::Equations);
                 self.out.has_formats = true;
                 self.out.write_text(&linearize_math(node, DEPTH_MAX), look);
             }
         }
     }
 
-    fn code(&mut self, node: &Node<'_>, look: &InlineFormat) {
+    fn code(&mut self, node: &Node<'_>, look: &mut InlineFormat) -> Result<(), FileError> {
         let code = text_content(node);
-        if self.out.is_in_line() {
-            return self.out.write_text(&code, look);
+        for lost in descendants(node).iter().filter(|it| it.tag_name() == Some("wbr")) {
+            self.node(lost, look)?;
         }
-        let mut language = String::new();
-        node.find(|it| {
-            let classes = attribute(it, "class").unwrap_or_default();
-            let named = classes.split(' ').find(|class| class.starts_with("language-"));
-            named.map(|class| language = escape_markup(class)).is_some()
-        });
-        self.out.block(&format!("<pre><code class=\"{language}\">{}</code></pre>", escape_markup(&code)));
+        if self.out.is_in_line() || code.replace(is_mark, "").trim().is_empty() {
+            look.is_code = true;
+            for line in code.lines() {
+                self.out.write_text(line, look);
+                self.out.write_separator();
+            }
+        } else {
+            let classes: Vec<_> = descendants(node).iter().filter_map(|it| attribute(it, "class")).collect();
+            let language = classes.iter().flat_map(|it| it.split(' ')).find(|it| it.starts_with("language-"));
+            self.out.write_code(code.trim_end(), &escape_markup(language.unwrap_or_default()));
+        }
+        Ok(())
+    }
+
+    /// Writes a list as lines of text, since a Markdown cell cannot contain blocks.
+    fn list_in_cell(&mut self, node: &Node<'_>, tag: &str, look: &InlineFormat) -> Result<(), FileError> {
+        let (mut numbers, indent) = (list_item_numbers(node).into_iter(), "\u{2003}".repeat(self.lists));
+        self.lists += 1;
+        for child in children(node) {
+            if child.tag_name() == Some("li")
+                && let Some(number) = numbers.next()
+            {
+                let marker = if tag == "ol" { &format!("{number}.") } else { "•" };
+                self.out.write_prefix(&format!("{indent}{marker} "), true);
+            }
+            self.descend(|walk| walk.node(&child, look))?;
+        }
+        self.lists -= 1;
+        Ok(())
     }
 
     /// Writes a list. Google Docs and LibreOffice put a nested list after its parent item rather than inside
@@ -206,22 +323,31 @@ impl Normalizer<'_> {
         let numbers = list_item_numbers(node);
         // Markdown lists must be numbered consecutively. Any other numbering is written as literal text.
         let is_counted = tag == "ul" || numbers.windows(2).all(|pair| pair[0] + 1 == pair[1]);
-        let start = u16::try_from(numbers.first().copied().unwrap_or(1)).ok().filter(|_| is_counted);
+        let start =
+            u16::try_from(numbers.first().copied().unwrap_or(1)).ok().filter(|it| is_counted && *it > 0);
         let (tag, mut labels) = if start.is_some() { (tag, Vec::new()) } else { ("ul", numbers) };
         labels.reverse();
-        self.out.block(&format!("<{tag} start=\"{}\">", start.unwrap_or(1)));
+        // Markdown would continue the numbers of an adjacent list.
+        if tag == "ol" && (self.out.ends_with("</ol>") || self.out.ends_with("</ol></div>")) {
+            self.out.block(&format!("<p>{}</p>", writer::source("<!-- -->")));
+        }
+        // A nested list needs a blank line before it, unless it starts at 1.
+        let (open, close) = if start > Some(1) { ("<div>", "</div>") } else { ("", "") };
+        self.out.block(&format!("{open}<{tag} start=\"{}\">", start.unwrap_or(1)));
         let mut has_item = false;
         for child in children(node) {
             let is_item = child.tag_name() == Some("li");
             if is_item || child.tag_name().is_some() && !has_item {
                 self.out.begin_item(std::mem::replace(&mut has_item, true));
             }
-            labels.pop_if(|_| is_item).inspect(|number| self.out.write_item_prefix(&format!("{number}\\. ")));
+            labels
+                .pop_if(|_| is_item)
+                .inspect(|number| self.out.write_prefix(&format!("{number}\\. "), false));
             attribute(&child, "aria-checked")
                 .inspect(|checked| self.out.write_task_checkbox(checked == "true"));
             self.descend(|walk| walk.node(&child, look))?;
         }
-        self.out.block(&format!("{}</{tag}>", if has_item { "</li>" } else { "" }));
+        self.out.block(&format!("{}</{tag}>{close}", if has_item { "</li>" } else { "" }));
         Ok(())
     }
 
@@ -232,12 +358,29 @@ impl Normalizer<'_> {
         let rows: Vec<_> = rows.filter(|it| it.tag_name() == Some("tr")).collect();
         let is_cell = |node: &Node<'_>| matches!(node.tag_name(), Some("td" | "th"));
         let cells: usize = rows.iter().map(|row| children(row).filter(is_cell).count()).sum();
-        // This table is only used for layout.
-        if cells < 2 || rows.iter().any(|row| row.find(|it| it.tag_name() == Some("table")).is_some()) {
+        let is_table = |node: &Node<'_>| node.tag_name() == Some("table");
+        let has = |rows: &[Node<'_>], wanted: fn(&Node<'_>) -> bool| {
+            rows.iter().any(|it| it.find(wanted).is_some())
+        };
+        // A table only lays out the page if its cells hold whole sections, and do not form a visible grid.
+        let is_strip = rows.len() == 1 || rows.len() == cells;
+        if cells < 2
+            || attribute_equals(node, "role", "presentation")
+            || is_strip && (has(&rows, is_heading) || has(&rows, is_table))
+            || attribute_equals(node, "border", "0") && has(&rows[1..], is_heading)
+        {
             return self.children(node, look);
         }
         for caption in children(node).filter(|it| it.tag_name() == Some("caption")) {
             self.descend(|walk| walk.node(&caption, look))?;
+        }
+        if self.out.is_in_line() {
+            self.lose(LossKind::CellBlocks);
+            for (at, cell) in rows.iter().flat_map(|row| children(row).filter(is_cell).enumerate()) {
+                self.out.write_prefix(if at == 0 { "" } else { " | " }, at == 0);
+                self.descend(|walk| walk.node(&cell, look))?;
+            }
+            return Ok(());
         }
         self.out.block("<table>");
         // For each column, the first row not covered by a cell spanning from above.
@@ -253,8 +396,10 @@ impl Normalizer<'_> {
                 }
                 let span = |name| attribute(&cell, name).and_then(|it| it.parse().ok()).unwrap_or(1usize);
                 let [columns, rows] = ["colspan", "rowspan"].map(|name| span(name).clamp(1, SPAN_MAX));
-                self.losses.add_if(LossKind::Merges, columns * rows > 1);
                 self.write_single_line(tag, |walk| walk.descend(|walk| walk.node(&cell, look)))?;
+                if columns * rows > 1 {
+                    self.lose(LossKind::Merges);
+                }
                 self.out.block(&empty.repeat(columns - 1));
                 free_from.resize(free_from.len().max(column + columns), 0);
                 free_from[column..column + columns].fill(at + rows);
@@ -267,9 +412,18 @@ impl Normalizer<'_> {
     }
 }
 
-/// Records that some formatting was lost. Repeated calls are counted only once.
-pub(super) fn record_formatting_loss(losses: &mut Losses) {
-    losses.add_if(LossKind::TextLooks, losses.count(LossKind::TextLooks) == 0);
+fn is_heading(node: &Node<'_>) -> bool {
+    node.tag_name().is_some_and(|tag| HEADINGS.contains(&tag))
+}
+
+/// Returns a node and its descendants, in document order.
+fn descendants<'a>(node: &Node<'a>) -> Vec<Node<'a>> {
+    let (mut all, mut pending) = (Vec::new(), vec![node.clone()]);
+    while let Some(next) = pending.pop() {
+        pending.extend(children(&next).collect::<Vec<_>>().into_iter().rev());
+        all.push(next);
+    }
+    all
 }
 
 fn children<'a>(node: &Node<'a>) -> impl Iterator<Item = Node<'a>> + use<'a> {
@@ -286,13 +440,8 @@ fn attribute_equals(node: &Node<'_>, name: &str, wanted: &str) -> bool {
 
 /// Returns all text in an element, including line breaks.
 fn text_content(node: &Node<'_>) -> String {
-    let mut letters = String::new();
-    node.find(|it| {
-        letters.push_str(if it.tag_name() == Some("br") { "\n" } else { "" });
-        letters.push_str(it.text().as_deref().unwrap_or_default());
-        false
-    });
-    letters
+    let line_break = |it: &Node<'_>| (it.tag_name() == Some("br")).then(|| "\n".to_owned());
+    descendants(node).iter().filter_map(|it| it.text().map(|it| it.to_string()).or(line_break(it))).collect()
 }
 
 /// Returns the numbers of a list's items.
@@ -325,27 +474,4 @@ fn linearize_math(node: &Node<'_>, depth_left: usize) -> String {
         ("mtable", _) => parts.join("; "),
         _ => parts.join(" "),
     }
-}
-
-/// Converts superscript or subscript text to a plain-text form that preserves its meaning. Returns `None` if
-/// no conversion is needed, as in `1st` or `[2]`.
-fn format_script(words: &str, is_raised: bool) -> Option<String> {
-    let is_plain = !words.contains(char::is_alphanumeric)
-        || words.trim().starts_with('[')
-        || matches!(words.trim(), "st" | "nd" | "rd" | "th");
-    let marked = || format!("{}({})", if is_raised { '^' } else { '_' }, words.trim());
-    script_digits(words, is_raised).filter(|it| !it.is_empty()).or_else(|| (!is_plain).then(marked))
-}
-
-/// Returns a number in superscript or subscript digits, so that 10³ does not become 103.
-fn script_digits(number: &str, is_raised: bool) -> Option<String> {
-    let small = if is_raised {
-        "⁰¹²³⁴⁵⁶⁷⁸⁹⁺⁻⁻ⁿ "
-    } else {
-        "₀₁₂₃₄₅₆₇₈₉₊₋₋ₙ "
-    };
-    number
-        .chars()
-        .map(|sign| small.chars().nth("0123456789+-−n ".chars().position(|it| it == sign)?))
-        .collect()
 }

@@ -3,6 +3,7 @@
 
 use super::style::InlineFormat;
 use crate::prose::escape_markup;
+use crate::prose::marks::is_mark;
 
 /// Tag name of an element whose `title` attribute holds raw Markdown.
 pub(super) const SOURCE_TAG: &str = "markdown-source";
@@ -10,6 +11,9 @@ pub(super) const SOURCE_TAG: &str = "markdown-source";
 /// Placeholder for an ampersand that should not be escaped. `htmd` escapes every ampersand, even in link
 /// URLs.
 pub(super) const AMPERSAND: &str = "\u{fdd0}";
+
+/// Placeholder for a backslash that escapes syntax unknown to `htmd`.
+pub(super) const BACKSLASH: &str = "\u{fdd1}";
 
 /// The context in which subsequent text will be written.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -19,8 +23,19 @@ enum TextContext {
     Paragraph,
     /// The first paragraph of a list item. It is written without a tag to produce a tight Markdown list.
     Item,
-    /// A heading or a cell.
-    Line,
+    Heading,
+    Cell,
+}
+
+/// A format whose tags are written when it ends, because they depend on the text on both sides.
+#[derive(Debug)]
+struct OpenFormat {
+    /// The element's name and attributes.
+    tag: String,
+    /// The position of its content in the HTML.
+    start: usize,
+    /// True if it directly follows a word or another format.
+    is_joined: bool,
 }
 
 #[derive(Debug, Default)]
@@ -31,8 +46,14 @@ pub(super) struct HtmlWriter {
     has_words: bool,
     /// Pending space or break to emit before the next text.
     space: &'static str,
-    /// Opening and closing tags of the open formats, outermost first.
-    open: Vec<(String, String)>,
+    /// The open formats, outermost first.
+    open: Vec<OpenFormat>,
+    /// The end of the last text in `html`, where a mark for the previous text goes.
+    text_end: usize,
+    /// Marks that precede all text.
+    pub(super) first_marks: String,
+    /// Marks to write before the next text.
+    prefix: String,
     /// True if the output contains anything other than plain text paragraphs.
     pub(super) has_formats: bool,
 }
@@ -43,15 +64,29 @@ impl HtmlWriter {
     }
 
     pub(super) fn is_in_line(&self) -> bool {
-        self.place == TextContext::Line
+        matches!(self.place, TextContext::Heading | TextContext::Cell)
     }
 
-    pub(super) fn finish(mut self) -> String {
+    pub(super) fn finish(&mut self) -> String {
         self.end_paragraph();
-        self.html
+        std::mem::take(&mut self.html)
     }
 
     pub(super) fn write_text(&mut self, text: &str, look: &InlineFormat) {
+        for part in text.split_inclusive(is_mark) {
+            self.write_words(part.trim_end_matches(is_mark), look);
+            match part.chars().next_back().filter(|it| is_mark(*it)) {
+                Some(mark) if u32::from(mark) % 2 == 1 => self.prefix.push(mark),
+                Some(mark) if self.text_end > 0 => {
+                    self.html.insert(self.text_end, mark);
+                    self.text_end += mark.len_utf8();
+                }
+                mark => self.first_marks.extend(mark),
+            }
+        }
+    }
+
+    fn write_words(&mut self, text: &str, look: &InlineFormat) {
         // Browsers copy the spaces around formatted text as non-breaking spaces.
         let is_space = |letter: char| letter.is_ascii_whitespace() || letter == '\u{a0}';
         let words = text.trim_matches(is_space);
@@ -59,7 +94,14 @@ impl HtmlWriter {
             self.space = " ";
         }
         if !words.is_empty() {
-            self.write(&escape_text(words), look);
+            let words = &words
+                .strip_prefix(":::")
+                .filter(|_| !look.is_code)
+                .map_or(words.into(), |it| format!("{BACKSLASH}:::{it}"));
+            let signs = if look.is_code || words.contains("://") { "" } else { "=%" };
+            let escape =
+                |html: String, it| html.replace(&format!("{it}{it}"), &format!("{it}{BACKSLASH}{it}"));
+            self.write(&signs.chars().fold(escape_text(words), escape), look);
             self.space = if text.ends_with(is_space) { " " } else { "" };
         }
     }
@@ -76,16 +118,36 @@ impl HtmlWriter {
         self.inline(&source(markdown), look);
     }
 
-    /// Writes a task checkbox if the writer is at the start of a list item.
+    /// Writes a task checkbox at the start of a list item, and a checkbox symbol elsewhere.
     pub(super) fn write_task_checkbox(&mut self, is_done: bool) {
-        self.write_item_prefix(if is_done { "[x] " } else { "[ ] " });
+        if self.place == TextContext::Item && !self.has_words {
+            self.write_prefix(if is_done { "[x] " } else { "[ ] " }, false);
+        } else if self.is_in_line() && !self.has_words {
+            self.write_prefix(if is_done { "☒ " } else { "☐ " }, false);
+        } else {
+            self.write_text(if is_done { "☒ " } else { "☐ " }, &InlineFormat::default());
+        }
     }
 
-    /// Writes a Markdown prefix if the writer is at the start of a list item.
-    pub(super) fn write_item_prefix(&mut self, markdown: &str) {
-        if self.place == TextContext::Item && !self.has_words {
-            self.html.push_str(&source(markdown));
-        }
+    /// Writes Markdown that the next text follows without a break. It can start a new line in a cell.
+    pub(super) fn write_prefix(&mut self, markdown: &str, starts_line: bool) {
+        self.close(0, false);
+        let is_first = self.ends_with("<td>") || self.ends_with("<th>");
+        self.html += &source(&format!("{}{markdown}", if starts_line && !is_first { "<br>" } else { "" }));
+        self.has_words = false;
+    }
+
+    /// Writes a code block. `class` names its language.
+    pub(super) fn write_code(&mut self, code: &str, class: &str) {
+        let code = std::mem::take(&mut self.prefix) + &escape_markup(code);
+        self.block(&format!("<pre><code class=\"{class}\">{code}"));
+        self.text_end = self.html.trim_end().len();
+        self.block("</code></pre>");
+    }
+
+    /// Returns true if the last thing written was this HTML.
+    pub(super) fn ends_with(&self, html: &str) -> bool {
+        self.html.ends_with(html)
     }
 
     /// Writes a line break. Two consecutive breaks end the paragraph.
@@ -100,13 +162,13 @@ impl HtmlWriter {
     /// Separates the preceding text from what follows, with a paragraph break if possible.
     pub(super) fn write_separator(&mut self) {
         if self.is_in_line() {
-            self.space = " ";
+            self.space = if self.place == TextContext::Cell { "<br>" } else { " " };
         } else if self.has_words {
             self.end_paragraph();
         }
     }
 
-    /// Writes block tags, or a space in an inline context.
+    /// Writes block tags, or a separator in an inline context.
     pub(super) fn block(&mut self, html: &str) {
         if self.is_in_line() {
             return self.write_separator();
@@ -123,7 +185,7 @@ impl HtmlWriter {
 
     pub(super) fn begin_line(&mut self, tag: &str) {
         self.block(&format!("<{tag}>"));
-        self.place = TextContext::Line;
+        self.place = if tag.starts_with('h') { TextContext::Heading } else { TextContext::Cell };
     }
 
     pub(super) fn end_line(&mut self, tag: &str) {
@@ -141,58 +203,58 @@ impl HtmlWriter {
             self.html.push_str("<p>");
             self.place = TextContext::Paragraph;
         }
-        let wanted = tags(look);
-        let space = std::mem::take(&mut self.space);
+        let (wanted, space) = (tags(look), std::mem::take(&mut self.space));
         // Inline code cannot contain a line break.
-        let stays = |(open, wanted): &(&(String, String), _)| *open == *wanted && space != "<br>";
-        let kept = self.open.iter().zip(&wanted).take_while(stays).count();
-        // `**Note:**word` is not bold in Markdown, but `**Note**:word` is.
-        let is_tight = space.is_empty() && html.starts_with(char::is_alphanumeric);
-        let ends_emphasis =
-            kept < self.open.len() && self.open.last().is_some_and(|(start, _)| start != "<code>");
-        let end = if is_tight && ends_emphasis {
-            trim_trailing_punctuation(&self.html).len()
-        } else {
-            self.html.len()
-        };
-        let signs = self.html.split_off(end);
-        // The same applies at the start of emphasis: `a**(b**` is not bold.
-        let begins_emphasis = kept < wanted.len() && !look.is_code && look.link.is_none();
-        let words = trim_leading_punctuation(html);
-        let is_joined = space.is_empty() && self.has_words && !words.is_empty();
-        let (first_signs, html) =
-            html.split_at(if is_joined && begins_emphasis { html.len() - words.len() } else { 0 });
-        self.close(kept);
-        self.html.extend([signs.as_str(), if self.has_words { space } else { "" }, first_signs]);
-        self.html.extend(wanted[kept..].iter().map(|(start, _)| start.as_str()));
-        self.html.push_str(html);
-        self.has_formats |= !wanted.is_empty();
-        (self.open, self.has_words) = (wanted, true);
+        let kept = self
+            .open
+            .iter()
+            .zip(&wanted)
+            .take_while(|(open, tag)| open.tag == **tag && space != "<br>")
+            .count();
+        let is_tight = space.is_empty() && self.has_words;
+        let is_joined = is_tight && (kept < self.open.len() || ends_in_word(&self.html));
+        self.close(kept, is_tight && (kept < wanted.len() || html.starts_with(char::is_alphanumeric)));
+        let space = if space == "<br>" && self.is_in_line() { &source(space) } else { space };
+        self.html.push_str(if self.has_words { space } else { "" });
+        let start = self.html.len();
+        self.open.extend(wanted.into_iter().skip(kept).map(|tag| OpenFormat { tag, start, is_joined }));
+        // At the start of the text, a mark would prevent `htmd` from escaping a list or heading marker.
+        let marks = std::mem::take(&mut self.prefix);
+        self.html.extend([&if marks.is_empty() || look.is_code { marks } else { source(&marks) }, html]);
+        self.text_end = self.html.len();
+        self.has_formats |= !self.open.is_empty();
+        self.has_words = true;
     }
 
-    fn close(&mut self, kept: usize) {
-        self.html.extend(self.open.drain(kept..).rev().map(|(_, end)| end));
+    /// Closes all but the first `kept` formats. `is_followed` is true if a word or format comes right after.
+    fn close(&mut self, kept: usize, is_followed: bool) {
+        for OpenFormat { tag, start, is_joined } in self.open.drain(kept..).rev() {
+            // `**Note:**word` and `a**(b)**` are not bold in Markdown, so they need HTML tags.
+            let can_delimit = (!is_joined || self.html[start..].starts_with(char::is_alphanumeric))
+                && (!is_followed || ends_in_word(&self.html));
+            let name = tag.split(' ').next().unwrap_or_default();
+            let tags = [format!("<{tag}>"), format!("</{name}>")];
+            let [open, close] = match (name, can_delimit) {
+                ("a" | "code", _) | ("b" | "i", true) => tags,
+                ("s", true) => ["~~"; 2].map(source),
+                ("mark", true) => ["=="; 2].map(source),
+                _ => tags.map(|it| source(&it)),
+            };
+            self.html.insert_str(start, &open);
+            self.html.push_str(&close);
+            self.text_end += open.len();
+        }
     }
 
     fn end_paragraph(&mut self) {
-        self.close(0);
+        self.close(0, false);
         self.html.push_str(if self.place == TextContext::Paragraph { "</p>" } else { "" });
         (self.place, self.has_words, self.space) = (TextContext::BetweenBlocks, false, "");
     }
 }
 
-/// True for punctuation that is not part of a tag or entity.
-fn is_punctuation(letter: char) -> bool {
-    !letter.is_alphanumeric() && !letter.is_whitespace() && !"<>&;".contains(letter)
-}
-
-fn trim_leading_punctuation(html: &str) -> &str {
-    let rest = html.trim_start_matches(is_punctuation);
-    rest.trim_start_matches("&quot;").trim_start_matches(is_punctuation)
-}
-
-fn trim_trailing_punctuation(html: &str) -> &str {
-    html.trim_end_matches(is_punctuation).trim_end_matches("&quot;").trim_end_matches(is_punctuation)
+fn ends_in_word(html: &str) -> bool {
+    html.trim_end_matches(is_mark).ends_with(char::is_alphanumeric)
 }
 
 /// Escapes text or a URL for HTML. Input that has no semicolon cannot contain an entity.
@@ -204,17 +266,18 @@ pub(super) fn source(markdown: &str) -> String {
     format!("<{SOURCE_TAG} title=\"{}\"></{SOURCE_TAG}>", escape_markup(markdown))
 }
 
-/// Returns the opening and closing tags for a set of formats, outermost first.
-fn tags(look: &InlineFormat) -> Vec<(String, String)> {
-    let tag = |name: &str| (format!("<{name}>"), format!("</{name}>"));
+/// Returns the elements for a set of formats, outermost first.
+fn tags(look: &InlineFormat) -> Vec<String> {
     let formats = [
-        look.link
-            .as_ref()
-            .map(|address| (format!("<a href=\"{}\">", escape_text(address)), "</a>".to_owned())),
-        look.is_struck.then(|| (source("~~"), source("~~"))),
-        look.is_bold.then(|| tag("strong")),
-        look.is_italic.then(|| tag("em")),
-        look.is_code.then(|| tag("code")),
+        (look.is_underlined && look.link.is_none(), "u"),
+        (look.is_raised == Some(true), "sup"),
+        (look.is_raised == Some(false), "sub"),
+        (look.is_highlighted, "mark"),
+        (look.is_struck, "s"),
+        (look.is_bold, "b"),
+        (look.is_italic, "i"),
+        (look.is_code, "code"),
     ];
-    formats.into_iter().flatten().collect()
+    let link = look.link.iter().map(|address| format!("a href=\"{}\"", escape_text(address)));
+    link.chain(formats.into_iter().filter(|it| it.0).map(|it| it.1.to_owned())).collect()
 }

@@ -1,0 +1,229 @@
+//! Converts the content of a paragraph to HTML: runs, fields, equations and drawings.
+
+use rustidocs_markdown::{Embed, PICTURE_BYTES_MAX, PICTURES_MAX};
+
+use super::read::{PAGE_END, Reader};
+use super::styles::{ParagraphRole, is_color, is_on};
+use super::{math, symbols};
+use crate::element::Element;
+use crate::losses::LossKind;
+use crate::prose::escape_markup;
+use crate::prose::from_html::{is_monospace, loss, raw_markdown};
+use crate::prose::marks::is_mark;
+
+/// English Metric Units per CSS pixel.
+const EMU_PER_PIXEL: f64 = 9525.0;
+
+impl Reader<'_> {
+    /// Converts a paragraph or an element inside it.
+    pub(super) fn inline(&mut self, element: &Element, paragraph: &Element, role: ParagraphRole) -> String {
+        let omitted = self.omitted;
+        let equation = |math: &Element, fence: &str| match math::tex(math, omitted).trim() {
+            "" => String::new(),
+            tex => raw_markdown(&format!("{fence}{tex}{fence}")),
+        };
+        let content = match element.name() {
+            "pPr" | "sdtPr" | "sdtEndPr" | "Fallback" => return String::new(),
+            "r" => return self.run(element, paragraph, role),
+            "oMath" => equation(element, "$"),
+            "oMathPara" => {
+                element.find_all("oMath").iter().map(|it| equation(it, "$$")).collect::<Vec<_>>().join("<br>")
+            }
+            name if omitted.contains(&name) => String::new(),
+            _ => {
+                let mut html = self.review.mark(element);
+                html.extend(element.children.iter().map(|child| self.inline(child, paragraph, role)));
+                if element.name() != "hyperlink" {
+                    return field_link(&element.attribute("instr").unwrap_or_default(), html);
+                }
+                let target = element.attribute("id").and_then(|id| self.targets.get(&id));
+                return link(target.map(|it| &*it.address), element.attribute("anchor").as_deref(), html);
+            }
+        };
+        self.review.marks_within(element) + &content
+    }
+
+    fn run(&mut self, run: &Element, paragraph: &Element, role: ParagraphRole) -> String {
+        // Ignore character formatting inherited from a heading or quote style, since the role already implies
+        // it. Body styles still apply, for example to make text bold.
+        let inherited = self.styles.chain(paragraph).filter(|_| role == ParagraphRole::Body);
+        let groups: Vec<_> =
+            self.styles.chain(run).chain(inherited).filter_map(|it| it.child("rPr")).collect();
+        let property = |name: &str| groups.iter().find_map(|it| it.child(name));
+        let has = |name: &str| property(name).is_some_and(is_on);
+        let font = groups.iter().find_map(|it| it.child("rFonts")?.attribute("ascii")).unwrap_or_default();
+        let text = run.joined_text("t");
+        if self.styles.names(run).any(|name| name == "tex") {
+            return raw_markdown(&(text + &run.joined_text("delText")));
+        }
+        let mut html: String =
+            run.children.iter().filter_map(|child| self.run_content(child, &font)).collect();
+        if has("vanish") || html.is_empty() {
+            return loss(LossKind::HiddenText, !text.trim().is_empty());
+        }
+        let height =
+            |value| property("vertAlign").is_some_and(|it| it.has("val", value)) && !html.contains("<span");
+        let is_shaded = property("shd").and_then(|it| it.attribute("fill")).is_some_and(is_color);
+        let is_highlighted = property("highlight").is_some_and(|it| is_on(it) && !it.has("val", "white"));
+        let tags = [
+            (has("b"), "b"),
+            (has("i"), "i"),
+            (property("u").is_some_and(|it| it.attribute("val").is_some() && is_on(it)), "u"),
+            (has("strike") || has("dstrike"), "s"),
+            (is_highlighted || is_shaded, "mark"),
+            (height("superscript"), "sup"),
+            (height("subscript"), "sub"),
+            (is_monospace(&font), "code"),
+        ];
+        // The color of a style is a design choice, but text that was colored by hand may mean something.
+        let is_colored = run.child("rPr").and_then(|it| it.setting("color")).is_some_and(is_color);
+        html +=
+            &loss(LossKind::TextColors, is_colored && role == ParagraphRole::Body && !text.trim().is_empty());
+        html += &loss(LossKind::Symbols, html.contains(char::REPLACEMENT_CHARACTER));
+        for (_, tag) in tags.into_iter().filter(|(is_on, _)| *is_on) {
+            html = format!("<{tag}>{html}</{tag}>");
+        }
+        self.fields.iter().fold(html, |html, field| field_link(field, html))
+    }
+
+    fn run_content(&mut self, element: &Element, font: &str) -> Option<String> {
+        let text =
+            |text: &str, font: &str| escape_markup(&symbols::decode(text, font).replace(is_mark, "\u{fffd}"));
+        Some(match element.name() {
+            "t" | "delText" => text(&element.text, font),
+            "tab" | "ptab" => "\t".to_owned(),
+            "br" if element.has("type", "page") => PAGE_END.to_string(),
+            "br" | "cr" => "<br>".to_owned(),
+            "noBreakHyphen" => "\u{2011}".to_owned(),
+            "sym" => {
+                let code = u32::from_str_radix(&element.attribute("char")?, 16).ok()?;
+                text(&char::from_u32(code)?.to_string(), &element.attribute("font").unwrap_or_default())
+            }
+            "ruby" => {
+                let (base, reading) = (element.child("rubyBase")?, element.child("rt")?);
+                text(&format!("{}({})", base.joined_text("t"), reading.joined_text("t")), font)
+            }
+            "instrText" | "delInstrText" => {
+                self.fields.last_mut()?.push_str(&element.text);
+                return None;
+            }
+            "fldChar" if element.has("fldCharType", "begin") => {
+                self.fields.push(String::new());
+                text(&form_value(element.child("ffData")?)?, "")
+            }
+            // The file stores no result for these fields.
+            "fldChar" if element.has("fldCharType", "end") => {
+                match self.fields.pop()?.split_whitespace().collect::<Vec<_>>()[..] {
+                    ["MACROBUTTON", _, ref label @ ..] => text(&label.join(" "), font),
+                    ["AUTONUM" | "AUTONUMLGL" | "AUTONUMOUT" | "LISTNUM", ..] => {
+                        loss(LossKind::Numbering, true)
+                    }
+                    ["SYMBOL" | "EQ", ..] => char::REPLACEMENT_CHARACTER.to_string(),
+                    _ => return None,
+                }
+            }
+            name @ ("footnoteReference" | "endnoteReference") => {
+                let (key, next) =
+                    ((name.replace("Reference", ""), element.attribute("id")?), self.notes.len() + 1);
+                raw_markdown(&format!("[^{}]", self.notes.entry(key).or_insert(next)))
+            }
+            "drawing" | "pict" | "object" => self.drawing(element),
+            "AlternateContent"
+                if let Some(emoji) = element.child("Fallback").and_then(|it| it.child("t")) =>
+            {
+                text(&emoji.text, "")
+            }
+            "AlternateContent" => self.drawing(element.children.first()?),
+            "rPr" => loss(LossKind::TrackedChanges, element.child("rPrChange").is_some()),
+            _ => self.review.mark(element),
+        })
+    }
+
+    fn drawing(&mut self, drawing: &Element) -> String {
+        let first = |name, key| drawing.find_all(name).first()?.attribute(key);
+        let boxes = drawing.find_all("txbxContent");
+        for content in &boxes {
+            self.boxes = std::mem::take(&mut self.boxes) + &self.blocks(content);
+        }
+        if first("rect", "hr").is_some() {
+            self.boxes.push_str("<hr>");
+            return String::new();
+        }
+        let images = images(drawing);
+        let number = |text: &str| text.parse::<f64>().ok();
+        let style = first("shape", "style").unwrap_or_default();
+        let points = style.split(';').find_map(|it| number(it.strip_prefix("width:")?.strip_suffix("pt")?));
+        let width = first("extent", "cx").and_then(|it| Some(number(&it)? / EMU_PER_PIXEL));
+        let width = width.or(points.map(|it| it / 0.75)).filter(|_| images.len() == 1);
+        let alt = first("docPr", "descr").unwrap_or_default();
+        let html = images.iter().map(|it| self.image(it, &alt, width));
+        let html = html.map(|it| it.unwrap_or(loss(LossKind::Pictures, true))).collect();
+        let target = first("hlinkClick", "id").and_then(|id| self.targets.get(&id));
+        let is_empty = images.is_empty() && boxes.is_empty();
+        link(target.map(|it| &*it.address), None, html)
+            + &match drawing.name() {
+                _ if first("chart", "id").is_some() => loss(LossKind::Charts, true),
+                name if name == "object" || first("relIds", "dm").is_some() => loss(LossKind::Objects, true),
+                _ => loss(LossKind::Shapes, is_empty || drawing.find_all("wsp").len() > boxes.len()),
+            }
+    }
+
+    /// Stores an image and returns its HTML. `width` is in CSS pixels.
+    fn image(&mut self, image: &Element, alt: &str, width: Option<f64>) -> Option<String> {
+        let [data, crop] = ["blip", "srcRect"].map(|name| image.child(name).unwrap_or(image));
+        let id = ["embed", "link", "id"].iter().find_map(|it| data.attribute(it))?;
+        let bytes = self.package.bytes(&self.targets.get(&id)?.target, PICTURE_BYTES_MAX).ok()??;
+        let sides = ["l", "t", "r", "b", "cropleft", "croptop", "cropright", "cropbottom"];
+        let mut cuts = sides.iter().filter_map(|side| crop.attribute(side));
+        let lost = loss(LossKind::Cropping, cuts.any(|it| it != "0" && !it.starts_with('-')));
+        let has_room = |name: &String| self.images.len() < PICTURES_MAX || self.images.contains(name);
+        let name = self.imported.store_image(bytes).filter(has_room)?;
+        let natural_width = self.imported.pictures.get(&name)?.0.size[0] as f64;
+        let width = width.filter(|it| (it - natural_width).abs() > 1.0).map(|it| format!("{it:.0}"));
+        self.images.insert(name.clone());
+        let (url, alt) = (Embed::Picture(name).url(), escape_markup(alt));
+        Some(format!(r#"<img src="{url}" alt="{alt}" width="{}">{lost}"#, width.unwrap_or_default()))
+    }
+}
+
+/// Returns the images in a drawing, except those in its text boxes.
+fn images(element: &Element) -> Vec<&Element> {
+    match element.name() {
+        "blipFill" | "blip" | "imagedata" => vec![element],
+        "txbxContent" => Vec::new(),
+        _ => element.children.iter().flat_map(images).collect(),
+    }
+}
+
+/// Returns what a legacy checkbox or drop-down field displays.
+fn form_value(field: &Element) -> Option<String> {
+    if let Some(checkbox) = field.child("checkBox") {
+        let is_checked = checkbox.child("checked").or(checkbox.child("default")).is_some_and(is_on);
+        return Some(if is_checked { "☒" } else { "☐" }.to_owned());
+    }
+    let list = field.child("ddList")?;
+    let chosen = list.setting("result").or(list.setting("default")).and_then(|it| it.parse::<usize>().ok());
+    list.find_all("listEntry").get(chosen.unwrap_or(0))?.attribute("val")
+}
+
+/// Wraps a field's result in a link if the field code is like `HYPERLINK "https://example.org" \l "part"`.
+fn field_link(code: &str, html: String) -> String {
+    let Some(arguments) = code.trim().strip_prefix("HYPERLINK") else { return html };
+    let parts = arguments.split('"').enumerate();
+    let words: Vec<_> = parts
+        .flat_map(|(at, it)| if at % 2 == 1 { vec![it] } else { it.split_whitespace().collect() })
+        .collect();
+    let fragment = words.iter().skip_while(|it| **it != "\\l").nth(1);
+    link(words.first().copied().filter(|it| !it.starts_with('\\')), fragment.copied(), html)
+}
+
+fn link(url: Option<&str>, fragment: Option<&str>, html: String) -> String {
+    let url = match (url, fragment) {
+        (None, None) => return html,
+        (Some(url), None | Some("")) => url.to_owned(),
+        (url, Some(fragment)) => {
+            format!("{}#{fragment}", url.and_then(|it| it.split('#').next()).unwrap_or(""))
+        }
+    };
+    format!("<a href=\"{}\">{html}</a>", escape_markup(&url))
+}

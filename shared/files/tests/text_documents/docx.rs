@@ -1,0 +1,302 @@
+//! Tests that docx files keep their meaning. The files are generated without namespace prefixes.
+
+use std::io::Cursor;
+use std::process::Command;
+
+use rustidocs_document::TextDocument;
+use rustidocs_editor::comments::Locator;
+use rustidocs_files::prose::{Note, Notes};
+use rustidocs_markdown::PAGE_BREAK;
+
+use super::*;
+
+const HEADING: &str = "<pStyle val='H'/>";
+
+/// Imports a body in which `«text»` stands for a run. `definitions` are styles, numberings and comments.
+fn import(body: &str, definitions: &str) -> Notes {
+    let link = |kind, target| format!("<Relationship Id='{kind}' Type='x/{kind}' Target='{target}'/>");
+    let related = ["styles", "numbering", "comments"].map(|it| link(it, "more.xml")).concat();
+    let parts = [
+        ("_rels/.rels", link("officeDocument", "d.xml")),
+        ("_rels/d.xml.rels", related + &link("image", "p.png") + &link("hyperlink", "https://a.example/")),
+        ("d.xml", format!("<body>{body}</body>")),
+        ("more.xml", format!("<style styleId='H'><name val='heading 1'/></style>{definitions}")),
+    ];
+    let parts =
+        parts.map(|(path, xml)| (path, xml.replace('«', "<r><t>").replace('»', "</t></r>").into_bytes()));
+    let image = [("p.png", pixel().0)];
+    read_documents(&zip(parts.iter().chain(&image).map(|it| (it.0.to_owned(), &it.1[..]))).unwrap(), "a.docx")
+        .unwrap()
+}
+
+#[track_caller]
+fn assert_imports(body: &str, definitions: &str, markdown: &str) {
+    let read = import(body, definitions);
+    assert_eq!((read.notes[0].text.trim_end(), codes(&read.losses)), (markdown, json!({})));
+}
+
+fn p(properties: &str, text: &str) -> String {
+    format!("<p><pPr>{properties}</pPr>«{text}»</p>")
+}
+
+fn numbered(list: u8, level: u8) -> String {
+    format!("<numPr><ilvl val='{level}'/><numId val='{list}'/></numPr>")
+}
+
+fn items(items: &[(u8, u8, &str)]) -> String {
+    items.iter().map(|&(list, level, text)| p(&numbered(list, level), text)).collect()
+}
+
+/// Defines a numbering from each level's format, label and other settings.
+fn list(id: u8, levels: &[(&str, &str, &str)]) -> String {
+    let levels = levels.iter().enumerate().map(|(at, (format, label, more))| {
+        format!(
+            "<lvl ilvl='{at}'><start val='1'/><numFmt val='{format}'/><lvlText val='{label}'/>{more}</lvl>"
+        )
+    });
+    let levels: String = levels.collect();
+    format!(
+        "<abstractNum abstractNumId='{id}'>{levels}</abstractNum><num numId='{id}'><abstractNumId val='{id}'/></num>"
+    )
+}
+
+fn table(rows: &[[&str; 2]]) -> String {
+    let rows = rows.iter().map(|[left, right]| format!("<tr><tc>{left}</tc><tc>{right}</tc></tr>"));
+    format!("<tbl>{}</tbl>", rows.collect::<String>())
+}
+
+fn field(data: &str, code: &str, result: &str) -> String {
+    format!(
+        "<r><fldChar fldCharType='begin'><ffData>{data}</ffData></fldChar><instrText>{code}</instrText></r>{result}<r><fldChar fldCharType='end'/></r>"
+    )
+}
+
+/// Returns each thread's quote, suggestion, author and first comment.
+fn threads(note: &Note) -> Value {
+    note.threads
+        .iter()
+        .map(|it| {
+            json!([
+                note.text[it.range.clone()],
+                it.suggestion,
+                it.comments[0].author.name,
+                it.comments[0].text
+            ])
+        })
+        .collect()
+}
+
+fn accept_all(note: &Note) -> String {
+    let mut text = note.text.clone();
+    for thread in note.threads.iter().rev() {
+        thread.suggestion.iter().for_each(|new| text.replace_range(thread.range.clone(), new));
+    }
+    text
+}
+
+/// Exports ASCII text with one suggestion.
+fn export_suggestion(source: &str, old: &str, new: &str) -> rustidocs_files::prose::TextFile {
+    let (mut document, at, mut text) =
+        (TextDocument::new(1).unwrap(), source.find(old).unwrap(), TextExport::new("", source));
+    document.splice(0, 0, source, 0).unwrap();
+    let threads = json!([{
+        "id": "a", "state": "open", "suggestion": new,
+        "anchor": { "text": Locator::new(&document).anchor(at..at + old.len()) },
+        "place": { "at": at, "length": old.len(), "changed": false },
+        "comments": [{ "id": "a", "author": { "name": "Ana" }, "time": 1000, "text": "" }],
+    }]);
+    text.threads = serde_json::from_value(threads).unwrap();
+    text.export(Format::Docx).unwrap()
+}
+
+#[test]
+fn cells_keep_their_paragraphs_lists_and_tables() {
+    let body = table(&[["<p>«2»</p><p>«300»</p>", &items(&[(1, 0, "Open"), (1, 0, "Type")])]]);
+    assert_imports(
+        &body,
+        &list(1, &[("decimal", "%1.", "")]),
+        "| 2<br>300 | 1. Open<br>2. Type |\n| -------- | ------------------ |",
+    );
+    let inner = table(&[[&p("", "Mon"), &p("", "8")], [&p("", "Tue"), &p("", "6")]]);
+    let read = import(&table(&[[&p("", "Who"), &p("", "Hours")], [&p("", "Ann"), &inner]]), "");
+    assert_eq!(read.notes[0].text.lines().last(), Some("| Ann | Mon \\| 8<br>Tue \\| 6 |"));
+    assert_eq!(json!(read.places), json!({ "cell_blocks": ["Ann"] }));
+}
+
+#[test]
+fn layout_table_is_unwrapped() {
+    let skills = p(HEADING, "Skills") + &items(&[(1, 0, "Rust"), (1, 0, "Go")]);
+    let body = table(&[[&skills, &(p(HEADING, "Work") + &p("", "Baker"))]]);
+    assert_imports(&body, &list(1, &[("bullet", "•", "")]), "# Skills\n\n- Rust\n- Go\n\n# Work\n\nBaker");
+}
+
+#[test]
+fn clauses_and_headings_keep_their_numbers() {
+    let lists = list(1, &[("decimal", "%1.", ""), ("decimal", "%1.%2", ""), ("lowerLetter", "(%3)", "")])
+        + &list(2, &[("upperRoman", "Article %1", ""), ("decimal", "REQ-%1.%2", "<isLgl/>")])
+        + &list(3, &[("decimal", "%1.", "")]);
+    let heading = |level, text| p(&(numbered(1, level) + HEADING), text);
+    let section = p(&(numbered(1, 0) + "<sectPr/>"), "");
+    for (body, markdown) in [
+        (
+            items(&[(1, 0, "A"), (1, 1, "B"), (1, 2, "C"), (1, 1, "D"), (1, 2, "E")]),
+            "1. A\n\n   1.1 B\n\n   (a) C\n\n   1.2 D\n\n   (a) E",
+        ),
+        (items(&[(2, 0, "A"), (2, 0, "B"), (2, 1, "C")]), "Article I A\n\nArticle II B\n\nREQ-2.1 C"),
+        (items(&[(1, 0, "A"), (3, 0, "B")]), "1. A\n\n<!-- -->\n\n1. B"),
+        (heading(0, "Plan") + &section + &heading(1, "Data"), "# 1. Plan\n\n# 1.1 Data"),
+    ] {
+        assert_imports(&body, &lists, markdown);
+    }
+}
+
+#[test]
+fn reads_lists_as_python_docx_and_pandoc_write_them() {
+    let style = |id: u8| {
+        list(id, &[("bullet", "•", &format!("<pPr><ind left='{}'/></pPr>", 360 * u32::from(id)))])
+            + &format!("<style styleId='L{id}'><pPr><numPr><numId val='{id}'/></numPr></pPr></style>")
+    };
+    let lists = style(1) + &style(2) + &list(3, &[("bullet", " ", "")]) + &list(4, &[("bullet", "☒", "")]);
+    assert_imports(&(p("<pStyle val='L1'/>", "a") + &p("<pStyle val='L2'/>", "b")), &lists, "- a\n  - b");
+    assert_imports(
+        &items(&[(1, 0, "☒ a"), (4, 0, "b"), (3, 0, "more")]),
+        &lists,
+        "- [x] a\n- [x] b\n\n  more",
+    );
+}
+
+#[test]
+fn runs_fields_and_equations_keep_their_meaning() {
+    let checkbox =
+        |state| field(&format!("<checkBox><default val='0'/>{state}</checkBox>"), "FORMCHECKBOX", "");
+    for (content, markdown) in [
+        (&*format!("{}« Yes »{}« No»", checkbox(""), checkbox("<checked/>")), "☐ Yes ☒ No"),
+        ("<r><rPr><rFonts ascii='Courier'/><strike/></rPr><t>void</t></r>", "~~`void`~~"),
+        ("«5 »<r><rPr><rFonts ascii='Symbol'/></rPr><t>m</t></r>«g»", "5 µg"),
+        (
+            "<r><sym font='Symbol' char='F06D'/><sym font='Symbol' char='F0F2'/><sym font='Wingdings' char='F0FE'/></r>",
+            "µ∫☑",
+        ),
+        ("«GW»<r><rPr><vertAlign val='subscript'/><sz val='9'/></rPr><t>AC</t></r>", "GW<sub>AC</sub>"),
+        (
+            "<r><rPr><u val='single'/><highlight val='red'/></rPr><t>a</t></r>« %%b%% c==d»",
+            "<u>==a==</u> %\\%b%\\% c=\\=d",
+        ),
+        (
+            "<oMath><f><num>«a»</num><den>«b»</den></f>«+»<rad><deg/><e><sSup><e>«x»</e><sup>«2»</sup></sSup></e></rad></oMath>",
+            "$\\frac{a}{b}+\\sqrt{x^2}$",
+        ),
+        (
+            "<oMathPara><oMath><nary><sub>«0»</sub><e><d><e>«5%»</e></d></e></nary></oMath></oMathPara>",
+            "$$\\int_0 \\left(5\\%\\right)$$",
+        ),
+        (&field("", r#"HYPERLINK "https://a.example/" \l "b""#, "«a»"), "[a](https://a.example/#b)"),
+        ("<hyperlink id='hyperlink' anchor='b'>«a»</hyperlink>", "[a](https://a.example/#b)"),
+        (
+            &format!(
+                "<hyperlink anchor='_x'>«a»</hyperlink></p><p><pPr>{HEADING}</pPr><bookmarkStart name='_x'/>«B c»"
+            ),
+            "[a](#b-c)\n\n# B c",
+        ),
+        ("«a»<r><br type='page'/></r>«b»", &format!("a\n\n{PAGE_BREAK}\n\nb")),
+        (
+            "<r><drawing><extent cx='762000'/><blip embed='image'/></drawing></r>",
+            &format!("![|80]({})", pixel().1),
+        ),
+    ] {
+        assert_imports(&format!("<p>{content}</p>"), "", markdown);
+    }
+}
+
+#[test]
+fn notice_says_what_was_lost_and_where() {
+    let body = "<p>«Sales»</p><p><r><drawing><chart id='c'/></drawing></r></p>\
+        <p><r><rPr><color val='FF0000'/></rPr><t>Late</t></r><r><rPr><vanish/></rPr><t>x</t></r></p>\
+        <p>«Map»<r><drawing><blipFill><blip embed='image'/><srcRect l='50000'/></blipFill></drawing></r></p>";
+    let places =
+        json!({ "charts": ["Sales"], "text_colors": ["Late"], "hidden_text": ["Late"], "cropping": ["Map"] });
+    assert_eq!(json!(import(body, "").places), places);
+}
+
+#[test]
+fn comments_and_tracked_changes_become_threads() {
+    let body = "<p>«Pay »<del id='1' author='Ana'><r><delText>100</delText></r></del><ins id='2' author='Ana'>«900»</ins>\
+        « by noon»<ins id='3' author='Cy'>« sharp»</ins></p><p><commentRangeStart id='1'/>«1. Sign»<commentRangeEnd id='1'/></p>";
+    let read = import(body, "<comment id='1' author='Ben'><p>«Who?»</p></comment>");
+    assert_eq!((&*read.notes[0].text, codes(&read.losses)), ("Pay 100 by noon\n\n1\\. Sign\n", json!({})));
+    assert_eq!(
+        threads(&read.notes[0]),
+        json!([
+            ["100", "900", "Ana", ""],
+            ["noon", "noon sharp", "Cy", ""],
+            ["1\\. Sign", null, "Ben", "Who?"]
+        ])
+    );
+    let read = import("<p><ins>«All new»</ins></p>", "");
+    assert_eq!((&*read.notes[0].text, codes(&read.losses)), ("All new\n", json!({ "tracked_changes": 1 })));
+}
+
+#[test]
+fn suggestions_round_trip_as_tracked_changes() {
+    let source = "# Plan\n\nPay **100** in `hard cash`.[^1]\n\nThen rest.\n\n- one\n- two\n\n| a | b |\n| --- | --- |\n| c | d |\n\n```\nx y\n```\n\n[^1]: Soon.\n";
+    for (old, new) in [
+        ("Plan", "Big Plan"),
+        ("100", "900"),
+        ("cash", "gold"),
+        ("rest", "*rest*"),
+        ("Then rest.\n\n", ""),
+        ("rest.", "rest.\n\nSleep."),
+        ("one", "one\n- more"),
+        ("| c | d |\n", ""),
+        ("d |\n", "d |\n| e | f |\n"),
+        ("x y", "x\nz y"),
+        ("Soon", "Later"),
+    ] {
+        let note =
+            read_documents(&export_suggestion(source, old, new).bytes, "a.docx").unwrap().notes.remove(0);
+        let unpadded = |text: &str| text.replace("---", "-");
+        assert_eq!(
+            [&note.text, &accept_all(&note)].map(|it| unpadded(it)),
+            [source, &source.replace(old, new)].map(unpadded),
+            "{new}"
+        );
+    }
+}
+
+#[test]
+fn suggestion_that_word_cannot_track_becomes_a_comment_or_is_reported() {
+    let read =
+        read_documents(&export_suggestion("[a](https://b.example)\n", "b.", "c.").bytes, "a.docx").unwrap();
+    assert_eq!(threads(&read.notes[0]), json!([["a", null, "Ana", "Suggestion: replace “b.” with “c.”"]]));
+    assert_eq!(codes(&export_suggestion("a\n\n%%old%%\n", "old", "new").losses), json!({ "comments": 1 }));
+}
+
+#[test]
+fn export_has_page_numbers_and_fits_wide_tables() {
+    let head: String = (1..=12).map(|it| format!("| Heading{it} ")).collect();
+    let source = format!("[TOC]\n\n# Data\n\n{head}|\n{}|\n\n# End\n", "|-".repeat(12));
+    let file = TextExport::new("", source).export(Format::Docx).unwrap().bytes;
+    let xml = std::io::read_to_string(
+        ::zip::ZipArchive::new(Cursor::new(&file)).unwrap().by_name("word/document.xml").unwrap(),
+    )
+    .unwrap();
+    assert_eq!(["PAGEREF", "footerReference", "landscape"].map(|it| xml.matches(it).count()), [2, 3, 1]);
+    if rustidocs_runtime::testing::cases(false, true) {
+        let folder = TestDir::new("pages");
+        fs::write(folder.path().join("a.docx"), file).unwrap();
+        office::convert("pdf", &[&folder.path().join("a.docx")], folder.path());
+        let text = Command::new("pdftotext")
+            .args(["-layout", "a.pdf", "-"])
+            .current_dir(folder.path())
+            .output()
+            .unwrap()
+            .stdout;
+        let words = String::from_utf8(text)
+            .unwrap()
+            .replace('.', " ")
+            .split_whitespace()
+            .collect::<Vec<_>>()
+            .join(" ");
+        assert_eq!(words, format!("Data 2 End 3 1 Data {}2 End 3", head.replace("| ", "")));
+    }
+}
