@@ -44,7 +44,7 @@ pub enum PageInput {
 }
 
 /// Messages from the page to the window.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq)]
 pub enum PageOutput {
     /// The page is showing its document and accepts keyboard input.
     TakesKeys,
@@ -57,6 +57,8 @@ pub enum PageOutput {
         /// True if there is something to redo.
         can_redo: bool,
     },
+    /// The user's personal filters changed. These commands restore them.
+    Filters(Vec<rustidocs_editor::Command>),
     /// An operation failed. Contains a user-facing error message.
     Notice(String),
     /// The page encountered a fatal error. Contains a user-facing error message.

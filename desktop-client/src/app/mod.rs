@@ -512,6 +512,9 @@ impl App {
                 self.window.comments.mark_changed();
             }
             PageOutput::UndoState { can_undo, can_redo } => self.window.show_undo(can_undo, can_redo),
+            PageOutput::Filters(all) => {
+                self.open.iter().for_each(|it| self.memory.save_filters(&it.handle.document, &all))
+            }
             PageOutput::Notice(words) => self.window.toast(&words),
             PageOutput::Failed(words) => self.close_page_with_message(&words),
         }

@@ -177,6 +177,9 @@ impl App {
             self.close_page_with_message(tr("Couldn’t open the document."));
             return Err(SendError::Ended);
         };
+        if let Page::Sheet(page) = &page {
+            page.model().filters.set(self.memory.filters(id));
+        }
         Ok(OpenDocument {
             handle,
             subject: page.comment_target(),

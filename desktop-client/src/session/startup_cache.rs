@@ -1,12 +1,14 @@
-//! Caches one server's document list and last open document, so the app can resume where the user left off,
-//! even offline.
+//! Caches one server's document list, last open document and personal filters, so the app can resume where
+//! the user left off, even offline.
 
 use std::path::Path;
 
+use rustidocs_editor::Command;
 use rustidocs_runtime::{fs, rng};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use shared::names::DocumentId;
 
 use super::directory::Meta;
 use super::journal::StateDir;
@@ -14,6 +16,10 @@ use super::{DocumentEntry, ServerAddress};
 
 const LIST: &str = "list.json";
 const LAST: &str = "last.json";
+const FILTERS: &str = "filters.json";
+
+/// Maximum number of spreadsheets whose personal filters are stored.
+const FILTERED_DOCUMENTS_MAX: usize = 50;
 
 /// The last opened document.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -70,6 +76,21 @@ impl StartupCache {
         self.store(LAST, last);
     }
 
+    /// Returns the commands that restore the user's personal filters in a spreadsheet.
+    pub fn filters(&self, document: &DocumentId) -> Vec<Command> {
+        let all: Vec<(String, Vec<Command>)> = self.load(FILTERS).unwrap_or_default();
+        all.into_iter().find(|(id, _)| *id == document.to_string()).unwrap_or_default().1
+    }
+
+    /// Stores the commands for [`Self::filters`].
+    pub fn save_filters(&self, document: &DocumentId, filters: &[Command]) {
+        let mut all: Vec<(String, Vec<Command>)> = self.load(FILTERS).unwrap_or_default();
+        all.retain(|(id, filters)| *id != document.to_string() && !filters.is_empty());
+        all.insert(0, (document.to_string(), filters.to_vec()));
+        all.truncate(FILTERED_DOCUMENTS_MAX);
+        self.store(FILTERS, &all);
+    }
+
     /// Clears the list and last document when the user has no access to the list.
     pub fn clear_list(&mut self) {
         self.list.clear();
@@ -82,6 +103,7 @@ impl StartupCache {
     /// Clears the cache and removes local document copies on sign-out. Unsaved edits are kept.
     pub fn clear_all(&mut self) {
         self.clear_list();
+        let _ = fs::remove_file(self.folder.root().join(FILTERS));
         self.folder.remove_local_copies();
     }
 
@@ -131,6 +153,10 @@ mod tests {
         let (mut memory, id) = (read("ws://one"), &list[0].id);
         memory.save_list(&list);
         memory.save_last_document(&last);
+        let filters = [rustidocs_editor::Operation::Print.on_sheet("s0")];
+        memory.save_filters(id, &filters);
+        memory.save_filters(&"other".parse().unwrap(), &[]);
+        assert_eq!(read("ws://one").filters(id), filters);
         memory.folder.write_local_copy(id, DocumentKind::Sheet, b"cells").unwrap();
         let mut pending = PendingEdits::default();
         let (mut journal, _) = memory.folder.open(id, "sheet", &mut pending).unwrap();
@@ -141,7 +167,9 @@ mod tests {
 
         memory.clear_all();
         let memory = read("ws://one");
-        assert!(memory.list().is_empty() && memory.last_document().is_none());
+        assert!(
+            memory.list().is_empty() && memory.last_document().is_none() && memory.filters(id).is_empty()
+        );
         assert_eq!(
             (
                 memory.folder.read_local_copy(id, DocumentKind::Sheet),

@@ -11,6 +11,7 @@ use rustidocs_sheet::formula::convert::push_sheet_name;
 
 use crate::i18n::{interpolate, tr, trn};
 use crate::ui::adaptive::wrap_box;
+use crate::ui::widgets::scrolled_up_to;
 
 /// The maximum length of a value on a button, in characters.
 const LABEL_CHARS_MAX: usize = 12;
@@ -46,12 +47,8 @@ impl ConflictBar {
         let title = gtk::Label::builder().css_classes(["heading"]).hexpand(true).xalign(0.0).build();
         let bulk = adw::Bin::builder().visible(false).build();
         let header = wrap_box([title.clone().upcast::<gtk::Widget>(), bulk.clone().upcast()]);
-        let list = gtk::ScrolledWindow::builder()
-            .hscrollbar_policy(gtk::PolicyType::Never)
-            .overlay_scrolling(false)
-            .propagate_natural_height(true)
-            .max_content_height(LIST_HEIGHT_MAX)
-            .build();
+        let list = scrolled_up_to(LIST_HEIGHT_MAX, &gtk::Box::default());
+        list.set_overlay_scrolling(false);
         let root = gtk::Box::builder()
             .orientation(gtk::Orientation::Vertical)
             .accessible_role(gtk::AccessibleRole::Alert)

@@ -2,6 +2,7 @@
 
 use gtk::prelude::*;
 use relm4::gtk;
+use rustidocs_calc::view::filter::FilterView;
 
 use crate::i18n::tr;
 use crate::ui::adaptive::wrap_box;
@@ -45,9 +46,12 @@ impl FilterBar {
         self.all.connect_clicked(move |_| all());
     }
 
-    /// Shows the given message, or hides the bar if there is no message.
-    pub(super) fn show(&self, words: Option<&str>) {
-        self.words.set_label(words.unwrap_or_default());
-        self.root.set_visible(words.is_some());
+    /// Reports the state of the filter, or hides the bar if nothing is filtered.
+    pub(super) fn show(&self, filter: Option<&FilterView>) {
+        let filter = filter.filter(|it| !it.set.is_empty() || it.shown < it.all);
+        self.root.set_visible(filter.is_some());
+        let Some(&FilterView { shown, all, own, .. }) = filter else { return };
+        let whose = if own { tr("filtered just for you") } else { tr("filtered for everyone") };
+        self.words.set_label(&tr!("{shown} of {all} rows, {whose}", shown, all, whose));
     }
 }

@@ -3,7 +3,6 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use relm4::gtk::glib;
 use relm4::gtk::prelude::*;
 use relm4::{RelmWidgetExt, gtk};
 
@@ -102,13 +101,8 @@ impl FormulaBar {
         let keys = gtk::EventControllerKey::new();
         let back = back.clone().upcast::<gtk::Widget>().downgrade();
         keys.connect_key_pressed(move |_, key, _, _| {
-            if key != gtk::gdk::Key::Escape {
-                return glib::Propagation::Proceed;
-            }
-            if let Some(back) = back.upgrade() {
-                back.grab_focus();
-            }
-            glib::Propagation::Stop
+            let back = back.upgrade().filter(|_| key == gtk::gdk::Key::Escape);
+            back.map(|back| back.grab_focus()).is_some().into()
         });
         self.name.add_controller(keys);
     }

@@ -9,7 +9,7 @@
 //!   argument hints. `colors`: highlight colors for formula references.
 //! - [`tools`]: the toolbar. `strokes`: cell borders.
 //! - [`replace_bar`]: replaces search matches. `conflict_bar`: lists conflicting edits.
-//! - `sort_dialog`, `filter_popover`, [`filter_bar`]: sort and filter options, and the filter status.
+//! - `sort_dialog`, `duplicates_dialog`, `filter_popover`: table options. [`filter_bar`]: the filter status.
 //! - [`chart_view`]: the chart widget that overlays the grid. [`chart_dialog`]: the chart editing dialog.
 //! - [`tabs`]: the sheet tabs. [`busy_indicator`]: the busy indicator.
 
@@ -21,6 +21,7 @@ pub mod chart_dialog;
 pub mod chart_view;
 mod colors;
 mod conflict_bar;
+mod duplicates_dialog;
 pub mod filter_bar;
 mod filter_popover;
 pub mod formula_bar;

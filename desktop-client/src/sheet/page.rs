@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use gtk::prelude::*;
 use gtk::{gdk, glib};
+use relm4::gtk;
 use relm4::prelude::*;
-use relm4::{adw, gtk};
 use rustidocs_calc::EvaluatorClient;
-use rustidocs_sheet::SheetId;
+use rustidocs_editor::Command;
 
 pub(crate) use super::binding::SheetContent;
 use super::binding::{Binding, BindingEvent, SheetWidgets};
@@ -26,8 +26,8 @@ use crate::session::replica::SheetReplica;
 use crate::session::{DocumentHandle, SendError};
 use crate::ui::comments::CommentTarget;
 use crate::ui::find_bar::FindBar;
+use crate::ui::weak;
 use crate::ui::widgets::append_all;
-use crate::ui::{dialogs, weak};
 
 /// Minimum interval between selection summary updates.
 const SUMMARY_WAIT: Duration = Duration::from_millis(120);
@@ -51,6 +51,8 @@ pub struct SheetPage {
     has_arrived: bool,
     /// The cells to select when the document is shown.
     place: Cell<Option<serde_json::Value>>,
+    /// The commands that restore the personal filters when the document is shown.
+    pub(crate) filters: Cell<Vec<Command>>,
     told_undo: Cell<(bool, bool)>,
     summing: Rc<Cell<bool>>,
 }
@@ -129,6 +131,7 @@ impl Component for SheetPage {
             notice,
             has_arrived: false,
             place: Cell::new(None),
+            filters: Cell::default(),
             told_undo: Cell::new((false, false)),
             summing: Rc::default(),
         };
@@ -177,7 +180,7 @@ impl Component for SheetPage {
             SheetEvent::Binding(BindingEvent::Message(words)) => {
                 let _ = sender.output(PageOutput::Notice(words));
             }
-            SheetEvent::Binding(BindingEvent::AskName(sheet, name)) => self.prompt_rename(sheet, &name),
+            SheetEvent::Binding(BindingEvent::Filters(all)) => _ = sender.output(PageOutput::Filters(all)),
             SheetEvent::Binding(BindingEvent::Ended) => {
                 let _ = sender.output(PageOutput::Failed(SendError::Ended.to_string()));
             }
@@ -214,6 +217,7 @@ impl SheetPage {
     fn report_ready(&self, sender: &ComponentSender<Self>) {
         if self.has_arrived && !self.binding.is_opening() {
             self.place.take().into_iter().for_each(|place| self.binding.restore_cursor(place));
+            self.filters.take().into_iter().for_each(|command| self.binding.restore_filter(command));
             if !self.binding.is_busy() {
                 self.notice.mark_loaded();
             }
@@ -236,15 +240,6 @@ impl SheetPage {
                 summing.set(false);
                 let _ = notes.send(SheetEvent::Sum);
             });
-        }
-    }
-
-    fn prompt_rename(&self, sheet: SheetId, name: &str) {
-        let window = self.binding.grid().root().and_downcast::<adw::ApplicationWindow>();
-        if let Some(window) = window {
-            let binding = Rc::clone(&self.binding);
-            let answer = dialogs::prompt(&window, [tr("Rename sheet"), "", tr("Title"), tr("_Rename")], name);
-            relm4::spawn_local(async move { answer.await.map(|name| binding.rename(&sheet, &name)) });
         }
     }
 }

@@ -5,29 +5,56 @@ use std::rc::Rc;
 
 use adw::prelude::*;
 use relm4::{adw, gtk};
-use rustidocs_calc::view::sort::SortKey;
+use rustidocs_calc::Values;
+use rustidocs_editor::table_command::SortBy;
+use rustidocs_editor::{Index, TableOperation};
+use rustidocs_sheet::grid::address::column_name;
+use rustidocs_sheet::{CellRange, Selection, Sheet};
 use shared::limits::SORT_KEYS_MAX;
 
 use crate::i18n::{msgid, tr};
 use crate::ui::accessible::{icon_button, with_accessible_name};
 use crate::ui::adaptive::{ellipsize_dropdown, wrap_box, wrap_label};
-use crate::ui::dialogs::{YES, form_dialog};
+use crate::ui::dialogs::{DialogResponse, form_dialog, present};
 use crate::ui::weak;
 use crate::ui::widgets::vbox;
 
 /// The sort direction labels.
 const DIRECTIONS: [&str; 2] = [msgid("A to Z, 1 to 9"), msgid("Z to A, 9 to 1")];
 
-/// The table being sorted.
-pub(super) struct SortTable {
+/// The user's choice of columns, as a function that creates the operation for the selected cells.
+pub(super) type ColumnChoice = Box<dyn FnOnce(Selection) -> TableOperation>;
+
+/// The columns to choose from.
+pub(super) struct TableColumns {
     /// Two sets of column labels: the names from the first row, and the column letters.
     pub(super) names: [Vec<String>; 2],
-    /// Index of the table's first column.
-    pub(super) first_col: usize,
+    /// The column ids, which stay valid if another user inserts a column.
+    pub(super) ids: Vec<Index>,
     /// Index of the initially selected column.
     pub(super) chosen: usize,
     /// True if the first row looks like a header.
     pub(super) header: bool,
+}
+
+impl TableColumns {
+    /// Returns the columns of the table around a selection, if there is one.
+    pub(super) fn around(sheet: &Sheet, values: &Values, selection: &Selection) -> Option<TableColumns> {
+        let region = values.region(sheet, selection)?;
+        let CellRange { first_row, first_col, last_col, .. } = region.range;
+        let (mut names, mut letters, mut ids) = (Vec::new(), Vec::new(), Vec::new());
+        for col in first_col..=last_col {
+            let (key, letter) =
+                (sheet.key_at(first_row, col)?, tr!("Column {name}", name = column_name(col)));
+            names.push(
+                Some(values.display_text(sheet, key)).filter(|it| !it.is_empty()).unwrap_or(letter.clone()),
+            );
+            letters.push(letter);
+            ids.push(Index::Id(sheet.cols().id(key.col).into_owned()));
+        }
+        let chosen = selection.active.col.clamp(first_col, last_col) - first_col;
+        Some(TableColumns { names: [names, letters], ids, chosen, header: region.header })
+    }
 }
 
 /// The dialog's rows, each with a column and a direction.
@@ -35,15 +62,11 @@ struct SortKeyRows {
     list: gtk::Box,
     rows: RefCell<Vec<(gtk::Box, gtk::DropDown, gtk::DropDown)>>,
     header: gtk::CheckButton,
-    table: SortTable,
+    table: TableColumns,
 }
 
-/// Opens the dialog. `done` receives the columns and whether the first row is a header.
-pub(super) fn open(
-    window: &adw::ApplicationWindow,
-    table: SortTable,
-    done: impl Fn(bool, Vec<SortKey>) + 'static,
-) {
+/// Opens the dialog.
+pub(super) fn open(window: &gtk::Window, table: TableColumns) -> DialogResponse<ColumnChoice> {
     let list = gtk::Box::new(gtk::Orientation::Vertical, 6);
     let header = gtk::CheckButton::with_mnemonic(tr("Data has _header row"));
     header.set_active(table.header);
@@ -61,14 +84,17 @@ pub(super) fn open(
         add.set_sensitive(edited.rows.borrow().len() < SORT_KEYS_MAX);
     });
     keys.header.connect_toggled(weak::signal(&keys, |keys| keys.update_names()));
-    dialog.connect_response(Some(YES), move |_, _| {
-        let key = |(_, col, direction): &(gtk::Box, gtk::DropDown, gtk::DropDown)| SortKey {
-            col: keys.table.first_col + col.selected() as usize,
-            descending: direction.selected() == 1,
+    present(&dialog, move || -> ColumnChoice {
+        let key = |(_, col, direction): &(gtk::Box, gtk::DropDown, gtk::DropDown)| {
+            Some(SortBy {
+                col: keys.table.ids.get(col.selected() as usize)?.clone(),
+                down: direction.selected() == 1,
+            })
         };
-        done(keys.header.is_active(), keys.rows.borrow().iter().map(key).collect());
-    });
-    dialog.present();
+        let (by, header) =
+            (keys.rows.borrow().iter().filter_map(key).collect(), Some(keys.header.is_active()));
+        Box::new(move |cells| TableOperation::Sort { range: cells.into(), by, header })
+    })
 }
 
 impl SortKeyRows {

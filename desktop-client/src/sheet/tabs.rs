@@ -3,34 +3,38 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use relm4::gtk::glib;
 use relm4::gtk::prelude::*;
+use relm4::gtk::{gdk, glib};
 use relm4::{RelmRemoveAllExt, gtk};
+use rustidocs_sheet::SheetId;
 
 use crate::i18n::tr;
 use crate::ui::accessible::flat_icon_button;
-use crate::ui::controls;
 
-/// User actions on the tabs. The number is the sheet's tab index.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// User actions on the tabs. Tab indexes count hidden sheets.
+#[derive(Debug, Clone, PartialEq)]
 pub enum TabEvent {
-    /// Shows this sheet.
+    /// Shows the sheet at this index.
     Show(usize),
     /// Adds a sheet.
     Add,
-    /// Renames this sheet.
-    Rename(usize),
-    /// Deletes this sheet.
-    Delete(usize),
+    /// Renames the current sheet.
+    Rename,
+    /// Moves a sheet to this index.
+    Move(SheetId, usize),
+    /// Opens the current sheet's context menu, this many pixels from the left edge.
+    Menu(f64),
 }
 
 /// A sheet's tab.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Tab {
+    /// The sheet id.
+    pub id: SheetId,
     /// The sheet name.
     pub name: String,
     /// The tab color, shown under the name.
-    pub color: Option<gtk::gdk::RGBA>,
+    pub color: Option<gdk::RGBA>,
     /// True if the sheet is hidden.
     pub hidden: bool,
 }
@@ -86,7 +90,7 @@ impl Tabs {
         }
         self.buttons.remove_all();
         for (place, sheet) in names.iter().enumerate().filter(|(_, sheet)| !sheet.hidden) {
-            let tab = self.tab(place, &sheet.name, place == shown);
+            let tab = self.tab(place, sheet, place == shown);
             if let Some(color) = sheet.color {
                 underline(&tab, color);
             }
@@ -109,9 +113,9 @@ impl Tabs {
         });
     }
 
-    fn tab(&self, place: usize, name: &str, shown: bool) -> gtk::ToggleButton {
+    fn tab(&self, place: usize, sheet: &Tab, shown: bool) -> gtk::ToggleButton {
         let tab = gtk::ToggleButton::builder()
-            .label(name)
+            .label(&sheet.name)
             .active(shown)
             .focus_on_click(false)
             .tooltip_text(tr("Double-click to rename, or right-click for more options"))
@@ -126,22 +130,51 @@ impl Tabs {
         let clicks = gtk::GestureClick::new();
         clicks.set_button(0);
         clicks.set_propagation_phase(gtk::PropagationPhase::Capture);
-        let on_event = self.on_event.clone();
+        let (on_event, root) = (self.on_event.clone(), self.root.downgrade());
+        let open_menu = move |tab: &gtk::Widget| {
+            let bounds = root.upgrade().and_then(|root| tab.compute_bounds(&root));
+            emit(&on_event, TabEvent::Show(place));
+            emit(&on_event, TabEvent::Menu(bounds.map_or(0.0, |it| it.center().x().into())));
+            glib::Propagation::Stop
+        };
+        let (on_event, on_key) = (self.on_event.clone(), open_menu.clone());
         clicks.connect_pressed(move |gesture, count, _, _| {
-            if gesture.current_button() == gtk::gdk::BUTTON_SECONDARY {
-                if let Some(tab) = gesture.widget() {
-                    menu(&tab, place, &on_event);
-                }
-            } else if count == 2 {
-                emit(&on_event, TabEvent::Rename(place));
+            if gesture.current_button() == gdk::BUTTON_SECONDARY {
+                gesture.widget().inspect(|tab| _ = open_menu(tab));
+            } else if count == 2 && shown {
+                emit(&on_event, TabEvent::Rename);
             }
         });
         tab.add_controller(clicks);
+        let (keys, trigger) =
+            (gtk::ShortcutController::new(), gtk::ShortcutTrigger::parse_string("Menu|<Shift>F10"));
+        keys.add_shortcut(gtk::Shortcut::new(
+            trigger,
+            Some(gtk::CallbackAction::new(move |tab, _| on_key(tab))),
+        ));
+        tab.add_controller(keys);
+
+        // Unlike a string, a boxed id cannot be dropped into a text field or another app.
+        let id = gdk::ContentProvider::for_value(&glib::BoxedAnyObject::new(sheet.id.clone()).to_value());
+        let source = gtk::DragSource::builder().actions(gdk::DragAction::MOVE).content(&id).build();
+        source.set_propagation_phase(gtk::PropagationPhase::Capture);
+        source.set_icon(Some(&gtk::WidgetPaintable::new(Some(&tab))), 0, 0);
+        tab.add_controller(source);
+        let target = gtk::DropTarget::new(glib::BoxedAnyObject::static_type(), gdk::DragAction::MOVE);
+        let on_event = self.on_event.clone();
+        target.connect_drop(move |_, value, _, _| {
+            let id = value
+                .get::<glib::BoxedAnyObject>()
+                .ok()
+                .and_then(|it| Some(it.try_borrow::<SheetId>().ok()?.clone()));
+            id.map(|id| emit(&on_event, TabEvent::Move(id, place))).is_some()
+        });
+        tab.add_controller(target);
         tab
     }
 }
 
-fn underline(tab: &gtk::ToggleButton, color: gtk::gdk::RGBA) {
+fn underline(tab: &gtk::ToggleButton, color: gdk::RGBA) {
     let style = gtk::CssProvider::new();
     style.load_from_data(&format!("button {{ box-shadow: inset 0 -4px {color}; }}"));
     tab.style_context().add_provider(&style, gtk::STYLE_PROVIDER_PRIORITY_APPLICATION);
@@ -151,27 +184,6 @@ fn emit(on_event: &OnEvent, event: TabEvent) {
     if let Some(on_event) = on_event.borrow().as_ref() {
         on_event(event);
     }
-}
-
-fn menu(tab: &gtk::Widget, place: usize, on_event: &OnEvent) {
-    let popover = gtk::Popover::builder().has_arrow(false).build();
-    let items = gtk::Box::new(gtk::Orientation::Vertical, 0);
-    for (label, event) in [(tr("Rename…"), TabEvent::Rename(place)), (tr("Delete"), TabEvent::Delete(place))]
-    {
-        let item = gtk::Button::builder().label(label).css_classes(["flat"]).build();
-        let (on_event, popover) = (on_event.clone(), popover.downgrade());
-        item.connect_clicked(move |_| {
-            if let Some(popover) = popover.upgrade() {
-                popover.popdown();
-            }
-            emit(&on_event, event.clone());
-        });
-        items.append(&item);
-    }
-    popover.set_child(Some(&items));
-    popover.set_parent(tab);
-    controls::remove_when_closed(&popover);
-    popover.popup();
 }
 
 #[cfg(test)]

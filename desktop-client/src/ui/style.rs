@@ -15,7 +15,7 @@ row > box.header > box.title { min-width: 90px; }
 .tools button { min-height: 30px; min-width: 20px; padding: 0 3px; font-weight: normal; }
 .tools button:checked { background: alpha(@accent_color, 0.15); color: @accent_color; }
 .tools popover button, .tools.modes button { padding: 0 8px; }
-.tools > separator { margin: 5px 3px; }
+.tools > separator { margin: 5px 2px; }
 .tool-row > undershoot.left { background: linear-gradient(to right, alpha(@window_fg_color, 0.3), transparent 12px); }
 .tool-row > undershoot.right { background: linear-gradient(to left, alpha(@window_fg_color, 0.3), transparent 12px); }
 .comment-tools { padding: 6px 10px; }

@@ -98,7 +98,7 @@ const requests = {
     await until('the clipboard has the cell', async () => await clipboard() === '84')
     await withClipboard(() => navigator.clipboard.writeText('by menu'))
     await cell(ana, 'E2').click({ button: 'right' })
-    await ana.getByRole('menuitem', { name: 'Paste' }).click()
+    await ana.getByRole('menuitem', { name: 'Paste', exact: true }).click()
     await ana.getByRole('textbox', { name: 'Paste here' }).press('Control+v')
     await bothShow('E2', 'by menu')
   },
@@ -313,6 +313,57 @@ const requests = {
     assert(text.x + text.width >= beside.x + beside.width / 2, 'the text runs over B12')
     await freeze.click()
     await until('B is free', async () => (await position()) !== 'sticky')
+  },
+
+  /** A list is cleaned up, filtered and duplicated. */
+  async monthlyChores () {
+    const button = name => ana.getByRole('button', { name, exact: true })
+    const choose = async (target, ...items) => {
+      await target.click({ button: 'right' })
+      for (const name of items) await ana.getByRole('menuitem', { name }).click()
+    }
+    const tabs = ana.getByRole('tab')
+    await ana.goto(ADDRESS)
+    await tabs.first().waitFor()
+    const count = await tabs.count()
+    await button('Add sheet').click()
+    await tabs.nth(count).and(ana.getByRole('tab', { selected: true })).waitFor()
+    for (const [what, price] of [['What', 'Price'], ['milk', 2], ['Milk', 2], ['tea', 4], ['Total', '=SUM(B2:B4)']]) {
+      await ana.keyboard.type(what)
+      await ana.keyboard.press('Tab')
+      await ana.keyboard.type(`${price}\n`)
+    }
+    await choose(cell(ana, 'A2'), 'Sort and filter', 'Remove duplicates…')
+    await button('Remove').click()
+    await ana.getByText('One duplicate row was removed.').first().waitFor()
+    await goTo(ana, 'B4')
+    for (const key of ['Control+c', 'ArrowRight', 'ArrowRight', 'Control+Shift+V']) await ana.keyboard.press(key)
+    await shows(ana, 'D4', '6')
+    await ana.keyboard.press('Control+Shift+Digit5')
+    await button('Paint format').click()
+    await cell(ana, 'B3').click()
+    await until('the format is painted', async () => (await cell(ana, 'B3').textContent()).endsWith('%'))
+
+    await goTo(ana, 'A1')
+    for (const key of ['Control+Shift+L', 'Alt+ArrowDown']) await ana.keyboard.press(key)
+    await ana.getByRole('dialog').getByRole('button', { name: 'Sort Z to A' }).click()
+    await shows(ana, 'A2', 'tea')
+    await ana.keyboard.press('Alt+ArrowDown')
+    await ana.getByRole('searchbox', { name: 'Search values' }).fill('MI')
+    await ana.keyboard.press('Enter')
+    await ana.getByText('1 of 2 rows').waitFor()
+    await saved(ana)
+    await ana.reload()
+    await tabs.nth(count).click()
+    await ana.getByText('1 of 2 rows').waitFor()
+    await shows(ana, 'A4', 'Total')
+
+    await choose(tabs.nth(count), 'Duplicate')
+    await shows(ana, 'A2', 'tea')
+    await tabs.last().dragTo(tabs.nth(count))
+    await tabs.nth(count).filter({ hasText: '(2)' }).waitFor()
+    await choose(tabs.nth(count), 'Move right')
+    await tabs.last().filter({ hasText: '(2)' }).waitFor()
   },
 
   /** Rows are sorted from the menu. A filter only affects the user who sets it. */

@@ -18,6 +18,9 @@ export const HAS_SHEET_EDITS = 'sheet-edits'
 /** Storage key for the most recently loaded comments of some documents, cached for offline use. */
 export const THREADS = 'threads'
 
+/** Storage key for the user's personal filters in recently filtered spreadsheets. */
+export const FILTERS = 'filters'
+
 /** Returns the value stored under a key, or `null`. */
 export function getStored(name: string, place: StorageArea = 'localStorage'): string | null {
   try {

@@ -9,8 +9,8 @@ use rustidocs_sheet::data::search::Replacement;
 use rustidocs_sheet::style::parse_link;
 use rustidocs_sheet::style::rules::Rule;
 use rustidocs_sheet::{
-    Axis, CellRange, ChartAction, ChartChange, EditError, Position, SheetChange, SheetDocument, SheetId,
-    StyleChange,
+    Axis, CellRange, ChartAction, ChartChange, EditError, PasteMode, Position, SheetChange, SheetDocument,
+    SheetEdit, SheetId, StyleChange,
 };
 use shared::limits::{CHART_SERIES_MAX, FROZEN_LINES_MAX};
 
@@ -68,6 +68,7 @@ fn dispatch(
     let scope = SheetScope::new(document.workbook(), if is_anywhere { "" } else { &sheet })?;
     let sheet = scope.sheet.id().clone();
     let mut notices = Vec::new();
+    let with_new_sheet = |(id, edit): (_, SheetEdit)| CommandOutcome { new_sheet: Some(id), ..edit.into() };
     let action = match operation {
         Operation::Undo => return Ok(document.undo().map_err(EditError::from)?.into()),
         Operation::Redo => return Ok(document.redo().map_err(EditError::from)?.into()),
@@ -121,19 +122,31 @@ fn dispatch(
             if rows.max(cols) > FROZEN_LINES_MAX {
                 return Err(EditError::TooLarge.into());
             }
-            return Ok(document
-                .apply_actions(
-                    &sheet,
-                    &[SheetAction::Freeze(Axis::Row, rows), SheetAction::Freeze(Axis::Col, cols)],
-                )?
-                .into());
+            let both = [SheetAction::Freeze(Axis::Row, rows), SheetAction::Freeze(Axis::Col, cols)];
+            return Ok(document.apply_actions(&sheet, &both)?.into());
         }
-        Operation::Paste { range, text, html } => {
+        Operation::Paste { range, text, html, mode } => {
             let (into, html) = (scope.range(&range)?, html.as_deref());
-            user.bounds.check_paste(into, &text, html)?;
-            return Ok(
-                ClipboardCells::paste(&mut user.clipboard, document, &sheet, into, &text, html)?.into()
-            );
+            user.bounds.check_paste(into, &text, html, mode)?;
+            return Ok(ClipboardCells::paste(
+                &mut user.clipboard,
+                document,
+                &sheet,
+                into,
+                &text,
+                html,
+                mode,
+            )?
+            .into());
+        }
+        Operation::PaintFormat { range, from, from_sheet } => {
+            let source = SheetScope::new(scope.workbook, from_sheet.as_deref().unwrap_or(&sheet))?;
+            let (from, into) =
+                (source.sheet.merged_ranges().expand_range(source.range(&from)?), scope.range(&range)?);
+            user.bounds.check_copy(source.sheet, values, from)?;
+            let copied = document.copy(source.sheet.id(), from)?;
+            user.bounds.check_paint(into, copied.paste_range(into))?;
+            return Ok(document.paste_copy(&sheet, into, &copied, PasteMode::Formats)?.into());
         }
         Operation::Replace { query, with, at } => {
             let only = at.map(|at| scope.cell(&at)).transpose()?;
@@ -161,14 +174,11 @@ fn dispatch(
             SheetAction::Type(at, text)
         }
         Operation::Merge { range } => {
-            let merge = SheetAction::Merge(scope.range(&range)?);
-            user.bounds.check(scope.sheet, &merge)?;
-            notices.extend(
-                Some(merge.discarded_cell_count(scope.sheet))
-                    .filter(|cells| *cells > 0)
-                    .map(CommandNotice::Emptied),
-            );
-            merge
+            let range = scope.range(&range)?;
+            user.bounds.check(scope.sheet, &SheetAction::Merge(range))?;
+            let lost = scope.sheet.count_cells_lost_in_merge(scope.sheet.merged_ranges().expand_range(range));
+            notices.extend((lost > 0).then_some(CommandNotice::Emptied(lost)));
+            SheetAction::Merge(range)
         }
         Operation::NameCells { range, name } => {
             // Do not accidentally redirect formulas that already use the name.
@@ -215,7 +225,12 @@ fn dispatch(
             SheetAction::Validate { range: scope.range(&range)?, source, strict }
         }
         Operation::DefineName { name, formula } => SheetAction::DefineName(name, formula),
-        Operation::AddSheet => SheetAction::AddSheet,
+        Operation::AddSheet => return Ok(with_new_sheet(document.add_sheet(None)?)),
+        Operation::DuplicateSheet => {
+            user.bounds.check_cells(scope.sheet.filled_cell_count())?;
+            return Ok(with_new_sheet(document.duplicate_sheet(&sheet)?));
+        }
+        Operation::MoveSheet { to } => return Ok(document.move_sheet(&sheet, to)?.into()),
         Operation::RenameSheet { name } => SheetAction::RenameSheet(name),
         Operation::DeleteSheet => SheetAction::DeleteSheet,
         Operation::ChangeSheet { change } => {

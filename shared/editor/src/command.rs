@@ -4,7 +4,9 @@
 use rustidocs_sheet::conflict::ConflictSide;
 use rustidocs_sheet::data::search::SearchQuery;
 use rustidocs_sheet::style::rules::Test;
-use rustidocs_sheet::{Axis, ChartKind, DataLayout, SheetChange, Stacking, Style, StyleChange, Workbook};
+use rustidocs_sheet::{
+    Axis, ChartKind, DataLayout, PasteMode, SheetChange, Stacking, Style, StyleChange, Workbook,
+};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 use utoipa::ToSchema;
@@ -128,6 +130,10 @@ pub enum Operation {
     },
     /// Adds a sheet at the end.
     AddSheet,
+    /// Inserts a copy of the sheet after it.
+    DuplicateSheet,
+    /// Moves the sheet to a zero-based position among all sheets, including hidden ones.
+    MoveSheet { to: usize },
     /// Renames the sheet.
     RenameSheet { name: String },
     /// Deletes the sheet.
@@ -176,6 +182,17 @@ pub enum Operation {
         text: String,
         #[ts(optional)]
         html: Option<String>,
+        #[serde(default)]
+        #[ts(as = "Option<_>", optional)]
+        mode: PasteMode,
+    },
+    /// Repeats the formatting of the cells `from` across a range, without using the clipboard. `from_sheet`
+    /// defaults to the command's sheet.
+    PaintFormat {
+        range: RangeRef,
+        from: RangeRef,
+        #[ts(optional)]
+        from_sheet: Option<String>,
     },
     /// An operation on a table or on entire rows and columns, selected by `what`.
     Table(TableOperation),
@@ -220,8 +237,12 @@ impl Operation {
     /// Returns true if the outcome depends on formula results, in which case the caller must wait for
     /// recalculation to finish.
     pub fn needs_values(&self) -> bool {
+        use TableOperation::{RemoveDuplicates, Sort};
         !self.is_edit()
-            || matches!(self, Operation::Table(TableOperation::Sort { .. }) | Operation::UpsertRecords { .. })
+            || matches!(
+                self,
+                Operation::Table(Sort { .. } | RemoveDuplicates { .. }) | Operation::UpsertRecords { .. }
+            )
     }
 
     /// Returns the operation's formula, if any. Its references depend on the cell layout.

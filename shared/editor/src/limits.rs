@@ -1,8 +1,10 @@
 //! Command size limits, checked before any work is done.
 
 use rustidocs_calc::Values;
+use rustidocs_sheet::exchange::pasted::split_field;
 use rustidocs_sheet::{
-    Axis, Cell, CellRange, Condition, EditError, PersonalFilters, Position, Sheet, SheetAction, StyleChange,
+    Axis, Cell, CellRange, Condition, EditError, PasteMode, PersonalFilters, Position, Sheet, SheetAction,
+    StyleChange,
 };
 use shared::limits::{
     CELL_TEXT_BYTES_MAX, FILTER_BYTES_MAX, LONG_MESSAGE_BYTES_MAX, SHEET_ACTION_CELLS_MAX,
@@ -48,7 +50,7 @@ impl CommandLimits {
             SheetAction::Merge(range) => check_formatted_cell_count(*range),
             SheetAction::Fill(range, _) => {
                 let (row, col) = sheet.used_extent();
-                self.check_cells(clamp_to_used_range(*range, Position { row, col }).cell_count())
+                self.check_cells(range.trimmed_to(Position { row, col }).cell_count())
             }
             SheetAction::Insert(lines)
             | SheetAction::Delete(lines)
@@ -74,7 +76,7 @@ impl CommandLimits {
         values: &Values,
         range: CellRange,
     ) -> Result<(), CommandRejection> {
-        self.check_if_shared(|| check_copy(sheet, values, range, values.used_extent(sheet)))
+        self.check_if_shared(|| check_copy(sheet, values, range))
     }
 
     pub(crate) fn check_paste(
@@ -82,8 +84,16 @@ impl CommandLimits {
         into: CellRange,
         text: &str,
         html: Option<&str>,
+        mode: PasteMode,
     ) -> Result<(), CommandRejection> {
-        self.check_if_shared(|| check_paste(into, text, html))
+        self.check_if_shared(|| {
+            check_paste(into, TableSize::from_text(text).with_html(html.unwrap_or_default()), mode)
+        })
+    }
+
+    pub(crate) fn check_paint(self, into: CellRange, tile: CellRange) -> Result<(), CommandRejection> {
+        let size = TableSize { rows: tile.rows(), cols: tile.cols(), cells: tile.cell_count() };
+        self.check_if_shared(|| check_paste(into, size, PasteMode::Formats))
     }
 
     pub(crate) fn check_filters(self, sheet: &Sheet, own: &PersonalFilters) -> Result<(), CommandRejection> {
@@ -133,16 +143,9 @@ fn check_filters(sheet: &Sheet, own: &PersonalFilters) -> Result<(), CommandReje
 
 /// Rejects a copy that has too many cells, or more text than a web client can paste. Number formats count
 /// toward the limit, since a short number can have a long format.
-fn check_copy(
-    sheet: &Sheet,
-    values: &Values,
-    range: CellRange,
-    used: Position,
-) -> Result<(), CommandRejection> {
-    let range = clamp_to_used_range(range, used);
-    if range.cell_count() > COPIED_CELLS_MAX {
-        return Err(CommandRejection::Edit(EditError::TooLarge));
-    }
+fn check_copy(sheet: &Sheet, values: &Values, range: CellRange) -> Result<(), CommandRejection> {
+    let range = range.trimmed_to(values.used_extent(sheet));
+    check(range.cell_count() <= COPIED_CELLS_MAX)?;
     let mut bytes = 0;
     for at in range.positions() {
         let Some(key) = sheet.key_at(at.row, at.col) else { continue };
@@ -151,34 +154,31 @@ fn check_copy(
         }
         bytes += max_html_len(&values.display_text(sheet, key));
         bytes += sheet.number_format(key).map_or(0, max_html_len);
-        if bytes > SHEET_MESSAGE_BYTES_MAX {
-            return Err(CommandRejection::Edit(EditError::TooLarge));
-        }
+        check(bytes <= SHEET_MESSAGE_BYTES_MAX)?;
     }
     Ok(())
 }
 
 /// Rejects a paste that would fill too many cells. The clipboard content is repeated to fill the selection,
 /// except that entire rows and columns are only filled up to the size of that content.
-fn check_paste(into: CellRange, text: &str, html: Option<&str>) -> Result<(), CommandRejection> {
-    let TableSize { rows, cols, cells } = TableSize::from_text(text).with_html(html.unwrap_or_default());
+fn check_paste(into: CellRange, size: TableSize, mode: PasteMode) -> Result<(), CommandRejection> {
+    let ((rows, cols), cells) = (mode.orient((size.rows, size.cols)), size.cells);
+    if mode == PasteMode::Formats {
+        check_formatted_cell_count(into)?;
+    }
     let (down, across) = (into.last_row + 1 == Axis::Row.count(), into.last_col + 1 == Axis::Col.count());
-    let filled = match (down, across) {
-        (false, false) => into.cell_count(),
-        (true, false) => rows.saturating_mul(into.cols()),
-        (false, true) => cols.saturating_mul(into.rows()),
-        (true, true) => cells,
-    };
-    check(filled.max(cells) <= SHEET_ACTION_CELLS_MAX)
+    let (height, width) = (if down { rows } else { into.rows() }, if across { cols } else { into.cols() });
+    // Formats are repeated even if the selection is narrower or shorter than the content.
+    let (height, width) =
+        if mode == PasteMode::Formats { (height.max(rows), width.max(cols)) } else { (height, width) };
+    check(height.saturating_mul(width).max(cells) <= SHEET_ACTION_CELLS_MAX)
 }
 
 /// Rejects a fill operation that would write too many cells or too much text.
 fn check_fill(sheet: &Sheet, from: CellRange, into: CellRange) -> Result<(), CommandRejection> {
     let (row, col) = sheet.used_extent();
-    let [from, into] = [from, into].map(|range| clamp_to_used_range(range, Position { row, col }));
-    if from.cell_count().max(into.cell_count()) > SHEET_ACTION_CELLS_MAX {
-        return Err(CommandRejection::Edit(EditError::TooLarge));
-    }
+    let [from, into] = [from, into].map(|range| range.trimmed_to(Position { row, col }));
+    check(from.cell_count().max(into.cell_count()) <= SHEET_ACTION_CELLS_MAX)?;
     let length = |at: Position| match sheet.cell_at(at.row, at.col) {
         Some(Cell::Text(text) | Cell::Formula(text)) => text.len(),
         _ => 0,
@@ -221,7 +221,7 @@ impl TableSize {
         let mut rest = text.strip_suffix('\n').unwrap_or(text);
         let (mut table, mut col) = (TableSize { rows: 1, cols: 1, cells: 1 }, 1);
         loop {
-            let mut after = skip_field(rest).chars();
+            let mut after = split_field(rest, '\t').1.chars();
             match after.next() {
                 Some('\t') => col += 1,
                 Some(_) => (table.rows, col) = (table.rows + 1, 1),
@@ -240,43 +240,6 @@ impl TableSize {
         let (rows, cells) = (count(b"<tr"), count(b"<td") + count(b"<th"));
         let cols = cells.div_ceil(rows.max(1));
         TableSize { rows: self.rows.max(rows), cols: self.cols.max(cols), cells: self.cells.max(cells) }
-    }
-}
-
-/// Returns the text after the first field. The result is either empty or starts with a tab or newline.
-fn skip_field(text: &str) -> &str {
-    let after_quotes = |inside: &str| {
-        let mut from = 0;
-        loop {
-            let end = from + inside[from..].find('"')?;
-            let after = &inside[end + 1..];
-            let after_line =
-                after.strip_prefix('\r').filter(|after| after.starts_with('\n')).unwrap_or(after);
-            if after_line.is_empty() || after_line.starts_with(['\t', '\n']) {
-                return Some(after_line.len());
-            }
-            if !after.starts_with('"') {
-                // The quotes are literal text.
-                return None;
-            }
-            from = end + 2;
-        }
-    };
-    let left = text.strip_prefix('"').and_then(after_quotes);
-    let at = left.map_or_else(|| text.find(['\t', '\n']).unwrap_or(text.len()), |left| text.len() - left);
-    &text[at..]
-}
-
-/// Returns the part of a range that is in use. A range of entire rows or columns is truncated at the last
-/// non-empty cell.
-pub fn clamp_to_used_range(range: CellRange, used: Position) -> CellRange {
-    let last = |first: usize, last: usize, axis: Axis, used: usize| {
-        if last + 1 == axis.count() { used.max(first + 1) - 1 } else { last }
-    };
-    CellRange {
-        last_row: last(range.first_row, range.last_row, Axis::Row, used.row),
-        last_col: last(range.first_col, range.last_col, Axis::Col, used.col),
-        ..range
     }
 }
 
@@ -319,7 +282,7 @@ mod tests {
         document.paste_text("s0", range("A1", "A1"), &"1\n".repeat(COPIED_CELLS_MAX + 1)).unwrap();
         let copies = |document: &SheetDocument, range| {
             let (sheet, values) = (document.workbook().sheet("s0").unwrap(), Values::default());
-            check_copy(sheet, &values, range, values.used_extent(sheet)).is_ok()
+            check_copy(sheet, &values, range).is_ok()
         };
         assert!(copies(&document, range("A1", "A20000")));
         assert!(!copies(&document, range("A1", "A20001")));
@@ -349,6 +312,9 @@ mod tests {
 
     #[test]
     fn paste_that_fills_too_many_cells_is_rejected() {
+        let check_paste = |into, text: &str, html: Option<&str>| {
+            CommandLimits::Shared.check_paste(into, text, html, PasteMode::All)
+        };
         let fits = |into, text: &str| check_paste(into, text, None).is_ok();
         let lines = "1\t2\r\n".repeat(40_000);
         assert!(fits(range("A1", "A1"), &lines) && fits(range("A1", "B1048576"), &lines));

@@ -9,7 +9,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rustidocs_calc::Values;
-use rustidocs_sheet::{Cell, CellRange, Sheet, SheetDocument, formula};
+use rustidocs_sheet::document::genesis::FIRST_SHEET;
+use rustidocs_sheet::{Cell, CellRange, Sheet, SheetDocument, SheetId, formula};
 use serde_json::{Value, json};
 
 use crate::{CommandOutcome, CommandRejection, EditorUser, apply};
@@ -37,6 +38,8 @@ enum Intent {
     Price(String, f64),
     /// Deletes a record and the label next to it.
     Delete(String, String),
+    /// Creates a sheet with this id and these cell contents, which concurrent edits must not affect.
+    Copy(SheetId, Vec<String>),
 }
 
 /// The kind of price list. Every kind includes a defined name, a chart and a conditional format.
@@ -130,10 +133,15 @@ impl ListEditor {
 
     /// Runs the named command at a random location.
     pub fn perform(&mut self, name: &str) {
-        let ((requests, intent), mut steps) = (self.example_requests(name), 0);
+        let ((requests, mut intent), mut steps) = (self.example_requests(name), 0);
         for request in requests {
             match self.run(request) {
-                Ok(outcome) => steps += usize::from(!outcome.edit.updates.is_empty()),
+                Ok(outcome) => {
+                    steps += usize::from(!outcome.edit.updates.is_empty());
+                    if let Some(id) = outcome.new_sheet.filter(|_| name == "duplicate_sheet") {
+                        intent = Intent::Copy(id, contents(&self.document, FIRST_SHEET));
+                    }
+                }
                 Err(refusal) => assert!(!STRUCTURAL.contains(&name), "{refusal}"),
             }
         }
@@ -150,8 +158,9 @@ impl ListEditor {
         }
     }
 
-    fn run(&mut self, request: Value) -> Result<CommandOutcome, CommandRejection> {
+    fn run(&mut self, mut request: Value) -> Result<CommandOutcome, CommandRejection> {
         self.trace.push(request.to_string());
+        request["sheet"] = request["sheet"].as_str().unwrap_or(FIRST_SHEET).into();
         let command = serde_json::from_value(request).unwrap();
         let outcome = apply(&mut self.document, &Values::default(), &mut self.user, command)?;
         self.outbox.extend(outcome.edit.updates.iter().cloned());
@@ -191,6 +200,26 @@ impl ListEditor {
         let mut request = match name {
             "type" => return reprices(json!({"do": name, "at": cell, "text": price.to_string()})),
             "paste" => return reprices(json!({"do": name, "range": cell, "text": price.to_string()})),
+            "paste_transposed" => {
+                let (range, text) = (format!("A{mine}"), format!("{record}\n{price}"));
+                return reprices(json!({"do": "paste", "range": range, "text": text, "mode": "transposed"}));
+            }
+            "paste_values" | "paste_formats" => {
+                let (text, mode) = (view.text(any - 1, PRICE), &name["paste_".len()..]);
+                let copy = json!({"do": "copy", "range": format!("B{any}")});
+                let paste = json!({"do": "paste", "range": cell, "text": text, "mode": mode});
+                let intent = if mode == "values" {
+                    Intent::Price(record, text.parse().unwrap())
+                } else {
+                    Intent::Nothing
+                };
+                return (vec![copy, paste], intent);
+            }
+            // The user enters one of their records again, at another price.
+            "remove_duplicates" => {
+                let again = json!({"do": "append_rows", "values": [[record, price], [new, price]]});
+                return adds(vec![again, json!({"do": "table", "what": name, "range": "A1", "by": ["A"]})]);
+            }
             // Only one user fills the next free row.
             "set_values" if is_table && user == 0 => return adds(vec![enter(last + 1)]),
             "set_values" => return reprices(json!({"do": name, "range": cell, "values": [[price]]})),
@@ -256,7 +285,9 @@ impl ListEditor {
             "rename_sheet" => json!({"name": new}),
             "change_sheet" => json!({"change": {"hidden": false}}),
             "resolve_conflicts" => json!({"conflicts": [], "keep": "lost"}),
-            "add_sheet" | "print" => json!({}),
+            "add_sheet" | "duplicate_sheet" | "print" => json!({}),
+            "move_sheet" => json!({"to": 1}),
+            "paint_format" => on_prices(json!({"from": "A1:A2"})),
             "filter" | "again" | "show_all" => json!({"what": name, "range": cell}),
             "condition" => json!({"what": name, "col": "B", "condition": "filled", "everybody": true}),
             "restore" => json!({"what": name, "header": "r0", "cols": ["c0", "c2"], "conditions": []}),
@@ -283,6 +314,7 @@ pub fn check(document: &SheetDocument, editors: &[&ListEditor], is_conflict_free
     for (intent, _) in editors.iter().flat_map(|editor| &editor.history) {
         match intent {
             Intent::Nothing => {}
+            Intent::Copy(id, cells) => assert_eq!(contents(document, id), *cells, "a duplicated sheet"),
             Intent::Price(name, price) => _ = records.insert(name.clone(), *price),
             Intent::Delete(name, label) => _ = (records.remove(name), labels.remove(label)),
         }
@@ -329,10 +361,19 @@ pub fn check(document: &SheetDocument, editors: &[&ListEditor], is_conflict_free
         assert_eq!(view.text(row, RUNNING), format!("=SUM(B$1:B{})", row + 1), "wrong running total");
     }
     for (name, stored) in workbook.stored_names().filter(|(name, _)| name.starts_with("Prices")) {
-        covers(formula::resolve_range(stored, workbook).unwrap().1, name);
+        let (home, range) = formula::resolve_range(stored, workbook).unwrap();
+        // A duplicated sheet has its own copies of the names.
+        (home.id() == sheet.id() || !home.name().ends_with(')')).then(|| covers(range, name));
     }
     sheet.charts().for_each(|(_, chart)| covers(chart.range(sheet).unwrap(), "a chart"));
     sheet.rules().iter().for_each(|rule| covers(rule.range, "a conditional format"));
+}
+
+fn contents(document: &SheetDocument, sheet: &str) -> Vec<String> {
+    let sheet = document.workbook().sheet(sheet).unwrap();
+    let cells =
+        CellRange { last_row: sheet.used_extent().0, last_col: TOTAL, ..CellRange::default() }.positions();
+    cells.map(|at| document.workbook().input_text(sheet, sheet.key_at(at.row, at.col).unwrap())).collect()
 }
 
 fn initial_records() -> impl Iterator<Item = (String, f64)> {
@@ -343,7 +384,7 @@ struct View<'a>(&'a SheetDocument);
 
 impl View<'_> {
     fn sheet(&self) -> &Sheet {
-        &self.0.workbook().sheets()[0]
+        self.0.workbook().sheet(FIRST_SHEET).unwrap()
     }
 
     fn text(&self, row: usize, col: usize) -> String {

@@ -17,6 +17,8 @@ pub struct CommandOutcome {
     pub pages: Option<Vec<rustidocs_calc::view::print::PrintedPage>>,
     /// The sheet and the ids of the records that were written or deleted, in the order of the command.
     pub records: Option<(SheetId, Vec<String>)>,
+    /// The sheet that the command added.
+    pub new_sheet: Option<SheetId>,
     /// The number of records that an upsert added.
     pub added: Option<usize>,
     /// True if the user's personal filters may have changed which rows are visible.
@@ -45,6 +47,8 @@ pub enum CommandNotice {
     /// The range of the total formula in this cell was extended to include a new value. If several totals
     /// were extended, only the first is reported.
     Extended(Position),
+    /// This number of duplicate rows was removed.
+    Removed(usize),
     /// Text was replaced.
     Replaced {
         /// Number of changed cells.

@@ -494,7 +494,7 @@ fn with_ids(
 }
 
 /// Formats a number for comparison. Fractions are rounded to 15 digits, which hides floating-point error.
-fn number_key(number: f64) -> String {
+pub(crate) fn number_key(number: f64) -> String {
     let rounded = if number.fract() == 0.0 { Ok(number) } else { format!("{number:.14e}").parse() };
     rounded.unwrap_or(number).to_string()
 }

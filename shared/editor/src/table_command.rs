@@ -2,10 +2,9 @@
 //! the operation.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use rustidocs_calc::view::filter::parse_limit;
-use rustidocs_sheet::{Axis, Condition, DimensionKey, Filter, InputContext, PersonalFilter, Sheet};
+use rustidocs_sheet::{Axis, Condition, DimensionKey, Filter, InputContext, Sheet};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 use utoipa::ToSchema;
@@ -23,6 +22,16 @@ pub enum TableOperation {
     Sort {
         range: RangeRef,
         by: Vec<SortBy>,
+        #[ts(optional)]
+        header: Option<bool>,
+    },
+    /// Removes the rows of a table that repeat an earlier row in the columns `by`, or in all columns by
+    /// default. Case is ignored. Rows are kept if those columns are all blank or contain an error. `header`
+    /// is as for sorting.
+    RemoveDuplicates {
+        range: RangeRef,
+        #[serde(default)]
+        by: Vec<Index>,
         #[ts(optional)]
         header: Option<bool>,
     },
@@ -153,7 +162,7 @@ impl TypedCondition {
 
 impl StoredFilter {
     /// Returns the stored form of a filter in this sheet.
-    pub fn from_filter(sheet: &Sheet, Filter { header, cols, conditions }: &Filter) -> StoredFilter {
+    pub(crate) fn from_filter(sheet: &Sheet, Filter { header, cols, conditions }: &Filter) -> StoredFilter {
         let col = |line: DimensionKey| sheet.cols().id(line).into_owned();
         StoredFilter {
             header: sheet.rows().id(*header).into_owned(),
@@ -162,9 +171,8 @@ impl StoredFilter {
         }
     }
 
-    /// Rebuilds the filter without hiding any rows. Returns `None` if the rows or columns it refers to are
-    /// not in the sheet.
-    pub(crate) fn restore(self, sheet: &Sheet) -> Option<PersonalFilter> {
+    /// Rebuilds the filter. Returns `None` if its rows or columns are no longer in the sheet.
+    pub(crate) fn restore(self, sheet: &Sheet) -> Option<Filter> {
         let col = |id: &String| sheet.cols().key_for_id(id);
         let conditions = self.conditions.into_iter().filter_map(|(id, one)| Some((col(&id)?, one)));
         let filter = Filter {
@@ -172,6 +180,6 @@ impl StoredFilter {
             cols: (col(&self.cols[0])?, col(&self.cols[1])?),
             conditions: conditions.collect(),
         };
-        Some(PersonalFilter { filter, hidden: Arc::default() })
+        filter.bounds(sheet).map(|_| filter)
     }
 }

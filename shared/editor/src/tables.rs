@@ -1,21 +1,21 @@
 //! Table operations (sort, filter, fill) and row and column operations (move, group, autofit).
 
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
 
-use rustidocs_calc::Values;
-use rustidocs_calc::view::filter::{FilterChange, FilterUpdate};
 use rustidocs_calc::view::region::Region;
 use rustidocs_calc::view::sort::SortKey;
+use rustidocs_calc::{CalcValue, Values};
 use rustidocs_sheet::action::{DimensionRange, SheetAction};
 use rustidocs_sheet::{
-    Axis, CellRange, EditError, PersonalFilter, PersonalFilters, Position, Selection, Sheet, SheetDocument,
-    SheetId,
+    Axis, CellRange, EditError, Filter, PersonalFilter, Position, Selection, Sheet, SheetDocument, SheetId,
 };
 use shared::limits::{FITTED_COLS_MAX, SORT_KEYS_MAX};
 
 use crate::apply::perform_action;
-use crate::outcome::{CommandOutcome, CommandRejection};
-use crate::reference::{Index, SheetScope};
+use crate::outcome::{CommandNotice, CommandOutcome, CommandRejection};
+use crate::records::number_key;
+use crate::reference::{Index, RangeRef, SheetScope};
 use crate::table_command::{OutlineChange, SortBy, TableOperation};
 use crate::user::EditorUser;
 
@@ -31,32 +31,49 @@ pub(crate) fn apply(
     operation: TableOperation,
 ) -> Result<CommandOutcome, CommandRejection> {
     let scope = SheetScope::new(document.workbook(), sheet)?;
-    let mut own = user.own_filters.clone();
-    let change = match operation {
-        TableOperation::Filter { range } => FilterChange::Toggle(scope.selection(&range)?),
+    let current = || scope.sheet.filter().ok_or(CommandRejection::NoTable);
+    let (filter, is_personal) = match operation {
+        TableOperation::Filter { range } => match scope.sheet.filter() {
+            Some((_, is_personal)) => (None, is_personal),
+            None => {
+                let region = values.region(scope.sheet, &scope.selection(&range)?);
+                (
+                    Some(
+                        region
+                            .and_then(|it| Filter::new(scope.sheet, it.range))
+                            .ok_or(CommandRejection::NoTable)?,
+                    ),
+                    true,
+                )
+            }
+        },
         TableOperation::Condition { col, condition, everybody } => {
-            let condition = condition.map(|typed| typed.read(&user.context)).transpose()?;
-            FilterChange::Set(scope.index(Axis::Col, &col)?, condition, everybody)
+            let col = scope.sheet.cols().at(scope.index(Axis::Col, &col)?).ok_or(CommandRejection::Gone)?;
+            let (mut filter, _) = current()?;
+            match condition {
+                Some(typed) => filter.conditions.insert(col, typed.read(&user.context)?),
+                None => filter.conditions.remove(&col),
+            };
+            (Some(filter), !everybody)
         }
-        TableOperation::Again => FilterChange::Again,
-        TableOperation::ShowAll => FilterChange::ShowAll,
+        TableOperation::Again => current().map(|(filter, is_personal)| (Some(filter), is_personal))?,
+        TableOperation::ShowAll => {
+            let (filter, is_personal) = current()?;
+            (Some(Filter { conditions: BTreeMap::new(), ..filter }), is_personal)
+        }
         TableOperation::Restore(stored) => {
-            own.insert(sheet.clone(), Arc::new(stored.restore(scope.sheet).ok_or(CommandRejection::Gone)?));
-            user.bounds.check_filters(scope.sheet, &own)?;
-            document.set_personal_filters(&own);
-            FilterChange::Again
+            (Some(stored.restore(scope.sheet).ok_or(CommandRejection::Gone)?), true)
         }
         TableOperation::Sort { range, by, header } => {
-            let selection = scope.selection(&range)?;
-            let mut region = values.region(scope.sheet, &selection).ok_or(CommandRejection::NoTable)?;
-            region.header = header.unwrap_or(region.header);
-            // If the user selected the rows explicitly, include all of them.
-            if [1, scope.sheet.rows().len()].contains(&selection.range().rows()) {
-                let range = document.workbook().section(scope.sheet, region.range, selection.active.row);
-                region = Region { range, header: region.header && range.first_row == region.range.first_row };
-            }
-            let sort = sort(&scope, values, user, region, &by)?;
+            let sort = sort(&scope, values, user, data_rows(&scope, values, &range, header)?, &by)?;
             return perform_action(document, user, sheet, &sort);
+        }
+        TableOperation::RemoveDuplicates { range, by, header } => {
+            let data = data_rows(&scope, values, &range, header)?;
+            user.bounds.check_cells(data.cell_count())?;
+            let rows = duplicate_rows(&scope, values, data, &by)?;
+            let edit = document.remove_list_rows(sheet, data, &rows)?;
+            return Ok(CommandOutcome { notices: vec![CommandNotice::Removed(rows.len())], ..edit.into() });
         }
         TableOperation::Autofill { from, into, copies } => {
             // The fill starts after merged cells, not inside them.
@@ -99,19 +116,66 @@ pub(crate) fn apply(
             return Ok(document.apply_actions(sheet, &resizes)?.into());
         }
     };
-    let filtered = apply_filter(document, values, user, sheet, change, own);
-    document.set_personal_filters(&user.own_filters);
-    filtered
+    set_filter(document, values, user, sheet, filter, is_personal)
+}
+
+/// Returns the rows of the table around a range, without its header and totals.
+fn data_rows(
+    scope: &SheetScope<'_>,
+    values: &Values,
+    range: &RangeRef,
+    header: Option<bool>,
+) -> Result<CellRange, CommandRejection> {
+    let selection = scope.selection(range)?;
+    let mut region = values.region(scope.sheet, &selection).ok_or(CommandRejection::NoTable)?;
+    region.header = header.unwrap_or(region.header);
+    // If the user selected the rows explicitly, include all of them.
+    if [1, scope.sheet.rows().len()].contains(&selection.range().rows()) {
+        let range = scope.workbook.section(scope.sheet, region.range, selection.active.row);
+        region = Region { range, header: region.header && range.first_row == region.range.first_row };
+    }
+    region.data().ok_or(CommandRejection::NoTable)
+}
+
+/// Returns the rows that repeat an earlier row in the columns `by`, or in all columns if there are none.
+fn duplicate_rows(
+    scope: &SheetScope<'_>,
+    values: &Values,
+    data: CellRange,
+    by: &[Index],
+) -> Result<BTreeSet<usize>, CommandRejection> {
+    let (sheet, rows, all) = (scope.sheet, data.first_row..data.last_row + 1, data.first_col..=data.last_col);
+    let mut cols = by.iter().map(|col| scope.index(Axis::Col, col)).collect::<Result<BTreeSet<_>, _>>()?;
+    if !cols.iter().all(|col| all.contains(col)) {
+        return Err(CommandRejection::NoCell);
+    }
+    if sheet.rows().unfiltered_positions(rows.clone()).count() < rows.len() {
+        return Err(EditError::Filtered.into());
+    }
+    cols.extend(all.filter(|_| by.is_empty()));
+    let key = |row, col| match values.cell_value(sheet, sheet.key_at(row, col)?) {
+        CalcValue::Nothing => None,
+        CalcValue::Number(number) => Some(number_key(number)),
+        CalcValue::Text(text) => (!text.is_empty()).then(|| format!("'{}", text.to_lowercase())),
+        CalcValue::Bool(value) => Some(value.to_string()),
+        // Two failed lookups are not the same record.
+        CalcValue::Error(_) => Some(format!("#{row}")),
+    };
+    let mut seen = HashSet::new();
+    let is_duplicate = |row: &usize| {
+        let keys = Vec::from_iter(cols.iter().map(|col| key(*row, *col)));
+        keys.iter().any(Option::is_some) && !seen.insert(keys)
+    };
+    Ok(rows.filter(is_duplicate).collect())
 }
 
 fn sort(
     scope: &SheetScope<'_>,
     values: &Values,
     user: &EditorUser,
-    table: Region,
+    data: CellRange,
     by: &[SortBy],
 ) -> Result<SheetAction, CommandRejection> {
-    let data = table.data().ok_or(CommandRejection::NoTable)?;
     if by.len() > SORT_KEYS_MAX {
         return Err(EditError::TooLarge.into());
     }
@@ -124,26 +188,29 @@ fn sort(
     Ok(SheetAction::Sort(data, values.sorted_rows(scope.sheet, data, &keys)))
 }
 
-/// Changes the filter that the user sees. `own` contains the user's current personal filters.
-fn apply_filter(
+/// Applies or removes the user's personal filter, or the shared filter, which replaces the personal one.
+fn set_filter(
     document: &mut SheetDocument,
     values: &Values,
     user: &mut EditorUser,
     id: &SheetId,
-    change: FilterChange,
-    mut own: PersonalFilters,
+    filter: Option<Filter>,
+    is_personal: bool,
 ) -> Result<CommandOutcome, CommandRejection> {
-    let sheet = SheetScope::new(document.workbook(), id)?.sheet;
-    let next = match values.update_filter(sheet, change).ok_or(CommandRejection::NoTable)? {
-        // A read-only user falls back to a personal filter.
-        FilterUpdate::Shared(SheetAction::Filter(Some(filter), hidden)) if !user.can_write() => {
-            FilterUpdate::Own(Some(Arc::new(PersonalFilter { filter, hidden: hidden.into() })))
-        }
-        other => other,
-    };
-    let for_everybody = next.apply(sheet, &mut own);
-    user.bounds.check_filters(sheet, &own)?;
-    let outcome = for_everybody.map(|action| perform_action(document, user, id, &action)).transpose()?;
+    let SheetScope { workbook, sheet } = SheetScope::new(document.workbook(), id)?;
+    let hidden = filter.as_ref().map_or_else(Vec::new, |it| values.excluded_rows(workbook, sheet, it));
+    let (mut own, mut outcome) = (user.own_filters.clone(), None);
+    own.remove(id);
+    // A read-only user falls back to a personal filter.
+    if is_personal || filter.is_some() && !user.can_write() {
+        own.extend(
+            filter.map(|filter| (id.clone(), Arc::new(PersonalFilter { filter, hidden: hidden.into() }))),
+        );
+        user.bounds.check_filters(sheet, &own)?;
+    } else {
+        outcome = Some(perform_action(document, user, id, &SheetAction::Filter(filter, hidden))?);
+    }
+    document.set_personal_filters(&own);
     user.own_filters = own;
     Ok(CommandOutcome { is_filtered_anew: true, ..outcome.unwrap_or_default() })
 }

@@ -4,10 +4,11 @@ use rustidocs_calc::view::clipboard::ClipboardCells;
 use rustidocs_document::users::AccessRole;
 use rustidocs_sheet::conflict::SeenToken;
 use rustidocs_sheet::{
-    AuthorId, CellKey, InputContext, PersonalFilters, Position, Selection, Sheet, SheetId,
+    AuthorId, CellKey, InputContext, PersonalFilters, Position, Selection, Sheet, SheetId, Workbook,
 };
 
-use crate::limits::CommandLimits;
+use crate::table_command::StoredFilter;
+use crate::{Command, CommandLimits, Operation, TableOperation};
 
 /// Per-user editor state. None of it is part of the document.
 #[derive(Debug, Clone)]
@@ -57,6 +58,15 @@ impl EditorUser {
             own_filters: PersonalFilters::new(),
             clipboard: None,
         }
+    }
+
+    /// Returns the commands that restore the user's personal filters in a later session.
+    pub fn saved_filters(&self, workbook: &Workbook) -> Vec<Command> {
+        let restore = |sheet: &Sheet| {
+            let filter = StoredFilter::from_filter(sheet, &self.own_filters.get(sheet.id())?.filter);
+            Some(Operation::Table(TableOperation::Restore(filter)).on_sheet(sheet.id()))
+        };
+        workbook.sheets().iter().filter_map(restore).collect()
     }
 
     /// Returns true if the user can edit the document.

@@ -152,7 +152,7 @@ fn pasted_cells_keep_their_formatting_and_line_breaks() {
     let mut ours = budget_document();
     let html = "<style>.xl65 {font-weight:700; background:#FFFF00}</style><table><tr>\
                 <td class=xl65>one<br>two</td><td><font color='#ff0000'><i>3</i></font></td></tr></table>";
-    ours.paste_html(FIRST_SHEET, range("F1", "F1"), html).unwrap();
+    ours.paste_external(FIRST_SHEET, range("F1", "F1"), "", Some(html), Default::default()).unwrap();
     let [first, second] = ["F1", "G1"].map(|name| rendered(&ours, name));
     assert_eq!((&*first.text, first.bold, first.fill.as_deref()), ("one\ntwo", true, Some("#ffff00")));
     assert_eq!((second.italic, second.bold, second.color.as_deref()), (true, false, Some("#ff0000")));

@@ -55,8 +55,6 @@ pub enum SheetAction {
     Autofill(CellRange, CellRange, bool),
     /// Replaces the shared filter, hiding the given rows.
     Filter(Option<Filter>, Vec<DimensionKey>),
-    /// Appends a sheet.
-    AddSheet,
     /// Renames the sheet.
     RenameSheet(String),
     /// Deletes the sheet.
@@ -155,14 +153,6 @@ impl DimensionRange {
     }
 }
 
-impl SheetAction {
-    /// Returns the number of cells that the action clears as a side effect.
-    pub fn discarded_cell_count(&self, sheet: &Sheet) -> usize {
-        let SheetAction::Merge(range) = self else { return 0 };
-        sheet.count_cells_lost_in_merge(sheet.merged_ranges().expand_range(*range))
-    }
-}
-
 impl SheetDocument {
     /// Performs an action on a sheet.
     ///
@@ -198,7 +188,6 @@ impl SheetDocument {
             SheetAction::Sort(range, order) => self.sort_rows(sheet, *range, order),
             SheetAction::Autofill(from, into, copies) => self.autofill(sheet, *from, *into, *copies),
             SheetAction::Filter(filter, hidden) => self.set_shared_filter(sheet, filter.as_ref(), hidden),
-            SheetAction::AddSheet => self.add_sheet(None).map(|(_, edit)| edit),
             SheetAction::RenameSheet(name) => self.rename_sheet(sheet, name),
             SheetAction::DeleteSheet => self.delete_sheet(sheet),
             SheetAction::ChangeSheet(change) => self.change_sheet_setting(sheet, change),

@@ -79,7 +79,7 @@ pub use data::table::SheetTable;
 pub use document::SheetDocument;
 pub use document::changes::{SheetEdit, WorkbookChange};
 pub use document::undo_stacks::AuthorId;
-pub use edit::{BorderSides, Clipboard, EditError, SkippedItems, StyleChange, cell_origin};
+pub use edit::{BorderSides, Clipboard, EditError, PasteMode, SkippedItems, StyleChange, cell_origin};
 pub use entry::{CellInput, InputContext};
 pub use formula::known_moves::KnownMoves;
 pub use grid::cell::Cell;

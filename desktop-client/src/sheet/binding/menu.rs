@@ -1,4 +1,4 @@
-//! The context menu for cells and headers.
+//! The context menus, and the actions that they share with the toolbar and the keyboard shortcuts.
 
 use std::rc::Rc;
 
@@ -6,16 +6,16 @@ use gtk::gio;
 use gtk::prelude::*;
 use relm4::gtk;
 use rustidocs_editor::Operation;
-use rustidocs_sheet::{Axis, StyleChange};
+use rustidocs_sheet::{Axis, PasteMode, StyleChange};
 
-use super::Binding;
 use super::data::{outline, tables};
+use super::{Binding, sheets, tools};
 use crate::i18n::tr;
 use crate::sheet::grid::GridPart;
 use crate::sheet::tools::ToolEvent;
 use crate::ui::{controls, dialogs, weak};
 
-/// Name of the action group in the grid.
+/// Name of the menus' action group.
 const GROUP: &str = "sheet";
 
 /// A menu item's handler.
@@ -24,7 +24,10 @@ pub(crate) type ActionFn = fn(&Rc<Binding>);
 const ACTIONS: &[(&str, ActionFn)] = &[
     ("cut", |binding| binding.copy(true)),
     ("copy", |binding| binding.copy(false)),
-    ("paste", |binding| binding.paste()),
+    ("paste", |binding| binding.paste(PasteMode::All)),
+    ("pasteValues", |binding| binding.paste(PasteMode::Values)),
+    ("pasteFormats", |binding| binding.paste(PasteMode::Formats)),
+    ("pasteTransposed", |binding| binding.paste(PasteMode::Transposed)),
     ("clear", |binding| binding.run_on_selected_ranges(|range| Operation::Clear { range })),
     ("chart", |binding| binding.insert_chart()),
     ("goToChart", |binding| binding.focus_first_chart()),
@@ -48,27 +51,54 @@ const ACTIONS: &[(&str, ActionFn)] = &[
 
 /// The handlers for all items, by id.
 fn handlers() -> impl Iterator<Item = (&'static str, ActionFn)> {
-    ACTIONS.iter().copied().chain(tables::ACTIONS).chain(outline::ACTIONS)
+    [ACTIONS, tables::ACTIONS, &outline::ACTIONS, sheets::ACTIONS, tools::ACTIONS]
+        .into_iter()
+        .flatten()
+        .copied()
 }
 
 impl Binding {
     /// Opens the context menu for a part of the grid at this position.
     pub(super) fn open_menu(self: &Rc<Self>, part: GridPart, x: f64, y: f64) {
         let grid = &self.parts.grid;
-        grid.insert_action_group(GROUP, Some(&self.actions()));
-        let model = controls::menu("cellMenu", GROUP, &|condition| self.evaluate_condition(condition, part));
-        let menu = gtk::PopoverMenu::from_model(Some(&model));
+        let menu = self.menu("cellMenu", grid, &|condition| self.evaluate_condition(condition, part));
         menu.add_css_class("long-menu");
         menu.set_halign(if x < f64::from(grid.width()) { gtk::Align::Start } else { gtk::Align::End });
         controls::popup_at(&menu, grid, x, y);
     }
 
-    fn actions(self: &Rc<Self>) -> gio::SimpleActionGroup {
+    /// Runs the action that has this id in `controls.tsv`.
+    pub(super) fn run_action(self: &Rc<Self>, id: &str) {
+        let handler = handlers().find(|(name, _)| *name == id);
+        debug_assert!(handler.is_some(), "no handler for the control {id:?}");
+        handler.inspect(|(_, act)| act(self));
+    }
+
+    /// Builds a menu from `controls.tsv`, to be opened in `parent`.
+    pub(super) fn menu(
+        self: &Rc<Self>,
+        name: &str,
+        parent: &impl IsA<gtk::Widget>,
+        holds: &dyn Fn(&str) -> bool,
+    ) -> gtk::PopoverMenu {
         let group = gio::SimpleActionGroup::new();
         for (name, act) in handlers() {
             controls::add_action(&group, name, weak::callback(self, act));
         }
-        group
+        parent.insert_action_group(GROUP, Some(&group));
+        gtk::PopoverMenu::from_model(Some(&controls::menu(name, GROUP, holds)))
+    }
+
+    /// Shows a [`dialogs::prompt`], and calls `done` unless the user cancels.
+    pub(super) fn prompt(
+        self: &Rc<Self>,
+        labels: [&str; 4],
+        text: &str,
+        done: impl FnOnce(&Rc<Self>, String) + 'static,
+    ) {
+        let Some(window) = self.parts.grid.root().and_downcast::<gtk::Window>() else { return };
+        let (binding, answer) = (Rc::clone(self), dialogs::prompt(&window, labels, text));
+        relm4::spawn_local(async move { answer.await.map(|text| done(&binding, text)) });
     }
 
     /// Evaluates a condition from `controls.tsv`.
@@ -93,12 +123,9 @@ impl Binding {
     }
 
     fn prompt_width(self: &Rc<Self>) {
-        let Some(window) = self.parts.grid.root().and_downcast::<gtk::Window>() else { return };
         let width = self.parts.grid.read(|model| model.cols.size(model.selection.active.col));
         let labels = [tr("Column width"), tr("Pixels"), tr("Pixels"), tr("_Apply")];
-        let (binding, answer) = (Rc::clone(self), dialogs::prompt(&window, labels, &width.to_string()));
-        relm4::spawn_local(async move {
-            let Some(text) = answer.await else { return };
+        self.prompt(labels, &width.to_string(), |binding, text| {
             if let Ok(pixels @ 20.0..=2_000.0) = text.trim().parse::<f64>() {
                 binding.run(Operation::Resize { range: binding.range_ref(), axis: Axis::Col, pixels });
             } else {
@@ -135,6 +162,15 @@ mod tests {
 
     #[test]
     fn menu_handlers_match_the_shared_menu_definition() {
-        assert_eq!(handlers().map(|(id, _)| id).collect::<BTreeSet<_>>(), items("cellMenu"));
+        let handled = BTreeSet::from_iter(handlers().map(|(id, _)| id));
+        let buttons = &items("sheetToolbar") | &items("formulaBar");
+        let menus = &items("cellMenu") | &items("tabMenu");
+        assert!(menus.is_subset(&handled) && handled.is_subset(&(&menus | &buttons)));
+        // The toolbar handles these itself.
+        let own = "alignLeft borders currency eraser fewerDecimals fillColor font moreDecimals numberFormat";
+        assert_eq!(
+            Vec::from_iter(&buttons - &handled).join(" "),
+            format!("{own} percent search settings textColor wrap")
+        );
     }
 }

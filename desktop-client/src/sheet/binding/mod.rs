@@ -8,7 +8,7 @@
 //!
 //! - [`display`]: displays the workbook. [`editing`]: turns user input into edits.
 //! - [`formulas`]: formula editing aids. [`data`]: tables, charts, names, notes and search.
-//! - [`menu`]: the context menu. [`tools`]: the toolbar. [`saving`]: file export.
+//! - [`menu`]: the context menus. [`sheets`]: the tabs. [`tools`]: the toolbar. [`saving`]: file export.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -19,8 +19,9 @@ use gtk::prelude::*;
 use relm4::{adw, gtk};
 use rustidocs_calc::view::clipboard::ClipboardCells;
 use rustidocs_calc::{EvaluatorClient, Values};
-use rustidocs_editor::Operation;
 use rustidocs_editor::comments::CellAnchor;
+use rustidocs_editor::user::SelectedCells;
+use rustidocs_editor::{Command, Operation};
 use rustidocs_sheet::conflict::SeenToken;
 use rustidocs_sheet::{CellKey, PersonalFilters, Sheet, SheetId, Workbook, WorkbookChange};
 
@@ -46,6 +47,7 @@ mod editing;
 mod formulas;
 mod menu;
 mod saving;
+mod sheets;
 mod tools;
 
 use data::charts::Charts;
@@ -58,14 +60,14 @@ use formulas::pointing::PointedReference;
 pub(crate) use saving::SheetContent;
 
 /// Messages from the binding to its page.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq)]
 pub enum BindingEvent {
     /// The document, selection or displayed values have changed.
     Changed,
     /// A message for the user, such as the reason for a rejection.
     Message(String),
-    /// Prompts the user to rename this sheet.
-    AskName(SheetId, String),
+    /// The user's personal filters changed. These commands restore them.
+    Filters(Vec<Command>),
     /// A background job started or stopped using the document.
     Busy(bool),
     /// The document is no longer usable.
@@ -140,6 +142,8 @@ pub(super) struct Binding {
     /// The cells that have unresolved comment threads, with the thread ids.
     commented: RefCell<Vec<(String, CellAnchor)>>,
     copied: RefCell<Option<ClipboardCells>>,
+    /// The source cells of the format painter, while it is on.
+    painter: RefCell<Option<SelectedCells>>,
     /// The user's private filters. Other users see all rows.
     own_filters: RefCell<PersonalFilters>,
     finding: RefCell<SearchState>,
@@ -186,6 +190,7 @@ impl Binding {
             peers: RefCell::default(),
             commented: RefCell::default(),
             copied: RefCell::default(),
+            painter: RefCell::default(),
             own_filters: RefCell::default(),
             finding: RefCell::default(),
             helping: RefCell::default(),

@@ -245,3 +245,9 @@ impl Drop for SheetFixture {
         self.window.destroy();
     }
 }
+
+impl Binding {
+    pub(super) fn grid(&self) -> &crate::sheet::grid::Grid {
+        &self.parts.grid
+    }
+}

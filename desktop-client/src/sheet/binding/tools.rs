@@ -5,17 +5,34 @@ use std::rc::Rc;
 use gtk::prelude::*;
 use relm4::gtk;
 use rustidocs_calc::CalcValue;
+use rustidocs_editor::user::SelectedCells;
 use rustidocs_editor::{CommandRejection, Operation, RangeRef};
-use rustidocs_sheet::action::FontStyle;
 use rustidocs_sheet::properties::PageSetup;
 use rustidocs_sheet::{EditError, SheetChange, StyleChange};
 
 use super::Binding;
+use super::menu::ActionFn;
 use crate::i18n::tr;
 use crate::sheet::grid::GridPart;
-use crate::sheet::tools::conditions::{self, RuleRequest};
-use crate::sheet::tools::{ToolEvent, custom_format};
-use crate::ui::{dialogs, weak};
+use crate::sheet::tools::{ToolEvent, conditions, custom_format};
+use crate::ui::weak;
+
+/// Handlers for the toolbar buttons that are not also in a menu.
+pub(super) const ACTIONS: &[(&str, ActionFn)] = &[
+    ("undo", Binding::undo),
+    ("redo", Binding::redo),
+    ("painter", Binding::toggle_painter),
+    ("bold", |binding| binding.run_on_selected_ranges(|range| Operation::Bold { range })),
+    ("italic", |binding| binding.run_on_selected_ranges(|range| Operation::Italic { range })),
+    ("underline", |binding| binding.run_on_selected_ranges(|range| Operation::Underline { range })),
+    ("strike", |binding| binding.run_on_selected_ranges(|range| Operation::Strike { range })),
+    ("merge", Binding::merge),
+    ("conditions", Binding::open_conditions),
+    ("link", Binding::prompt_link),
+    ("table", |binding| binding.run(Operation::MakeTable { range: binding.range_ref() })),
+    ("freeze", |binding| binding.run(Operation::FreezePanes { at: binding.selection().active.into() })),
+    ("more", |it| it.open_menu(GridPart::Cell(it.selection().active), it.parts.grid.width().into(), 0.0)),
+];
 
 impl Binding {
     pub(super) fn attach_tools(self: &Rc<Self>) {
@@ -27,6 +44,34 @@ impl Binding {
             binding.focus();
             binding.handle_tool_event(event);
         }));
+        let (keys, cancel) =
+            (gtk::EventControllerKey::new(), weak::callback(self, |it| _ = it.stop_painting()));
+        keys.connect_key_pressed(move |_, key, _, _| {
+            if key == gtk::gdk::Key::Escape {
+                cancel();
+            }
+            gtk::glib::Propagation::Proceed
+        });
+        self.parts.grid.add_controller(keys);
+    }
+
+    fn toggle_painter(self: &Rc<Self>) {
+        let cells = self.with_sheet(|_, sheet| SelectedCells::from_selection(sheet, self.selection()));
+        self.painter.replace_with(|old| cells.flatten().filter(|_| old.is_none()));
+    }
+
+    /// Turns the format painter off, and returns the cells whose formatting it had picked up.
+    fn stop_painting(&self) -> Option<SelectedCells> {
+        self.painter.take().inspect(|_| self.update_toolbar())
+    }
+
+    /// Applies the format painter to the selected cells, if it is on.
+    pub(super) fn paint_format(self: &Rc<Self>) {
+        let Some(source) = self.stop_painting() else { return };
+        let from = self.replica.borrow().workbook().sheet(&source.sheet).and_then(|it| source.positions(it));
+        let Some(from) = from else { return self.show_rejection(&CommandRejection::Gone) };
+        let from_sheet = Some(source.sheet.to_string());
+        self.run(Operation::PaintFormat { range: self.range_ref(), from: from.into(), from_sheet });
     }
 
     /// Reflects the active cell's formatting in the toolbar.
@@ -36,7 +81,7 @@ impl Binding {
             (self.values.borrow().toolbar_state(sheet, active), workbook.input_context().locale)
         });
         if let Some((tools, locale)) = state {
-            self.parts.tools.show(tools, locale);
+            self.parts.tools.show(tools, locale, self.painter.borrow().is_some());
         }
     }
 
@@ -72,22 +117,15 @@ impl Binding {
     }
 
     fn prompt_link(self: &Rc<Self>) {
-        let Some(window) = self.parts.grid.root().and_downcast::<gtk::Window>() else { return };
-        let link = self.active_link();
         let words = [
             tr("Link"),
             tr("Enter a URL, or # followed by a cell reference. Ctrl+click opens the link."),
             tr("URL"),
             tr("_Apply"),
         ];
-        let (binding, answer) =
-            (Rc::clone(self), dialogs::prompt(&window, words, link.as_deref().unwrap_or("https://")));
-        relm4::spawn_local(async move {
-            if let Some(link) = answer.await {
-                binding.handle_tool_event(ToolEvent::Format(StyleChange::Link(
-                    Some(link).filter(|link| !link.is_empty()),
-                )));
-            }
+        self.prompt(words, self.active_link().as_deref().unwrap_or("https://"), |binding, link| {
+            let link = Some(link).filter(|link| !link.is_empty());
+            binding.handle_tool_event(ToolEvent::Format(StyleChange::Link(link)));
         });
     }
 
@@ -138,30 +176,14 @@ impl Binding {
     pub(super) fn handle_tool_event(self: &Rc<Self>, event: ToolEvent) {
         self.end_typing();
         match event {
-            ToolEvent::Toggle(style) => self.run_on_selected_ranges(|range| match style {
-                FontStyle::Bold => Operation::Bold { range },
-                FontStyle::Italic => Operation::Italic { range },
-                FontStyle::Underline => Operation::Underline { range },
-                FontStyle::Strike => Operation::Strike { range },
-            }),
+            ToolEvent::Action(id) => self.run_action(id),
             ToolEvent::Format(change) => {
                 self.run_on_selected_ranges(|range| Operation::Format { range, change: change.clone() })
             }
-            ToolEvent::Sort(down) => self.sort_by_active_column(down),
-            ToolEvent::Filter => self.toggle_filter(),
-            ToolEvent::Freeze => self.run(Operation::FreezePanes { at: self.selection().active.into() }),
-            ToolEvent::Chart => self.insert_chart(),
-            ToolEvent::Table => self.run(Operation::MakeTable { range: self.range_ref() }),
-            ToolEvent::AskLink => self.prompt_link(),
             ToolEvent::Sheet(sheet, change) => {
                 self.run_with_callback(&sheet, Operation::ChangeSheet { change }, |_| {})
             }
-            ToolEvent::More => {
-                self.open_menu(GridPart::Cell(self.selection().active), self.parts.grid.width().into(), 0.0)
-            }
-            ToolEvent::Merge => self.merge(),
             ToolEvent::AskFormat => self.prompt_format(),
-            ToolEvent::Conditions => self.open_conditions(),
         }
         // A rejected action must not leave its button pressed.
         self.update_toolbar();
@@ -184,14 +206,8 @@ impl Binding {
         let rules = self.with_sheet(conditions::rule_items).unwrap_or_default();
         let binding = Rc::downgrade(self);
         let (range, sheet) = (self.range(), self.shown.borrow().clone());
-        conditions::open(&window, range, rules, move |asked| {
+        conditions::open(&window, range, rules, move |operation| {
             let binding = binding.upgrade()?;
-            let operation = match asked {
-                RuleRequest::Remove(rule) => Operation::RemoveRule { rule },
-                RuleRequest::Add { test, values, shade } => {
-                    Operation::AddRule { range: range.into(), test, values, style: shade.style().into() }
-                }
-            };
             match binding.run_now(&sheet, operation) {
                 Ok(outcome) => binding.show_outcome(outcome),
                 // The dialog highlights the invalid fields.

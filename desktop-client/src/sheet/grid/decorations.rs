@@ -1,12 +1,10 @@
 //! Grid decorations and handles: frozen rows and columns, filter buttons, the fill handle, and the drop
 //! position for dragged rows or columns.
 
-use std::collections::BTreeSet;
-use std::ops::RangeInclusive;
-
 use relm4::gtk::gdk::{Key, ModifierType};
 use relm4::gtk::prelude::*;
 use relm4::gtk::subclass::prelude::*;
+use rustidocs_calc::view::filter::FilterView;
 use rustidocs_sheet as sheet;
 use rustidocs_sheet::CellRange;
 use rustidocs_sheet::action::DimensionRange;
@@ -33,7 +31,7 @@ pub struct Decorations {
     /// Number of frozen rows and columns.
     pub frozen: Position,
     /// The filter that applies to the local user.
-    pub filter: Option<FilterHeader>,
+    pub filter: Option<FilterView>,
     /// The row and column groups, excluding groups nested inside a collapsed group.
     pub(super) groups: [Vec<OutlineGroup>; 2],
     /// Deepest row group level.
@@ -44,17 +42,6 @@ pub struct Decorations {
     pub(super) filling: Option<Selection>,
     /// The index at which the dragged rows or columns will be inserted.
     pub(super) dropping: Option<(sheet::Axis, usize)>,
-}
-
-/// A filter's header row, whose cells display filter buttons.
-#[derive(Debug, Clone, PartialEq)]
-pub struct FilterHeader {
-    /// The index of the header row.
-    pub row: usize,
-    /// The columns that the filter covers.
-    pub cols: RangeInclusive<usize>,
-    /// The columns that have a filter condition.
-    pub set: BTreeSet<usize>,
 }
 
 impl Decorations {
@@ -82,17 +69,8 @@ pub enum DimensionEvent {
     },
     /// Autofills down as far as the adjacent column extends.
     FillDown,
-    /// Copies the first selected row or column into the rest of the selection.
-    Copy(sheet::Axis),
     /// Moves the selected rows or columns to just before the given index.
     MoveTo(sheet::Axis, usize),
-    /// Moves the selected rows or columns by one position.
-    Step {
-        /// Whether to move rows or columns.
-        axis: sheet::Axis,
-        /// True to move down or right, false to move up or left.
-        forward: bool,
-    },
     /// Groups the selected rows or columns if the flag is true, and ungroups them otherwise.
     Group(bool),
     /// Collapses a group if the flag is true, and expands it otherwise. If no range is given, uses the group
@@ -100,8 +78,6 @@ pub enum DimensionEvent {
     Collapse(Option<DimensionRange>, bool),
     /// Fits a row or column to its content.
     Fit(GridPart),
-    /// Toggles the filter.
-    Filter,
     /// Opens a column's filter conditions.
     OpenFilter(usize),
 }
@@ -112,7 +88,6 @@ pub(super) fn event_for_key(grid: &Grid, key: Key, modifiers: ModifierType) -> O
     let alt = is_held(ModifierType::ALT_MASK);
     let control = is_held(ModifierType::CONTROL_MASK);
     let shift = is_held(ModifierType::SHIFT_MASK);
-    let step = |axis, forward| Some(GridEvent::Dimension(DimensionEvent::Step { axis, forward }));
     let is_whole = |axis| grid.read(|model| model.is_full_line_selection(axis));
     let active = grid.read(|model| model.selection.active);
     match key {
@@ -125,17 +100,17 @@ pub(super) fn event_for_key(grid: &Grid, key: Key, modifiers: ModifierType) -> O
         }
         // Only move when entire rows or columns are selected. In a cell, the same shortcut opens the
         // drop-down, and users press it even in cells without one.
-        Key::Up | Key::Down if alt && is_whole(sheet::Axis::Row) => step(sheet::Axis::Row, key == Key::Down),
-        Key::Left | Key::Right if alt && is_whole(sheet::Axis::Col) => {
-            step(sheet::Axis::Col, key == Key::Right)
-        }
+        Key::Up if alt && is_whole(sheet::Axis::Row) => Some(GridEvent::Action("moveUp")),
+        Key::Down if alt && is_whole(sheet::Axis::Row) => Some(GridEvent::Action("moveDown")),
+        Key::Left if alt && is_whole(sheet::Axis::Col) => Some(GridEvent::Action("moveLeft")),
+        Key::Right if alt && is_whole(sheet::Axis::Col) => Some(GridEvent::Action("moveRight")),
         Key::Down if alt && grid.read(|model| model.has_button(active)) => {
             Some(GridEvent::Dimension(DimensionEvent::OpenFilter(active.col)))
         }
         Key::Down if alt && grid.read(|model| model.choosable) => Some(GridEvent::Choose),
-        Key::l | Key::L if control && shift => Some(GridEvent::Dimension(DimensionEvent::Filter)),
-        Key::d | Key::D if control => Some(GridEvent::Dimension(DimensionEvent::Copy(sheet::Axis::Row))),
-        Key::r | Key::R if control => Some(GridEvent::Dimension(DimensionEvent::Copy(sheet::Axis::Col))),
+        Key::l | Key::L if control && shift => Some(GridEvent::Action("filter")),
+        Key::d | Key::D if control => Some(GridEvent::Action("fillDown")),
+        Key::r | Key::R if control => Some(GridEvent::Action("fillRight")),
         _ => None,
     }
 }
@@ -163,7 +138,10 @@ impl Model {
 
     /// Returns true if the given cell has a filter button.
     pub(super) fn has_button(&self, at: Position) -> bool {
-        self.marks.filter.as_ref().is_some_and(|filter| filter.row == at.row && filter.cols.contains(&at.col))
+        self.marks
+            .filter
+            .as_ref()
+            .is_some_and(|it| it.row == at.row && (it.cols[0]..=it.cols[1]).contains(&at.col))
     }
 
     /// Returns the column whose filter button is at the given point.

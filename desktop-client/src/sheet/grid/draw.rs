@@ -146,7 +146,8 @@ impl GridFrame<'_> {
         else {
             return;
         };
-        for col in cols.clone().filter(|col| filter.cols.contains(col) && model.cols.size(*col) > BUTTON) {
+        let filtered = filter.cols[0]..=filter.cols[1];
+        for col in cols.clone().filter(|col| filtered.contains(col) && model.cols.size(*col) > BUTTON) {
             let (x, y) = (self.x(col) + model.cols.size(col) - BUTTON, self.y(filter.row));
             let height = (model.rows.size(filter.row) - 1.0).min(BUTTON + 4.0);
             let is_set = filter.set.contains(&col);

@@ -86,7 +86,11 @@ pub(super) fn attach(grid: &Grid) {
     drags.connect_drag_end(|gesture, _, _| {
         let Some(grid) = grid_of(gesture) else { return };
         let copies = gesture.current_event_state().contains(ModifierType::CONTROL_MASK);
+        let selects = matches!(*grid.imp().drag.borrow(), Drag::Select | Drag::Dimension(_));
         end_drag(&grid, copies);
+        if selects {
+            grid.imp().emit(GridEvent::Picked);
+        }
     });
     grid.add_controller(drags);
 
@@ -373,7 +377,7 @@ fn handle_key(grid: &Grid, key: Key, modifiers: ModifierType) -> bool {
     if modifiers.contains(ModifierType::ALT_MASK) {
         let is_note = control && matches!(key, Key::c | Key::C);
         if is_note {
-            grid.imp().emit(GridEvent::Note);
+            grid.imp().emit(GridEvent::Action("note"));
         }
         return is_note;
     }
@@ -394,15 +398,16 @@ fn handle_key(grid: &Grid, key: Key, modifiers: ModifierType) -> bool {
         (Key::F2, false) => GridEvent::Edit(None),
         (Key::Menu, _) => open_context_menu(grid),
         (Key::F10, false) if shift => open_context_menu(grid),
-        (Key::Delete | Key::BackSpace, false) => GridEvent::Clear,
-        (Key::c | Key::C, true) => GridEvent::Copy { cut: false },
-        (Key::x | Key::X, true) => GridEvent::Copy { cut: true },
-        (Key::v | Key::V, true) => GridEvent::Paste,
-        (Key::b | Key::B, true) => GridEvent::Bold,
-        (Key::i | Key::I, true) => GridEvent::Italic,
-        (Key::y | Key::Y, true) | (Key::Z, true) => GridEvent::Redo,
-        (Key::z, true) if shift => GridEvent::Redo,
-        (Key::z, true) => GridEvent::Undo,
+        (Key::Delete | Key::BackSpace, false) => GridEvent::Action("clear"),
+        (Key::c | Key::C, true) => GridEvent::Action("copy"),
+        (Key::x | Key::X, true) => GridEvent::Action("cut"),
+        (Key::v | Key::V, true) if shift => GridEvent::Action("pasteValues"),
+        (Key::v | Key::V, true) => GridEvent::Action("paste"),
+        (Key::b | Key::B, true) => GridEvent::Action("bold"),
+        (Key::i | Key::I, true) => GridEvent::Action("italic"),
+        (Key::y | Key::Y, true) | (Key::Z, true) => GridEvent::Action("redo"),
+        (Key::z, true) if shift => GridEvent::Action("redo"),
+        (Key::z, true) => GridEvent::Action("undo"),
         (Key::g | Key::G, true) => GridEvent::AskCell,
         (Key::semicolon, true) => GridEvent::Now(false),
         (Key::colon, true) => GridEvent::Now(true),

@@ -33,20 +33,21 @@ fn key_bindings_follow_spreadsheet_conventions() {
             (Key::F2, none, GridEvent::Edit(None)),
             (Key::End, none, GridEvent::End { last_row: false, extend: false }),
             (Key::End, control | shift, GridEvent::End { last_row: true, extend: true }),
-            (Key::Delete, none, GridEvent::Clear),
-            (Key::c, control, GridEvent::Copy { cut: false }),
-            (Key::x, control, GridEvent::Copy { cut: true }),
-            (Key::v, control, GridEvent::Paste),
-            (Key::z, control, GridEvent::Undo),
-            (Key::Z, control | shift, GridEvent::Redo),
-            (Key::y, control, GridEvent::Redo),
-            (Key::b, control, GridEvent::Bold),
-            (Key::i, control, GridEvent::Italic),
+            (Key::Delete, none, GridEvent::Action("clear")),
+            (Key::c, control, GridEvent::Action("copy")),
+            (Key::x, control, GridEvent::Action("cut")),
+            (Key::v, control, GridEvent::Action("paste")),
+            (Key::V, control | shift, GridEvent::Action("pasteValues")),
+            (Key::z, control, GridEvent::Action("undo")),
+            (Key::Z, control | shift, GridEvent::Action("redo")),
+            (Key::y, control, GridEvent::Action("redo")),
+            (Key::b, control, GridEvent::Action("bold")),
+            (Key::i, control, GridEvent::Action("italic")),
             (Key::g, control, GridEvent::AskCell),
             (Key::F11, shift, GridEvent::NewSheet),
             (Key::Down, control | shift, jump),
             (Key::Page_Down, control, GridEvent::OtherSheet(1)),
-            (Key::L, control | shift, GridEvent::Dimension(DimensionEvent::Filter)),
+            (Key::L, control | shift, GridEvent::Action("filter")),
         ] {
             assert!(
                 !handle_format_key(&grid, key, 0, modifiers) && handle_key(&grid, key, modifiers),
@@ -60,7 +61,7 @@ fn key_bindings_follow_spreadsheet_conventions() {
         assert_eq!(said.borrow_mut().pop(), Some(GridEvent::Choose));
         let selection = grid.read(|model| model.selection);
         assert!(handle_key(&grid, Key::space, shift) && handle_key(&grid, Key::Down, ModifierType::ALT_MASK));
-        let step = GridEvent::Dimension(DimensionEvent::Step { axis: sheet::Axis::Row, forward: true });
+        let step = GridEvent::Action("moveDown");
         assert_eq!(said.borrow_mut().pop(), Some(step));
         grid.select(selection);
         said.borrow_mut().clear();

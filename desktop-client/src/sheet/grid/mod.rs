@@ -60,25 +60,12 @@ pub enum GridEvent {
         /// True if the selection is extended.
         extend: bool,
     },
-    /// Clears the selected cells.
-    Clear,
-    /// Toggles bold.
-    Bold,
-    /// Toggles italic.
-    Italic,
-    /// Applies other formatting to the selected cells.
+    /// Runs the action that has this id in `controls.tsv`.
+    Action(&'static str),
+    /// A toolbar shortcut.
     Tool(ToolEvent),
-    /// Copies the selected cells to the clipboard.
-    Copy {
-        /// True to cut, so that pasting moves the cells.
-        cut: bool,
-    },
-    /// Pastes the clipboard into the selected cells.
-    Paste,
-    /// Undoes the local user's last edit.
-    Undo,
-    /// Redoes the last undone edit.
-    Redo,
+    /// The user finished selecting cells with the pointer.
+    Picked,
     /// Resizes a column or row to the given size in pixels. Sent when the user drags its border.
     Resize(GridPart, f64),
     /// Opens the context menu for a part of the grid at (x, y) in widget coordinates.
@@ -89,8 +76,6 @@ pub enum GridEvent {
     Now(bool),
     /// Opens a link.
     Follow(String),
-    /// Opens the active cell's note.
-    Note,
     /// Opens the active cell's drop-down.
     Choose,
     /// Prompts for a cell to go to.
@@ -98,7 +83,7 @@ pub enum GridEvent {
     /// Adds a sheet.
     NewSheet,
     /// Switches to the next (`1`) or previous (`-1`) sheet.
-    OtherSheet(i32),
+    OtherSheet(isize),
     /// A row, column or autofill action.
     Dimension(DimensionEvent),
 }

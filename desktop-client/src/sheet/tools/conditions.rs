@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use adw::prelude::*;
 use relm4::{adw, gtk};
+use rustidocs_editor::Operation;
 use rustidocs_sheet::style::palette::{PaletteColor, palette};
 use rustidocs_sheet::style::rules::{StoredRule, Test};
 use rustidocs_sheet::{CellRange, Sheet, Workbook};
@@ -27,26 +28,11 @@ pub struct RuleItem {
     fill: Option<String>,
 }
 
-/// A change requested by the user.
-pub enum RuleRequest {
-    /// Removes the rule with this id.
-    Remove(String),
-    /// Adds a rule, with its values as the user typed them.
-    Add {
-        /// The condition.
-        test: Test,
-        /// The values that the condition compares against.
-        values: Vec<String>,
-        /// The cell color.
-        shade: PaletteColor,
-    },
-}
-
 /// The dialog widgets that are updated while it is open.
 struct Dialog {
     list: gtk::ListBox,
     error: gtk::Label,
-    ask: Box<dyn Fn(RuleRequest) -> Option<Vec<RuleItem>>>,
+    ask: Box<dyn Fn(Operation) -> Option<Vec<RuleItem>>>,
 }
 
 /// Returns descriptions of a sheet's rules.
@@ -70,14 +56,14 @@ pub fn open(
     window: &gtk::Window,
     range: CellRange,
     rules: Vec<RuleItem>,
-    ask: impl Fn(RuleRequest) -> Option<Vec<RuleItem>> + 'static,
+    ask: impl Fn(Operation) -> Option<Vec<RuleItem>> + 'static,
 ) {
     let content = gtk::Box::new(gtk::Orientation::Vertical, 12);
     let list =
         gtk::ListBox::builder().selection_mode(gtk::SelectionMode::None).css_classes(["boxed-list"]).build();
     let error = gtk::Label::builder().css_classes(["error"]).wrap(true).visible(false).build();
     let dialog = Rc::new(Dialog { list, error, ask: Box::new(ask) });
-    append_all(&content, &[&dialog.list, &form(&dialog), &dialog.error]);
+    append_all(&content, &[&dialog.list, &form(&dialog, range), &dialog.error]);
     show(&dialog, rules);
     let message = adw::MessageDialog::builder()
         .transient_for(window)
@@ -93,7 +79,7 @@ pub fn open(
     message.present();
 }
 
-fn form(dialog: &Rc<Dialog>) -> gtk::Box {
+fn form(dialog: &Rc<Dialog>, range: CellRange) -> gtk::Box {
     let tests = gtk::StringList::new(&Test::ALL.map(name));
     let test: gtk::DropDown = with_accessible_name(tr("Condition"));
     test.set_model(Some(&tests));
@@ -141,8 +127,8 @@ fn form(dialog: &Rc<Dialog>) -> gtk::Box {
         let Some(dialog) = weak.upgrade() else { return };
         let Some(shade) = shade.get() else { return };
         let values = values.iter().map(|entry| entry.text().into()).collect();
-        let asked = RuleRequest::Add { test: chosen(&test), values, shade };
-        match (dialog.ask)(asked) {
+        let (test, style) = (chosen(&test), shade.style().into());
+        match (dialog.ask)(Operation::AddRule { range: range.into(), test, values, style }) {
             Some(rules) => show(&dialog, rules),
             None => {
                 dialog.error.set_label(tr("Enter a valid value for this condition, such as a number."));
@@ -170,7 +156,7 @@ fn show(dialog: &Rc<Dialog>, rules: Vec<RuleItem>) {
         let weak = Rc::downgrade(dialog);
         remove.connect_clicked(move |_| {
             if let Some(dialog) = weak.upgrade()
-                && let Some(rules) = (dialog.ask)(RuleRequest::Remove(id.clone()))
+                && let Some(rules) = (dialog.ask)(Operation::RemoveRule { rule: id.clone() })
             {
                 show(&dialog, rules);
             }

@@ -39,9 +39,7 @@ impl Toolbar {
     pub(super) fn list(&self, entries: impl IntoIterator<Item = (String, ToolEvent)>) -> gtk::ScrolledWindow {
         let list = gtk::Box::new(gtk::Orientation::Vertical, 0);
         for (words, event) in entries {
-            let button: gtk::Button = with_accessible_name(&words);
-            button.set_child(Some(&gtk::Label::builder().label(words).xalign(0.0).build()));
-            button.add_css_class("flat");
+            let button = flat_button(&words, &gtk::Label::builder().label(&words).xalign(0.0).build());
             self.connect_choice(&button, event);
             list.append(&button);
         }
@@ -66,12 +64,10 @@ impl Toolbar {
         let list = gtk::Box::new(gtk::Orientation::Vertical, 0);
         let (chosen, locale) = (self.0.shown.borrow().choice, self.0.locale.get());
         let add = |label: &str, example: &str, event: ToolEvent| {
-            let button: gtk::Button = with_accessible_name(&format!("{label} {example}"));
             let row = gtk::Box::new(gtk::Orientation::Horizontal, 24);
             row.append(&gtk::Label::builder().label(label).hexpand(true).xalign(0.0).build());
             row.append(&gtk::Label::builder().label(example).css_classes(["dim-label", "numeric"]).build());
-            button.set_child(Some(&row));
-            button.add_css_class("flat");
+            let button = flat_button(&format!("{label} {example}"), &row);
             self.connect_choice(&button, event);
             list.append(&button);
             button
@@ -95,16 +91,12 @@ impl Toolbar {
         change: fn(Option<String>) -> StyleChange,
     ) -> gtk::Widget {
         let grid = gtk::Grid::new();
-        let usual: gtk::Button = with_accessible_name(none);
-        usual.set_label(none);
-        usual.add_css_class("flat");
+        let usual = flat_button(none, &gtk::Label::new(Some(none)));
         self.connect_choice(&usual, ToolEvent::Format(change(None)));
         grid.attach(&usual, 0, 0, COLORS_IN_ROW, 1);
         for (place, shade) in (0..).zip(palette()) {
-            let button: gtk::Button = with_accessible_name(tr(shade.name));
+            let button = flat_button(tr(shade.name), &swatch(color(of(&shade))));
             button.set_tooltip_text(Some(tr(shade.name)));
-            button.set_child(Some(&swatch(color(of(&shade)))));
-            button.add_css_class("flat");
             self.connect_choice(&button, ToolEvent::Format(change(Some(of(&shade).to_owned()))));
             grid.attach(&button, place % COLORS_IN_ROW, 1 + place / COLORS_IN_ROW, 1, 1);
         }
@@ -126,10 +118,8 @@ impl Toolbar {
             (tr("Right border"), "rightBorder", BorderSides::Right),
         ];
         for (place, (name, sign, sides)) in (0..).zip(sides) {
-            let button: gtk::Button = with_accessible_name(name);
+            let button = flat_button(name, &icon(sign));
             button.set_tooltip_text(Some(name));
-            button.set_child(Some(&icon(sign)));
-            button.add_css_class("flat");
             self.connect(&button, move |parts| {
                 let line = (sign != "noBorder").then(|| parts.border.borrow().clone());
                 Some(ToolEvent::Format(StyleChange::Borders(sides, line)))
@@ -234,6 +224,13 @@ impl Toolbar {
         close_on_click(button);
         self.connect(button, move |_| Some(event.clone()));
     }
+}
+
+fn flat_button(name: &str, child: &impl IsA<gtk::Widget>) -> gtk::Button {
+    let button: gtk::Button = with_accessible_name(name);
+    button.set_child(Some(child));
+    button.add_css_class("flat");
+    button
 }
 
 fn close_on_click(button: &impl IsA<gtk::Button>) {

@@ -12,7 +12,6 @@ use relm4::gtk;
 use relm4::gtk::gdk::{self, Key, ModifierType};
 use relm4::gtk::prelude::*;
 use rustidocs_calc::view::toolbar::ToolbarState;
-use rustidocs_sheet::action::FontStyle;
 use rustidocs_sheet::format::presets::Choice;
 use rustidocs_sheet::style::{Align, Border, USUAL_SIZE};
 use rustidocs_sheet::{Locale, SheetChange, SheetId, StyleChange};
@@ -30,31 +29,12 @@ mod menus;
 /// User actions on the toolbar.
 #[derive(Debug, Clone, PartialEq)]
 pub enum ToolEvent {
-    /// Toggles a font style.
-    Toggle(FontStyle),
+    /// Runs the action that has this id in `controls.tsv`.
+    Action(&'static str),
     /// Formats the selected cells.
     Format(StyleChange),
-    /// Merges the selected cells, or unmerges them if they are already merged.
-    Merge,
     /// Prompts for a number format code.
     AskFormat,
-    /// Opens conditional formatting.
-    Conditions,
-    /// Sorts by the active column, descending if the flag is true.
-    Sort(bool),
-    /// Toggles the filter.
-    Filter,
-    /// Freezes the rows above and the columns to the left of the active cell, or unfreezes all rows and
-    /// columns.
-    Freeze,
-    /// Inserts a chart.
-    Chart,
-    /// Creates a table.
-    Table,
-    /// Prompts for a link target.
-    AskLink,
-    /// Opens the cell menu.
-    More,
     /// Changes a sheet setting.
     Sheet(SheetId, SheetChange),
 }
@@ -97,9 +77,9 @@ impl ToolEvent {
         let format = |choice: Choice| Some(ToolEvent::Format(StyleChange::Number(choice.code(locale))));
         let align = |align| Some(ToolEvent::Format(StyleChange::Align(Some(align))));
         match (key, modifiers.contains(ModifierType::SHIFT_MASK)) {
-            (Key::u | Key::U, false) => Some(ToolEvent::Toggle(FontStyle::Underline)),
+            (Key::u | Key::U, false) => Some(ToolEvent::Action("underline")),
             // Shift is required, because Ctrl+K is already used for document search.
-            (Key::k | Key::K, true) => Some(ToolEvent::AskLink),
+            (Key::k | Key::K, true) => Some(ToolEvent::Action("link")),
             (Key::backslash, _) => Some(ToolEvent::Format(StyleChange::Clear)),
             (Key::e | Key::E, true) => align(Align::Center),
             (Key::r | Key::R, true) => align(Align::Right),
@@ -139,7 +119,7 @@ impl Toolbar {
             control
                 .window_button()
                 .or_else(|| toolbar.menu_button(control))
-                .or_else(|| toolbar.button(control))
+                .or_else(|| Some(toolbar.button(control)))
         };
         toolbar.0.root.append(&controls::toolbar("sheetToolbar", create));
         let buttons = controls::toolbar("formulaBar", create);
@@ -148,19 +128,17 @@ impl Toolbar {
         toolbar
     }
 
-    fn button(&self, control: Control) -> Option<gtk::Widget> {
-        // A control that has no associated event is not implemented.
-        self.0.event(control.id)?;
-        let button: gtk::Button = match is_pressed(control.id, &self.0.shown.borrow()) {
+    fn button(&self, control: Control) -> gtk::Widget {
+        let button: gtk::Button = match is_pressed(control.id, &self.0.shown.borrow(), false) {
             Some(_) => control.button::<gtk::ToggleButton>().upcast(),
             None => control.button(),
         };
         if control.id == "currency" {
             button.set_child(Some(&self.0.currency));
         }
-        self.connect(&button, move |parts| parts.event(control.id));
+        self.connect(&button, move |parts| Some(parts.event(control.id)));
         self.0.buttons.borrow_mut().push((control.id, button.clone()));
-        Some(button.upcast())
+        button.upcast()
     }
 
     fn menu_button(&self, control: Control) -> Option<gtk::Widget> {
@@ -206,10 +184,10 @@ impl Toolbar {
     }
 
     /// Updates the buttons to reflect the active cell's formatting.
-    pub fn show(&self, tools: ToolbarState, locale: Locale) {
+    pub fn show(&self, tools: ToolbarState, locale: Locale, is_painting: bool) {
         let parts = &self.0;
         for (id, button) in parts.buttons.borrow().iter() {
-            match (*id, is_pressed(id, &tools)) {
+            match (*id, is_pressed(id, &tools, is_painting)) {
                 ("fewerDecimals", _) => button.set_sensitive(tools.fewer.is_some()),
                 ("moreDecimals", _) => button.set_sensitive(tools.more.is_some()),
                 (_, Some(is_pressed)) => button.set_property("active", is_pressed),
@@ -261,38 +239,25 @@ impl Toolbar {
 
 impl ToolbarInner {
     /// Returns the event that a button would emit if it were clicked now.
-    fn event(&self, id: &str) -> Option<ToolEvent> {
+    fn event(&self, id: &'static str) -> ToolEvent {
         let shown = self.shown.borrow();
         let number = |code| ToolEvent::Format(StyleChange::Number(code));
-        Some(match id {
+        match id {
             "currency" => number(Choice::Currency.code(&self.locale.get())),
             "percent" => number(Choice::Percent.code(&self.locale.get())),
             "fewerDecimals" => number(shown.fewer.clone()),
             "moreDecimals" => number(shown.more.clone()),
-            "bold" => ToolEvent::Toggle(FontStyle::Bold),
-            "italic" => ToolEvent::Toggle(FontStyle::Italic),
-            "underline" => ToolEvent::Toggle(FontStyle::Underline),
-            "strike" => ToolEvent::Toggle(FontStyle::Strike),
             "wrap" => ToolEvent::Format(StyleChange::Wrap(!shown.wrap)),
             "eraser" => ToolEvent::Format(StyleChange::Clear),
-            "link" => ToolEvent::AskLink,
-            "sortUp" => ToolEvent::Sort(false),
-            "sortDown" => ToolEvent::Sort(true),
-            "merge" => ToolEvent::Merge,
-            "conditions" => ToolEvent::Conditions,
-            "chart" => ToolEvent::Chart,
-            "table" => ToolEvent::Table,
-            "filter" => ToolEvent::Filter,
-            "freeze" => ToolEvent::Freeze,
-            "more" => ToolEvent::More,
-            _ => return None,
-        })
+            _ => ToolEvent::Action(id),
+        }
     }
 }
 
 /// Whether a toggle button is pressed. `None` for other buttons.
-fn is_pressed(id: &str, state: &ToolbarState) -> Option<bool> {
+fn is_pressed(id: &str, state: &ToolbarState, is_painting: bool) -> Option<bool> {
     Some(match id {
+        "painter" => is_painting,
         "bold" => state.bold,
         "italic" => state.italic,
         "underline" => state.underline,
@@ -325,7 +290,7 @@ mod tests {
         let date = StyleChange::Number(Some("dd.mm.yyyy".into()));
         assert_eq!(key(Key::section, 12, control | shift), Some(ToolEvent::Format(date)));
         assert_eq!(key(Key::_3, 12, control), None);
-        assert_eq!(key(Key::u, 30, control), Some(ToolEvent::Toggle(FontStyle::Underline)));
+        assert_eq!(key(Key::u, 30, control), Some(ToolEvent::Action("underline")));
         assert_eq!(key(Key::backslash, 51, control), Some(ToolEvent::Format(StyleChange::Clear)));
     }
 }

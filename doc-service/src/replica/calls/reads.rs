@@ -5,7 +5,6 @@ use axum::http::StatusCode;
 use rustidocs_calc::Values;
 use rustidocs_document::guard::EnginePanic;
 use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT, TextDocument, rich, text};
-use rustidocs_editor::limits::clamp_to_used_range;
 use rustidocs_editor::text::check_plain_text;
 use rustidocs_files::prose::Excerpt;
 use rustidocs_files::{Format, Losses};
@@ -273,7 +272,7 @@ fn read_workbook(state: &WorkbookState, read: ReadOp) -> Result<Body, Problem> {
         ReadOp::Values(address, rendering) => range_values(state, &address, rendering)?,
         ReadOp::Excerpt(address) => {
             let ((sheet, range), values) = (resolve_range(workbook, &address)?, state.values()?);
-            let range = clamp_to_used_range(range, values.used_extent(sheet));
+            let range = range.trimmed_to(values.used_extent(sheet));
             let (rows, is_cut) = excerpts::rows(workbook, sheet, &values, range)?;
             json!(Excerpt { range: name(sheet, range), rows, is_cut })
         }
@@ -304,7 +303,7 @@ fn export_workbook(state: &WorkbookState, format: Format, sheet: Option<&str>) -
 fn range_values(state: &WorkbookState, address: &str, rendering: Rendering) -> Result<Value, Problem> {
     let (workbook, values) = (&state.workbook, state.values()?);
     let (sheet, range) = resolve_range(workbook, address)?;
-    let range = clamp_to_used_range(range, values.used_extent(sheet));
+    let range = range.trimmed_to(values.used_extent(sheet));
     if range.cell_count() > SHEET_CELLS_MAX {
         return Err(Problem::too_large(format!("cannot read more than {SHEET_CELLS_MAX} cells at once")));
     }

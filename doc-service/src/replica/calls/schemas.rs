@@ -76,6 +76,9 @@ pub struct CommandResult {
     /// Number of text matches the command applied to.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub places: Option<usize>,
+    /// Number of duplicate rows that were removed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub removed: Option<usize>,
     /// True if undo skipped content that other users have since edited.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub partial: Option<bool>,

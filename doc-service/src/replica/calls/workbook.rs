@@ -134,7 +134,6 @@ impl ScratchWorkbook {
         // A dropdown list may take its options from formulas.
         let needs_values = command.operation.needs_values() || self.document.workbook().has_validations();
         let values = if needs_values { self.computed_values()? } else { Arc::default() };
-        let adds_sheet = command.operation == Operation::AddSheet;
         let id = SheetScope::new(self.document.workbook(), &command.sheet)?.sheet.id().clone();
         let outcome = rustidocs_editor::apply(&mut self.document, &values, user, command)?;
         self.publish(outcome.edit, pending)?;
@@ -143,7 +142,7 @@ impl ScratchWorkbook {
         let mut result = CommandResult {
             ids,
             added: outcome.added,
-            sheet: workbook.sheets().last().filter(|_| adds_sheet).map(|new| new.name().to_owned()),
+            sheet: outcome.new_sheet.and_then(|id| workbook.sheet(&id)).map(|new| new.name().to_owned()),
             text: outcome.copied.map(|copied| copied.text),
             ..CommandResult::default()
         };
@@ -157,6 +156,7 @@ impl ScratchWorkbook {
                 CommandNotice::Partial => result.partial = Some(true),
                 CommandNotice::Unlisted => result.unlisted = Some(true),
                 CommandNotice::Extended(total) => result.extended = Some(total.name()),
+                CommandNotice::Removed(rows) => result.removed = Some(rows),
                 CommandNotice::Emptied(cells) => result.emptied = Some(cells),
                 CommandNotice::Replaced { cells, hidden } => {
                     (result.replaced, result.hidden) = (Some(cells), Some(hidden))

@@ -2,7 +2,6 @@
 
 use rustidocs_calc::Values;
 use rustidocs_calc::view::summary::SUMMED_CELLS_MAX;
-use rustidocs_editor::limits::clamp_to_used_range;
 use rustidocs_editor::user::SelectedCells;
 use rustidocs_sheet::{Position, Sheet, Workbook, format};
 
@@ -47,7 +46,7 @@ impl Summarizer {
         if range.cell_count() < 2 {
             return Ok(None);
         }
-        let range = clamp_to_used_range(range, used(sheet));
+        let range = range.trimmed_to(used(sheet));
         if range.cell_count() > SUMMED_CELLS_MAX {
             return Ok(Some(Summary::default()));
         }

@@ -1,39 +1,12 @@
 //! The table, row and column parts of view updates.
 
-use std::sync::Arc;
-
 use rustidocs_calc::Values;
-use rustidocs_calc::view::filter::Choices;
-use rustidocs_editor::table_command::StoredFilter;
-use rustidocs_sheet::{Condition, PersonalFilter, PersonalFilters, Sheet, SheetId, Workbook};
+use rustidocs_calc::view::filter::{Choices, FilterView};
+use rustidocs_editor::Command;
+use rustidocs_sheet::{Condition, Sheet, Workbook};
 use serde::Serialize;
 
 use super::view_update::CellView;
-
-/// A user's personal filter, in the form that the web client stores so that it can restore the filter after
-/// reconnecting.
-#[derive(Debug, Clone, PartialEq, Serialize)]
-#[cfg_attr(test, derive(ts_rs::TS))]
-pub struct SavedFilter {
-    /// The sheet id.
-    pub sheet: String,
-    /// The filter.
-    #[serde(flatten)]
-    pub filter: StoredFilter,
-}
-
-impl SavedFilter {
-    /// Returns a user's personal filters.
-    pub(super) fn all(workbook: &Workbook, own: &PersonalFilters) -> Vec<SavedFilter> {
-        let kept = |(id, own): (&SheetId, &Arc<PersonalFilter>)| {
-            Some(SavedFilter {
-                sheet: id.to_string(),
-                filter: StoredFilter::from_filter(workbook.sheet(id)?, &own.filter),
-            })
-        };
-        own.iter().filter_map(kept).collect()
-    }
-}
 
 /// The table-related part of a view update.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
@@ -48,9 +21,9 @@ pub struct TableUpdate {
     /// The user's active filter, or `null`. Sent along with the row and column sizes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub filter: Option<Option<FilterView>>,
-    /// The user's personal filters, if they changed.
+    /// The commands that restore the user's personal filters, if they changed.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub own_filters: Option<Vec<SavedFilter>>,
+    pub own_filters: Option<Vec<Command>>,
     /// The reply to `columns`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub columns: Option<Columns>,
@@ -64,24 +37,6 @@ pub struct TableUpdate {
 
 /// A group: its first and last index, its level, and whether it is collapsed.
 pub type OutlineGroupView = (usize, usize, usize, bool);
-
-/// A filter.
-#[derive(Debug, Clone, PartialEq, Serialize)]
-#[cfg_attr(test, derive(ts_rs::TS))]
-pub struct FilterView {
-    /// The filter's header row.
-    pub row: usize,
-    /// The first and last columns of the filter.
-    pub cols: [usize; 2],
-    /// The columns with a condition.
-    pub set: Vec<usize>,
-    /// Number of visible rows.
-    pub shown: usize,
-    /// Total number of rows.
-    pub all: usize,
-    /// True for a personal filter.
-    pub own: bool,
-}
 
 /// A table that can be sorted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -122,7 +77,7 @@ impl FilterChoices {
 
 impl TableUpdate {
     /// Adds a sheet's frozen panes and filter.
-    pub fn add_panes_and_filter(&mut self, sheet: &Sheet, values: &Values) {
+    pub fn add_panes_and_filter(&mut self, workbook: &Workbook, sheet: &Sheet, values: &Values) {
         let ids = |lines: &rustidocs_sheet::Dimension| {
             (0..lines.frozen_count()).filter_map(|at| Some(lines.id(lines.at(at)?).into_owned())).collect()
         };
@@ -132,12 +87,6 @@ impl TableUpdate {
             groups.map(|group| (group.first, group.last, group.level, group.collapsed)).collect()
         };
         self.groups = Some([groups(sheet.rows()), groups(sheet.cols())]);
-        self.filter = Some(sheet.filter().and_then(|(filter, own)| {
-            let (row, cols) = filter.bounds(sheet)?;
-            let set = filter.conditions.keys().filter_map(|col| sheet.cols().position(*col)).collect();
-            let rows = values.filter_body_rows(sheet, &filter);
-            let (all, shown) = (rows.len(), sheet.rows().unfiltered_positions(rows).count());
-            Some(FilterView { row, cols: [*cols.start(), *cols.end()], set, shown, all, own })
-        }));
+        self.filter = Some(values.filter_view(workbook, sheet));
     }
 }

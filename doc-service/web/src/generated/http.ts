@@ -28,7 +28,7 @@ export type ChartUpdate = { at?: CellRef | null, kind?: ChartKind | null, layout
 export type Charts = { charts: Array<ChartSummary> }
 export type ClusterReport = { last_backup?: number | null, machines: Array<MachineReport>, problems?: Array<Problem>, risk?: string | null }
 export type Command = (Operation) & ({ sheet?: string })
-export type CommandResult = { added?: number | null, emptied?: number | null, extended?: string | null, hidden?: number | null, ids?: Array<string> | null, partial?: boolean | null, places?: number | null, range?: string | null, replaced?: number | null, sheet?: string | null, text?: string | null, unlisted?: boolean | null }
+export type CommandResult = { added?: number | null, emptied?: number | null, extended?: string | null, hidden?: number | null, ids?: Array<string> | null, partial?: boolean | null, places?: number | null, range?: string | null, removed?: number | null, replaced?: number | null, sheet?: string | null, text?: string | null, unlisted?: boolean | null }
 export type CommandResults = { results: Array<CommandResult> }
 export type Comment = { author: Author, edited?: boolean, id: string, imported?: boolean, may_delete?: boolean, may_edit?: boolean, mentions?: Array<Author>, text: string, time: number }
 export type CommentAction = { anchor?: CommentAnchor | null, cell?: string | null, do: "add", find?: string | null, suggestion?: string | null, text?: string }
@@ -120,6 +120,8 @@ export type Operation = { at: CellRef, do: "type", text: string }
   | { do: "choices", range: RangeRef, source: string, strict?: boolean }
   | { do: "name_cells", name: string, range: RangeRef }
   | { do: "define_name", formula: string, name: string } | (SearchQuery) & ({ at?: CellRef | null, with: string }) & ({ do: "replace" }) | { do: "add_sheet" }
+  | { do: "duplicate_sheet" }
+  | { do: "move_sheet", to: number }
   | { do: "rename_sheet", name: string }
   | { do: "delete_sheet" }
   | { change: SheetChange, do: "change_sheet" }
@@ -131,11 +133,13 @@ export type Operation = { at: CellRef, do: "type", text: string }
   | { do: "undo" }
   | { do: "redo" }
   | { cut?: boolean, do: "copy", range: RangeRef }
-  | { do: "paste", html?: string | null, range: RangeRef, text: string } | (TableOperation) & ({ do: "table" })
+  | { do: "paste", html?: string | null, mode?: PasteMode, range: RangeRef, text: string }
+  | { do: "paint_format", from: RangeRef, from_sheet?: string | null, range: RangeRef } | (TableOperation) & ({ do: "table" })
 export type OtherRoot = { bytes: number, name: string }
 export type OtherRoots = { bytes: number, count: number, has_own_content: boolean, roots: Array<OtherRoot> }
 export type OutlineChange = "group" | "ungroup" | "collapse" | "expand"
 export type PageSetup = { fit?: Array<number> | null, landscape?: boolean, margins?: Array<number> | null, paper?: number, scale?: number | null }
+export type PasteMode = "all" | "values" | "formats" | "transposed"
 export type PasteResult = { markdown?: string | null, not_kept: Losses }
 export type Preview = { form: CsvDialect, rows: Array<Array<string>> }
 export type Problem = { advice: string, kind: ProblemKind, machine: string, message: string }
@@ -190,6 +194,7 @@ export type StyleChange = { color: string | null }
   | { indent: boolean }
   | { link: string | null } | "clear"
 export type TableOperation = { by: Array<SortBy>, header?: boolean | null, range: RangeRef, what: "sort" }
+  | { by?: Array<Index>, header?: boolean | null, range: RangeRef, what: "remove_duplicates" }
   | { range: RangeRef, what: "filter" }
   | { col: Index, condition?: TypedCondition | null, everybody?: boolean, what: "condition" }
   | { what: "again" }

@@ -247,7 +247,7 @@ export const messages = {
     addSheet: tr('Add sheet'),
     renameSheet: tr('Rename sheet'),
     sheetName: tr('Name'),
-    tabHint: tr('Double-click or press F2 to rename. Press Delete to remove.'),
+    tabHint: tr('Double-click to rename, or right-click for more options'),
     sheetDeleted: (name: string) => tr('“{name}” was deleted. Undo to restore it.', { name }),
     notOffline: tr('This action isn’t available offline.'),
     find: tr('Find'),
@@ -359,6 +359,16 @@ export const messages = {
       filled: tr('Is not empty'),
     },
     limit: tr('Value'),
+    search: tr('Search values'),
+    sortUp: tr('Sort A to Z'),
+    sortDown: tr('Sort Z to A'),
+    duplicates: tr('Remove duplicates'),
+    duplicatesHint: tr('A row is removed if it matches an earlier row in all selected columns.'),
+    removeRows: tr('Remove'),
+    removed: (rows: number) =>
+      rows === 0
+        ? tr('No duplicate rows were found.')
+        : trn('One duplicate row was removed.', '{count} duplicate rows were removed.', rows),
     allValues: tr('All values'),
     emptyCell: tr('(Blanks)'),
     moreValues: tr('Not all values are shown. Use “Text contains” to find others.'),

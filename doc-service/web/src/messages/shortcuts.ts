@@ -29,6 +29,7 @@ export const sections: Array<{ title: string; controls: string[]; others: Array<
     title: tr('Spreadsheets'),
     controls: ['sheetToolbar', 'cellMenu'],
     others: [
+      [tr('Paste values only'), 'Ctrl+Shift+V'],
       [tr('Edit cell'), 'F2'],
       [tr('Go to cell'), 'Ctrl+G'],
       [tr('Insert line break in cell'), 'Alt+Enter'],

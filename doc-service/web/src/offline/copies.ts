@@ -5,7 +5,7 @@ import { access, isAccessDenied } from '../access'
 import { documentPath, ROOT } from '../address'
 import { type DocumentInfo, RequestError, request } from '../api'
 import type { Access } from '../generated/http'
-import { STORAGE_NAME, setStored, THREADS } from '../storage'
+import { FILTERS, STORAGE_NAME, setStored, THREADS } from '../storage'
 import { tokenFor, tokensFor } from '../tokens'
 
 /** True in a secure context. Otherwise the app cannot load offline, so nothing is cached. */
@@ -92,6 +92,7 @@ export async function deleteCopy(id: string): Promise<void> {
 /** Removes all offline copies. */
 export async function deleteCopies(): Promise<void> {
   setStored(THREADS, null)
+  setStored(FILTERS, null)
   await withCopies(async () => await caches.delete(CACHE))
 }
 

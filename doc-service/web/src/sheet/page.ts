@@ -31,7 +31,7 @@ import { isMoving, PendingRequests } from './sync/pending-requests'
 import type { CellPosition, Command, Range, Restyle, SheetRequest, Update } from './sync/requests'
 import { Tabs } from './tabs'
 import { CellTools } from './tools/cell-tools'
-import { onClipboard, readFormats } from './tools/clipboard'
+import { onClipboard } from './tools/clipboard'
 import { ClipboardController } from './tools/copy-paste'
 import { FindBar } from './tools/find'
 import { dimensionActions, selectionConditions } from './tools/menu'
@@ -121,6 +121,8 @@ export class SheetPage {
   private seen: string | undefined
   private readonly tables: Tables
   private readonly parts: HTMLElement[]
+  /** The source cells of the format painter, while it is on. */
+  private painter: { from_sheet: string; from: Range } | null = null
   private canWrite = false
   /** Unacknowledged input, by command number. The service may reject it. */
   private readonly entered = new Map<number, { target: Target; text: string }>()
@@ -162,7 +164,7 @@ export class SheetPage {
       notify: this.say,
       whenLoaded: run => this.whenLoaded(run),
     })
-    this.tables = new Tables(this.model, this.grid, {
+    this.tables = new Tables(document.id, this.model, this.grid, {
       dispatch: command => this.dispatch(command),
       request: question => this.request(question),
       canWrite: () => this.canWrite,
@@ -177,7 +179,8 @@ export class SheetPage {
       show: sheet => runInOrder(() => this.show(sheet)),
       focus: () => runInOrder(() => this.focus()),
       add: () => this.addSheet(),
-      rename: (sheet, name) => this.dispatch({ do: 'rename_sheet', sheet, name }),
+      duplicate: sheet => this.inGrid(() => this.addSheet({ do: 'duplicate_sheet', sheet })),
+      dispatch: command => this.dispatch(command),
       remove: ({ id, name }) => {
         if (this.dispatch({ do: 'delete_sheet', sheet: id })) this.say(messages.grid.sheetDeleted(name))
       },
@@ -216,6 +219,8 @@ export class SheetPage {
     this.connection = new SheetConnection(document, session, copy, {
       update: update => this.applyUpdate(update),
       onConnect: () => {
+        // Filter conditions depend on the user's locale.
+        this.sendUser()
         this.tables.restore(question => this.connection.request(question))
         this.publishPresence()
       },
@@ -230,6 +235,7 @@ export class SheetPage {
       session.onUserChange(() => this.sendUser()),
       follow(this.grid, this.model, {
         select: (selection, isPointing, adds) => runInOrder(() => this.pick(selection, isPointing, adds)),
+        picked: () => runInOrder(() => this.paintFormat()),
         follow: link => this.follow(link),
         expectsReference: () => this.editor.expectsReference,
         edit: () => runInOrder(() => this.edit(null)),
@@ -261,7 +267,6 @@ export class SheetPage {
 
   private publishPresence(): void {
     const { sheet } = this.model.view
-    this.sendUser()
     if (sheet === '') return
     // The service starts on the first sheet.
     this.awaited = sheet
@@ -415,6 +420,11 @@ export class SheetPage {
   private onRejected({ n, code, words: reason }: NoticeView): void {
     const known = messages.grid.refusals as Record<string, string>
     if (code === 'extended') return this.say(messages.grid.extended(reason), n === this.lastCommand ? this.undoAction : undefined)
+    if (code === 'removed')
+      return this.say(
+        messages.tables.removed(Number(reason)),
+        n === this.lastCommand && reason !== '0' ? this.undoAction : undefined,
+      )
     if (['emptied', 'partial'].includes(code)) return this.say(known[code] ?? messages.formatting.emptied)
     const [why, entered] = [known[code] ?? messages.refused(reason), code === 'unlisted' ? undefined : this.entered.get(n)]
     // If the user has continued typing, show the rejected input in a message instead of reopening the editor.
@@ -487,9 +497,9 @@ export class SheetPage {
   }
 
   /** Adds a sheet and switches to it. */
-  private addSheet(): void {
+  private addSheet(command: Command = { do: 'add_sheet' }): void {
     const before = new Set(this.model.tabs.map(({ id }) => id))
-    if (!this.dispatch({ do: 'add_sheet' })) return
+    if (!this.dispatch(command)) return
     this.answers.wait(() => {
       const added = this.model.tabs.find(({ id }) => !before.has(id))
       if (added !== undefined) this.show(added.id, () => this.focus())
@@ -629,6 +639,18 @@ export class SheetPage {
     })
   }
 
+  private setPainter(source: SheetPage['painter']): void {
+    this.painter = source
+    this.tools.press('painter', source !== null)
+    this.grid.element.classList.toggle('is-painting', source !== null)
+  }
+
+  private paintFormat(): void {
+    if (this.painter === null) return
+    this.dispatch({ do: 'paint_format', sheet: this.model.view.sheet, range: this.model.range(), ...this.painter })
+    this.setPainter(null)
+  }
+
   private openRules(): void {
     const {
       view: { sheet },
@@ -674,9 +696,8 @@ export class SheetPage {
       ...this.cellTools.actions(),
       undo: () => this.dispatch({ do: 'undo' }),
       redo: () => this.dispatch({ do: 'redo' }),
-      cut: () => this.copying.copy(true),
-      copy: () => this.copying.copy(false),
-      paste: () => void readFormats().then(forms => forms !== null && this.copying.paste(forms)),
+      ...this.copying.actions(),
+      painter: () => this.setPainter(this.painter === null ? { from_sheet: model.view.sheet, from: model.range() } : null),
       clear: () => this.clear(),
       fillDown: () => this.fill('rows'),
       fillRight: () => this.fill('cols'),
@@ -729,7 +750,7 @@ export class SheetPage {
     const stopClipboard = onClipboard(
       target => target !== this.editor.field && this.grid.hasFocus,
       cut => this.copying.copy(cut),
-      (forms, at) => this.copying.paste(forms, at),
+      (forms, at, mode) => this.copying.paste(forms, at, mode),
     )
     // IMEs and on-screen keyboards send text without key events.
     element.addEventListener('beforeinput', event => {
@@ -776,6 +797,7 @@ export class SheetPage {
       if (!this.tools.onKeyDown(event) && !this.shortcut(key.toLowerCase(), shiftKey)) return
     } else if (key === 'F2') this.edit(null)
     else if (key === 'F6') this.nameBox.focus()
+    else if (key === 'Escape' && this.painter !== null) this.setPainter(null)
     else if (key === 'Escape') this.leave()
     else if (key === 'Delete' || key === 'Backspace') this.clear()
     else if (key === 'ContextMenu' || (key === 'F10' && shiftKey)) this.openMenuAtCell()

@@ -74,6 +74,8 @@ export type Command = { sheet?: string, } & ({ "do": "type", at: CellRef, text: 
   | { "do": "define_name", name: string, formula: string, }
   | { "do": "replace", with: string, at?: CellRef, text: string, match_case: boolean, whole_cell: boolean, formulas: boolean, all_sheets: boolean, }
   | { "do": "add_sheet" }
+  | { "do": "duplicate_sheet" }
+  | { "do": "move_sheet", to: number, }
   | { "do": "rename_sheet", name: string, }
   | { "do": "delete_sheet" }
   | { "do": "change_sheet", change: SheetChange, }
@@ -87,7 +89,8 @@ export type Command = { sheet?: string, } & ({ "do": "type", at: CellRef, text: 
   | { "do": "undo" }
   | { "do": "redo" }
   | { "do": "copy", range: RangeRef, cut: boolean, }
-  | { "do": "paste", range: RangeRef, text: string, html?: string, }
+  | { "do": "paste", range: RangeRef, text: string, html?: string, mode?: PasteMode, }
+  | { "do": "paint_format", range: RangeRef, from: RangeRef, from_sheet?: string, }
   | { "do": "table" } & TableOperation);
 
 export type Condition = { "values": Array<string> }
@@ -125,6 +128,8 @@ export type OutlineChange = "group" | "ungroup" | "collapse" | "expand";
 
 export type PageSetup = { landscape: boolean, paper: number, fit: [number, number] | null, scale: number | null, margins: [number, number, number, number] | null, };
 
+export type PasteMode = "all" | "values" | "formats" | "transposed";
+
 export type RangeRef = [CellRef, CellRef] | string;
 
 export type RebasedDraft = { sent: string, sent_in: number | null, text: string, marks: Array<number>, layout_id: number, };
@@ -132,8 +137,6 @@ export type RebasedDraft = { sent: string, sent_in: number | null, text: string,
 export type RecordInput = { id: string | null, fields: { [key in string]: CellValue }, };
 
 export type RuleView = { id: string, range: [number, number, number, number], test: Test, values: Array<string>, fill?: string, };
-
-export type SavedFilter = { sheet: string, header: string, cols: [string, string], conditions: Array<[string, Condition]>, };
 
 export type SheetChange = { "hidden": boolean }
   | { "tab_color": string | null }
@@ -170,6 +173,7 @@ export type Summary = { sum: string, average: string, count: number, };
 export type Tab = { properties?: SheetProperties, id: string, name: string, };
 
 export type TableOperation = { "what": "sort", range: RangeRef, by: Array<SortBy>, header?: boolean, }
+  | { "what": "remove_duplicates", range: RangeRef, by: Array<Index>, header?: boolean, }
   | { "what": "filter", range: RangeRef, }
   | { "what": "condition", col: Index, condition: TypedCondition | null, everybody: boolean, }
   | { "what": "again" }
@@ -211,6 +215,6 @@ export type ViewRequest = { "do": "person", name: string, color: string | null, 
   | { "do": "table" } & TableQuery
   | { "do": "sync", mark: number, };
 
-export type ViewUpdate = { sheets?: Array<Tab>, view?: ViewportData, sizes?: Sizes, used?: [number, number], cells?: Array<CellView>, cell_notes?: Array<CellNote>, charts?: Array<ChartDescriptor>, content?: ActiveCellContent, tools?: ToolbarState, formats?: Array<NumberFormatOption>, rules?: Array<RuleView>, summary?: Summary, select?: [[number, number], [number, number]], found?: [number, number, number], replaced?: [number, number], names?: Array<NamedRangeView>, people?: Array<CollaboratorView>, color?: string, notes?: Array<NoticeView>, copied?: ClipboardFormats, synced?: number, layout_id?: number, conflicts?: Conflicts, seen?: string, draft?: RebasedDraft, frozen?: [Array<string>, Array<string>], groups?: [Array<[number, number, number, boolean]>, Array<[number, number, number, boolean]>], filter?: FilterView | null, own_filters?: Array<SavedFilter>, columns?: Columns, choices?: FilterChoices, longest?: Array<[number, Array<CellView>]>, };
+export type ViewUpdate = { sheets?: Array<Tab>, view?: ViewportData, sizes?: Sizes, used?: [number, number], cells?: Array<CellView>, cell_notes?: Array<CellNote>, charts?: Array<ChartDescriptor>, content?: ActiveCellContent, tools?: ToolbarState, formats?: Array<NumberFormatOption>, rules?: Array<RuleView>, summary?: Summary, select?: [[number, number], [number, number]], found?: [number, number, number], replaced?: [number, number], names?: Array<NamedRangeView>, people?: Array<CollaboratorView>, color?: string, notes?: Array<NoticeView>, copied?: ClipboardFormats, synced?: number, layout_id?: number, conflicts?: Conflicts, seen?: string, draft?: RebasedDraft, frozen?: [Array<string>, Array<string>], groups?: [Array<[number, number, number, boolean]>, Array<[number, number, number, boolean]>], filter?: FilterView | null, own_filters?: Array<Command>, columns?: Columns, choices?: FilterChoices, longest?: Array<[number, Array<CellView>]>, };
 
 export type ViewportData = { sheet: string, row: number, col: number, rows: Array<string>, cols: Array<string>, cells: Array<CellView>, merges?: Array<[number, number, number, number]>, };

@@ -7,7 +7,10 @@ use std::sync::Arc;
 use rustidocs_sheet::exchange::plain;
 use rustidocs_sheet::format::{NumberFormat, NumberKind};
 use rustidocs_sheet::style::Align;
-use rustidocs_sheet::{CellKey, CellRange, Clipboard, EditError, Sheet, SheetDocument, SheetEdit, Style};
+use rustidocs_sheet::{
+    Cell, CellInput, CellKey, CellRange, Clipboard, EditError, PasteMode, Position, Sheet, SheetDocument,
+    SheetEdit, Style,
+};
 
 use crate::value::{CalcValue, Values};
 
@@ -38,10 +41,16 @@ impl ClipboardCells {
         range: CellRange,
         cut: bool,
     ) -> Result<(ClipboardCells, String), EditError> {
-        let cells = if cut { document.cut(sheet, range) } else { document.copy(sheet, range) }?;
+        let here = document.workbook().sheet(sheet).ok_or(EditError::NoSheet)?;
+        // Formula results can spill beyond the last stored cell.
+        let used = values.used_extent(here);
+        let range =
+            if cut || (used.row, used.col) == here.used_extent() { range } else { range.trimmed_to(used) };
+        let mut cells = if cut { document.cut(sheet, range) } else { document.copy(sheet, range) }?;
         let range = cells.source(range);
-        let sheet = document.workbook().sheet(sheet).ok_or(EditError::NoSheet)?;
-        let (text, html) = (to_text(sheet, range, values), to_html(sheet, range, values));
+        let result = |(index, at): (usize, Position)| Some((index, formula_result(here, at, values)?));
+        cells.results = cells.positions().enumerate().filter_map(result).collect();
+        let (text, html) = (to_text(here, range, values), to_html(here, range, values));
         Ok((ClipboardCells { text: text.into(), cells: Arc::new(cells) }, html))
     }
 
@@ -60,8 +69,7 @@ impl ClipboardCells {
     ///
     /// # Errors
     ///
-    /// Returns the same errors as [`SheetDocument::paste`], [`SheetDocument::paste_html`] or
-    /// [`SheetDocument::paste_text`].
+    /// Returns the same errors as [`SheetDocument::paste`] or [`SheetDocument::paste_external`].
     pub fn paste(
         copied: &mut Option<ClipboardCells>,
         document: &mut SheetDocument,
@@ -69,22 +77,40 @@ impl ClipboardCells {
         into: CellRange,
         text: &str,
         html: Option<&str>,
+        mode: PasteMode,
     ) -> Result<SheetEdit, EditError> {
         let Some(own) = copied.as_mut().filter(|copied| *copied.text == *text) else {
-            return match html.map(|html| document.paste_html(sheet, into, html)).transpose()?.flatten() {
-                Some(edit) => Ok(edit),
-                None => document.paste_text(sheet, into, text),
-            };
+            return document.paste_external(sheet, into, text, html, mode);
         };
+        if mode != PasteMode::All {
+            return document.paste_copy(sheet, into, &own.cells, mode);
+        }
         let edit = document.paste(sheet, into, &own.cells)?;
         // Cut cells move only once. Later pastes copy them from their new location.
         if own.cells.is_cut()
-            && let Ok(cells) = document.copy(sheet, own.cells.paste_range(into))
+            && let Ok(mut cells) = document.copy(sheet, own.cells.paste_range(into))
         {
+            cells.results.clone_from(&own.cells.results);
             own.cells = Arc::new(cells);
         }
         Ok(edit)
     }
+}
+
+/// Returns a cell's calculated value as a constant, or `None` if it is not calculated.
+fn formula_result(sheet: &Sheet, at: Position, values: &Values) -> Option<CellInput> {
+    let key = sheet.key_at(at.row, at.col)?;
+    let is_formula = matches!(sheet.cell(key), Some(Cell::Formula(_)));
+    (is_formula || values.formula_value(sheet.id(), key).is_some()).then(|| {
+        match values.cell_value(sheet, key) {
+            CalcValue::Number(number) => CellInput::Number(number, None),
+            CalcValue::Bool(value) => CellInput::Bool(value),
+            // As text, an error would be silently left out of sums.
+            CalcValue::Error(error) => CellInput::Formula(format!("={error}")),
+            CalcValue::Text(text) if !text.is_empty() => CellInput::Text(text),
+            CalcValue::Text(_) | CalcValue::Nothing => CellInput::Nothing,
+        }
+    })
 }
 
 /// Returns cells as displayed, tab-separated, one line per row.

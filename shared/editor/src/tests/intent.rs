@@ -23,6 +23,7 @@ fn command_names() -> Vec<String> {
     };
     let mut names = [json!({"do": "?"}), json!({"do": "table", "what": "?"})].map(variants).concat();
     names.retain(|name| name != "table");
+    names.extend(["paste_values", "paste_formats", "paste_transposed"].map(String::from));
     assert!(STRUCTURAL.iter().all(|name| names.contains(&name.to_string())), "{names:?}");
     names
 }
@@ -118,6 +119,13 @@ fn all_commands_can_run_concurrently() {
     let names = command_names();
     let others = cases(vec!["sort".to_owned(), "append_rows".to_owned()], names.clone());
     play_all(names.iter().flat_map(|one| others.iter().map(|other| [&one[..], &other[..]])));
+}
+
+#[test]
+fn bulk_commands_preserve_concurrent_structural_edits() {
+    let bulk = ["duplicate_sheet", "remove_duplicates"];
+    let pairs = bulk.into_iter().flat_map(|one| STRUCTURAL.into_iter().chain(bulk).map(move |it| [one, it]));
+    play_all(pairs.cycle().take(cases(22, 2_000)));
 }
 
 #[test]

@@ -1,8 +1,12 @@
 //! Tests the JSON command format, and behavior that used to differ between the desktop and web apps.
 
 mod conflicts;
+mod duplicates;
+mod filters;
 mod intent;
+mod paste;
 mod records;
+mod sheets;
 
 use std::time::Duration;
 
@@ -37,6 +41,32 @@ impl Fixture {
             &mut self.user,
             serde_json::from_value(command).unwrap(),
         )
+    }
+
+    fn run_all(&mut self, commands: impl IntoIterator<Item = Value>) {
+        commands.into_iter().for_each(|command| _ = self.run(command).unwrap());
+    }
+
+    /// Opens the document as another user.
+    fn replica(&self) -> Fixture {
+        let document = self.document.document();
+        let document = SheetDocument::load(document.client() + 1, &document.snapshot().unwrap()).unwrap();
+        Fixture { document, user: EditorUser::writer("Ben") }
+    }
+
+    fn calculate(&self) -> std::sync::Arc<Values> {
+        let mut evaluator = EvaluatorClient::spawn(|| {}).unwrap();
+        evaluator.load(self.document.workbook());
+        evaluator.wait(Duration::from_secs(60)).unwrap()
+    }
+
+    /// Returns the contents of a range, row by row, separated by `|`.
+    fn inputs(&self, range: &str) -> String {
+        let workbook = self.document.workbook();
+        let (id, range) = workbook.resolve_location(range, self.sheet().id()).unwrap();
+        let sheet = workbook.sheet(&id).unwrap();
+        let text = |at: Position| workbook.input_text(sheet, sheet.key_at(at.row, at.col).unwrap());
+        Vec::from_iter(range.positions().map(text)).join("|")
     }
 
     fn sheet(&self) -> &Sheet {
@@ -214,7 +244,6 @@ fn formula_references_are_resolved_using_the_layout_at_edit_time() {
 #[test]
 fn typed_formulas_are_stored_and_calculated() {
     let mut fixture = Fixture::with_rows("8\n3\n5");
-    let mut evaluator = EvaluatorClient::spawn(|| {}).unwrap();
     let formulas = [
         ("=A1+A2*A3-A1/2^2", "21"),
         ("=A1&\"x\"&A2", "8x3"),
@@ -230,8 +259,7 @@ fn typed_formulas_are_stored_and_calculated() {
     for (row, (formula, _)) in formulas.iter().enumerate() {
         fixture.run(json!({"do": "type", "at": [row, 1], "text": formula})).unwrap();
     }
-    evaluator.load(fixture.document.workbook());
-    let values = evaluator.wait(Duration::from_secs(60)).unwrap();
+    let values = fixture.calculate();
     for (row, (formula, value)) in formulas.into_iter().enumerate() {
         assert_eq!(fixture.input_text(&format!("B{}", row + 1)), formula);
         assert_eq!(

@@ -8,7 +8,7 @@
 //! | `"<col>/f"` | the column's condition, as JSON |
 //! | `"<row>/q"` | true if the row is filtered out |
 //!
-//! A user can also apply a personal filter, which is not stored and does not hide any rows from other users.
+//! A user can also apply a personal filter, which is stored on their device and hides no rows from others.
 //!
 //! Rows added or changed later stay visible until the filter is reapplied, so a row never disappears while a
 //! user is editing it.
@@ -23,6 +23,7 @@ use ts_rs::TS;
 use utoipa::ToSchema;
 
 use crate::grid::dimension::DimensionKey;
+use crate::grid::range::CellRange;
 use crate::workbook::{Sheet, SheetId, Workbook};
 
 /// A filter condition for one column.
@@ -81,6 +82,13 @@ impl Condition {
 }
 
 impl Filter {
+    /// Creates a filter without conditions for a range with a header row. Returns `None` if it is out of
+    /// bounds.
+    pub fn new(sheet: &Sheet, range: CellRange) -> Option<Filter> {
+        let cols = (sheet.cols().at(range.first_col)?, sheet.cols().at(range.last_col)?);
+        Some(Filter { header: sheet.rows().at(range.first_row)?, cols, conditions: BTreeMap::new() })
+    }
+
     /// Returns the header row and column positions, or `None` if they were deleted.
     pub fn bounds(&self, sheet: &Sheet) -> Option<(usize, RangeInclusive<usize>)> {
         let (first, last) = sheet.cols().span(self.cols.0, self.cols.1)?;

@@ -112,7 +112,7 @@ impl Workbook {
             || !has_number(row) && is_derived()
     }
 
-    fn ranges_in_row(&self, sheet: &Sheet, list: CellRange, row: usize) -> Vec<CellRange> {
+    pub(super) fn ranges_in_row(&self, sheet: &Sheet, list: CellRange, row: usize) -> Vec<CellRange> {
         let formulas =
             (list.first_col..=list.last_col).filter_map(|col| self.formula_at(sheet, Position { row, col }));
         formulas.flat_map(|formula| referenced_ranges(&formula)).collect()

@@ -37,6 +37,23 @@ impl Workbook {
         CellRange { last_row: last_row.max(list.first_row), ..list }
     }
 
+    /// Returns the number of total rows at the very end of a list. Subtotals between records do not count.
+    pub fn trailing_total_rows(&self, sheet: &Sheet, list: CellRange) -> usize {
+        let end = self.without_totals(sheet, list).last_row;
+        let is_total = |&row: &usize| {
+            let reads_total = |read: &CellRange| (end + 1..row).contains(&read.last_row);
+            sheet
+                .tables
+                .iter()
+                .any(|it| it.has_totals && it.range.last_row == row && it.range.overlaps(&list))
+                || self.is_summary_row(sheet, list, row)
+                || (list.first_col..=list.last_col)
+                    .any(|col| self.is_total(sheet, Position { row, col }, list))
+                || self.ranges_in_row(sheet, list, row).iter().any(reads_total)
+        };
+        (list.first_row + 1..=list.last_row).rev().take(TOTAL_ROWS_MAX).take_while(is_total).count()
+    }
+
     /// Returns the block of rows surrounding the given row, stopping at any total or subtotal.
     pub fn section(&self, sheet: &Sheet, list: CellRange, row: usize) -> CellRange {
         // The list may be very sparse.

@@ -62,6 +62,8 @@ pub(crate) struct UndoEntry {
     pub(crate) writes: BTreeMap<MapPath, Vec<UndoWrite>>,
     /// True if the action added rows, columns or a sheet. Undo marks them as deleted.
     pub(crate) adds: bool,
+    /// The checksum of the initial content of the sheet that the action added. It is 0 for a blank sheet.
+    pub(crate) checksum: u64,
     /// True if the action moved cells, rows or columns. A partial undo would lose or scramble content.
     pub(crate) moves: bool,
     pub(crate) reordering: Option<Reordering>,
@@ -138,6 +140,11 @@ impl UndoStacks {
     pub(crate) fn record_addition(&mut self, path: MapPath, keys: impl Iterator<Item = Arc<str>>) {
         self.open.adds = true;
         self.record(path, keys.map(|key| (key, Some(Any::Bool(true)))));
+    }
+
+    /// Records that the current undo step duplicated a sheet. Like a move, this cannot be partially undone.
+    pub(crate) fn record_copy(&mut self, checksum: u64) {
+        (self.open.moves, self.open.checksum) = (true, checksum);
     }
 
     /// Records that the current undo step moved cells.

@@ -5,15 +5,14 @@
 use std::sync::Arc;
 
 use shared::limits::RULE_BYTES_MAX;
-use yrs::{Any, Map};
+use yrs::Any;
 
 use super::charts::changed_properties;
 use super::{Axis, CellRange, EditError, Position};
 use crate::chart::{self, ChartChange};
 use crate::data::validation::DataValidation;
-use crate::document::read;
 use crate::style::rules::{KEY, Operand, RuleEntry};
-use crate::{DimensionKey, SHEETS, Sheet, SheetDocument, SheetEdit, SheetId, formula, key};
+use crate::{DimensionKey, SHEETS, Sheet, SheetDocument, SheetEdit, SheetId, VALIDATIONS, formula, key};
 
 /// The objects attached to a sheet, by id.
 pub(super) struct AttachedRanges {
@@ -106,7 +105,7 @@ impl SheetDocument {
             let entry = RuleEntry { range, order: kept.order, rule };
             let json = serde_json::to_string(&entry).unwrap_or_default();
             if json.len() <= RULE_BYTES_MAX {
-                rules.push((format!("{KEY}{id}"), json));
+                rules.push((format!("{KEY}{id}"), Some(json)));
             }
         }
         for (id, data, place) in &before.charts {
@@ -116,7 +115,7 @@ impl SheetDocument {
             let at = at.filter(|at| chart.anchor_position(here) != *at);
             let change = ChartChange { data, at, ..ChartChange::default() };
             let new = changed_properties(here, change).unwrap_or_default();
-            charts.extend(new.into_iter().map(|(name, text)| (chart::key(id, name), text)));
+            charts.extend(new.into_iter().map(|(name, text)| (chart::key(id, name), Some(text))));
         }
         for (id, cells, words) in &before.lists {
             let Some(list) = self.workbook.validations.get(id) else { continue };
@@ -125,27 +124,11 @@ impl SheetDocument {
             };
             let source = list.source.cells().and_then(|stored| retarget(stored, words));
             let json = list.retargeted(retarget(&list.cells, cells), source);
-            lists.extend(json.map(|json| (id.clone(), json)));
+            lists.extend(json.map(|json| (id.clone(), Some(json))));
         }
-        if rules.is_empty() && charts.is_empty() && lists.is_empty() {
-            return Ok(());
-        }
-        let validations = self.validations.clone();
-        Ok(self.mutate(edit, |txn, sheets| {
-            if let Some(styles) = read::sheet_child_map(txn, sheets, sheet, key::STYLES) {
-                for (key, json) in rules {
-                    styles.insert(txn, key, json);
-                }
-            }
-            if let Some(map) = read::child_map(txn, sheets, sheet) {
-                for (key, text) in charts {
-                    map.insert(txn, key, text);
-                }
-            }
-            for (id, json) in lists {
-                validations.insert(txn, id, json);
-            }
-        })?)
+        self.write_map(edit, &[SHEETS, sheet, key::STYLES], rules)?;
+        self.write_map(edit, &[SHEETS, sheet], charts)?;
+        self.write_map(edit, &[VALIDATIONS], lists)
     }
 
     /// Updates row and column group endpoints.

@@ -4,19 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use shared::limits::{CELL_TEXT_BYTES_MAX, SHEET_CELLS_MAX, SHEET_LINES_AT_ONCE_MAX};
-use yrs::Map;
 
 use super::inherited_formats::inherited_format;
 use super::relative::PendingFormulas;
 use super::{CellRange, EditError, Position};
 use crate::action::DimensionRange;
 use crate::conflict::{WriteKind, WriteTarget};
-use crate::document::read;
 use crate::entry::CellInput;
 use crate::format::{NumberFormat, NumberKind};
 use crate::grid::cell::{Cell, is_text_format};
 use crate::style::Style;
-use crate::{CellKey, Sheet, SheetDocument, SheetEdit, WorkbookChange, formula, key};
+use crate::{CellKey, SHEETS, Sheet, SheetDocument, SheetEdit, WorkbookChange, formula, key};
 
 impl SheetDocument {
     /// Enters user input into a cell. A formula entered in an empty table column is copied to the entire
@@ -379,15 +377,8 @@ impl SheetDocument {
             return Ok(());
         }
         let (open, known) = (self.expandable_tables(sheet), edit.changes.len());
-        self.mutate(edit, |txn, sheets| {
-            let Some(cells) = read::sheet_child_map(txn, sheets, sheet, key::CELLS) else { return };
-            for (key, cell) in put {
-                match cell {
-                    Some(cell) => drop(cells.insert(txn, key, cell.to_shared())),
-                    None => drop(cells.remove(txn, &key)),
-                }
-            }
-        })?;
+        let put = put.into_iter().map(|(key, cell)| (key, cell.map(|cell| cell.to_shared())));
+        self.write_map(edit, &[SHEETS, sheet, key::CELLS], put)?;
         for (table, axis) in open {
             let changed = edit.changes[known..].iter().find_map(|change| {
                 if let WorkbookChange::Cells(_, keys) = change { Some(keys.clone()) } else { None }

@@ -2,21 +2,52 @@
 //! the table contents.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
 use shared::limits::{
-    LONG_MESSAGE_BYTES_MAX, SHEET_CELLS_MAX, SHEET_COLS_MAX, SHEET_MERGES_MAX, SHEET_ROWS_MAX,
+    CELL_TEXT_BYTES_MAX, LONG_MESSAGE_BYTES_MAX, SHEET_CELLS_MAX, SHEET_COLS_MAX, SHEET_MERGES_MAX,
+    SHEET_ROWS_MAX,
 };
+use ts_rs::TS;
+use utoipa::ToSchema;
 
 use super::cells::{as_percentage, shared_key};
 use super::cut_paste::CutRange;
-use super::merges::{merges_in, translate_merge};
+use super::merges::merges_in;
 use super::{CellRange, EditError, Position};
 use crate::entry::CellInput;
 use crate::exchange::pasted::{PastedTable, TooLarge};
+use crate::formula::FormulaError;
+use crate::formula::convert::push_sheet_name;
+use crate::formula::scan::{FormulaToken, scan};
+use crate::grid::address::{AddressPart, Corner, Reference};
 use crate::grid::cell::Cell;
 use crate::style::Style;
 use crate::{CellKey, Sheet, SheetDocument, SheetEdit, SheetId, formula};
+
+/// What a paste writes.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum PasteMode {
+    /// Contents and formatting.
+    #[default]
+    All,
+    /// Values, without formatting. Formulas are replaced with the results they had when they were copied.
+    Values,
+    /// Formatting and merged cells.
+    Formats,
+    /// Contents and formatting, with rows and columns swapped.
+    Transposed,
+}
+
+impl PasteMode {
+    /// Swaps a row and a column if the paste is transposed.
+    pub fn orient(self, (row, col): (usize, usize)) -> (usize, usize) {
+        if self == PasteMode::Transposed { (col, row) } else { (row, col) }
+    }
+}
 
 /// The cell a formula was copied from. Rows or columns may move before the paste.
 #[derive(Debug, Clone, PartialEq)]
@@ -40,6 +71,8 @@ pub struct Clipboard {
     sheet: SheetId,
     /// Sources of the formulas, by their index in `cells`.
     sources: BTreeMap<usize, FormulaSource>,
+    /// Results of formulas, including spilled results, by their index in `cells`.
+    pub results: BTreeMap<usize, CellInput>,
     /// Ids of the cells, if they were cut and must be moved.
     pub(super) cut: Option<CutRange>,
 }
@@ -62,6 +95,18 @@ impl Clipboard {
         CellRange { last_row, last_col, ..into }
     }
 
+    /// Returns the original positions of the copied cells, row by row.
+    pub fn positions(&self) -> impl Iterator<Item = Position> {
+        self.rows
+            .iter()
+            .flat_map(|&row| (self.first_col..).take(self.cols).map(move |col| Position { row, col }))
+    }
+
+    /// Returns a cell's row and column within the copied cells, if it is one of them.
+    fn offset(&self, row: usize, col: usize) -> Option<(usize, usize)> {
+        self.rows.binary_search(&row).ok().zip(col.checked_sub(self.first_col).filter(|col| *col < self.cols))
+    }
+
     /// Returns the copied range, trimmed to end at the last non-empty cell.
     pub fn source(&self, range: CellRange) -> CellRange {
         let last_row = self.rows.last().copied().unwrap_or(range.first_row);
@@ -69,39 +114,69 @@ impl Clipboard {
     }
 }
 
-/// The destination rows of a paste, excluding filtered-out rows.
+/// The destination of a paste, in which the content is repeated as tiles.
 struct PasteTarget {
-    into: CellRange,
-    rows: Option<Vec<usize>>,
+    mode: PasteMode,
+    /// The rows to fill. Filtered-out rows are skipped.
+    rows: Vec<usize>,
+    cols: Range<usize>,
+    /// Each tile's offset in `rows` and `cols`.
+    tiles: Vec<(usize, usize)>,
 }
 
 impl PasteTarget {
-    /// Collects at least `count` rows from the start of a range.
-    fn new(sheet: &Sheet, into: CellRange, count: usize) -> PasteTarget {
-        if !sheet.rows.has_filter() {
-            return PasteTarget { into, rows: None };
+    /// Lays out content with `size` rows and columns. It is repeated if `into` is an exact multiple of it,
+    /// and always for formats. It is not repeated along entire rows or columns, since those are selected by
+    /// clicking a header.
+    fn new(sheet: &Sheet, into: CellRange, size: (usize, usize), mode: PasteMode) -> Result<Self, EditError> {
+        let (rows, cols) = mode.orient((size.0.max(1), size.1.max(1)));
+        let visible = |end| sheet.rows.unfiltered_positions(into.first_row..end);
+        let height =
+            if into.last_row + 1 == SHEET_ROWS_MAX { rows } else { visible(into.last_row + 1).count() };
+        let width = if into.last_col + 1 == SHEET_COLS_MAX { cols } else { into.cols() };
+        let fills = mode == PasteMode::Formats || height.is_multiple_of(rows) && width.is_multiple_of(cols);
+        let (height, width) = if fills { (height.max(rows), width.max(cols)) } else { (rows, cols) };
+        if height.saturating_mul(width) > SHEET_CELLS_MAX {
+            return Err(EditError::TooLarge);
         }
-        let is_whole = into.last_row + 1 == SHEET_ROWS_MAX;
-        let count = if is_whole { count } else { count.max(into.rows()) };
-        let rows: Vec<usize> =
-            sheet.rows.unfiltered_positions(into.first_row..sheet.rows.len()).take(count).collect();
-        let inside = rows.partition_point(|row| *row <= into.last_row);
-        let last_row = if is_whole { into.last_row } else { inside.max(1) - 1 };
-        PasteTarget { into: CellRange { first_row: 0, last_row, ..into }, rows: Some(rows) }
+        let tiles =
+            (0..height).step_by(rows).flat_map(|row| (0..width).step_by(cols).map(move |col| (row, col)));
+        // Content beyond the last row is rejected when it is written.
+        let rows = visible(sheet.rows.len()).chain(SHEET_ROWS_MAX..).take(height).collect();
+        Ok(PasteTarget { mode, rows, cols: into.first_col..into.first_col + width, tiles: tiles.collect() })
     }
 
-    /// Maps a position in `into` to its destination cell.
-    fn map_position(&self, at: Position) -> Position {
-        let beyond = SHEET_ROWS_MAX;
-        let row = self.rows.as_ref().map_or(at.row, |rows| rows.get(at.row).copied().unwrap_or(beyond));
-        Position { row, ..at }
+    /// Returns the destination of the cell at `offset` in the content, unless its tile is cut off before it.
+    fn position(&self, tile: (usize, usize), offset: (usize, usize)) -> Option<Position> {
+        let (row, col) = self.mode.orient(offset);
+        Some(Position { row: *self.rows.get(tile.0 + row)?, col: self.cols.clone().nth(tile.1 + col)? })
     }
 
-    /// Maps a merged range to its destination. Returns `None` if the destination rows are not contiguous.
-    fn map_range(&self, range: CellRange) -> Option<CellRange> {
-        let [first_row, last_row] =
-            [range.first_row, range.last_row].map(|row| self.map_position(Position { row, col: 0 }).row);
-        Some(CellRange { first_row, last_row, ..range }).filter(|landed| landed.rows() == range.rows())
+    /// Returns the destinations of a cell in all tiles.
+    fn positions(&self, at: Position) -> impl Iterator<Item = Position> {
+        self.tiles.iter().filter_map(move |tile| self.position(*tile, (at.row, at.col)))
+    }
+
+    /// Returns the destination of a range, if all its cells were copied and stay adjacent.
+    fn range(&self, tile: (usize, usize), copied: &Clipboard, range: CellRange) -> Option<CellRange> {
+        let corner = |row, col| self.position(tile, copied.offset(row, col)?);
+        let new = CellRange::between(
+            corner(range.first_row, range.first_col)?,
+            corner(range.last_row, range.last_col)?,
+        );
+        (new.cell_count() == range.cell_count()).then_some(new)
+    }
+
+    /// Returns a reference to the transposed copy of the cells that `old` refers to, unless it is absolute.
+    fn transpose(&self, tile: (usize, usize), copied: &Clipboard, old: &Reference) -> Option<Reference> {
+        old.try_map(|_, part| part.absolute.then_some(part)).is_none().then_some(())?;
+        let new = self.range(tile, copied, old.into())?;
+        let corner = |old: Corner, row, col| Corner {
+            row: old.col.map(|part| AddressPart { position: row, ..part }),
+            col: old.row.map(|part| AddressPart { position: col, ..part }),
+        };
+        let last = old.last.map(|last| corner(last, new.last_row, new.last_col));
+        Some(Reference { first: corner(old.first, new.first_row, new.first_col), last })
     }
 }
 
@@ -138,6 +213,7 @@ impl SheetDocument {
             rows,
             first_col: range.first_col,
             cols: range.cols(),
+            results: BTreeMap::new(),
             cut: None,
         })
     }
@@ -183,41 +259,65 @@ impl SheetDocument {
         into: CellRange,
         copied: &Clipboard,
     ) -> Result<SheetEdit, EditError> {
-        if let Some(cut) = copied.cut.as_ref().filter(|cut| self.workbook.sheet(&cut.sheet).is_some()) {
-            return self.move_cells(sheet, into.top_left(), cut);
+        match copied.cut.as_ref().filter(|cut| self.workbook.sheet(&cut.sheet).is_some()) {
+            Some(cut) => self.move_cells(sheet, into.top_left(), cut),
+            None => self.paste_copy(sheet, into, copied, PasteMode::All),
         }
-        let formulas = self.copied_formulas(copied)?;
-        let mut typed = Vec::new();
-        let mut styles = Vec::new();
-        let landing = PasteTarget::new(self.sheet(sheet)?, into, copied.rows.len());
-        let tiles = tile_origins(landing.into, copied.rows.len(), copied.cols)?;
-        check_length(copied.cells.iter().map(|(cell, _)| cell), tiles.len())?;
-        let room = SHEET_MERGES_MAX.saturating_sub(self.sheet(sheet)?.merges.len());
-        if tiles.len().saturating_mul(copied.merges.len()) > room {
+    }
+
+    /// Like [`Self::paste`], but never moves cells. In transposed formulas, references to copied cells follow
+    /// those cells, while absolute references and references to other cells keep their targets.
+    ///
+    /// # Errors
+    ///
+    /// Same as [`Self::paste`].
+    pub fn paste_copy(
+        &mut self,
+        sheet: &str,
+        into: CellRange,
+        copied: &Clipboard,
+        mode: PasteMode,
+    ) -> Result<SheetEdit, EditError> {
+        // A link is stored in the style, but is part of the content.
+        let painted = |new: &Option<Style>, link| Style { link, ..new.clone().unwrap_or_default() };
+        if let (PasteMode::Formats, [(_, new)]) = (mode, &copied.cells[..]) {
+            return self.restyle(sheet, into, |old| *old = painted(new, old.link.take()));
+        }
+        let (here, formulas) = (self.sheet(sheet)?, self.copied_formulas(copied, mode)?);
+        let target = PasteTarget::new(here, into, (copied.rows.len(), copied.cols), mode)?;
+        let content =
+            |n| copied.results.get(&n).filter(|_| mode == PasteMode::Values).unwrap_or(&copied.cells[n].0);
+        check_length((0..copied.cells.len()).map(content), target.tiles.len())?;
+        if target.tiles.len() * copied.merges.len() > SHEET_MERGES_MAX.saturating_sub(here.merges.len()) {
             return Err(EditError::TooLarge);
         }
-        let from = Position { row: copied.rows.first().copied().unwrap_or(0), col: copied.first_col };
-        let mut merges = Vec::new();
-        for first in tiles {
-            merges.extend(
-                copied
-                    .merges
-                    .iter()
-                    .filter_map(|merged| landing.map_range(translate_merge(*merged, from, first))),
-            );
-            let way = |to: usize, from: usize| to as isize - from as isize;
-            for (n, (cell, style)) in copied.cells.iter().enumerate() {
-                let to = Position { row: first.row + n / copied.cols, col: first.col + n % copied.cols };
-                let to = landing.map_position(to);
-                let cell = match formulas.get(&n) {
-                    Some((shown, from)) => {
-                        let (down, right) = (way(to.row, from.row), way(to.col, from.col));
-                        CellInput::Formula(formula::shift(shown, down, right)?)
+        let origin = self.workbook.sheet(&copied.sheet).filter(|it| it.id() != here.id()).map(Sheet::name);
+        let (mut typed, mut styles, mut merges) = (Vec::new(), Vec::new(), Vec::new());
+        for &tile in &target.tiles {
+            let merged = copied.merges.iter().filter(|_| mode != PasteMode::Values);
+            merges.extend(merged.filter_map(|merged| target.range(tile, copied, *merged)));
+            for (n, (_, style)) in copied.cells.iter().enumerate() {
+                let Some(to) = target.position(tile, (n / copied.cols, n % copied.cols)) else { continue };
+                if mode == PasteMode::Formats {
+                    let old = here.key_at(to.row, to.col).and_then(|key| here.style(key));
+                    styles.push((
+                        to,
+                        old.or(style.as_ref()).map(|_| painted(style, old.and_then(|it| it.link.clone()))),
+                    ));
+                    continue;
+                }
+                let formula = formulas.get(&n).map(|(shown, from)| match mode {
+                    PasteMode::Transposed => {
+                        retarget(shown, origin, |old| target.transpose(tile, copied, old))
                     }
-                    None => cell.clone(),
-                };
-                typed.push((to, cell));
-                styles.push((to, style.clone()));
+                    _ => formula::shift(
+                        shown,
+                        to.row as isize - from.row as isize,
+                        to.col as isize - from.col as isize,
+                    ),
+                });
+                typed.push((to, formula.transpose()?.map_or_else(|| content(n).clone(), CellInput::Formula)));
+                styles.extend((mode != PasteMode::Values).then(|| (to, style.clone())));
             }
         }
         let mut edit = self.begin();
@@ -231,9 +331,14 @@ impl SheetDocument {
     /// Returns the current text and position of the copied formulas, since rows or columns may have moved
     /// after the copy. Fails if the cell contents have also changed, because sorting rewrites formulas and
     /// the result would be unreliable.
-    fn copied_formulas(&self, copied: &Clipboard) -> Result<BTreeMap<usize, (String, Position)>, EditError> {
+    fn copied_formulas(
+        &self,
+        copied: &Clipboard,
+        mode: PasteMode,
+    ) -> Result<BTreeMap<usize, (String, Position)>, EditError> {
         let mut formulas = BTreeMap::new();
-        for (n, FormulaSource { cell, formula }) in &copied.sources {
+        let has_formulas = matches!(mode, PasteMode::All | PasteMode::Transposed);
+        for (n, FormulaSource { cell, formula }) in copied.sources.iter().filter(|_| has_formulas) {
             let Some((CellInput::Formula(shown), _)) = copied.cells.get(*n) else { continue };
             let here = self.workbook.sheet(&copied.sheet).ok_or(EditError::CopyAgain)?;
             let (row, col) = here.position(*cell).ok_or(EditError::CopyAgain)?;
@@ -244,11 +349,11 @@ impl SheetDocument {
                 was_at != (row, col)
                     || formula::to_display(formula, &self.workbook, Some(&copied.sheet)) != *shown
             };
-            let text = match is_same || now == *shown {
-                true => now,
-                false if has_moved() => return Err(EditError::CopyAgain),
-                false => shown.clone(),
-            };
+            let is_current = is_same || now == *shown;
+            if (!is_current || mode == PasteMode::Transposed) && has_moved() {
+                return Err(EditError::CopyAgain);
+            }
+            let text = if is_current { now } else { shown.clone() };
             formulas.insert(*n, (text, Position { row, col }));
         }
         Ok(formulas)
@@ -262,43 +367,35 @@ impl SheetDocument {
     /// [`EditError::Formula`] if a cell has an invalid formula. Also fails if the sheet does not exist or the
     /// document is corrupt.
     pub fn paste_text(&mut self, sheet: &str, into: CellRange, text: &str) -> Result<SheetEdit, EditError> {
-        let table = PastedTable::from_text(text, self.workbook.input_context())?;
-        self.paste_table(sheet, into, &table)
+        self.paste_external(sheet, into, text, None, PasteMode::All)
     }
 
-    /// Pastes HTML tables from another app, using exact values where the HTML provides them. Returns `None`
-    /// if there is no table.
+    /// Pastes the HTML tables from another app, using exact values where the HTML provides them. Falls back
+    /// to `text` if there is no table.
     ///
     /// # Errors
     ///
-    /// Fails with [`EditError::TooLarge`] or [`EditError::Beyond`] if the result does not fit, or
-    /// [`EditError::Formula`] if a cell has an invalid formula. Also fails if the sheet does not exist or the
-    /// document is corrupt.
-    pub fn paste_html(
+    /// Same as [`Self::paste_text`].
+    pub fn paste_external(
         &mut self,
         sheet: &str,
         into: CellRange,
-        html: &str,
-    ) -> Result<Option<SheetEdit>, EditError> {
-        let table = PastedTable::from_html(html, self.workbook.input_context())?;
-        table.map(|table| self.paste_table(sheet, into, &table)).transpose()
-    }
-
-    fn paste_table(
-        &mut self,
-        sheet: &str,
-        into: CellRange,
-        table: &PastedTable,
+        text: &str,
+        html: Option<&str>,
+        mode: PasteMode,
     ) -> Result<SheetEdit, EditError> {
-        let landing = PasteTarget::new(self.sheet(sheet)?, into, table.rows);
-        let tiles = tile_origins(landing.into, table.rows, table.cols)?;
-        check_length(table.cells.iter().map(|(_, cell)| cell), tiles.len())?;
-        let placed = tiles.iter().flat_map(|first| {
-            let place = |at: Position| Position { row: first.row + at.row, col: first.col + at.col };
-            let landing = &landing;
-            table.cells.iter().map(move |(at, typed)| (landing.map_position(place(*at)), typed.clone()))
-        });
-        let here = self.sheet(sheet)?;
+        let (here, context) = (self.sheet(sheet)?, self.workbook.input_context());
+        let table = PastedTable::from_html(html.unwrap_or_default(), context)?;
+        let mut table = table.map_or_else(|| PastedTable::from_text(text, context), Ok)?;
+        match mode {
+            PasteMode::Values => table.styles.clear(),
+            PasteMode::Formats => table.cells.clear(),
+            PasteMode::All | PasteMode::Transposed => {}
+        }
+        let target = PasteTarget::new(here, into, (table.rows, table.cols), mode)?;
+        check_length(table.cells.iter().map(|(_, cell)| cell), target.tiles.len())?;
+        let placed =
+            table.cells.iter().flat_map(|(at, typed)| target.positions(*at).map(|to| (to, typed.clone())));
         let placed = placed.map(|(at, typed)| match here.key_at(at.row, at.col) {
             Some(key) if !table.exact => (at, as_percentage(here.number_format(key), typed)),
             _ => (at, typed),
@@ -308,9 +405,8 @@ impl SheetDocument {
         self.enter_content(&mut edit, sheet, placed)?;
         let here = self.sheet(sheet)?;
         let looks =
-            tiles.iter().flat_map(|first| table.styles.iter().map(move |(at, style)| (first, at, style)));
-        let looks = looks.filter_map(|(first, at, style)| {
-            let at = landing.map_position(Position { row: first.row + at.row, col: first.col + at.col });
+            table.styles.iter().flat_map(|(at, style)| target.positions(*at).map(move |to| (to, style)));
+        let looks = looks.filter_map(|(at, style)| {
             // Pasted formatting takes precedence.
             let old = here.style(here.key_at(at.row, at.col)?).cloned().unwrap_or_default();
             let mut new = Style {
@@ -353,45 +449,41 @@ pub(super) fn trim_to_content(sheet: &Sheet, range: CellRange) -> CellRange {
     let (rows, cols) = merges.fold(sheet.used_extent(), |(rows, cols), merged| {
         (rows.max(merged.last_row + 1), cols.max(merged.last_col + 1))
     });
-    let last = |first: usize, last: usize, max: usize, used: usize| match last + 1 == max {
-        true => used.max(first + 1) - 1,
-        false => last,
-    };
-    CellRange {
-        last_row: last(range.first_row, range.last_row, SHEET_ROWS_MAX, rows),
-        last_col: last(range.first_col, range.last_col, SHEET_COLS_MAX, cols),
-        ..range
-    }
+    range.trimmed_to(Position { row: rows, col: cols })
 }
 
-/// Returns the top-left cell of each repetition of the pasted content. The content is not repeated across
-/// entire rows or columns, since those are selected by clicking a header.
-fn tile_origins(into: CellRange, rows: usize, cols: usize) -> Result<Vec<Position>, EditError> {
-    let (rows, cols) = (rows.max(1), cols.max(1));
-    let height = if into.last_row + 1 == SHEET_ROWS_MAX { rows } else { into.rows() };
-    let width = if into.last_col + 1 == SHEET_COLS_MAX { cols } else { into.cols() };
-    let fills = height.is_multiple_of(rows) && width.is_multiple_of(cols);
-    let (down, right) = if fills { (height / rows, width / cols) } else { (1, 1) };
-    if down.saturating_mul(right).saturating_mul(rows).saturating_mul(cols) > SHEET_CELLS_MAX {
-        return Err(EditError::TooLarge);
+/// Replaces a formula's references to its own sheet with the results of `map`. Those for which it returns
+/// `None` keep their cells, on the sheet named `origin` if the formula moves to another sheet.
+fn retarget(
+    shown: &str,
+    origin: Option<&str>,
+    map: impl Fn(&Reference) -> Option<Reference>,
+) -> Result<String, FormulaError> {
+    let mut out = String::new();
+    for token in scan(shown)? {
+        match token {
+            FormulaToken::Reference { sheet: None, target, .. } => {
+                let new = map(&target);
+                origin.filter(|_| new.is_none()).inspect(|name| push_sheet_name(&mut out, name));
+                new.unwrap_or(target).write(&mut out);
+            }
+            FormulaToken::Reference { typed: text, .. } | FormulaToken::Text(text) => out.push_str(text),
+        }
     }
-    let place = |n: usize| Position {
-        row: into.first_row + n / right * rows,
-        col: into.first_col + n % right * cols,
-    };
-    Ok((0..down * right).map(place).collect())
+    Ok(out)
 }
 
-/// Rejects a fill whose text exceeds the message size limit.
+/// Rejects a fill whose text exceeds the size limit of a cell or a message.
 pub(super) fn check_length<'a>(
     cells: impl Iterator<Item = &'a CellInput>,
     copies: usize,
 ) -> Result<(), EditError> {
     let length = |cell: &CellInput| match cell {
+        CellInput::Text(text) if text.len() > CELL_TEXT_BYTES_MAX => usize::MAX,
         CellInput::Text(text) | CellInput::Formula(text) => text.len(),
         CellInput::Nothing | CellInput::Number(..) | CellInput::Bool(_) => 0,
     };
-    let bytes = cells.map(length).sum::<usize>().saturating_mul(copies);
+    let bytes = cells.map(length).fold(0, usize::saturating_add).saturating_mul(copies);
     if bytes > LONG_MESSAGE_BYTES_MAX { Err(EditError::TooLarge) } else { Ok(()) }
 }
 

@@ -36,7 +36,7 @@ use crate::{
 const ENTRY_BYTES: usize = 16;
 
 /// Entries of a shared map.
-type Entries = Vec<(Arc<str>, Any)>;
+pub(super) type Entries = Vec<(Arc<str>, Any)>;
 
 /// Counts of items that could not be imported as is.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -254,14 +254,10 @@ impl SheetDocument {
     }
 
     fn import_filter(&mut self, sheet: &str, filter: &ImportedFilter) -> Result<SheetEdit, EditError> {
-        let (here, range) = (self.sheet(sheet)?, filter.range);
-        let first = here.key_at(range.first_row, range.first_col).ok_or(EditError::Beyond)?;
-        let last = here.cols().at(range.last_col).ok_or(EditError::Beyond)?;
-        let conditions = filter
-            .conditions
-            .iter()
-            .filter_map(|(col, condition)| Some((here.cols().at(*col)?, condition.clone())));
-        let ours = Filter { header: first.row, cols: (first.col, last), conditions: conditions.collect() };
+        let here = self.sheet(sheet)?;
+        let mut ours = Filter::new(here, filter.range).ok_or(EditError::Beyond)?;
+        let conditions = filter.conditions.iter().cloned();
+        ours.conditions.extend(conditions.filter_map(|(col, it)| Some((here.cols().at(col)?, it))));
         let hidden: Vec<_> = filter.hidden.iter().filter_map(|row| here.rows().at(*row)).collect();
         self.set_shared_filter(sheet, Some(&ours), &hidden)
     }
@@ -454,7 +450,7 @@ impl SheetDocument {
 
     /// Inserts entries into one of a sheet's shared maps, splitting them into updates of about
     /// [`PIECE_BYTES`] bytes each.
-    fn insert_all(
+    pub(super) fn insert_all(
         &mut self,
         edit: &mut SheetEdit,
         sheet: &str,

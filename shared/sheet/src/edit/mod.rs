@@ -6,7 +6,7 @@
 //! - `cells`: cell contents. `styles`: cell styles. `inherited_formats`: formula number formats.
 //! - `formatting`: colors, borders, alignment. `rules`: conditional formats. `merges`: merged cells.
 //! - `dimensions`: rows and columns. `sheets`: sheets. `names`: defined names. `charts`: charts.
-//! - `tables`: creates and expands tables.
+//! - `tables`: creates and expands tables. `duplicate`: duplicates a sheet.
 //! - `outline`: row and column groups. `undo`: undoes an action.
 //! - `attached`: keeps objects that are attached to cells in place during a reordering.
 //! - `sort`: sorts rows. `anchors`: re-anchors references and extends ranges.
@@ -25,6 +25,7 @@ mod charts;
 mod clipboard;
 mod cut_paste;
 mod dimensions;
+mod duplicate;
 mod filters;
 mod formatting;
 mod import;
@@ -47,7 +48,7 @@ mod undo;
 
 use std::sync::Arc;
 
-pub use clipboard::Clipboard;
+pub use clipboard::{Clipboard, PasteMode};
 pub(crate) use dimensions::base36;
 pub use formatting::{BorderSides, StyleChange};
 pub use import::SkippedItems;

@@ -1,11 +1,9 @@
 //! Operations on sheets.
 
 use shared::limits::{SHEET_NAME_CHARS_MAX, SHEETS_MAX};
-use yrs::Map;
 
 use super::EditError;
 use crate::document::genesis::create_sheet;
-use crate::document::read;
 use crate::{SHEETS, SheetChange, SheetDocument, SheetEdit, SheetId, key};
 
 impl SheetDocument {
@@ -60,21 +58,28 @@ impl SheetDocument {
     /// document is corrupt.
     pub fn move_sheet(&mut self, sheet: &str, to: usize) -> Result<SheetEdit, EditError> {
         self.sheet(sheet)?;
-        let others: Vec<f64> = self
-            .workbook
-            .sheets()
-            .iter()
-            .filter(|other| **other.id() != *sheet)
-            .map(|other| other.order)
-            .collect();
-        let before = to.checked_sub(1).and_then(|at| others.get(at.min(others.len().saturating_sub(1))));
-        let order = match (before, others.get(to)) {
-            (Some(before), Some(after)) => (before + after) / 2.0,
-            (None, Some(after)) => after - 1.0,
-            (Some(before), None) => before + 1.0,
-            (None, None) => 0.0,
-        };
-        self.edit_map(&[SHEETS, sheet], [(key::ORDER, Some(order))])
+        let mut edit = self.begin();
+        self.write_position(&mut edit, sheet, to)?;
+        Ok(edit)
+    }
+
+    pub(super) fn write_position(
+        &mut self,
+        edit: &mut SheetEdit,
+        id: &str,
+        to: usize,
+    ) -> Result<(), EditError> {
+        let others = self.workbook.sheets().iter().filter(|other| *other.id != *id);
+        let others = Vec::from_iter(others.map(|other| (other.id.clone(), other.order)));
+        let (before, after) = others.split_at(to.min(others.len()));
+        let low = before.last().map(|it| it.1).or(after.first().map(|it| it.1 - 2.0)).unwrap_or(0.0);
+        // Concurrently added sheets have equal sort keys. The later ones have to move as well to make room.
+        let tied = after.iter().take_while(|(_, order)| order - low < 1e-9).count();
+        let step = after.get(tied).map_or(1.0, |(_, high)| (high - low) / (tied + 2) as f64);
+        let mut moved = [id].into_iter().chain(after[..tied].iter().map(|(id, _)| &**id)).zip(1..);
+        moved.try_for_each(|(id, n)| {
+            self.write_map(edit, &[SHEETS, id], [(key::ORDER, Some(low + step * f64::from(n)))])
+        })
     }
 
     /// Deletes a sheet. Formulas that refer to it show `#REF!`. Undo restores it.
@@ -113,11 +118,7 @@ impl SheetDocument {
         let ids: Vec<SheetId> = also.map(|other| other.id().clone()).chain([sheet.into()]).collect();
         let (key, json) = change.entry().ok_or(EditError::TooLarge)?;
         let mut edit = self.begin();
-        self.mutate(&mut edit, |txn, sheets| {
-            for id in ids {
-                read::child_map(txn, sheets, &id).map(|map| map.insert(txn, key.as_str(), json.as_str()));
-            }
-        })?;
+        ids.iter().try_for_each(|id| self.write_map(&mut edit, &[SHEETS, id], [(&*key, Some(&*json))]))?;
         Ok(edit)
     }
 

@@ -29,7 +29,7 @@ use crate::formula::stored::references;
 use crate::grid::address::Reference;
 use crate::grid::anchor::{SLOT, row_offset};
 use crate::grid::sort_log::{HOLD, LogEntry, SORT};
-use crate::{Cell, CellKey, Dimension, DimensionKey, Sheet, SheetDocument, SheetEdit};
+use crate::{Cell, CellInput, CellKey, Dimension, DimensionKey, Sheet, SheetDocument, SheetEdit};
 
 /// Maximum number of formulas to repin in one transaction. A transaction visits its cells several times in
 /// hash order, which is much faster while they fit in the CPU cache.
@@ -88,6 +88,34 @@ impl SheetDocument {
             (at.rows() > 1 || !is_sorted(&at)).then_some(at)
         })?;
         self.mark_moving(&mut edit, sheet, false)?;
+        Ok(edit)
+    }
+
+    /// Removes rows from a list. If deleting entire rows would disturb cells beside the list or break a
+    /// running balance, the remaining rows move up instead, leaving blank rows at the end.
+    ///
+    /// # Errors
+    ///
+    /// Same as [`Self::sort_rows`].
+    pub fn remove_list_rows(
+        &mut self,
+        sheet: &str,
+        list: CellRange,
+        rows: &BTreeSet<usize>,
+    ) -> Result<SheetEdit, EditError> {
+        let here = self.sheet(sheet)?;
+        let is_inside = |key| here.position(key).is_some_and(|at| list.contains(at));
+        let is_chained =
+            here.cells().any(|(key, it)| is_inside(key) && here.with_relative_anchors(it, key).is_some());
+        if !is_chained && used_columns_outside(here, list).is_empty() {
+            let keys = rows.iter().filter_map(|row| here.rows.at(*row)).collect();
+            return self.delete_by_keys(sheet, Axis::Row, keys);
+        }
+        let mut order = Vec::from_iter(list.first_row..=list.last_row);
+        order.sort_by_key(|row| rows.contains(row));
+        let mut edit = self.sort_rows(sheet, list, &order)?;
+        let end = CellRange { first_row: list.last_row + 1 - rows.len(), ..list };
+        self.write_contents(&mut edit, sheet, end.positions().map(|at| (at, CellInput::Nothing)).collect())?;
         Ok(edit)
     }
 

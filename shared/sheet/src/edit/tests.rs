@@ -262,9 +262,16 @@ fn copied_column_preserves_empty_rows() {
     fixture.document.paste_text(FIRST_SHEET, range("A1", "A1"), "1\n\n3\n").unwrap();
     assert_eq!(fixture.inputs_at(&["A1", "A2", "A3"]), ["1", "", "3"]);
     let html = "<table><tr><td sdval=\"1234.567\" sdnum=\"1033;0;#,##0.00\">1,234.57</td></tr></table>";
-    assert!(fixture.document.paste_html(FIRST_SHEET, range("B1", "B1"), html).unwrap().is_some());
+    fixture
+        .document
+        .paste_external(FIRST_SHEET, range("B1", "B1"), "", Some(html), Default::default())
+        .unwrap();
     assert_eq!((fixture.input_at("B1"), fixture.display_text("B1")), ("1234.567".into(), "1,234.57".into()));
-    assert_eq!(fixture.document.paste_html(FIRST_SHEET, range("B1", "B1"), "<p>words</p>").unwrap(), None);
+    fixture
+        .document
+        .paste_external(FIRST_SHEET, range("B1", "B1"), "7", Some("<p>words</p>"), PasteMode::All)
+        .unwrap();
+    assert_eq!(fixture.document.workbook().sheets()[0].cell_at(0, 1), Some(&crate::Cell::Number(7.0)));
 }
 
 #[test]
@@ -313,7 +320,10 @@ fn pasting_into_percent_cells_does_not_rescale_numbers() {
     }
     let html = "<table><tr><td sdval=\"5\" sdnum=\"1033;0;General\">5</td></tr>\
                 <tr><td sdval=\"0.25\" sdnum=\"1033;0;0%\">25%</td></tr></table>";
-    fixture.document.paste_html(FIRST_SHEET, range("A1", "A1"), html).unwrap();
+    fixture
+        .document
+        .paste_external(FIRST_SHEET, range("A1", "A1"), "", Some(html), Default::default())
+        .unwrap();
     assert_eq!((fixture.display_text("A1"), fixture.display_text("A2")), ("5".into(), "25%".into()));
     fixture.document.paste_text(FIRST_SHEET, range("A3", "A3"), "5\n0.5").unwrap();
     assert_eq!(

@@ -8,6 +8,7 @@
 //! The user is notified if any part could not be undone ([`SheetEdit::is_partial`]).
 
 use std::collections::BTreeSet;
+use std::hash::BuildHasher;
 use std::sync::Arc;
 
 use rustidocs_document::guard::EnginePanic;
@@ -23,7 +24,7 @@ use crate::document::read;
 use crate::document::undo_stacks::{Reordering, UndoEntry};
 use crate::grid::anchor::MARK;
 use crate::grid::move_log::Move;
-use crate::{CellKey, DimensionKey, Sheet, SheetDocument, SheetEdit, SheetId, key};
+use crate::{CellKey, DimensionKey, Sheet, SheetDocument, SheetEdit, SheetId, Workbook, key};
 
 impl SheetDocument {
     /// Undoes the author's most recent edit.
@@ -143,8 +144,9 @@ impl SheetDocument {
             cells.flat_map(|(_, writes)| writes).map(|write| write.key.clone()).collect();
         for (path, writes) in &mut step.writes {
             let Some(sheet) = path.get(1).and_then(|id| self.workbook.sheet(id)) else { continue };
+            let is_edited = || content_checksum(&self.workbook, sheet) != step.checksum;
             match path.get(2) {
-                None if self.workbook.sheets().len() == 1 || removes_new && !is_blank(sheet) => {
+                None if self.workbook.sheets().len() == 1 || removes_new && is_edited() => {
                     writes.retain(|write| *write.key != *key::DELETED || write.value.is_none());
                 }
                 Some(part)
@@ -213,8 +215,12 @@ impl SheetDocument {
     }
 }
 
-fn is_blank(sheet: &Sheet) -> bool {
-    sheet.touched_extent() == (0, 0) && sheet.charts().next().is_none() && sheet.rules().is_empty()
+/// Returns a number that changes when a user edits the sheet. It is 0 for a blank sheet.
+pub(super) fn content_checksum(workbook: &Workbook, sheet: &Sheet) -> u64 {
+    let ((rows, cols), hasher) = (sheet.touched_extent(), foldhash::quality::FixedState::default());
+    let counts = rows + cols + sheet.charts().count() + sheet.rules().len() + sheet.notes.len();
+    let cell = |key| Some(hasher.hash_one((sheet.position(key)?, workbook.input_text(sheet, key))));
+    sheet.cells.keys().filter_map(cell).fold(counts as u64, u64::wrapping_add)
 }
 
 /// Returns the rows or columns with visible content or notes, ignoring the cells with the given stored keys.

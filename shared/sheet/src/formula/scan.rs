@@ -124,7 +124,7 @@ impl<'a> Scanner<'a> {
 
 /// Returns the byte length of the leading quoted string, including the quotes. A doubled quote is an escaped
 /// quote.
-pub(super) fn quoted_len(text: &str, quote: char) -> Result<usize, FormulaError> {
+pub(crate) fn quoted_len(text: &str, quote: char) -> Result<usize, FormulaError> {
     let mut at = quote.len_utf8();
     loop {
         at += text[at..].find(quote).ok_or(FormulaError::Quote)? + 1;
@@ -152,6 +152,6 @@ pub fn bracketed_len(text: &str) -> Option<usize> {
     }
 }
 
-pub(super) fn is_word_char(c: char) -> bool {
+pub(crate) fn is_word_char(c: char) -> bool {
     c.is_alphanumeric() || matches!(c, '_' | '.' | '$' | '\\')
 }

@@ -81,6 +81,13 @@ impl CellRange {
         CellRange { last_row, last_col, ..self }
     }
 
+    /// Like [`Self::clipped_to`], but only along an axis on which the range reaches the end of the sheet.
+    pub fn trimmed_to(self, used: Position) -> CellRange {
+        let row = if self.last_row + 1 == Axis::Row.count() { used.row } else { usize::MAX };
+        let col = if self.last_col + 1 == Axis::Col.count() { used.col } else { usize::MAX };
+        self.clipped_to(Position { row, col })
+    }
+
     /// Returns the address of the range, such as `A1:C5`, or `B7` for a single cell.
     pub fn name(&self) -> String {
         let first = address::cell_name(self.first_row, self.first_col);

@@ -40,6 +40,8 @@ enum UserAction {
     /// Hides some of the rows below the first row of a range.
     Filter(CellRange, Vec<bool>),
     Undelete(Axis),
+    AddSheet,
+    DuplicateSheet,
     MoveSheet(usize),
     CopyAndPaste(CellRange, Position),
     /// Cuts cells and pastes them into the sheet at this index.
@@ -187,7 +189,6 @@ fn structural_action() -> impl Strategy<Value = SheetAction> {
         4 => (dimension_range(), row()).prop_map(|(lines, to)| SheetAction::Move(lines, to)),
         2 => (axis(), 0..4usize).prop_map(|(axis, count)| SheetAction::Freeze(axis, count)),
         5 => sorted,
-        1 => Just(SheetAction::AddSheet),
         1 => select(vec!["Alpha", "Beta", "Sheet2"]).prop_map(|name| SheetAction::RenameSheet(name.into())),
         1 => Just(SheetAction::DeleteSheet),
     ]
@@ -211,6 +212,8 @@ fn user_action() -> impl Strategy<Value = UserAction> {
         3 => (cells(), prop::collection::vec(any::<bool>(), 0..5))
             .prop_map(|(cells, hidden)| UserAction::Filter(cells, hidden)),
         1 => axis().prop_map(UserAction::Undelete),
+        1 => Just(UserAction::AddSheet),
+        1 => Just(UserAction::DuplicateSheet),
         1 => (0..3usize).prop_map(UserAction::MoveSheet),
         2 => (cells(), cell()).prop_map(|(cells, to)| UserAction::CopyAndPaste(cells, to)),
         3 => (cells(), cell(), index()).prop_map(|(cells, to, sheet)| UserAction::CutAndPaste(cells, to, sheet)),
@@ -242,7 +245,11 @@ fn perform(document: &mut SheetDocument, sheet: Index, act: &UserAction) -> Resu
     let id = sheet.get(&sheets);
     let here = document.workbook().sheet(id).unwrap();
     let action = match act {
-        UserAction::Does(SheetAction::AddSheet) if sheets.len() >= SHEETS => return Ok(SheetEdit::default()),
+        UserAction::AddSheet | UserAction::DuplicateSheet if sheets.len() >= SHEETS => {
+            return Ok(SheetEdit::default());
+        }
+        UserAction::AddSheet => return Ok(document.add_sheet(None)?.1),
+        UserAction::DuplicateSheet => return Ok(document.duplicate_sheet(id)?.1),
         UserAction::Does(action) => action.clone(),
         UserAction::RemoveRule(which) => match nth(here.rules().iter().map(|rule| &rule.id), *which) {
             Some(rule) => SheetAction::RemoveRule(rule),

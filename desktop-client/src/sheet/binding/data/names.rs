@@ -69,7 +69,7 @@ impl Binding {
     }
 
     /// Adds the list row for defining a new name.
-    fn add_define_name_row(self: &Rc<Self>, rows: &gtk::Grid, row: i32, popover: &gtk::Popover) {
+    fn add_define_name_row(self: &Rc<Self>, rows: &gtk::Grid, row: i32) {
         let (name, cells): (gtk::Entry, gtk::Entry) =
             (with_accessible_name(tr("New name")), with_accessible_name(tr("Range")));
         name.set_placeholder_text(Some(tr("New name")));
@@ -82,16 +82,13 @@ impl Binding {
         for entry in [&name, &cells] {
             entry.connect_activate(weak::signal(&add, ButtonExt::emit_clicked));
         }
-        let (binding, popover) = (Rc::downgrade(self), popover.downgrade());
-        add.connect_clicked(move |_| {
-            if let Some((binding, popover)) = binding.upgrade().zip(popover.upgrade()) {
-                popover.popdown();
-                binding.run(Operation::DefineName {
-                    name: name.text().trim().into(),
-                    formula: cells.text().into(),
-                });
-            }
-        });
+        add.connect_clicked(weak::signal(self, move |it| it.define_name(name.text().trim(), &cells.text())));
+    }
+
+    /// Closes the list and defines a name. An empty formula removes the name.
+    fn define_name(self: &Rc<Self>, name: &str, formula: &str) {
+        self.parts.bar.names_button().popdown();
+        self.run(Operation::DefineName { name: name.to_owned(), formula: formula.to_owned() });
     }
 
     fn names_popover(self: &Rc<Self>) -> gtk::Popover {
@@ -107,7 +104,7 @@ impl Binding {
         }
         let rows = gtk::Grid::builder().row_spacing(4).column_spacing(6).build();
         if self.editable.get() {
-            self.add_define_name_row(&rows, names.len() as i32, &popover);
+            self.add_define_name_row(&rows, names.len() as i32);
         }
         for (at, (name, formula)) in names.into_iter().enumerate() {
             let go = gtk::Button::builder().label(&name).css_classes(["flat"]).build();
@@ -117,27 +114,14 @@ impl Binding {
             cells.set_editable(self.editable.get());
             let remove = flat_icon_button("user-trash-symbolic", &tr!("Delete named range {name}", name));
             remove.set_sensitive(self.editable.get());
-            let does = |act: fn(&Rc<Binding>, &str, &str)| {
-                let (binding, popover, name) = (Rc::downgrade(self), popover.downgrade(), name.clone());
-                move |formula: &str| {
-                    if let Some(popover) = popover.upgrade() {
-                        popover.popdown();
-                    }
-                    if let Some(binding) = binding.upgrade() {
-                        act(&binding, &name, formula);
-                    }
-                }
-            };
-            let goes = does(|binding, name, _| binding.go_to_name(name));
-            go.connect_clicked(move |_| goes(""));
-            let define = does(|binding, name, formula| {
-                binding.run(Operation::DefineName { name: name.to_owned(), formula: formula.to_owned() });
-            });
-            cells.connect_activate(move |entry| define(&entry.text()));
-            let forget = does(|binding, name, _| {
-                binding.run(Operation::DefineName { name: name.to_owned(), formula: String::new() });
-            });
-            remove.connect_clicked(move |_| forget(""));
+            let (defined, removed) = (name.clone(), name.clone());
+            go.connect_clicked(weak::signal(self, move |binding| {
+                binding.parts.bar.names_button().popdown();
+                binding.go_to_name(&name);
+            }));
+            let define = weak::handler(self, move |it, formula: String| it.define_name(&defined, &formula));
+            cells.connect_activate(move |entry| define(entry.text().into()));
+            remove.connect_clicked(weak::signal(self, move |binding| binding.define_name(&removed, "")));
             let row = at as i32;
             rows.attach(&go, 0, row, 1, 1);
             rows.attach(&cells, 1, row, 1, 1);

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use gtk::gdk;
 use gtk::gdk::Key;
 use gtk::prelude::*;
-use gtk::{gdk, glib};
 use relm4::gtk;
 use rustidocs_calc::view::validation::DropdownList;
 use rustidocs_editor::Operation;
@@ -196,26 +196,17 @@ impl Binding {
         buttons.append(&set);
         let column = vbox(8, &[&words, &hint, &strict, &buttons]);
         let popover = self.popover(self.selection().active, &column);
-        let does = |keeps: bool| {
-            let (binding, popover) = (Rc::downgrade(self), popover.downgrade());
-            let (words, strict) = (words.downgrade(), strict.downgrade());
-            move || {
-                let (Some(binding), Some(popover)) = (binding.upgrade(), popover.upgrade()) else { return };
-                let source = words.upgrade().filter(|_| keeps).map(|words| words.text().to_string());
-                let strict = strict.upgrade().is_some_and(|strict| strict.is_active());
-                popover.popdown();
-                binding.run(Operation::Validate {
-                    range: binding.range_ref(),
-                    source: source.unwrap_or_default(),
-                    strict,
-                });
+        for (button, keeps) in [(&set, true), (&remove, false)] {
+            let (words, strict) = (words.clone(), strict.clone());
+            button.connect_clicked(weak::signal(&popover, |popover| popover.popdown()));
+            button.connect_clicked(weak::signal(self, move |binding| {
+                let (source, strict) =
+                    (if keeps { words.text().into() } else { String::new() }, strict.is_active());
+                binding.run(Operation::Validate { range: binding.range_ref(), source, strict });
                 binding.focus();
-            }
-        };
-        let (sets, enters, removes) = (does(true), does(true), does(false));
-        set.connect_clicked(move |_| sets());
-        words.connect_activate(move |_| enters());
-        remove.connect_clicked(move |_| removes());
+            }));
+        }
+        words.connect_activate(weak::signal(&set, ButtonExt::emit_clicked));
         popover.popup();
         words.grab_focus();
     }
@@ -233,13 +224,8 @@ impl Binding {
         keys.connect_key_pressed(|keys, key, _, modifiers| {
             let ends = key == Key::Escape
                 || key == Key::Return && modifiers.contains(gdk::ModifierType::CONTROL_MASK);
-            match keys.widget().and_downcast::<gtk::Popover>().filter(|_| ends) {
-                Some(popover) => {
-                    popover.popdown();
-                    glib::Propagation::Stop
-                }
-                None => glib::Propagation::Proceed,
-            }
+            let popover = keys.widget().and_downcast::<gtk::Popover>().filter(|_| ends);
+            popover.inspect(|popover| popover.popdown()).is_some().into()
         });
         popover.add_controller(keys);
         controls::remove_when_closed(&popover);

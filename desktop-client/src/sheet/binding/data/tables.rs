@@ -4,31 +4,30 @@ use std::rc::Rc;
 
 use gtk::gdk;
 use gtk::prelude::*;
-use relm4::{adw, gtk};
+use relm4::gtk;
 use rustidocs_calc::Values;
-use rustidocs_calc::view::sort::SortKey;
 use rustidocs_editor::table_command::{SortBy, TypedCondition};
-use rustidocs_editor::{CommandRejection, Operation, TableOperation};
+use rustidocs_editor::{Command, CommandRejection, Operation, TableOperation};
 use rustidocs_sheet::action::DimensionRange;
-use rustidocs_sheet::grid::address::column_name;
-use rustidocs_sheet::{Axis, CellRange, Condition, Sheet};
+use rustidocs_sheet::{Axis, Condition, Sheet, Workbook};
 use shared::limits::{FITTED_CELLS_MAX, FITTED_COLS_MAX};
 
-use crate::i18n::tr;
 use crate::sheet::binding::Binding;
 use crate::sheet::binding::menu::ActionFn;
+use crate::sheet::duplicates_dialog;
 use crate::sheet::filter_popover::{self, ColumnFilter};
-use crate::sheet::grid::decorations::FilterHeader;
 use crate::sheet::grid::{DimensionEvent, DisplayCell, GridPart};
 use crate::sheet::selection::{Position, Selection};
-use crate::sheet::sort_dialog::{self, SortTable};
+use crate::sheet::sort_dialog::{self, ColumnChoice, TableColumns};
+use crate::ui::dialogs::DialogResponse;
 use crate::ui::weak;
 
 /// Handlers for cell menu items.
-pub(crate) const ACTIONS: [(&str, ActionFn); 16] = [
+pub(crate) const ACTIONS: &[(&str, ActionFn)] = &[
     ("sortUp", |binding| binding.sort_by_active_column(false)),
     ("sortDown", |binding| binding.sort_by_active_column(true)),
-    ("sort", |binding| binding.with_values(binding.selection(), Binding::open_sort_dialog)),
+    ("sort", |binding| binding.prompt_columns(sort_dialog::open)),
+    ("removeDuplicates", |binding| binding.prompt_columns(duplicates_dialog::open)),
     ("filter", |binding| binding.toggle_filter()),
     ("insertRowsBelow", |binding| binding.insert_after(Axis::Row)),
     ("insertColsRight", |binding| binding.insert_after(Axis::Col)),
@@ -60,19 +59,16 @@ impl Binding {
                 into: None,
                 copies: false,
             }),
-            DimensionEvent::Copy(axis) => self.fill_from_first(axis),
             DimensionEvent::MoveTo(axis, to) => {
                 let (range, to) = (self.range_ref(), Some(to.into()));
                 self.run_table_operation(TableOperation::Move { range, axis, to, back: false });
             }
-            DimensionEvent::Step { axis, forward } => self.move_by_one(axis, forward),
             DimensionEvent::Group(grouped) => self.group(self.selected_axis(), grouped),
             DimensionEvent::Collapse(lines, collapsed) => self.collapse(lines, collapsed),
             DimensionEvent::Fit(GridPart::ColumnBorder(at)) => {
                 self.autofit(DimensionRange { axis: Axis::Col, at, count: 1 })
             }
             DimensionEvent::Fit(row) => self.resize(row, Axis::Row.default_size()),
-            DimensionEvent::Filter => self.toggle_filter(),
             DimensionEvent::OpenFilter(col) => {
                 self.with_values(self.active_row_cell(col), Binding::open_filter)
             }
@@ -139,44 +135,27 @@ impl Binding {
         });
     }
 
-    fn open_sort_dialog(self: &Rc<Self>, values: &Values, selection: Selection) {
-        let Some(region) = self.with_sheet(|_, sheet| values.region(sheet, &selection)).flatten() else {
-            return self.show_rejection(&CommandRejection::NoTable);
-        };
-        let Some(window) = self.parts.grid.root().and_downcast::<adw::ApplicationWindow>() else { return };
-        let CellRange { first_row, first_col, last_col, .. } = region.range;
-        let letters: Vec<String> =
-            (first_col..=last_col).map(|col| tr!("Column {name}", name = column_name(col))).collect();
-        let name = |sheet: &Sheet, col: usize| {
-            let key = sheet.key_at(first_row, col);
-            key.map(|key| values.display_text(sheet, key)).filter(|name| !name.is_empty())
-        };
-        let names = self.with_sheet(|_, sheet| {
-            let names = letters.iter().zip(first_col..);
-            names.map(|(letter, col)| name(sheet, col).unwrap_or_else(|| letter.clone())).collect()
+    /// Opens a dialog for the columns of the selected table, and runs the operation that it returns.
+    fn prompt_columns(self: &Rc<Self>, open: fn(&gtk::Window, TableColumns) -> DialogResponse<ColumnChoice>) {
+        self.with_values(self.selection(), move |binding, values, selection| {
+            let Some(window) = binding.parts.grid.root().and_downcast() else { return };
+            let table = binding.with_sheet(|_, sheet| TableColumns::around(sheet, values, &selection));
+            let Some(table) = table.flatten() else {
+                return binding.show_rejection(&CommandRejection::NoTable);
+            };
+            let (binding, answer) = (Rc::clone(binding), open(&window, table));
+            relm4::spawn_local(async move {
+                answer.await.map(|it| binding.run_with_values(binding.selection(), it))
+            });
         });
-        let chosen = selection.active.col.clamp(first_col, last_col) - first_col;
-        let names = [names.unwrap_or_default(), letters];
-        let binding = Rc::downgrade(self);
-        sort_dialog::open(
-            &window,
-            SortTable { names, first_col, chosen, header: region.header },
-            move |header, keys| {
-                let Some(binding) = binding.upgrade() else { return };
-                let by = keys
-                    .iter()
-                    .map(|&SortKey { col, descending }| SortBy { col: col.into(), down: descending });
-                let (by, header) = (by.collect(), Some(header));
-                binding.run_with_values(binding.selection(), move |cells| TableOperation::Sort {
-                    range: cells.into(),
-                    by,
-                    header,
-                });
-            },
-        );
     }
 
     // Filtering
+
+    /// Restores a personal filter from an earlier session, once the formulas have been calculated.
+    pub(crate) fn restore_filter(self: &Rc<Self>, Command { sheet, operation }: Command) {
+        self.with_values(self.selection(), |it, _, _| it.run_with_callback(&sheet.into(), operation, |_| {}));
+    }
 
     pub(crate) fn toggle_filter(self: &Rc<Self>) {
         self.run_with_values(self.selection(), |cells| TableOperation::Filter { range: cells.into() });
@@ -204,7 +183,7 @@ impl Binding {
         let col = cell.active.col;
         let locale = self.replica.borrow().workbook().input_context().locale;
         let limit = |number: f64| rustidocs_sheet::format::format_value(number, None, &locale);
-        let read = |sheet: &Sheet| {
+        let read = |workbook: &Workbook, sheet: &Sheet| {
             let (filter, is_own) = sheet.filter()?;
             let (row, _) = filter.bounds(sheet)?;
             let condition = filter.conditions.get(&sheet.cols().at(col)?).cloned();
@@ -214,18 +193,19 @@ impl Binding {
                 Some(Condition::Between(one, other)) => [limit(*one), limit(*other)],
                 _ => Default::default(),
             };
-            let choices = values.filter_choices(sheet, &filter, col);
+            let choices = values.filter_choices(workbook, sheet, &filter, col);
             let (for_all, editable) = (!is_own, self.editable.get());
             Some((row, ColumnFilter { condition, limits, choices, for_all, editable }))
         };
-        let Some((row, column)) = self.with_sheet(|_, sheet| read(sheet)).flatten() else { return };
+        let Some((row, column)) = self.with_sheet(read).flatten() else { return };
         let line = self.with_sheet(|_, sheet| sheet.cols().at(col)).flatten();
         // The filter may hide the active cell, leaving the user typing into a cell they cannot see.
         self.parts.grid.select(Selection::cell(Position { row, col }));
         let (x, y, width, height) = self.parts.grid.button_area(Position { row, col });
         let at = gdk::Rectangle::new(x as i32, y as i32, width as i32, height as i32);
         let binding = Rc::downgrade(self);
-        filter_popover::open(&self.parts.grid, at, &column, move |condition, for_all| {
+        let sort = weak::handler(self, Binding::sort_by_active_column);
+        filter_popover::open(&self.parts.grid, at, &column, sort, move |condition, for_all| {
             let Some(binding) = binding.upgrade() else { return true };
             let context = *binding.replica.borrow().workbook().input_context();
             if condition.clone().is_some_and(|typed| typed.read(&context).is_err()) {
@@ -241,25 +221,12 @@ impl Binding {
 
     /// Shows frozen rows and columns, the filter buttons and the filter bar.
     pub(crate) fn show_decorations(&self) {
-        let values = self.values.borrow();
-        let marks = self.with_sheet(|_, sheet| {
+        let marks = self.with_sheet(|workbook, sheet| {
             let frozen = Position { row: sheet.rows().frozen_count(), col: sheet.cols().frozen_count() };
-            let filter = sheet.filter().and_then(|(filter, is_own)| {
-                let (row, cols) = filter.bounds(sheet)?;
-                let set = filter.conditions.keys().filter_map(|col| sheet.cols().position(*col)).collect();
-                let rows = values.filter_body_rows(sheet, &filter);
-                let (all, shown) = (rows.len(), sheet.rows().unfiltered_positions(rows).count());
-                let whose = if is_own { tr("filtered just for you") } else { tr("filtered for everyone") };
-                let words = (!filter.conditions.is_empty() || shown < all)
-                    .then(|| tr!("{shown} of {all} rows, {whose}", shown, all, whose));
-                Some((FilterHeader { row, cols, set }, words))
-            });
-            (frozen, filter)
+            (frozen, self.values.borrow().filter_view(workbook, sheet))
         });
-        drop(values);
         let (frozen, filter) = marks.unwrap_or_default();
-        let (filter, words) = filter.unzip();
-        self.parts.filter.show(words.flatten().as_deref());
+        self.parts.filter.show(filter.as_ref());
         let groups = self.groups();
         self.parts.grid.update(|model| {
             (model.marks.frozen, model.marks.filter) = (frozen, filter);

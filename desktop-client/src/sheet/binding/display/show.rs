@@ -176,6 +176,7 @@ impl Binding {
             self.shown.replace(first.id().clone());
         }
         let tab = |sheet: &Sheet| Tab {
+            id: sheet.id().clone(),
             name: sheet.name().to_owned(),
             color: sheet.properties().tab_color.as_ref().and_then(|color| color.parse().ok()),
             hidden: !workbook.is_visible(sheet.id()),

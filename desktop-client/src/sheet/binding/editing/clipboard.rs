@@ -8,7 +8,7 @@ use gtk::{gdk, glib};
 use relm4::gtk;
 use rustidocs_editor::Operation;
 use rustidocs_editor::outcome::ClipboardContent;
-use rustidocs_sheet::{CellRange, SheetId};
+use rustidocs_sheet::{Cell, CellRange, PasteMode, Sheet, SheetId};
 
 use super::background::OrderSnapshot;
 use crate::i18n::{msgid, tr};
@@ -29,7 +29,14 @@ const NO_ANSWER: &str = msgid("Couldn’t read the clipboard. Try copying again.
 impl Binding {
     /// Copies the selected cells. If `cut` is true, they are marked as cut but stay in place until pasted.
     pub(crate) fn copy(self: &Rc<Self>, cut: bool) {
-        self.run(Operation::Copy { range: self.range_ref(), cut });
+        let has_formulas = |sheet: &Sheet| sheet.cells().any(|(_, cell)| matches!(cell, Cell::Formula(_)));
+        let copy =
+            move |it: &Rc<Self>, cells: Selection| it.run(Operation::Copy { range: cells.into(), cut });
+        match self.with_sheet(|_, sheet| has_formulas(sheet)) {
+            // Outdated results would be pasted as values.
+            Some(true) => self.with_values(self.selection(), move |it, _, cells| copy(it, cells)),
+            _ => copy(self, self.selection()),
+        }
     }
 
     /// Puts copied cells on the clipboard.
@@ -52,17 +59,25 @@ impl Binding {
 
     /// Pastes from the system clipboard. Prefers cells copied in this app, then an HTML table, then plain
     /// text.
-    pub(crate) fn paste(self: &Rc<Self>) {
+    pub(crate) fn paste(self: &Rc<Self>, mode: PasteMode) {
         if !self.editable.get() {
             return;
         }
         let (range, sheet) = (self.range(), self.shown.borrow().clone());
         let places = self.order_snapshot(&sheet);
         // The most recently copied cells may not be on the clipboard yet.
-        self.when_idle(places.clone(), move |binding| binding.paste_from_clipboard(sheet, range, places));
+        self.when_idle(places.clone(), move |binding| {
+            binding.paste_from_clipboard(sheet, range, places, mode)
+        });
     }
 
-    fn paste_from_clipboard(self: &Rc<Self>, sheet: SheetId, range: CellRange, places: OrderSnapshot) {
+    fn paste_from_clipboard(
+        self: &Rc<Self>,
+        sheet: SheetId,
+        range: CellRange,
+        places: OrderSnapshot,
+        mode: PasteMode,
+    ) {
         let (binding, clipboard) = (Rc::downgrade(self), self.parts.grid.clipboard());
         let read = async move {
             let text = glib::future_with_timeout(ANSWER_WAIT, clipboard.read_text_future()).await.ok()?;
@@ -75,35 +90,20 @@ impl Binding {
             Some((html.is_some() || !text.is_empty()).then_some((text, html)))
         };
         self.await_external(read, move |binding, read| match read {
-            Some(Some((text, html))) => binding.paste_into(sheet, range, places, text, html),
+            Some(Some((text, html))) => binding.edit_when_idle(places, move |binding| {
+                let paste = Operation::Paste { range: range.into(), text, html, mode };
+                binding.run_with_callback(&sheet, paste, |_| {});
+            }),
             Some(None) => {}
             None => binding.show_message(tr(NO_ANSWER)),
-        });
-    }
-
-    /// Pastes the clipboard's HTML if available, or else its text.
-    fn paste_into(
-        self: &Rc<Self>,
-        sheet: SheetId,
-        range: CellRange,
-        places: OrderSnapshot,
-        text: String,
-        html: Option<String>,
-    ) {
-        if !self.editable.get() {
-            return;
-        }
-        self.edit_when_idle(places, move |binding| {
-            binding.run_with_callback(&sheet, Operation::Paste { range: range.into(), text, html }, |_| {});
         });
     }
 
     /// Pastes into the selected cells.
     #[cfg(test)]
     pub(crate) fn paste_content(self: &Rc<Self>, text: &str, html: Option<&str>) {
-        let sheet = self.shown.borrow().clone();
-        let places = self.order_snapshot(&sheet);
-        self.paste_into(sheet, self.range(), places, text.to_owned(), html.map(str::to_owned));
+        let (text, html) = (text.to_owned(), html.map(str::to_owned));
+        self.run(Operation::Paste { range: self.range_ref(), text, html, mode: PasteMode::All });
     }
 
     fn matches_last_copy(&self, text: &str) -> bool {

@@ -7,7 +7,9 @@ use relm4::{adw, gtk};
 use rustidocs_document::guard::EnginePanic;
 use rustidocs_document::users::AccessRole;
 use rustidocs_editor::user::SelectedCells;
-use rustidocs_editor::{CommandNotice, CommandOutcome, CommandRejection, EditorUser, Operation, apply};
+use rustidocs_editor::{
+    CommandNotice, CommandOutcome, CommandRejection, EditorUser, Operation, TableOperation, apply,
+};
 use rustidocs_sheet::conflict::SeenToken;
 use rustidocs_sheet::document::changes::PARTIAL;
 use rustidocs_sheet::{EditError, Selection, SheetEdit, SheetId};
@@ -37,6 +39,7 @@ impl Binding {
         if is_edit && !self.editable.get() {
             return;
         }
+        let is_restoring = matches!(operation, Operation::Table(TableOperation::Restore(_)));
         let has_formula = operation.formula().is_some();
         let places = match operation {
             Operation::Undo | Operation::Redo => OrderSnapshot::ANY,
@@ -61,6 +64,8 @@ impl Binding {
                                 .for_each(|next| binding.apply_command_selection(&sheet, selection, next));
                             then(binding);
                         }
+                        // The table may have been deleted since the last session.
+                        Err(_) if is_restoring => {}
                         Err(refusal) => binding.show_rejection(&refusal),
                     }
                 },
@@ -103,24 +108,28 @@ impl Binding {
 
     /// Publishes the edit made by a command and updates the display.
     pub(crate) fn show_outcome(self: &Rc<Self>, outcome: CommandOutcome) {
-        let CommandOutcome { edit, notices, copied, is_filtered_anew, selection: _, pages: _, .. } = outcome;
+        let CommandOutcome { edit, notices, copied, is_filtered_anew, new_sheet, .. } = outcome;
         let moves_cells = edit.changes.iter().any(rustidocs_sheet::WorkbookChange::moves_cells);
         self.publish(edit);
         // Collaborators locate the selection by row ID, and a sort puts a different row under it.
         if moves_cells {
             self.publish_selection();
         }
+        if let Some(sheet) = new_sheet.filter(|_| !self.parts.editor.is_editing()) {
+            self.switch_to_sheet(sheet, None);
+        }
         if let Some(copied) = copied {
             self.write_to_clipboard(copied);
         }
         if is_filtered_anew {
+            (self.report)(BindingEvent::Filters(self.user().saved_filters(self.replica.borrow().workbook())));
             self.show_dimensions();
             self.load_cells(true);
             self.show_charts();
         }
         self.show_cut_outline();
         for notice in notices {
-            let can_undo = matches!(notice, CommandNotice::Extended(_));
+            let can_undo = matches!(notice, CommandNotice::Extended(_) | CommandNotice::Removed(1..));
             match notice_message(notice) {
                 Some(words) if can_undo => self.offer_undo(&words),
                 Some(words) => self.show_message(words),
@@ -223,6 +232,10 @@ fn notice_message(notice: CommandNotice) -> Option<String> {
             count,
             count
         ),
+        CommandNotice::Removed(0) => tr("No duplicate rows were found.").into(),
+        CommandNotice::Removed(count) => {
+            trn!("One duplicate row was removed.", "{count} duplicate rows were removed.", count, count)
+        }
         CommandNotice::Unlisted => {
             tr("The value was entered, but it isn’t in this cell’s dropdown list.").into()
         }

@@ -1,4 +1,4 @@
-//! Turns user actions in the grid, formula bar and tabs into commands.
+//! Turns user actions in the grid and formula bar into commands.
 
 use std::rc::Rc;
 
@@ -6,13 +6,11 @@ use gtk::glib;
 use relm4::gtk;
 use rustidocs_editor::{Operation, RangeRef};
 use rustidocs_sheet::action::DimensionRange;
-use rustidocs_sheet::{Axis, CellRange, InputContext, SheetId};
+use rustidocs_sheet::{Axis, CellRange, InputContext};
 
-use crate::i18n::tr;
 use crate::sheet::binding::{Binding, BindingEvent};
-use crate::sheet::grid::{Grid, GridEvent, GridPart};
+use crate::sheet::grid::{GridEvent, GridPart};
 use crate::sheet::selection::{Direction, Selection};
-use crate::sheet::tabs::TabEvent;
 use crate::ui::weak;
 
 impl Binding {
@@ -24,14 +22,7 @@ impl Binding {
             binding.upgrade().is_some_and(|binding| binding.insert_reference(at))
         });
         self.attach_tools();
-        self.parts.tabs.connect_event(weak::handler(self, |binding, event| {
-            binding.handle_tab_event(event);
-            // After picking a sheet, the user expects to type into it. A formula being edited keeps the
-            // focus.
-            if !binding.parts.editor.is_editing() {
-                binding.focus();
-            }
-        }));
+        self.parts.tabs.connect_event(weak::handler(self, Binding::handle_tab_event));
         let binding = Rc::downgrade(self);
         self.parts.bar.connect_navigate(move |name| {
             if let Some(binding) = binding.upgrade() {
@@ -66,7 +57,6 @@ impl Binding {
             GridEvent::End { last_row, extend } => {
                 self.parts.grid.select_end(self.used_extent(), last_row, extend)
             }
-            GridEvent::Clear => self.run_on_selected_ranges(|range| Operation::Clear { range }),
             GridEvent::Now(is_time) => {
                 let text =
                     glib::DateTime::now_local().and_then(|now| now.format(if is_time { "%R" } else { "%F" }));
@@ -76,68 +66,19 @@ impl Binding {
                 });
             }
             GridEvent::Follow(link) => self.follow_link(&link),
-            GridEvent::Copy { cut } => self.copy(cut),
-            GridEvent::Paste => self.paste(),
-            GridEvent::Undo => self.undo(),
-            GridEvent::Redo => self.redo(),
-            GridEvent::Bold => self.run_on_selected_ranges(|range| Operation::Bold { range }),
-            GridEvent::Italic => self.run_on_selected_ranges(|range| Operation::Italic { range }),
+            GridEvent::Action(id) => self.run_action(id),
+            GridEvent::Picked => self.paint_format(),
             GridEvent::Tool(event) => self.handle_tool_event(event),
             GridEvent::Resize(part, pixels) => self.resize(part, pixels),
             GridEvent::Menu(part, x, y) => self.open_menu(part, x, y),
-            GridEvent::Note => self.open_note(),
             GridEvent::Choose => self.open_dropdown(),
             GridEvent::AskCell => self.parts.bar.focus_name_box(),
             GridEvent::Dimension(event) => self.handle_dimension_event(event),
-            GridEvent::NewSheet => self.handle_tab_event(TabEvent::Add),
+            GridEvent::NewSheet => self.run(Operation::AddSheet),
             GridEvent::OtherSheet(by) => {
-                let places = std::iter::successors(Some(self.tab_index()), |place| {
-                    place.checked_add_signed(by as isize)
-                });
-                let mut sheets = places.skip(1).map_while(|place| Some((place, self.sheet_at(place)?.0)));
-                let next = sheets.find(|(_, id)| self.replica.borrow().workbook().is_visible(id));
-                next.into_iter().for_each(|(place, _)| self.switch_to_tab(place));
+                self.adjacent_tab(by).into_iter().for_each(|to| self.switch_to_tab(to))
             }
         }
-    }
-
-    pub(crate) fn handle_tab_event(self: &Rc<Self>, event: TabEvent) {
-        match event {
-            TabEvent::Show(place) => self.switch_to_tab(place),
-            TabEvent::Add => {
-                let before = self.replica.borrow().workbook().sheets().len();
-                let shown = self.shown.borrow().clone();
-                self.run_with_callback(&shown, Operation::AddSheet, move |binding| {
-                    let sheets = binding.replica.borrow().workbook().sheets().len();
-                    if sheets > before && !binding.parts.editor.is_editing() {
-                        binding.switch_to_tab(sheets - 1);
-                    }
-                });
-            }
-            TabEvent::Rename(place) => {
-                let named = self.sheet_at(place);
-                if let Some((id, name)) = named {
-                    (self.report)(BindingEvent::AskName(id, name));
-                }
-            }
-            TabEvent::Delete(place) => {
-                if let Some((id, name)) = self.sheet_at(place) {
-                    self.run_with_callback(&id, Operation::DeleteSheet, move |binding| {
-                        binding.show_message(tr!("“{name}” was deleted. Undo to restore it.", name));
-                    });
-                }
-            }
-        }
-    }
-
-    fn sheet_at(&self, place: usize) -> Option<(SheetId, String)> {
-        let replica = self.replica.borrow();
-        replica.workbook().sheets().get(place).map(|sheet| (sheet.id().clone(), sheet.name().to_owned()))
-    }
-
-    /// Renames a sheet.
-    pub(in crate::sheet) fn rename(self: &Rc<Self>, sheet: &SheetId, name: &str) {
-        self.run_with_callback(sheet, Operation::RenameSheet { name: name.to_owned() }, |_| {});
     }
 
     /// Sets the default year for date input to the current year in local time.
@@ -180,10 +121,5 @@ impl Binding {
     /// The selection, including the active cell.
     pub(crate) fn selection(&self) -> Selection {
         self.parts.grid.read(|model| model.selection)
-    }
-
-    /// The grid, for widgets that overlay it.
-    pub(in crate::sheet) fn grid(&self) -> &Grid {
-        &self.parts.grid
     }
 }

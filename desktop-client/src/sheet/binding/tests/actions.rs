@@ -17,7 +17,7 @@ fn clear_action_affects_only_selected_cells() {
             fixture.type_into(cell, "x");
         }
         fixture.select(range("B2", "A1"));
-        fixture.emit(GridEvent::Clear);
+        fixture.emit(GridEvent::Action("clear"));
         let shown: Vec<String> = ["A1", "B1", "B2", "C1"].map(|cell| fixture.text(cell)).into();
         assert_eq!(shown, ["", "", "", "x"]);
     });
@@ -98,8 +98,16 @@ fn sheets_can_be_added_renamed_and_deleted() {
         fixture.recalculate();
         assert_eq!(fixture.text("A1"), "40");
         let second = fixture.binding.shown.borrow().clone();
-        fixture.binding.rename(&second, "Totals");
-        fixture.binding.rename(&second, "Sheet1");
+        fixture.binding.run_with_callback(
+            &second,
+            rustidocs_editor::Operation::RenameSheet { name: "Totals".into() },
+            |_| {},
+        );
+        fixture.binding.run_with_callback(
+            &second,
+            rustidocs_editor::Operation::RenameSheet { name: "Sheet1".into() },
+            |_| {},
+        );
         assert_eq!(fixture.take_messages().len(), 1, "sheet names must be unique");
         fixture.emit(GridEvent::OtherSheet(-1));
         assert_eq!((fixture.binding.tab_index(), fixture.text("A1")), (0, "20".into()));
@@ -117,7 +125,8 @@ fn sheets_can_be_added_renamed_and_deleted() {
             (fixture.binding.tab_index(), fixture.text("A1"), fixture.text("B1")),
             (0, "20".into(), "#REF!".into())
         );
-        fixture.binding.handle_tab_event(TabEvent::Delete(0));
+        fixture.binding.handle_tab_event(TabEvent::Show(0));
+        fixture.binding.run_action("deleteSheet");
         assert_eq!(fixture.take_messages(), ["Cannot delete or hide the only visible sheet."]);
     });
 }
@@ -174,10 +183,10 @@ fn toggle_removes_style_if_active_cell_already_has_it() {
         fixture.type_into("A1", "x");
         let bold =
             |fixture: &SheetFixture| fixture.rendered_cell("A1").map(|shown| (shown.bold, shown.italic));
-        fixture.emit(GridEvent::Bold);
-        fixture.emit(GridEvent::Italic);
+        fixture.emit(GridEvent::Action("bold"));
+        fixture.emit(GridEvent::Action("italic"));
         assert_eq!(bold(&fixture), Some((true, true)));
-        fixture.emit(GridEvent::Bold);
+        fixture.emit(GridEvent::Action("bold"));
         assert_eq!(bold(&fixture), Some((false, true)));
         assert_eq!(fixture.sync_to_ben().0, 4);
     });
@@ -209,12 +218,13 @@ fn cell_errors_include_an_explanation() {
         );
         fixture.binding.handle_tab_event(TabEvent::Add);
         fixture.type_into("A1", "kept");
-        fixture.binding.handle_tab_event(TabEvent::Delete(1));
+        fixture.binding.handle_tab_event(TabEvent::Show(1));
+        fixture.binding.run_action("deleteSheet");
         assert_eq!(
             (fixture.binding.tab_index(), fixture.take_messages()),
             (0, vec!["“Sheet2” was deleted. Undo to restore it.".to_owned()])
         );
-        fixture.emit(GridEvent::Undo);
+        fixture.emit(GridEvent::Action("undo"));
         fixture.binding.handle_tab_event(TabEvent::Show(1));
         assert_eq!((fixture.binding.tab_index(), fixture.text("A1")), (1, "kept".into()));
     });

@@ -40,7 +40,7 @@ fn edits_during_background_job_are_applied_in_order() {
         fixture.sync_from_ben();
         fixture.type_into("A5", "new");
         fixture.select(range("B1", "B2"));
-        fixture.emit(GridEvent::Clear);
+        fixture.emit(GridEvent::Action("clear"));
         assert!(fixture.binding.is_busy());
         assert_eq!((fixture.text("A1"), fixture.text("A5")), (String::new(), "old".to_owned()));
         unblock_worker(&fixture, held);
@@ -84,10 +84,10 @@ fn queued_edit_does_not_modify_moved_cells() {
         fixture.select(Selection::cell(at("A1")));
         fixture.binding.insert(Axis::Row);
         let held = block_worker(&fixture);
-        fixture.emit(GridEvent::Undo);
+        fixture.emit(GridEvent::Action("undo"));
         // Ana sees "A1" here, but it is about to move.
         fixture.select(Selection::cell(at("A2")));
-        fixture.emit(GridEvent::Clear);
+        fixture.emit(GridEvent::Action("clear"));
         fixture.type_into("A3", "typed");
         unblock_worker(&fixture, held);
         assert_eq!(
@@ -119,7 +119,7 @@ fn typing_after_paste_is_applied_in_order() {
         let fixture = SheetFixture::new();
         fixture.binding.parts.grid.clipboard().set_text("pasted\talso");
         fixture.select(Selection::cell(at("A1")));
-        fixture.emit(GridEvent::Paste);
+        fixture.emit(GridEvent::Action("paste"));
         fixture.type_into("A1", "typed");
         wait_for("both edits are applied", || fixture.text("B1") == "also" && !fixture.binding.is_busy());
         assert_eq!(fixture.text("A1"), "typed");

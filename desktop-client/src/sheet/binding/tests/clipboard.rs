@@ -21,10 +21,10 @@ fn copied_formula_is_pasted_into_every_selected_cell() {
             fixture.type_into(cell, typed);
         }
         fixture.select(Selection::cell(at("B1")));
-        fixture.emit(GridEvent::Bold);
-        fixture.emit(GridEvent::Copy { cut: false });
+        fixture.emit(GridEvent::Action("bold"));
+        fixture.emit(GridEvent::Action("copy"));
         fixture.select(range("B2", "B4"));
-        fixture.emit(GridEvent::Paste);
+        fixture.emit(GridEvent::Action("paste"));
         wait_for("the clipboard is read", || {
             fixture.sync_to_ben();
             fixture.remote_input("B4") == "=A4*3"
@@ -43,13 +43,14 @@ fn cut_cells_are_not_moved_until_pasted() {
             fixture.type_into(cell, typed);
         }
         fixture.select(range("A1", "B1"));
-        fixture.emit(GridEvent::Copy { cut: true });
+        fixture.recalculate();
+        fixture.emit(GridEvent::Action("cut"));
         fixture.recalculate();
         assert_eq!(displayed_texts(&fixture, &["A1", "B1", "C1"]), ["2", "6", "7"]);
         assert_eq!(fixture.cut_outline(), Some(range("A1", "B1")));
         fixture.sync_to_ben();
         fixture.select(Selection::cell(at("A4")));
-        fixture.emit(GridEvent::Paste);
+        fixture.emit(GridEvent::Action("paste"));
         wait_for("the clipboard is read", || {
             fixture.sync_to_ben();
             fixture.remote_input("B4") == "=A4*3"
@@ -60,7 +61,7 @@ fn cut_cells_are_not_moved_until_pasted() {
 
         // The second paste makes a copy.
         fixture.select(Selection::cell(at("A6")));
-        fixture.emit(GridEvent::Paste);
+        fixture.emit(GridEvent::Action("paste"));
         wait_for("the clipboard is read", || {
             fixture.sync_to_ben();
             fixture.remote_input("B6") == "=A6*3"
@@ -69,8 +70,8 @@ fn cut_cells_are_not_moved_until_pasted() {
             (fixture.remote_input("B4"), fixture.remote_input("C1")),
             ("=A4*3".into(), "=B4+1".into())
         );
-        fixture.emit(GridEvent::Undo);
-        fixture.emit(GridEvent::Undo);
+        fixture.emit(GridEvent::Action("undo"));
+        fixture.emit(GridEvent::Action("undo"));
         fixture.recalculate();
         assert_eq!(
             displayed_texts(&fixture, &["A1", "B1", "C1", "A4", "A6"]),
@@ -87,7 +88,7 @@ fn cells_pasted_from_other_apps_keep_exact_values() {
         // These cells were copied here, but then another app replaces the clipboard.
         fixture.type_into("A1", "old");
         fixture.select(Selection::cell(at("A1")));
-        fixture.emit(GridEvent::Copy { cut: false });
+        fixture.emit(GridEvent::Action("copy"));
         fixture.sync_to_ben();
         let html = "<table><tr><td sdval=\"1234.567\" sdnum=\"1033;0;#,##0.00\">1,234.57</td>\
                     <td sdval=\"46067\" sdnum=\"1033;1031;TT.MM.JJJJ\">14.02.2026</td></tr></table>";
@@ -96,7 +97,7 @@ fn cells_pasted_from_other_apps_keep_exact_values() {
         let both = gdk::ContentProvider::new_union(&[html, text]);
         fixture.binding.grid().clipboard().set_content(Some(&both)).expect("a clipboard");
         fixture.select(Selection::cell(at("B2")));
-        fixture.emit(GridEvent::Paste);
+        fixture.emit(GridEvent::Action("paste"));
         wait_for("the clipboard is read", || fixture.text("C2") == "14.02.2026");
         assert_eq!(fixture.text("B2"), "1,234.57");
         fixture.sync_to_ben();
@@ -116,7 +117,7 @@ fn text_pasted_from_other_apps_is_parsed_like_typed_input() {
         fixture.recalculate();
         assert_eq!(displayed_texts(&fixture, &["B2", "C2", "B3", "C3"]), ["1", "zwei", "2", "a\tb"]);
         assert_eq!(fixture.sync_to_ben().0, 1, "one paste is one edit");
-        fixture.emit(GridEvent::Undo);
+        fixture.emit(GridEvent::Action("undo"));
         assert_eq!(fixture.text("C2"), "", "one undo reverts the paste");
         fixture.select(Selection::cell(at("E1")));
         fixture.binding.paste_content("Miete\t1.234,50 €\nStrom\t39,50 €\nSumme\t=SUM(F1:F2)", None);
@@ -134,7 +135,7 @@ fn other_apps_receive_displayed_text_and_exact_values() {
         }
         fixture.recalculate();
         fixture.select(range("A1", "B2"));
-        fixture.emit(GridEvent::Copy { cut: false });
+        fixture.emit(GridEvent::Action("copy"));
         let clipboard = fixture.binding.grid().clipboard();
         let (text, html) = glib::MainContext::default().block_on(async {
             let text = clipboard.read_text_future().await.expect("text").expect("text");
@@ -184,5 +185,36 @@ fn clipboard_values_respect_user_locale() {
         fixture.emit(GridEvent::Edit(None));
         fixture.end_edit(crate::sheet::cell_editor::CellEditOutcome::Commit(None));
         assert_eq!(fixture.sync_to_ben().0, 0);
+    });
+}
+
+#[test]
+fn copy_waits_for_the_value_that_is_pasted() {
+    run_on_display(|| {
+        let mut fixture = SheetFixture::new();
+        fixture.type_into("A1", "3");
+        fixture.type_into("B1", "=A1*2");
+        fixture.select(Selection::cell(at("B1")));
+        fixture.emit(GridEvent::Action("copy"));
+        fixture.select(Selection::cell(at("D4")));
+        fixture.emit(GridEvent::Action("pasteValues"));
+        wait_for("the value is pasted", || fixture.text("D4") == "6");
+        fixture.sync_to_ben();
+        assert_eq!(fixture.remote_input("D4"), "6");
+    });
+}
+
+#[test]
+fn format_painter_applies_to_the_next_picked_cells_only() {
+    run_on_display(|| {
+        let fixture = SheetFixture::new();
+        fixture.binding.paste_content("a\nb\nc", None);
+        fixture.emit(GridEvent::Action("bold"));
+        fixture.emit(GridEvent::Action("painter"));
+        for (cell, is_bold) in [("A2", true), ("A3", false)] {
+            fixture.select(Selection::cell(at(cell)));
+            fixture.emit(GridEvent::Picked);
+            assert_eq!(fixture.rendered_cell(cell).map(|it| it.bold), Some(is_bold));
+        }
     });
 }

@@ -109,7 +109,7 @@ fn replace_preserves_concurrent_edits() {
         assert_eq!((fixture.text("A1"), fixture.active()), ("a green door".into(), at("A2")));
         assert_eq!(fixture.binding.replace(ReplaceEvent::All("blue".into())), "2 replaced");
         assert_eq!([fixture.text("A2"), fixture.text("A3")], ["blue wall", "blue"]);
-        fixture.emit(GridEvent::Undo);
+        fixture.emit(GridEvent::Action("undo"));
         assert_eq!([fixture.text("A2"), fixture.text("A3")], ["Red wall", "red"]);
     });
 }

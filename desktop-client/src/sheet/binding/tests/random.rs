@@ -76,10 +76,12 @@ fn apply_step(fixture: &mut SheetFixture, step: Step) {
             fixture.end_edit(CellEditOutcome::Cancel)
         }
         Step::Commit | Step::Cancel => {}
-        Step::Clear => fixture.emit(GridEvent::Clear),
-        Step::Bold => fixture.emit(GridEvent::Bold),
+        Step::Clear => fixture.emit(GridEvent::Action("clear")),
+        Step::Bold => fixture.emit(GridEvent::Action("bold")),
         Step::CutAndPaste(to) => {
-            fixture.emit(GridEvent::Copy { cut: true });
+            fixture.binding.wait_until_idle();
+            fixture.recalculate();
+            fixture.emit(GridEvent::Action("cut"));
             fixture.binding.wait_until_idle();
             let copied = fixture.binding.copied.borrow().as_ref().map(|copied| copied.text().to_owned());
             fixture.select(Selection::cell(to));
@@ -87,8 +89,8 @@ fn apply_step(fixture: &mut SheetFixture, step: Step) {
         }
         Step::Insert(axis) => fixture.binding.insert(axis),
         Step::Delete(axis) => fixture.binding.delete(axis),
-        Step::Undo => fixture.emit(GridEvent::Undo),
-        Step::Redo => fixture.emit(GridEvent::Redo),
+        Step::Undo => fixture.emit(GridEvent::Action("undo")),
+        Step::Redo => fixture.emit(GridEvent::Action("redo")),
         Step::BenTypes(Position { row, col }, text) => {
             fixture.remote_edit(|document, sheet| document.enter_input(sheet, Position { row, col }, text));
         }

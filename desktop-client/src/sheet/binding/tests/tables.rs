@@ -36,7 +36,7 @@ fn filter_applies_only_to_the_local_user() {
         assert_eq!(fixture.remote_input("A4"), "Ana");
         fixture.recalculate();
 
-        fixture.emit(GridEvent::Dimension(DimensionEvent::Filter));
+        fixture.emit(GridEvent::Action("filter"));
         let young = Some(TypedCondition::Less("28".into()));
         fixture.binding.set_condition(1, young, false);
         let size =
@@ -82,7 +82,7 @@ fn autofill_cell_moves_and_frozen_panes_work() {
         assert_eq!((fixture.text("E4"), fixture.binding.selection()), ("3".into(), into));
 
         fixture.select(Selection::cell(at("A2")));
-        fixture.emit(GridEvent::Dimension(DimensionEvent::Step { axis: Axis::Row, forward: true }));
+        fixture.emit(GridEvent::Action("moveDown"));
         assert_eq!((names(&fixture), fixture.active()), ("Name Ana Cem Ben".into(), at("A3")));
         fixture.select(Selection::cell(at("A1")));
         fixture.binding.freeze(Axis::Row);

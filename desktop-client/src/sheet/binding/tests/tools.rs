@@ -15,7 +15,7 @@ fn merged_cells_behave_as_a_single_cell() {
         fixture.type_into("A1", "7");
         fixture.type_into("B1", "x");
         fixture.select(range("A1", "B1"));
-        fixture.emit(GridEvent::Tool(ToolEvent::Merge));
+        fixture.emit(GridEvent::Tool(ToolEvent::Action("merge")));
         assert!(fixture.take_messages().iter().any(|words| words.contains("one cell was cleared")));
         assert_eq!(fixture.text("B1"), "");
         fixture.select(Selection::cell(at("B1")));
@@ -28,7 +28,7 @@ fn merged_cells_behave_as_a_single_cell() {
         fixture.binding.undo();
         fixture.binding.undo();
         assert_eq!((fixture.text("A1"), fixture.text("B1")), ("7".into(), "x".into()));
-        fixture.emit(GridEvent::Tool(ToolEvent::Merge));
+        fixture.emit(GridEvent::Tool(ToolEvent::Action("merge")));
         assert_eq!(fixture.take_messages(), ["Select the cells you want to merge."]);
     });
 }

@@ -289,8 +289,8 @@ fn read_only_sheet_rejects_edits() {
         fixture.binding.set_editable(false);
         fixture.emit(GridEvent::Edit(Some("x".into())));
         assert_eq!(fixture.formula_bar_text(), "before");
-        fixture.emit(GridEvent::Clear);
-        fixture.emit(GridEvent::Bold);
+        fixture.emit(GridEvent::Action("clear"));
+        fixture.emit(GridEvent::Action("bold"));
         assert_eq!((fixture.sync_to_ben().0, fixture.text("A1")), (0, "before".into()));
     });
 }
@@ -309,7 +309,7 @@ fn typed_text_is_preserved_when_write_access_is_revoked() {
             (fixture.take_messages(), fixture.formula_bar_text()),
             (vec![NO_RIGHT.to_owned()], "after".to_owned())
         );
-        fixture.emit(GridEvent::Undo);
+        fixture.emit(GridEvent::Action("undo"));
         assert_eq!((fixture.sync_to_ben().0, fixture.binding.undo_state()), (0, (false, false)));
         fixture.binding.set_editable(true);
         fixture.end_edit(CellEditOutcome::Commit(None));
@@ -337,11 +337,11 @@ fn undo_reverts_only_local_edits() {
         fixture.remote_type_into("A2", "ben");
         fixture.sync_from_ben();
         assert_eq!(fixture.binding.undo_state(), (true, false));
-        fixture.emit(GridEvent::Undo);
-        fixture.emit(GridEvent::Undo);
+        fixture.emit(GridEvent::Action("undo"));
+        fixture.emit(GridEvent::Action("undo"));
         assert_eq!((fixture.text("A1"), fixture.text("A2")), (String::new(), "ben".into()));
         assert_eq!(fixture.binding.undo_state(), (false, true));
-        fixture.emit(GridEvent::Redo);
+        fixture.emit(GridEvent::Action("redo"));
         fixture.sync_to_ben();
         assert_eq!((fixture.text("A1"), fixture.remote_input("A1")), ("ana".into(), "ana".into()));
     });

@@ -12,7 +12,6 @@ use shared::limits::{DOCUMENT_BYTES_MAX, LONG_MESSAGE_BYTES_MAX};
 use shared::protocol::StateVector;
 
 use super::super::request::RequestError;
-use super::super::tables::SavedFilter;
 use super::super::view_update::{ClipboardFormats, NoticeView};
 use super::view_updates::pair;
 use super::{SheetClientId, SheetSession};
@@ -65,8 +64,7 @@ impl SheetSession {
                 Some(ClipboardFormats { n, text: String::new(), html: String::new(), pages });
         }
         if is_filtered_anew {
-            let own = SavedFilter::all(self.document.workbook(), &client.user.own_filters);
-            client.stale.tables.own_filters = Some(own);
+            client.stale.tables.own_filters = Some(client.user.saved_filters(self.document.workbook()));
             client.stale.invalidate_all();
         }
         for notice in notices {
@@ -77,6 +75,7 @@ impl SheetSession {
                 }
                 CommandNotice::Partial => (0, "partial", PARTIAL.to_owned()),
                 CommandNotice::Emptied(cells) => (0, "emptied", format!("{cells} cells were cleared")),
+                CommandNotice::Removed(rows) => (n, "removed", rows.to_string()),
                 CommandNotice::Extended(total) => (n, "extended", total.name()),
                 CommandNotice::Unlisted => {
                     (n, "unlisted", "the value was entered, but is not in the cell's dropdown list".into())
@@ -99,6 +98,8 @@ impl SheetSession {
                 COMMAND_BYTES_MAX + 4 * text.len()
             }
             Operation::Paste { .. }
+            | Operation::DuplicateSheet
+            | Operation::PaintFormat { .. }
             | Operation::Fill { .. }
             | Operation::Replace { .. }
             | Operation::Table(TableOperation::Autofill { .. }) => LONG_MESSAGE_BYTES_MAX,

@@ -127,8 +127,12 @@ fn table_query(
             let (sheet, col) = (scope.sheet, scope.index(Axis::Col, &col)?);
             let (filter, own) = sheet.filter().ok_or(CommandRejection::Gone)?;
             let condition = sheet.cols().at(col).and_then(|col| filter.conditions.get(&col)).cloned();
-            news.choices =
-                Some(FilterChoices::new(col, values.filter_choices(sheet, &filter, col), condition, own));
+            news.choices = Some(FilterChoices::new(
+                col,
+                values.filter_choices(workbook, sheet, &filter, col),
+                condition,
+                own,
+            ));
         }
         TableQuery::Longest { sheet, col, last } => {
             let scope = SheetScope::new(workbook, &sheet)?;

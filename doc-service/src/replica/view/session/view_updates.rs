@@ -88,7 +88,7 @@ impl SheetSession {
         view_update.sizes = stale.sizes.then(|| Sizes::from_sheet(sheet));
         view_update.tables = stale.tables;
         if stale.sizes || stale.used {
-            view_update.tables.add_panes_and_filter(sheet, values);
+            view_update.tables.add_panes_and_filter(workbook, sheet, values);
         }
         if stale.used {
             let used = self.used.entry(sheet.id().clone()).or_insert_with(|| values.used_extent(sheet));

@@ -14,8 +14,9 @@ const EDGE = 8
 export function openFilter(
   at: { left: number; bottom: number },
   { values, more, condition, own }: FilterChoices,
-  canShare: boolean,
+  canWrite: boolean,
   onClose: () => void,
+  sort: (down: boolean) => void,
   done: (condition: TypedCondition | null, everybody: boolean) => void,
 ): void {
   const { tables } = messages
@@ -37,36 +38,50 @@ export function openFilter(
     })
   const inputs = [input(0), input(1)]
   const boxes = values.map(([, , chosen]) => h('input', { type: 'checkbox', checked: chosen, onchange: () => mark() }))
-  const all = h('input', {
-    type: 'checkbox',
-    checked: !('values' in now),
-    onchange: () => {
-      boxes.forEach(box => {
-        box.checked = all.checked
-      })
+  const rows = values.map(([, text], index) =>
+    h('label', { class: 'check' }, boxes[index]!, text === '' ? tables.emptyCell : text),
+  )
+  const all = h('input', { type: 'checkbox', checked: !('values' in now), onchange: () => checkMatches() })
+  const search = h('input', {
+    type: 'search',
+    'aria-label': tables.search,
+    placeholder: tables.search,
+    autocomplete: 'off',
+    oninput: () => {
+      all.checked = true
+      checkMatches()
     },
   })
+  // Lists only the values that match the search, and sets their checkboxes to match "All values".
+  const checkMatches = (): void => {
+    rows.forEach((row, index) => {
+      row.hidden = !row.textContent.toLowerCase().includes(search.value.trim().toLowerCase())
+      boxes[index]!.checked = all.checked && !row.hidden
+    })
+    mark()
+  }
+  const isAllChecked = (): boolean => boxes.every((box, index) => box.checked || rows[index]!.hidden)
   // Shows the select-all checkbox as indeterminate if only some values are selected.
   const mark = (): void => {
-    all.indeterminate = all.checked && boxes.some(box => !box.checked)
+    all.indeterminate = all.checked && !isAllChecked()
   }
   mark()
   const list = h(
     'div',
     { class: 'filter-values' },
     h('label', { class: 'check' }, all, tables.allValues),
-    ...values.map(([, text], index) => h('label', { class: 'check' }, boxes[index]!, text === '' ? tables.emptyCell : text)),
+    ...rows,
     more && h('p', { class: 'quiet' }, tables.moreValues),
   )
-  const everybody = h('input', { type: 'checkbox', checked: !own && canShare, disabled: !canShare })
+  const everybody = h('input', { type: 'checkbox', checked: !own && canWrite, disabled: !canWrite })
   const show = (): void => {
     const chosen = kind.selectedIndex
     inputs[0]!.hidden = chosen < 1 || chosen > 4
     inputs[1]!.hidden = chosen !== 4
-    list.hidden = chosen !== 0
+    list.hidden = search.hidden = chosen !== 0
   }
   const selectedCondition = (): TypedCondition | null => {
-    const [first, second] = inputs.map(({ value }) => value.trim()) as [string, string]
+    const [first, second, searched] = [...inputs, search].map(({ value }) => value.trim()) as [string, string, string]
     const valuesWith = (isChecked: boolean): string[] =>
       values.filter((_, index) => boxes[index]!.checked === isChecked).map(([value]) => value)
     switch (KINDS[kind.selectedIndex]) {
@@ -82,9 +97,12 @@ export function openFilter(
         return 'empty'
       case 'filled':
         return 'filled'
-      // Values added later are shown, unless the user started with nothing selected.
       default:
-        return !all.checked ? { values: valuesWith(true) } : valuesWith(false).length === 0 ? null : { except: valuesWith(false) }
+        // The search must also find the values that are not listed.
+        if (searched !== '' && more && isAllChecked()) return { contains: searched }
+        // Values added later are shown, unless the user searched or started with nothing selected.
+        if (searched !== '' || !all.checked) return { values: valuesWith(true) }
+        return isAllChecked() ? null : { except: valuesWith(false) }
     }
   }
   const close = (): void => {
@@ -94,6 +112,13 @@ export function openFilter(
   }
   const onOutsideClick = (event: Event): void => {
     if (!popover.contains(event.target as Node)) close()
+  }
+  const sortButton = (label: string, down: boolean): HTMLElement => {
+    const onclick = (): void => {
+      close()
+      sort(down)
+    }
+    return h('button', { type: 'button', onclick }, label)
   }
   const popover = h(
     'form',
@@ -111,8 +136,10 @@ export function openFilter(
         if (event.key === 'Escape') close()
       },
     },
+    canWrite && h('div', { class: 'filter-sort' }, sortButton(tables.sortUp, false), sortButton(tables.sortDown, true)),
     kind,
     ...inputs,
+    search,
     list,
     h('label', { class: 'check' }, everybody, tables.forEverybody),
     h('button', { class: 'primary' }, messages.grid.apply),

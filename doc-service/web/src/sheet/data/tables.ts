@@ -8,9 +8,11 @@ import type { Grid } from '../grid/grid'
 import type { LineHandlers } from '../grid/handles'
 import { Outline } from '../grid/outline'
 import { type Model, rectangle } from '../model'
-import type { Axis, CellView, Columns, FilterChoices, SavedFilter, TableOperation } from '../protocol'
+import type { Axis, CellView, Columns, FilterChoices, TableOperation } from '../protocol'
 import type { CellPosition, Command, Range, SheetRequest, Update } from '../sync/requests'
+import { promptDuplicates } from './duplicates-dialog'
 import { openFilter } from './filter-popover'
+import { loadFilters, saveFilters } from './saved-filters'
 import { promptSort } from './sort-dialog'
 
 interface Handlers {
@@ -29,19 +31,22 @@ export class Tables implements LineHandlers {
   private columns: ((columns: Columns) => void) | null = null
   private choices: ((choices: FilterChoices) => void) | null = null
   private readonly outline: Outline
-  private kept: SavedFilter[] = []
+  private kept: Command[]
 
   constructor(
+    private readonly document: string,
     private readonly model: Model,
     private readonly grid: Grid,
     private readonly on: Handlers,
   ) {
+    this.kept = loadFilters(document)
     this.outline = new Outline(model, grid, (change, axis, range) => this.send({ what: 'outline', change, axis, range }))
   }
 
   /** Handles responses from the service. */
   applyUpdate({ filter, own_filters: kept, columns, choices, longest }: Update): void {
     this.kept = kept ?? this.kept
+    if (kept !== undefined) saveFilters(this.document, kept)
     if (filter !== undefined) this.showBar()
     if (columns !== undefined) this.columns?.(columns)
     if (choices !== undefined) this.choices?.(choices)
@@ -58,7 +63,7 @@ export class Tables implements LineHandlers {
    * connection may fail again.
    */
   restore(tell: Handlers['request']): void {
-    for (const filter of this.kept) tell({ do: 'table', what: 'restore', ...filter })
+    for (const filter of this.kept) if (filter.do === 'table') tell(filter)
   }
 
   /** Handles a key. Returns false if it is not a row or column shortcut. */
@@ -92,6 +97,7 @@ export class Tables implements LineHandlers {
       sortUp: () => this.sort(false),
       sortDown: () => this.sort(true),
       sort: () => this.promptSort(),
+      removeDuplicates: () => this.promptDuplicates(),
       filter: () => this.toggleFilter(),
       insertRowsBelow: () => this.lines('insert_after', 'rows'),
       insertColsRight: () => this.lines('insert_after', 'cols'),
@@ -126,6 +132,7 @@ export class Tables implements LineHandlers {
     const { filter, view } = this.model
     if (filter === null) return
     const line = this.model.name([0, col])[1]
+    const header = this.model.name([filter.row, col])
     this.choices = choices => {
       const box = this.grid.box({ top: filter.row, bottom: filter.row, left: col, right: col })
       const place = this.grid.sheet.getBoundingClientRect()
@@ -135,6 +142,7 @@ export class Tables implements LineHandlers {
         choices,
         this.on.canWrite(),
         () => this.grid.focus(),
+        down => this.send({ what: 'sort', range: [header, header], by: [{ col: line, down }], header: true }),
         (condition, everybody) => {
           this.change({ do: 'table', sheet: view.sheet, what: 'condition', col: line, condition, everybody })
         },
@@ -184,6 +192,20 @@ export class Tables implements LineHandlers {
         this.send({ what: 'sort', range, by: by.map(({ col, down }) => ({ col: this.model.name([0, col])[1], down })), header })
       })
     this.on.request({ do: 'table', sheet: this.model.view.sheet, what: 'columns', range })
+  }
+
+  private promptDuplicates(): void {
+    const [range, { sheet }] = [this.model.range(), this.model.view]
+    this.columns = columns => {
+      // Ids stay valid if another user inserts a column while the dialog is open.
+      const ids = columns.names.map((_, index) => this.model.name([0, columns.col + index])[1])
+      promptDuplicates(columns, (chosen, header) => {
+        // A wide table may have more columns than are listed.
+        const by = chosen.includes(false) ? ids.filter((_, index) => chosen[index]) : []
+        this.on.dispatch({ do: 'table', sheet, what: 'remove_duplicates', range, by, header })
+      })
+    }
+    this.on.request({ do: 'table', sheet, what: 'columns', range })
   }
 
   toggleFilter(): void {

@@ -13,6 +13,8 @@ interface Handlers {
    * being edited. With `adds`, the previous selection is kept.
    */
   select: (selection: Selection, isPointing: boolean, adds?: boolean) => void
+  /** Called when the user has finished selecting cells. */
+  picked: () => void
   follow: (link: string) => void
   expectsReference: () => boolean
   edit: () => void
@@ -108,14 +110,18 @@ export function follow(grid: Grid, model: Model, on: Handlers): () => void {
 
   const extend = (part: Part, first: Selection, isPointing: boolean): void => {
     let selection = first
-    drag(later => {
-      const next = grid.partAt(later.clientX, later.clientY)
-      const extended = next.kind === part.kind ? selectionOf(next, selection) : null
-      if (extended === null || String([extended.active, extended.extent]) === String([selection.active, selection.extent])) return
-      selection = extended
-      on.select(extended, isPointing)
-      if (next.kind === 'cell') grid.reveal(next.at)
-    })
+    drag(
+      later => {
+        const next = grid.partAt(later.clientX, later.clientY)
+        const extended = next.kind === part.kind ? selectionOf(next, selection) : null
+        if (extended === null || String([extended.active, extended.extent]) === String([selection.active, selection.extent]))
+          return
+        selection = extended
+        on.select(extended, isPointing)
+        if (next.kind === 'cell') grid.reveal(next.at)
+      },
+      ({ type, button }) => type === 'pointerup' && button === 0 && !isPointing && on.picked(),
+    )
   }
 
   const onClick = (event: MouseEvent): void => {
@@ -128,8 +134,9 @@ export function follow(grid: Grid, model: Model, on: Handlers): () => void {
     const at = JSON.stringify(part)
     const isDouble = tapped.at === at && event.timeStamp - tapped.ms < DOUBLE_TAP_MS
     tapped = { at, ms: event.timeStamp }
-    if (isDouble && part.kind === 'cell') on.edit()
-    else on.select(selection, on.expectsReference())
+    if (isDouble && part.kind === 'cell') return on.edit()
+    on.select(selection, on.expectsReference())
+    on.picked()
   }
 
   const onDoubleClick = (event: MouseEvent): void => {

@@ -19,6 +19,8 @@ const MOVING = new Set<Command['do']>([
   'undo',
   'redo',
   'add_sheet',
+  'duplicate_sheet',
+  'move_sheet',
   'delete_sheet',
   'rename_sheet',
   'name_cells',

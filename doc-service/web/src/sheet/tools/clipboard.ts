@@ -5,6 +5,8 @@ import { messages } from '../../messages'
 import { shortcut } from '../../ui/controls'
 import { openDialog } from '../../ui/dialog'
 import { h } from '../../ui/dom'
+import { runInOrder } from '../../ui/type-ahead'
+import type { PasteMode } from '../protocol'
 
 /** Clipboard formats for copied cells. */
 export interface ClipboardFormats {
@@ -78,8 +80,16 @@ export const normalizeLineEndings = (text: string): string => text.replaceAll('\
 export function onClipboard(
   isOurs: (target: EventTarget | null) => boolean,
   copy: (cut: boolean) => void,
-  paste: (forms: ClipboardFormats, at: number) => void,
+  paste: (forms: ClipboardFormats, at: number, mode: PasteMode) => void,
 ): () => void {
+  // A paste event has no modifier keys, so the shortcut is tracked in the same order as buffered pastes.
+  let mode: PasteMode = 'all'
+  const onKey = ({ type, key, code, shiftKey, ctrlKey, metaKey }: KeyboardEvent): void => {
+    if (code !== 'KeyV' && !/^(v|Shift)$/i.test(key)) return
+    runInOrder(() => {
+      mode = type === 'keydown' && shiftKey && (ctrlKey || metaKey) ? 'values' : 'all'
+    })
+  }
   const onCopy = (event: ClipboardEvent): void => {
     if (!isOurs(event.target)) return
     event.preventDefault()
@@ -88,14 +98,18 @@ export function onClipboard(
   const onPaste = (event: ClipboardEvent): void => {
     if (!isOurs(event.target) || event.clipboardData === null) return
     event.preventDefault()
-    paste({ text: event.clipboardData.getData('text/plain'), html: event.clipboardData.getData('text/html') }, event.timeStamp)
+    paste(
+      { text: event.clipboardData.getData('text/plain'), html: event.clipboardData.getData('text/html') },
+      event.timeStamp,
+      mode,
+    )
   }
-  document.addEventListener('copy', onCopy)
-  document.addEventListener('cut', onCopy)
-  document.addEventListener('paste', onPaste)
-  return () => {
-    document.removeEventListener('copy', onCopy)
-    document.removeEventListener('cut', onCopy)
-    document.removeEventListener('paste', onPaste)
-  }
+  const listeners = new AbortController()
+  const { signal } = listeners
+  document.addEventListener('copy', onCopy, { signal })
+  document.addEventListener('cut', onCopy, { signal })
+  document.addEventListener('paste', onPaste, { signal })
+  document.addEventListener('keydown', onKey, { signal, capture: true })
+  document.addEventListener('keyup', onKey, { signal, capture: true })
+  return () => listeners.abort()
 }

@@ -107,14 +107,14 @@ export class Tools {
       h('div', { class: 'tool-row' }, ...groups),
     )
     this.setFormats([])
+    this.press('painter', false)
     this.show({})
   }
 
   /** Updates the buttons to match the active cell's formatting. */
   show(state: Partial<ToolState>): void {
     this.state = state
-    for (const [id, style] of Object.entries(TOGGLES))
-      this.buttons[id]?.setAttribute('aria-pressed', String(state[style] === true))
+    for (const [id, style] of Object.entries(TOGGLES)) this.press(id, state[style] === true)
     const { font, textColor, fillColor } = this.buttons
     const size = String((state.size ?? 22) / 2)
     if (font?.textContent !== size) font?.replaceChildren(size, icon('down'))
@@ -123,6 +123,11 @@ export class Tools {
     fillColor?.style.setProperty('--chosen', state.fill ?? 'currentcolor')
     this.enable('fewerDecimals', state.fewer != null)
     this.enable('moreDecimals', state.more != null)
+  }
+
+  /** Shows a toggle button as pressed or released. */
+  press(id: string, isPressed: boolean): void {
+    this.buttons[id]?.setAttribute('aria-pressed', String(isPressed))
   }
 
   /** Enables or disables a button. */

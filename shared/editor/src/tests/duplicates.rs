@@ -1,0 +1,52 @@
+//! Removing duplicate rows.
+
+use super::*;
+
+fn remove(by: &[&str]) -> Value {
+    json!({"do": "table", "what": "remove_duplicates", "range": "A1", "by": by})
+}
+
+#[test]
+fn first_of_equal_rows_is_kept_and_one_undo_restores_the_others() {
+    let rows = "a\t1\nA\t1\na\t2\nTotal\t=SUM(B2:B4)";
+    for (rows, by, removed, range, left) in [
+        (rows, &[][..], 1, "A2:B4", "a|1|a|2|Total|=SUM(B2:B3)"),
+        (rows, &["A"], 2, "A2:B3", "a|1|Total|=SUM(B2:B2)"),
+        ("\t1\n\t2\n1\t3\n'1\t4", &["A"], 0, "B2:B5", "1|2|3|4"),
+        ("a\t1\na\t1\t\tbeside\nb\t2", &[], 1, "A3:D4", "b|2||beside||||"),
+        ("a\t1\t=B2\na\t1\t=C2+B3\nb\t2\t=C3+B4", &["A"], 1, "A3:C4", "b|2|=C2+B3|||"),
+    ] {
+        let mut fixture = Fixture::with_rows(&format!("What\tPrice\n{rows}"));
+        let before = fixture.inputs("A1:D6");
+        assert_eq!(fixture.run(remove(by)).unwrap().notices, [CommandNotice::Removed(removed)]);
+        assert_eq!(fixture.inputs(range), left);
+        fixture.run_all((removed > 0).then(|| json!({"do": "undo"})));
+        assert_eq!(fixture.inputs("A1:D6"), before);
+    }
+}
+
+#[test]
+fn filtered_rows_and_columns_outside_the_list_are_rejected() {
+    let mut fixture = Fixture::with_rows("n\n1\n1\n2");
+    assert_eq!(fixture.run(remove(&["C"])), Err(CommandRejection::NoCell));
+    fixture.run_all([
+        json!({"do": "table", "what": "filter", "range": "A1"}),
+        json!({"do": "table", "what": "condition", "col": 0, "condition": {"greater": "1"}}),
+    ]);
+    assert_eq!(fixture.run(remove(&[])), Err(EditError::Filtered.into()));
+}
+
+#[test]
+fn two_users_can_remove_the_same_duplicates_concurrently() {
+    for beside in ["", "\t\tbeside"] {
+        let mut ana = Fixture::with_rows(&format!("n\n1\n1{beside}\n2\n2\n3"));
+        let mut ben = ana.replica();
+        let edits = [json!({"do": "type", "at": "A6", "text": "4"}), remove(&[])].map(|it| ben.run(it));
+        ana.run(remove(&[])).unwrap();
+        edits
+            .into_iter()
+            .flat_map(|it| it.unwrap().edit.updates)
+            .for_each(|it| _ = ana.document.apply(&[&it]));
+        assert_eq!(ana.inputs("A1:A6"), "n|1|2|4||");
+    }
+}
