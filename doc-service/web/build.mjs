@@ -12,6 +12,8 @@ import { build } from 'esbuild'
 
 process.chdir(dirname(fileURLToPath(import.meta.url)))
 
+const BROWSERS = ['chrome111', 'firefox115', 'safari16.4']
+
 /** Asset URL prefix. The service replaces `{ROOT}` with each page's relative path to the root. */
 const ASSETS = '{ROOT}assets/'
 
@@ -79,13 +81,31 @@ const oneStartupChunk = {
   },
 }
 
+const files = new Map()
+
+// Mermaid is a separate page with an inline script, because its sandboxed frame cannot load anything.
+const mermaid = await build({
+  absWorkingDir: process.cwd(),
+  entryPoints: ['src/text/diagram-frame.ts'],
+  bundle: true,
+  target: BROWSERS,
+  minify: true,
+  legalComments: 'none',
+  metafile: true,
+  write: false,
+})
+// In an inline script, `<!--` can make the HTML parser skip the end tag.
+const frameScript = mermaid.outputFiles[0].text.replaceAll('<!--', '\\x3C!--')
+const frameName = addNamed('mermaid', 'html', Buffer.from(`<!doctype html><body><script>${frameScript}</script>`))
+
 const { metafile, outputFiles } = await build({
   absWorkingDir: process.cwd(),
   entryPoints: { app: 'src/main.ts' },
   bundle: true,
   splitting: true,
   format: 'esm',
-  target: ['chrome111', 'firefox115', 'safari16.4'],
+  target: BROWSERS,
+  define: { DIAGRAM_FRAME: JSON.stringify(frameName) },
   minify: true,
   charset: 'utf8',
   plugins: [markdownAlone, helpAlone, catalogs, oneStartupChunk],
@@ -98,7 +118,7 @@ const { metafile, outputFiles } = await build({
   write: false,
 })
 
-const files = new Map(outputFiles.map(file => [basename(file.path), Buffer.from(file.contents)]))
+for (const file of outputFiles) files.set(basename(file.path), Buffer.from(file.contents))
 const iconName = addNamed('icon', 'svg', readFileSync('src/icon.svg'))
 addNamed('licences', 'txt', Buffer.from(licences()))
 
@@ -116,8 +136,8 @@ const page = readFileSync('src/index.html', 'utf8')
 files.set('index.html', Buffer.from(page))
 
 // The service worker caches this version of the app. Its script changes whenever any file changes, which
-// triggers an update in browsers.
-const kept = [...files.keys()].filter(name => name !== 'index.html' && !name.startsWith('licences-')).sort()
+// triggers an update in browsers. Mermaid is left out because it is larger than the rest of the app.
+const kept = [...files.keys()].filter(name => !name.endsWith('.html') && !name.startsWith('licences-')).sort()
 const version = createHash('sha256').update(page).update(kept.join()).digest('hex').slice(0, 8)
 const worker = await build({
   absWorkingDir: process.cwd(),
@@ -136,7 +156,14 @@ for (const [name, content] of files) {
   write(name, content)
   if (name === 'index.html') continue
   write(`${name}.gz`, gzipSync(content, { level: 9 }))
-  write(`${name}.br`, brotliCompressSync(content, { params: { [constants.BROTLI_PARAM_SIZE_HINT]: content.length } }))
+  // The best quality would take longer for Mermaid than the whole rest of the build.
+  const quality = name === frameName ? 5 : constants.BROTLI_MAX_QUALITY
+  write(
+    `${name}.br`,
+    brotliCompressSync(content, {
+      params: { [constants.BROTLI_PARAM_SIZE_HINT]: content.length, [constants.BROTLI_PARAM_QUALITY]: quality },
+    }),
+  )
 }
 for (const name of readdirSync('dist')) if (!written.has(name)) rmSync(join('dist', name))
 
@@ -190,17 +217,18 @@ function neededScripts() {
 /** Returns the licenses of all bundled packages. */
 function licences() {
   const packages = new Set()
-  for (const input of Object.keys(metafile.inputs)) {
-    const found = input.match(/^node_modules\/((?:@[^/]+\/)?[^/]+)\//)
+  for (const input of Object.keys({ ...metafile.inputs, ...mermaid.metafile.inputs })) {
+    const found = input.match(/^node_modules\/((?:.*\/node_modules\/)?(?:@[^/]+\/)?[^/]+)\//)
     if (found) packages.add(found[1])
   }
   return [...packages]
     .sort()
     .map(name => {
       const folder = join('node_modules', name)
-      const { version, license } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
+      const { version, license = 'see below' } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
       const file = readdirSync(folder).find(name => /^licen[cs]e/i.test(name))
-      const text = file ? readFileSync(join(folder, file), 'utf8').trim() : ''
+      const inReadme = () => readFileSync(join(folder, 'README.md'), 'utf8').split(/^#+ Licen[cs]e/im)[1] ?? ''
+      const text = (file ? readFileSync(join(folder, file), 'utf8') : inReadme()).trim()
       return `${name} ${version}: ${license}\n\n${text}\n`
     })
     .join(`\n${'-'.repeat(72)}\n\n`)

@@ -6,6 +6,7 @@
 // Elements are located by role and name, as in a screen reader.
 
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import { accessible, clipboard, faults, person, saved, serve, status, text, until, withClipboard } from './chromium.mjs'
 
@@ -162,11 +163,39 @@ const requests = {
     const download = ana.waitForEvent('download')
     await ana.getByRole('menuitem', { name: 'Download as HTML' }).click()
     // Images from other servers are not loaded.
-    await ana.getByRole('dialog').getByText('1 image').waitFor()
+    await ana.getByRole('dialog').getByText('2 images').waitFor()
     await ana.getByRole('button', { name: 'Download', exact: true }).click()
     const file = await download
     assert.equal(file.suggestedFilename(), 'Plan.html')
     assert.match(await readFile(await file.path(), 'utf8'), /<title>Plan<.*<em>paint</s)
+  },
+
+  /** A note in Obsidian's syntax is shown without its markup, and nothing is cut off on paper. */
+  async readAndPrintNote () {
+    const page = await person('Nia', { viewport: { width: 900, height: 700 } })
+    const names = Array.from({ length: 12 }, (_, column) => `Heading${column + 1}`)
+    const note = [
+      '---\ntitle: Plan\ntags: [a, b]\n---', 'Offer <!-- less -->%%private%%', '> A quote.', '> [!warning]- Careful\n> Hot.',
+      `|${names.join('|')}|\n${'|-'.repeat(12)}|`, '```mermaid\ngraph LR\nStart --> Finish\n```', 'H<sub>2</sub>O'
+    ].join('\n\n')
+    await page.goto('/')
+    const chooser = page.waitForEvent('filechooser')
+    await page.getByRole('button', { name: 'Open file' }).click()
+    await (await chooser).setFiles({ name: 'Note.md', mimeType: 'text/markdown', buffer: Buffer.from(note) })
+    await saved(page)
+    for (const key of ['Control+End', 'Control+Enter', 'Z']) await editor(page).press(key)
+    await page.getByRole('button', { name: 'Preview' }).click()
+    const preview = page.getByRole('article', { name: 'Preview' })
+    await preview.getByRole('img', { name: 'Start --> Finish' }).waitFor()
+    const words = text => text.trim().split(/\s+/).join(' ')
+    assert.equal(words(await preview.innerText()), `Properties Offer A quote. Careful ${names.join(' ')} H2O Z`)
+    const [offer, quote] = await Promise.all([preview.getByText('Offer'), preview.getByText('A quote.')].map(it => it.boundingBox()))
+    assert.equal(quote.x, offer.x + 24, 'the quote is in the text column')
+    const printed = execFileSync('pdftotext', ['-layout', '-', '-'], { input: await page.pdf({ format: 'A4' }), encoding: 'utf8' })
+    const [first, second] = printed.split('\f').map(words)
+    assert.match(first, new RegExp(`^Offer A quote. Careful Hot. ${names.join(' ')} Start Finish .* 1$`))
+    assert.equal(second, 'Z 2')
+    await page.context().close()
   },
 
   /** A file is imported as a document, a pasted page becomes Markdown, and copied text includes HTML. */

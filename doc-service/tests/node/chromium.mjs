@@ -37,7 +37,7 @@ export async function person (name, options = {}) {
   const context = await browser.newContext({ locale: 'en-GB', baseURL: `http://${NAME}:8080`, ...options })
   context.setDefaultTimeout(15_000)
   await context.addInitScript(name => {
-    if (location.protocol === 'about:') return
+    if (location.protocol === 'about:' || window !== top) return
     if (isSecureContext) throw new Error('the page is tested in a secure context')
     if (localStorage.getItem('rustidocs.name') === null) localStorage.setItem('rustidocs.name', name)
     document.addEventListener('securitypolicyviolation', ({ violatedDirective, blockedURI }) =>

@@ -69,6 +69,7 @@ fn users_can_collaborate_on_a_document_in_the_browser() {
 
     ask("preview", json!({}));
     ask("takeAway", json!({}));
+    ask("readAndPrintNote", json!({}));
     ask("bringIn", json!({}));
     ask("copyAddress", json!({}));
     let replaced = ask("replace", json!({ "words": "paint", "by": "colour" }));

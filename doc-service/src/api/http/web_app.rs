@@ -55,6 +55,10 @@ const GUARDS: [(HeaderName, HeaderValue); 4] = [
     (X_FRAME_OPTIONS, HeaderValue::from_static("DENY")),
 ];
 
+/// The policy of the frame that draws Mermaid diagrams. It has no access to the web app or the network.
+const DIAGRAM_POLICY: &str = "sandbox allow-scripts; default-src 'none'; script-src 'unsafe-inline'; \
+                              style-src 'unsafe-inline'; frame-ancestors 'self'";
+
 /// Serves the web app. The app reads the URL to determine which document to open.
 pub async fn serve_app(State(service): State<Arc<Service>>, uri: Uri, headers: HeaderMap) -> Response {
     let Some(page) = files::PAGE else {
@@ -80,7 +84,9 @@ fn relative_root(path: &str) -> String {
 /// Fails if there is no such file.
 pub async fn asset(Path(name): Path<String>, headers: HeaderMap) -> Result<Response, HttpError> {
     let file = files::FILES.iter().find(|file| file.name == name);
-    file.map(|file| file.respond(&headers)).ok_or_else(|| HttpError::not_found("file not found"))
+    let file = file.ok_or_else(|| HttpError::not_found("file not found"))?;
+    let policy = name.starts_with("mermaid-").then_some([(CONTENT_SECURITY_POLICY, DIAGRAM_POLICY)]);
+    Ok((policy, file.respond(&headers)).into_response())
 }
 
 /// Returns the licenses of the web app's dependencies.
@@ -148,6 +154,7 @@ impl EmbeddedFile {
         match self.name.rsplit('.').next() {
             Some("js") => "text/javascript; charset=utf-8",
             Some("css") => "text/css; charset=utf-8",
+            Some("html") => "text/html; charset=utf-8",
             Some("svg") => "image/svg+xml",
             _ => "text/plain; charset=utf-8",
         }
@@ -167,7 +174,7 @@ fn accepts_encoding(headers: &HeaderMap, encoding: &str) -> bool {
 fn content_security_policy(nonce: &str) -> String {
     format!(
         "default-src 'none'; script-src 'self'; style-src 'self' 'nonce-{nonce}'; img-src 'self' blob:; \
-         connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+         connect-src 'self'; frame-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
     )
 }
 

@@ -15,6 +15,7 @@ export const figures = {
   notInserted: tr('Nothing was inserted because this document can’t be edited right now.'),
   duplicated: tr('Simultaneous edits may have duplicated a table row or column. Check the table.'),
   properties: tr('Properties'),
+  noDiagram: tr('Couldn’t draw the diagram. Check your connection and reload the page.'),
   contents: tr('Table of contents'),
   insertFromSheet: tr('Insert from spreadsheet'),
   staysLive: tr('Updates automatically for anyone with access to the spreadsheet.'),

@@ -6,8 +6,9 @@ import { Decoration, type DecorationSet, EditorView, ViewPlugin, type ViewUpdate
 import type { SyntaxNode } from '@lezer/common'
 import { h, isMac } from '../ui/dom'
 import { fencedPanels, gridRow, type Span, spansOf } from './markup'
+import { diagramElement, mathElement } from './parts'
 import { autolinkTarget } from './syntax'
-import { ContentsWidget, EmbedWidget, LineBreakWidget, MathWidget, NumberWidget } from './widgets'
+import { ContentsWidget, EmbedWidget, LineBreakWidget, NumberWidget, SourceWidget } from './widgets'
 
 /** True in the source view, which shows all markup. */
 export const showsSource = Facet.define<boolean, boolean>({ combine: values => values.includes(true) })
@@ -128,10 +129,14 @@ class LivePreview {
       } else if (kind === 'embed' || kind === 'contents') {
         const widget = span.embed === undefined ? new ContentsWidget() : new EmbedWidget(...span.embed)
         if (carets !== null) all.push(Decoration.widget({ widget, side: 1 }).range(to))
-      } else if (kind === 'math') {
+      } else if (kind === 'math' || kind === 'diagram') {
         // A plugin cannot replace a line break.
         const first = doc.lineAt(from)
-        all.push(Decoration.replace({ widget: new MathWidget(doc.sliceString(from, to)) }).range(from, Math.min(to, first.to)))
+        const widget =
+          kind === 'math'
+            ? new SourceWidget(mathElement, doc.sliceString(from, to))
+            : new SourceWidget(diagramElement, doc.sliceString(first.to + 1, doc.lineAt(to).from - 1))
+        all.push(Decoration.replace({ widget }).range(from, Math.min(to, first.to)))
         for (const line of linesOf(span).filter(line => line.from > from)) {
           hide(line.from, Math.min(to, line.to))
           if (line.to <= to) style(line, 'md-gone')

@@ -17,8 +17,8 @@ const CALLOUT_CHARS_MAX = 8_000
 
 type Mark = 'hidden' | 'blank' | 'bullet' | 'number' | 'task' | 'done' | 'bar' | 'rule' | 'pageBreak' | 'lineBreak'
 type Block = 'codeBlock' | 'table' | 'grid'
-/** A `math` widget replaces its source text. Other widgets are rendered after their source text. */
-type WidgetKind = 'embed' | 'contents' | 'math' | 'mathSource'
+/** A `math` or `diagram` widget replaces its source text. Other widgets are rendered after their source text. */
+type WidgetKind = 'embed' | 'contents' | 'math' | 'mathSource' | 'diagram'
 
 /**
  * A source range and its style. A `hidden` span takes up no space, while a `blank` span is invisible but
@@ -161,7 +161,15 @@ export function spansOf(state: EditorState, from: number, to: number, carets: nu
       }
       case 'InlineCode':
         return spans.push({ from, to, kind: 'code' })
-      case 'FencedCode':
+      case 'FencedCode': {
+        const isDiagram =
+          owner.name === 'Document' &&
+          /^[`~]+ *mermaid\s*$/i.test(doc.lineAt(from).text) &&
+          node.lastChild?.name === 'CodeMark' &&
+          !isShown(node)
+        spans.push({ from, to, kind: isDiagram ? 'diagram' : 'codeBlock' })
+        return !isDiagram
+      }
       case 'CodeBlock':
         return spans.push({ from, to, kind: 'codeBlock' })
       case 'Table': {

@@ -14,6 +14,7 @@ import { chooseFromSheet, chooseImages } from './insert-embeds'
 import type { TextFormat } from './languages'
 import { toggleTask } from './live'
 import { outline } from './outline'
+import { diagramsDrawn } from './parts'
 import { Preview } from './preview'
 import { preparePrint } from './print'
 
@@ -150,7 +151,7 @@ export class Panes {
     preparePrint(this.preview.element)
   }
 
-  /** Prints once all images, ranges and formulas have loaded. */
+  /** Prints once all images, ranges, diagrams and formulas have loaded. */
   private readonly print = async (event: Event): Promise<void> => {
     if (this.form !== 'markdown') return
     event.preventDefault()
@@ -158,7 +159,11 @@ export class Panes {
     this.isPrinting = true
     this.draw()
     const { element } = this.preview
-    await Promise.allSettled([this.editor.figures.loadAll(element), element.querySelector('.math') && import('./math')])
+    await Promise.allSettled([
+      this.editor.figures.loadAll(element),
+      diagramsDrawn,
+      element.querySelector('.math') && import('./math'),
+    ])
     await Promise.allSettled([...element.querySelectorAll('img')].map(picture => picture.decode()))
     if (!this.closed.signal.aborted) print()
     this.isPrinting = false

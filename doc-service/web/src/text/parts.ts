@@ -1,4 +1,4 @@
-// Elements shared by the live preview and the reading view: formulas and the table of contents.
+// Elements shared by the live preview and the reading view: formulas, diagrams and the table of contents.
 
 import { messages } from '../messages'
 import { h } from '../ui/dom'
@@ -17,6 +17,20 @@ export function mathElement(source: string, onRender?: () => void): HTMLElement 
       element.title = error.message
     })
     .finally(onRender)
+  return element
+}
+
+/** Resolves once all the diagrams created so far have been drawn or have failed. */
+export let diagramsDrawn: Promise<unknown> = Promise.resolve()
+
+/** Creates a Mermaid diagram. Shows the source until rendered, and adds the error if that fails. */
+export function diagramElement(source: string, onRender?: () => void): HTMLElement {
+  const element = h('span', { class: 'figure diagram' }, h('code', {}, source))
+  const drawn = import('./diagrams')
+    .then(({ drawDiagram }) => drawDiagram(element, source))
+    .catch((error: Error) => element.append(h('span', { class: 'figure-words' }, error.message)))
+    .finally(onRender)
+  diagramsDrawn = diagramsDrawn.then(() => drawn)
   return element
 }
 

@@ -13,7 +13,7 @@ import type { Figures } from './figures'
 import { LANGUAGES } from './languages'
 import { proseParser } from './markdown'
 import { imageOf, isContents } from './markup'
-import { contentsElement, mathElement } from './parts'
+import { contentsElement, diagramElement, mathElement } from './parts'
 import { propertiesElement } from './properties'
 import { autolinkTarget } from './syntax'
 import { alignOf } from './tables'
@@ -452,6 +452,8 @@ class Renderer {
     // Syntax colors would replace the highlights.
     const info = block.childElementCount === 0 ? node.getChild('CodeInfo') : null
     const name = info === null ? '' : this.text(info).toLowerCase()
+    // Copied HTML has no figures.
+    if (name === 'mermaid' && this.figures !== undefined) return h('div', {}, diagramElement(text))
     const language = LANGUAGES.find(known => known.alias.includes(name))
     void language
       ?.load()

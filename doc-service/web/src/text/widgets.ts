@@ -6,7 +6,7 @@ import { fill, h } from '../ui/dom'
 import { embedOf } from './embeds'
 import { figuresOf } from './figures'
 import { outline } from './outline'
-import { contentsElement, mathElement } from './parts'
+import { contentsElement } from './parts'
 
 /** Refresh interval for a table of contents. */
 const CONTENTS_MS = 1_000
@@ -71,18 +71,21 @@ export class LineBreakWidget extends WidgetType {
   }
 }
 
-/** A formula. */
-export class MathWidget extends WidgetType {
-  constructor(private readonly source: string) {
+/** A formula or diagram that is rendered from its source. */
+export class SourceWidget extends WidgetType {
+  constructor(
+    private readonly render: (source: string, onRender: () => void) => HTMLElement,
+    private readonly source: string,
+  ) {
     super()
   }
 
-  override eq(other: MathWidget): boolean {
+  override eq(other: SourceWidget): boolean {
     return this.source === other.source
   }
 
   toDOM(view: EditorView): HTMLElement {
-    return mathElement(this.source, () => view.requestMeasure())
+    return this.render(this.source, () => view.requestMeasure())
   }
 
   override ignoreEvent(event: Event): boolean {
