@@ -3,7 +3,7 @@
 //! Each caret is tracked by two GTK text marks, so it moves with the surrounding text. The view draws
 //! selections underneath the text, and carets and names on top of it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use gtk::prelude::*;
@@ -43,33 +43,38 @@ struct RemoteCaret {
 
 impl Carets {
     /// Positions the given users' carets. `resolve` maps a caret to a buffer position. A caret that cannot be
-    /// resolved keeps its previous position, or stays hidden if it is new. Returns true if any caret could
-    /// not be resolved.
+    /// resolved keeps its previous position, or stays hidden if it is new.
     pub(super) fn update_positions(
         &mut self,
         buffer: &gtk::TextBuffer,
         peers: &[Peer],
         resolve: impl Fn(&Peer) -> Option<(i32, i32)>,
-    ) -> bool {
-        let mut unknown = false;
-        let mut kept = BTreeMap::new();
-        for peer in peers.iter().filter(|peer| peer.caret.is_some()) {
-            let known = self.carets.remove(&peer.client);
-            match resolve(peer) {
-                Some(place) => {
-                    kept.insert(peer.client, upsert_caret(known, buffer, peer, place));
-                }
-                None => {
-                    unknown = true;
-                    kept.extend(known.map(|caret| (peer.client, caret)));
-                }
-            }
-        }
-        for caret in std::mem::replace(&mut self.carets, kept).into_values() {
+    ) {
+        let present = || peers.iter().filter(|peer| peer.caret.is_some());
+        let clients = BTreeSet::from_iter(present().map(|peer| peer.client));
+        for (_, caret) in self.carets.extract_if(.., |client, _| !clients.contains(client)) {
             buffer.delete_mark(&caret.anchor);
             buffer.delete_mark(&caret.head);
         }
-        unknown
+        for (peer, (anchor, head)) in present().filter_map(|peer| Some((peer, resolve(peer)?))) {
+            let (anchor, head) = (buffer.iter_at_offset(anchor), buffer.iter_at_offset(head));
+            let caret = self.carets.entry(peer.client).or_insert_with(|| RemoteCaret {
+                anchor: buffer.create_mark(None, &anchor, true),
+                head: buffer.create_mark(None, &head, true),
+                name: String::new(),
+                color: gdk::RGBA::BLACK,
+                moved: Instant::now(),
+                layout: None,
+            });
+            if buffer.iter_at_mark(&caret.head) != head || buffer.iter_at_mark(&caret.anchor) != anchor {
+                caret.moved = Instant::now();
+                buffer.move_mark(&caret.anchor, &anchor);
+                buffer.move_mark(&caret.head, &head);
+            }
+            caret.layout.take_if(|_| caret.name != peer.person.name);
+            caret.name.clone_from(&peer.person.name);
+            caret.color = gdk::RGBA::parse(&peer.person.color).unwrap_or(gdk::RGBA::BLACK);
+        }
     }
 
     /// Returns true if any name label is visible. Labels disappear automatically.
@@ -80,17 +85,10 @@ impl Carets {
     /// Draws the selections.
     pub(super) fn draw_selections(&self, view: &gtk::TextView, snapshot: &gtk::Snapshot) {
         let buffer = view.buffer();
-        let visible = view.visible_rect();
-        for caret in self.carets.values() {
+for caret in self.carets.values() {
             let (anchor, head) = (buffer.iter_at_mark(&caret.anchor), buffer.iter_at_mark(&caret.head));
-            if anchor == head {
-                continue;
-            }
-            let (start, end) = if anchor < head { (anchor, head) } else { (head, anchor) };
-            let mut color = caret.color;
-            color.set_alpha(SELECTION_OPACITY);
-            for line in selection_rects(view, &visible, start, end) {
-                snapshot.append_color(&color, &line);
+for line in selection_rects(view, anchor.min(head), anchor.max(head)) {
+snapshot.append_color(&caret.color.with_alpha(SELECTION_OPACITY), &line);
             }
         }
     }
@@ -109,7 +107,7 @@ impl Carets {
             let line = graphene::Rect::new(x, y, CARET_WIDTH, place.height() as f32);
             snapshot.append_color(&caret.color, &line);
             if caret.moved.elapsed() < NAME_SHOWN {
-                caret.draw_name(view, snapshot, (x, y), &visible);
+                caret.draw_name(view, snapshot, &line);
             } else {
                 let dot = graphene::Rect::new(x + (CARET_WIDTH - DOT) / 2.0, y - DOT / 2.0, DOT, DOT);
                 fill_rounded(snapshot, &dot, DOT / 2.0, &caret.color);
@@ -123,69 +121,29 @@ impl RemoteCaret {
         &mut self,
         view: &gtk::TextView,
         snapshot: &gtk::Snapshot,
-        (x, y): (f32, f32),
-        visible: &gdk::Rectangle,
-    ) {
-        let line_height = self.line_height(view);
+line: &graphene::Rect) {
+let (x, y, visible) = (line.x(), line.y(), view.visible_rect());
         let layout = self.layout.get_or_insert_with(|| name_layout(view, &self.name));
         let (width, height) = layout.pixel_size();
         let (width, height) = (width as f32 + 2.0 * NAME_PADDING.0, height as f32 + 2.0 * NAME_PADDING.1);
         let right = (visible.x() + visible.width()) as f32;
         let left = x.min(right - width).max(visible.x() as f32);
         // The name is above the line, or below the caret if there is no room above.
-        let top = if y - height >= visible.y() as f32 { y - height } else { y + line_height };
+        let top = if y - height >= visible.y() as f32 { y - height } else { y + line.height() };
         let flag = graphene::Rect::new(left, top, width, height);
         fill_rounded(snapshot, &flag, NAME_RADIUS, &self.color);
         let color = text_color_on(&self.color);
         draw_layout(snapshot, layout, &color, left + NAME_PADDING.0, top + NAME_PADDING.1);
-    }
-
-    fn line_height(&self, view: &gtk::TextView) -> f32 {
-        location(view, &view.buffer().iter_at_mark(&self.head)).height() as f32
-    }
-}
-
-fn upsert_caret(
-    known: Option<RemoteCaret>,
-    buffer: &gtk::TextBuffer,
-    peer: &Peer,
-    (anchor, head): (i32, i32),
-) -> RemoteCaret {
-    let (anchor, head) = (buffer.iter_at_offset(anchor), buffer.iter_at_offset(head));
-    let color = gdk::RGBA::parse(&peer.person.color).unwrap_or(gdk::RGBA::BLACK);
-    match known {
-        Some(mut caret) => {
-            let stands =
-                buffer.iter_at_mark(&caret.head) == head && buffer.iter_at_mark(&caret.anchor) == anchor;
-            if !stands {
-                caret.moved = Instant::now();
-                buffer.move_mark(&caret.anchor, &anchor);
-                buffer.move_mark(&caret.head, &head);
-            }
-            if caret.name != peer.person.name {
-                caret.name.clone_from(&peer.person.name);
-                caret.layout = None;
-            }
-            RemoteCaret { color, ..caret }
-        }
-        None => RemoteCaret {
-            anchor: buffer.create_mark(None, &anchor, true),
-            head: buffer.create_mark(None, &head, true),
-            name: peer.person.name.clone(),
-            color,
-            moved: Instant::now(),
-            layout: None,
-        },
     }
 }
 
 /// A selection's rectangles, one per display line, in buffer coordinates.
 fn selection_rects(
     view: &gtk::TextView,
-    visible: &gdk::Rectangle,
     start: gtk::TextIter,
     end: gtk::TextIter,
 ) -> Vec<graphene::Rect> {
+let visible = view.visible_rect();
     let top = view.line_at_y(visible.y()).0;
     let mut bottom_end = view.line_at_y(visible.y() + visible.height()).0;
     bottom_end.forward_to_line_end();
@@ -203,10 +161,8 @@ fn selection_rects(
         rectangles.push(graphene::Rect::new(from.x() as f32, from.y() as f32, width, from.height() as f32));
         let before = at;
         at = stop;
-        if stop == end || (!at.forward_char() && at == before) {
-            break;
-        }
-        if at <= before {
+at.forward_char();
+if stop == end || at <= before {
             break;
         }
     }

@@ -28,7 +28,7 @@ impl Fixture {
         Fixture { view, carets: Carets::default(), _window: window }
     }
 
-    fn place(&mut self, place: Option<(i32, i32)>) -> bool {
+    fn place(&mut self, place: Option<(i32, i32)>) {
         self.carets.update_positions(&self.view.buffer(), &[ben()], |_| place)
     }
 
@@ -58,7 +58,7 @@ impl Fixture {
 fn remote_selection_moves_with_the_selected_text() {
     run_on_display(|| {
         let mut fixture = Fixture::new("The garden is green");
-        assert!(!fixture.place(Some((4, 10))));
+        fixture.place(Some((4, 10)));
         let drawn = fixture.selection().expect("a selection");
         assert_eq!((drawn.x(), drawn.x() + drawn.width()), (fixture.x(4), fixture.x(10)));
         // A backward selection looks the same.
@@ -81,9 +81,9 @@ fn unresolved_caret_keeps_its_last_position() {
         fixture.place(Some((4, 4)));
         let drawn = fixture.caret();
         assert!(drawn.is_some());
-        assert!(fixture.place(None), "an unresolved position is reported");
+        fixture.place(None);
         assert_eq!(fixture.caret(), drawn);
-        assert!(!fixture.carets.update_positions(&fixture.view.buffer(), &[], |_| None));
+        fixture.carets.update_positions(&fixture.view.buffer(), &[], |_| None);
         assert_eq!(fixture.caret(), None);
         assert_eq!(fixture.marks_at(4), before, "no caret marks remain in the text");
     });

@@ -9,7 +9,6 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use bytes::Bytes;
-use gtk::glib;
 use gtk::prelude::*;
 use relm4::gtk;
 use rustidocs_document::TextDocument;
@@ -20,9 +19,10 @@ use sourceview5::Buffer;
 
 use super::passage::{Passage, RestartPoint};
 use crate::session::DocumentHandle;
-use crate::session::collaborator::{Caret, Peer};
+use crate::session::collaborator::Caret;
 use crate::session::outgoing::OutgoingEdits;
 use crate::session::replica::{CorruptReplicaError, TextReplica, UndoOutcome, ViewChange};
+use crate::ui::weak;
 
 /// A buffer and its replica, which always have the same text.
 pub(super) struct BufferBinding {
@@ -74,27 +74,11 @@ impl BufferBinding {
             too_long: Cell::new(false),
             lost_pipe: Cell::new(false),
         });
-        buffer.connect_insert_text(glib::clone!(
-            #[weak]
-            input,
-            move |buffer, at, text| {
-                input.restart.invalidate(position(at.offset()));
-                if input.insert(buffer, at, text) {
-                    (input.edited)();
-                }
-            }
-        ));
-        buffer.connect_delete_range(glib::clone!(
-            #[weak]
-            input,
-            move |_, start, end| {
-                input.restart.invalidate(position(start.offset()));
-                if input.delete(start.offset(), end.offset()) {
-                    (input.edited)();
-                }
-            }
-        ));
-        input
+let weak = Rc::downgrade(&input);
+buffer.connect_insert_text(move |buffer, at, text| _ = weak.upgrade().map(|it| it.insert(buffer, at, text)));
+let delete = weak::handler(&input, |input, (start, end)| input.delete(start, end));
+buffer.connect_delete_range(move |_, start, end| delete((start.offset(), end.offset())));
+input
     }
 
     /// The visible text. Cloning is cheap.
@@ -181,10 +165,7 @@ impl BufferBinding {
 
     /// Keeps the selection in its table cell if `receive` moves or deletes cells.
     pub(super) fn preserve_cell_selection(&self, receive: impl FnOnce()) {
-        let selection = |text: &VisibleText| {
-            let marks = [self.buffer.get_insert(), self.buffer.selection_bound()];
-            marks.map(|mark| text.scalar_to_byte(position(self.buffer.iter_at_mark(&mark).offset())))
-        };
+let selection = |text: &VisibleText| self.selection().map(|at| text.scalar_to_byte(at));
         let before = self.text();
         let from = selection(&before);
         self.lost_pipe.set(false);
@@ -238,15 +219,15 @@ impl BufferBinding {
 
     /// The local selection, to send to peers.
     pub(super) fn caret(&self) -> Option<Caret> {
-        let head = self.buffer.iter_at_mark(&self.buffer.get_insert()).offset();
-        let anchor = self.buffer.iter_at_mark(&self.buffer.selection_bound()).offset();
-        self.replica.borrow().encode_selection(position(anchor), position(head))
-    }
+let [head, anchor] = self.selection();
+self.replica.borrow().encode_selection(anchor, head)
+}
 
-    /// Resolves a peer's selection to its anchor and head, as character offsets.
-    pub(super) fn resolve(&self, peer: &Peer) -> Option<(i32, i32)> {
-        self.locate(peer.caret.as_ref()?)
-    }
+/// The head and the anchor of the selection, as character offsets.
+fn selection(&self) -> [usize; 2] {
+let marks = [self.buffer.get_insert(), self.buffer.selection_bound()];
+marks.map(|mark| position(self.buffer.iter_at_mark(&mark).offset()))
+}
 
     /// Resolves a local or remote caret to its anchor and head offsets in the buffer.
     pub(super) fn locate(&self, caret: &Caret) -> Option<(i32, i32)> {
@@ -254,23 +235,23 @@ impl BufferBinding {
         Some((offset(anchor), offset(head)))
     }
 
-    fn insert(&self, buffer: &Buffer, at: &mut gtk::TextIter, text: &str) -> bool {
+    fn insert(&self, buffer: &Buffer, at: &mut gtk::TextIter, text: &str) {
+self.restart.invalidate(position(at.offset()));
         if self.applying.get() || text.is_empty() {
-            return false;
+            return;
         }
         if self.replica.borrow().text().len_bytes() + text.len() > TEXT_BYTES_MAX {
             buffer.stop_signal_emission_by_name("insert-text");
             self.too_long.set(true);
-            return true;
+            return (self.edited)();
         }
         if let Some(adapted) = self.normalize_insertion(at, text) {
             buffer.stop_signal_emission_by_name("insert-text");
-            buffer.insert(at, &adapted);
-            return false;
+            return buffer.insert(at, &adapted);
         }
         let update = self.replica.borrow_mut().splice(position(at.offset()), 0, text);
         self.submit(update);
-        true
+(self.edited)();
     }
 
     /// Returns a normalized version of the inserted text, if it needs normalizing.
@@ -286,14 +267,15 @@ impl BufferBinding {
         fit_to_table(&passage.source, passage.to_byte_offset(at.offset()), text)
     }
 
-    fn delete(&self, start: i32, end: i32) -> bool {
+    fn delete(&self, start: i32, end: i32) {
+self.restart.invalidate(position(start));
         if self.applying.get() || start == end {
-            return false;
+            return;
         }
         let (start, end) = (start.min(end), start.max(end));
         let update = self.replica.borrow_mut().splice(position(start), position(end - start), "");
         self.submit(update);
-        true
+(self.edited)();
     }
 
     fn submit(&self, update: Result<Option<Bytes>, CorruptReplicaError>) {
@@ -319,8 +301,7 @@ impl BufferBinding {
         if changes.is_empty() {
             return;
         }
-        let carets = [self.buffer.get_insert(), self.buffer.selection_bound()];
-        let mut kept = carets.clone().map(|mark| position(self.buffer.iter_at_mark(&mark).offset()));
+let mut kept = self.selection();
         self.applying.set(true);
         for change in changes {
             match change {
@@ -341,9 +322,7 @@ impl BufferBinding {
         // GTK moves the caret past text inserted at its position. Keep the caret before the text instead, so
         // that words typed by two users at the same position are not interleaved. Skip this during input
         // method composition, which moving the caret would interrupt.
-        let moved =
-            carets.iter().zip(kept).any(|(mark, at)| position(self.buffer.iter_at_mark(mark).offset()) != at);
-        if moved && !self.composing.get() {
+if self.selection() != kept && !self.composing.get() {
             let [insert, bound] = kept.map(|at| self.buffer.iter_at_offset(offset(at)));
             self.buffer.select_range(&insert, &bound);
         }

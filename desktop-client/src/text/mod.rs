@@ -338,7 +338,7 @@ impl TextPage {
     }
 
     fn place_carets(&self) {
-        self.view.place_carets(&self.peers, |peer| self.input.resolve(peer));
+        self.view.place_carets(&self.peers, |peer| self.input.locate(peer.caret.as_ref()?));
     }
 
     fn schedule_count(&self, sender: &ComponentSender<Self>) {

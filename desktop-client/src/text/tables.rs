@@ -12,44 +12,16 @@ use super::decorations::Decoration;
 use super::editing::EditHandle;
 use super::input::BufferBinding;
 use super::view::DocumentView;
-use crate::i18n::tr;
 use crate::ui::controls;
 
 /// Sets up a button that inserts a table, or opens the table menu if the caret is already in a table.
 pub(super) fn bind_button(button: &gtk::Button, editing: &EditHandle) {
-    let sections = [
-        vec![
-            ("rowAbove", tr("Insert row above"), MarkdownCommand::RowAbove),
-            ("rowBelow", tr("Insert row below"), MarkdownCommand::RowBelow),
-            ("columnLeft", tr("Insert column left"), MarkdownCommand::ColumnLeft),
-            ("columnRight", tr("Insert column right"), MarkdownCommand::ColumnRight),
-        ],
-        vec![
-            ("moveRowUp", tr("Move row up"), MarkdownCommand::MoveRowUp),
-            ("moveRowDown", tr("Move row down"), MarkdownCommand::MoveRowDown),
-            ("moveColumnLeft", tr("Move column left"), MarkdownCommand::MoveColumnLeft),
-            ("moveColumnRight", tr("Move column right"), MarkdownCommand::MoveColumnRight),
-        ],
-        vec![
-            ("alignLeft", tr("Align column left"), MarkdownCommand::Align(Align::Left)),
-            ("alignCenter", tr("Center column"), MarkdownCommand::Align(Align::Center)),
-            ("alignRight", tr("Align column right"), MarkdownCommand::Align(Align::Right)),
-        ],
-        vec![
-            ("deleteRow", tr("Delete row"), MarkdownCommand::DeleteRow),
-            ("deleteColumn", tr("Delete column"), MarkdownCommand::DeleteColumn),
-        ],
-    ];
-    let (menu, actions) = (gio::Menu::new(), gio::SimpleActionGroup::new());
-    for items in sections {
-        let section = gio::Menu::new();
-        for (name, label, command) in items {
-            let editing = editing.clone();
-            controls::add_action(&actions, name, move || _ = run(&editing, command));
-            section.append(Some(label), Some(&format!("table.{name}")));
-        }
-        menu.append_section(None, &section);
-    }
+let commands = [("rowAbove", MarkdownCommand::RowAbove),("rowBelow", MarkdownCommand::RowBelow),("columnLeft", MarkdownCommand::ColumnLeft),("columnRight", MarkdownCommand::ColumnRight),("moveRowUp", MarkdownCommand::MoveRowUp),("moveRowDown", MarkdownCommand::MoveRowDown),("moveColumnLeft", MarkdownCommand::MoveColumnLeft),("moveColumnRight", MarkdownCommand::MoveColumnRight),("alignLeft", MarkdownCommand::Align(Align::Left)),("alignCenter", MarkdownCommand::Align(Align::Center)),("alignRight", MarkdownCommand::Align(Align::Right)),("deleteRow", MarkdownCommand::DeleteRow),("deleteColumn", MarkdownCommand::DeleteColumn),];
+let (menu, actions) = (controls::menu("tableMenu", "table", &|_| true), gio::SimpleActionGroup::new());
+for (name, command) in commands {
+let editing = editing.clone();
+controls::add_action(&actions, name, move || _ = run(&editing, command));
+}
     button.insert_action_group("table", Some(&actions));
     let editing = editing.clone();
     button.connect_clicked(move |button| {
@@ -60,15 +32,11 @@ pub(super) fn bind_button(button: &gtk::Button, editing: &EditHandle) {
         popover.set_parent(button);
         // The tooltip would cover the menu.
         popover.bind_property("visible", button, "has-tooltip").invert_boolean().build();
-        popover.connect_closed(move |popover| {
-            // Defer removing the popover: the chosen action runs after this signal and is looked up through
-            // the popover's parent.
-            let (popover, editing) = (popover.clone(), editing.clone());
-            glib::idle_add_local_once(move || {
-                controls::remove_popover(&popover);
-                focus(&editing);
-            });
-        });
+controls::remove_when_closed(&popover);
+popover.connect_closed(move |_| {
+let editing = editing.clone();
+glib::idle_add_local_once(move || focus(&editing));
+});
         popover.popup();
     });
 }
@@ -83,12 +51,7 @@ fn focus(editing: &EditHandle) {
     }
 }
 
-/// Returns true if the caret is in a table that is drawn as a grid.
-fn is_in_grid(view: &DocumentView) -> bool {
-    has_grid_at(view, view.buffer().cursor_position())
-}
-
-/// Like [`is_in_grid`], but also returns true at the blank line above or below the table.
+/// Returns true if the caret is in a table that is drawn as a grid, or on the blank line above or below it.
 pub(super) fn is_near_grid(view: &DocumentView) -> bool {
     (-2..=2).any(|offset| has_grid_at(view, (view.buffer().cursor_position() + offset).max(0)))
 }
@@ -108,8 +71,8 @@ pub(super) fn keep_caret_in_cells(view: &DocumentView, input: &Rc<BufferBinding>
     view.connect_move_cursor(move |view, _, _, _| previous.set(view.buffer().cursor_position()));
     let (weak, input) = (view.downgrade(), Rc::downgrade(input));
     view.connect_local("move-cursor", true, move |_| {
-        let view = weak.upgrade().filter(|view| is_in_grid(view) && !view.buffer().has_selection())?;
-        let (buffer, text) = (view.buffer(), input.upgrade()?.text());
+        let view = weak.upgrade().filter(|view| has_grid_at(view, view.buffer().cursor_position()))?;
+        let (buffer, text) = (Some(view.buffer()).filter(|it| !it.has_selection())?, input.upgrade()?.text());
         let [from, to] = [from.get(), buffer.cursor_position()].map(|at| text.scalar_to_byte(at as usize));
         let at = caret_in_cell(&text.to_string(), Some(from), to).filter(|at| *at != to)?;
         buffer.place_cursor(&buffer.iter_at_offset(text.byte_to_scalar(at) as i32));

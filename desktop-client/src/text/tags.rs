@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use gtk::pango::{AttrColor, AttrFloat, AttrInt, AttrSize, AttrString};
 use gtk::prelude::*;
 use gtk::{gdk, pango};
 use relm4::{adw, gtk};
@@ -47,8 +48,8 @@ pub(super) enum TagStyle {
     Shaded,
     Quote,
     Link,
-    /// A footnote label.
-    Raised,
+    /// The color of a footnote label.
+    Accent,
     /// A misspelled word.
     Misspelt,
     Mark,
@@ -84,7 +85,7 @@ impl TagStyle {
             SpanKind::Code => &[TagStyle::Fixed, TagStyle::Shaded],
             SpanKind::Link(_) => &[TagStyle::Link],
             SpanKind::Quote => &[TagStyle::Quote],
-            SpanKind::Footnote => &[TagStyle::Raised],
+            SpanKind::Footnote => &[TagStyle::Script(5), TagStyle::Accent],
             SpanKind::CodeBlock | SpanKind::Table | SpanKind::Prefix | SpanKind::Math => &[TagStyle::Fixed],
             SpanKind::Grid(_) | SpanKind::Embed(..) | SpanKind::Contents => &[],
             SpanKind::Mark => &[TagStyle::Mark],
@@ -102,32 +103,31 @@ impl TagStyle {
     /// Returns the attributes for text that is measured or drawn outside the buffer.
     pub(super) fn font(self) -> Vec<pango::Attribute> {
         match self {
-            TagStyle::Bold => vec![pango::AttrInt::new_weight(pango::Weight::Bold).into()],
-            TagStyle::Italic => vec![pango::AttrInt::new_style(pango::Style::Italic).into()],
-            TagStyle::Strike => vec![pango::AttrInt::new_strikethrough(true).into()],
+            TagStyle::Bold => vec![AttrInt::new_weight(pango::Weight::Bold).into()],
+            TagStyle::Italic => vec![AttrInt::new_style(pango::Style::Italic).into()],
+            TagStyle::Strike => vec![AttrInt::new_strikethrough(true).into()],
             TagStyle::Link => vec![
-                pango::AttrInt::new_underline(pango::Underline::Single).into(),
-                pango::AttrColor::new_foreground(0x3535, 0x8484, 0xe4e4).into(),
+                AttrInt::new_underline(pango::Underline::Single).into(),
+                AttrColor::new_foreground(0x3535, 0x8484, 0xe4e4).into(),
             ],
             TagStyle::Shaded => vec![
-                pango::AttrColor::new_background(0x8000, 0x8000, 0x8000).into(),
-                pango::AttrInt::new_background_alpha(0x3000).into(),
+                AttrColor::new_background(0x8000, 0x8000, 0x8000).into(),
+                AttrInt::new_background_alpha(0x3000).into(),
             ],
-            TagStyle::Underline => vec![pango::AttrInt::new_underline(pango::Underline::Single).into()],
+            TagStyle::Underline => vec![AttrInt::new_underline(pango::Underline::Single).into()],
             TagStyle::Highlight => vec![
-                pango::AttrColor::new_background(0xffff, 0xd000, 0).into(),
-                pango::AttrInt::new_background_alpha(0x6000).into(),
+                AttrColor::new_background(0xffff, 0xd000, 0).into(),
+                AttrInt::new_background_alpha(0x6000).into(),
             ],
             TagStyle::Script(rise) => vec![
-                pango::AttrFloat::new_scale(RAISED_SCALE).into(),
-                pango::AttrInt::new_rise(rise * pango::SCALE).into(),
+                AttrFloat::new_scale(RAISED_SCALE).into(),
+                AttrInt::new_rise(rise * pango::SCALE).into(),
             ],
-            TagStyle::Raised => vec![pango::AttrFloat::new_scale(RAISED_SCALE).into()],
-            TagStyle::Hidden => vec![pango::AttrSize::new(HIDDEN_SIZE).into()],
+            TagStyle::Hidden => vec![AttrSize::new(HIDDEN_SIZE).into()],
             TagStyle::Fixed => {
                 vec![
-                    pango::AttrString::new_family(FIXED_FONT).into(),
-                    pango::AttrFloat::new_scale(FIXED_SCALE).into(),
+                    AttrString::new_family(FIXED_FONT).into(),
+                    AttrFloat::new_scale(FIXED_SCALE).into(),
                 ]
             }
             _ => Vec::new(),
@@ -145,11 +145,10 @@ impl TagStyle {
             TagStyle::Strike => tag.strikethrough(true),
             TagStyle::Fixed => tag.family(FIXED_FONT).scale(FIXED_SCALE),
             TagStyle::Shaded => tag.background_rgba(&SHADE),
-            TagStyle::Quote | TagStyle::Mark => tag,
+            TagStyle::Quote | TagStyle::Mark | TagStyle::Accent => tag,
             TagStyle::Highlight => tag.background("rgba(255, 208, 0, 0.38)"),
             TagStyle::Script(rise) => tag.scale(RAISED_SCALE).rise(rise * pango::SCALE),
             TagStyle::Link | TagStyle::Underline => tag.underline(pango::Underline::Single),
-            TagStyle::Raised => tag.scale(RAISED_SCALE).rise(5 * pango::SCALE),
             TagStyle::Room(room) => tag.pixels_below_lines(room),
             TagStyle::Misspelt => tag.underline(pango::Underline::Error).underline_rgba(&RED),
             TagStyle::Blank => tag.foreground_rgba(&CLEAR),
@@ -164,7 +163,7 @@ impl TagStyle {
         .build();
         let (light, dark) = match self {
             TagStyle::Quote | TagStyle::Mark => ("#727177", "#9a9996"),
-            TagStyle::Link | TagStyle::Raised => crate::ui::style::ACCENT,
+            TagStyle::Link | TagStyle::Accent => crate::ui::style::ACCENT,
             _ => return tag,
         };
         let color = move |_: &_, is_dark| Some(if is_dark { dark } else { light });

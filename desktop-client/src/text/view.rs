@@ -33,12 +33,10 @@ impl Default for DocumentView {
 }
 
 impl DocumentView {
-    /// Shows remote carets. Returns true if any position was unresolved.
-    pub(super) fn place_carets(&self, peers: &[Peer], resolve: impl Fn(&Peer) -> Option<(i32, i32)>) -> bool {
-        let unknown = self.imp().carets.borrow_mut().update_positions(&self.buffer(), peers, resolve);
+    /// Shows remote carets.
+    pub(super) fn place_carets(&self, peers: &[Peer], resolve: impl Fn(&Peer) -> Option<(i32, i32)>) { self.imp().carets.borrow_mut().update_positions(&self.buffer(), peers, resolve);
         self.queue_draw();
         self.redraw_when_names_expire();
-        unknown
     }
 
     /// The decorations drawn under the text.
@@ -52,14 +50,12 @@ impl DocumentView {
     pub(super) fn in_scrolled_window(&self) -> gtk::ScrolledWindow {
         let scroller = scrolled(self);
         let (own, outer) = (gtk::Adjustment::default(), scroller.vadjustment());
-        let tell = glib::clone!(
-            #[weak]
-            outer,
-            move |own: &gtk::Adjustment| {
-                let (step, page) = (own.step_increment(), own.page_increment());
-                outer.configure(own.value(), own.lower(), own.upper(), step, page, own.page_size());
-            }
-        );
+let outer_weak = outer.downgrade();
+let tell = move |own: &gtk::Adjustment| {
+let Some(outer) = outer_weak.upgrade() else { return };
+let (step, page) = (own.step_increment(), own.page_increment());
+outer.configure(own.value(), own.lower(), own.upper(), step, page, own.page_size());
+};
         self.correct_scroll_anchoring(&own);
         own.connect_changed(tell.clone());
         own.connect_value_changed(tell);
@@ -99,16 +95,15 @@ impl DocumentView {
     }
 
     fn redraw_when_names_expire(&self) {
-        let imp = self.imp();
-        if imp.timer.borrow().is_some() || !imp.carets.borrow().has_visible_names() {
+if !self.imp().carets.borrow().has_visible_names() || self.imp().has_timer.replace(true) {
             return;
         }
         let redraw = weak::callback(self, |view| {
-            view.imp().timer.take();
+            view.imp().has_timer.set(false);
             view.queue_draw();
             view.redraw_when_names_expire();
         });
-        *imp.timer.borrow_mut() = Some(glib::timeout_add_local_once(NAME_SHOWN, redraw));
+        glib::timeout_add_local_once(NAME_SHOWN, redraw);
     }
 }
 
@@ -119,7 +114,7 @@ mod imp {
     pub struct DocumentView {
         pub(super) carets: RefCell<Carets>,
         pub(super) ornaments: RefCell<Vec<Decoration>>,
-        pub(super) timer: RefCell<Option<glib::SourceId>>,
+        pub(super) has_timer: Cell<bool>,
     }
 
     #[glib::object_subclass]
@@ -129,13 +124,7 @@ mod imp {
         type ParentType = sourceview5::View;
     }
 
-    impl ObjectImpl for DocumentView {
-        fn dispose(&self) {
-            if let Some(timer) = self.timer.take() {
-                timer.remove();
-            }
-        }
-    }
+    impl ObjectImpl for DocumentView {}
 
     impl WidgetImpl for DocumentView {
         /// Preserves a hidden page's selection, which GTK clears along with the primary clipboard.

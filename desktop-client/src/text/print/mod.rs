@@ -12,10 +12,11 @@ use bytes::Bytes;
 use gtk::gdk_pixbuf::Pixbuf;
 use gtk::prelude::*;
 use gtk::{cairo, gio, glib, pango};
+use pangocairo::functions::{show_layout, show_layout_line};
 use relm4::gtk;
 use rustidocs_files::prose::TextExport;
 use rustidocs_files::prose::flow::Flow;
-use strips::{Area, Strip, StripElement, Typesetter};
+use strips::{Strip, StripElement, Typesetter};
 
 /// The page margin: 2 cm.
 const MARGIN: f64 = 57.0;
@@ -103,7 +104,7 @@ impl PrintJob {
             layout.set_font_description(Some(&pango::FontDescription::from_string(strips::FONT)));
             layout.set_text(&(page + 1).to_string());
             cairo.move_to(right - f64::from(layout.pixel_size().0), y);
-            pangocairo::functions::show_layout(&cairo, &layout);
+            show_layout(&cairo, &layout);
         };
         let end = self.pages.get(page + 1).copied().unwrap_or(self.strips.len());
         let mut y = MARGIN;
@@ -127,19 +128,17 @@ impl PrintJob {
 
     fn draw_element(&self, cairo: &cairo::Context, mark: &StripElement) -> Result<(), cairo::Error> {
         match mark {
-            StripElement::Line { layout, index, x, baseline } => {
-                cairo.move_to(*x, *baseline);
-                layout
-                    .line_readonly(*index)
-                    .inspect(|line| pangocairo::functions::show_layout_line(cairo, line));
+StripElement::Line { layout, index, x, baseline } => {
+cairo.move_to(*x, *baseline);
+layout.line_readonly(*index).inspect(|line| show_layout_line(cairo, line));
             }
-            StripElement::Fill(Area { x, y, width, height }, color) => {
+            StripElement::Fill([x, y, width, height], color) => {
                 let [red, green, blue] = color.map(|part| f64::from(part) / 255.0);
                 cairo.set_source_rgb(red, green, blue);
                 cairo.rectangle(*x, *y, *width, *height);
                 cairo.fill()?;
             }
-            StripElement::Link(Area { x, y, width, height }, address) => {
+            StripElement::Link([x, y, width, height], address) => {
                 // Versions of cairo differ in whether they transform this rectangle.
                 let ((x, y), (width, height)) =
                     (cairo.user_to_device(*x, *y), cairo.user_to_device_distance(*width, *height)?);
@@ -153,7 +152,7 @@ impl PrintJob {
                 );
                 cairo.tag_end("Link");
             }
-            StripElement::Picture(Area { x, y, width, height }, address) => {
+            StripElement::Picture([x, y, width, height], address) => {
                 let Some((picture, bytes)) = self.text.image(address) else { return Ok(()) };
                 let scale = (width * PIXELS_PER_POINT_MAX / picture.size[0] as f64).min(1.0);
                 let size = picture.size.map(|pixels| (pixels as f64 * scale).ceil() as i32);

@@ -3,8 +3,9 @@
 
 use std::sync::Arc;
 
-use gtk::pango::{self, AttrInt, AttrSize};
+use gtk::pango::{self, AttrInt, AttrSize, units_to_double as points};
 use relm4::gtk;
+use rustidocs_calc::view::draw_ops::Rectangle;
 use rustidocs_files::prose::TextExport;
 use rustidocs_files::prose::flow::{
     Alignment, FlowBlock, FlowRun, Inline, LinkTarget, Marker, Paragraph, ParagraphStyle,
@@ -60,19 +61,13 @@ pub(super) enum StripElement {
         baseline: f64,
     },
     /// A filled area and its color.
-    Fill(Area, [u8; 3]),
+    Fill(Rectangle, [u8; 3]),
     /// A link and its URL.
-    Link(Area, Arc<str>),
+    Link(Rectangle, Arc<str>),
     /// An image and the URL that the document uses for it.
-    Picture(Area, String),
+    Picture(Rectangle, String),
 }
 
-pub(super) struct Area {
-    pub(super) x: f64,
-    pub(super) y: f64,
-    pub(super) width: f64,
-    pub(super) height: f64,
-}
 
 /// Typesets a document's blocks to fit a given page content area.
 pub(super) struct Typesetter<'t> {
@@ -97,12 +92,7 @@ impl Typesetter<'_> {
     /// Adds one block. Its spacing depends on its neighbors.
     pub(super) fn block(&self, blocks: &[FlowBlock], at: usize, out: &mut Vec<Strip>) {
         match &blocks[at] {
-            FlowBlock::Paragraph(paragraph) => {
-                let next = blocks
-                    .get(at + 1)
-                    .and_then(|it| if let FlowBlock::Paragraph(it) = it { Some(it) } else { None });
-                self.paragraph(paragraph, next, out);
-            }
+FlowBlock::Paragraph(paragraph) => self.paragraph(paragraph, blocks.get(at + 1), out),
             FlowBlock::Table { columns, rows } => self.table(columns, rows, out),
             FlowBlock::PageBreak => out.push(Strip { ends_page: true, ..Strip::default() }),
             FlowBlock::Rule => out.push(Strip {
@@ -131,7 +121,8 @@ impl Typesetter<'_> {
         }
     }
 
-    fn paragraph(&self, paragraph: &Paragraph, next: Option<&Paragraph>, out: &mut Vec<Strip>) {
+    fn paragraph(&self, paragraph: &Paragraph, next: Option<&FlowBlock>, out: &mut Vec<Strip>) {
+let next = if let Some(FlowBlock::Paragraph(next)) = next { Some(next) } else { None };
         let Paragraph { style, lists, quotes, background, marker, runs } = paragraph;
         let indent = (*lists as f64 * LIST + *quotes as f64 * QUOTE).min(self.width / 2.0);
         let (left, right) = match style {
@@ -156,7 +147,7 @@ impl Typesetter<'_> {
             ParagraphStyle::Code => {
                 for Strip { marks, height, .. } in &mut strips {
                     // Without this overlap, PDF viewers show thin gaps between the lines.
-                    let area = Area { x: indent, y: 0.0, width: self.width - indent, height: *height + HAIR };
+                    let area = [indent, 0.0, self.width - indent, *height + HAIR];
                     marks.insert(0, StripElement::Fill(area, SHADE));
                 }
             }
@@ -172,9 +163,9 @@ impl Typesetter<'_> {
         for (at, strip) in strips.iter_mut().enumerate() {
             strip.keeps_next |= matches!(style, ParagraphStyle::Heading { .. });
             let bars = if at < own { *quotes } else { next.map_or(0, |next| next.quotes).min(*quotes) };
-            let bar = |level| Area { x: level as f64 * QUOTE, y: 0.0, width: 2.0, height: strip.height };
+            let bar = |level| [level as f64 * QUOTE, 0.0, 2.0, strip.height];
             let bars: Vec<_> = (0..bars).map(|level| StripElement::Fill(bar(level), LINE)).collect();
-            let area = Area { x: 0.0, y: 0.0, width: self.width, height: strip.height + HAIR };
+            let area = [0.0, 0.0, self.width, strip.height + HAIR];
             let color =
                 background.filter(|_| at < own || next.is_some_and(|it| it.background == *background));
             strip
@@ -199,13 +190,8 @@ impl Typesetter<'_> {
     /// Typesets a table. Each row has one strip per line of its tallest cell, so a row taller than a page can
     /// be split across pages.
     fn table(&self, alignments: &[Alignment], rows: &[Vec<Vec<FlowRun>>], out: &mut Vec<Strip>) {
-        let style = |row: usize| {
-            if row == 0 {
-                ParagraphStyle::Heading { level: HEADINGS.len(), index: None }
-            } else {
-                ParagraphStyle::Body
-            }
-        };
+let header = ParagraphStyle::Heading { level: HEADINGS.len(), index: None };
+let style = |row: usize| if row == 0 { header } else { ParagraphStyle::Body };
         // The width of each column without wrapping, and with one word per line.
         let mut columns = vec![(2.0 * GAP, 2.0 * GAP); alignments.len()];
         for (row, cells) in rows.iter().enumerate() {
@@ -245,14 +231,9 @@ impl Typesetter<'_> {
             strips.push(border(PADDING - LEADING, PADDING - LEADING));
             let count = strips.len();
             for (at, strip) in strips.iter_mut().enumerate() {
-                let area = |x, width| Area { x, y: 0.0, width, height: strip.height };
-                let (shade, sides) =
-                    (area(0.0, all), edges.iter().map(|x| StripElement::Fill(area(*x, HAIR), LINE)));
-                let sides: Vec<_> = sides.collect();
-                strip.marks.splice(
-                    ..0,
-                    (row == 0).then_some(StripElement::Fill(shade, SHADE)).into_iter().chain(sides),
-                );
+let fill = |x, width, color| StripElement::Fill([x, 0.0, width, strip.height], color);
+let sides = edges.iter().map(|x| fill(*x, HAIR, LINE));
+strip.marks.splice(..0, (row == 0).then(|| fill(0.0, all, SHADE)).into_iter().chain(sides));
                 strip.keeps_next = at + 1 < count || row == 0;
             }
             out.append(&mut strips);
@@ -275,7 +256,7 @@ impl Typesetter<'_> {
                 && let Some([width, height]) = self.image_size(run, column.width)
             {
                 let marks =
-                    vec![StripElement::Picture(Area { x: column.x, y: 0.0, width, height }, address.clone())];
+                    vec![StripElement::Picture([column.x, 0.0, width, height], address.clone())];
                 strips.push(Strip { height: height + LEADING, marks, ..Strip::default() });
             }
         }
@@ -312,7 +293,7 @@ impl Typesetter<'_> {
                 for (bytes, address) in links.iter().filter(|(bytes, _)| bytes[0] < end && bytes[1] > start) {
                     let [from, to] =
                         [bytes[0].max(start), bytes[1].min(end)].map(|at| points(line.index_to_x(at, false)));
-                    let area = Area { x: x + from.min(to), y: 0.0, width: (to - from).abs(), height };
+                    let area = [x + from.min(to), 0.0, (to - from).abs(), height];
                     marks.push(StripElement::Link(area, Arc::clone(address)));
                 }
             }
@@ -396,9 +377,5 @@ fn distribute_width(wishes: &[f64], width: f64) -> Vec<f64> {
 }
 
 fn rule(x: f64, y: f64, width: f64) -> StripElement {
-    StripElement::Fill(Area { x, y, width: width + HAIR, height: HAIR }, LINE)
-}
-
-fn points(units: i32) -> f64 {
-    pango::units_to_double(units)
+    StripElement::Fill([x, y, width + HAIR, HAIR], LINE)
 }

@@ -73,28 +73,22 @@ impl SpellChecker {
             is_typing: Cell::new(false),
             is_planned: Cell::new(false),
         });
-        let weak = Rc::downgrade(&spelling);
-        let plan = move |is_typing: Option<bool>| {
-            let Some(spelling) = weak.upgrade() else { return };
-            is_typing.inspect(|is_typing| spelling.is_typing.set(*is_typing));
-            spelling.schedule_check();
-        };
-        let (changed, moved, opened, loaded) = (plan.clone(), plan.clone(), plan.clone(), plan.clone());
-        view.buffer().connect_changed(move |_| changed(Some(true)));
-        view.buffer().connect_mark_set(move |buffer, _, mark| {
-            if *mark == buffer.get_insert() {
-                moved(Some(false));
-            }
-        });
-        view.connect_editable_notify(move |_| opened(Some(false)));
-        if let Some(adjustment) = view.vadjustment() {
-            let resized = plan.clone();
-            adjustment.connect_changed(move |_| resized(None));
-            adjustment.connect_value_changed(move |_| plan(None));
-        }
-        glib::spawn_future_local(async move {
-            if gio::spawn_blocking(|| _ = DICTIONARIES.get_or_init(load)).await.is_ok() {
-                loaded(None);
+let plan = |is_typing| move |spelling: &Rc<SpellChecker>| {
+spelling.is_typing.set(is_typing);
+spelling.schedule_check();
+};
+let moved = weak::callback(&spelling, plan(false));
+view.buffer().connect_changed(weak::signal(&spelling, plan(true)));
+view.buffer().connect_mark_set(move |buffer, _, mark| _ = (*mark == buffer.get_insert()).then(&moved));
+view.connect_editable_notify(weak::signal(&spelling, plan(false)));
+if let Some(adjustment) = view.vadjustment() {
+adjustment.connect_changed(weak::signal(&spelling, Self::schedule_check));
+adjustment.connect_value_changed(weak::signal(&spelling, Self::schedule_check));
+}
+let loaded = weak::callback(&spelling, Self::schedule_check);
+glib::spawn_future_local(async move {
+if gio::spawn_blocking(|| _ = DICTIONARIES.get_or_init(load)).await.is_ok() {
+loaded();
             }
         });
         spelling.attach_menu();
@@ -111,16 +105,10 @@ impl SpellChecker {
 
     fn attach_menu(self: &Rc<Self>) {
         let actions = gio::SimpleActionGroup::new();
-        for (name, act) in
-            [("replace", SpellChecker::replace as fn(&SpellChecker, &str)), ("add", SpellChecker::add)]
-        {
-            let (action, weak) =
-                (gio::SimpleAction::new(name, Some(glib::VariantTy::STRING)), Rc::downgrade(self));
-            action.connect_activate(move |_, word| {
-                if let Some((spelling, word)) = weak.upgrade().zip(word.and_then(|word| word.str())) {
-                    act(&spelling, word);
-                }
-            });
+for (name, act) in [("replace", Self::replace as fn(&Self, &str)), ("add", Self::add)] {
+let action = gio::SimpleAction::new(name, Some(glib::VariantTy::STRING));
+let run = weak::handler(self, move |spelling, word: String| act(spelling, &word));
+action.connect_activate(move |_, word| word.and_then(|it| it.get()).into_iter().for_each(&run));
             actions.add_action(&action);
         }
         self.view.insert_action_group("spelling", Some(&actions));

@@ -4,7 +4,7 @@ import { openSearchPanel } from '@codemirror/search'
 import { type Command, EditorView } from '@codemirror/view'
 import { messages } from '../messages'
 import { getStored, setStored } from '../storage'
-import { type Control, handlerFor, toolButton, toolGroups } from '../ui/controls'
+import { type Control, controls, handlerFor, toolButton, toolGroups } from '../ui/controls'
 import { h, isMac } from '../ui/dom'
 import { icon } from '../ui/icons'
 import { groupItems, type MenuItem, menuButton, openMenu } from '../ui/menu'
@@ -22,14 +22,6 @@ const MODES = ['edit', 'preview'] as const
 
 /** The visible pane. */
 type Mode = (typeof MODES)[number]
-
-/** The Table button's menu while the caret is in a table. */
-const TABLE_MENU = [
-  ['rowAbove', 'rowBelow', 'columnLeft', 'columnRight'],
-  ['moveRowUp', 'moveRowDown', 'moveColumnLeft', 'moveColumnRight'],
-  ['alignLeft', 'alignCenter', 'alignRight'],
-  ['deleteRow', 'deleteColumn'],
-] as const
 
 /** Maximum length of a heading in the outline, so that the menu fits on a phone screen. */
 const HEADING_CHARS_MAX = 32
@@ -76,9 +68,7 @@ export class Panes {
       chart: chooseFromSheet,
       table: (_, button) => {
         if (commands.table(view)) return
-        const items = TABLE_MENU.map(names =>
-          names.map(name => ({ label: messages.tableMenu[name], run: () => asUndoStep(commands[name]) })),
-        )
+        const items = controls('tableMenu').map(group => group.map(it => ({ label: it.label, run: () => asUndoStep(handlerFor(commands, it)) })))
         openMenu(messages.table, groupItems(...items), button.getBoundingClientRect(), { focus: () => view.focus() })
       },
       search: () => {
