@@ -85,10 +85,10 @@ impl Carets {
     /// Draws the selections.
     pub(super) fn draw_selections(&self, view: &gtk::TextView, snapshot: &gtk::Snapshot) {
         let buffer = view.buffer();
-for caret in self.carets.values() {
+        for caret in self.carets.values() {
             let (anchor, head) = (buffer.iter_at_mark(&caret.anchor), buffer.iter_at_mark(&caret.head));
-for line in selection_rects(view, anchor.min(head), anchor.max(head)) {
-snapshot.append_color(&caret.color.with_alpha(SELECTION_OPACITY), &line);
+            for line in selection_rects(view, anchor.min(head), anchor.max(head)) {
+                snapshot.append_color(&caret.color.with_alpha(SELECTION_OPACITY), &line);
             }
         }
     }
@@ -117,12 +117,8 @@ snapshot.append_color(&caret.color.with_alpha(SELECTION_OPACITY), &line);
 }
 
 impl RemoteCaret {
-    fn draw_name(
-        &mut self,
-        view: &gtk::TextView,
-        snapshot: &gtk::Snapshot,
-line: &graphene::Rect) {
-let (x, y, visible) = (line.x(), line.y(), view.visible_rect());
+    fn draw_name(&mut self, view: &gtk::TextView, snapshot: &gtk::Snapshot, line: &graphene::Rect) {
+        let (x, y, visible) = (line.x(), line.y(), view.visible_rect());
         let layout = self.layout.get_or_insert_with(|| name_layout(view, &self.name));
         let (width, height) = layout.pixel_size();
         let (width, height) = (width as f32 + 2.0 * NAME_PADDING.0, height as f32 + 2.0 * NAME_PADDING.1);
@@ -138,12 +134,8 @@ let (x, y, visible) = (line.x(), line.y(), view.visible_rect());
 }
 
 /// A selection's rectangles, one per display line, in buffer coordinates.
-fn selection_rects(
-    view: &gtk::TextView,
-    start: gtk::TextIter,
-    end: gtk::TextIter,
-) -> Vec<graphene::Rect> {
-let visible = view.visible_rect();
+fn selection_rects(view: &gtk::TextView, start: gtk::TextIter, end: gtk::TextIter) -> Vec<graphene::Rect> {
+    let visible = view.visible_rect();
     let top = view.line_at_y(visible.y()).0;
     let mut bottom_end = view.line_at_y(visible.y() + visible.height()).0;
     bottom_end.forward_to_line_end();
@@ -161,8 +153,8 @@ let visible = view.visible_rect();
         rectangles.push(graphene::Rect::new(from.x() as f32, from.y() as f32, width, from.height() as f32));
         let before = at;
         at = stop;
-at.forward_char();
-if stop == end || at <= before {
+        at.forward_char();
+        if stop == end || at <= before {
             break;
         }
     }

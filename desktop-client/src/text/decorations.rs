@@ -90,10 +90,10 @@ impl Decoration {
             | Decoration::Number(at, _)
             | Decoration::Task(at, _)
             | Decoration::Bar(at)
-| Decoration::Figure { at, .. }
+            | Decoration::Figure { at, .. }
                 if !is_seen(at) => {}
             Decoration::Figure { at, above, ref drawing } => {
-drawing.draw(view.upcast_ref(), snapshot, &figure_origin(view, at, above));
+                drawing.draw(view.upcast_ref(), snapshot, &figure_origin(view, at, above));
             }
             Decoration::Bullet(at) => {
                 let dot = square(&char_rect(view, at), 0.3);
@@ -189,7 +189,7 @@ fn draw_number(view: &gtk::TextView, snapshot: &gtk::Snapshot, end: i32, number:
 fn draw_checkbox(view: &gtk::TextView, snapshot: &gtk::Snapshot, area: &Rect, is_done: bool) {
     let style = view.style_context();
     if !is_done {
-let color = style.color().with_alpha(0.55);
+        let color = style.color().with_alpha(0.55);
         return snapshot.append_border(&gsk::RoundedRect::from_rect(*area, 4.0), &[1.5; 4], &[color; 4]);
     }
     fill_rounded(snapshot, area, 4.0, &style.lookup_color("accent_bg_color").unwrap_or(gdk::RGBA::BLUE));

@@ -74,11 +74,13 @@ impl BufferBinding {
             too_long: Cell::new(false),
             lost_pipe: Cell::new(false),
         });
-let weak = Rc::downgrade(&input);
-buffer.connect_insert_text(move |buffer, at, text| _ = weak.upgrade().map(|it| it.insert(buffer, at, text)));
-let delete = weak::handler(&input, |input, (start, end)| input.delete(start, end));
-buffer.connect_delete_range(move |_, start, end| delete((start.offset(), end.offset())));
-input
+        let weak = Rc::downgrade(&input);
+        buffer.connect_insert_text(move |buffer, at, text| {
+            _ = weak.upgrade().map(|it| it.insert(buffer, at, text))
+        });
+        let delete = weak::handler(&input, |input, (start, end)| input.delete(start, end));
+        buffer.connect_delete_range(move |_, start, end| delete((start.offset(), end.offset())));
+        input
     }
 
     /// The visible text. Cloning is cheap.
@@ -165,7 +167,7 @@ input
 
     /// Keeps the selection in its table cell if `receive` moves or deletes cells.
     pub(super) fn preserve_cell_selection(&self, receive: impl FnOnce()) {
-let selection = |text: &VisibleText| self.selection().map(|at| text.scalar_to_byte(at));
+        let selection = |text: &VisibleText| self.selection().map(|at| text.scalar_to_byte(at));
         let before = self.text();
         let from = selection(&before);
         self.lost_pipe.set(false);
@@ -219,15 +221,15 @@ let selection = |text: &VisibleText| self.selection().map(|at| text.scalar_to_by
 
     /// The local selection, to send to peers.
     pub(super) fn caret(&self) -> Option<Caret> {
-let [head, anchor] = self.selection();
-self.replica.borrow().encode_selection(anchor, head)
-}
+        let [head, anchor] = self.selection();
+        self.replica.borrow().encode_selection(anchor, head)
+    }
 
-/// The head and the anchor of the selection, as character offsets.
-fn selection(&self) -> [usize; 2] {
-let marks = [self.buffer.get_insert(), self.buffer.selection_bound()];
-marks.map(|mark| position(self.buffer.iter_at_mark(&mark).offset()))
-}
+    /// The head and the anchor of the selection, as character offsets.
+    fn selection(&self) -> [usize; 2] {
+        let marks = [self.buffer.get_insert(), self.buffer.selection_bound()];
+        marks.map(|mark| position(self.buffer.iter_at_mark(&mark).offset()))
+    }
 
     /// Resolves a local or remote caret to its anchor and head offsets in the buffer.
     pub(super) fn locate(&self, caret: &Caret) -> Option<(i32, i32)> {
@@ -236,7 +238,7 @@ marks.map(|mark| position(self.buffer.iter_at_mark(&mark).offset()))
     }
 
     fn insert(&self, buffer: &Buffer, at: &mut gtk::TextIter, text: &str) {
-self.restart.invalidate(position(at.offset()));
+        self.restart.invalidate(position(at.offset()));
         if self.applying.get() || text.is_empty() {
             return;
         }
@@ -251,7 +253,7 @@ self.restart.invalidate(position(at.offset()));
         }
         let update = self.replica.borrow_mut().splice(position(at.offset()), 0, text);
         self.submit(update);
-(self.edited)();
+        (self.edited)();
     }
 
     /// Returns a normalized version of the inserted text, if it needs normalizing.
@@ -268,14 +270,14 @@ self.restart.invalidate(position(at.offset()));
     }
 
     fn delete(&self, start: i32, end: i32) {
-self.restart.invalidate(position(start));
+        self.restart.invalidate(position(start));
         if self.applying.get() || start == end {
             return;
         }
         let (start, end) = (start.min(end), start.max(end));
         let update = self.replica.borrow_mut().splice(position(start), position(end - start), "");
         self.submit(update);
-(self.edited)();
+        (self.edited)();
     }
 
     fn submit(&self, update: Result<Option<Bytes>, CorruptReplicaError>) {
@@ -301,7 +303,7 @@ self.restart.invalidate(position(start));
         if changes.is_empty() {
             return;
         }
-let mut kept = self.selection();
+        let mut kept = self.selection();
         self.applying.set(true);
         for change in changes {
             match change {
@@ -322,7 +324,7 @@ let mut kept = self.selection();
         // GTK moves the caret past text inserted at its position. Keep the caret before the text instead, so
         // that words typed by two users at the same position are not interleaved. Skip this during input
         // method composition, which moving the caret would interrupt.
-if self.selection() != kept && !self.composing.get() {
+        if self.selection() != kept && !self.composing.get() {
             let [insert, bound] = kept.map(|at| self.buffer.iter_at_offset(offset(at)));
             self.buffer.select_range(&insert, &bound);
         }

@@ -176,18 +176,12 @@ fn encoded_caret_positions_resolve_correctly_after_edits() {
         let mut fixture = Fixture::new();
         fixture.insert_text(0, "one 😀 two");
         fixture.buffer.select_range(&fixture.buffer.iter_at_offset(6), &fixture.buffer.iter_at_offset(9));
-        let caret = fixture.input.caret();
-        let peer = Peer {
-            client: 9,
-            person: crate::session::Collaborator::new("Ana again", None),
-            caret,
-            state: serde_json::Value::Null,
-        };
-        assert_eq!(fixture.input.resolve(&peer), Some((9, 6)), "the range runs from anchor to caret");
+        let caret = fixture.input.caret().unwrap();
+        assert_eq!(fixture.input.locate(&caret), Some((9, 6)), "the range runs from anchor to caret");
         fixture.sync_to_ben();
         fixture.remote_splice(0, 0, "😀");
         fixture.sync_from_ben();
-        assert_eq!(fixture.input.resolve(&peer), Some((10, 7)));
+        assert_eq!(fixture.input.locate(&caret), Some((10, 7)));
     });
 }
 

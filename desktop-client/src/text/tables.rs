@@ -16,12 +16,26 @@ use crate::ui::controls;
 
 /// Sets up a button that inserts a table, or opens the table menu if the caret is already in a table.
 pub(super) fn bind_button(button: &gtk::Button, editing: &EditHandle) {
-let commands = [("rowAbove", MarkdownCommand::RowAbove),("rowBelow", MarkdownCommand::RowBelow),("columnLeft", MarkdownCommand::ColumnLeft),("columnRight", MarkdownCommand::ColumnRight),("moveRowUp", MarkdownCommand::MoveRowUp),("moveRowDown", MarkdownCommand::MoveRowDown),("moveColumnLeft", MarkdownCommand::MoveColumnLeft),("moveColumnRight", MarkdownCommand::MoveColumnRight),("alignLeft", MarkdownCommand::Align(Align::Left)),("alignCenter", MarkdownCommand::Align(Align::Center)),("alignRight", MarkdownCommand::Align(Align::Right)),("deleteRow", MarkdownCommand::DeleteRow),("deleteColumn", MarkdownCommand::DeleteColumn),];
-let (menu, actions) = (controls::menu("tableMenu", "table", &|_| true), gio::SimpleActionGroup::new());
-for (name, command) in commands {
-let editing = editing.clone();
-controls::add_action(&actions, name, move || _ = run(&editing, command));
-}
+    let commands = [
+        ("rowAbove", MarkdownCommand::RowAbove),
+        ("rowBelow", MarkdownCommand::RowBelow),
+        ("columnLeft", MarkdownCommand::ColumnLeft),
+        ("columnRight", MarkdownCommand::ColumnRight),
+        ("moveRowUp", MarkdownCommand::MoveRowUp),
+        ("moveRowDown", MarkdownCommand::MoveRowDown),
+        ("moveColumnLeft", MarkdownCommand::MoveColumnLeft),
+        ("moveColumnRight", MarkdownCommand::MoveColumnRight),
+        ("alignLeft", MarkdownCommand::Align(Align::Left)),
+        ("alignCenter", MarkdownCommand::Align(Align::Center)),
+        ("alignRight", MarkdownCommand::Align(Align::Right)),
+        ("deleteRow", MarkdownCommand::DeleteRow),
+        ("deleteColumn", MarkdownCommand::DeleteColumn),
+    ];
+    let (menu, actions) = (controls::menu("tableMenu", "table", &|_| true), gio::SimpleActionGroup::new());
+    for (name, command) in commands {
+        let editing = editing.clone();
+        controls::add_action(&actions, name, move || _ = run(&editing, command));
+    }
     button.insert_action_group("table", Some(&actions));
     let editing = editing.clone();
     button.connect_clicked(move |button| {
@@ -32,11 +46,11 @@ controls::add_action(&actions, name, move || _ = run(&editing, command));
         popover.set_parent(button);
         // The tooltip would cover the menu.
         popover.bind_property("visible", button, "has-tooltip").invert_boolean().build();
-controls::remove_when_closed(&popover);
-popover.connect_closed(move |_| {
-let editing = editing.clone();
-glib::idle_add_local_once(move || focus(&editing));
-});
+        controls::remove_when_closed(&popover);
+        popover.connect_closed(move |_| {
+            let editing = editing.clone();
+            glib::idle_add_local_once(move || focus(&editing));
+        });
         popover.popup();
     });
 }

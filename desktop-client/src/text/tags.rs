@@ -119,16 +119,12 @@ impl TagStyle {
                 AttrColor::new_background(0xffff, 0xd000, 0).into(),
                 AttrInt::new_background_alpha(0x6000).into(),
             ],
-            TagStyle::Script(rise) => vec![
-                AttrFloat::new_scale(RAISED_SCALE).into(),
-                AttrInt::new_rise(rise * pango::SCALE).into(),
-            ],
+            TagStyle::Script(rise) => {
+                vec![AttrFloat::new_scale(RAISED_SCALE).into(), AttrInt::new_rise(rise * pango::SCALE).into()]
+            }
             TagStyle::Hidden => vec![AttrSize::new(HIDDEN_SIZE).into()],
             TagStyle::Fixed => {
-                vec![
-                    AttrString::new_family(FIXED_FONT).into(),
-                    AttrFloat::new_scale(FIXED_SCALE).into(),
-                ]
+                vec![AttrString::new_family(FIXED_FONT).into(), AttrFloat::new_scale(FIXED_SCALE).into()]
             }
             _ => Vec::new(),
         }

@@ -34,7 +34,8 @@ impl Default for DocumentView {
 
 impl DocumentView {
     /// Shows remote carets.
-    pub(super) fn place_carets(&self, peers: &[Peer], resolve: impl Fn(&Peer) -> Option<(i32, i32)>) { self.imp().carets.borrow_mut().update_positions(&self.buffer(), peers, resolve);
+    pub(super) fn place_carets(&self, peers: &[Peer], resolve: impl Fn(&Peer) -> Option<(i32, i32)>) {
+        self.imp().carets.borrow_mut().update_positions(&self.buffer(), peers, resolve);
         self.queue_draw();
         self.redraw_when_names_expire();
     }
@@ -50,12 +51,12 @@ impl DocumentView {
     pub(super) fn in_scrolled_window(&self) -> gtk::ScrolledWindow {
         let scroller = scrolled(self);
         let (own, outer) = (gtk::Adjustment::default(), scroller.vadjustment());
-let outer_weak = outer.downgrade();
-let tell = move |own: &gtk::Adjustment| {
-let Some(outer) = outer_weak.upgrade() else { return };
-let (step, page) = (own.step_increment(), own.page_increment());
-outer.configure(own.value(), own.lower(), own.upper(), step, page, own.page_size());
-};
+        let outer_weak = outer.downgrade();
+        let tell = move |own: &gtk::Adjustment| {
+            let Some(outer) = outer_weak.upgrade() else { return };
+            let (step, page) = (own.step_increment(), own.page_increment());
+            outer.configure(own.value(), own.lower(), own.upper(), step, page, own.page_size());
+        };
         self.correct_scroll_anchoring(&own);
         own.connect_changed(tell.clone());
         own.connect_value_changed(tell);
@@ -95,7 +96,7 @@ outer.configure(own.value(), own.lower(), own.upper(), step, page, own.page_size
     }
 
     fn redraw_when_names_expire(&self) {
-if !self.imp().carets.borrow().has_visible_names() || self.imp().has_timer.replace(true) {
+        if !self.imp().carets.borrow().has_visible_names() || self.imp().has_timer.replace(true) {
             return;
         }
         let redraw = weak::callback(self, |view| {

@@ -176,7 +176,7 @@ const requests = {
     const names = Array.from({ length: 12 }, (_, column) => `Heading${column + 1}`)
     const note = [
       '---\ntitle: Plan\ntags: [a, b]\n---', 'Offer <!-- less -->%%private%%', '> A quote.', '> [!warning]- Careful\n> Hot.',
-      `|${names.join('|')}|\n${'|-'.repeat(12)}|`, '```mermaid\ngraph LR\nStart --> Finish\n```', 'H<sub>2</sub>O'
+      `|${names.join('|')}|\n${'|-'.repeat(12)}|`, '```mermaid\ngraph LR\nA[Start] --> Finish\n```', 'H<sub>2</sub>O'
     ].join('\n\n')
     await page.goto('/')
     const chooser = page.waitForEvent('filechooser')
@@ -186,7 +186,7 @@ const requests = {
     for (const key of ['Control+End', 'Control+Enter', 'Z']) await editor(page).press(key)
     await page.getByRole('button', { name: 'Preview' }).click()
     const preview = page.getByRole('article', { name: 'Preview' })
-    await preview.getByRole('img', { name: 'Start --> Finish' }).waitFor()
+    await preview.getByRole('img', { name: 'graph LR' }).waitFor()
     const words = text => text.trim().split(/\s+/).join(' ')
     assert.equal(words(await preview.innerText()), `Properties Offer A quote. Careful ${names.join(' ')} H2O Z`)
     const [offer, quote] = await Promise.all([preview.getByText('Offer'), preview.getByText('A quote.')].map(it => it.boundingBox()))

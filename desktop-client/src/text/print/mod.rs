@@ -128,9 +128,9 @@ impl PrintJob {
 
     fn draw_element(&self, cairo: &cairo::Context, mark: &StripElement) -> Result<(), cairo::Error> {
         match mark {
-StripElement::Line { layout, index, x, baseline } => {
-cairo.move_to(*x, *baseline);
-layout.line_readonly(*index).inspect(|line| show_layout_line(cairo, line));
+            StripElement::Line { layout, index, x, baseline } => {
+                cairo.move_to(*x, *baseline);
+                layout.line_readonly(*index).inspect(|line| show_layout_line(cairo, line));
             }
             StripElement::Fill([x, y, width, height], color) => {
                 let [red, green, blue] = color.map(|part| f64::from(part) / 255.0);

@@ -68,7 +68,6 @@ pub(super) enum StripElement {
     Picture(Rectangle, String),
 }
 
-
 /// Typesets a document's blocks to fit a given page content area.
 pub(super) struct Typesetter<'t> {
     pub(super) context: pango::Context,
@@ -92,7 +91,7 @@ impl Typesetter<'_> {
     /// Adds one block. Its spacing depends on its neighbors.
     pub(super) fn block(&self, blocks: &[FlowBlock], at: usize, out: &mut Vec<Strip>) {
         match &blocks[at] {
-FlowBlock::Paragraph(paragraph) => self.paragraph(paragraph, blocks.get(at + 1), out),
+            FlowBlock::Paragraph(paragraph) => self.paragraph(paragraph, blocks.get(at + 1), out),
             FlowBlock::Table { columns, rows } => self.table(columns, rows, out),
             FlowBlock::PageBreak => out.push(Strip { ends_page: true, ..Strip::default() }),
             FlowBlock::Rule => out.push(Strip {
@@ -122,7 +121,7 @@ FlowBlock::Paragraph(paragraph) => self.paragraph(paragraph, blocks.get(at + 1),
     }
 
     fn paragraph(&self, paragraph: &Paragraph, next: Option<&FlowBlock>, out: &mut Vec<Strip>) {
-let next = if let Some(FlowBlock::Paragraph(next)) = next { Some(next) } else { None };
+        let next = if let Some(FlowBlock::Paragraph(next)) = next { Some(next) } else { None };
         let Paragraph { style, lists, quotes, background, marker, runs } = paragraph;
         let indent = (*lists as f64 * LIST + *quotes as f64 * QUOTE).min(self.width / 2.0);
         let (left, right) = match style {
@@ -190,8 +189,8 @@ let next = if let Some(FlowBlock::Paragraph(next)) = next { Some(next) } else { 
     /// Typesets a table. Each row has one strip per line of its tallest cell, so a row taller than a page can
     /// be split across pages.
     fn table(&self, alignments: &[Alignment], rows: &[Vec<Vec<FlowRun>>], out: &mut Vec<Strip>) {
-let header = ParagraphStyle::Heading { level: HEADINGS.len(), index: None };
-let style = |row: usize| if row == 0 { header } else { ParagraphStyle::Body };
+        let header = ParagraphStyle::Heading { level: HEADINGS.len(), index: None };
+        let style = |row: usize| if row == 0 { header } else { ParagraphStyle::Body };
         // The width of each column without wrapping, and with one word per line.
         let mut columns = vec![(2.0 * GAP, 2.0 * GAP); alignments.len()];
         for (row, cells) in rows.iter().enumerate() {
@@ -231,9 +230,9 @@ let style = |row: usize| if row == 0 { header } else { ParagraphStyle::Body };
             strips.push(border(PADDING - LEADING, PADDING - LEADING));
             let count = strips.len();
             for (at, strip) in strips.iter_mut().enumerate() {
-let fill = |x, width, color| StripElement::Fill([x, 0.0, width, strip.height], color);
-let sides = edges.iter().map(|x| fill(*x, HAIR, LINE));
-strip.marks.splice(..0, (row == 0).then(|| fill(0.0, all, SHADE)).into_iter().chain(sides));
+                let fill = |x, width, color| StripElement::Fill([x, 0.0, width, strip.height], color);
+                let sides = edges.iter().map(|x| fill(*x, HAIR, LINE));
+                strip.marks.splice(..0, (row == 0).then(|| fill(0.0, all, SHADE)).into_iter().chain(sides));
                 strip.keeps_next = at + 1 < count || row == 0;
             }
             out.append(&mut strips);
@@ -255,8 +254,7 @@ strip.marks.splice(..0, (row == 0).then(|| fill(0.0, all, SHADE)).into_iter().ch
             if let Some(run @ FlowRun { content: Inline::Picture { address, .. }, .. }) = part.last()
                 && let Some([width, height]) = self.image_size(run, column.width)
             {
-                let marks =
-                    vec![StripElement::Picture([column.x, 0.0, width, height], address.clone())];
+                let marks = vec![StripElement::Picture([column.x, 0.0, width, height], address.clone())];
                 strips.push(Strip { height: height + LEADING, marks, ..Strip::default() });
             }
         }

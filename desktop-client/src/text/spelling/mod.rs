@@ -73,22 +73,25 @@ impl SpellChecker {
             is_typing: Cell::new(false),
             is_planned: Cell::new(false),
         });
-let plan = |is_typing| move |spelling: &Rc<SpellChecker>| {
-spelling.is_typing.set(is_typing);
-spelling.schedule_check();
-};
-let moved = weak::callback(&spelling, plan(false));
-view.buffer().connect_changed(weak::signal(&spelling, plan(true)));
-view.buffer().connect_mark_set(move |buffer, _, mark| _ = (*mark == buffer.get_insert()).then(&moved));
-view.connect_editable_notify(weak::signal(&spelling, plan(false)));
-if let Some(adjustment) = view.vadjustment() {
-adjustment.connect_changed(weak::signal(&spelling, Self::schedule_check));
-adjustment.connect_value_changed(weak::signal(&spelling, Self::schedule_check));
-}
-let loaded = weak::callback(&spelling, Self::schedule_check);
-glib::spawn_future_local(async move {
-if gio::spawn_blocking(|| _ = DICTIONARIES.get_or_init(load)).await.is_ok() {
-loaded();
+        let plan = |is_typing| {
+            move |spelling: &Rc<SpellChecker>| {
+                spelling.is_typing.set(is_typing);
+                spelling.schedule_check();
+            }
+        };
+        let moved = weak::callback(&spelling, plan(false));
+        view.buffer().connect_changed(weak::signal(&spelling, plan(true)));
+        view.buffer()
+            .connect_mark_set(move |buffer, _, mark| _ = (*mark == buffer.get_insert()).then(&moved));
+        view.connect_editable_notify(weak::signal(&spelling, plan(false)));
+        if let Some(adjustment) = view.vadjustment() {
+            adjustment.connect_changed(weak::signal(&spelling, Self::schedule_check));
+            adjustment.connect_value_changed(weak::signal(&spelling, Self::schedule_check));
+        }
+        let loaded = weak::callback(&spelling, Self::schedule_check);
+        glib::spawn_future_local(async move {
+            if gio::spawn_blocking(|| _ = DICTIONARIES.get_or_init(load)).await.is_ok() {
+                loaded();
             }
         });
         spelling.attach_menu();
@@ -105,10 +108,10 @@ loaded();
 
     fn attach_menu(self: &Rc<Self>) {
         let actions = gio::SimpleActionGroup::new();
-for (name, act) in [("replace", Self::replace as fn(&Self, &str)), ("add", Self::add)] {
-let action = gio::SimpleAction::new(name, Some(glib::VariantTy::STRING));
-let run = weak::handler(self, move |spelling, word: String| act(spelling, &word));
-action.connect_activate(move |_, word| word.and_then(|it| it.get()).into_iter().for_each(&run));
+        for (name, act) in [("replace", Self::replace as fn(&Self, &str)), ("add", Self::add)] {
+            let action = gio::SimpleAction::new(name, Some(glib::VariantTy::STRING));
+            let run = weak::handler(self, move |spelling, word: String| act(spelling, &word));
+            action.connect_activate(move |_, word| word.and_then(|it| it.get()).into_iter().for_each(&run));
             actions.add_action(&action);
         }
         self.view.insert_action_group("spelling", Some(&actions));

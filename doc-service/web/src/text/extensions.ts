@@ -165,7 +165,14 @@ function parseInline(context: InlineContext, at: number): number {
       return add('Image', SIZED_IMAGE.exec(rest)?.[0])
     case '=':
       if (!/^==(?!=)/.test(rest) || before === '=') return -1
-      return context.addDelimiter(DELIMITERS.get('==')!, at, at + 2, /^==\S/.test(rest), /\S/.test(before))
+      // `a==b` and `a == b` are comparisons.
+      return context.addDelimiter(
+        DELIMITERS.get('==')!,
+        at,
+        at + 2,
+        /^==\S/.test(rest) && !/[a-z\d]/i.test(before),
+        /\S/.test(before),
+      )
   }
   const tag = (before === '\n' ? LEADING_TAG : TAG).exec(rest)?.[0] ?? ''
   const [name, isEnd] = [elementOf(tag), tag[1] === '/']

@@ -68,7 +68,9 @@ export class Panes {
       chart: chooseFromSheet,
       table: (_, button) => {
         if (commands.table(view)) return
-        const items = controls('tableMenu').map(group => group.map(it => ({ label: it.label, run: () => asUndoStep(handlerFor(commands, it)) })))
+        const items = controls('tableMenu').map(group =>
+          group.map(it => ({ label: it.label, run: () => asUndoStep(handlerFor(commands, it)) })),
+        )
         openMenu(messages.table, groupItems(...items), button.getBoundingClientRect(), { focus: () => view.focus() })
       },
       search: () => {

@@ -109,8 +109,14 @@ export class Preview {
       node = render.lastBlock(first)
       const text = source.slice(first.from, node.to)
       // A link's URL may be defined in another block.
-      const element = (text.includes('[') ? undefined : known.get(text)?.pop()) ?? render.block(first, node)
+      const [old, mayHaveLinks] = [known.get(text)?.pop(), text.includes('[') && !/Code|FrontMatter/.test(first.name)]
+      const element = (mayHaveLinks ? undefined : old) ?? render.block(first, node)
       if (element === null) continue
+      // Callouts that the reader has expanded stay open.
+      if (mayHaveLinks && old !== undefined) {
+        const before = old.querySelectorAll('details')
+        element.querySelectorAll('details').forEach((callout, at) => callout.toggleAttribute('open', before[at]?.open === true))
+      }
       element.dataset.from = String(first.from)
       this.blocks.set(text, [...(this.blocks.get(text) ?? []), element])
       shown.push(element)

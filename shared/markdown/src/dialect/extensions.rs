@@ -6,7 +6,9 @@ use pulldown_cmark::{BlockQuoteKind, BrokenLink, Event, LinkType, Parser, Tag, T
 
 use super::html::{attribute, is_page_break, parse_tag};
 use super::masking::{COMMENTS, Masked, callout_marker};
-use super::{COMMENT, FRONT_MATTER, HTML_LINK, OPTIONS, PAGE_BREAK, SpannedEvent, ends_in_url, text_event};
+use super::{
+    COMMENT, FRONT_MATTER, HTML_LINK, OPTIONS, PAGE_BREAK, SpannedEvent, ends_in_url, ends_url, text_event,
+};
 
 /// Maximum number of unclosed tags that are searched for the match of an end tag.
 const OPEN_TAGS_MAX: usize = 32;
@@ -109,18 +111,23 @@ impl<'a> Translator<'a> {
     fn highlights(&mut self, Range { mut start, end }: Range<usize>) {
         let is_code = matches!(self.parents.last(), Some(TagEnd::CodeBlock | TagEnd::HtmlBlock));
         let text = self.source.get(start..end).filter(|it| !is_code && it.contains('=')).unwrap_or_default();
+        let mut url_end = 0;
         for at in text.match_indices("==").map(|(at, _)| end - text.len() + at) {
             let (before, after) = (&self.source[..at], &self.source[at + 2..]);
-            if before.ends_with(['=', '\\'])
-                || after.starts_with('=')
-                || ends_in_url(&before[end - text.len()..])
-            {
+            if at < url_end || before.ends_with(['=', '\\']) || after.starts_with('=') {
+                continue;
+            }
+            if ends_in_url(&before[start..]) {
+                url_end = self.source[at..end].find(ends_url).map_or(end, |len| at + len);
                 continue;
             }
             self.literal(start..at);
             start = at + 2;
             if before.ends_with(char::is_whitespace) || !self.close("==", at..start) {
-                self.open(if after.starts_with(char::is_whitespace) { "" } else { "==" }, at..start);
+                // `a==b` and `a == b` are comparisons.
+                let is_operator = after.starts_with(char::is_whitespace)
+                    || before.ends_with(|it: char| it.is_ascii_alphanumeric());
+                self.open(if is_operator { "" } else { "==" }, at..start);
             }
         }
         self.literal(start..end);
