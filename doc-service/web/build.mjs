@@ -194,8 +194,8 @@ function write(name, content) {
 }
 
 /**
- * Returns the entry script's dependencies, then the text and spreadsheet scripts. The browser preloads them
- * while the app requests the document's kind.
+ * Returns the entry script's dependencies, then the text editor's scripts. The browser preloads them while
+ * the app requests the document's kind. The spreadsheet editor is much smaller, and is loaded on demand.
  */
 function neededScripts() {
   const found = new Set()
@@ -207,7 +207,7 @@ function neededScripts() {
     }
   }
   add(`dist/${named('.js')}`)
-  for (const path of Object.keys(metafile.outputs).filter(path => /^dist\/(text|sheet)-/.test(path))) {
+  for (const path of Object.keys(metafile.outputs).filter(path => /^dist\/text-/.test(path))) {
     found.add(path)
     add(path)
   }

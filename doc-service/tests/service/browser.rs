@@ -10,9 +10,8 @@ use crate::support::http::request;
 use crate::support::team;
 use crate::support::yjs::Yjs;
 
-/// Maximum number of bytes transferred on the first visit to a document. The target is 300 KiB, plus a margin
-/// for repeated requests.
-const FIRST_LOAD_BYTES_MAX: u64 = 310 * 1024;
+/// Maximum number of bytes transferred on the first visit to a document.
+const FIRST_LOAD_BYTES_MAX: u64 = 300 * 1024;
 
 /// Uses a single node, because the node count makes no difference to the web app and idle nodes would consume
 /// CPU time throughout the scenario.
