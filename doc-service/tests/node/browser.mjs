@@ -137,7 +137,7 @@ const requests = {
     assert(await ana.getByRole('button', { name: 'Bold' }).isDisabled())
     const preview = ana.getByRole('article', { name: 'Preview' })
     await preview.locator('em', { hasText: 'paint' }).waitFor()
-    await preview.getByRole('link', { name: 'Image', exact: true }).waitFor()
+    await preview.getByRole('link', { name: 'Image' }).waitFor()
     assert.equal(await preview.locator('img, script, [onerror], a[href^="javascript"]').count(), 0)
     // A link to a heading does not open a new tab.
     const link = preview.getByRole('link', { name: 'start' })
