@@ -61,6 +61,8 @@ async function promptPaste(): Promise<ClipboardFormats | null> {
     let forms: ClipboardFormats | null = null
     const onpaste = (event: ClipboardEvent): void => {
       event.preventDefault()
+      // Closing the dialog focuses the grid, which would otherwise paste as well.
+      event.stopPropagation()
       forms = { text: event.clipboardData?.getData('text/plain') ?? '', html: event.clipboardData?.getData('text/html') ?? '' }
       dialog.close()
     }
