@@ -30,7 +30,7 @@ pub enum PageInput {
     Redo,
     /// Opens the find bar.
     Find,
-    /// The caret or cell selection that the page reported in the previous run. Sent before `Arrived`.
+    /// The caret or cell selection that the page reported in the previous run, or the URL of a heading.
     Place(serde_json::Value),
     /// The document's initial content has loaded.
     Arrived,

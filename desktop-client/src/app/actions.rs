@@ -42,9 +42,18 @@ pub(super) fn install(window: &adw::ApplicationWindow, sender: &ComponentSender<
         let sender = sender.input_sender().clone();
         WindowAction::builder(name).activate(move |_, _, _| sender.emit(message())).build()
     };
+    let with_target = |name: &str, message: Box<dyn Fn(String) -> Option<AppMsg>>| {
+        let sender = sender.input_sender().clone();
+        let action = WindowAction::builder(name).parameter_type(Some(glib::VariantTy::STRING));
+        action.activate(move |_, _, it| _ = it.and_then(|it| sender.send(message(it.get()?)?).ok())).build()
+    };
+    let on_document = |name, ask| {
+        with_target(name, Box::new(move |id| Some(AppMsg::AskAbout(ask, Some(id.parse().ok()?)))))
+    };
     window.add_action_entries([
         does("new-text", || AppMsg::Create(DocumentKind::Text)),
         does("new-sheet", || AppMsg::Create(DocumentKind::Sheet)),
+        does("from-template", || AppMsg::Ask(ServiceDialog::Template)),
         does("open-file", || AppMsg::OpenFile(None)),
         does("open-folder", || AppMsg::OpenFolder),
         does("save-file", || AppMsg::SaveFile),
@@ -69,31 +78,18 @@ pub(super) fn install(window: &adw::ApplicationWindow, sender: &ComponentSender<
         does("comment", || AppMsg::Comment),
         does("shortcuts", || AppMsg::Shortcuts),
         does("about", || AppMsg::About),
-        document_action("rename", sender, DocumentAction::Rename),
-        document_action("star", sender, DocumentAction::Star),
-        document_action("copy", sender, DocumentAction::Copy),
-        document_action("move", sender, DocumentAction::Move),
-        document_action("delete", sender, DocumentAction::Delete),
+        on_document("rename", DocumentAction::Rename),
+        on_document("star", DocumentAction::Star),
+        on_document("copy", DocumentAction::Copy),
+        on_document("move", DocumentAction::Move),
+        on_document("delete", DocumentAction::Delete),
+        with_target("open-link", Box::new(|url| Some(AppMsg::OpenLink(url)))),
         create_theme_action(),
     ]);
     let app = relm4::main_application();
     for (action, keys) in KEYS {
         app.set_accels_for_action(action, keys);
     }
-}
-
-/// Creates a per-document action whose target is the document id.
-fn document_action(name: &str, sender: &ComponentSender<App>, ask: DocumentAction) -> WindowAction {
-    let sender = sender.input_sender().clone();
-    WindowAction::builder(name)
-        .parameter_type(Some(glib::VariantTy::STRING))
-        .activate(move |_, _, target| {
-            let id = target.and_then(|target| target.str()).and_then(|id| id.parse().ok());
-            if let Some(id) = id {
-                sender.emit(AppMsg::AskAbout(ask, Some(id)));
-            }
-        })
-        .build()
 }
 
 /// Restores the saved theme, and creates the action that selects the light, dark or system theme.

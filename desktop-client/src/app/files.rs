@@ -9,6 +9,7 @@ use bytes::Bytes;
 use gtk::gio;
 use relm4::{ComponentController, ComponentSender, RelmRemoveAllExt, adw, gtk};
 use rustidocs_files::losses::LossPlaces;
+use rustidocs_files::prose::TextExport;
 use rustidocs_files::text::{self, CsvDialect, ENCODINGS};
 use rustidocs_files::{
     self as file, FileError, Format, ImportOptions, ImportedSpreadsheet, Losses, process, prose,
@@ -85,16 +86,13 @@ impl App {
                     write(window, &title, content).await
                 });
             }
-            Page::Text(page) if is_printed => {
-                text_files::print(window, handle.clone(), title, page.model().source())
+            Page::Text(page) => {
+                let mut text = TextExport::new(&title, page.model().source());
+                text.url = self.server.document_url(&handle.document);
+                text.threads = self.window.comments.located_threads();
+                let export = if is_printed { text_files::print } else { text_files::save };
+                export(window, handle.clone(), title, text);
             }
-            Page::Text(page) => text_files::save(
-                window,
-                handle.clone(),
-                title,
-                page.model().source(),
-                self.window.comments.located_threads(),
-            ),
         }
     }
 }
@@ -114,7 +112,7 @@ async fn read(window: &adw::ApplicationWindow, path: PathBuf) -> Result<Option<I
     let imported = in_background(move || process::read(&bytes, &options, random_client_id())).await?;
     let ImportedSpreadsheet { updates, losses } = imported.map_err(error_message)?;
     let heading = tr!("Open “{name}”?", name);
-    if !losses.is_empty() && !confirm_data_loss(window, &heading, &losses, tr("_Open")).await {
+    if !confirm_data_loss(window, &heading, &losses, tr("_Open")).await {
         return Ok(None);
     }
     Ok(Some(ImportedDocument { title: name, updates: updates.into_iter().map(Bytes::from).collect() }))
@@ -138,7 +136,7 @@ async fn write(window: &adw::ApplicationWindow, title: &str, content: SheetConte
     };
     let made = in_background(make).await?.map_err(error_message)?;
     let heading = tr!("Export “{title}”?", title);
-    if !made.losses.is_empty() && !confirm_data_loss(window, &heading, &made.losses, tr("_Save")).await {
+    if !confirm_data_loss(window, &heading, &made.losses, tr("_Save")).await {
         return Ok(());
     }
     in_background(move || fs::write(&path, made.bytes)).await?.map_err(|error| error.to_string())
@@ -244,7 +242,7 @@ fn show_rows(grid: &gtk::Grid, rows: &[Vec<String>]) {
     }
 }
 
-/// Lists the content that will be lost and asks the user whether to continue.
+/// Lists the content that will be lost and asks the user whether to continue, unless there is none.
 pub(super) async fn confirm_data_loss(
     window: &adw::ApplicationWindow,
     heading: &str,
@@ -268,7 +266,7 @@ pub(super) async fn confirm_data_loss_near(
         });
     let parts = parts.collect::<Vec<_>>().join("\n• ");
     let body = tr!("The following won’t be preserved:\n• {parts}", parts);
-    present(&question_dialog(window, [heading, &body, accept]), || ()).await.is_some()
+    losses.is_empty() || present(&question_dialog(window, [heading, &body, accept]), || ()).await.is_some()
 }
 
 fn show_message(window: &adw::ApplicationWindow, heading: &str, words: &str) {

@@ -143,6 +143,10 @@ pub enum AppMsg {
     News,
     /// Opens a document.
     Open(DocumentId, DocumentKind),
+    /// Follows a link in the open document.
+    OpenLink(String),
+    /// Jumps to the heading that a URL refers to, once the open document has loaded.
+    ShowHeading(String),
     /// Creates a document and opens it.
     Create(DocumentKind),
     /// Opens the given file, or shows a file chooser if no file is given.
@@ -262,6 +266,11 @@ impl Component for App {
         match message {
             AppMsg::News => self.handle_session_events(&sender),
             AppMsg::Open(id, kind) => self.open(id, kind, false, &sender),
+            AppMsg::OpenLink(url) => self.open_link(url, root.clone().upcast(), &sender),
+            AppMsg::ShowHeading(url) => match &mut self.open {
+                Some(open) if !open.ready => open.place = Some(url.into()),
+                _ => self.send_to_page(PageInput::Place(url.into())),
+            },
             AppMsg::Create(kind) => {
                 let title = match kind {
                     DocumentKind::Text => tr("Untitled document"),

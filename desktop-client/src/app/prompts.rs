@@ -1,8 +1,9 @@
 //! Opens the dialogs that send requests to the service.
 
+use adw::prelude::*;
 use hyper::Method;
-use relm4::adw;
 use relm4::prelude::*;
+use relm4::{adw, gtk};
 use rustidocs_document::DocumentKind;
 use rustidocs_document::catalog::{Meta, SharedFolder, is_in_folder, normalize_folder};
 use serde_json::{Value, json};
@@ -30,6 +31,7 @@ pub enum ServiceDialog {
     Inbox,
     ShareFolder,
     RenameFolder,
+    Template,
 }
 
 /// An action on a single document.
@@ -76,6 +78,19 @@ impl App {
                     let address = format!("/folders/{}", path_segment(&old));
                     api.send_command(Method::PATCH, &address, json!({ "path": path })).await?;
                     to.emit(AppMsg::ShowFolder(normalize_folder(&path)));
+                    Ok(())
+                });
+            }
+            ServiceDialog::Template => {
+                let (root, api, to) = (root.clone(), around.1, sender.input_sender().clone());
+                let folder = self.window.sidebar.folder().unwrap_or_default();
+                run_after_prompt(async { Some(()) }, sender, async move |()| {
+                    let templates: Vec<Meta> =
+                        api.fetch_field("/documents?view=templates", "documents").await?;
+                    let Some((id, title)) = choose_template(&root, templates).await else { return Ok(()) };
+                    let body = json!({ "title": title, "folder": folder });
+                    let copy: Meta = api.call(Method::POST, &format!("/copies/{id}"), body).await?;
+                    to.emit(AppMsg::Open(copy.id, copy.kind));
                     Ok(())
                 });
             }
@@ -179,6 +194,24 @@ impl App {
         }
     }
 
+    /// Follows a link. URLs come from other users, so they must not open local files or launch applications.
+    pub(super) fn open_link(&self, url: String, window: gtk::Window, sender: &ComponentSender<App>) {
+        let (handle, to) = (self.open.as_ref().map(|it| it.handle.clone()), sender.input_sender().clone());
+        if ["https://", "http://", "mailto:"].iter().any(|it| url.starts_with(it)) {
+            gtk::show_uri(gtk::Window::NONE, &url, gtk::gdk::CURRENT_TIME);
+        } else if url.starts_with('#') {
+            to.emit(AppMsg::ShowHeading(url));
+        } else if rustidocs_markdown::local_path(&url).is_some() {
+            run_after_prompt(async { handle }, sender, async move |handle| {
+                if let Some(target) = crate::text::links::open(&window, &handle, &url).await? {
+                    to.emit(AppMsg::Open(target.meta.id, target.meta.kind));
+                    to.emit(AppMsg::ShowHeading(url));
+                }
+                Ok(())
+            });
+        }
+    }
+
     /// Adds a document to the list of recent documents. Errors are ignored.
     pub(super) fn mark_opened(&self, id: &DocumentId) {
         let Some(api) = self.session.as_ref().filter(|_| self.server.base_url().is_some()).map(|it| it.api())
@@ -192,6 +225,26 @@ impl App {
     fn is_online(&self) -> bool {
         self.open.as_ref().map_or(self.reachable, |open| open.status.connection != ConnectionStatus::Offline)
     }
+}
+
+/// Prompts for a template and a title. Returns the template's percent-encoded id, and the title, if any.
+async fn choose_template(
+    root: &adw::ApplicationWindow,
+    mut templates: Vec<Meta>,
+) -> Option<(String, Option<String>)> {
+    templates.sort_by_key(|it| it.title.to_lowercase());
+    let titles: gtk::StringList = templates.iter().map(|it| it.title.clone()).collect();
+    let choice = adw::ComboRow::builder().title(tr("Template")).model(&titles).build();
+    let title = adw::EntryRow::builder().title(tr("Title")).activates_default(true).build();
+    let form = adw::PreferencesGroup::new();
+    form.add(&choice);
+    form.add(&title);
+    let hint = tr("To add a template, move a document to a folder named “Templates”.");
+    let dialog = dialogs::form_dialog(root, [tr("New from template"), hint, tr("Create")], &form);
+    dialog.set_response_enabled(dialogs::YES, !templates.is_empty());
+    let (at, title) =
+        dialogs::present(&dialog, move || (choice.selected(), title.text().to_string())).await?;
+    Some((path_segment(templates.get(at as usize)?.id.as_str()), Some(title).filter(|it| !it.is_empty())))
 }
 
 /// Runs a task unless the user cancels, and reports any failure.

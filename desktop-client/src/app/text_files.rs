@@ -12,7 +12,6 @@ use gtk::{gio, glib};
 use hyper::Method;
 use relm4::{adw, gtk};
 use rustidocs_document::DocumentKind;
-use rustidocs_editor::comments::Thread;
 use rustidocs_files::Format;
 use rustidocs_files::losses::LossPlaces;
 use rustidocs_files::prose::{self, EmbedContent, TextExport};
@@ -30,7 +29,7 @@ use crate::i18n::{tr, trn};
 use crate::session::url::path_segment;
 use crate::session::{Api, Body, DirectoryError, DocumentHandle};
 use crate::text::print;
-use crate::ui::dialogs::choose_file;
+use crate::ui::dialogs::{choose_file, message_dialog};
 use crate::ui::printing;
 
 /// Maximum number of entries to visit in a folder of notes. This guards against symlink cycles.
@@ -91,25 +90,22 @@ pub(super) async fn open(
 }
 
 /// Prompts for a format and file name, and saves a text document.
-pub(super) fn save(
-    window: &adw::ApplicationWindow,
-    handle: DocumentHandle,
-    title: String,
-    source: String,
-    threads: Vec<Thread>,
-) {
+pub(super) fn save(window: &adw::ApplicationWindow, handle: DocumentHandle, title: String, text: TextExport) {
     spawn_task(window, tr("Couldn’t save the file"), async move |window| {
-        write(window, &handle, &title, source, threads).await
+        write(window, &handle, &title, text).await
     });
 }
 
 /// Opens the print dialog for a text document.
-pub(super) fn print(window: &adw::ApplicationWindow, handle: DocumentHandle, title: String, source: String) {
+pub(super) fn print(
+    window: &adw::ApplicationWindow,
+    handle: DocumentHandle,
+    title: String,
+    text: TextExport,
+) {
     spawn_task(window, tr("Couldn’t print the document"), async move |window| {
-        let (text, flow, losses) = prepare_for_print(&handle, &title, source).await?;
-        if losses.is_empty()
-            || confirm_data_loss(window, &tr!("Print “{title}”?", title), &losses, tr("_Print")).await
-        {
+        let (text, flow, losses) = prepare_for_print(&handle, text).await?;
+        if confirm_data_loss(window, &tr!("Print “{title}”?", title), &losses, tr("_Print")).await {
             printing::run(window.upcast_ref(), print::operation(&title, text, flow), None).await?;
         }
         Ok(())
@@ -120,25 +116,23 @@ async fn write(
     window: &adw::ApplicationWindow,
     handle: &DocumentHandle,
     title: &str,
-    source: String,
-    threads: Vec<Thread>,
+    text: TextExport,
 ) -> Result<(), String> {
     let heading = tr!("Export “{title}”?", title);
     let place = async |name: &str, losses: &Losses| {
-        if !losses.is_empty() && !confirm_data_loss(window, &heading, losses, tr("_Save")).await {
+        if !confirm_data_loss(window, &heading, losses, tr("_Save")).await {
             return None;
         }
         choose_file(window, gtk::FileChooserAction::Save, tr("Export"), tr("_Save"), Some(name)).await
     };
     let answer = prompt_format(window, title).await;
     if answer == "pdf" {
-        let (text, flow, losses) = prepare_for_print(handle, title, source).await?;
+        let (text, flow, losses) = prepare_for_print(handle, text).await?;
         let Some(path) = place(&text.file_name("pdf"), &losses).await else { return Ok(()) };
         return printing::run(window.upcast_ref(), print::operation(title, text, flow), Some(path)).await;
     }
     let Some(format) = Format::from_name(&answer) else { return Ok(()) };
-    let mut text = fetch_embeds(handle, title, source, async |_| true).await?;
-    text.threads = threads;
+    let text = fetch_embeds(handle, text, format, async |_| true).await?;
     let file = in_background(move || text.export(format)).await?.map_err(error_message)?;
     let Some(path) = place(&file.name, &file.losses).await else { return Ok(()) };
     if file.name.ends_with(".zip")
@@ -152,18 +146,12 @@ async fn write(
 
 /// Returns the id of the chosen format, or `cancel`.
 async fn prompt_format(window: &adw::ApplicationWindow, title: &str) -> String {
-    let dialog = adw::MessageDialog::builder()
-        .transient_for(window)
-        .modal(true)
-        .heading(tr("Export"))
-        .body(tr("Your changes are saved to the server automatically. Exporting creates a separate copy."))
-        .default_response("bundle")
-        .close_response("cancel")
-        .build();
+    let body = tr("Your changes are saved to the server automatically. Exporting creates a separate copy.");
+    let dialog = message_dialog(window, tr("Export"), body);
     let source = if rustidocs_markdown::is_markdown(title) { "_Markdown" } else { tr("Plain _text") };
     let formats = [("pdf", "_PDF"), ("docx", "_Word (docx)"), ("html", "_HTML"), ("bundle", source)];
-    dialog.add_response("cancel", tr("_Cancel"));
     dialog.add_responses(&formats);
+    dialog.set_default_response(Some("bundle"));
     let (to_us, answers) = relm4::channel();
     dialog.connect_response(None, move |_, answer| drop(to_us.send(answer.to_owned())));
     dialog.present();
@@ -172,10 +160,9 @@ async fn prompt_format(window: &adw::ApplicationWindow, title: &str) -> String {
 
 async fn prepare_for_print(
     handle: &DocumentHandle,
-    title: &str,
-    source: String,
+    text: TextExport,
 ) -> Result<(TextExport, prose::flow::Flow, Losses), String> {
-    let text = fetch_embeds(handle, title, source, print::can_draw).await?;
+    let text = fetch_embeds(handle, text, Format::Docx, print::can_draw).await?;
     let flow = move || text.flow().map(|(flow, losses)| (text, flow, losses));
     in_background(flow).await?.map_err(error_message)
 }
@@ -184,12 +171,12 @@ async fn prepare_for_print(
 /// reported as missing from the export.
 async fn fetch_embeds(
     handle: &DocumentHandle,
-    title: &str,
-    source: String,
+    text: TextExport,
+    format: Format,
     is_usable: impl AsyncFn(Bytes) -> bool,
 ) -> Result<TextExport, String> {
-    let (api, text) = (handle.api(), TextExport::new(title, source));
-    let (embeds, mut text) = in_background(move || (text.embeds(), text)).await?;
+    let api = handle.api();
+    let (embeds, mut text) = in_background(move || (text.needed_for(format), text)).await?;
     let locale = path_segment(&locale_name(|name| std::env::var(name).ok()));
     for embed in embeds {
         let path = embed.path(handle.document.as_str());

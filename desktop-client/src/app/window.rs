@@ -241,7 +241,7 @@ impl MainWindow {
         self.enable("members", role == AccessRole::Admin);
         self.enable("audit", role == AccessRole::Admin);
         self.enable("cluster", role == AccessRole::Admin);
-        for action in ["new-text", "new-sheet", "open-file", "open-folder", "copy"] {
+        for action in ["new-text", "new-sheet", "from-template", "open-file", "open-folder", "copy"] {
             self.enable(action, may_create);
         }
     }
@@ -318,6 +318,7 @@ fn sidebar_pane(sidebar: &Sidebar) -> gtk::Box {
     let menu = gio::Menu::new();
     menu.append(Some(tr("New _document")), Some("win.new-text"));
     menu.append(Some(tr("New _spreadsheet")), Some("win.new-sheet"));
+    menu.append(Some(tr("New from _template…")), Some("win.from-template"));
     menu.append(Some(tr("_Open file…")), Some("win.open-file"));
     menu.append(Some(tr("Open _folder…")), Some("win.open-folder"));
     let new = menu_button(tr("New"));

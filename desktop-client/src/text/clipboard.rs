@@ -11,18 +11,17 @@ use gtk::{gio, glib};
 use hyper::Method;
 use relm4::gtk;
 use rustidocs_files::losses::LossKind;
-use rustidocs_files::process;
-use rustidocs_files::prose::{Notes, TextExport, pad_for_paste};
-use rustidocs_markdown::{SpanKind, spans};
-use shared::limits::FILE_BYTES_MAX;
+use rustidocs_files::prose::{TextExport, copy_source, pad_for_paste};
+use rustidocs_files::{Losses, process};
+use rustidocs_markdown::{SpanKind, file_names, spans};
 
+use super::images::read_stream;
 use super::input::BufferBinding;
 use super::tools::Tools;
 use super::view::DocumentView;
 use crate::i18n::{tr, trn};
-use crate::page::PageOutput;
-use crate::session::Body;
 use crate::session::url::path_segment;
+use crate::session::{Body, DocumentHandle};
 
 const HTML: &str = "text/html";
 
@@ -32,35 +31,23 @@ const COPY_BYTES_MAX: usize = 256 * 1024;
 /// How long to wait for a response from the application that owns the clipboard.
 const CLIPBOARD_DEADLINE: std::time::Duration = std::time::Duration::from_secs(10);
 
-pub(super) fn bind(
-    view: &DocumentView,
-    input: &Rc<BufferBinding>,
-    tools: &Rc<Tools>,
-    output: &relm4::Sender<PageOutput>,
-) {
-    let output = output.clone();
-    view.connect_paste_clipboard(glib::clone!(
-        #[weak]
-        input,
-        #[weak]
-        tools,
-        move |view| {
-            let formats = view.clipboard().formats();
-            let has_html = formats.contain_mime_type(HTML);
-            let has_words = formats.union_deserialize_types().contains_type(glib::Type::STRING);
-            if has_html && has_words && view.is_editable() && tools.is_markdown() && !is_in_code(view, &input)
-            {
-                view.stop_signal_emission_by_name("paste-clipboard");
-                let (view, output) = (view.clone(), output.clone());
-                relm4::spawn_local(async move { paste(&view, &input, &output).await });
-            }
+pub(super) fn bind(view: &DocumentView, tools: &Rc<Tools>) {
+    let editing = tools.editing.clone();
+    view.connect_paste_clipboard(move |_| {
+        let Some((view, input)) = editing.editable_view().zip(editing.input.upgrade()) else { return };
+        let (formats, editing) = (view.clipboard().formats(), editing.clone());
+        let has_html = formats.contain_mime_type(HTML);
+        let has_words = formats.union_deserialize_types().contains_type(glib::Type::STRING);
+        if has_html && has_words && !is_in_code(&view, &input) {
+            view.stop_signal_emission_by_name("paste-clipboard");
+            relm4::spawn_local(async move { editing.show_toast(&paste(&view, &input).await?) });
         }
-    ));
+    });
     for (signal, is_cut) in [("copy-clipboard", false), ("cut-clipboard", true)] {
         let (weak, tools) = (view.downgrade(), Rc::downgrade(tools));
         view.connect_local(signal, false, move |_| {
-            let view = weak.upgrade()?;
-            if tools.upgrade()?.is_markdown() && copy(&view).is_some() {
+            let (view, tools) = weak.upgrade().zip(tools.upgrade())?;
+            if tools.is_markdown() && copy(&view, tools.editing.handle.document.as_str()).is_some() {
                 view.stop_signal_emission_by_name(signal);
                 if is_cut {
                     view.buffer().delete_selection(true, view.is_editable());
@@ -82,10 +69,10 @@ pub(super) fn bind(
 }
 
 /// Copies the selection to the clipboard. Returns `None` to fall back to GTK's default behavior.
-fn copy(view: &DocumentView) -> Option<()> {
+fn copy(view: &DocumentView, id: &str) -> Option<()> {
     let (start, end) = view.buffer().selection_bounds()?;
     let source = Some(view.buffer().text(&start, &end, true)).filter(|it| it.len() <= COPY_BYTES_MAX)?;
-    let html = TextExport::new("", source.as_str()).for_clipboard().ok()?;
+    let html = TextExport::new("", source.as_str()).for_clipboard(id).ok()?;
     let forms = gdk::ContentProvider::new_union(&[
         gdk::ContentProvider::for_value(&source.to_value()),
         gdk::ContentProvider::for_bytes(HTML, &glib::Bytes::from_owned(html)),
@@ -103,7 +90,8 @@ fn is_in_code(view: &DocumentView, input: &BufferBinding) -> bool {
         .any(|span| matches!(span.kind, SpanKind::Code | SpanKind::CodeBlock) && is_inside(&span.range))
 }
 
-async fn paste(view: &DocumentView, input: &BufferBinding, output: &relm4::Sender<PageOutput>) -> Option<()> {
+/// Pastes the clipboard. Returns a notice if something was left out.
+async fn paste(view: &DocumentView, input: &BufferBinding) -> Option<String> {
     let (clipboard, buffer, handle) = (view.clipboard(), view.buffer(), &input.handle);
     let plain =
         glib::future_with_timeout(CLIPBOARD_DEADLINE, clipboard.read_text_future()).await.ok()?.ok()??;
@@ -119,54 +107,65 @@ async fn paste(view: &DocumentView, input: &BufferBinding, output: &relm4::Sende
     let words = || buffer.text(&place()[0], &place()[1], true);
     let pasted = words();
 
-    let read = convert_html(&clipboard).await;
-    let mut lost = read.as_ref().map_or(0, |read| read.losses.count(LossKind::Pictures));
-    let note = read.as_ref().and_then(|read| read.notes.first());
-    let path = format!("/documents/{}/pictures", path_segment(handle.document.as_str()));
-    let pictures = read.iter().filter(|_| note.is_some()).flat_map(|read| read.pictures.values());
-    let mut has_failed = false;
-    for (_, bytes) in pictures {
-        // After one failure, the remaining images would time out too.
-        has_failed = has_failed
-            || handle.api().fetch_bytes(Method::POST, &path, Body::File(bytes.clone().into())).await.is_err();
-        lost += usize::from(has_failed);
-    }
+    let html = async { read_stream(clipboard.read_future(&[HTML], glib::Priority::DEFAULT).await?.0).await };
+    let html = glib::future_with_timeout(CLIPBOARD_DEADLINE, html).await.ok().and_then(Result::ok);
+    let source = html.as_deref().and_then(copy_source);
+    let result = match &source {
+        Some(source) => copy_files(handle, source, &pasted).await,
+        None => convert_html(handle, html).await,
+    };
     let [start, end] = place();
-    if let Some(note) = note.filter(|_| !pasted.is_empty() && words() == pasted && view.is_editable()) {
+    let markdown = result.as_ref().and_then(|it| it.markdown.as_ref());
+    if let Some(markdown) = markdown.filter(|_| !pasted.is_empty() && words() == pasted && view.is_editable())
+    {
         let [before, after] =
             [start.offset() - 2, end.offset() + 2].map(|at| buffer.iter_at_offset(at.max(0)));
         let markdown =
-            pad_for_paste(&note.text, &buffer.text(&before, &start, true), &buffer.text(&end, &after, true));
+            pad_for_paste(markdown, &buffer.text(&before, &start, true), &buffer.text(&end, &after, true));
         input.replace_ranges([(start.offset()..end.offset(), markdown.as_str())]);
         view.scroll_mark_onscreen(&buffer.get_insert());
-        if lost > 0 {
-            let words =
-                trn!("Couldn’t paste {count} image.", "Couldn’t paste {count} images.", lost, count = lost);
-            let _ = output.send(PageOutput::Notice(words));
-        }
-    } else if read.is_none() {
-        let _ = output.send(PageOutput::Notice(tr("Pasted without formatting.").to_owned()));
     }
     marks.iter().for_each(|mark| buffer.delete_mark(mark));
-    Some(())
+    match result.map(|it| it.not_kept.count(LossKind::Pictures)) {
+        Some(0) => None,
+        Some(count) => {
+            Some(trn!("Couldn’t paste {count} image.", "Couldn’t paste {count} images.", count, count))
+        }
+        None if source.is_some() => Some(tr("Pasted without images and attachments.").to_owned()),
+        None => Some(tr("Pasted without formatting.").to_owned()),
+    }
 }
 
-/// Reads HTML from the clipboard and converts it in the subprocess used for file imports.
-async fn convert_html(clipboard: &gdk::Clipboard) -> Option<Notes> {
-    let html = async {
-        let (stream, _) = clipboard.read_future(&[HTML], glib::Priority::DEFAULT).await.ok()?;
-        let mut html = Vec::new();
-        while html.len() <= FILE_BYTES_MAX {
-            let part = stream.read_bytes_future(1 << 16, glib::Priority::DEFAULT).await.ok()?;
-            if part.is_empty() {
-                break;
-            }
-            html.extend_from_slice(&part);
-        }
-        Some(html)
-    };
-    let html = glib::future_with_timeout(CLIPBOARD_DEADLINE, html).await.ok()??;
-    gio::spawn_blocking(move || process::read_clipboard(&html)).await.ok()?.ok()
+/// The Markdown that replaces the pasted text, as in the response to `POST /pastes`.
+#[derive(Default, serde::Deserialize)]
+struct PasteResult {
+    markdown: Option<String>,
+    not_kept: Losses,
+}
+
+/// Has the service copy the files that pasted Markdown refers to. `source` is a percent-encoded document id.
+async fn copy_files(handle: &DocumentHandle, source: &str, text: &str) -> Option<PasteResult> {
+    let id = path_segment(handle.document.as_str());
+    if source == id || file_names(text).is_empty() {
+        return Some(PasteResult::default());
+    }
+    let (path, body) = (format!("/pastes/{id}?from={source}"), Body::File(text.to_owned().into()));
+    serde_json::from_slice(&handle.api().fetch_bytes(Method::POST, &path, body).await.ok()?).ok()
+}
+
+/// Converts HTML in the subprocess used for file imports, and uploads its images.
+async fn convert_html(handle: &DocumentHandle, html: Option<Vec<u8>>) -> Option<PasteResult> {
+    let mut read = gio::spawn_blocking(move || process::read_clipboard(&html?).ok()).await.ok()??;
+    let Some(note) = read.notes.pop() else { return Some(PasteResult::default()) };
+    let path = format!("/documents/{}/pictures", path_segment(handle.document.as_str()));
+    let (mut not_kept, mut has_failed) = (read.losses.clone(), false);
+    for (_, bytes) in read.files(&note) {
+        // After one failure, the remaining images would time out too.
+        has_failed = has_failed
+            || handle.api().fetch_bytes(Method::POST, &path, Body::File(bytes.clone().into())).await.is_err();
+        not_kept.add_if(LossKind::Pictures, has_failed);
+    }
+    Some(PasteResult { markdown: Some(note.text), not_kept })
 }
 
 #[cfg(test)]
@@ -184,8 +183,8 @@ mod tests {
             let input = BufferBinding::bind(&buffer, TextReplica::new(1).unwrap(), handle, || {});
             let view = crate::text::document_view(&buffer);
             view.set_editable(true);
-            let (tools, (output, _notices)) = (Tools::bind(&view, &input), relm4::channel());
-            bind(&view, &input, &tools, &output);
+            let tools = Tools::bind(&view, &input);
+            bind(&view, &tools);
             let pastes = |at: i32, wanted: &str| {
                 buffer.place_cursor(&buffer.iter_at_offset(at));
                 view.emit_paste_clipboard();

@@ -19,7 +19,7 @@ use crate::session::DocumentHandle;
 pub(super) struct EditHandle {
     pub(super) view: glib::WeakRef<DocumentView>,
     pub(super) handle: DocumentHandle,
-    input: Weak<BufferBinding>,
+    pub(super) input: Weak<BufferBinding>,
     is_markdown: Rc<Cell<bool>>,
 }
 

@@ -29,7 +29,7 @@ use crate::ui::watch::Watch;
 const TICK: Duration = Duration::from_millis(500);
 /// Retry delay when the service is unreachable.
 const RECONNECT: Duration = Duration::from_secs(2);
-/// Retry delay after a rejection.
+/// Maximum retry delay after a rejection. It starts short, because a pasted image arrives after its markup.
 const RETRY: Duration = Duration::from_secs(15);
 /// Maximum number of concurrent requests. They share a queue with the user's edits.
 const LOADING_MAX: usize = 4;
@@ -83,6 +83,7 @@ struct CachedFigure {
     /// The earliest time for the next request. `None` while a request is in flight, or once an image has
     /// loaded.
     due: Option<Instant>,
+    created: Instant,
     /// The figure's layout, and the width it was computed for.
     drawing: Option<(i32, Rc<Drawing>)>,
 }
@@ -129,6 +130,7 @@ impl Figures {
             is_near: true,
             is_current: false,
             due: Some(Instant::now()),
+            created: Instant::now(),
             drawing: None,
         });
         known.is_near = true;
@@ -240,7 +242,7 @@ impl Figures {
         let wait = match &loaded {
             Ok(_) => (!is_picture).then_some(Duration::ZERO),
             Err(DirectoryError::Unreachable) => Some(RECONNECT),
-            Err(_) => Some(RETRY),
+            Err(_) => Some(known.created.elapsed().min(RETRY)),
         };
         known.is_current &= loaded.is_ok();
         known.due = wait.map(|wait| Instant::now() + wait);

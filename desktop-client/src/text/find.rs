@@ -2,7 +2,6 @@
 
 use std::rc::Rc;
 
-use gtk::glib;
 use relm4::gtk;
 use shared::limits::TEXT_MATCHES_MAX;
 use sourceview5::prelude::*;
@@ -29,13 +28,10 @@ pub(super) fn create_search_bars(
     finder.context.connect_occurrences_count_notify(weak::signal(&finder, |finder| finder.show_count()));
     let replace = ReplaceBar::new(bar.widget()).for_text();
     view.bind_property("editable", replace.widget(), "visible").sync_create().build();
-    replace.connect_event(glib::clone!(
-        #[weak]
-        finder,
-        #[weak]
-        input,
-        move |event| finder.replace(&input, event)
-    ));
+    let search = Rc::downgrade(&finder);
+    replace.connect_event(weak::handler(input, move |input, event| {
+        search.upgrade().inspect(|search| search.replace(input, event));
+    }));
     let (keys, search) = (gtk::EventControllerKey::new(), bar.widget().downgrade());
     keys.connect_key_pressed(move |_, key, _, _| {
         let search = search.upgrade().filter(|_| key == gtk::gdk::Key::Escape);
@@ -99,9 +95,8 @@ impl TextSearch {
     /// selection.
     fn go_to_match(&self, forward: bool, here: bool) {
         let buffer = self.view.buffer();
-        let (start, end) = buffer.selection_bounds().unwrap_or_else(|| {
-            (buffer.iter_at_mark(&buffer.get_insert()), buffer.iter_at_mark(&buffer.get_insert()))
-        });
+        let caret = buffer.iter_at_mark(&buffer.get_insert());
+        let (start, end) = buffer.selection_bounds().unwrap_or((caret, caret));
         let found = match (forward, here) {
             (true, true) => self.context.forward(&start),
             (true, false) => self.context.forward(&end),

@@ -1,5 +1,5 @@
-//! Inserts images by pasting, drag and drop, or the file chooser. The document only changes after the upload
-//! succeeds, so a failure leaves the text and selection untouched.
+//! Inserts images and attachments by pasting, drag and drop, or the file chooser. The document only changes
+//! after the upload succeeds, so a failure leaves the text and selection untouched.
 
 use std::pin::Pin;
 
@@ -7,7 +7,8 @@ use gtk::prelude::*;
 use gtk::{gdk, gio, glib};
 use hyper::Method;
 use relm4::gtk;
-use rustidocs_markdown::{DocumentImage, Embed, InvalidImage, PICTURE_BYTES_MAX};
+use rustidocs_markdown::{DocumentImage, Embed, InvalidImage, attachment_name, check_file};
+use shared::limits::FILE_BYTES_MAX;
 
 use super::editing::EditHandle;
 use crate::i18n::{tr, tr_dynamic};
@@ -17,8 +18,8 @@ use crate::session::url::path_segment;
 
 const MEDIA_TYPES: [&str; 4] = ["image/png", "image/jpeg", "image/gif", "image/webp"];
 
-/// An image's data and alt text.
-type ImageSource = (Pin<Box<dyn Future<Output = Result<gio::InputStream, glib::Error>>>>, String);
+/// A file's data and name. A pasted image has no name.
+type FileSource = (Pin<Box<dyn Future<Output = Result<gio::InputStream, glib::Error>>>>, String);
 
 /// Handles images pasted into or dropped on the view.
 pub(super) fn bind(editing: &EditHandle) {
@@ -36,7 +37,7 @@ pub(super) fn bind(editing: &EditHandle) {
     drops.connect_value_notify(move |drops| {
         if drops
             .value()
-            .is_some_and(|files| dragging.editable_view().is_none() || image_files(&files).is_empty())
+            .is_some_and(|files| dragging.editable_view().is_none() || local_files(&files).is_empty())
         {
             drops.reject();
         }
@@ -46,22 +47,25 @@ pub(super) fn bind(editing: &EditHandle) {
         let Some(view) = editing.editable_view() else { return false };
         let (_, y) = view.window_to_buffer_coords(gtk::TextWindowType::Widget, x as i32, y as i32);
         view.buffer().place_cursor(&view.line_at_y(y).0);
-        add(&editing, image_files(files));
+        add(&editing, local_files(files));
         true
     });
     view.add_controller(drops);
 }
 
 /// Shows a file chooser.
-pub(super) fn choose(editing: &EditHandle) {
+pub(super) fn choose(editing: &EditHandle, only_images: bool) {
     let window = editing.editable_view().and_then(|view| view.root()).and_downcast::<gtk::Window>();
     let (action, accept, cancel) = (gtk::FileChooserAction::Open, tr("_Insert"), tr("_Cancel"));
+    let title = if only_images { tr("Image") } else { tr("Attach file") };
     let chooser =
-        gtk::FileChooserNative::new(Some(tr("Image")), window.as_ref(), action, Some(accept), Some(cancel));
+        gtk::FileChooserNative::new(Some(title), window.as_ref(), action, Some(accept), Some(cancel));
     let filter = gtk::FileFilter::new();
     filter.set_name(Some(tr("Images")));
     MEDIA_TYPES.iter().for_each(|media_type| filter.add_mime_type(media_type));
-    chooser.add_filter(&filter);
+    if only_images {
+        chooser.add_filter(&filter);
+    }
     chooser.set_select_multiple(true);
     chooser.set_modal(true);
     let editing = editing.clone();
@@ -80,7 +84,7 @@ fn paste(editing: &EditHandle, clipboard: &gdk::Clipboard) -> bool {
         relm4::spawn_local(async move {
             let files =
                 clipboard.read_value_future(gdk::FileList::static_type(), glib::Priority::DEFAULT).await;
-            match (files.map(|files| image_files(&files)).unwrap_or_default(), editing.editable_view()) {
+            match (files.map(|files| local_files(&files)).unwrap_or_default(), editing.editable_view()) {
                 (files, Some(view)) if files.is_empty() => {
                     view.buffer().paste_clipboard(&clipboard, None, true)
                 }
@@ -99,30 +103,26 @@ fn paste(editing: &EditHandle, clipboard: &gdk::Clipboard) -> bool {
     true
 }
 
-/// Returns the files in the list that appear to be images based on their names. The service validates the
-/// actual format.
-fn image_files(files: &glib::Value) -> Vec<ImageSource> {
-    let is_picture =
-        |file: &&gio::File| gio::content_type_guess(file.basename(), None).0.starts_with("image/");
+fn local_files(files: &glib::Value) -> Vec<FileSource> {
     let files = files.get::<gdk::FileList>().map(|list| list.files()).unwrap_or_default();
-    files.iter().filter(is_picture).map(source).collect()
+    files.iter().filter(|file| file.is_native()).map(source).collect()
 }
 
-fn source(file: &gio::File) -> ImageSource {
-    let name = file.basename().and_then(|name| Some(name.file_stem()?.to_string_lossy().into_owned()));
+fn source(file: &gio::File) -> FileSource {
+    let name = file.basename().map(|name| name.to_string_lossy().into_owned());
     let file = file.clone();
     let read = async move { Ok(file.read_future(glib::Priority::DEFAULT).await?.upcast()) };
     (Box::pin(read), name.unwrap_or_default())
 }
 
-fn add(editing: &EditHandle, sources: Vec<ImageSource>) {
+fn add(editing: &EditHandle, sources: Vec<FileSource>) {
     let (editing, Some(place)) = (editing.clone(), editing.insertion_point()) else { return };
     relm4::spawn_local(async move {
-        let sending = editing.show_toast(tr("Uploading image…")).inspect(|toast| toast.set_timeout(0));
+        let sending = editing.show_toast(tr("Uploading…")).inspect(|toast| toast.set_timeout(0));
         let (mut added, mut failure) = (Vec::new(), None);
-        for (stream, words) in sources {
-            match upload(&editing, stream.await).await {
-                Ok(picture) => added.push(picture.markdown(&words)),
+        for source in sources {
+            match upload(&editing, source).await {
+                Ok(markdown) => added.push(markdown),
                 Err(why) => failure = Some(why),
             }
         }
@@ -134,21 +134,32 @@ fn add(editing: &EditHandle, sources: Vec<ImageSource>) {
     });
 }
 
-async fn upload(
-    editing: &EditHandle,
-    stream: Result<gio::InputStream, glib::Error>,
-) -> Result<Embed, String> {
-    let (stream, mut bytes) = (stream.map_err(|error| error.to_string())?, Vec::new());
-    while bytes.len() <= PICTURE_BYTES_MAX {
-        match stream.read_bytes_future(1 << 16, glib::Priority::DEFAULT).await {
-            Ok(piece) if piece.is_empty() => break,
-            Ok(piece) => bytes.extend_from_slice(&piece),
-            Err(error) => return Err(error.to_string()),
+/// Reads a stream, stopping once it exceeds the size limit for files.
+pub(super) async fn read_stream(stream: gio::InputStream) -> Result<Vec<u8>, glib::Error> {
+    let mut bytes = Vec::new();
+    loop {
+        match stream.read_bytes_future(1 << 16, glib::Priority::DEFAULT).await? {
+            piece if piece.is_empty() || bytes.len() > FILE_BYTES_MAX => return Ok(bytes),
+            piece => bytes.extend_from_slice(&piece),
         }
     }
-    let picture = DocumentImage::from_bytes(&bytes)
-        .map_err(|bad: InvalidImage| to_sentence(&tr_dynamic(&bad.to_string())))?;
-    let path = format!("/documents/{}/pictures", path_segment(editing.handle.document.as_str()));
+}
+
+/// Uploads a file and returns its Markdown.
+async fn upload(editing: &EditHandle, (stream, ref name): FileSource) -> Result<String, String> {
+    let bytes = async { read_stream(stream.await?).await }.await.map_err(|error| error.to_string())?;
+    let explain = |bad: InvalidImage| to_sentence(&tr_dynamic(&bad.to_string()));
+    let mut path = format!("/documents/{}/pictures", path_segment(editing.handle.document.as_str()));
+    let (stored, words) = if name.is_empty() || DocumentImage::media_type_for_name(name).is_some() {
+        (
+            DocumentImage::from_bytes(&bytes).map_err(explain)?.name,
+            name.rsplit_once('.').unwrap_or_default().0,
+        )
+    } else {
+        check_file(name, &bytes).map_err(explain)?;
+        path += &format!("?name={}", path_segment(name));
+        (attachment_name(name, &bytes), name.as_str())
+    };
     let sent = editing.handle.api().fetch_bytes(Method::POST, &path, Body::File(bytes.into())).await;
-    sent.map(|_| Embed::Picture(picture.name)).map_err(|error| error.to_string())
+    sent.map(|_| Embed::Picture(stored).markdown(words)).map_err(|error| error.to_string())
 }

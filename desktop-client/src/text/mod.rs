@@ -12,7 +12,7 @@
 //! - [`tables`]: the table menu, and caret movement in rendered tables.
 //! - [`preferences`]: the source view and zoom preferences.
 //! - [`find`]: find and replace. [`spelling`]: spell checking.
-//! - [`comments`]: highlights commented text.
+//! - [`comments`]: highlights commented text. [`links`]: links to documents and attachments.
 //! - [`clipboard`]: copies and pastes HTML. [`print`]: prints the document.
 //! - [`statistics`]: counts for the status bar.
 //! - [`viewer`]: a read-only view for version history.
@@ -47,6 +47,7 @@ mod figures;
 mod find;
 mod images;
 mod input;
+pub(crate) mod links;
 mod outline;
 mod passage;
 pub(crate) mod preferences;
@@ -140,21 +141,11 @@ impl Component for TextPage {
         buffer.set_highlight_syntax(false);
         let view = document_view(&buffer);
         let scroller = view.in_scrolled_window();
-        scroller.hadjustment().connect_page_size_notify(glib::clone!(
-            #[weak]
-            view,
-            move |adjustment| {
-                // GTK emits this signal while validating the visible lines, and aborts if a handler
-                // invalidates them, so set the new width later.
-                let (view, width) = (view.downgrade(), adjustment.page_size() as i32);
-                glib::idle_add_local_full(glib::Priority::HIGH_IDLE, move || {
-                    if let Some(view) = view.upgrade() {
-                        view.fit_column(width);
-                    }
-                    glib::ControlFlow::Break
-                });
-            }
-        ));
+        // GTK emits this signal while validating the visible lines, and aborts if a handler invalidates them,
+        // so set the new width later.
+        let fit =
+            weak::handler(&view, |view, width| weak::before_frame(view, move |it| it.fit_column(width)));
+        scroller.hadjustment().connect_page_size_notify(move |it| fit(it.page_size() as i32));
         follow_color_scheme(&buffer);
 
         let touched = Rc::new(Cell::new(false));
@@ -170,11 +161,8 @@ impl Component for TextPage {
         };
         let input = BufferBinding::bind(&buffer, init.replica, init.handle, touch.clone());
         buffer.connect_cursor_position_notify(move |_| touch());
-        view.connect_preedit_changed(glib::clone!(
-            #[weak]
-            input,
-            move |_, composed| input.set_composing(!composed.is_empty())
-        ));
+        let set_composing = weak::handler(&input, |input, is_composing| input.set_composing(is_composing));
+        view.connect_preedit_changed(move |_, composed| set_composing(!composed.is_empty()));
         preferences::add_zoom_shortcuts(&view);
         let (find, replace) = find::create_search_bars(&view, &buffer, &input);
         let model = TextPage {
@@ -192,13 +180,14 @@ impl Component for TextPage {
             counting: Rc::default(),
             told_undo: Cell::new((false, false)),
         };
-        clipboard::bind(&model.view, &model.input, &model.tools, sender.output_sender());
+        clipboard::bind(&model.view, &model.tools);
         model.schedule_count(&sender);
         root.append(model.tools.widget());
         root.append(find.widget());
         root.append(replace.widget());
         root.append(&scroller);
         root.append(model.banner.widget());
+        links::bind_completion(&model.tools.editing, &root);
         ComponentParts { model, widgets: () }
     }
 
@@ -293,9 +282,11 @@ impl TextPage {
     }
 
     /// Restores the caret but not the selection, so that the first keystroke cannot overwrite previously
-    /// selected text.
+    /// selected text. The place can also be the URL of a heading.
     fn restore_caret(&self, place: serde_json::Value) {
-        let Some((_, head)) = serde_json::from_value(place).ok().and_then(|it| self.input.locate(&it)) else {
+        let heading = place.as_str().and_then(|url| rustidocs_markdown::find_anchor(&self.source(), url));
+        let caret = serde_json::from_value(place).ok().and_then(|it| Some(self.input.locate(&it)?.1));
+        let Some(head) = caret.or(heading.map(|at| self.input.text().byte_to_scalar(at) as i32)) else {
             return;
         };
         self.buffer.place_cursor(&self.buffer.iter_at_offset(head));

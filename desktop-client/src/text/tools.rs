@@ -4,7 +4,6 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use gtk::gdk::{Key, ModifierType};
-use gtk::glib;
 use gtk::prelude::*;
 use relm4::{adw, gtk};
 use rustidocs_markdown::{MarkdownCommand, edit};
@@ -14,7 +13,7 @@ use super::input::BufferBinding;
 use super::preview::{Preview, PreviewMode};
 use super::typed_format::TypedFormat;
 use super::view::DocumentView;
-use super::{images, outline, preferences, ranges, tables};
+use super::{images, links, outline, preferences, ranges, tables};
 use crate::i18n::tr;
 use crate::ui::controls::{self, Control};
 use crate::ui::weak;
@@ -30,7 +29,7 @@ pub(super) struct Tools {
     can_edit: Cell<bool>,
     view: DocumentView,
     input: Rc<BufferBinding>,
-    editing: EditHandle,
+    pub(super) editing: EditHandle,
     typed_format: Rc<TypedFormat>,
     preview: Rc<Preview>,
     is_markdown: Rc<Cell<bool>>,
@@ -91,9 +90,13 @@ impl Tools {
             "numbers" => MarkdownCommand::NumberedList,
             "task" => MarkdownCommand::TaskList,
             "pageBreak" => MarkdownCommand::PageBreak,
-            "picture" => return Some(self.on_click(control.button(), |it| images::choose(&it.editing))),
+            "picture" | "attach" => {
+                let choose = move |tools: &Tools| images::choose(&tools.editing, control.id == "picture");
+                return Some(self.on_click(control.button(), choose));
+            }
             "chart" => return Some(self.on_click(control.button(), |it| ranges::show_dialog(&it.editing))),
-            "outline" => return Some(self.outline_button(control)),
+            "outline" => return Some(self.menu(control, |it| outline::popover(&it.view, &it.input.text()))),
+            "backlinks" => return Some(self.menu(control, |it| links::backlinks(it.input.handle.clone()))),
             "source" => return Some(self.source_button(control)),
             "table" => {
                 let button: gtk::Button = control.button();
@@ -105,13 +108,10 @@ impl Tools {
         Some(self.on_click(control.button(), move |tools| _ = tools.run(command)))
     }
 
-    fn outline_button(self: &Rc<Self>, control: Control) -> gtk::Widget {
-        let button: gtk::MenuButton = control.button();
-        button.set_create_popup_func(glib::clone!(
-            #[weak(rename_to = tools)]
-            self,
-            move |button| button.set_popover(Some(&outline::popover(&tools.view, &tools.input.text())))
-        ));
+    fn menu(self: &Rc<Self>, control: Control, build: fn(&Tools) -> gtk::Popover) -> gtk::Widget {
+        let (button, tools): (gtk::MenuButton, _) = (control.button(), Rc::downgrade(self));
+        button
+            .set_create_popup_func(move |it| it.set_popover(tools.upgrade().as_deref().map(build).as_ref()));
         button.upcast()
     }
 

@@ -55,7 +55,9 @@ pub type DialogResponse<T> = Pin<Box<dyn Future<Output = Option<T>>>>;
 /// Creates a dialog whose default response is [`YES`]. `words` contains the heading, the body text and the
 /// button label.
 pub fn question_dialog(window: &impl IsA<gtk::Window>, words: [&str; 3]) -> adw::MessageDialog {
-    let dialog = message_dialog(window, words, adw::ResponseAppearance::Suggested);
+    let dialog = message_dialog(window, words[0], words[1]);
+    dialog.add_response(YES, words[2]);
+    dialog.set_response_appearance(YES, adw::ResponseAppearance::Suggested);
     dialog.set_default_response(Some(YES));
     dialog
 }
@@ -71,16 +73,11 @@ pub fn form_dialog(
     dialog
 }
 
-fn message_dialog(
-    window: &impl IsA<gtk::Window>,
-    [heading, body, verb]: [&str; 3],
-    look: adw::ResponseAppearance,
-) -> adw::MessageDialog {
+/// Creates a dialog with only a Cancel button.
+pub fn message_dialog(window: &impl IsA<gtk::Window>, heading: &str, body: &str) -> adw::MessageDialog {
     let dialog = adw::MessageDialog::builder().transient_for(window).modal(true).heading(heading).body(body);
     let dialog = dialog.default_response("cancel").close_response("cancel").build();
     dialog.add_response("cancel", tr("_Cancel"));
-    dialog.add_response(YES, verb);
-    dialog.set_response_appearance(YES, look);
     dialog
 }
 
@@ -110,7 +107,10 @@ pub fn confirm_on_return(entry: &gtk::Entry) {
 /// Asks the user to confirm a destructive action. `words` contains the heading, the body text and the button
 /// label.
 pub fn confirm(window: &impl IsA<gtk::Window>, words: [&str; 3]) -> DialogResponse<()> {
-    present(&message_dialog(window, words, adw::ResponseAppearance::Destructive), || ())
+    let dialog = question_dialog(window, words);
+    dialog.set_response_appearance(YES, adw::ResponseAppearance::Destructive);
+    dialog.set_default_response(Some("cancel"));
+    present(&dialog, || ())
 }
 
 /// Shows a file chooser.

@@ -8,7 +8,7 @@
 //! - [`other_roots`]: the banner shown when a document contains data other than text or sheets.
 //! - [`empty`]: placeholders shown when no document is open.
 //! - [`comments`]: the comments panel.
-//! - [`find_bar`]: a page's find bar.
+//! - [`find_bar`]: a page's find bar. `suggestions`: completions for mentions and links.
 //! - [`dialogs`]: prompts, the About dialog and the keyboard shortcuts window.
 //! - [`panel`]: the base for dialogs that send requests, namely [`share`], [`history`] (with [`changes`]),
 //!   [`trash`], [`members`] and [`cluster`].
@@ -50,6 +50,7 @@ pub mod share;
 pub mod sidebar;
 pub mod status_bar;
 pub mod style;
+pub(crate) mod suggestions;
 #[cfg(test)]
 pub(crate) mod testing;
 pub mod trash;

@@ -30,8 +30,9 @@ row > box.header > box.title { min-width: 90px; }
 .comment-suggestion { background-color: alpha(@success_bg_color, 0.16); border-radius: 6px; padding: 4px 8px; }
 .comment-quote + button { color: @accent_color; font-weight: normal; padding: 3px 6px; }
 .comment-offer { background: @popover_bg_color; color: @accent_color; box-shadow: 0 1px 4px alpha(black, 0.35); }
-.comment-names { border: 1px solid @borders; border-radius: 6px; padding: 3px; }
-.comment-names row { border-radius: 4px; padding: 5px 8px; }
+.suggestions { border: 1px solid @borders; border-radius: 6px; padding: 3px; }
+popover.completion > contents { box-shadow: none; padding: 0; border-radius: 6px; }
+.suggestions row { border-radius: 4px; padding: 5px 8px; }
 .comment-field { border: 1px solid @borders; border-radius: 6px; padding: 6px 8px; min-height: 1.2em; }
 .comment-field:focus-within { border-color: @accent_color; }
 .comment-hint { padding: 0 9px; }

@@ -1,6 +1,7 @@
 //! Callbacks that hold a weak reference to their target, so that a widget does not keep its owner alive.
 //! They do nothing once the target has been dropped.
 
+use relm4::gtk::glib;
 use relm4::gtk::glib::clone::{Downgrade, Upgrade};
 
 /// Creates a callback without arguments, such as a timer's.
@@ -35,4 +36,13 @@ where
 {
     let run = callback(target, run);
     move |_| run()
+}
+
+/// Runs a callback once, before the next frame is drawn.
+pub(crate) fn before_frame<T>(target: &T, run: impl Fn(&T) + 'static)
+where
+    T: Downgrade<Weak: Upgrade<Strong = T>> + 'static,
+{
+    let run = callback(target, run);
+    glib::MainContext::default().spawn_local_with_priority(glib::Priority::HIGH_IDLE, async move { run() });
 }

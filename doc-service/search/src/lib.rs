@@ -245,7 +245,8 @@ fn schema() -> Schema {
         .map(|indexing| TextOptions::default().set_indexing_options(indexing));
     let mut schema = Schema::builder();
     schema.add_text_field("id", exact.clone() | STORED);
-    schema.add_text_field("tag", exact.clone());
+    // Changing the number makes services rebuild indexes that lack a new kind of tag.
+    schema.add_text_field("tag2", exact.clone());
     schema.add_text_field("title", exact);
     schema.add_text_field("text", words);
     ATTRIBUTES.iter().for_each(|name| _ = schema.add_u64_field(name, FAST));

@@ -160,3 +160,10 @@ fn web_app_updates_without_polling() {
     let stage = single_node();
     assert_eq!(Yjs::run(&["changes.mjs", &stage.address()]).call("follow", json!({})), json!([]));
 }
+
+#[test]
+fn links_attachments_and_templates_work_in_the_browser() {
+    let (stage, admin) = team::start_fixture(&[]);
+    let mut ana = Yjs::run(&["links.mjs", &stage.address(), &admin.token]);
+    assert_eq!(ana.call("tour", json!({})), json!([]));
+}

@@ -214,7 +214,16 @@ impl Catalog {
     pub async fn rename(&self, id: &DocumentId, title: &str) -> Result<(), ClientError> {
         let now = now_ms();
         if let MetaLookup::Document(meta) = self.find(id).await?
-            && self.set(id, &[("title", title), ("modified", &now.to_string())]).await?
+            && self
+                .set(
+                    id,
+                    &[
+                        ("title", title),
+                        ("former_paths", &meta.paths_after_move()),
+                        ("modified", &now.to_string()),
+                    ],
+                )
+                .await?
         {
             self.upsert_listing(id, &meta.workspace, now).await?;
             self.notify(id, &meta.workspace);
@@ -321,6 +330,7 @@ pub fn set_missing_fields(meta: &Meta) -> Vec<Command> {
     let optional = [
         ("keep_deleted", if meta.keep_deleted { "1".to_owned() } else { String::new() }),
         ("folder", meta.folder.clone()),
+        ("former_paths", meta.former_paths.clone()),
         ("changed_by", meta.changed_by.clone()),
         ("charged_to", meta.charged_to.clone()),
         ("shared_folders", meta.shared_folders.join(" ")),

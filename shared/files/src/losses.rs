@@ -138,11 +138,9 @@ pub enum LossKind {
     Ranges,
     /// Rows and columns omitted from large ranges embedded in a document.
     CutRanges,
-    /// Links between notes. Their source text is kept.
-    NoteLinks,
     /// Table cells in a document that have no matching header column.
     Cells,
-    /// Files in an archive that were skipped: hidden files, and anything other than notes and the images they
+    /// Files in an archive that were skipped: hidden files, and anything other than notes and the files they
     /// use.
     Files,
 }
@@ -156,7 +154,7 @@ impl Losses {
     }
 
     /// Records one loss if `is_lost` is true.
-    pub(crate) fn add_if(&mut self, what: LossKind, is_lost: bool) {
+    pub fn add_if(&mut self, what: LossKind, is_lost: bool) {
         self.add(what, usize::from(is_lost));
     }
 
@@ -269,7 +267,6 @@ impl LossKind {
             LossKind::CutRanges => {
                 msgid_plural("{count} large range (truncated)", "{count} large ranges (truncated)")
             }
-            LossKind::NoteLinks => msgid_plural("{count} link between notes", "{count} links between notes"),
             LossKind::Files => msgid_plural("{count} other file", "{count} other files"),
             LossKind::SheetFormulas => msgid_plural(
                 "formulas on {count} sheet (converted to values)",

@@ -115,7 +115,7 @@ fn request_notes(program: &Program, kind: u64, name: &str, file: &[u8]) -> Resul
     let mut notes: Notes =
         serde_json::from_slice(reader.byte_string().map_err(ended)?).unwrap_or(Err(FileError::Limit))?;
     for _ in 0..reader.count(1).map_err(ended)? {
-        notes.store_image(reader.byte_string().map_err(ended)?.to_vec()).ok_or(FileError::Limit)?;
+        notes.store(reader.byte_string().map_err(ended)?.to_vec());
     }
     Ok(notes)
 }
@@ -132,7 +132,7 @@ fn handle_request(request: &[u8]) -> Result<Vec<u8>, Lib0Error> {
     write_byte_string(&mut out, &serde_json::to_vec(&notes).unwrap_or_default());
     let pictures = notes.map(|notes| notes.pictures).unwrap_or_default();
     write_number(&mut out, pictures.len() as u64);
-    pictures.values().for_each(|(_, bytes)| write_byte_string(&mut out, bytes));
+    pictures.values().for_each(|bytes| write_byte_string(&mut out, bytes));
     Ok(out)
 }
 

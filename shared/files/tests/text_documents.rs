@@ -170,7 +170,7 @@ fn dropped_table_cell_is_reported() {
 
 #[test]
 fn unformatted_html_is_pasted_as_plain_text() {
-    let own = TextExport::new("", "# **a**").for_clipboard().unwrap();
+    let own = TextExport::new("", "# **a**").for_clipboard("a").unwrap();
     assert!(own.contains("<strong>a</strong>"), "{own}");
     let editor =
         "<div style='font-family: Consolas, monospace; white-space: pre'><div><b># a</b></div></div>";
@@ -189,7 +189,7 @@ fn blank_lines_are_added_only_when_pasting_block_content() {
 
 #[test]
 fn imports_archive_with_folders_and_images() {
-    let (bytes, address) = pixel();
+    let (bytes, _) = pixel();
     let note = "![dot](../files/a%20dot.png) ![[a dot.png]] ![gone](b.png) ![far](https://a.example/c.png) [[Other]]\r\n";
     let files = [
         ("2026/May.md", note.as_bytes()),
@@ -201,13 +201,48 @@ fn imports_archive_with_folders_and_images() {
     let read =
         read_documents(&zip(files.map(|(path, bytes)| (path.to_owned(), bytes))).unwrap(), "Notes.zip")
             .unwrap();
-    let may = format!(
-        "![dot]({address}) ![]({address}) ![gone](b.png) ![far](https://a.example/c.png) [[Other]]\n"
-    );
+    let may = note.replace('\r', "");
     let notes: Vec<_> =
         read.notes.iter().map(|it| (&*it.folder, &*it.title, &*it.text, it.pictures.len())).collect();
-    assert_eq!(notes, [("Notes/2026", "May", &*may, 1), ("Notes", "log.txt", "Größe und Maße", 0)]);
-    assert_eq!(codes(&read.losses), json!({ "pictures": 1, "note_links": 1, "files": 2 }));
+    assert_eq!(notes, [("Notes/2026", "May", &*may, 2), ("Notes", "log.txt", "Größe und Maße", 0)]);
+    assert_eq!(codes(&read.losses), json!({ "pictures": 1, "files": 2 }));
+}
+
+#[test]
+fn vault_note_round_trips_with_the_nearest_files() {
+    let (png, _) = pixel();
+    let note =
+        "![[Dot.PNG|80]] <img src='../../up/b%20c.png'> [[report.pdf#page=2]] [[Node.js]] ![[logo.svg]]\n";
+    let files = [
+        ("v/a/Note.md", note.as_bytes()),
+        ("v/a/media/dot.png", &png),
+        ("v/b/dot.png", b"another note's file"),
+        ("up/b c.png", &png),
+        ("v/report.pdf", b"%PDF"),
+        ("v/logo.svg", b"<svg/>"),
+    ];
+    let mut archive = zip(files.map(|(path, bytes)| (path.to_owned(), bytes))).unwrap();
+    for losses in [json!({ "pictures": 1, "files": 1 }), json!({ "pictures": 1 })] {
+        let read = read_documents(&archive, "v.zip").unwrap();
+        let names: Vec<_> = read.files(&read.notes[0]).map(|(name, _)| name).collect();
+        assert_eq!(names, ["../../up/b c.png", "Dot.PNG", "logo.svg", "report.pdf"]);
+        assert_eq!((&*read.notes[0].text, codes(&read.losses)), (note, losses));
+        let mut text = TextExport::new("Note", note);
+        for (name, bytes) in read.files(&read.notes[0]) {
+            assert!(text.needed_for(Format::Bundle).contains(&Embed::Picture(name.clone())));
+            text.add(&Embed::Picture(name.clone()), EmbedContent::Picture(bytes.clone())).unwrap();
+        }
+        assert_eq!(codes(&text.export(Format::Docx).unwrap().losses), json!({}));
+        archive = text.export(Format::Bundle).unwrap().bytes;
+    }
+}
+
+#[test]
+fn hedgedoc_uploads_are_imported_from_the_archive() {
+    let (png, address) = pixel();
+    let files = [("A.md", &b"![](https://pad.example/uploads/1.png)"[..]), ("uploads/1.png", &png)];
+    let archive = zip(files.map(|(path, bytes)| (path.to_owned(), bytes))).unwrap();
+    assert_eq!(read_documents(&archive, "a.zip").unwrap().notes[0].text, format!("![]({address})"));
 }
 
 #[test]
@@ -274,6 +309,6 @@ fn repeated_image_does_not_exhaust_memory() {
 
 #[test]
 fn export_preserves_line_breaks_and_converts_bare_urls_to_links() {
-    let html = TextExport::new("", "Ana\n~Lyon~\nwww.example.org").for_clipboard().unwrap();
+    let html = TextExport::new("", "Ana\n~Lyon~\nwww.example.org").for_clipboard("a").unwrap();
     assert!(html.contains("Ana<br />\n~Lyon~<br />\n<a href=\"https://www.example.org\">"), "{html}");
 }

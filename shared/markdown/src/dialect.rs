@@ -72,8 +72,9 @@ pub fn callout_color(kind: BlockQuoteKind) -> [u8; 3] {
 /// Applies the dialect to pulldown-cmark's events.
 pub(crate) fn apply_dialect<'a>(
     source: &'a str,
-    mut events: impl Iterator<Item = SpannedEvent<'a>>,
+    events: impl Iterator<Item = SpannedEvent<'a>>,
 ) -> Vec<SpannedEvent<'a>> {
+    let mut events = crate::links::with_wiki_links(source, events);
     // The parser splits text at punctuation, so rejoin it before searching for links.
     let (mut out, mut plain, mut verbatim_depth) = (Vec::new(), 0..0, 0);
     while let Some((event, range)) = events.next() {

@@ -4,15 +4,16 @@
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, PercentEncode, percent_decode_str, utf8_percent_encode};
 
 use crate::images::DocumentImage;
+use crate::links::file_name;
 
 /// Characters to percent-encode in a URL segment. All other characters are left unchanged so that cell ranges
 /// stay readable.
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'!').remove(b':');
 
 /// A resource from this service, embedded in a document.
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Embed {
-    /// `pictures/NAME`: one of this document's images, by [name](DocumentImage::name).
+    /// One of this document's images or attachments, by [name](file_name). Only images are parsed as embeds.
     Picture(String),
     /// `/documents/ID/values/RANGE`: spreadsheet cells.
     Range {
@@ -33,8 +34,10 @@ pub enum Embed {
 impl Embed {
     /// Parses a URL. Returns `None` if it cannot be embedded.
     pub fn parse(address: &str) -> Option<Embed> {
-        if let Some(name) = address.strip_prefix("pictures/") {
-            return DocumentImage::media_type_for_name(name).map(|_| Embed::Picture(name.to_owned()));
+        if !address.starts_with("/documents/") {
+            return file_name(address)
+                .filter(|it| DocumentImage::media_type_for_name(it).is_some())
+                .map(Embed::Picture);
         }
         // A browser would resolve dot segments and request a different URL with the reader's permissions.
         let decoded = |part: &str| {
@@ -52,7 +55,8 @@ impl Embed {
     /// Returns the embed's URL as written in a document.
     pub fn url(&self) -> String {
         match self {
-            Embed::Picture(name) => format!("pictures/{name}"),
+            Embed::Picture(name) if DocumentImage::is_hash_name(name) => format!("pictures/{name}"),
+            Embed::Picture(path) => encode_segment(path).to_string().replace("%2F", "/"),
             Embed::Range { document, range } => {
                 format!("/documents/{}/values/{}", encode_segment(document), encode_segment(range))
             }
@@ -65,7 +69,9 @@ impl Embed {
     /// Returns the service path for the embedded content. `text` is the containing document's id.
     pub fn path(&self, text: &str) -> String {
         match self {
-            Embed::Picture(name) => format!("/documents/{}/pictures/{name}", encode_segment(text)),
+            Embed::Picture(name) => {
+                format!("/documents/{}/pictures/{}", encode_segment(text), encode_segment(name))
+            }
             Embed::Range { document, range } => {
                 format!("/documents/{}/excerpts/{}", encode_segment(document), encode_segment(range))
             }
@@ -73,10 +79,11 @@ impl Embed {
         }
     }
 
-    /// Formats the embed as Markdown, with `words` as the alt text.
+    /// Formats the embed as Markdown, with `words` as the alt text. An attachment becomes a link.
     pub fn markdown(&self, words: &str) -> String {
         let plain = words.replace(['[', ']', '\\', '`', '<', '$', '\n', '\r'], " ");
-        format!("![{}]({})", plain.trim(), self.url())
+        let sign = if Embed::parse(&self.url()).is_some() { "!" } else { "" };
+        format!("{sign}[{}]({})", plain.trim(), self.url())
     }
 }
 

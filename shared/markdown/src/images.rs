@@ -1,12 +1,12 @@
-//! Images in documents: formats, limits and names.
+//! Images and attachments in documents: formats, limits and names.
 
 use imagesize::ImageType;
 use ring::digest::{SHA256, digest};
 
-/// Maximum image size in bytes.
+/// Maximum size of an image or attachment in bytes.
 pub const PICTURE_BYTES_MAX: usize = 10 << 20;
 
-/// Maximum number of images added over a document's lifetime. Removed images still count, because the version
+/// Maximum number of files added over a document's lifetime. Removed files still count, because the version
 /// history needs them.
 pub const PICTURES_MAX: usize = 500;
 
@@ -45,6 +45,9 @@ pub enum InvalidImage {
     /// The image exceeds the file size or pixel count limit.
     #[error("this image is too large: the limit is 10 MB and 50 megapixels")]
     TooLarge,
+    /// An attachment exceeds the file size limit.
+    #[error("this file is too large: the limit is 10 MB")]
+    FileTooLarge,
 }
 
 impl DocumentImage {
@@ -62,9 +65,8 @@ impl DocumentImage {
         if bytes.len() > PICTURE_BYTES_MAX || size.width.saturating_mul(size.height) > PICTURE_PIXELS_MAX {
             return Err(InvalidImage::TooLarge);
         }
-        let hash = digest(&SHA256, bytes);
-        let digits: String = hash.as_ref()[..NAME_DIGITS / 2].iter().map(|it| format!("{it:02x}")).collect();
-        Ok(DocumentImage { name: format!("{digits}.{ending}"), media_type, size: [size.width, size.height] })
+        let name = format!("{}.{ending}", content_hash(bytes));
+        Ok(DocumentImage { name, media_type, size: [size.width, size.height] })
     }
 
     /// Returns the width and height in pixels, scaled to the given width if there is one.
@@ -72,12 +74,39 @@ impl DocumentImage {
         self.size.map(|side| side as f64 * width.map_or(1.0, |width| f64::from(width) / self.size[0] as f64))
     }
 
-    /// Returns the media type for an image name, or `None` if the name is invalid.
+    /// Returns the media type for a file name, or `None` if its extension is not that of a supported image.
     pub fn media_type_for_name(name: &str) -> Option<&'static str> {
-        let (digits, ending) = name.split_once('.')?;
-        let is_hash =
-            digits.len() == NAME_DIGITS && digits.bytes().all(|it| b"0123456789abcdef".contains(&it));
-        KINDS.iter().find(|it| is_hash && it.1 == ending).map(|it| it.2)
+        let ending = name.rsplit_once('.')?.1.to_lowercase().replace("jpeg", "jpg");
+        KINDS.iter().find(|it| it.1 == ending).map(|it| it.2)
+    }
+
+    /// Returns true if a name has the form of [`DocumentImage::name`].
+    pub fn is_hash_name(name: &str) -> bool {
+        let (digits, ending) = name.split_once('.').unwrap_or_default();
+        let is_hex = digits.bytes().all(|it| b"0123456789abcdef".contains(&it));
+        is_hex && digits.len() == NAME_DIGITS && KINDS.iter().any(|it| it.1 == ending)
+    }
+}
+
+/// Returns the first 32 hex digits of the SHA-256 hash.
+pub fn content_hash(bytes: &[u8]) -> String {
+    digest(&SHA256, bytes).as_ref()[..NAME_DIGITS / 2].iter().map(|it| format!("{it:02x}")).collect()
+}
+
+/// Returns a name of the form `files/HASH/report.pdf`, so that different files never share a name.
+pub fn attachment_name(path: &str, bytes: &[u8]) -> String {
+    format!("files/{}/{}", content_hash(bytes), path.rsplit('/').next().unwrap_or(path))
+}
+
+/// Checks that a file can be stored under this name.
+///
+/// # Errors
+///
+/// Fails if the file is too large, or has an image's extension but is not a valid image.
+pub fn check_file(name: &str, bytes: &[u8]) -> Result<(), InvalidImage> {
+    match DocumentImage::media_type_for_name(name) {
+        Some(_) => DocumentImage::from_bytes(bytes).map(drop),
+        None => (bytes.len() <= PICTURE_BYTES_MAX).then_some(()).ok_or(InvalidImage::FileTooLarge),
     }
 }
 
@@ -109,6 +138,6 @@ mod tests {
             DocumentImage::from_bytes(b"<svg xmlns='http://www.w3.org/2000/svg'/>"),
             Err(InvalidImage::Unknown)
         );
-        assert_eq!(DocumentImage::media_type_for_name("state-1.png"), None);
+        assert!(DocumentImage::is_hash_name(&picture.name) && !DocumentImage::is_hash_name("state-1.png"));
     }
 }

@@ -11,7 +11,7 @@
 //! - `repair`: cleans up colliding markup and concurrently edited tables.
 //! - `embeds`: content embedded with `![words](address)`. `images`: the images a document can contain.
 //! - `outline`: a document's headings. `plain`: a document's text without markup.
-//! - `lines`: lines and their leading markers.
+//! - `lines`: lines and their leading markers. `links`: wiki links and relative links.
 //!
 //! # Examples
 //!
@@ -29,6 +29,7 @@ mod formats;
 mod images;
 mod inline;
 mod lines;
+mod links;
 mod lists;
 mod outline;
 mod plain;
@@ -39,9 +40,12 @@ mod tables;
 pub use dialect::{COMMENT, FRONT_MATTER, OPTIONS, PAGE_BREAK, callout_color, parse, split_image_width};
 pub use edit::{MarkdownCommand, MarkdownEdit, Selection, Splice};
 pub use embeds::Embed;
-pub use images::{DocumentImage, InvalidImage, PICTURE_BYTES_MAX, PICTURES_MAX};
+pub use images::{
+    DocumentImage, InvalidImage, PICTURE_BYTES_MAX, PICTURES_MAX, attachment_name, check_file, content_hash,
+};
 pub use inline::fix_typed_format;
-pub use outline::{Heading, outline};
+pub use links::{Link, file_name, file_names, links, local_path, wiki_link};
+pub use outline::{Heading, find_anchor, outline};
 pub use plain::plain_text;
 pub use repair::{ChangeCause, TableRepairState, repair};
 pub use spans::{Grid, Span, SpanKind, find_parse_start, spans};

@@ -1,5 +1,6 @@
 //! A document's headings.
 
+use percent_encoding::percent_decode_str;
 use pulldown_cmark::{Event, Tag, TagEnd};
 
 use crate::dialect::parse;
@@ -38,4 +39,18 @@ pub fn outline(text: &str) -> Vec<Heading> {
     }
     headings.truncate(HEADINGS_MAX);
     headings
+}
+
+/// Returns the byte offset that a URL's fragment refers to: a heading, by its text or GitHub-style anchor,
+/// or the line that ends in a block id such as `^a1`.
+pub fn find_anchor(text: &str, url: &str) -> Option<usize> {
+    let fragment = percent_decode_str(url.rsplit_once('#')?.1).decode_utf8_lossy();
+    if fragment.starts_with('^') {
+        return text.find(&format!("{fragment}\n")).or(text.strip_suffix(&*fragment).map(str::len));
+    }
+    let (headings, key) =
+        (outline(text), |it: &str| it.to_lowercase().replace(|it: char| !it.is_alphanumeric(), ""));
+    let find = |name, index| Some(headings.iter().filter(|it| key(&it.words) == key(name)).nth(index)?.at);
+    find(&fragment, 0)
+        .or_else(|| fragment.rsplit_once('-').and_then(|(name, at)| find(name, at.parse().ok()?)))
 }

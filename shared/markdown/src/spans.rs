@@ -255,8 +255,14 @@ impl<'a> SpanBuilder<'a> {
             {
                 self.link(whole.start..whole.end + 2, dest_url.into_string());
             }
+            Tag::Link { link_type: LinkType::WikiLink { .. }, dest_url, .. } => {
+                let alias = source.find('|').filter(|at| at + "|]]".len() < source.len());
+                let text = whole.start + alias.or(source.rfind('[')).unwrap_or(0) + 1;
+                self.add_markup(whole.start + 1..text, SpanKind::Hidden, &whole);
+                self.link(whole, dest_url.into_string());
+            }
             Tag::Link { dest_url, .. } => self.link(whole, dest_url.into_string()),
-            Tag::Image { link_type: LinkType::Inline, dest_url, .. } => {
+            Tag::Image { link_type: LinkType::Inline | LinkType::WikiLink { .. }, dest_url, .. } => {
                 let width = split_image_width(&std::mem::take(&mut self.alt)).1;
                 // Hiding markup would misalign a table's pipes.
                 if let Some(embed) = Embed::parse(&dest_url).filter(|_| !self.open.contains(&Tag::TableCell))

@@ -7,7 +7,6 @@ use hyper::{Method, Request, StatusCode};
 use hyper_util::rt::TokioIo;
 use rustidocs_document::DocumentKind;
 use rustidocs_document::users::AccessRole;
-use rustidocs_runtime::net::TcpStream;
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, timeout};
 use serde::Deserialize;
@@ -89,10 +88,7 @@ impl ServiceDirectory {
         title: &str,
         folder: Option<&str>,
     ) -> Result<(DocumentId, DocumentKind), DirectoryError> {
-        let mut wanted = json!({ "kind": kind.as_str(), "title": title, "folder": folder });
-        if let Some(id) = &id {
-            wanted["id"] = json!(id.as_str());
-        }
+        let wanted = json!({ "id": id.as_ref().map(DocumentId::as_str), "kind": kind, "title": title, "folder": folder });
         let answer = self.exchange(Method::POST, DOCUMENTS, Some(&wanted), DIRECTORY_DEADLINE).await?;
         if let (StatusCode::CONFLICT | StatusCode::FORBIDDEN, Some(id)) = (answer.0, id) {
             // A viewer cannot create documents, but can open an existing one.
@@ -152,19 +148,8 @@ impl ServiceDirectory {
     ) -> Result<(StatusCode, Bytes), DirectoryError> {
         let stream = timeout(CONNECT_DEADLINE, connect(&self.0.authority, self.0.encryption.as_ref())).await;
         let stream = stream.map_err(|_| DirectoryError::Unreachable)??;
-        self.send_request(stream, method, path, body, deadline).await.ok_or(DirectoryError::Unreachable)
-    }
-
-    async fn send_request(
-        &self,
-        stream: TcpStream,
-        method: Method,
-        path: &str,
-        body: Body,
-        deadline: Duration,
-    ) -> Option<(StatusCode, Bytes)> {
-        let (mut sender, connection) =
-            hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.ok()?;
+        let handshake = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await;
+        let (mut sender, connection) = handshake.map_err(|_| DirectoryError::Unreachable)?;
         let driver = task::spawn(connection);
         let (media_type, body) = match body {
             Body::Empty => ("application/json", Bytes::new()),
@@ -179,8 +164,8 @@ impl ServiceDirectory {
         if let Some(token) = &self.0.token {
             request = request.header(AUTHORIZATION, token.authorization());
         }
-        let request = request.body(Full::new(body)).ok()?;
         let answer = async {
+            let request = request.body(Full::new(body)).ok()?;
             let response = timeout(deadline, sender.send_request(request)).await.ok()?.ok()?;
             let status = response.status();
             let (mut body, mut bytes) =
@@ -192,7 +177,7 @@ impl ServiceDirectory {
         };
         let answer = answer.await;
         driver.abort();
-        answer
+        answer.ok_or(DirectoryError::Unreachable)
     }
 }
 

@@ -149,7 +149,7 @@ impl Preview {
     }
 
     /// Handles a click: toggles a task, follows a table of contents entry, enters a table cell, or opens a
-    /// link (with Ctrl). Returns false if there is nothing clickable at this point.
+    /// link (in Edit mode, with Ctrl). Returns false if there is nothing to click here.
     fn click(&self, x: f64, y: f64, modifiers: gdk::ModifierType) -> bool {
         let (x, y) = self.view.window_to_buffer_coords(gtk::TextWindowType::Widget, x as i32, y as i32);
         let task = task_at(&self.view.decorations().borrow(), self.view.upcast_ref(), x, y);
@@ -173,19 +173,16 @@ impl Preview {
             self.view.grab_focus();
             return true;
         }
-        let is_asked =
-            modifiers.contains(gdk::ModifierType::CONTROL_MASK) && self.mode.get() != PreviewMode::Plain;
+        let is_asked = self.mode.get() == PreviewMode::Rendered
+            || modifiers.contains(gdk::ModifierType::CONTROL_MASK) && self.mode.get() != PreviewMode::Plain;
         let Some(place) = self.view.iter_at_location(x, y).filter(|_| is_asked) else { return false };
         let text = self.input.text();
         let at = text.scalar_to_byte(place.offset() as usize);
-        // These URLs come from other users, so they must not open files or launch applications.
-        let is_safe =
-            |address: &str| ["https://", "http://", "mailto:"].iter().any(|it| address.starts_with(it));
         let address = spans(&text.to_string(), at..at, None).into_iter().find_map(|span| match span.kind {
-            SpanKind::Link(address) if span.range.contains(&at) && is_safe(&address) => Some(address),
+            SpanKind::Link(address) if span.range.contains(&at) => Some(address),
             _ => None,
         });
-        address.inspect(|address| gtk::show_uri(gtk::Window::NONE, address, gdk::CURRENT_TIME)).is_some()
+        address.is_some_and(|url| self.view.activate_action("win.open-link", Some(&url.to_variant())).is_ok())
     }
 
     /// Schedules styling before the next frame. GTK forbids tag changes inside most of its signals.
@@ -193,13 +190,9 @@ impl Preview {
         if self.is_planned.replace(true) {
             return;
         }
-        let preview = Rc::downgrade(self);
-        glib::idle_add_local_full(glib::Priority::HIGH_IDLE, move || {
-            if let Some(preview) = preview.upgrade() {
-                preview.is_planned.set(false);
-                preview.update();
-            }
-            glib::ControlFlow::Break
+        weak::before_frame(self, |preview| {
+            preview.is_planned.set(false);
+            preview.update();
         });
     }
 

@@ -5,12 +5,10 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use gtk::prelude::*;
-use gtk::{gdk, glib};
 use relm4::gtk;
 
-use super::card::wrapping_label;
 use crate::i18n::tr;
-use crate::ui::accessible::with_accessible_name;
+use crate::ui::suggestions;
 
 const MATCHES_MAX: usize = 5;
 
@@ -19,43 +17,13 @@ pub(super) type Names = Rc<RefCell<BTreeSet<String>>>;
 
 /// Creates the list that suggests names while the user types in `field`.
 pub(super) fn name_list(field: &gtk::TextView, names: Names) -> gtk::ListBox {
-    let (list, buffer): (gtk::ListBox, _) = (with_accessible_name(tr("Mention someone")), field.buffer());
-    list.add_css_class("comment-names");
-    list.set_can_focus(false);
-    list.set_visible(false);
-    buffer.connect_cursor_position_notify(glib::clone!(
-        #[weak]
-        list,
-        move |buffer| {
-            std::iter::from_fn(|| list.row_at_index(0)).for_each(|row| list.remove(&row));
-            let text = buffer.start_iter().text(&buffer.iter_at_mark(&buffer.get_insert()));
-            for name in completions(&text, &names.borrow()) {
-                list.append(&wrapping_label(name, &[]));
-            }
-            list.select_row(list.row_at_index(0).as_ref());
-            list.set_visible(list.selected_row().is_some());
-        }
-    ));
-    let edited = buffer.clone();
-    list.connect_row_activated(move |_, row| complete(&edited, row));
-    let (keys, options) = (gtk::EventControllerKey::new(), list.clone());
-    keys.set_propagation_phase(gtk::PropagationPhase::Capture);
-    keys.connect_key_pressed(move |_, key, _, _| {
-        let Some(row) = options.selected_row().filter(|_| options.is_visible()) else {
-            return glib::Propagation::Proceed;
-        };
-        let select =
-            |next: Option<gtk::Widget>| options.select_row(next.and_downcast_ref::<gtk::ListBoxRow>());
-        match key {
-            gdk::Key::Return | gdk::Key::KP_Enter | gdk::Key::Tab => complete(&buffer, &row),
-            gdk::Key::Down => select(row.next_sibling().or_else(|| options.first_child())),
-            gdk::Key::Up => select(row.prev_sibling().or_else(|| options.last_child())),
-            gdk::Key::Escape => options.set_visible(false),
-            _ => return glib::Propagation::Proceed,
-        }
-        glib::Propagation::Stop
+    let (list, buffer) = (suggestions::list(field, tr("Mention someone")), field.buffer());
+    let options = list.downgrade();
+    buffer.connect_cursor_position_notify(move |buffer| {
+        let text = buffer.start_iter().text(&buffer.iter_at_mark(&buffer.get_insert()));
+        options.upgrade().inspect(|list| suggestions::show(list, completions(&text, &names.borrow())));
     });
-    field.add_controller(keys);
+    list.connect_row_activated(move |_, row| complete(&buffer, row));
     list
 }
 

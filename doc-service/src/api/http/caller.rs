@@ -3,12 +3,15 @@
 
 use std::sync::Arc;
 
-use axum::extract::{FromRequestParts, Request};
+use axum::extract::{FromRequestParts, Path, Query, Request};
 use axum::http::header::{AUTHORIZATION, COOKIE, ORIGIN, SEC_WEBSOCKET_PROTOCOL, UPGRADE};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue};
+use serde::de::DeserializeOwned;
+use shared::names::DocumentId;
 
-use super::HttpError;
+use super::documents::document_id;
+use super::{EmptyQuery, HttpError, HttpResult};
 use crate::api::sockets::incoming::InboundLimiter;
 use crate::auth::Claims;
 use crate::service::Service;
@@ -19,24 +22,23 @@ pub(super) const SESSION_COOKIE: &str = "rustidocs_session";
 /// The subprotocol that a browser requests alongside `token.TOKEN`, which keeps the token out of URLs.
 pub(super) const PROTOCOL: &str = "rustidocs";
 
-/// Extracts the caller's permissions. A handler that uses this extractor only runs if the token is valid or
-/// no token is required. The connection is then marked as authenticated.
+/// Extracts the service, the caller's permissions and the query. A handler that uses it only runs if
+/// the token is valid or no token is required. The connection is then marked as authenticated.
 #[derive(Debug)]
-pub struct Caller {
-    /// The service that authenticated the caller.
-    pub service: Arc<Service>,
-    /// The caller's identity and permissions.
-    pub claims: Claims,
-}
+pub struct Caller<Q = EmptyQuery>(pub Arc<Service>, pub Claims, pub Q);
+
+/// Like [`Caller`], with the document id in the path. The handler must check the caller's role for it.
+#[derive(Debug)]
+pub struct DocumentCaller<Q = EmptyQuery>(pub Arc<Service>, pub Claims, pub DocumentId, pub Q);
 
 /// The caller's address, for the audit log.
 #[derive(Debug)]
 pub struct ClientAddress(pub String);
 
-impl FromRequestParts<Arc<Service>> for Caller {
+impl<Q: DeserializeOwned> FromRequestParts<Arc<Service>> for Caller<Q> {
     type Rejection = HttpError;
 
-    async fn from_request_parts(parts: &mut Parts, service: &Arc<Service>) -> Result<Caller, HttpError> {
+    async fn from_request_parts(parts: &mut Parts, service: &Arc<Service>) -> HttpResult<Self> {
         let ClientAddress(from) = ClientAddress::from_request_parts(parts, service).await?;
         let claims = service.auth.authenticate(bearer_token(&parts.headers), from).await?;
         if let Some(incoming) = parts.extensions.get::<Arc<InboundLimiter>>() {
@@ -44,14 +46,23 @@ impl FromRequestParts<Arc<Service>> for Caller {
             let _ = incoming.admit(&claims);
         }
         service.auth.throttle(&claims).await?;
-        Ok(Caller { service: service.clone(), claims })
+        Ok(Caller(service.clone(), claims, Query::try_from_uri(&parts.uri)?.0))
+    }
+}
+
+impl<Q: DeserializeOwned + Send> FromRequestParts<Arc<Service>> for DocumentCaller<Q> {
+    type Rejection = HttpError;
+
+    async fn from_request_parts(parts: &mut Parts, service: &Arc<Service>) -> HttpResult<Self> {
+        let Caller(service, claims, query) = Caller::from_request_parts(parts, service).await?;
+        Ok(DocumentCaller(service, claims, document_id(Path::from_request_parts(parts, &()).await)?, query))
     }
 }
 
 impl<S: Sync> FromRequestParts<S> for ClientAddress {
     type Rejection = HttpError;
 
-    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<ClientAddress, HttpError> {
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> HttpResult<ClientAddress> {
         let incoming = parts.extensions.get::<Arc<InboundLimiter>>();
         Ok(ClientAddress(incoming.map(|incoming| incoming.address()).unwrap_or_default()))
     }

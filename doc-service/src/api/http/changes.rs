@@ -19,7 +19,6 @@ use axum::extract::Query;
 use axum::extract::ws::rejection::WebSocketUpgradeRejection;
 use axum::extract::ws::{Message, WebSocket, WebSocketUpgrade};
 use axum::http::HeaderMap;
-use axum::response::Response;
 use futures_util::stream::SplitSink;
 use futures_util::{SinkExt, StreamExt};
 use rustidocs_catalog::notifications::ChangeTopic;
@@ -29,7 +28,7 @@ use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 
 use super::caller::bearer_token;
 use super::websocket::accept;
-use super::{HttpError, QueryParams};
+use super::{HttpError, HttpResult, QueryParams};
 use crate::api::sockets::heartbeat::HeartbeatMode;
 use crate::api::sockets::incoming::InboundLimiter;
 use crate::api::sockets::socket::close_gracefully;
@@ -77,7 +76,7 @@ pub(super) async fn upgrade(
     query: QueryParams<WatchQuery>,
     headers: HeaderMap,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
-) -> Result<Response, HttpError> {
+) -> HttpResult {
     let Query(WatchQuery { document, content, token }) = query?;
     let (is_content, token) = (content.is_some(), bearer_token(&headers).map(str::to_owned).or(token));
     if is_content && document.is_some() {

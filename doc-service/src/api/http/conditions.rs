@@ -5,14 +5,13 @@ use axum::extract::Request;
 use axum::http::header::{ETAG, IF_MATCH, IF_NONE_MATCH};
 use axum::http::{HeaderValue, StatusCode};
 use axum::middleware::Next;
-use axum::response::Response;
 
-use super::HttpError;
 use super::documents::content::{opaque_tag, supports_write_conditions};
+use super::{HttpError, HttpResult};
 use crate::replica::calls::Problem;
 
 /// Evaluates the conditions of a read against its `ETag`, and rejects those that a write does not support.
-pub(super) async fn enforce(request: Request, next: Next) -> Result<Response, HttpError> {
+pub(super) async fn enforce(request: Request, next: Next) -> HttpResult {
     if !request.method().is_safe() {
         let names = ["If-None-Match", "If-Match", "Idempotency-Key"];
         let rejected = if supports_write_conditions(request.uri().path()) { &names[..1] } else { &names };

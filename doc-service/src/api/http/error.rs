@@ -19,6 +19,8 @@ pub(super) const PROBLEM_TYPE: &str = "application/problem+json";
 #[derive(Debug)]
 pub struct HttpError(Problem);
 
+/// The result of a handler.
+pub type HttpResult<T = Response> = Result<T, HttpError>;
 /// Extracts path parameters. The handler applies `?`, so that a rejection becomes an [`HttpError`].
 pub type PathParam<T = String> = Result<Path<T>, PathRejection>;
 /// Extracts the query string, like [`PathParam`].

@@ -8,7 +8,7 @@ use axum::extract::{FromRequestParts, Query};
 use axum::http::request::Parts;
 use serde::Deserialize;
 
-use super::HttpError;
+use super::{HttpError, HttpResult};
 
 /// Extractor for endpoints without query parameters. Rejects any non-empty query.
 #[derive(Debug, Deserialize)]
@@ -18,7 +18,7 @@ pub struct EmptyQuery {}
 impl<S: Sync> FromRequestParts<S> for EmptyQuery {
     type Rejection = HttpError;
 
-    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<EmptyQuery, HttpError> {
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> HttpResult<EmptyQuery> {
         Ok(Query::try_from_uri(&parts.uri)?.0)
     }
 }

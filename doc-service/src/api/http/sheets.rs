@@ -6,7 +6,6 @@ use axum::Extension;
 use axum::extract::ws::WebSocketUpgrade;
 use axum::extract::ws::rejection::WebSocketUpgradeRejection;
 use axum::http::HeaderMap;
-use axum::response::Response;
 use serde::Deserialize;
 use shared::limits::SHEET_MESSAGE_BYTES_MAX;
 
@@ -14,7 +13,7 @@ use super::caller::bearer_token;
 use super::documents::document_id;
 use super::query::Switch;
 use super::websocket::{accept, reject_socket};
-use super::{HttpError, PathParam, QueryParams};
+use super::{HttpError, HttpResult, PathParam, QueryParams};
 use crate::api::sockets;
 use crate::api::sockets::heartbeat::HeartbeatMode;
 use crate::api::sockets::incoming::InboundLimiter;
@@ -46,7 +45,7 @@ pub async fn upgrade(
     query: QueryParams<TokenQuery>,
     headers: HeaderMap,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
-) -> Result<Response, HttpError> {
+) -> HttpResult {
     let asked = document_id(id).and_then(|id| Ok((id, query?.0)));
     let Ok(upgrade) = upgrade else {
         asked?;

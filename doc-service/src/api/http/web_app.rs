@@ -15,8 +15,8 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, Uri};
 use axum::response::{Html, IntoResponse, Response};
 use rustidocs_runtime::rng;
 
-use super::HttpError;
 use super::operations::help::substitute_urls;
+use super::{HttpError, HttpResult};
 use crate::service::Service;
 
 /// The web app's files, embedded by `build.rs`.
@@ -82,7 +82,7 @@ fn relative_root(path: &str) -> String {
 /// # Errors
 ///
 /// Fails if there is no such file.
-pub async fn asset(Path(name): Path<String>, headers: HeaderMap) -> Result<Response, HttpError> {
+pub async fn asset(Path(name): Path<String>, headers: HeaderMap) -> HttpResult {
     let file = files::FILES.iter().find(|file| file.name == name);
     let file = file.ok_or_else(|| HttpError::not_found("file not found"))?;
     let policy = name.starts_with("mermaid-").then_some([(CONTENT_SECURITY_POLICY, DIAGRAM_POLICY)]);
@@ -94,7 +94,7 @@ pub async fn asset(Path(name): Path<String>, headers: HeaderMap) -> Result<Respo
 /// # Errors
 ///
 /// Fails if the service was built without the web app.
-pub async fn licenses(_: super::EmptyQuery, headers: HeaderMap) -> Result<Response, HttpError> {
+pub async fn licenses(_: super::EmptyQuery, headers: HeaderMap) -> HttpResult {
     serve_unversioned("licences-", &headers)
 }
 
@@ -104,7 +104,7 @@ pub async fn licenses(_: super::EmptyQuery, headers: HeaderMap) -> Result<Respon
 /// # Errors
 ///
 /// Fails if the service was built without the web app.
-pub async fn service_worker(headers: HeaderMap) -> Result<Response, HttpError> {
+pub async fn service_worker(headers: HeaderMap) -> HttpResult {
     let mut answer = serve_unversioned("service-worker-", &headers)?;
     let policy = HeaderValue::from_static("default-src 'none'; connect-src 'self'; frame-ancestors 'none'");
     answer.headers_mut().insert(CONTENT_SECURITY_POLICY, policy);
@@ -113,7 +113,7 @@ pub async fn service_worker(headers: HeaderMap) -> Result<Response, HttpError> {
 
 /// Serves the file whose name starts with the given prefix. Used for URLs that must not change between
 /// versions.
-fn serve_unversioned(stem: &str, headers: &HeaderMap) -> Result<Response, HttpError> {
+fn serve_unversioned(stem: &str, headers: &HeaderMap) -> HttpResult {
     let file = files::FILES.iter().find(|file| file.name.starts_with(stem));
     let mut answer =
         file.ok_or_else(|| HttpError::not_found("this build does not include the web app"))?.respond(headers);

@@ -20,7 +20,7 @@ use shared::limits::LONG_MESSAGE_BYTES_MAX;
 use super::caller::{PROTOCOL, bearer_token};
 use super::documents::document_id;
 use super::query::Switch;
-use super::{EmptyQuery, HttpError, PathParam, QueryParams};
+use super::{EmptyQuery, HttpError, HttpResult, PathParam, QueryParams};
 use crate::api::sockets::heartbeat::HeartbeatMode;
 use crate::api::sockets::hocuspocus;
 use crate::api::sockets::incoming::InboundLimiter;
@@ -67,7 +67,7 @@ pub async fn upgrade(
     query: QueryParams<JoinQuery>,
     headers: HeaderMap,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
-) -> Result<Response, HttpError> {
+) -> HttpResult {
     let asked = document_id(id).and_then(|id| Ok((id, query?.0)));
     let Ok(upgrade) = upgrade else {
         // For non-WebSocket requests, report an invalid document name first.
@@ -106,7 +106,7 @@ pub async fn hocuspocus(
     Extension(incoming): Extension<Arc<InboundLimiter>>,
     query: Result<EmptyQuery, HttpError>,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
-) -> Result<Response, HttpError> {
+) -> HttpResult {
     let Ok(upgrade) = upgrade else {
         return Err(HttpError::upgrade_required("this endpoint requires a HocuspocusProvider client"));
     };
@@ -142,7 +142,7 @@ pub async fn fallback(
     State(service): State<Arc<Service>>,
     Extension(incoming): Extension<Arc<InboundLimiter>>,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
-) -> Result<Response, HttpError> {
+) -> HttpResult {
     let Ok(upgrade) = upgrade else {
         return Err(HttpError::not_found("endpoint not found"));
     };

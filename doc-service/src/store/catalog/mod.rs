@@ -218,8 +218,8 @@ impl Catalog {
     /// Returns [`CatalogError::Unknown`] if the document is missing or deleted, [`CatalogError::Refused`] if
     /// the title is invalid, or [`CatalogError::Cluster`] if the cluster request fails.
     pub async fn rename(&self, mut meta: Meta, new_title: String) -> Result<Meta, CatalogError> {
-        meta.title = validate_title(new_title)?;
-        self.set(meta.clone(), &[("title", &meta.title)]).await
+        (meta.former_paths, meta.title) = (meta.paths_after_move(), validate_title(new_title)?);
+        self.set(meta.clone(), &[("title", &meta.title), ("former_paths", &meta.former_paths)]).await
     }
 
     /// Stores the folder and the permissions in `new`, and returns the result. Fields that are the same in
@@ -228,10 +228,13 @@ impl Catalog {
     /// # Errors
     ///
     /// Fails if the document is missing or a cluster request fails.
-    pub async fn set_access(&self, old: &Meta, new: Meta) -> Result<Meta, CatalogError> {
+    pub async fn set_access(&self, old: &Meta, mut new: Meta) -> Result<Meta, CatalogError> {
+        new.former_paths =
+            if old.folder == new.folder { old.former_paths.clone() } else { old.paths_after_move() };
         let fields = |meta: &Meta| {
             [
                 ("folder", meta.folder.clone()),
+                ("former_paths", meta.former_paths.clone()),
                 ("sharing", meta.sharing.to_json()),
                 ("sharing_version", meta.sharing_version.to_string()),
                 ("charged_to", meta.charged_to.clone()),

@@ -1,39 +1,41 @@
-//! A text document's images. They are stored in its history directory, so versions, the trash and backups
-//! include them, and permanent deletion removes them.
+//! A text document's images and attachments. They are stored in its history directory, so versions, the trash
+//! and backups include them, and permanent deletion removes them.
 
 use bytes::Bytes;
 use rustidocs_catalog::Catalog;
 use rustidocs_document::catalog::Meta;
-use rustidocs_markdown::{DocumentImage, PICTURES_MAX};
+use rustidocs_markdown::{DocumentImage, PICTURES_MAX, check_file, content_hash, file_names};
 use rustidocs_runtime::time::now_ms;
 
 use super::{HistoryStore, history_dir};
 use crate::store::catalog::CatalogError;
+use crate::store::memory::run_or_offload;
 
 /// Name prefix for image objects.
 pub(super) const PREFIX: &str = "picture-";
 
-fn object_name(meta: &Meta, name: &str) -> String {
-    format!("{}/{PREFIX}{name}", history_dir(meta.id.as_str(), meta.created))
+/// Returns a file's key in the store. Names chosen by users are hashed, so they cannot escape the directory.
+fn key(name: &str) -> String {
+    if DocumentImage::is_hash_name(name) { name.to_owned() } else { content_hash(name.as_bytes()) }
+}
+
+fn object_name(meta: &Meta, key: &str) -> String {
+    format!("{}/{PREFIX}{key}", history_dir(meta.id.as_str(), meta.created))
 }
 
 impl HistoryStore {
-    /// Stores an image for a text document. `picture` must be the result of parsing `bytes`.
+    /// Stores an image or an attachment for a text document.
     ///
     /// # Errors
     ///
-    /// Fails if the document already has [`PICTURES_MAX`] images or the store is unavailable.
-    pub async fn add_image(
-        &self,
-        meta: &Meta,
-        picture: &DocumentImage,
-        bytes: Bytes,
-    ) -> Result<(), CatalogError> {
+    /// Fails if the file is invalid, the document has [`PICTURES_MAX`] files, or the store is unavailable.
+    pub async fn add_image(&self, meta: &Meta, name: &str, bytes: Bytes) -> Result<(), CatalogError> {
+        check_file(name, &bytes).map_err(CatalogError::rejected)?;
         let names = self.list_images(meta).await?;
-        if names.len() >= PICTURES_MAX && !names.contains(&picture.name) {
-            return Err(CatalogError::rejected(format!("a document can have at most {PICTURES_MAX} images")));
+        if names.len() >= PICTURES_MAX && !names.contains(&key(name)) {
+            return Err(CatalogError::rejected(format!("a document can have at most {PICTURES_MAX} files")));
         }
-        self.store.put(&object_name(meta, &picture.name), bytes).await?;
+        self.store.put(&object_name(meta, &key(name)), bytes).await?;
         self.count_images(meta).await
     }
 
@@ -65,10 +67,7 @@ impl HistoryStore {
     ///
     /// Fails if the store is unavailable or the object is corrupt.
     pub async fn image(&self, meta: &Meta, name: &str) -> Result<Option<Bytes>, CatalogError> {
-        match DocumentImage::media_type_for_name(name) {
-            Some(_) => self.store.get(&object_name(meta, name)).await,
-            None => Ok(None),
-        }
+        self.store.get(&object_name(meta, &key(name))).await
     }
 
     /// Deletes an image, if it exists.
@@ -77,11 +76,8 @@ impl HistoryStore {
     ///
     /// Fails if the store is unavailable.
     pub async fn delete_image(&self, meta: &Meta, name: &str) -> Result<(), CatalogError> {
-        if DocumentImage::media_type_for_name(name).is_none() {
-            return Ok(());
-        }
         self.schedule_erase().await?;
-        self.store.delete(&object_name(meta, name)).await?;
+        self.store.delete(&object_name(meta, &key(name))).await?;
         self.count_images(meta).await
     }
 
@@ -92,11 +88,16 @@ impl HistoryStore {
     ///
     /// Fails if the store is unavailable or an object is corrupt.
     pub async fn copy_images(&self, from: &Meta, to: &Meta, source: &str) -> Result<(), CatalogError> {
-        if !source.contains("pictures/") {
+        let text = source.to_owned();
+        let keys: Vec<_> =
+            run_or_offload(text.len(), move || file_names(&text).iter().map(|it| key(it)).collect()).await?;
+        if keys.is_empty() && !source.contains("pictures/") {
             return Ok(());
         }
-        for name in self.list_images(from).await?.iter().filter(|name| source.contains(*name)) {
-            if let Some(bytes) = self.image(from, name).await? {
+        let is_used =
+            |it: &&String| keys.contains(it) || DocumentImage::is_hash_name(it) && source.contains(*it);
+        for name in self.list_images(from).await?.iter().filter(is_used) {
+            if let Some(bytes) = self.store.get(&object_name(from, name)).await? {
                 self.store.put(&object_name(to, name), bytes).await?;
             }
         }

@@ -32,31 +32,19 @@ const KEPT_MS: u64 = TRASH_DAYS * 24 * 3_600_000;
 ///
 /// Fails if the id is corrupt.
 pub fn restored_meta(trashed: &TrashedDocument, now_ms: u64) -> Result<Meta, CatalogError> {
-    let TrashedDocument {
-        id,
-        kind,
-        title,
-        workspace,
-        folder,
-        sharing,
-        charged_to,
-        shared_folders,
-        created,
-        keep_deleted,
-        ..
-    } = trashed.clone();
-    let unknown = Meta::default_for(&id.parse().map_err(CatalogError::corrupt)?, now_ms);
+    let trashed = trashed.clone();
     Ok(Meta {
-        kind,
-        title,
-        workspace,
-        folder,
-        sharing,
-        charged_to,
-        shared_folders,
-        created,
-        keep_deleted,
-        ..unknown
+        kind: trashed.kind,
+        title: trashed.title,
+        workspace: trashed.workspace,
+        folder: trashed.folder,
+        former_paths: trashed.former_paths,
+        sharing: trashed.sharing,
+        charged_to: trashed.charged_to,
+        shared_folders: trashed.shared_folders,
+        created: trashed.created,
+        keep_deleted: trashed.keep_deleted,
+        ..Meta::default_for(&trashed.id.parse().map_err(CatalogError::corrupt)?, now_ms)
     })
 }
 
@@ -88,6 +76,7 @@ impl HistoryStore {
             title,
             workspace,
             folder,
+            former_paths: meta.former_paths.clone(),
             sharing,
             charged_to,
             shared_folders,

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use futures_util::future::try_join_all;
 use rustidocs_catalog::Catalog;
+use rustidocs_document::catalog::paths::path_keys;
 use rustidocs_document::catalog::search::normalize;
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::time::{Duration, Instant, now_ms, timeout};
@@ -21,6 +22,7 @@ use shared::resp::Value;
 use tokio::sync::Mutex;
 
 use super::full_text::{search_error, text};
+use super::links::linked_paths;
 use super::tags::{self, Tag};
 use crate::auth::scope::root_document;
 use crate::store::catalog::{CatalogError, Meta};
@@ -308,7 +310,14 @@ impl State {
         let Some((id, entry)) = id.parse::<DocumentId>().ok().zip(entry) else { return Ok(()) };
         entry.tags.push(Tag::Id(id.as_str()).name());
         match text(&self.client, &id).await {
-            Ok(text) => entry.text = run_or_offload(text.len(), move || normalize(&text)).await?,
+            Ok(text) => {
+                let (text, paths) =
+                    run_or_offload(text.len(), move || (normalize(&text), linked_paths(&text))).await?;
+                entry
+                    .tags
+                    .extend(tags::for_paths(paths.iter().map(|it| path_keys(it)), |key| Tag::LinksTo(key)));
+                entry.text = text;
+            }
             Err(error) if error.is_corruption() && entry.attributes.created == 0 => {}
             Err(error) if error.is_corruption() => {
                 entry.tags.push(Tag::Damaged.name());

@@ -6,9 +6,10 @@
 //! # Layout
 //!
 //! - `mirror`: keeps an index up to date. `tags`: what it filters by. `full_text`: text and excerpts.
-//! - [`marks`]: a user's starred and recent documents.
+//! - [`marks`]: a user's starred and recent documents. `links`: links between documents.
 
 mod full_text;
+pub(crate) mod links;
 pub mod marks;
 mod mirror;
 mod tags;
@@ -62,7 +63,7 @@ pub struct DocumentFinder {
 }
 
 /// Search criteria.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct SearchCriteria {
     /// The workspace.
     pub workspace: String,
@@ -70,6 +71,8 @@ pub struct SearchCriteria {
     pub search: String,
     /// A folder, including its subfolders.
     pub folder: Option<String>,
+    /// Tags of which a document must have at least one.
+    pub tags: Option<Vec<String>>,
     /// Which subset of the user's documents to list.
     pub view: DocumentListView,
     /// Number of documents to skip.
@@ -139,13 +142,13 @@ impl DocumentFinder {
             )));
         }
         let stars = DocumentMark::Star.list(&self.client, claims).await?;
-        let is_plain = wanted.folder.is_none() && query.is_empty();
+        let is_plain = wanted.folder.is_none() && wanted.tags.is_none() && query.is_empty();
         let (mut count, mut has_more) = (wanted.offset.saturating_add(wanted.limit), false);
         let (mut ids, mut skipped) = match wanted.view {
             DocumentListView::All if is_plain && claims.scope == TokenScope::Everything => {
                 (catalog.ids(&wanted.workspace, wanted.offset, count.saturating_sub(1)).await?, wanted.offset)
             }
-            DocumentListView::All | DocumentListView::Shared => {
+            DocumentListView::All | DocumentListView::Shared | DocumentListView::Templates => {
                 has_more = true;
                 (Vec::new(), 0)
             }
@@ -264,9 +267,12 @@ impl DocumentFinder {
         limit: usize,
     ) -> Result<Vec<String>, CatalogError> {
         let (workspace, query) = (self.workspace(&wanted.workspace), normalize(wanted.search.trim()));
-        let mut mirror = if query.is_empty() { &workspace.list } else { &workspace.text };
+        let needs_links = wanted.tags.iter().flatten().any(|it| it.starts_with(tags::LINKS_TO));
+        let mut mirror = if query.is_empty() && !needs_links { &workspace.list } else { &workspace.text };
         let (member, only_shared) = (claims.member(), wanted.view == DocumentListView::Shared);
         filter.extend(wanted.folder.iter().map(|path| vec![Tag::Folder(path).name()]));
+        filter.extend(wanted.tags.clone());
+        filter.extend((wanted.view == DocumentListView::Templates).then(|| vec![Tag::Template.name()]));
         if let TokenScope::Documents(patterns) = &claims.scope {
             let tags = patterns.iter().map(|pattern| match pattern {
                 Pattern::Below(prefix) => Tag::Below(prefix.as_str()).name(),

@@ -3,8 +3,9 @@
 use crate::auth::scope::root_document;
 use crate::store::catalog::Meta;
 
-/// Prefix of [`Tag::SharedFolder`].
+/// Prefixes of [`Tag::SharedFolder`] and [`Tag::LinksTo`].
 pub(super) const SHARED_FOLDER: &str = "inherits:";
+pub(super) const LINKS_TO: &str = "links:";
 
 /// A property of a document.
 #[derive(Debug, Clone, Copy)]
@@ -29,6 +30,12 @@ pub enum Tag<'a> {
     Id(&'a str),
     /// Its id starts with this prefix and a slash.
     Below(&'a str),
+    /// One of its paths ends in this key.
+    Named(&'a str),
+    /// It has a link whose path ends in this key. Only the text index has this tag.
+    LinksTo(&'a str),
+    /// It is in a folder of templates.
+    Template,
     /// It could not be read when it was indexed.
     Damaged,
 }
@@ -46,6 +53,9 @@ impl Tag<'_> {
             Tag::Root(id) => ("root:", id),
             Tag::Id(id) => ("id:", id),
             Tag::Below(prefix) => ("below:", prefix),
+            Tag::Named(key) => ("named:", key),
+            Tag::LinksTo(key) => (LINKS_TO, key),
+            Tag::Template => ("template", ""),
             Tag::Damaged => ("damaged", ""),
         };
         [prefix, value].concat()
@@ -61,10 +71,21 @@ pub(super) fn for_document(meta: &Meta, payer: &str) -> Vec<String> {
     tags.extend(meta.sharing.people.keys().map(|id| Tag::SharedWith(id)));
     tags.extend(meta.shared_folders.iter().map(|id| Tag::SharedFolder(id)));
     tags.extend(meta.damaged.then_some(Tag::Damaged));
+    tags.extend(
+        meta.folder.split('/').any(|it| it.eq_ignore_ascii_case("templates")).then_some(Tag::Template),
+    );
     if root == meta.id {
         tags.extend(meta.sharing.workspace.map(|_| Tag::Everyone));
     } else {
         tags.extend([Tag::Subdocument, Tag::Root(root.as_str())]);
     }
-    tags.into_iter().map(Tag::name).collect()
+    tags.into_iter().map(Tag::name).chain(for_paths(meta.paths(), |key| Tag::Named(key))).collect()
+}
+
+/// Returns a tag for the last key of each path.
+pub(super) fn for_paths(
+    paths: impl IntoIterator<Item = Vec<String>>,
+    tag: fn(&str) -> Tag<'_>,
+) -> Vec<String> {
+    paths.into_iter().filter_map(|keys| Some(tag(keys.last()?).name())).collect()
 }

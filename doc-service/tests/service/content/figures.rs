@@ -53,6 +53,39 @@ fn image_has_the_same_permissions_and_lifetime_as_its_document() {
 }
 
 #[test]
+fn attachments_are_downloads_and_follow_pasted_text() {
+    let (stage, root) = start_fixture(&[]);
+    let [plan, other] = ["Plan", "Other"].map(|title| root.create_text(title, "\n"));
+    let upload = |name: &str, body| {
+        send_request(&stage, &root.token, &format!("POST /documents/{plan}/pictures{name}"), body)
+    };
+    assert_eq!(upload("?name=a.png", "<script>").status, 400);
+    let [page, image] = [("?name=../a%20b.html", "<script>"), ("", GIF)]
+        .map(|(name, body)| upload(name, body).json()["address"].as_str().unwrap().to_owned());
+    let read = |token: &str, id: &str| {
+        send_request(&stage, token, &format!("GET /documents/{id}/pictures/{page}"), "")
+    };
+    let reader = root.create_link(&plan, json!({ "role": "read" }));
+    assert_eq!(read(&reader.token, &plan).status, 404);
+    let text = format!("[a]({page}) ![]({image}) ![[gone.png]]");
+    root.append(&plan, &text);
+    let file = read(&reader.token, &plan);
+    for header in ["application/octet-stream", "disposition: attachment", "a%20b.html", "nosniff"] {
+        assert!(file.head.contains(header), "{file:?}");
+    }
+
+    let paste =
+        |token: &str| send_request(&stage, token, &format!("POST /pastes/{other}?from={plan}"), &text);
+    assert_eq!(paste(&root.create_link(&other, json!({ "role": "write" })).token).status, 403);
+    assert_eq!(paste(&root.token).json(), json!({ "markdown": null, "not_kept": { "pictures": 1 } }));
+    assert_eq!(root.get(&format!("/documents/{other}/{image}")), GIF);
+    let copy = root.request(&format!("POST /copies/{plan}"), json!({}));
+    for id in [&other, copy["id"].as_str().unwrap()] {
+        assert_eq!(read(&root.token, id).body, "<script>");
+    }
+}
+
+#[test]
 fn embedded_range_stays_up_to_date_and_requires_spreadsheet_access() {
     let (stage, root) = start_fixture(&[]);
     root.request("POST /documents", json!({ "kind": "sheet", "id": "shop" }));

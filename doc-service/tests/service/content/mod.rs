@@ -3,6 +3,7 @@
 mod comments;
 mod figures;
 mod files;
+mod links;
 mod search;
 mod sheets;
 mod text_files;

@@ -3,7 +3,7 @@
 import { documentPath, pagePath } from '../address'
 import { type DocumentInfo, request, WAIT_MS } from '../api'
 import { saveFile } from '../files'
-import type { AccessRole, Format } from '../generated/http'
+import type { AccessRole, DocumentList, Format } from '../generated/http'
 import { messages } from '../messages'
 import { roleCanWrite } from '../session'
 import { openDialog, promptText } from '../ui/dialog'
@@ -33,14 +33,37 @@ export function confirmDelete({ id, title }: DocumentInfo, done: () => void): vo
   })
 }
 
+async function openCopy(id: string, body: { title: string | null; folder?: string }): Promise<void> {
+  const made = await request<DocumentInfo>('POST', `/copies/${encodeURIComponent(id)}`, { body, wait: WAIT_MS.work })
+  location.assign(pagePath(made.id))
+}
+
+/** Prompts for a template and a title, and opens a copy of the template in `folder`. */
+export function createFromTemplate(folder = ''): void {
+  const { fromTemplate, template, templateHint, create } = messages.linking
+  const show = ({ documents }: DocumentList): void => {
+    const hint = h('p', { class: 'quiet' }, templateHint)
+    if (documents.length === 0) return void openDialog(fromTemplate, [hint])
+    documents.sort((one, other) => one.title.localeCompare(other.title))
+    const choice = h('select', { autofocus: true }, ...documents.map(({ id, title }) => h('option', { value: id }, title)))
+    const title = h('input', { type: 'text', maxlength: 250, autocomplete: 'off' })
+    const fields = [h('label', { class: 'field' }, template, choice), h('label', { class: 'field' }, messages.title, title)]
+    const run = (): Promise<void> => openCopy(choice.value, { title: title.value.trim() || null, folder })
+    openDialog(fromTemplate, [...fields, hint], { label: create, run })
+  }
+  request<DocumentList>('GET', '/documents?view=templates', { wait: WAIT_MS.work }).then(show, (error: Error) =>
+    openDialog(messages.notMade, [h('p', {}, error.message)]),
+  )
+}
+
 /** Returns a menu item that prompts for a title, makes a copy and opens it. */
 export function copyMenuItem({ id, title }: DocumentInfo): MenuItem {
-  const copy = async (title: string): Promise<void> => {
-    const made = await request<DocumentInfo>('POST', `/copies/${encodeURIComponent(id)}`, { body: { title }, wait: WAIT_MS.work })
-    location.assign(pagePath(made.id))
-  }
   const { makeCopy, copyOf } = messages.finding
-  return { label: makeCopy, icon: 'copy', run: () => promptText(makeCopy, messages.title, copyOf(title), makeCopy, copy) }
+  return {
+    label: makeCopy,
+    icon: 'copy',
+    run: () => promptText(makeCopy, messages.title, copyOf(title), makeCopy, title => openCopy(id, { title })),
+  }
 }
 
 /** Menu items for the document-level changes that this role is allowed to make. */

@@ -6,7 +6,7 @@ import { type DocumentInfo, isUnavailable, type RequestError, request, WAIT_MS }
 import { watch } from '../changes'
 import { sendUnsent } from '../comments/unsent'
 import { sheetEdits } from '../database'
-import { create } from '../document/actions'
+import { create, createFromTemplate } from '../document/actions'
 import { NEW } from '../document/page'
 import { openFile, openFolder } from '../files'
 import type { Access, AccessRole, DocumentList, DocumentSummary, SharedFolder } from '../generated/http'
@@ -75,6 +75,7 @@ class List {
     { class: 'choices' },
     h('button', { type: 'button', class: 'primary', onclick: () => this.createDocument('text') }, icon('plus'), messages.newText),
     h('button', { type: 'button', onclick: () => this.createDocument('sheet') }, icon('plus'), messages.newSheet),
+    h('button', { type: 'button', onclick: () => createFromTemplate(this.folder) }, icon('copy'), messages.linking.fromTemplate),
     h('button', { type: 'button', onclick: openFile }, icon('text'), messages.files.openFile),
     h('button', { type: 'button', onclick: openFolder }, icon('folder'), messages.files.openFolder),
   )

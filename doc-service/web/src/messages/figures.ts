@@ -10,7 +10,7 @@ export const figures = {
   gone: tr('The linked spreadsheet or range doesn’t exist.'),
   noPicture: tr('Image not found.'),
   unreadable: tr('Your browser can’t display this image.'),
-  sending: tr('Uploading image…'),
+  sending: tr('Uploading…'),
   tooLarge: tr('This image is too large. The limit is 10 MB and 50 megapixels.'),
   notInserted: tr('Nothing was inserted because this document can’t be edited right now.'),
   duplicated: tr('Simultaneous edits may have duplicated a table row or column. Check the table.'),

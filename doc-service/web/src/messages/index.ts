@@ -4,6 +4,7 @@ import { comments } from './comments'
 import { figures } from './figures'
 import { formatting } from './formatting'
 import { grouped, tr, trn } from './gettext'
+import { linking } from './links'
 import { team } from './team'
 
 export { locale } from './gettext'
@@ -14,6 +15,7 @@ export type Unit = 'minute' | 'hour' | 'day' | 'week'
 export const messages = {
   ...team,
   figures,
+  linking,
   comments,
 
   // Document list
@@ -447,7 +449,6 @@ export const messages = {
       objects: (count: number) => trn('{count} embedded object', '{count} embedded objects', count),
       ranges: (count: number) => trn('{count} linked range', '{count} linked ranges', count),
       cut_ranges: (count: number) => trn('{count} large range (truncated)', '{count} large ranges (truncated)', count),
-      note_links: (count: number) => trn('{count} link between notes', '{count} links between notes', count),
       files: (count: number) => trn('{count} other file', '{count} other files', count),
     },
   },

@@ -10,9 +10,10 @@ import type { SyntaxNode } from '@lezer/common'
 import { request, WAIT_MS } from '../api'
 import type { PasteResult } from '../generated/http'
 import { messages } from '../messages'
+import { decode } from './link-syntax'
 import { Preview } from './preview'
 
-/** Marks HTML as copied from a document, as in `shared/files/src/prose`. */
+/** Marks HTML as copied from a document, with its id, as in `shared/files/src/prose`. */
 const COPY = '<div data-rustidocs-copy'
 
 /**
@@ -35,26 +36,27 @@ export function clipboard(host: ClipboardHost): Extension {
   /** Pasted ranges that are still waiting to be converted to Markdown. */
   const waiting = new Set<{ from: number; to: number }>()
 
-  const convert = async (view: EditorView, html: string, from: number, plain: string): Promise<void> => {
+  const convert = async (view: EditorView, html: string, from: number, plain: string, source?: string): Promise<void> => {
     const place = { from, to: from + plain.length }
     const around = {
       before: view.state.sliceDoc(Math.max(from - 2, 0), from),
       after: view.state.sliceDoc(place.to, place.to + 2),
+      ...(source && { from: source }),
     }
     const path = `/pastes/${encodeURIComponent(host.id)}?${new URLSearchParams(around).toString()}`
     waiting.add(place)
     try {
-      const options = { body: new Blob([html]), document: host.id, wait: WAIT_MS.work }
+      const options = { body: new Blob([source ? plain : html]), document: host.id, wait: WAIT_MS.work }
       const { markdown, not_kept: lost } = await request<PasteResult>('POST', path, options)
+      if (lost.pictures !== undefined) host.notify(messages.files.picturesNotPasted(lost.pictures))
       if (markdown == null || view.state.readOnly || view.state.sliceDoc(place.from, place.to) !== plain) return
       const { head } = view.state.selection.main
       const selection = head === place.to ? { selection: { anchor: place.from + markdown.length }, scrollIntoView: true } : {}
       host.endUndoStep()
       view.dispatch({ changes: { ...place, insert: markdown }, ...selection, userEvent: 'input.paste' })
       host.endUndoStep()
-      if (lost.pictures !== undefined) host.notify(messages.files.picturesNotPasted(lost.pictures))
     } catch {
-      host.notify(messages.files.pastedPlain)
+      host.notify(source ? messages.linking.pastedWithoutFiles : messages.files.pastedPlain)
     } finally {
       waiting.delete(place)
     }
@@ -68,16 +70,19 @@ export function clipboard(host: ClipboardHost): Extension {
     // Pasting a URL turns the selection into a link.
     const isAddress = !empty && /^https?:\S+$/.test(plain)
     const hasPlace = host.isMarkdown() && !state.readOnly && state.selection.ranges.length === 1 && !isInCode(state, from)
-    if (html === '' || plain.trim() === '' || html.includes(COPY) || isAddress || !hasPlace) return false
+    // Text from another document brings its images and attachments along.
+    const source = decode(html.split(`${COPY}="`)[1]?.split('"')[0] ?? '')
+    const needsFiles = source !== '' && source !== host.id && /!\[|<img|\]\((?!https?:|#)|\[\[[^[\]]*\./.test(plain)
+    if (html === '' || plain.trim() === '' || (html.includes(COPY) && !needsFiles) || isAddress || !hasPlace) return false
     view.dispatch(state.replaceSelection(plain), { userEvent: 'input.paste', scrollIntoView: true })
-    void convert(view, html, from, plain)
+    void convert(view, html, from, plain, source)
     return true
   }
 
   const copy = (event: ClipboardEvent, { state, dom }: EditorView): boolean => {
     const { from, to, empty } = state.selection.main
     if (!host.isMarkdown() || empty || state.selection.ranges.length > 1 || to - from > COPY_LENGTH_MAX) return false
-    const html = htmlOf(state.sliceDoc(from, to))
+    const html = htmlOf(state.sliceDoc(from, to), host.id)
     // The editor clears the clipboard and writes plain text. The event then bubbles to its parent.
     dom.addEventListener(event.type, () => event.clipboardData?.setData('text/html', html), { once: true })
     return false
@@ -99,8 +104,9 @@ function isInCode(state: EditorState, at: number): boolean {
   return false
 }
 
-function htmlOf(source: string): string {
+function htmlOf(source: string, id: string): string {
   const preview = new Preview()
   preview.show(source)
-  return source.trim() === '' ? '' : `${COPY}>${preview.element.innerHTML}</div>`
+  for (const link of preview.element.querySelectorAll<HTMLAnchorElement>('a[href^="?"]')) link.setAttribute('href', link.href)
+  return source.trim() === '' ? '' : `${COPY}="${encodeURIComponent(id)}">${preview.element.innerHTML}</div>`
 }

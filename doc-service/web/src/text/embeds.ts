@@ -2,6 +2,7 @@
 // as that would let an author track readers.
 
 import type { EditorState, TransactionSpec } from '@codemirror/state'
+import { isImageName, localPath } from './link-syntax'
 import { endOfBlock } from './tables'
 
 /** A resource on this service that is embedded in a document. */
@@ -13,7 +14,7 @@ export interface Embed {
   path: string
 }
 
-const PICTURE = /^pictures\/[0-9a-f]{32}\.(png|jpg|gif|webp)$/
+const UPLOADED = /^pictures\/([0-9a-f]{32}\.(?:png|jpg|gif|webp))$/
 const OF_SHEET = /^\/documents\/([^/]+)\/(values|charts)\/([^/]+)$/
 
 /** Encodes a URL component, keeping ranges readable. */
@@ -22,9 +23,14 @@ export const encode = (part: string): string =>
     .replace(/['()*~]/g, sign => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`)
     .replace(/%3A/g, ':')
 
+/** Returns the service path of a document's image or attachment. */
+export const filePath = (document: string, path: string): string =>
+  `/documents/${encode(document)}/pictures/${encode(path.replace(UPLOADED, '$1'))}`
+
 /** Parses a URL in the document with id `text`. Returns `null` if it is not embeddable. */
 export function embedOf(address: string, text = ''): Embed | null {
-  if (PICTURE.test(address)) return { kind: 'picture', document: text, path: `/documents/${encode(text)}/${address}` }
+  const path = address.startsWith('/documents/') ? '' : localPath(address)
+  if (isImageName(path)) return { kind: 'picture', document: text, path: filePath(text, path) }
   const [, id, resource, rest] = OF_SHEET.exec(address) ?? []
   if (id === undefined || rest === undefined) return null
   try {
@@ -38,9 +44,9 @@ export function embedOf(address: string, text = ''): Embed | null {
   }
 }
 
-/** Returns the Markdown that embeds a URL. `words` is the alt text. */
+/** Returns the Markdown that embeds a URL. `words` is the alt text. An attachment becomes a link. */
 export const markdownOf = (address: string, words: string): string =>
-  `![${words.replace(/[[\]\\`<$\n\r]/g, ' ').trim()}](${address})`
+  `${embedOf(address) === null ? '' : '!'}[${words.replace(/[[\]\\`<$\n\r]/g, ' ').trim()}](${address})`
 
 /** Inserts a paragraph below the line at a position. A caret at that position moves past it. */
 export function insertBlock({ doc, selection }: EditorState, at: number, block: string): TransactionSpec {

@@ -34,6 +34,8 @@ interface CacheEntry {
   isCurrent: boolean
   /** The earliest time at which the next request can be sent, as a `performance.now` timestamp. */
   due: number
+  /** A pasted image arrives after its markup, so new figures are retried sooner. */
+  created: number
   /** The elements that display the figure, mapped to their alt text. */
   elements: Map<HTMLElement, string>
 }
@@ -68,6 +70,7 @@ export class Figures {
       isStale: false,
       isCurrent: false,
       due: 0,
+      created: performance.now(),
       elements: new Map(),
     }
     this.known.set(embed.path, known)
@@ -159,7 +162,9 @@ export class Figures {
       known.isCurrent = false
       known.isStale = isUnavailable(error) && known.answer !== ''
       if (!known.isStale) Object.assign(known, { answer: '', content: { words: reason(error, kind) } })
-      known.due = performance.now() + (isUnavailable(error) ? RECONNECT_MS : RETRY_MS)
+      known.due =
+        performance.now() +
+        (isUnavailable(error) ? RECONNECT_MS : Math.min(RETRY_MS, TICK_MS + performance.now() - known.created))
     }
     this.loading--
     if (known.content !== before.content || known.isStale !== before.isStale) {

@@ -1,5 +1,5 @@
-// Inserts images by paste, drop or file picker. The text changes only after the upload, so a failure leaves
-// the text and selection untouched.
+// Inserts images and attachments by paste, drop or file picker. The text changes only after the upload, so a
+// failure leaves the text and selection untouched.
 
 import { type Extension, Prec } from '@codemirror/state'
 import { type Command, EditorView, ViewPlugin, type ViewUpdate } from '@codemirror/view'
@@ -11,6 +11,7 @@ import { h } from '../ui/dom'
 import { Notice } from '../ui/notice'
 import { encode, insertBlock, markdownOf } from './embeds'
 import { figuresOf } from './figures'
+import { isImageName } from './link-syntax'
 
 /** Positions of pending insertions. They move with the text. */
 class PendingInsertions {
@@ -52,17 +53,19 @@ function add(view: EditorView, files: File[], hasNames: boolean): void {
   const document = view.state.facet(figuresOf)!.text
   const send = async (body: File): Promise<string> => {
     if (body.size > PICTURE_BYTES_MAX) throw new RequestError(413, '')
-    const path = `/documents/${encode(document)}/pictures`
+    const isImage = isImageName(body.name)
+    const path = `/documents/${encode(document)}/pictures${isImage ? '' : `?name=${encode(body.name)}`}`
     const { address } = await request<ImageUploadResponse>('POST', path, { body, document, wait: WAIT_MS.file })
-    return markdownOf(address, hasNames ? body.name.replace(/\.\w+$/, '') : '')
+    return markdownOf(address, !isImage ? body.name : hasNames ? body.name.replace(/\.\w+$/, '') : '')
   }
   void insertLater(view, async notice => {
     const added: string[] = []
     notice.notify(messages.figures.sending)
     for (const file of files) {
+      const tooLarge = isImageName(file.name) ? messages.figures.tooLarge : messages.linking.fileTooLarge
       await send(file).then(
         block => added.push(block),
-        (error: RequestError) => notice.notify(error.status === 413 ? messages.figures.tooLarge : error.message),
+        (error: RequestError) => notice.notify(error.status === 413 ? tooLarge : error.message),
       )
     }
     notice.dismissNotice(messages.figures.sending)
@@ -70,16 +73,13 @@ function add(view: EditorView, files: File[], hasNames: boolean): void {
   })
 }
 
-/** Returns the image files. The service decides which types it accepts. */
-const imageFiles = (data: DataTransfer | null): File[] => [...(data?.files ?? [])].filter(file => file.type.startsWith('image/'))
-
-/** Handles pasted and dropped images. */
+/** Handles pasted and dropped files. */
 export const inserting: Extension = [
   places,
   Prec.highest(
     EditorView.domEventHandlers({
       paste({ clipboardData }, view) {
-        const files = imageFiles(clipboardData)
+        const files = [...(clipboardData?.files ?? [])]
         // Spreadsheet apps also put an image of the copied cells on the clipboard, and file managers add the
         // file names as text.
         const words = clipboardData?.getData('text/plain') ?? ''
@@ -89,7 +89,7 @@ export const inserting: Extension = [
         return true
       },
       drop(event, view) {
-        const files = imageFiles(event.dataTransfer)
+        const files = [...(event.dataTransfer?.files ?? [])]
         if (files.length === 0 || view.state.readOnly) return false
         view.dispatch({ selection: { anchor: view.posAtCoords(event, false) } })
         add(view, files, true)
@@ -100,12 +100,10 @@ export const inserting: Extension = [
 ]
 
 /** Opens a file picker. */
-export const chooseImages: Command = view => {
-  const accept = 'image/png,image/jpeg,image/gif,image/webp'
+export function chooseFiles(view: EditorView, accept: string): void {
   const input = h('input', { type: 'file', accept, multiple: true, onchange: () => add(view, [...(input.files ?? [])], true) })
   input.click()
   view.focus()
-  return true
 }
 
 /** Lets the user pick a spreadsheet range or chart. */

@@ -5,6 +5,7 @@ import { type Extension, Facet, type Line, type Range } from '@codemirror/state'
 import { Decoration, type DecorationSet, EditorView, ViewPlugin, type ViewUpdate, WidgetType } from '@codemirror/view'
 import type { SyntaxNode } from '@lezer/common'
 import { h, isMac } from '../ui/dom'
+import { localPath, wikiParts } from './link-syntax'
 import { fencedPanels, gridRow, type Span, spansOf } from './markup'
 import { diagramElement, mathElement } from './parts'
 import { autolinkTarget } from './syntax'
@@ -171,10 +172,22 @@ class LivePreview {
 function follow(event: MouseEvent, view: EditorView): boolean {
   const at = view.posAtCoords(event)
   let node: SyntaxNode | null = at === null ? null : syntaxTree(view.state).resolveInner(at)
-  while (node !== null && node.name !== 'URL' && (node.name !== 'BareLink' || node.parent?.getChild('URL')))
+  while (
+    node !== null &&
+    node.name !== 'URL' &&
+    node.name !== 'WikiLink' &&
+    (node.name !== 'BareLink' || node.parent?.getChild('URL'))
+  )
     node = node.getChild('URL') !== null && node.name === 'Link' ? node.getChild('URL') : node.parent
   const written = node === null ? '' : view.state.sliceDoc(node.from, node.to)
-  const address = node?.name === 'BareLink' ? autolinkTarget(written) : written
+  const address =
+    node?.name === 'BareLink'
+      ? autolinkTarget(written)
+      : node?.name === 'WikiLink'
+        ? wikiParts(written).url
+        : written.replace(/^<|>$/g, '')
+  if (address.startsWith('#') || localPath(address) !== '')
+    return view.dom.dispatchEvent(new CustomEvent('link', { detail: address }))
   if (!/^(https?:\/\/|mailto:)/.test(address)) return false
   open(address, '_blank', 'noopener,noreferrer')
   return true

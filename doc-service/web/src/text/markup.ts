@@ -6,6 +6,7 @@ import type { EditorState, Line } from '@codemirror/state'
 import type { SyntaxNode } from '@lezer/common'
 import { embedOf } from './embeds'
 import { calloutClass, calloutType, elementOf, fencesOf, PROPERTY, quoteMarker, type Slice, sizedImage } from './extensions'
+import { wikiParts } from './link-syntax'
 import { prefixOf } from './lists'
 import { type Align, alignOf, cellsOf, contentOf, isInOneCell } from './tables'
 
@@ -111,6 +112,9 @@ export function spansOf(state: EditorState, from: number, to: number, carets: nu
         const end = line.from + doc.sliceString(line.from, from).trimEnd().length
         return end > owner.firstChild!.to ? mark('hidden', end, to, line) : undefined
       }
+      case 'WikiLink':
+        mark('hidden', from, from + wikiParts(doc.sliceString(from, to)).at, node)
+        return mark('hidden', to - 2, to, node)
       case 'Link':
       case 'Autolink': {
         const [open, close] = node.getChildren('LinkMark')
@@ -206,6 +210,8 @@ export const isContents = (paragraph: SyntaxNode, source: string): boolean =>
 
 /** Returns the URL and alt text of `![alt](url)`. */
 export function imageOf(image: SyntaxNode, slice: (from: number, to: number) => string): [string, string] {
+  const source = image.firstChild === null ? slice(image.from, image.to) : ''
+  if (source.startsWith('![[')) return [wikiParts(source).url, source.slice(0, -2).replace(/^[^|]*/, '')]
   const sized = sizedImage(slice(image.from, image.to))
   if (sized !== undefined) return sized
   const [open, close] = image.getChildren('LinkMark')

@@ -10,8 +10,9 @@ import { icon } from '../ui/icons'
 import { groupItems, type MenuItem, menuButton, openMenu } from '../ui/menu'
 import { commands } from './commands'
 import type { Editor } from './editor'
-import { chooseFromSheet, chooseImages } from './insert-embeds'
+import { chooseFiles, chooseFromSheet } from './insert-embeds'
 import type { TextFormat } from './languages'
+import { Links } from './links'
 import { toggleTask } from './live'
 import { outline } from './outline'
 import { diagramsDrawn } from './parts'
@@ -55,6 +56,7 @@ export class Panes {
   ) {
     const { view, undoManager } = editor
     this.preview = new Preview(canWrite ? position => this.toggleTask(position) : undefined, editor.figures)
+    const links = new Links(editor.figures.text, view, this.preview)
     const asUndoStep = (command: Command): void => {
       undoManager.stopCapturing()
       command(view)
@@ -64,7 +66,9 @@ export class Panes {
       ...commands,
       undo: () => undoManager.undo(),
       redo: () => undoManager.redo(),
-      picture: chooseImages,
+      picture: () => chooseFiles(view, 'image/png,image/jpeg,image/gif,image/webp'),
+      attach: () => chooseFiles(view, ''),
+      backlinks: (_, button) => links.showBacklinks(button),
       chart: chooseFromSheet,
       table: (_, button) => {
         if (commands.table(view)) return
@@ -108,7 +112,13 @@ export class Panes {
       h('div', { class: 'tool-row' }, ...groups),
       this.modeGroup,
     )
-    this.element = h('div', { class: 'panes' }, h('div', { class: 'writing' }, view.dom), this.preview.element)
+    this.element = h(
+      'div',
+      { class: 'panes' },
+      h('div', { class: 'writing' }, view.dom),
+      this.preview.element,
+      links.notice.element,
+    )
     root.append(this.tools, this.element)
     const { signal } = this.closed
     addEventListener('beforeprint', this.onPrint, { signal })

@@ -11,6 +11,7 @@ import { embedOf } from './embeds'
 import { attribute, calloutClass, calloutType, elementOf, fencesOf, quoteMarker, type Slice, splitImageWidth } from './extensions'
 import type { Figures } from './figures'
 import { LANGUAGES } from './languages'
+import { hrefOf, wikiParts } from './link-syntax'
 import { proseParser } from './markdown'
 import { imageOf, isContents } from './markup'
 import { contentsElement, diagramElement, mathElement } from './parts'
@@ -324,7 +325,10 @@ class Renderer {
     if (name !== 'a') return this.inside(h(/^<kbd/i.test(tag) ? 'kbd' : name), node)
     const [href, wasInLink] = [attribute(tag, 'href'), this.isInLink]
     this.isInLink = true
-    const link = this.inside(LINKS.test(href) ? h('a', { href, target: '_blank', rel: 'noopener noreferrer' }) : h('span'), node)
+    const link = this.inside(
+      LINKS.test(href) ? h('a', { href: hrefOf(href), target: '_blank', rel: 'noopener noreferrer' }) : h('span'),
+      node,
+    )
     this.isInLink = wasInLink
     return link
   }
@@ -368,6 +372,10 @@ class Renderer {
         const code = this.source.slice(node.firstChild!.to, node.lastChild!.from).trim()
         const shown = node.parent?.name === 'TableCell' ? code.replaceAll('\\|', '|') : code
         return h('code', {}, this.highlight(shown, this.source.indexOf(code, node.firstChild!.to)))
+      }
+      case 'WikiLink': {
+        const { url, text, at } = wikiParts(this.text(node))
+        return h('a', { href: hrefOf(url) }, this.highlight(text, node.from + at))
       }
       case 'Link':
       case 'Autolink':
@@ -486,7 +494,7 @@ class Renderer {
     if (address === undefined || this.isInLink) return this.inside(h('span'), node)
     const target = isLabelled ? address : autolinkTarget(address)
     const tab = target.startsWith('#') ? {} : { target: '_blank', rel: 'noopener noreferrer' }
-    const element = LINKS.test(target) ? h('a', { href: target, ...tab }) : h('span')
+    const element = LINKS.test(target) ? h('a', { href: hrefOf(target), ...tab }) : h('span')
     this.isInLink = true
     if (isLabelled) this.inside(element, node, ...shown)
     else element.append(this.highlight(this.source.slice(...shown), shown[0]))
@@ -501,7 +509,7 @@ class Renderer {
     if (embed !== null && this.figures !== undefined) return this.figures.element(embed, words)
     const name = splitImageWidth(words)[0] || messages.picture
     if (!LINKS.test(address)) return h('span', {}, name)
-    return h('a', { href: address, class: 'picture', target: '_blank', rel: 'noopener noreferrer' }, name)
+    return h('a', { href: hrefOf(address), class: 'picture', target: '_blank', rel: 'noopener noreferrer' }, name)
   }
 
   private highlight(content: Node | string, from: number): Node {

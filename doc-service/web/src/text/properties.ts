@@ -3,6 +3,7 @@
 import { messages } from '../messages'
 import { h } from '../ui/dom'
 import { PROPERTY } from './extensions'
+import { hrefOf, wikiParts } from './link-syntax'
 
 /** Renders front matter. Flat lists and quoted strings lose their YAML syntax, and anything else is shown as written. */
 export function propertiesElement(source: string): HTMLElement {
@@ -17,9 +18,16 @@ export function propertiesElement(source: string): HTMLElement {
     const items = lines.every(line => /^\s*- /.test(line))
       ? lines.map(line => line.replace('- ', ''))
       : /^\[[^[{]*\]$/.test(text) && (text.slice(1, -1).match(/\s*("[^"]*"|'[^']*'|[^,]+)/g) ?? [])
-    return [h('dt', {}, unquote(name)), h('dd', {}, ...(items ? items.map(it => h('span', {}, unquote(it))) : [unquote(text)]))]
+    return [
+      h('dt', {}, unquote(name)),
+      h('dd', {}, ...(items ? items.map(it => h('span', {}, linked(unquote(it)))) : [linked(unquote(text))])),
+    ]
   })
   return h('details', { class: 'properties' }, h('summary', {}, messages.figures.properties), h('dl', {}, ...rows))
 }
 
 const unquote = (text: string): string => text.trim().replace(/^(["'])(.*)\1$/, '$2')
+
+/** Turns a value such as `[[Plan]]` into a link. */
+const linked = (value: string): Node | string =>
+  /^\[\[[^[\]]+\]\]$/.test(value) ? h('a', { href: hrefOf(wikiParts(value).url) }, wikiParts(value).text) : value

@@ -3,6 +3,7 @@
 import { tags } from '@lezer/highlight'
 import { type MarkdownConfig, Strikethrough, TaskList } from '@lezer/markdown'
 import { extensions } from './extensions'
+import { wikiSyntax } from './link-syntax'
 import { isLazy, tableSyntax } from './table-syntax'
 
 const LABEL = /^\[\^([^\s[\]\\]{1,100})\]/
@@ -139,4 +140,4 @@ const extras: MarkdownConfig = {
 }
 
 /** Everything that the dialect adds to CommonMark. */
-export const syntax = [tableSyntax, TaskList, Strikethrough, extras, extensions]
+export const syntax = [tableSyntax, TaskList, Strikethrough, extras, extensions, wikiSyntax]

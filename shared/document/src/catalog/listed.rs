@@ -22,6 +22,16 @@ pub struct DocumentSummary {
     pub excerpt: Option<String>,
 }
 
+/// The document at the other end of a link.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct LinkedDocument {
+    /// The document's metadata.
+    #[serde(flatten)]
+    pub meta: Meta,
+    /// A wiki link to it, such as `[[Plan]]`.
+    pub markdown: String,
+}
+
 /// A subset of the documents that a user can read.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
@@ -37,4 +47,6 @@ pub enum DocumentListView {
     Shared,
     /// Documents with an open comment thread that needs the user's attention.
     Comments,
+    /// Documents in any folder named `Templates`.
+    Templates,
 }

@@ -36,6 +36,9 @@ pub struct Meta {
     /// The folder, such as `Projects/2026`. Empty if none.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub folder: String,
+    /// Opaque hashes of the document's earlier folders and titles, which keep links to it working.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub former_paths: String,
     /// Name of the last user to edit the document, if known.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub changed_by: String,
@@ -108,6 +111,7 @@ impl Meta {
             schema: SCHEMA,
             keep_deleted: false,
             folder: String::new(),
+            former_paths: String::new(),
             changed_by: String::new(),
             sharing: Sharing::open(),
             charged_to: String::new(),
@@ -160,6 +164,7 @@ impl MetaLookup {
                 "schema" => meta.schema = value.parse().unwrap_or(SCHEMA),
                 "keep_deleted" => meta.keep_deleted = value == "1",
                 "folder" => meta.folder = value.to_owned(),
+                "former_paths" => meta.former_paths = value.to_owned(),
                 "changed_by" => meta.changed_by = value.to_owned(),
                 // An unparsable value grants no access.
                 "sharing" => meta.sharing = serde_json::from_str(value).unwrap_or_default(),

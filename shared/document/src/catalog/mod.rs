@@ -3,10 +3,11 @@
 //! # Layout
 //!
 //! - [`meta`]: document metadata. [`search`]: title search. [`sharing`]: owners and access. [`listed`]: the
-//!   list as one user sees it.
+//!   list as one user sees it. [`paths`]: resolves links between documents.
 
 pub mod listed;
 pub mod meta;
+pub mod paths;
 pub mod search;
 pub mod sharing;
 

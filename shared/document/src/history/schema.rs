@@ -140,6 +140,9 @@ pub struct TrashedDocument {
     pub workspace: String,
     /// The folder that contained the document.
     pub folder: String,
+    /// Opaque hashes of its earlier folders and titles.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub former_paths: String,
     /// The document's owner and the users who had access to it.
     #[serde(default = "Sharing::open")]
     pub sharing: Sharing,

@@ -46,7 +46,7 @@ mod tokens;
 
 pub use archive::zip;
 pub use excerpt::{Excerpt, ExcerptCell};
-pub use notes::{ImportedThread, Note, Notes, is_text, pad_for_paste};
+pub use notes::{ImportedThread, Note, Notes, copy_source, is_text, pad_for_paste};
 pub(crate) use notes::{read, read_clipboard};
 pub use text::{EmbedContent, TextExport, TextFile};
 
@@ -67,7 +67,7 @@ const RANGES_MAX: usize = 50;
 /// The attribute that holds the Markdown source on elements we generate.
 const SOURCE_ATTRIBUTE: &str = "data-rustidocs-markdown";
 
-/// The attribute that marks HTML as copied from a document. The web app also sets it, in `text/clipboard.ts`.
+/// The attribute that marks HTML as copied from a document, with its id. See also `text/clipboard.ts`.
 const COPY_ATTRIBUTE: &str = "data-rustidocs-copy";
 
 /// Escapes text or an attribute value for HTML and XML. Drops control characters that XML forbids.

@@ -1,18 +1,22 @@
 //! Imports documents and their images from a file, archive or clipboard.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use percent_encoding::percent_decode_str;
-use pulldown_cmark::{Event, LinkType, Options, Parser, Tag};
+use pulldown_cmark::{Event, Parser, Tag};
+use rustidocs_document::catalog::search::normalize;
 use rustidocs_editor::comments::Comment;
-use rustidocs_markdown::{DocumentImage, Embed, OPTIONS, PICTURE_BYTES_MAX, PICTURES_MAX};
+use rustidocs_markdown::{
+    DocumentImage, Embed, Link, OPTIONS, PICTURE_BYTES_MAX, PICTURES_MAX, check_file, content_hash,
+    file_name, links, local_path,
+};
 use serde::{Deserialize, Serialize};
 use shared::limits::FILE_BYTES_MAX;
 
-use super::tokens::text_until_end;
 use super::{CONTENT_BYTES_MAX, COPY_ATTRIBUTE, NOTES_MAX, content_too_large, docx, from_html, scheme};
 use crate::FileError;
 use crate::extensions::{DELIMITED, DOCUMENTS, WORKBOOKS};
@@ -20,14 +24,17 @@ use crate::import::{COMPOUND, is_binary};
 use crate::losses::{LossKind, LossPlaces, Losses};
 use crate::package::{Package, resolve_path};
 
+/// Number of bytes at the start of clipboard HTML that are searched for its source.
+const COPY_HEAD_BYTES_MAX: usize = 4_096;
+
 /// The imported documents.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Notes {
     /// The documents, sorted by path.
     pub notes: Vec<Note>,
-    /// The images used by the documents, with their data, keyed by name.
+    /// The images and attachments used by the documents, keyed by content hash.
     #[serde(skip)]
-    pub pictures: BTreeMap<String, (DocumentImage, Vec<u8>)>,
+    pub pictures: BTreeMap<String, Vec<u8>>,
     /// Features that were not preserved.
     pub losses: Losses,
     /// Where they were.
@@ -43,8 +50,8 @@ pub struct Note {
     pub folder: String,
     /// The document's source text.
     pub text: String,
-    /// Names of the images used in the document.
-    pub pictures: BTreeSet<String>,
+    /// Maps the name of each image and attachment to its key in [`Notes::pictures`].
+    pub pictures: BTreeMap<String, String>,
     /// The document's comments and suggestions.
     pub threads: Vec<ImportedThread>,
 }
@@ -85,6 +92,12 @@ pub fn pad_for_paste(markdown: &str, before: &str, after: &str) -> String {
     format!("{}{markdown}{}", missing(&mut before.chars().rev()), missing(&mut after.chars()))
 }
 
+/// Returns the percent-encoded id of the document that clipboard HTML was copied from.
+pub fn copy_source(html: &[u8]) -> Option<String> {
+    let html = decode_text(&html[..html.len().min(COPY_HEAD_BYTES_MAX)]);
+    Some(html.split_once(&format!("<div {COPY_ATTRIBUTE}=\""))?.1.split_once('"')?.0.to_owned())
+}
+
 /// Imports the named file on the current thread.
 pub(crate) fn read(file: &[u8], name: &str) -> Result<Notes, FileError> {
     let (mut reader, (stem, ending)) = (Reader::default(), split_extension(name));
@@ -113,12 +126,14 @@ impl Notes {
         self.places.add(kind, paragraph.chars().filter(|it| !super::marks::is_mark(*it)));
     }
 
-    /// Stores an image. Returns its name, or `None` if it is not allowed in a document.
-    pub(crate) fn store_image(&mut self, bytes: Vec<u8>) -> Option<String> {
-        let picture = DocumentImage::from_bytes(&bytes).ok()?;
-        let name = picture.name.clone();
-        self.pictures.insert(name.clone(), (picture, bytes));
-        Some(name)
+    /// Stores a file and returns its key.
+    pub(crate) fn store(&mut self, bytes: Vec<u8>) -> String {
+        self.pictures.entry(content_hash(&bytes)).insert_entry(bytes).key().clone()
+    }
+
+    /// Returns the name and the content of a note's images and attachments.
+    pub fn files<'n>(&'n self, note: &'n Note) -> impl Iterator<Item = (&'n String, &'n Vec<u8>)> {
+        note.pictures.iter().filter_map(|(name, key)| Some((name, self.pictures.get(key)?)))
     }
 }
 
@@ -128,7 +143,7 @@ struct Reader<'f> {
     archive: Option<Package<'f>>,
     /// The paths of the archive's files.
     paths: BTreeSet<String>,
-    /// Maps each archive file referenced by a note to the name of the stored image.
+    /// Maps each archive file referenced by a note to its key, or to `None` if it was rejected.
     shown: BTreeMap<String, Option<String>>,
     /// Total bytes of text and images so far.
     bytes: usize,
@@ -177,13 +192,7 @@ impl<'f> Reader<'f> {
             _ if file.starts_with(COMPOUND) => return Err(FileError::LockedOrOld),
             "docx" => {
                 let note = docx::read(file, &mut self.read)?;
-                self.count_bytes(
-                    note.pictures
-                        .iter()
-                        .filter_map(|it| self.read.pictures.get(it))
-                        .map(|it| it.1.len())
-                        .sum(),
-                )?;
+                self.count_bytes(self.read.files(&note).map(|(_, bytes)| bytes.len()).sum())?;
                 (note, stem)
             }
             _ if is_binary(file) || file.starts_with(b"%PDF") => return Err(FileError::Unknown),
@@ -199,88 +208,66 @@ impl<'f> Reader<'f> {
         Ok(self.read.notes.push_mut(Note { title, ..note }))
     }
 
-    /// Stores a document's images and rewrites their URLs to point to the stored files. Images come from the
-    /// archive or from data URLs.
+    /// Stores a document's images and attachments. Only data URLs and absolute URLs are rewritten.
     fn import_images(&mut self, source: &str, folder: &str) -> Result<Note, FileError> {
         let (mut note, mut copied) = (Note::default(), 0);
-        for (range, address, words) in self.find_images(source) {
-            let is_data = scheme(&address) == Some("data");
-            let name = if is_data {
-                decode_data_url(&address).and_then(|bytes| self.read.store_image(bytes))
-            } else {
-                self.import_archive_image(folder, &address)?
+        for link in links(source) {
+            let Link { url, is_image, .. } = &link;
+            let is_inline = *is_image && scheme(url) == Some("data");
+            let is_remote = matches!(scheme(url), Some("http" | "https")) || url.starts_with("/documents/");
+            let key = match is_inline {
+                true => decode_data_url(url).map(|it| self.read.store(it)),
+                false => self.import_archive_file(folder, &link)?,
             };
-            let name = name.filter(|name| note.pictures.len() < PICTURES_MAX || note.pictures.contains(name));
-            self.read.losses.add_if(LossKind::Pictures, name.is_none());
-            let new = match name {
-                Some(name) => {
-                    if note.pictures.insert(name.clone()) {
-                        self.count_bytes(self.read.pictures.get(&name).map_or(0, |(_, bytes)| bytes.len()))?;
-                    }
-                    let picture = Embed::Picture(name);
-                    if picture.url() == address {
-                        continue;
-                    }
-                    picture.markdown(&words)
-                }
-                None if is_data => words,
-                // Keep the URL so the user can see which image is missing.
-                None => continue,
-            };
-            note.text.extend([&source[copied..range.start], &new]);
-            copied = range.end;
+            let bytes = key.as_ref().and_then(|key| self.read.pictures.get(key));
+            let needs_url = *is_image && Embed::parse(url).is_none();
+            let renamed =
+                bytes.filter(|_| needs_url).and_then(|it| Some(DocumentImage::from_bytes(it).ok()?.name));
+            let name = renamed.clone().or(file_name(url).filter(|_| key.is_some()));
+            let name = name.filter(|it| note.pictures.len() < PICTURES_MAX || note.pictures.contains_key(it));
+            // An SVG image is attached, but not displayed.
+            let is_shown = name.as_deref().and_then(DocumentImage::media_type_for_name).is_some();
+            let is_svg = source[link.range.start..].starts_with('!') && url.contains(".svg");
+            self.read.losses.add_if(LossKind::Pictures, (*is_image || is_svg) && !is_remote && !is_shown);
+            self.read.losses.add_if(LossKind::Files, !is_image && key.is_some() && name.is_none());
+            if name.zip(key).is_some_and(|(name, key)| note.pictures.insert(name, key).is_none()) {
+                self.count_bytes(bytes.map_or(0, Vec::len))?;
+            }
+            let (range, new) =
+                match (renamed.filter(|_| is_shown).map(Embed::Picture), link.url_range(source)) {
+                    (Some(image), Some(range)) => (range, image.url()),
+                    (Some(image), None) => (link.range, image.markdown(&link.text)),
+                    (None, _) if is_inline => (link.range, link.text),
+                    (None, _) => continue,
+                };
+            if let Some(before) = source.get(copied..range.start) {
+                note.text.extend([before, &new]);
+                copied = range.end;
+            }
         }
         note.text.push_str(&source[copied..]);
         Ok(note)
     }
 
-    /// Returns the range, URL and alt text of each non-remote image. Also counts links to other notes.
-    fn find_images(&mut self, source: &str) -> Vec<(Range<usize>, String, String)> {
-        // Obsidian writes `![[picture.png]]` and `[[Other note]]`.
-        let mut events = Parser::new_ext(source, OPTIONS | Options::ENABLE_WIKILINKS).into_offset_iter();
-        let mut pictures = Vec::new();
-        while let Some((event, range)) = events.next() {
-            match event {
-                Event::Start(Tag::Image { dest_url: address, link_type, .. }) => {
-                    let words = text_until_end(events.by_ref().map(|(event, _)| event));
-                    let is_remote = matches!(scheme(&address), Some("http" | "https"));
-                    if !is_remote && matches!(Embed::parse(&address), None | Some(Embed::Picture(_))) {
-                        let is_wiki = matches!(link_type, LinkType::WikiLink { .. });
-                        pictures.push((
-                            range,
-                            address.to_string(),
-                            if is_wiki { String::new() } else { words },
-                        ));
-                    }
-                }
-                Event::Start(Tag::Link { dest_url: address, link_type, .. }) if self.archive.is_some() => {
-                    let file = address.split('#').next().unwrap_or_default();
-                    let is_note = matches!(link_type, LinkType::WikiLink { .. })
-                        || scheme(file).is_none() && DOCUMENTS.contains(&&*split_extension(file).1);
-                    self.read.losses.add_if(LossKind::NoteLinks, is_note);
-                }
-                _ => {}
-            }
-        }
-        pictures
-    }
-
-    /// Stores an image referenced by a note in `folder`. Returns its new name.
-    fn import_archive_image(&mut self, folder: &str, address: &str) -> Result<Option<String>, FileError> {
-        let address = percent_decode_str(address).decode_utf8_lossy();
-        let end = format!("/{}", address.trim_start_matches('/'));
-        // Obsidian resolves an image in any folder if its name is unique.
-        let elsewhere = || {
-            let mut found = self.paths.iter().filter(|path| path.ends_with(&end) || **path == end[1..]);
-            found.next().filter(|_| found.next().is_none())
+    /// Stores the file that a note in `folder` refers to, unless it is another note. Returns its key.
+    fn import_archive_file(&mut self, folder: &str, link: &Link) -> Result<Option<String>, FileError> {
+        // HedgeDoc refers to its `uploads` directory by absolute URL.
+        let upload =
+            link.url.rfind("/uploads/").filter(|_| link.is_image).map(|at| link.url[at..].to_owned());
+        let is_file = |path: &String| path.contains('.') && !DOCUMENTS.contains(&&*split_extension(path).1);
+        let Some(path) = local_path(&link.url).or(upload).filter(is_file) else { return Ok(None) };
+        // Like Obsidian, ignore case and fall back to the nearest file whose path ends like this.
+        let end = normalize(&format!("/{}", path.trim_start_matches('/')));
+        let nearness = |it: &&String| {
+            (it.split('/').zip(folder.split('/')).take_while(|(a, b)| a == b).count(), Reverse(it.len()))
         };
-        let Some(file) = self.paths.get(&resolve_path(folder, &address)).or_else(elsewhere).cloned() else {
-            return Ok(None);
-        };
+        let elsewhere = self.paths.iter().filter(|it| normalize(&format!("/{it}")).ends_with(&end));
+        let found = self.paths.get(&resolve_path(folder, &path)).or_else(|| elsewhere.max_by_key(nearness));
+        let Some(file) = found.cloned() else { return Ok(None) };
         if !self.shown.contains_key(&file) {
-            let name =
-                self.read_entry(&file, PICTURE_BYTES_MAX)?.and_then(|bytes| self.read.store_image(bytes));
-            self.shown.insert(file.clone(), name);
+            let bytes = self.read_entry(&file, PICTURE_BYTES_MAX)?.filter(|it| check_file(&file, it).is_ok());
+            self.read.losses.add_if(LossKind::Files, bytes.is_none() && !link.is_image);
+            self.shown.insert(file.clone(), bytes.map(|bytes| self.read.store(bytes)));
         }
         Ok(self.shown.get(&file).cloned().flatten())
     }

@@ -2,10 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pulldown_cmark::{Event, Parser, Tag, TagEnd};
+use pulldown_cmark::{Event, Tag, TagEnd};
 use rustidocs_editor::comments::Thread;
-use rustidocs_markdown::{DocumentImage, Embed, OPTIONS, PICTURES_MAX, is_markdown};
+use rustidocs_markdown::{
+    DocumentImage, Embed, PICTURES_MAX, file_name, file_names, is_markdown, links, local_path, parse,
+};
 use rustidocs_sheet::style::Align;
+use shared::names::path_segment;
 
 use super::excerpt::{Excerpt, ExcerptCell};
 use super::flow::Flow;
@@ -17,11 +20,12 @@ use super::{
 use crate::FileError;
 use crate::Format;
 use crate::losses::{LossKind, Losses};
+use crate::package::resolve_path;
 
 /// The content of an [`Embed`].
 #[derive(Debug, Clone)]
 pub enum EmbedContent {
-    /// An image file, or a rendered chart.
+    /// An image, an attachment, or a rendered chart.
     Picture(Vec<u8>),
     /// The cells of a range.
     Cells(Excerpt),
@@ -35,12 +39,16 @@ pub struct TextExport {
     source: String,
     /// The comments and suggestions, with their places. Only docx files include them.
     pub threads: Vec<Thread>,
-    /// Images by URL.
+    /// The document's URL in the web app, through which its links to documents and attachments are opened.
+    pub url: Option<String>,
+    /// Attachments by name.
+    attachments: BTreeMap<String, Vec<u8>>,
+    /// Distinct images, by the URL of their hash name.
     pub(super) pictures: BTreeMap<String, (DocumentImage, Vec<u8>)>,
     /// The Markdown table lines for each embedded range, and whether the range was truncated.
     tables: BTreeMap<String, (Vec<String>, bool)>,
-    /// Each chart's image.
-    charts: BTreeMap<String, Embed>,
+    /// The entry in `pictures` for the URL of each image and chart.
+    stored_as: BTreeMap<String, Embed>,
     /// Total size in bytes of the embedded content.
     bytes: usize,
 }
@@ -69,16 +77,17 @@ impl TextExport {
         if !self.has_embeds() || self.source.len() > SOURCE_BYTES_MAX {
             return Vec::new();
         }
-        // A Markdown export also needs the images in comments, which the dialect skips.
-        let shown = rustidocs_markdown::parse(&self.source).into_iter().map(|(event, _)| event);
-        let addresses = Parser::new_ext(&self.source, OPTIONS).chain(shown).filter_map(|event| match event {
-            Event::Start(Tag::Image { dest_url, .. }) => Some(Embed::parse(&dest_url)?.url()),
-            _ => None,
-        });
-        let addresses: BTreeSet<String> = addresses.collect();
-        let all = || addresses.iter().filter_map(|address| Embed::parse(address));
+        let images = links(&self.source).into_iter().filter(|link| link.is_image);
+        let embeds: BTreeSet<Embed> = images.filter_map(|link| Embed::parse(&link.url)).collect();
+        let all = || embeds.iter().cloned();
         let pictures = all().filter(|it| matches!(it, Embed::Picture(_))).take(PICTURES_MAX);
         pictures.chain(all().filter(|it| !matches!(it, Embed::Picture(_))).take(RANGES_MAX)).collect()
+    }
+
+    /// Returns the [embeds](Self::embeds), plus any linked files if the format can contain them.
+    pub fn needed_for(&self, format: Format) -> BTreeSet<Embed> {
+        let files = file_names(if format == Format::Bundle { &self.source } else { "" });
+        files.into_iter().take(PICTURES_MAX).map(Embed::Picture).chain(self.embeds()).collect()
     }
 
     /// Supplies the content of an image, range or chart.
@@ -93,7 +102,9 @@ impl TextExport {
                 if let Ok(picture) = DocumentImage::from_bytes(&bytes) {
                     let own = Embed::Picture(picture.name.clone());
                     self.pictures.insert(own.url(), (picture, bytes));
-                    self.charts.extend(matches!(embed, Embed::Chart { .. }).then(|| (embed.url(), own)));
+                    self.stored_as.extend([(own.url(), own.clone()), (embed.url(), own)]);
+                } else if let Embed::Picture(name) = embed {
+                    self.attachments.insert(name.clone(), bytes);
                 }
             }
             EmbedContent::Cells(Excerpt { rows, is_cut, .. }) => {
@@ -135,16 +146,16 @@ impl TextExport {
     }
 
     /// Returns HTML for the clipboard. If this content is pasted back into a document, the plain text version
-    /// is used instead.
+    /// is used instead, and its files are copied from the document with this id.
     ///
     /// # Errors
     ///
     /// Fails if the text is too large.
-    pub fn for_clipboard(&self) -> Result<String, FileError> {
+    pub fn for_clipboard(&self, id: &str) -> Result<String, FileError> {
         let losses = &mut Losses::default();
         let body =
             to_html::body(&ParsedMarkdown::parse(&self.expand(&self.source, losses)?, self, losses), self)?;
-        Ok(format!("<meta charset=\"utf-8\"><div {COPY_ATTRIBUTE}>{body}</div>"))
+        Ok(format!("<meta charset=\"utf-8\"><div {COPY_ATTRIBUTE}=\"{}\">{body}</div>", path_segment(id)))
     }
 
     /// Returns the document as paragraphs and tables, along with any features that were lost in the
@@ -161,7 +172,7 @@ impl TextExport {
 
     /// Returns an image referenced by a [`Flow`], with its data.
     pub fn image(&self, address: &str) -> Option<&(DocumentImage, Vec<u8>)> {
-        self.pictures.get(address)
+        self.pictures.get(&self.stored_as.get(&Embed::Picture(file_name(address)?).url())?.url())
     }
 
     /// Returns a file name for this document.
@@ -186,12 +197,22 @@ impl TextExport {
             return Ok(TextFile { bytes: source.into_bytes(), name, content_type, losses });
         }
         let name = self.file_name("md");
-        if self.pictures.is_empty() {
+        let mut files = BTreeMap::new();
+        for link in links(if source.len() > SOURCE_BYTES_MAX { "" } else { &source }) {
+            let Some(path) = local_path(&link.url) else { continue };
+            let bytes = self.image(&link.url).map(|(_, bytes)| bytes).or(self.attachments.get(&path));
+            losses.add_if(LossKind::Files, bytes.is_none() && !link.is_image && path.starts_with("files/"));
+            files.extend(bytes.map(|bytes| (path.replace('\\', "/"), &bytes[..])));
+        }
+        if files.is_empty() {
             let content_type = Format::Markdown.content_type();
             return Ok(TextFile { bytes: source.into_bytes(), name, content_type, losses });
         }
-        let pictures = self.pictures.iter().map(|(address, (_, bytes))| (address.clone(), &bytes[..]));
-        let bytes = zip([(name, source.as_bytes())].into_iter().chain(pictures))?;
+        // The note is nested deeply enough for paths such as `../a.png` to stay inside the archive.
+        let folder = "notes/".repeat(files.keys().map(|it| it.matches("../").count()).max().unwrap_or(0));
+        files.insert(name, source.as_bytes());
+        let files = files.iter().map(|(path, bytes)| (resolve_path(&folder, &format!("./{path}")), *bytes));
+        let bytes = zip(files.collect::<BTreeMap<_, _>>())?;
         Ok(TextFile { bytes, name: self.file_name("zip"), content_type: "application/zip", losses })
     }
 
@@ -214,7 +235,7 @@ impl TextExport {
     /// Also counts the embeds whose content is missing.
     fn with_tables(&self, source: &str, losses: &mut Losses) -> Result<String, FileError> {
         check_length(source)?;
-        let mut events = rustidocs_markdown::parse(source).into_iter();
+        let mut events = parse(source).into_iter();
         let (mut out, mut copied, mut open) = (String::new(), 0, Vec::new());
         while let Some((event, range)) = events.next() {
             let embed = match event {
@@ -248,13 +269,13 @@ impl TextExport {
                     check_length(&out)?;
                 }
                 (Embed::Range { .. }, None) => losses.add(LossKind::Ranges, 1),
-                (Embed::Chart { .. }, _) if let Some(picture) = self.charts.get(&embed.url()) => {
+                (Embed::Chart { .. }, _) if let Some(picture) = self.stored_as.get(&embed.url()) => {
                     out.extend([&source[copied..range.start], &picture.markdown(&words)]);
                     copied = range.end;
                 }
                 (Embed::Chart { .. }, _) => losses.add(LossKind::Charts, 1),
                 (Embed::Picture(_), _) => {
-                    losses.add_if(LossKind::Pictures, !self.pictures.contains_key(&embed.url()));
+                    losses.add_if(LossKind::Pictures, !self.stored_as.contains_key(&embed.url()));
                 }
             }
         }

@@ -5,10 +5,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use percent_encoding::percent_decode_str;
 use pulldown_cmark::{CodeBlockKind, CowStr, Event, LinkType, Tag, TagEnd};
-use rustidocs_markdown::{COMMENT, Embed, FRONT_MATTER, parse, split_image_width};
+use rustidocs_markdown::{COMMENT, Embed, FRONT_MATTER, local_path, parse, split_image_width};
+use shared::names::path_segment;
 
 use super::is_safe_url;
+use super::marks::is_mark;
 use super::text::TextExport;
 use crate::losses::{LossKind, Losses};
 
@@ -99,10 +102,16 @@ impl<'a> ParsedMarkdown<'a> {
                     continue;
                 }
                 Event::Start(Tag::Link { link_type, dest_url, .. }) => {
-                    let address = if link_type == LinkType::Email {
-                        format!("mailto:{dest_url}").into()
-                    } else {
-                        dest_url
+                    let address = match (link_type, &text.url) {
+                        (LinkType::Email, _) => format!("mailto:{dest_url}").into(),
+                        (_, Some(url)) if local_path(&dest_url).is_some() => {
+                            format!("{url}?link={}", path_segment(&dest_url.replace(is_mark, ""))).into()
+                        }
+                        (LinkType::WikiLink { .. }, _) if dest_url.starts_with('#') => {
+                            let heading = percent_decode_str(&dest_url).decode_utf8_lossy();
+                            format!("#{}", heading_id(&heading, &mut BTreeMap::new())).into()
+                        }
+                        _ => dest_url,
                     };
                     (is_in_link, is_link_kept) = (true, is_allowed_link(&address));
                     out.extend(is_link_kept.then(|| link(address)));

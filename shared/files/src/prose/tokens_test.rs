@@ -16,7 +16,7 @@ fn export(source: &str) -> [String; 2] {
         text.add(&embed, EmbedContent::Picture(image.clone())).unwrap();
     }
     let mut docx = zip::ZipArchive::new(Cursor::new(text.export(Format::Docx).unwrap().bytes)).unwrap();
-    [text.for_clipboard().unwrap(), read_to_string(docx.by_name("word/document.xml").unwrap()).unwrap()]
+    [text.for_clipboard("a").unwrap(), read_to_string(docx.by_name("word/document.xml").unwrap()).unwrap()]
 }
 
 #[test]

@@ -3,13 +3,13 @@
 use axum::Json;
 use axum::body::{Body, to_bytes};
 use axum::extract::Query;
-use axum::response::{IntoResponse, Response};
+use axum::response::IntoResponse;
 use rustidocs_editor::comments::{CommentCommand, ThreadList, ThreadUpdate};
 use serde::Deserialize;
 use utoipa::IntoParams;
 
 use super::{DocumentPath, DocumentRequest};
-use crate::api::http::HttpError;
+use crate::api::http::{HttpError, HttpResult};
 use crate::auth::{AccessDenied, AccessRole};
 use crate::replica::calls::comments::CommentContext;
 
@@ -37,7 +37,7 @@ struct ThreadsQuery {
 #[utoipa::path(get, path = "/documents/{id}/comments", tag = "comments", operation_id = "list_comments",
     params(DocumentPath, ThreadsQuery),
     responses((status = 200, description = "The comment threads.", body = ThreadList)))]
-pub(crate) async fn list(asked: DocumentRequest<'_>) -> Result<Response, HttpError> {
+pub(crate) async fn list(asked: DocumentRequest<'_>) -> HttpResult {
     let DocumentRequest { replicas, service, claims, id, parts } = asked;
     let review = CommentContext { replicas, id, claims, role: service.auth.role(claims, id).await? };
     let ThreadsQuery { known, places, name, key } = Query::try_from_uri(&parts.uri)?.0;
@@ -51,7 +51,7 @@ pub(crate) async fn list(asked: DocumentRequest<'_>) -> Result<Response, HttpErr
     params(DocumentPath),
     request_body(content = CommentCommand, example = json!({"do": "add", "cell": "B2", "text": "Is this right?"})),
     responses((status = 200, description = "Saved successfully.", body = ThreadUpdate)))]
-pub(crate) async fn change(asked: DocumentRequest<'_>, body: Body) -> Result<Response, HttpError> {
+pub(crate) async fn change(asked: DocumentRequest<'_>, body: Body) -> HttpResult {
     let DocumentRequest { replicas, service, claims, id, parts } = asked;
     let body = to_bytes(body, COMMAND_BYTES_MAX).await;
     // Access may be revoked while the body is uploading.

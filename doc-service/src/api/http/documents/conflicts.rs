@@ -1,14 +1,13 @@
 //! `/documents/{id}/conflicts`: values that were overwritten or deleted by concurrent edits.
 
 use axum::extract::Query;
-use axum::response::Response;
 use rustidocs_sheet::conflict::Conflicts;
 use serde::Deserialize;
 use utoipa::IntoParams;
 
 use super::content::response;
 use super::{DocumentPath, DocumentRequest};
-use crate::api::http::HttpError;
+use crate::api::http::HttpResult;
 use crate::replica::calls::ApiCall;
 use crate::replica::calls::call::{ApiTask, ReadOp};
 
@@ -27,7 +26,7 @@ struct ListQuery {
 #[utoipa::path(get, path = "/documents/{id}/conflicts", tag = "content", operation_id = "list_conflicts",
     params(DocumentPath, ListQuery),
     responses((status = 200, description = "The list of conflicts.", body = Conflicts)))]
-pub(crate) async fn list(asked: DocumentRequest<'_>) -> Result<Response, HttpError> {
+pub(crate) async fn list(asked: DocumentRequest<'_>) -> HttpResult {
     let DocumentRequest { replicas, claims, id, parts, .. } = asked;
     let ListQuery { locale } = Query::try_from_uri(&parts.uri)?.0;
     let call = ApiCall::new(claims, locale.as_deref(), ApiTask::Read(ReadOp::Conflicts))?;

@@ -19,6 +19,7 @@ use percent_encoding::percent_decode_str;
 use rustidocs_document::rich::{Dialect, RichTextNode, RootChoice};
 use rustidocs_files::Format;
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 use shared::limits::{FILE_BYTES_MAX, HTTP_BODY_BYTES_MAX, PROGRAM_JSON_BYTES_MAX};
 use shared::names::DocumentId;
@@ -30,7 +31,7 @@ use super::images::{self, ImagePath};
 use super::upload::Binary;
 use super::versions::{self, VersionPath};
 use super::{DocumentPath, DocumentRequest, comments, events, export, records};
-use crate::api::http::{Caller, HttpError};
+use crate::api::http::{Caller, HttpError, HttpResult};
 use crate::auth::AccessRole;
 use crate::replica::Replicas;
 use crate::replica::calls::call::{ApiTask, Idempotency, ReadOp, Rendering, WriteOp};
@@ -40,34 +41,38 @@ use crate::replica::calls::schemas::{
 };
 use crate::replica::calls::{ApiCall, CallResponse, Problem, commands};
 
-/// The document subresource that a path refers to.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Resource<'a> {
-    /// The range, still percent-encoded.
-    Values(&'a str),
-    Rows,
-    Tables,
-    /// The table name.
-    Records(&'a str),
-    Edits,
-    Content,
-    Events,
-    /// The address of an embedded range.
-    Excerpt(&'a str),
-    Conflicts,
-    Charts,
-    /// The chart id.
-    Chart(&'a str),
-    Comments,
-    Pictures,
-    /// The image name.
-    Picture(&'a str),
-    Versions,
-    /// The version id.
-    Version(&'a str),
-    Restore(&'a str),
-    Changes(&'a str),
-    Revert,
+/// Each subresource's path, its methods, and the role that is required to read it. `*` is a parameter.
+const RESOURCES: [(&str, &str, AccessRole); 20] = [
+    ("values/*", "GET, HEAD, PUT", AccessRole::Read),
+    ("content", "GET, HEAD, PUT", AccessRole::Read),
+    ("rows", "POST", AccessRole::Write),
+    ("edits", "POST", AccessRole::Write),
+    ("tables", "GET", AccessRole::Read),
+    ("tables/*/records", "GET, POST, PUT, PATCH, DELETE", AccessRole::Read),
+    ("comments", "GET, POST", AccessRole::Read),
+    ("references", "GET", AccessRole::Read),
+    ("events", "GET", AccessRole::Read),
+    ("excerpts/*", "GET", AccessRole::Read),
+    ("conflicts", "GET", AccessRole::Write),
+    ("charts", "GET", AccessRole::Read),
+    ("charts/*", "GET", AccessRole::Read),
+    ("pictures", "POST", AccessRole::Write),
+    ("pictures/*", "GET, DELETE", AccessRole::Read),
+    ("versions", "GET, POST", AccessRole::Write),
+    ("versions/*", "GET", AccessRole::Write),
+    ("versions/*/restore", "POST", AccessRole::Write),
+    ("versions/*/changes", "GET", AccessRole::Write),
+    ("revert", "POST", AccessRole::Write),
+];
+
+/// A row of [`RESOURCES`], with the percent-encoded document id and parameter from the path.
+#[derive(Clone, Copy)]
+struct Resource<'a> {
+    pattern: &'static str,
+    methods: &'static str,
+    read_role: AccessRole,
+    id: &'a str,
+    parameter: &'a str,
 }
 
 /// The range path parameter.
@@ -166,92 +171,40 @@ pub async fn intercept(State(replicas): State<Arc<Replicas>>, request: Request, 
     let has_format =
         uri.query().is_some_and(|query| query.split('&').any(|part| part.starts_with("format=")));
     match resource(uri.path()).filter(|_| !(has_format && request.method().is_safe())) {
-        Some((_, resource)) if !resource.methods().split(", ").any(|it| it == request.method()) => {
-            let refusal =
-                HttpError::method_not_allowed(format!("this endpoint accepts {}", resource.methods()));
-            ([(ALLOW, resource.methods())], refusal).into_response()
+        Some(Resource { methods, .. }) if !methods.split(", ").any(|it| it == request.method()) => {
+            let refusal = HttpError::method_not_allowed(format!("this endpoint accepts {methods}"));
+            ([(ALLOW, methods)], refusal).into_response()
         }
         // Without this header, the router would list the methods of `/documents/{*id}`.
-        Some((id, resource)) => {
-            ([(ALLOW, resource.methods())], dispatch(&replicas, id, resource, request).await).into_response()
-        }
+        Some(found) => ([(ALLOW, found.methods)], dispatch(&replicas, found, request).await).into_response(),
         None => next.run(request).await,
     }
 }
 
 /// Returns true for paths that transfer a whole file, which may take longer than other requests.
 pub(crate) fn is_file_transfer_path(path: &str) -> bool {
-    matches!(
-        resource(path),
-        Some((
-            _,
-            Resource::Content
-                | Resource::Pictures
-                | Resource::Version(_)
-                | Resource::Restore(_)
-                | Resource::Changes(_)
-                | Resource::Revert
-        ))
-    )
+    let is_slow = |it: &str| matches!(it, "content" | "pictures" | "revert") || it.starts_with("versions/");
+    resource(path).is_some_and(|it| is_slow(it.pattern))
 }
 
 /// Returns true if writes to this path accept [`WriteConditions`].
 pub(crate) fn supports_write_conditions(path: &str) -> bool {
-    use Resource::{Content, Edits, Records, Restore, Revert, Rows, Values};
-    matches!(resource(path), Some((_, Values(_) | Records(_) | Rows | Edits | Content | Restore(_) | Revert)))
+    let writes = ["values/*", "tables/*/records", "rows", "edits", "content", "versions/*/restore", "revert"];
+    resource(path).is_some_and(|it| writes.contains(&it.pattern))
 }
 
-fn resource(path: &str) -> Option<(&str, Resource<'_>)> {
+fn resource(path: &str) -> Option<Resource<'_>> {
     let (id, rest) = path.strip_prefix("/documents/")?.split_once('/')?;
-    let resource = match rest {
-        "rows" => Resource::Rows,
-        "tables" => Resource::Tables,
-        _ if let Some(table) = rest.strip_prefix("tables/") => {
-            Resource::Records(table.strip_suffix("/records")?)
-        }
-        "edits" => Resource::Edits,
-        "content" => Resource::Content,
-        "comments" => Resource::Comments,
-        "events" => Resource::Events,
-        _ if let Some(range) = rest.strip_prefix("excerpts/") => Resource::Excerpt(range),
-        "conflicts" => Resource::Conflicts,
-        "charts" => Resource::Charts,
-        _ if let Some(chart) = rest.strip_prefix("charts/") => Resource::Chart(chart),
-        "pictures" => Resource::Pictures,
-        _ if let Some(name) = rest.strip_prefix("pictures/") => Resource::Picture(name),
-        "versions" => Resource::Versions,
-        "revert" => Resource::Revert,
-        _ if let Some(version) = rest.strip_prefix("versions/") => match version.split_once('/') {
-            Some((version, "restore")) => Resource::Restore(version),
-            Some((version, "changes")) => Resource::Changes(version),
-            Some(_) => return None,
-            None => Resource::Version(version),
-        },
-        _ => Resource::Values(rest.strip_prefix("values/")?),
-    };
-    Some((id, resource))
-}
-
-impl Resource<'_> {
-    fn methods(self) -> &'static str {
-        match self {
-            Resource::Values(_) | Resource::Content => "GET, HEAD, PUT",
-            Resource::Rows
-            | Resource::Edits
-            | Resource::Pictures
-            | Resource::Restore(_)
-            | Resource::Revert => "POST",
-            Resource::Picture(_) => "GET, DELETE",
-            Resource::Records(_) => "GET, POST, PUT, PATCH, DELETE",
-            Resource::Tables | Resource::Events | Resource::Version(_) | Resource::Changes(_) => "GET",
-            Resource::Excerpt(_) | Resource::Conflicts | Resource::Charts | Resource::Chart(_) => "GET",
-            Resource::Versions | Resource::Comments => "GET, POST",
-        }
-    }
+    RESOURCES.into_iter().find_map(|(pattern, methods, read_role)| {
+        let (start, end) = pattern.split_once('*').or((pattern == rest).then_some((rest, "")))?;
+        let parameter = rest.strip_prefix(start)?.strip_suffix(end)?;
+        let is_valid = start != "versions/" || !parameter.contains('/');
+        is_valid.then_some(Resource { pattern, methods, read_role, id, parameter })
+    })
 }
 
 impl<'h> WriteConditions<'h> {
-    pub(crate) fn from_parts(parts: &'h Parts) -> Result<WriteConditions<'h>, HttpError> {
+    pub(crate) fn from_parts(parts: &'h Parts) -> HttpResult<WriteConditions<'h>> {
         let (if_match, idempotency_key) =
             (header_str(&parts.headers, IF_MATCH.as_str())?, header_str(&parts.headers, "idempotency-key")?);
         Ok(WriteConditions { if_match, idempotency_key })
@@ -270,66 +223,45 @@ impl<'h> WriteConditions<'h> {
     }
 }
 
-async fn dispatch(
-    replicas: &Arc<Replicas>,
-    id: &str,
-    resource: Resource<'_>,
-    request: Request,
-) -> Result<Response, HttpError> {
+async fn dispatch(replicas: &Arc<Replicas>, resource: Resource<'_>, request: Request) -> HttpResult {
     let (service, (mut parts, body)) = (replicas.service(), request.into_parts());
+    let (Resource { pattern, id, .. }, is_read) = (resource, parts.method.is_safe());
     let id = decode_segment(id).and_then(|id| id.parse::<DocumentId>().map_err(HttpError::bad_request));
-    if resource == Resource::Events {
+    if pattern == "events" {
         return events::follow(replicas.clone(), id, parts).await;
     }
-    let (Caller { claims, .. }, id) = (Caller::from_request_parts(&mut parts, service).await?, id?);
-    let is_content = matches!(
-        resource,
-        Resource::Values(_)
-            | Resource::Tables
-            | Resource::Records(_)
-            | Resource::Content
-            | Resource::Picture(_)
-            | Resource::Excerpt(_)
-            | Resource::Charts
-            | Resource::Chart(_)
-    );
+    let (Caller(_, claims, IgnoredAny), id) = (Caller::from_request_parts(&mut parts, service).await?, id?);
     let asked = DocumentRequest { replicas, service, claims: &claims, id: &id, parts: &parts };
-    match resource {
-        Resource::Comments if parts.method.is_safe() => return comments::list(asked).await,
-        Resource::Comments => return comments::change(asked, body).await,
-        _ => {}
+    if pattern == "comments" {
+        return if is_read { comments::list(asked).await } else { comments::change(asked, body).await };
     }
-    let role = if parts.method.is_safe() && is_content { AccessRole::Read } else { AccessRole::Write };
+    let role = if is_read { resource.read_role } else { AccessRole::Write };
     service.auth.require_role(&claims, &id, role).await?;
-    if parts.method.is_safe() {
+    if is_read {
         service.auth.audit.record_opening(&claims, &id, "API").await;
     }
-    match resource {
-        Resource::Excerpt(range) => {
-            return excerpts::cells(asked, RangePath { range: decode_segment(range)? }).await;
-        }
-        Resource::Content if role == AccessRole::Read => return read_content(asked).await,
-        Resource::Conflicts => return super::conflicts::list(asked).await,
-        Resource::Charts => return excerpts::charts(asked).await,
-        Resource::Chart(chart) => {
-            return excerpts::chart(asked, ChartPath { chart: decode_segment(chart)? }).await;
-        }
-        Resource::Pictures => return images::add(asked, body).await,
-        Resource::Picture(name) if parts.method.is_safe() => {
-            return images::read(asked, ImagePath { name }).await;
-        }
-        Resource::Picture(name) => return images::delete(asked, ImagePath { name }).await,
-        Resource::Versions if parts.method.is_safe() => return versions::list(asked).await,
-        Resource::Versions => return versions::name(asked, body).await,
-        Resource::Version(version) => return versions::read(asked, VersionPath { version }).await,
-        Resource::Restore(version) => return versions::restore(asked, VersionPath { version }).await,
-        Resource::Changes(version) => return versions::changes(asked, VersionPath { version }).await,
-        Resource::Revert => return versions::revert(asked, body).await,
+    let (name, version) = (decode_segment(resource.parameter)?, VersionPath { version: resource.parameter });
+    match pattern {
+        "excerpts/*" => return excerpts::cells(asked, RangePath { range: name }).await,
+        "content" if is_read => return read_content(asked).await,
+        "conflicts" => return super::conflicts::list(asked).await,
+        "references" => return super::references::list(asked).await,
+        "charts" => return excerpts::charts(asked).await,
+        "charts/*" => return excerpts::chart(asked, ChartPath { chart: name }).await,
+        "pictures" => return images::add(asked, body).await,
+        "pictures/*" if is_read => return images::read(asked, ImagePath { name: &name }).await,
+        "pictures/*" => return images::delete(asked, ImagePath { name: &name }).await,
+        "versions" if is_read => return versions::list(asked).await,
+        "versions" => return versions::name(asked, body).await,
+        "versions/*" => return versions::read(asked, version).await,
+        "versions/*/restore" => return versions::restore(asked, version).await,
+        "versions/*/changes" => return versions::changes(asked, version).await,
+        "revert" => return versions::revert(asked, body).await,
         _ => {}
     }
     let (mut sent, mut _place) = (bytes::Bytes::new(), None);
     if role == AccessRole::Write {
-        let bytes_max = if resource == Resource::Content { FILE_BYTES_MAX } else { PROGRAM_JSON_BYTES_MAX };
+        let bytes_max = if pattern == "content" { FILE_BYTES_MAX } else { PROGRAM_JSON_BYTES_MAX };
         let length =
             header_str(&parts.headers, CONTENT_LENGTH.as_str())?.and_then(|length| length.parse().ok());
         if length.is_none_or(|length: usize| length > HTTP_BODY_BYTES_MAX) {
@@ -342,15 +274,13 @@ async fn dispatch(
         // Access may have been revoked during the upload.
         service.auth.require_role(&claims, &id, role).await?;
     }
-    let (task, locale) = match resource {
-        Resource::Values(range) if role == AccessRole::Read => {
-            read_values(RangePath { range: decode_segment(range)? }, &parts)?
-        }
-        Resource::Values(range) => write_values(RangePath { range: decode_segment(range)? }, &parts, &sent)?,
-        Resource::Tables => records::list_tables(&parts)?,
-        Resource::Records(table) => records::parse(decode_segment(table)?, &parts, &sent)?,
-        Resource::Rows => append_rows(&parts, &sent)?,
-        Resource::Edits => edit(&parts, &sent)?,
+    let (task, locale) = match pattern {
+        "values/*" if is_read => read_values(RangePath { range: name }, &parts)?,
+        "values/*" => write_values(RangePath { range: name }, &parts, &sent)?,
+        "tables" => records::list_tables(&parts)?,
+        "tables/*/records" => records::parse(name, &parts, &sent)?,
+        "rows" => append_rows(&parts, &sent)?,
+        "edits" => edit(&parts, &sent)?,
         _ => write_content(&parts, sent.clone())?,
     };
     let conditions = WriteConditions::from_parts(&parts)?;
@@ -373,7 +303,7 @@ fn read_values(RangePath { range }: RangePath, parts: &Parts) -> ParsedTask {
         (String = "text/tab-separated-values"), (Object = "application/json"), (Binary = "application/vnd.yjs.update"),
         (Binary = "application/zip"), (Binary = "application/vnd.openxmlformats-officedocument.wordprocessingml.document"),
         (Binary = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet")))))]
-async fn read_content(asked: DocumentRequest<'_>) -> Result<Response, HttpError> {
+async fn read_content(asked: DocumentRequest<'_>) -> HttpResult {
     let DocumentRequest { replicas, claims, id, parts, .. } = asked;
     let (formats, ReadContentQuery { sheet, root, locale, .. }) = negotiate_content(parts)?;
     let read =
@@ -381,12 +311,11 @@ async fn read_content(asked: DocumentRequest<'_>) -> Result<Response, HttpError>
     let call = ApiCall::new(claims, None, ApiTask::Read(read))?;
     let CallResponse { revision, body } =
         replicas.call(id, WriteConditions::from_parts(parts)?.apply_to(call, parts, &[])?).await?;
-    Ok((etag(revision), export::respond(replicas, claims, id, body, locale.as_deref(), None).await?)
-        .into_response())
+    Ok((etag(revision), export::respond(asked, body, locale.as_deref(), None).await?).into_response())
 }
 
 /// Returns the acceptable formats in order of preference, along with the parsed query.
-pub(crate) fn negotiate_content(parts: &Parts) -> Result<(Vec<Format>, ReadContentQuery), HttpError> {
+pub(crate) fn negotiate_content(parts: &Parts) -> HttpResult<(Vec<Format>, ReadContentQuery)> {
     let query: ReadContentQuery = Query::try_from_uri(&parts.uri)?.0;
     let accept = header_str(&parts.headers, ACCEPT.as_str())?.unwrap_or("*/*");
     Ok((query.format.map_or_else(|| accepted_formats(accept), |one| vec![one]), query))
@@ -497,7 +426,7 @@ fn format_for_media_type(media_type: &str) -> Option<Format> {
     known.or((media_type == "application/octet-stream").then_some(Format::Yjs))
 }
 
-fn content_type(headers: &HeaderMap) -> Result<Format, HttpError> {
+fn content_type(headers: &HeaderMap) -> HttpResult<Format> {
     let header = header_str(headers, CONTENT_TYPE.as_str())?.unwrap_or_default().to_ascii_lowercase();
     let mut parts = header.split(';').map(str::trim);
     let format = parts.next().and_then(format_for_media_type);
@@ -526,12 +455,12 @@ pub(crate) fn opaque_tag(tag: &str) -> &str {
     tag.trim().trim_start_matches("W/").trim_matches('"')
 }
 
-fn header_str<'h>(headers: &'h HeaderMap, name: &str) -> Result<Option<&'h str>, HttpError> {
+fn header_str<'h>(headers: &'h HeaderMap, name: &str) -> HttpResult<Option<&'h str>> {
     let value = headers.get(name).map(HeaderValue::to_str).transpose();
     value.map_err(|_| HttpError::bad_request(format!("the {name} header must be ASCII")))
 }
 
-fn decode_segment(segment: &str) -> Result<String, HttpError> {
+fn decode_segment(segment: &str) -> HttpResult<String> {
     let text = percent_decode_str(segment).decode_utf8();
     Ok(text.map_err(|_| HttpError::bad_request("the URL is not valid UTF-8"))?.into_owned())
 }

@@ -9,7 +9,7 @@ use axum::extract::ws::{Message, Utf8Bytes, WebSocket, WebSocketUpgrade};
 use axum::extract::{FromRequestParts, Query};
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::http::request::Parts;
-use axum::response::{IntoResponse, Response};
+use axum::response::IntoResponse;
 use bytes::Bytes;
 use futures_util::stream::{self, SplitSink, SplitStream};
 use futures_util::{SinkExt, StreamExt};
@@ -21,9 +21,9 @@ use shared::names::DocumentId;
 use utoipa::IntoParams;
 
 use super::DocumentPath;
-use crate::api::http::HttpError;
 use crate::api::http::caller::bearer_token;
 use crate::api::http::websocket::{accept, reject_socket};
+use crate::api::http::{HttpError, HttpResult};
 use crate::api::sockets::incoming::InboundLimiter;
 use crate::api::sockets::socket::{self, authorize, close_gracefully, read_error_reason};
 use crate::auth::{AccessRole, Authorization};
@@ -83,7 +83,7 @@ pub async fn follow(
     replicas: Arc<Replicas>,
     id: Result<DocumentId, HttpError>,
     mut parts: Parts,
-) -> Result<Response, HttpError> {
+) -> HttpResult {
     let incoming = parts.extensions.get::<Arc<InboundLimiter>>().cloned();
     let incoming = incoming.ok_or_else(|| HttpError::unavailable("connection details are unavailable"))?;
     let upgrade = WebSocketUpgrade::from_request_parts(&mut parts, &()).await;
@@ -127,7 +127,7 @@ async fn sse_response(
     replicas: &Replicas,
     authorization: Authorization,
     after: Option<String>,
-) -> Result<Response, HttpError> {
+) -> HttpResult {
     let permit = replicas.service().auth.quotas.acquire(authorization.claims(), None)?;
     let follower = subscribe(replicas, &authorization, after).await?;
     let ended = Box::pin(async move {

@@ -3,7 +3,7 @@
 
 use axum::extract::Query;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
-use axum::response::{IntoResponse, Response};
+use axum::response::IntoResponse;
 use rustidocs_files::prose::Excerpt;
 use rustidocs_sheet::Locale;
 use serde::Deserialize;
@@ -12,7 +12,7 @@ use utoipa::IntoParams;
 
 use super::content::{RangePath, response};
 use super::{DocumentPath, DocumentRequest};
-use crate::api::http::HttpError;
+use crate::api::http::HttpResult;
 use crate::api::http::query::Switch;
 use crate::replica::calls::call::{ApiTask, Body, ReadOp};
 use crate::replica::calls::excerpts::Charts;
@@ -43,7 +43,7 @@ struct ExcerptQuery {
 async fn read(
     asked: DocumentRequest<'_>,
     operation: impl FnOnce(bool) -> ReadOp,
-) -> Result<CallResponse, HttpError> {
+) -> HttpResult<CallResponse> {
     let ExcerptQuery { locale, dark } = Query::try_from_uri(&asked.parts.uri)?.0;
     let mut call = ApiCall::new(asked.claims, None, ApiTask::Read(operation(dark == Switch::On)))?;
     call.options.locale = locale.and_then(|name| Locale::try_from_name(&name)).unwrap_or_default();
@@ -54,10 +54,7 @@ async fn read(
 #[utoipa::path(get, path = "/documents/{id}/excerpts/{range}", tag = "content", operation_id = "read_excerpt",
     params(DocumentPath, RangePath, ExcerptQuery),
     responses((status = 200, description = "The cell values.", body = Excerpt)))]
-pub(crate) async fn cells(
-    asked: DocumentRequest<'_>,
-    RangePath { range }: RangePath,
-) -> Result<Response, HttpError> {
+pub(crate) async fn cells(asked: DocumentRequest<'_>, RangePath { range }: RangePath) -> HttpResult {
     read(asked, |_| ReadOp::Excerpt(range)).await.map(response)
 }
 
@@ -65,7 +62,7 @@ pub(crate) async fn cells(
 #[utoipa::path(get, path = "/documents/{id}/charts", tag = "content", operation_id = "list_charts",
     params(DocumentPath, ExcerptQuery),
     responses((status = 200, description = "The list of charts.", body = Charts)))]
-pub(crate) async fn charts(asked: DocumentRequest<'_>) -> Result<Response, HttpError> {
+pub(crate) async fn charts(asked: DocumentRequest<'_>) -> HttpResult {
     read(asked, |_| ReadOp::Charts(asked.id.to_string())).await.map(response)
 }
 
@@ -73,10 +70,7 @@ pub(crate) async fn charts(asked: DocumentRequest<'_>) -> Result<Response, HttpE
 #[utoipa::path(get, path = "/documents/{id}/charts/{chart}", tag = "content", operation_id = "draw_chart",
     params(DocumentPath, ChartPath, ExcerptQuery),
     responses((status = 200, description = "The chart as an image.", content((String = "image/svg+xml")))))]
-pub(crate) async fn chart(
-    asked: DocumentRequest<'_>,
-    ChartPath { chart }: ChartPath,
-) -> Result<Response, HttpError> {
+pub(crate) async fn chart(asked: DocumentRequest<'_>, ChartPath { chart }: ChartPath) -> HttpResult {
     let answer = read(asked, |is_dark| ReadOp::Chart(chart, is_dark)).await?;
     Ok(match answer.body {
         Body::Json(Value::String(svg)) => {

@@ -5,6 +5,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use axum::http::header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, ETAG, VARY};
+use axum::http::request::Parts;
 use axum::http::{HeaderName, Method};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
@@ -19,13 +20,13 @@ use rustidocs_runtime::task;
 use rustidocs_sheet::Locale;
 use serde::Deserialize;
 use serde_json::json;
-use shared::names::DocumentId;
 use utoipa::IntoParams;
 
 use super::text_files::run_with_permit;
 use super::upload::Binary;
-use super::{DocumentPath, document_id};
-use crate::api::http::{Caller, HttpError, PathParam, QueryParams};
+use super::{DocumentPath, DocumentRequest};
+use crate::api::http::operations::help::substitute_urls;
+use crate::api::http::{DocumentCaller, HttpError, HttpResult};
 use crate::auth::{AccessRole, Claims};
 use crate::replica::Replicas;
 use crate::replica::calls::call::{ApiTask, Body, ReadOp, Rendering};
@@ -67,13 +68,10 @@ pub struct DownloadQuery {
         (Binary = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet")))))]
 pub async fn read(
     Extension(replicas): Extension<Arc<Replicas>>,
-    Caller { claims, .. }: Caller,
-    method: Method,
-    id: PathParam,
-    query: QueryParams<DownloadQuery>,
-) -> Result<Response, HttpError> {
-    let (service, id, DownloadQuery { format, sheet, locale }) =
-        (replicas.service(), document_id(id)?, query?.0);
+    DocumentCaller(service, claims, id, query): DocumentCaller<DownloadQuery>,
+    parts: Parts,
+) -> HttpResult {
+    let (service, DownloadQuery { format, sheet, locale }) = (&*service, query);
     let name = format.as_deref().unwrap_or(Format::Raw.name());
     let format = Format::from_name(name);
     if sheet.is_some() && !format.is_some_and(Format::is_single_sheet) {
@@ -87,7 +85,7 @@ pub async fn read(
     let format = format.ok_or_else(|| HttpError::bad_request(unknown()))?;
     reads::choose_format(service.options(&id).await?.kind, &[format], None)
         .map_err(HttpError::bad_request)?;
-    if method == Method::HEAD {
+    if parts.method == Method::HEAD {
         // The length is unknown without loading the document. For an empty body, axum would report 0.
         let body = axum::body::Body::from_stream(stream::empty::<Result<Bytes, Infallible>>());
         return Ok(([(CONTENT_TYPE, format.content_type())], body).into_response());
@@ -101,7 +99,8 @@ pub async fn read(
         task::spawn(async move { replicas.call(&id, call).await });
     }
     let (body, revision) = downloaded?;
-    let file = respond(&replicas, &claims, &id, body, locale.as_deref(), None).await?;
+    let asked = DocumentRequest { replicas: &replicas, service, claims: &claims, id: &id, parts: &parts };
+    let file = respond(asked, body, locale.as_deref(), None).await?;
     Ok((revision.map(etag), file).into_response())
 }
 
@@ -111,14 +110,12 @@ pub(super) fn etag(revision: u64) -> [(HeaderName, String); 1] {
 
 /// Sends a document or one of its versions as an exported file, and records the export in the audit log.
 pub(super) async fn respond(
-    replicas: &Replicas,
-    claims: &Claims,
-    id: &DocumentId,
+    asked: DocumentRequest<'_>,
     body: Body,
     locale: Option<&str>,
     version: Option<&str>,
-) -> Result<Response, HttpError> {
-    let service = replicas.service();
+) -> HttpResult {
+    let DocumentRequest { service, claims, id, .. } = asked;
     let (format, response) = match body {
         Body::Json(json) => return Ok(Json(json).into_response()),
         Body::Content(format @ Format::Yjs, _, losses)
@@ -136,7 +133,7 @@ pub(super) async fn respond(
             (format, file_response(format.content_type(), bytes, &losses))
         }
         Body::Unrendered(format, source) => {
-            let file = render(replicas, claims, id, format, source, locale, version.is_none()).await?;
+            let file = render(asked, format, source, locale, version.is_none()).await?;
             (format, file_response(file.content_type, file.bytes, &file.losses))
         }
     };
@@ -160,15 +157,14 @@ fn file_response(content_type: &'static str, bytes: Vec<u8>, losses: &Losses) ->
 /// Exports Markdown to a file, including its images and any live ranges that the caller has permission to
 /// read.
 async fn render(
-    replicas: &Replicas,
-    claims: &Claims,
-    id: &DocumentId,
+    asked: DocumentRequest<'_>,
     format: Format,
     source: String,
     locale: Option<&str>,
     is_current: bool,
-) -> Result<TextFile, HttpError> {
-    let (service, locale) = (replicas.service(), locale.filter(|name| Locale::try_from_name(name).is_some()));
+) -> HttpResult<TextFile> {
+    let DocumentRequest { replicas, service, claims, id, parts } = asked;
+    let locale = locale.filter(|name| Locale::try_from_name(name).is_some());
     let meta = service.info(id).await?;
     // Concurrent exports with all their images could exhaust memory.
     let _place = service.files.acquire(claims.holder()).await;
@@ -177,8 +173,9 @@ async fn render(
         let comments = CommentContext { replicas, id, claims, role: service.auth.role(claims, id).await? };
         text.threads = comments.list(None, (None, None), true).await?.threads.unwrap_or_default();
     }
+    text.url = Some(substitute_urls("{HTTP}", &parts.headers, service.is_encrypted) + &id.web_app_path());
     let embeds;
-    (embeds, text) = run_with_permit(service, claims, move || Ok((text.embeds(), text))).await?;
+    (embeds, text) = run_with_permit(service, claims, move || Ok((text.needed_for(format), text))).await?;
     for embed in embeds {
         let content = match (&embed, &service.history) {
             (Embed::Picture(name), Some(history)) => {

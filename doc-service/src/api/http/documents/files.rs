@@ -1,7 +1,7 @@
 //! `/files`: imports documents from a file. For exports, see [`super::export`].
 
 use axum::Json;
-use axum::extract::{Query, Request};
+use axum::extract::Request;
 use axum::http::StatusCode;
 use rustidocs_document::DocumentKind;
 use rustidocs_document::update::entries;
@@ -20,7 +20,7 @@ use utoipa::{IntoParams, ToSchema};
 use super::text_files::{self, import_weight_max};
 use super::upload::{Binary, receive};
 use crate::api::http::query::Switch;
-use crate::api::http::{Caller, HttpError, QueryParams};
+use crate::api::http::{Caller, HttpError, HttpResult};
 use crate::replica::calls::Problem;
 use crate::replica::calls::call::locale;
 use crate::room::save::initial_content::InitialContent;
@@ -84,7 +84,7 @@ pub struct ImportQuery {
 
 impl ImportQuery {
     /// Returns a text file's detected format, with the user's overrides applied.
-    fn text_format(&self, file: &[u8], locale: &Locale) -> Result<CsvDialect, HttpError> {
+    fn text_format(&self, file: &[u8], locale: &Locale) -> HttpResult<CsvDialect> {
         let guessed = text::guess_dialect(file, locale);
         let form = CsvDialect {
             encoding: self.encoding.clone().unwrap_or(guessed.encoding),
@@ -109,11 +109,9 @@ impl ImportQuery {
             description = "Nothing was created because `preview` or `lossless` was set.",
             body = NotImported)))]
 pub async fn import(
-    Caller { service, claims }: Caller,
-    query: QueryParams<ImportQuery>,
+    Caller(service, claims, mut import): Caller<ImportQuery>,
     request: Request,
-) -> Result<(StatusCode, Json<Value>), HttpError> {
-    let Query(mut import) = query?;
+) -> HttpResult<(StatusCode, Json<Value>)> {
     // Browsers send locale names with a hyphen, such as `de-DE`.
     import.locale = import.locale.replace('-', "_");
     let locale = locale(Some(&import.locale).filter(|name| !name.is_empty()).map(String::as_str))?;

@@ -1,22 +1,27 @@
-//! `/documents/{id}/pictures`: a text document's images, visible to anyone who can read it.
+//! `/documents/{id}/pictures`: a text document's images and attachments, visible to its readers.
 
 use axum::Json;
-use axum::body::{Body, to_bytes};
+use axum::body::{Body, Bytes, to_bytes};
+use axum::extract::Query;
 use axum::http::StatusCode;
-use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, VARY};
-use axum::response::{IntoResponse, Response};
+use axum::http::header::{CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_TYPE, VARY};
+use axum::response::IntoResponse;
 use rustidocs_document::DocumentKind;
 use rustidocs_document::users::member::AuditAction;
-use rustidocs_markdown::{DocumentImage, Embed, InvalidImage, PICTURE_BYTES_MAX};
-use serde::Serialize;
+use rustidocs_markdown::{
+    DocumentImage, Embed, InvalidImage, PICTURE_BYTES_MAX, attachment_name, file_names,
+};
+use serde::{Deserialize, Serialize};
+use shared::names::path_segment;
 use utoipa::{IntoParams, ToSchema};
 
 use super::upload::Binary;
 use super::{DocumentPath, DocumentRequest};
-use crate::api::http::HttpError;
-use crate::auth::AccessRole;
+use crate::api::http::{HttpError, HttpResult};
+use crate::auth::{AccessRole, Claims};
 use crate::room::save::load::EncodedDocument;
 use crate::service::Service;
+use crate::store::catalog::Meta;
 use crate::store::export::readable_snapshot_from_state;
 use crate::store::history::HistoryStore;
 
@@ -24,8 +29,16 @@ use crate::store::history::HistoryStore;
 #[derive(Debug, IntoParams)]
 #[into_params(parameter_in = Path)]
 pub(crate) struct ImagePath<'p> {
-    /// The image name, as it appears after `pictures/` in the text.
+    /// The image name, as it appears after `pictures/` in the text, or the file's path.
     pub(crate) name: &'p str,
+}
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+struct UploadQuery {
+    /// A file name, such as `report.pdf`, to attach a file of any type.
+    name: Option<String>,
 }
 
 /// A stored image.
@@ -35,73 +48,85 @@ struct ImageUploadResponse {
     address: String,
 }
 
-/// Uploads an image for a text document: PNG, JPEG, GIF or WebP. Does not change the text.
+/// Uploads an image (PNG, JPEG, GIF or WebP) or an attachment for a text document. Does not change the text.
 #[utoipa::path(post, path = "/documents/{id}/pictures", tag = "content", operation_id = "add_picture",
-    params(DocumentPath), request_body(content = Binary, content_type = "application/octet-stream"),
+    params(DocumentPath, UploadQuery), request_body(content = Binary, content_type = "application/octet-stream"),
     responses((status = 201, description = "The image was uploaded.", body = ImageUploadResponse)))]
-pub(crate) async fn add(asked: DocumentRequest<'_>, body: Body) -> Result<Response, HttpError> {
+pub(crate) async fn add(asked: DocumentRequest<'_>, body: Body) -> HttpResult {
     let DocumentRequest { service, claims, id, .. } = asked;
+    let UploadQuery { name } = Query::try_from_uri(&asked.parts.uri)?.0;
     // Large concurrent uploads could exhaust memory.
     let _place = service.files.acquire(claims.holder()).await;
-    let bytes =
-        to_bytes(body, PICTURE_BYTES_MAX).await.map_err(|_| HttpError::too_large(InvalidImage::TooLarge))?;
+    let bytes = to_bytes(body, PICTURE_BYTES_MAX)
+        .await
+        .map_err(|_| HttpError::too_large(InvalidImage::FileTooLarge))?;
     // Access may have been revoked during the upload.
     service.auth.require_role(claims, id, AccessRole::Write).await?;
-    let picture = DocumentImage::from_bytes(&bytes).map_err(|bad| match bad {
-        InvalidImage::TooLarge => HttpError::too_large(bad),
-        InvalidImage::Unknown => HttpError::bad_request(bad),
-    })?;
+    let name = match (name, DocumentImage::from_bytes(&bytes)) {
+        (Some(name), _) => attachment_name(&name, &bytes),
+        (None, Ok(image)) => image.name,
+        (None, Err(bad @ InvalidImage::Unknown)) => return Err(HttpError::bad_request(bad)),
+        (None, Err(bad)) => return Err(HttpError::too_large(bad)),
+    };
     let meta = service.info(id).await?;
     if meta.kind != DocumentKind::Text {
         return Err(HttpError::bad_request("images are only supported in text documents"));
     }
     let _space = service.reserve_storage(&meta, bytes.len()).await?;
-    image_store(service)?.add_image(&meta, &picture, bytes).await?;
-    let address = Embed::Picture(picture.name).url();
+    image_store(service)?.add_image(&meta, &name, bytes).await?;
+    let address = Embed::Picture(name).url();
     Ok((StatusCode::CREATED, Json(ImageUploadResponse { address })).into_response())
 }
 
-/// Downloads an image from a text document. Without write access, the image must appear in the current text.
+/// Downloads an image or attachment. Without write access, it must appear in the current text.
 #[utoipa::path(get, path = "/documents/{id}/pictures/{name}", tag = "content", operation_id = "read_picture",
-    params(DocumentPath, ImagePath), responses((status = 200, description = "The image.", content(
+    params(DocumentPath, ImagePath), responses((status = 200, description = "The file.", content((Binary = "application/octet-stream"),
         (Binary = "image/png"), (Binary = "image/jpeg"), (Binary = "image/gif"), (Binary = "image/webp")))))]
-pub(crate) async fn read(
-    asked: DocumentRequest<'_>,
-    ImagePath { name }: ImagePath<'_>,
-) -> Result<Response, HttpError> {
+pub(crate) async fn read(asked: DocumentRequest<'_>, ImagePath { name }: ImagePath<'_>) -> HttpResult {
     let DocumentRequest { service, claims, id, .. } = asked;
-    let mut bytes = image_store(service)?.image(&service.info(id).await?, name).await?;
-    if bytes.is_some() && service.auth.role(claims, id).await? < AccessRole::Write {
-        let (permit, name) = (service.text_exports.acquire(claims.holder()).await?, name.to_owned());
-        let is_in_use = service.export(id, move |EncodedDocument { kind, update, .. }| {
-            let _permit = permit;
-            // The name is usually stored in one piece, either in the text or in a rich-text attribute.
-            Ok(update.windows(name.len()).any(|bytes| bytes == name.as_bytes())
-                || readable_snapshot_from_state(kind, &update)?.contains(&name))
-        });
-        if !is_in_use.await? {
-            bytes = None;
-        }
-    }
-    let found = DocumentImage::media_type_for_name(name).zip(bytes);
-    let (media_type, bytes) =
-        found.ok_or_else(|| HttpError::not_found("image not found in this document"))?;
+    let bytes = load(service, claims, &service.info(id).await?, name).await?;
+    let bytes = bytes.ok_or_else(|| HttpError::not_found("file not found in this document"))?;
+    // Other files can contain scripts, so a browser must never display them.
+    let media_type = DocumentImage::media_type_for_name(name);
+    let download =
+        format!("attachment; filename*=UTF-8''{}", path_segment(name.rsplit('/').next().unwrap_or(name)));
     // Images are immutable, but a browser must not reuse one after its user has signed out.
     let headers = [
-        (CONTENT_TYPE, media_type),
+        (CONTENT_TYPE, media_type.unwrap_or("application/octet-stream")),
+        (CONTENT_DISPOSITION, if media_type.is_some() { "inline" } else { &download }),
         (CACHE_CONTROL, "private, max-age=86400, immutable"),
         (VARY, "authorization, cookie"),
     ];
     Ok((headers, bytes).into_response())
 }
 
+/// Returns a file if it exists and the caller has access to it.
+pub(super) async fn load(
+    service: &Service,
+    claims: &Claims,
+    meta: &Meta,
+    name: &str,
+) -> HttpResult<Option<Bytes>> {
+    let bytes = image_store(service)?.image(meta, name).await?;
+    if bytes.is_none() || service.auth.role(claims, &meta.id).await? >= AccessRole::Write {
+        return Ok(bytes);
+    }
+    let (permit, name) = (service.text_exports.acquire(claims.holder()).await?, name.to_owned());
+    let is_in_use = service.export(&meta.id, move |EncodedDocument { kind, update, .. }| {
+        let (_permit, text) = (permit, || readable_snapshot_from_state(kind, &update));
+        if !DocumentImage::is_hash_name(&name) {
+            return Ok(file_names(&text()?).contains(&name));
+        }
+        // The name is usually stored in one piece, either in the text or in a rich-text attribute.
+        Ok(update.windows(name.len()).any(|bytes| bytes == name.as_bytes()) || text()?.contains(&name))
+    });
+    Ok(if is_in_use.await? { bytes } else { None })
+}
+
 /// Permanently deletes an image, including from earlier versions. Does not change the text.
 #[utoipa::path(delete, path = "/documents/{id}/pictures/{name}", tag = "content", operation_id = "delete_picture",
     params(DocumentPath, ImagePath), responses((status = 204, description = "The image no longer exists.")))]
-pub(crate) async fn delete(
-    asked: DocumentRequest<'_>,
-    ImagePath { name }: ImagePath<'_>,
-) -> Result<Response, HttpError> {
+pub(crate) async fn delete(asked: DocumentRequest<'_>, ImagePath { name }: ImagePath<'_>) -> HttpResult {
     let DocumentRequest { service, claims, id, .. } = asked;
     // The history cannot undo this, so editors are not allowed to do it.
     service.auth.require_role(claims, id, AccessRole::Admin).await?;
@@ -111,7 +136,7 @@ pub(crate) async fn delete(
 }
 
 /// Returns the image store.
-pub(crate) fn image_store(service: &Service) -> Result<&HistoryStore, HttpError> {
+pub(crate) fn image_store(service: &Service) -> HttpResult<&HistoryStore> {
     let words = "image storage is disabled: start the service with --objects";
     service.history.as_deref().ok_or_else(|| HttpError::conflict(words))
 }

@@ -10,6 +10,7 @@ pub mod export;
 pub mod files;
 pub(crate) mod images;
 pub(crate) mod records;
+pub(crate) mod references;
 pub mod roots;
 pub mod shortcuts;
 pub(crate) mod text_files;
@@ -21,7 +22,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::body::HttpBody;
-use axum::extract::{FromRequest, Query, Request};
+use axum::extract::{FromRequest, Request};
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 use rustidocs_document::catalog::{DocumentListView, DocumentSummary};
@@ -35,7 +36,7 @@ use shared::limits::HTTP_BODY_BYTES_MAX;
 use shared::names::DocumentId;
 use utoipa::{IntoParams, ToSchema};
 
-use super::{Caller, EmptyQuery, HttpError, JsonBody, PathParam, QueryParams};
+use super::{Caller, DocumentCaller, HttpError, HttpResult, JsonBody, PathParam};
 use crate::auth::authorizer::ListScope;
 use crate::auth::claims::TokenScope;
 use crate::auth::{AccessDenied, AccessRole, Claims};
@@ -119,10 +120,9 @@ pub struct Rename {
 #[utoipa::path(post, path = "/documents", tag = "documents", operation_id = "create_document", request_body = NewDocument,
     responses((status = 201, description = "The document was created.", body = Meta)))]
 pub async fn create(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
+    Caller(service, claims, _): Caller,
     request: Request,
-) -> Result<(StatusCode, Json<Meta>), HttpError> {
+) -> HttpResult<(StatusCode, Json<Meta>)> {
     // Large queued bodies could exhaust memory.
     let is_large = request.body().size_hint().upper().is_none_or(|bytes| bytes > HTTP_BODY_BYTES_MAX as u64);
     let _permit = if is_large { Some(service.files.acquire(claims.holder()).await) } else { None };
@@ -164,7 +164,7 @@ async fn create_with_content(
     claims: Claims,
     meta: Meta,
     content: InitialContent,
-) -> Result<Meta, HttpError> {
+) -> HttpResult<Meta> {
     let created = task::spawn(async move {
         let _space = service.reserve_storage(&meta, content.stored_bytes()).await?;
         content.create(&service.catalog.on_behalf_of(&claims), &meta, LogId::START).await?;
@@ -184,10 +184,9 @@ async fn create_with_content(
 #[utoipa::path(get, path = "/documents", tag = "documents", operation_id = "list_documents", params(DocumentListQuery),
     responses((status = 200, description = "The list of documents.", body = DocumentList)))]
 pub async fn list(
-    Caller { service, claims }: Caller,
-    query: QueryParams<DocumentListQuery>,
-) -> Result<Json<DocumentList>, HttpError> {
-    let Query(DocumentListQuery { workspace, search, folder, view, offset, limit }) = query?;
+    Caller(service, claims, query): Caller<DocumentListQuery>,
+) -> HttpResult<Json<DocumentList>> {
+    let DocumentListQuery { workspace, search, folder, view, offset, limit } = query;
     let limit = catalog::checked_limit(limit)?;
     let scope = match claims.scope {
         // The finder only returns the documents that the token covers.
@@ -196,14 +195,8 @@ pub async fn list(
     };
     let (role, documents) = match scope {
         ListScope::Workspace(workspace) => {
-            let wanted = SearchCriteria {
-                workspace: catalog::validate_workspace(workspace)?,
-                search,
-                folder,
-                view,
-                offset,
-                limit,
-            };
+            let workspace = catalog::validate_workspace(workspace)?;
+            let wanted = SearchCriteria { workspace, search, folder, tags: None, view, offset, limit };
             (claims.role, service.finder.list(&claims, &wanted).await?)
         }
         ListScope::Document(id) => {
@@ -234,12 +227,10 @@ pub async fn list(
     params(DocumentPath), request_body = Rename,
     responses((status = 200, description = "The document was updated.", body = Meta)))]
 pub async fn rename(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
-    id: PathParam,
+    DocumentCaller(service, claims, id, _): DocumentCaller,
     body: JsonBody<Rename>,
-) -> Result<Json<Meta>, HttpError> {
-    let (id, Json(Rename { title, folder })) = (document_id(id)?, body?);
+) -> HttpResult<Json<Meta>> {
+    let Json(Rename { title, folder }) = body?;
     let role = service.auth.role(&claims, &id).await?;
     if role < AccessRole::Write {
         return Err(AccessDenied::Role(AccessRole::Write).into());
@@ -288,18 +279,13 @@ pub async fn rename(
 /// Fails if permission is denied, the document does not exist, or the cluster is unavailable.
 #[utoipa::path(delete, path = "/documents/{id}", tag = "documents", operation_id = "delete_document",
     params(DocumentPath), responses((status = 204, description = "The document was deleted.")))]
-pub async fn delete(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
-    id: PathParam,
-) -> Result<StatusCode, HttpError> {
-    let id = document_id(id)?;
+pub async fn delete(DocumentCaller(service, claims, id, _): DocumentCaller) -> HttpResult<StatusCode> {
     service.auth.require_role(&claims, &id, AccessRole::Admin).await?;
     service.delete(&id, &claims).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 /// Parses the document id from a path.
-pub(super) fn document_id(path: PathParam) -> Result<DocumentId, HttpError> {
+pub(super) fn document_id(path: PathParam) -> HttpResult<DocumentId> {
     path?.parse().map_err(HttpError::bad_request)
 }

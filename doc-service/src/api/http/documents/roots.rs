@@ -2,7 +2,6 @@
 //! sheets).
 
 use axum::Json;
-use axum::extract::Query;
 use axum::http::StatusCode;
 use rustidocs_document::other_roots::{self, OtherRoots};
 use rustidocs_document::{DocumentKind, UpdateValidationError};
@@ -10,8 +9,8 @@ use rustidocs_runtime::client::document::DocumentClient;
 use serde::Deserialize;
 use shared::names::DocumentId;
 
-use super::{DocumentPath, document_id};
-use crate::api::http::{Caller, EmptyQuery, HttpError, PathParam, QueryParams};
+use super::DocumentPath;
+use crate::api::http::{DocumentCaller, HttpError, HttpResult};
 use crate::auth::{AccessRole, Claims};
 use crate::room::save::initial_content::publish;
 use crate::room::save::load::EncodedDocument;
@@ -35,12 +34,7 @@ pub struct RemoveRootsQuery {
 /// Fails if permission is denied, or the document cannot be read right now.
 #[utoipa::path(get, path = "/roots/{id}", tag = "documents", operation_id = "list_roots", params(DocumentPath),
     responses((status = 200, description = "The list of Yjs roots.", body = OtherRoots)))]
-pub async fn list(
-    Caller { service, claims }: Caller,
-    id: PathParam,
-    _: EmptyQuery,
-) -> Result<Json<OtherRoots>, HttpError> {
-    let id = document_id(id)?;
+pub async fn list(DocumentCaller(service, claims, id, _): DocumentCaller) -> HttpResult<Json<OtherRoots>> {
     service.auth.require_role(&claims, &id, AccessRole::Read).await?;
     Ok(Json(read(&service, &claims, &id, other_roots::list).await?))
 }
@@ -54,11 +48,8 @@ pub async fn list(
 #[utoipa::path(delete, path = "/roots/{id}", tag = "documents", operation_id = "remove_roots",
     params(DocumentPath, RemoveRootsQuery), responses((status = 204, description = "The roots were cleared.")))]
 pub async fn remove(
-    Caller { service, claims }: Caller,
-    id: PathParam,
-    query: QueryParams<RemoveRootsQuery>,
-) -> Result<StatusCode, HttpError> {
-    let (id, Query(RemoveRootsQuery { name })) = (document_id(id)?, query?);
+    DocumentCaller(service, claims, id, RemoveRootsQuery { name }): DocumentCaller<RemoveRootsQuery>,
+) -> HttpResult<StatusCode> {
     service.auth.require_role(&claims, &id, AccessRole::Admin).await?;
     let is_named = name.is_some();
     let plan = move |kind, document: &[u8]| {

@@ -11,12 +11,11 @@ use rustidocs_runtime::task;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
-use super::{DocumentPath, document_id};
-use crate::api::http::{Caller, EmptyQuery, HttpError, JsonBody, PathParam};
-use crate::auth::{AccessRole, Claims};
+use super::DocumentPath;
+use crate::api::http::{DocumentCaller, HttpError, HttpResult, JsonBody};
+use crate::auth::AccessRole;
 use crate::replica::calls::versions;
 use crate::room::save::load::EncodedDocument;
-use crate::service::Service;
 use crate::store::catalog::{Catalog, Meta, NewDocument};
 use crate::store::export;
 use crate::store::redaction::without_deleted;
@@ -28,6 +27,8 @@ use crate::store::search::marks::DocumentMark;
 pub struct CopyDocumentRequest {
     /// The title of the copy. Defaults to the title of the original document.
     title: Option<String>,
+    /// The folder of the copy, or an empty string for no folder. Defaults to the original's folder.
+    folder: Option<String>,
 }
 
 /// Stars a document for the caller.
@@ -37,12 +38,8 @@ pub struct CopyDocumentRequest {
 /// Fails if the caller does not have access to a document list, or cannot read this document.
 #[utoipa::path(put, path = "/stars/{id}", tag = "documents", params(DocumentPath),
     responses((status = 204, description = "The document was starred.")))]
-pub async fn star(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
-    id: PathParam,
-) -> Result<StatusCode, HttpError> {
-    set_mark(&service, &claims, id, DocumentMark::Star, true).await
+pub async fn star(caller: DocumentCaller) -> HttpResult<StatusCode> {
+    set_mark(caller, DocumentMark::Star, true).await
 }
 
 /// Unstars a document for the caller.
@@ -52,12 +49,8 @@ pub async fn star(
 /// Fails if the caller does not have access to a document list, or cannot read this document.
 #[utoipa::path(delete, path = "/stars/{id}", tag = "documents", params(DocumentPath),
     responses((status = 204, description = "The star was removed.")))]
-pub async fn unstar(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
-    id: PathParam,
-) -> Result<StatusCode, HttpError> {
-    set_mark(&service, &claims, id, DocumentMark::Star, false).await
+pub async fn unstar(caller: DocumentCaller) -> HttpResult<StatusCode> {
+    set_mark(caller, DocumentMark::Star, false).await
 }
 
 /// Records that the caller opened a document.
@@ -67,12 +60,8 @@ pub async fn unstar(
 /// Fails if the caller does not have access to a document list, or cannot read this document.
 #[utoipa::path(put, path = "/recent/{id}", tag = "documents", params(DocumentPath),
     responses((status = 204, description = "The document was moved to the top of the recent list.")))]
-pub async fn opened(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
-    id: PathParam,
-) -> Result<StatusCode, HttpError> {
-    set_mark(&service, &claims, id, DocumentMark::Opened, true).await
+pub async fn opened(caller: DocumentCaller) -> HttpResult<StatusCode> {
+    set_mark(caller, DocumentMark::Opened, true).await
 }
 
 /// Copies a document's content to a new document. Deleted content, versions, links and collaborators are not
@@ -85,17 +74,16 @@ pub async fn opened(
 #[utoipa::path(post, path = "/copies/{id}", tag = "documents", params(DocumentPath), request_body = CopyDocumentRequest,
     responses((status = 201, description = "The copy was created.", body = Meta)))]
 pub async fn copy(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
-    id: PathParam,
+    DocumentCaller(service, claims, id, _): DocumentCaller,
     body: JsonBody<CopyDocumentRequest>,
-) -> Result<(StatusCode, Json<Meta>), HttpError> {
-    let id = document_id(id)?;
+) -> HttpResult<(StatusCode, Json<Meta>)> {
     service.auth.require_role(&claims, &id, AccessRole::Read).await?;
     let (original, Json(new)) = (service.info(&id).await?, body?);
     let Meta { kind, title, workspace, folder, keep_deleted, .. } = original.clone();
     let workspace = service.auth.authorize_create(&claims, None, Some(workspace)).await?;
     let (kind, title) = (kind.as_str().to_owned(), new.title.or(Some(title)));
+    let inherits = new.folder.is_some() || !original.shared_folders.is_empty();
+    let folder = new.folder.unwrap_or(folder);
     let new = NewDocument {
         kind,
         title,
@@ -106,7 +94,7 @@ pub async fn copy(
     };
     let mut meta =
         Meta { sharing: service.auth.initial_sharing(&claims).await?, ..Catalog::build_meta(new)? };
-    if !original.shared_folders.is_empty() {
+    if inherits {
         meta = service.in_folder(&claims, meta, &folder).await?;
     }
     let space = service.reserve_storage(&meta, original.stored_bytes.max(1) as usize).await?;
@@ -133,14 +121,8 @@ pub async fn copy(
     Ok((StatusCode::CREATED, Json(made.await.map_err(HttpError::unavailable)??)))
 }
 
-async fn set_mark(
-    service: &Service,
-    claims: &Claims,
-    id: PathParam,
-    mark: DocumentMark,
-    is_set: bool,
-) -> Result<StatusCode, HttpError> {
-    let id = document_id(id)?;
+async fn set_mark(caller: DocumentCaller, mark: DocumentMark, is_set: bool) -> HttpResult<StatusCode> {
+    let DocumentCaller(service, ref claims, id, _) = caller;
     service.auth.document_list_role(claims)?;
     service.auth.require_role(claims, &id, AccessRole::Read).await?;
     mark.set(&service.client, claims, &id, is_set).await?;

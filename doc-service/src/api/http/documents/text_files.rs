@@ -1,16 +1,18 @@
 //! Imports text documents from files. Also serves `/pastes/{ID}`, which converts pasted HTML to Markdown.
 
+use std::collections::BTreeMap;
 use std::mem::take;
 use std::sync::Arc;
 
 use axum::Json;
-use axum::extract::{Query, Request};
+use axum::extract::Request;
 use bytes::Bytes;
 use rustidocs_document::{DocumentKind, TextDocument};
 use rustidocs_editor::comments::{CommentAnchor, Locator, Thread, ThreadState};
 use rustidocs_files::losses::LossKind;
 use rustidocs_files::prose::{ImportedThread, Note, Notes, pad_for_paste};
 use rustidocs_files::{Losses, process};
+use rustidocs_markdown::{Embed, PICTURES_MAX, attachment_name, file_name, links};
 use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::task;
@@ -19,8 +21,8 @@ use shared::protocol::state_vector::FIRST_RESERVED_CLIENT;
 use utoipa::{IntoParams, ToSchema};
 
 use super::upload::receive;
-use super::{DocumentPath, document_id};
-use crate::api::http::{Caller, HttpError, PathParam, QueryParams};
+use super::{DocumentPath, images};
+use crate::api::http::{DocumentCaller, HttpError, HttpResult};
 use crate::auth::{AccessRole, Claims};
 use crate::replica::calls::Problem;
 use crate::room::save::initial_content::InitialContent;
@@ -28,6 +30,9 @@ use crate::service::Service;
 use crate::store::budgets::mib;
 use crate::store::catalog::{Catalog, CatalogError, Meta, NewDocument};
 use crate::store::comments::{Comments, Threads, random_id};
+
+/// Maximum size of the Markdown that is pasted together with its files, in bytes.
+const COPIED_BYTES_MAX: usize = 1 << 20;
 
 /// Query parameters for `POST /pastes/{ID}`.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -41,6 +46,8 @@ pub(crate) struct PasteContext {
     /// The two characters after the paste position.
     #[serde(default)]
     after: String,
+    /// The id of another document. The body is then Markdown copied from it, and its files are copied too.
+    from: Option<String>,
 }
 
 /// HTML converted to Markdown.
@@ -59,12 +66,10 @@ pub(crate) struct PasteResult {
     request_body(content((String = "text/html"), (super::upload::Binary = "application/octet-stream"))),
     responses((status = 200, description = "The converted Markdown.", body = PasteResult)))]
 pub(crate) async fn paste(
-    Caller { service, claims }: Caller,
-    id: PathParam,
-    query: QueryParams<PasteContext>,
+    DocumentCaller(service, claims, id, query): DocumentCaller<PasteContext>,
     request: Request,
-) -> Result<Json<PasteResult>, HttpError> {
-    let (id, Query(PasteContext { before, after })) = (document_id(id)?, query?);
+) -> HttpResult<Json<PasteResult>> {
+    let PasteContext { before, after, from } = query;
     service.auth.require_role(&claims, &id, AccessRole::Write).await?;
     let (_place, html) = receive(&service, &claims, request).await?;
     // Access may have been revoked during the upload.
@@ -72,6 +77,11 @@ pub(crate) async fn paste(
     let meta = service.info(&id).await?;
     if meta.kind != DocumentKind::Text {
         return Err(HttpError::bad_request("HTML can only be pasted into text documents"));
+    }
+    if let Some(from) = from {
+        let from = from.parse().map_err(HttpError::bad_request)?;
+        service.auth.require_role(&claims, &from, AccessRole::Read).await?;
+        return copy_files(&service, &claims, [&service.info(&from).await?, &meta], &html).await.map(Json);
     }
     let read = read(&service, &claims, move || process::read_clipboard(&html)).await?;
     let mut markdown = None;
@@ -83,16 +93,48 @@ pub(crate) async fn paste(
     Ok(Json(PasteResult { markdown, not_kept: read.losses }))
 }
 
+/// Copies the images and attachments that pasted Markdown refers to. A file is renamed if its name is taken.
+async fn copy_files(
+    service: &Service,
+    claims: &Claims,
+    [from, to]: [&Meta; 2],
+    body: &[u8],
+) -> HttpResult<PasteResult> {
+    if body.len() > COPIED_BYTES_MAX {
+        return Err(HttpError::too_large(format!("the text exceeds the limit of {COPIED_BYTES_MAX} bytes")));
+    }
+    let (store, text) = (images::image_store(service)?, String::from_utf8_lossy(body).into_owned());
+    let (links, mut text) = run_with_permit(service, claims, move || Ok((links(&text), text))).await?;
+    let (mut not_kept, mut renamed) = (Losses::default(), BTreeMap::new());
+    for (link, mut name) in links.iter().filter_map(|it| Some((it, file_name(&it.url)?))).take(PICTURES_MAX) {
+        let Some(bytes) = images::load(service, claims, from, &name).await? else {
+            not_kept.add_if(LossKind::Pictures, link.is_image);
+            continue;
+        };
+        if store.image(to, &name).await?.is_some_and(|other| other != bytes) {
+            let range = link.url_range(&text).ok_or_else(|| HttpError::conflict("the file name is taken"))?;
+            name = attachment_name(&name, &bytes);
+            renamed.insert((range.start, range.end), Embed::Picture(name.clone()).url());
+        }
+        let _space = service.reserve_storage(to, bytes.len()).await?;
+        store.add_image(to, &name, bytes).await?;
+    }
+    for ((start, end), url) in renamed.iter().rev() {
+        text = [text.get(..*start), Some(url), text.get(*end..)].into_iter().flatten().collect();
+    }
+    Ok(PasteResult { markdown: (!renamed.is_empty()).then_some(text), not_kept })
+}
+
 /// Parses the text documents to import. The caller must hold a permit. Images are dropped if no object store
 /// is configured.
 pub(crate) async fn read(
     service: &Service,
     claims: &Claims,
     read: impl FnOnce() -> Result<Notes, rustidocs_files::FileError> + Send + 'static,
-) -> Result<Notes, HttpError> {
+) -> HttpResult<Notes> {
     let mut notes = run_with_permit(service, claims, move || read().map_err(HttpError::bad_request)).await?;
     if service.history.is_none() {
-        notes.losses.add(LossKind::Pictures, notes.pictures.len());
+        notes.losses.add(LossKind::Pictures, notes.notes.iter().map(|it| it.pictures.len()).sum());
     }
     Ok(notes)
 }
@@ -104,7 +146,7 @@ pub(crate) async fn create(
     claims: &Claims,
     wanted: NewDocument,
     mut read: Notes,
-) -> Result<Vec<Meta>, HttpError> {
+) -> HttpResult<Vec<Meta>> {
     if read.notes.len() > 1 && (wanted.id.is_some() || wanted.title.is_some()) {
         return Err(HttpError::bad_request(
             "cannot set an id or title for a file that contains multiple notes",
@@ -169,13 +211,13 @@ pub(super) fn import_weight_max(service: &Service, claims: &Claims) -> usize {
 }
 
 fn image_bytes(note: &Note, read: &Notes) -> usize {
-    note.pictures.iter().filter_map(|name| read.pictures.get(name)).map(|(_, bytes)| bytes.len()).sum()
+    read.files(note).map(|(_, bytes)| bytes.len()).sum()
 }
 
 async fn store_images(service: &Service, meta: &Meta, note: &Note, read: &Notes) -> Result<(), CatalogError> {
     let Some(history) = &service.history else { return Ok(()) };
-    for (picture, bytes) in note.pictures.iter().filter_map(|name| read.pictures.get(name)) {
-        history.add_image(meta, picture, Bytes::copy_from_slice(bytes)).await?;
+    for (name, bytes) in read.files(note) {
+        history.add_image(meta, name, Bytes::copy_from_slice(bytes)).await?;
     }
     Ok(())
 }
@@ -185,7 +227,7 @@ fn encode_text(
     text: &str,
     threads: Vec<ImportedThread>,
     weight_max: usize,
-) -> Result<(InitialContent, Threads), HttpError> {
+) -> HttpResult<(InitialContent, Threads)> {
     let mut document = TextDocument::new(random_u64() % FIRST_RESERVED_CLIENT).map_err(Problem::corrupt)?;
     document.splice(0, 0, text, 0).map_err(Problem::corrupt)?;
     let state = document.document().snapshot().map_err(Problem::corrupt)?;
@@ -210,7 +252,7 @@ pub(crate) async fn run_with_permit<T: Send + 'static>(
     service: &Service,
     claims: &Claims,
     work: impl FnOnce() -> Result<T, HttpError> + Send + 'static,
-) -> Result<T, HttpError> {
+) -> HttpResult<T> {
     let turn = service.acquire_work_permit(claims).await?;
     let work = move || {
         let _turn = turn;

@@ -10,8 +10,8 @@ use serde::Serialize;
 use shared::names::DocumentId;
 use utoipa::ToSchema;
 
-use super::{DocumentPath, document_id};
-use crate::api::http::{Caller, EmptyQuery, HttpError, PathParam};
+use super::DocumentPath;
+use crate::api::http::{Caller, DocumentCaller, HttpError, HttpResult};
 use crate::auth::claims::TokenScope;
 use crate::auth::folders::Folders;
 use crate::auth::{AccessRole, Claims};
@@ -34,7 +34,7 @@ pub struct TrashList {
 /// Fails if the object store is not configured or is unavailable.
 #[utoipa::path(get, path = "/trash", tag = "versions", operation_id = "list_trash",
     responses((status = 200, description = "The list of documents.", body = TrashList)))]
-pub async fn list(Caller { service, claims }: Caller, _: EmptyQuery) -> Result<Json<TrashList>, HttpError> {
+pub async fn list(Caller(service, claims, _): Caller) -> HttpResult<Json<TrashList>> {
     let _turn = service.acquire_work_permit(&claims).await?;
     Ok(Json(TrashList { documents: find(&service, &claims, None, AccessRole::Admin).await? }))
 }
@@ -48,13 +48,9 @@ pub async fn list(Caller { service, claims }: Caller, _: EmptyQuery) -> Result<J
 #[utoipa::path(get, path = "/trash/{id}", tag = "versions", operation_id = "trash_status",
     params(DocumentPath),
     responses((status = 200, description = "The document is in the trash.", body = TrashStatus)))]
-pub async fn status(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
-    id: PathParam,
-) -> Result<Json<TrashStatus>, HttpError> {
+pub async fn status(DocumentCaller(service, claims, id, _): DocumentCaller) -> HttpResult<Json<TrashStatus>> {
     let _permit = service.acquire_work_permit(&claims).await?;
-    let trashed = last_deleted(&service, &claims, &document_id(id)?, AccessRole::Read).await?;
+    let trashed = last_deleted(&service, &claims, &id, AccessRole::Read).await?;
     let folders = service.auth.members.folders(trashed.shared_folders.iter().collect()).await?;
     let can_restore = role(&service, &claims, &trashed, &folders) == Some(AccessRole::Admin);
     Ok(Json(TrashStatus { title: trashed.title, can_restore }))
@@ -67,12 +63,8 @@ pub async fn status(
 /// Fails if the document is not in the caller's trash, its id is in use, or the object store is unavailable.
 #[utoipa::path(post, path = "/trash/{id}/restore", tag = "versions", operation_id = "restore_document",
     params(DocumentPath), responses((status = 200, description = "Saved successfully.", body = Meta)))]
-pub async fn restore(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
-    id: PathParam,
-) -> Result<Json<Meta>, HttpError> {
-    let trashed = last_deleted(&service, &claims, &document_id(id)?, AccessRole::Admin).await?;
+pub async fn restore(DocumentCaller(service, claims, id, _): DocumentCaller) -> HttpResult<Json<Meta>> {
+    let trashed = last_deleted(&service, &claims, &id, AccessRole::Admin).await?;
     // Finish restoring the document even if the client disconnects.
     let restored = task::spawn(async move {
         let meta = undelete(&service, &claims, &trashed).await?;
@@ -89,12 +81,8 @@ pub async fn restore(
 /// Fails if the document is not in the caller's trash, or the object store is unavailable.
 #[utoipa::path(delete, path = "/trash/{id}", tag = "versions", operation_id = "delete_for_ever",
     params(DocumentPath), responses((status = 204, description = "The document was permanently deleted.")))]
-pub async fn purge(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
-    id: PathParam,
-) -> Result<StatusCode, HttpError> {
-    let (id, history) = (document_id(id)?, history(&service)?);
+pub async fn purge(DocumentCaller(service, claims, id, _): DocumentCaller) -> HttpResult<StatusCode> {
+    let history = history(&service)?;
     let trashed = last_deleted(&service, &claims, &id, AccessRole::Admin).await?;
     history.remove_from_trash(&trashed).await?;
     service.auth.audit.record(&claims, AuditAction::DeletedForever, Some(&id), "").await;
@@ -108,7 +96,7 @@ async fn find(
     claims: &Claims,
     id: Option<&DocumentId>,
     needed: AccessRole,
-) -> Result<Vec<TrashedDocument>, HttpError> {
+) -> HttpResult<Vec<TrashedDocument>> {
     let folders = match claims.scope {
         TokenScope::Workspace(_) => service.auth.members.team().await?.folders,
         _ => Folders::default(),
@@ -130,7 +118,7 @@ async fn last_deleted(
     claims: &Claims,
     id: &DocumentId,
     needed: AccessRole,
-) -> Result<TrashedDocument, HttpError> {
+) -> HttpResult<TrashedDocument> {
     let found = find(service, claims, Some(id), needed).await?.into_iter().next();
     found.ok_or_else(|| HttpError::not_found("document not found in your trash"))
 }

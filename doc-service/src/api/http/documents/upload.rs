@@ -6,7 +6,7 @@ use rustidocs_runtime::time::{Duration, timeout};
 use shared::limits::FILE_BYTES_MAX;
 use utoipa::ToSchema;
 
-use crate::api::http::HttpError;
+use crate::api::http::{HttpError, HttpResult};
 use crate::auth::{Claims, PoolPermit};
 use crate::service::Service;
 use crate::store::catalog::CatalogError;
@@ -28,7 +28,7 @@ pub(crate) async fn receive(
     service: &Service,
     claims: &Claims,
     request: Request,
-) -> Result<(PoolPermit, Bytes), HttpError> {
+) -> HttpResult<(PoolPermit, Bytes)> {
     let place = timeout(PLACE_DEADLINE, service.files.acquire(claims.holder())).await;
     let place = place.map_err(|_| CatalogError::Busy)?;
     let file = timeout(ARRIVAL_DEADLINE, Bytes::from_request(request, &()))

@@ -6,7 +6,7 @@ use axum::body::{Body, to_bytes};
 use axum::extract::Query;
 use axum::http::StatusCode;
 use axum::http::request::Parts;
-use axum::response::{IntoResponse, Response};
+use axum::response::IntoResponse;
 use rustidocs_document::history::schema::{Changes, VersionList, VersionReason};
 use rustidocs_document::users::Author;
 use rustidocs_document::users::member::AuditAction;
@@ -20,7 +20,7 @@ use utoipa::{IntoParams, ToSchema};
 use super::content::{ReadContentQuery, WriteConditions, negotiate_content, response};
 use super::upload::Binary;
 use super::{DocumentPath, DocumentRequest};
-use crate::api::http::{EmptyQuery, HttpError};
+use crate::api::http::{EmptyQuery, HttpError, HttpResult};
 use crate::replica::calls::call::{ApiTask, WriteOp};
 use crate::replica::calls::{ApiCall, Problem, changes, reads, versions};
 use crate::store::history::versions::{Marker, RevertedEdits};
@@ -88,7 +88,7 @@ struct NamedVersion {
 #[utoipa::path(get, path = "/documents/{id}/versions", tag = "versions", operation_id = "list_versions",
     params(DocumentPath, VersionsQuery),
     responses((status = 200, description = "The list of versions.", body = VersionList)))]
-pub(crate) async fn list(asked: DocumentRequest<'_>) -> Result<Response, HttpError> {
+pub(crate) async fn list(asked: DocumentRequest<'_>) -> HttpResult {
     let DocumentRequest { service, claims, id, parts, .. } = asked;
     let VersionsQuery { before } = Query::try_from_uri(&parts.uri)?.0;
     let before = before
@@ -108,7 +108,7 @@ pub(crate) async fn list(asked: DocumentRequest<'_>) -> Result<Response, HttpErr
 #[utoipa::path(post, path = "/documents/{id}/versions", tag = "versions", operation_id = "name_version",
     params(DocumentPath), request_body = CreateVersionRequest,
     responses((status = 201, description = "The version was saved.", body = NamedVersion)))]
-pub(crate) async fn name(asked: DocumentRequest<'_>, body: Body) -> Result<Response, HttpError> {
+pub(crate) async fn name(asked: DocumentRequest<'_>, body: Body) -> HttpResult {
     let DocumentRequest { service, claims, id, parts, .. } = asked;
     let CreateVersionRequest { name } = read_json(parts, body).await?;
     if name.trim().is_empty() || name.len() > VERSION_NAME_BYTES_MAX || name.contains(char::is_control) {
@@ -138,18 +138,15 @@ pub(crate) async fn name(asked: DocumentRequest<'_>, body: Body) -> Result<Respo
         (String = "text/tab-separated-values"), (Object = "application/json"), (Binary = "application/vnd.yjs.update"),
         (Binary = "application/zip"), (Binary = "application/vnd.openxmlformats-officedocument.wordprocessingml.document"),
         (Binary = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet")))))]
-pub(crate) async fn read(
-    asked: DocumentRequest<'_>,
-    VersionPath { version }: VersionPath<'_>,
-) -> Result<Response, HttpError> {
-    let DocumentRequest { replicas, service, claims, id, parts } = asked;
+pub(crate) async fn read(asked: DocumentRequest<'_>, VersionPath { version }: VersionPath<'_>) -> HttpResult {
+    let DocumentRequest { service, claims, id, parts, .. } = asked;
     let (formats, query) = negotiate_content(parts)?;
     if query.root.is_some() {
         return Err(HttpError::bad_request("a root can only be selected in the current document"));
     }
     let (_, _, document) = versions::state(service, claims, id, version).await?;
     let body = reads::export(service, claims, document, formats, query.sheet).await?;
-    super::export::respond(replicas, claims, id, body, query.locale.as_deref(), Some(version)).await
+    super::export::respond(asked, body, query.locale.as_deref(), Some(version)).await
 }
 
 /// Shows the changes and their authors. Text documents are compared word by word, and spreadsheets cell by
@@ -160,7 +157,7 @@ pub(crate) async fn read(
 pub(crate) async fn changes(
     asked: DocumentRequest<'_>,
     VersionPath { version }: VersionPath<'_>,
-) -> Result<Response, HttpError> {
+) -> HttpResult {
     let DocumentRequest { service, claims, id, parts, .. } = asked;
     let ChangesQuery { since } = Query::try_from_uri(&parts.uri)?.0;
     Ok(Json(changes::diff_versions(service, claims, id, version, since.as_deref()).await?).into_response())
@@ -173,7 +170,7 @@ pub(crate) async fn changes(
 pub(crate) async fn restore(
     asked: DocumentRequest<'_>,
     VersionPath { version }: VersionPath<'_>,
-) -> Result<Response, HttpError> {
+) -> HttpResult {
     let DocumentRequest { service, claims, id, parts, .. } = asked;
     Query::<EmptyQuery>::try_from_uri(&parts.uri).map(drop)?;
     let (after, _, earlier) = versions::state(service, claims, id, version).await?;
@@ -186,7 +183,7 @@ pub(crate) async fn restore(
 #[utoipa::path(post, path = "/documents/{id}/revert", tag = "versions", params(DocumentPath, WriteConditions),
     request_body = Revert,
     responses((status = 200, description = "The edit was saved.", body = RestoreResult)))]
-pub(crate) async fn revert(asked: DocumentRequest<'_>, body: Body) -> Result<Response, HttpError> {
+pub(crate) async fn revert(asked: DocumentRequest<'_>, body: Body) -> HttpResult {
     let DocumentRequest { service, claims, id, parts, .. } = asked;
     let Revert { author, since } = read_json(parts, body).await?;
     let after = since.checked_sub(1).map_or(LogId::START, |ms| LogId { ms, sequence: u64::MAX });
@@ -197,11 +194,7 @@ pub(crate) async fn revert(asked: DocumentRequest<'_>, body: Body) -> Result<Res
     roll_back(asked, WriteOp::Revert(update), undone).await
 }
 
-async fn roll_back(
-    asked: DocumentRequest<'_>,
-    write: WriteOp,
-    undone: RevertedEdits,
-) -> Result<Response, HttpError> {
+async fn roll_back(asked: DocumentRequest<'_>, write: WriteOp, undone: RevertedEdits) -> HttpResult {
     let DocumentRequest { replicas, service, claims, id, parts } = asked;
     // The URL is enough to identify a restore, whose position changes if the version is `current`.
     let body = undone.by.as_ref().and_then(|_| serde_json::to_vec(&undone).ok()).unwrap_or_default();
@@ -218,7 +211,7 @@ async fn roll_back(
     Ok(response(answer))
 }
 
-async fn read_json<T: DeserializeOwned>(parts: &Parts, body: Body) -> Result<T, HttpError> {
+async fn read_json<T: DeserializeOwned>(parts: &Parts, body: Body) -> HttpResult<T> {
     Query::<EmptyQuery>::try_from_uri(&parts.uri).map(drop)?;
     let body = to_bytes(body, HTTP_BODY_BYTES_MAX)
         .await

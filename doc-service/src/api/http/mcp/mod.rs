@@ -22,6 +22,7 @@ use rmcp::transport::streamable_http_server::session::never::NeverSessionManager
 use rmcp::transport::streamable_http_server::{StreamableHttpServerConfig, StreamableHttpService};
 use rmcp::{ErrorData, RoleServer, ServerHandler};
 use rustidocs_runtime::time::now_ms;
+use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 use shared::limits::PROGRAM_VALUES_BYTES_MAX;
 use shared::names::path_segment;
@@ -69,7 +70,7 @@ struct Agent {
 
 pub(super) async fn serve(
     Extension((api, replicas)): Extension<(Router, Arc<Replicas>)>,
-    Caller { claims, .. }: Caller,
+    Caller(_, claims, _): Caller<IgnoredAny>,
     request: Request,
 ) -> Response {
     let (token, connection) =

@@ -12,7 +12,7 @@ use rustidocs_runtime::time::{Duration, timeout};
 use serde_json::{Value, json};
 use shared::names::{DEFAULT_WORKSPACE, workspace_key};
 
-use crate::api::http::{Caller, EmptyQuery, HttpError};
+use crate::api::http::{Caller, EmptyQuery, HttpError, HttpResult};
 use crate::auth::AccessRole;
 use crate::auth::claims::TokenScope;
 use crate::runtime::health::HealthReport;
@@ -40,9 +40,10 @@ pub async fn healthz(
     State(service): State<Arc<Service>>,
     _: EmptyQuery,
     caller: Result<Caller, HttpError>,
-) -> Result<Json<Value>, HttpError> {
-    let may_know =
-        caller.is_ok_and(|it| service.auth.require_global_role(&it.claims, AccessRole::Admin).is_ok());
+) -> HttpResult<Json<Value>> {
+    let may_know = caller.is_ok_and(|Caller(_, claims, _)| {
+        service.auth.require_global_role(&claims, AccessRole::Admin).is_ok()
+    });
     let HealthReport { saved, shard_errors, cluster } = service.health.request_check().await;
     let problems = cluster.problems;
     let saved = saved.map_err(|error| {
@@ -82,10 +83,7 @@ pub async fn healthz(
 #[utoipa::path(get, path = "/metrics", tag = "service",
     responses((status = 200,
         description = "The current metrics.", body = String, content_type = "application/openmetrics-text")))]
-pub async fn metrics(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
-) -> Result<impl IntoResponse, HttpError> {
+pub async fn metrics(Caller(service, claims, _): Caller) -> HttpResult<impl IntoResponse> {
     if claims.scope != TokenScope::Metrics {
         service.auth.require_global_role(&claims, AccessRole::Admin)?;
     }
@@ -112,10 +110,7 @@ pub async fn metrics(
 /// Fails if the caller is not a global administrator, or no node responds.
 #[utoipa::path(get, path = "/cluster", tag = "service",
     responses((status = 200, description = "The status of each machine.", body = ClusterReport)))]
-pub async fn cluster(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
-) -> Result<Json<ClusterReport>, HttpError> {
+pub async fn cluster(Caller(service, claims, _): Caller) -> HttpResult<Json<ClusterReport>> {
     service.auth.require_global_role(&claims, AccessRole::Admin)?;
     let report = service.health.request_check().await.cluster;
     if report.machines.is_empty() {

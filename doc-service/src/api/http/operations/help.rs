@@ -31,6 +31,7 @@ Manage documents:
                                                       &id= &workspace= &locale= &encoding= &separator= &decimal= &preview=1
   GET    /documents/ID?format=docx                    export a document; html; bundle (zipped Markdown and images)
   POST   /files?name=plan.docx                        import md, txt, html, docx, or a zip of documents; &lossless=1
+  GET    /documents/ID/references                     list backlinks; ?link=TITLE resolves a link
   POST   /pastes/ID                                   convert pasted HTML to Markdown for this document
   PATCH  /documents/ID                                {\"title\": \"…\", \"folder\": \"Projects/2026\"}
   DELETE /documents/ID

@@ -34,7 +34,7 @@ use crate::replica::events::event::Event;
         records::update_records, records::upsert_records, records::delete_records,
         excerpts::cells, excerpts::charts, excerpts::chart, conflicts::list,
         versions::list, versions::name, versions::read, versions::changes, versions::restore, versions::revert,
-        comments::list, comments::change,
+        comments::list, comments::change, documents::references::list,
         shortcuts::star, shortcuts::unstar, shortcuts::opened, shortcuts::copy,
         members::list, members::add, members::change, members::remove, members::invite, members::usage,
         sharing::share, sharing::release_all, audit::list, audit::export,

@@ -8,7 +8,7 @@ use rustidocs_document::users::member::AuditAction;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::api::http::{Caller, EmptyQuery, HttpError, JsonBody, PathParam};
+use crate::api::http::{Caller, HttpError, HttpResult, JsonBody, PathParam};
 use crate::auth::AccessRole;
 use crate::replica::calls::Problem;
 use crate::store::webhooks::{CreateWebhookRequest, Webhook, WebhookError, WebhookStatus};
@@ -26,7 +26,7 @@ pub struct WebhookList {
 /// Fails if permission is denied, or the cluster is unavailable.
 #[utoipa::path(get, path = "/webhooks", tag = "webhooks", operation_id = "list_webhooks",
     responses((status = 200, description = "The list of webhooks.", body = WebhookList)))]
-pub async fn list(Caller { service, claims }: Caller, _: EmptyQuery) -> Result<Json<WebhookList>, HttpError> {
+pub async fn list(Caller(service, claims, _): Caller) -> HttpResult<Json<WebhookList>> {
     service.auth.require_global_role(&claims, AccessRole::Admin)?;
     Ok(Json(WebhookList { webhooks: service.catalog.webhooks.list().await? }))
 }
@@ -40,10 +40,9 @@ pub async fn list(Caller { service, claims }: Caller, _: EmptyQuery) -> Result<J
 #[utoipa::path(post, path = "/webhooks", tag = "webhooks", operation_id = "add_webhook", request_body = CreateWebhookRequest,
     responses((status = 201, description = "The webhook was created.", body = Webhook)))]
 pub async fn add(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
+    Caller(service, claims, _): Caller,
     body: JsonBody<CreateWebhookRequest>,
-) -> Result<(StatusCode, Json<Webhook>), HttpError> {
+) -> HttpResult<(StatusCode, Json<Webhook>)> {
     service.auth.require_global_role(&claims, AccessRole::Admin)?;
     match service.catalog.webhooks.add(body?.0, &claims).await {
         Ok(webhook) => {
@@ -69,11 +68,7 @@ pub async fn add(
 #[utoipa::path(delete, path = "/webhooks/{id}", tag = "webhooks", operation_id = "remove_webhook",
     params(("id" = String, Path, description = "The webhook ID.")),
     responses((status = 204, description = "Removed successfully.")))]
-pub async fn remove(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
-    id: PathParam,
-) -> Result<StatusCode, HttpError> {
+pub async fn remove(Caller(service, claims, _): Caller, id: PathParam) -> HttpResult<StatusCode> {
     service.auth.require_global_role(&claims, AccessRole::Admin)?;
     let Path(id) = id?;
     if !service.catalog.webhooks.remove(&id).await? {

@@ -5,7 +5,7 @@ use rustidocs_document::users::Access;
 use serde::Deserialize;
 use shared::names::DocumentId;
 
-use crate::api::http::{Caller, HttpError, QueryParams};
+use crate::api::http::{Caller, HttpError, HttpResult};
 
 /// Query parameters.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
@@ -23,12 +23,9 @@ pub struct AccessQuery {
 /// Fails if the query is malformed, or the caller has no access.
 #[utoipa::path(get, path = "/access", tag = "rights", params(AccessQuery),
     responses((status = 200, description = "The caller's permissions.", body = Access)))]
-pub async fn access(
-    Caller { service, claims }: Caller,
-    query: QueryParams<AccessQuery>,
-) -> Result<Json<Access>, HttpError> {
+pub async fn access(Caller(service, claims, query): Caller<AccessQuery>) -> HttpResult<Json<Access>> {
     let auth = &service.auth;
-    Ok(Json(match query?.0.document {
+    Ok(Json(match query.document {
         Some(id) => {
             let id: DocumentId = id.parse().map_err(HttpError::bad_request)?;
             auth.access(&claims, auth.role(&claims, &id).await?)

@@ -2,9 +2,8 @@
 
 use axum::Json;
 use axum::body::Body;
-use axum::extract::Query;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
-use axum::response::{IntoResponse, Response};
+use axum::response::IntoResponse;
 use futures_util::stream;
 use rustidocs_document::users::member::{AuditAction, AuditEntry};
 use rustidocs_runtime::client::document::LogId;
@@ -13,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::{IntoParams, ToSchema};
 
-use crate::api::http::{Caller, HttpError, QueryParams};
+use crate::api::http::{Caller, HttpError, HttpResult};
 use crate::auth::{AccessRole, Claims};
 use crate::service::Service;
 use crate::store::audit::{AuditFilter, search};
@@ -53,10 +52,7 @@ pub struct AuditList {
 /// Fails if the caller is not a global administrator, or the cluster or the object store is unavailable.
 #[utoipa::path(get, path = "/audit", tag = "rights", operation_id = "audit", params(AuditQuery),
     responses((status = 200, description = "The audit log entries.", body = AuditList)))]
-pub async fn list(
-    Caller { service, claims }: Caller,
-    query: QueryParams<AuditQuery>,
-) -> Result<Json<AuditList>, HttpError> {
+pub async fn list(Caller(service, claims, query): Caller<AuditQuery>) -> HttpResult<Json<AuditList>> {
     let (filter, before) = authorize(&service, &claims, query)?;
     let (entries, next) = search(&service.client, service.history.as_deref(), &filter, before).await?;
     Ok(Json(AuditList { entries, more: next.is_some(), next: next.map(|id| id.to_string()) }))
@@ -69,10 +65,7 @@ pub async fn list(
 /// Fails if the caller is not a global administrator, or the cluster or the object store is unavailable.
 #[utoipa::path(get, path = "/audit/export", tag = "rights", operation_id = "export_audit", params(AuditQuery),
     responses((status = 200, description = "The audit log entries.", content((String = "text/csv")))))]
-pub async fn export(
-    Caller { service, claims }: Caller,
-    query: QueryParams<AuditQuery>,
-) -> Result<Response, HttpError> {
+pub async fn export(Caller(service, claims, query): Caller<AuditQuery>) -> HttpResult {
     let (filter, before) = authorize(&service, &claims, query)?;
     service.auth.audit.flush(true).await;
     service.auth.audit.record(&claims, AuditAction::Exported, None, "audit log").await;
@@ -95,10 +88,10 @@ pub async fn export(
 fn authorize(
     service: &Service,
     claims: &Claims,
-    query: QueryParams<AuditQuery>,
-) -> Result<(AuditFilter, Option<LogId>), HttpError> {
+    query: AuditQuery,
+) -> HttpResult<(AuditFilter, Option<LogId>)> {
     service.auth.require_global_role(claims, AccessRole::Admin)?;
-    let Query(AuditQuery { before, user, document }) = query?;
+    let AuditQuery { before, user, document } = query;
     let before = before.map(|id| id.parse().ok().filter(|id| *id > LogId::START));
     let before =
         before.map(|id| id.ok_or_else(|| HttpError::bad_request("`before` must be an audit log entry id")));

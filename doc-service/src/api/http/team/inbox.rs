@@ -11,8 +11,8 @@ use shared::names::DEFAULT_WORKSPACE;
 use utoipa::ToSchema;
 
 use super::sharing::share_document;
-use crate::api::http::documents::{DocumentPath, document_id};
-use crate::api::http::{Caller, EmptyQuery, HttpError, JsonBody, PathParam};
+use crate::api::http::documents::DocumentPath;
+use crate::api::http::{Caller, DocumentCaller, HttpError, HttpResult, JsonBody, PathParam};
 use crate::auth::authorizer::{now_secs, role_for_listed_document};
 use crate::auth::{AccessDenied, AccessRole, Claims};
 use crate::service::Event;
@@ -44,7 +44,7 @@ pub struct AccessRequest {
 /// Fails if the caller is not a member.
 #[utoipa::path(get, path = "/inbox", tag = "rights", operation_id = "list_inbox",
     responses((status = 200, description = "The notifications.", body = InboxList)))]
-pub async fn list(Caller { service, claims }: Caller, _: EmptyQuery) -> Result<Json<InboxList>, HttpError> {
+pub async fn list(Caller(service, claims, _): Caller) -> HttpResult<Json<InboxList>> {
     let (member, soon) = (member(&claims)?, now_secs() + SESSION_WARNING_S);
     let mut items = Inbox::of(&service.client, member).items().await?;
     if let Some(end) = claims.expires.filter(|end| *end < soon) {
@@ -68,11 +68,7 @@ pub async fn list(Caller { service, claims }: Caller, _: EmptyQuery) -> Result<J
 #[utoipa::path(delete, path = "/inbox/{item}", tag = "rights", operation_id = "dismiss_inbox_item",
     params(("item" = String, Path, description = "The item id.")),
     responses((status = 204, description = "The item was removed.")))]
-pub async fn dismiss(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
-    item: PathParam,
-) -> Result<StatusCode, HttpError> {
+pub async fn dismiss(Caller(service, claims, _): Caller, item: PathParam) -> HttpResult<StatusCode> {
     Inbox::of(&service.client, member(&claims)?).remove(&item?).await?;
     ChangeTopic::List(DEFAULT_WORKSPACE).publish(&service.client);
     Ok(StatusCode::NO_CONTENT)
@@ -86,11 +82,7 @@ pub async fn dismiss(
 #[utoipa::path(post, path = "/inbox/{item}/grant", tag = "rights", operation_id = "grant_access_request",
     params(("item" = String, Path, description = "The item id.")),
     responses((status = 204, description = "The member has access.")))]
-pub async fn grant(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
-    item: PathParam,
-) -> Result<StatusCode, HttpError> {
+pub async fn grant(Caller(service, claims, _): Caller, item: PathParam) -> HttpResult<StatusCode> {
     let (Path(item), inbox) = (item?, Inbox::of(&service.client, member(&claims)?));
     let request =
         inbox.items().await?.into_iter().find(|it| it.id == item && it.kind == InboxKind::AccessRequest);
@@ -125,13 +117,11 @@ pub async fn grant(
 #[utoipa::path(post, path = "/requests/{id}", tag = "rights", params(DocumentPath), request_body = AccessRequest,
     responses((status = 204, description = "The request was sent if the document exists.")))]
 pub async fn request_access(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
-    id: PathParam,
+    DocumentCaller(service, claims, id, _): DocumentCaller,
     body: JsonBody<AccessRequest>,
-) -> Result<StatusCode, HttpError> {
+) -> HttpResult<StatusCode> {
     member(&claims)?;
-    let (id, role) = (document_id(id)?, Some(body?.role.min(claims.role).min(AccessRole::Write)));
+    let role = Some(body?.role.min(claims.role).min(AccessRole::Write));
     let team = service.auth.members.team().await?;
     if let MetaLookup::Document(meta) = service.catalog.find(&id).await?
         && let meta = service.auth.revocations.restrict(meta)

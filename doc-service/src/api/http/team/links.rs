@@ -1,7 +1,6 @@
 //! `/links/{ID}`: list, create, update and revoke a document's share links.
 
 use axum::Json;
-use axum::extract::Query;
 use axum::http::StatusCode;
 use rustidocs_document::DocumentKind;
 use rustidocs_document::users::member::AuditAction;
@@ -13,8 +12,8 @@ use shared::names::DocumentId;
 use utoipa::{IntoParams, ToSchema};
 
 use super::members::check_name;
-use crate::api::http::documents::{DocumentPath, document_id};
-use crate::api::http::{Caller, EmptyQuery, HttpError, JsonBody, PathParam, QueryParams};
+use crate::api::http::documents::DocumentPath;
+use crate::api::http::{DocumentCaller, HttpError, HttpResult, JsonBody};
 use crate::auth::authorizer::now_secs;
 use crate::auth::claims::TokenScope;
 use crate::auth::links::ShareLink;
@@ -80,12 +79,8 @@ pub struct CreateLinkResponse {
 /// Fails if permission is denied, or the cluster is unavailable.
 #[utoipa::path(get, path = "/links/{id}", tag = "rights", operation_id = "list_links", params(DocumentPath),
     responses((status = 200, description = "The list of share links.", body = LinkList)))]
-pub async fn list(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
-    id: PathParam,
-) -> Result<Json<LinkList>, HttpError> {
-    let id = authorize(&service, &claims, id).await?;
+pub async fn list(DocumentCaller(service, claims, id, _): DocumentCaller) -> HttpResult<Json<LinkList>> {
+    authorize(&service, &claims, &id).await?;
     let mut links = Vec::new();
     for link in service.auth.links.list(&id).await?.into_iter().filter(|link| !link.is_expired(now_secs())) {
         match service.auth.link_role(&id, &link.id).await {
@@ -118,12 +113,10 @@ pub async fn list(
 #[utoipa::path(post, path = "/links/{id}", tag = "rights", operation_id = "make_link", params(DocumentPath),
     request_body = CreateLinkRequest, responses((status = 201, description = "Created successfully.", body = CreateLinkResponse)))]
 pub async fn make(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
-    id: PathParam,
+    DocumentCaller(service, claims, id, _): DocumentCaller,
     body: JsonBody<CreateLinkRequest>,
-) -> Result<(StatusCode, Json<CreateLinkResponse>), HttpError> {
-    let id = authorize(&service, &claims, id).await?;
+) -> HttpResult<(StatusCode, Json<CreateLinkResponse>)> {
+    authorize(&service, &claims, &id).await?;
     let Json(CreateLinkRequest { role, name, expires }) = body?;
     let role: AccessRole = role.parse().map_err(HttpError::bad_request)?;
     name.as_deref().map_or(Ok(()), check_name)?;
@@ -172,13 +165,11 @@ pub async fn make(
 #[utoipa::path(patch, path = "/links/{id}", tag = "rights", operation_id = "change_link", params(DocumentPath, LinkQuery),
     request_body = UpdateLinkRequest, responses((status = 200, description = "The role was updated.", body = ShareLink)))]
 pub async fn change(
-    Caller { service, claims }: Caller,
-    id: PathParam,
-    which: QueryParams<LinkQuery>,
+    DocumentCaller(service, claims, id, query): DocumentCaller<LinkQuery>,
     body: JsonBody<UpdateLinkRequest>,
-) -> Result<Json<ShareLink>, HttpError> {
-    let id = authorize(&service, &claims, id).await?;
-    let (Query(LinkQuery { link }), Json(UpdateLinkRequest { role })) = (which?, body?);
+) -> HttpResult<Json<ShareLink>> {
+    authorize(&service, &claims, &id).await?;
+    let (LinkQuery { link }, Json(UpdateLinkRequest { role })) = (query, body?);
     let role = role.parse().map_err(HttpError::bad_request)?;
     let changed = service.auth.change_link(&id, &link, role, &claims).await?.ok_or_else(link_not_found)?;
     service.auth.audit.record(&claims, AuditAction::Shared, Some(&id), describe(&changed)).await;
@@ -193,12 +184,9 @@ pub async fn change(
 #[utoipa::path(delete, path = "/links/{id}", tag = "rights", operation_id = "revoke_link", params(DocumentPath, LinkQuery),
     responses((status = 204, description = "The link was revoked.")))]
 pub async fn revoke(
-    Caller { service, claims }: Caller,
-    id: PathParam,
-    which: QueryParams<LinkQuery>,
-) -> Result<StatusCode, HttpError> {
-    let id = authorize(&service, &claims, id).await?;
-    let Query(LinkQuery { link }) = which?;
+    DocumentCaller(service, claims, id, LinkQuery { link }): DocumentCaller<LinkQuery>,
+) -> HttpResult<StatusCode> {
+    authorize(&service, &claims, &id).await?;
     if !service.auth.revoke_link(&id, &link).await? {
         return Err(link_not_found());
     }
@@ -211,11 +199,10 @@ fn describe(ShareLink { id, name, role, .. }: &ShareLink) -> String {
 }
 
 /// Checks that the caller can manage the document's links, and that links are enabled.
-async fn authorize(service: &Service, claims: &Claims, id: PathParam) -> Result<DocumentId, HttpError> {
-    let id = document_id(id)?;
-    service.auth.require_role(claims, &id, AccessRole::Admin).await?;
+async fn authorize(service: &Service, claims: &Claims, id: &DocumentId) -> HttpResult<()> {
+    service.auth.require_role(claims, id, AccessRole::Admin).await?;
     if service.auth.supports_links() {
-        Ok(id)
+        Ok(())
     } else {
         Err(HttpError::conflict("share links require a secret: start the service with --secret-file"))
     }

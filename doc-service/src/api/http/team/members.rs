@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use shared::limits::{INVITATION_DAYS, PERSON_BYTES_MAX};
 use utoipa::{IntoParams, ToSchema};
 
-use crate::api::http::{Caller, EmptyQuery, HttpError, JsonBody, PathParam, QueryParams};
+use crate::api::http::{Caller, HttpError, HttpResult, JsonBody, PathParam};
 use crate::auth::claims::is_valid_user;
 use crate::auth::members::{MemberCredential, MemberError, Team};
 use crate::auth::{AccessDenied, AccessRole, Claims, address};
@@ -88,7 +88,7 @@ pub struct IssuedCredential {
 /// Fails if the caller is neither a member nor an administrator.
 #[utoipa::path(get, path = "/members", tag = "rights", operation_id = "list_members",
     responses((status = 200, description = "The list of members.", body = MemberList)))]
-pub async fn list(Caller { service, claims }: Caller, _: EmptyQuery) -> Result<Json<MemberList>, HttpError> {
+pub async fn list(Caller(service, claims, _): Caller) -> HttpResult<Json<MemberList>> {
     require_member(&service, &claims)?;
     let told = |member: TeamMember| TeamMember {
         email: member
@@ -110,10 +110,9 @@ pub async fn list(Caller { service, claims }: Caller, _: EmptyQuery) -> Result<J
 #[utoipa::path(post, path = "/members", tag = "rights", operation_id = "add_member", request_body = CreateMemberRequest,
     responses((status = 201, description = "The member was added.", body = IssuedCredential)))]
 pub async fn add(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
+    Caller(service, claims, _): Caller,
     body: JsonBody<CreateMemberRequest>,
-) -> Result<(StatusCode, Json<IssuedCredential>), HttpError> {
+) -> HttpResult<(StatusCode, Json<IssuedCredential>)> {
     require_admin_or_self(&service, &claims, None)?;
     let Json(CreateMemberRequest { name, email, role, program }) = body?;
     check_name(&name)?;
@@ -145,10 +144,9 @@ pub async fn add(
 #[utoipa::path(post, path = "/members/{id}/invitations", tag = "rights", params(MemberPath),
     responses((status = 201, description = "Created successfully.", body = IssuedCredential)))]
 pub async fn invite(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
+    Caller(service, claims, _): Caller,
     id: PathParam,
-) -> Result<(StatusCode, Json<IssuedCredential>), HttpError> {
+) -> HttpResult<(StatusCode, Json<IssuedCredential>)> {
     let Path(id) = id?;
     require_admin_or_self(&service, &claims, Some(&id))?;
     issue_credential(&service, &claims, |team| {
@@ -174,11 +172,10 @@ pub async fn invite(
     request_body = MemberChange,
     responses((status = 200, description = "The member was updated.", body = TeamMember)))]
 pub async fn change(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
+    Caller(service, claims, _): Caller,
     id: PathParam,
     body: JsonBody<MemberChange>,
-) -> Result<Json<TeamMember>, HttpError> {
+) -> HttpResult<Json<TeamMember>> {
     let Path(id) = id?;
     require_admin_or_self(&service, &claims, Some(&id))?;
     let Json(MemberChange { name, role, suspended, email, budget }) = body?;
@@ -261,13 +258,12 @@ fn describe(old: &TeamMember, new: &TeamMember) -> String {
     params(MemberPath, RemovalQuery),
     responses((status = 204, description = "Removed successfully.")))]
 pub async fn remove(
-    Caller { service, claims }: Caller,
-    query: QueryParams<RemovalQuery>,
+    Caller(service, claims, query): Caller<RemovalQuery>,
     id: PathParam,
-) -> Result<StatusCode, HttpError> {
+) -> HttpResult<StatusCode> {
     let Path(id) = id?;
     require_admin_not_self(&service, &claims, &id)?;
-    let new_owner = query?.0.new_owner.or_else(|| claims.member().map(str::to_owned));
+    let new_owner = query.new_owner.or_else(|| claims.member().map(str::to_owned));
     let remove = |team: &mut Team| {
         let account = team.accounts.get_mut(&id).ok_or(MemberError::Unknown)?;
         account.remove();
@@ -304,11 +300,7 @@ pub async fn remove(
 /// Fails if the caller is neither that member nor an administrator.
 #[utoipa::path(get, path = "/members/{id}/usage", tag = "rights", params(MemberPath),
     responses((status = 200, description = "The member's usage.", body = BudgetUsage)))]
-pub async fn usage(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
-    id: PathParam,
-) -> Result<Json<BudgetUsage>, HttpError> {
+pub async fn usage(Caller(service, claims, _): Caller, id: PathParam) -> HttpResult<Json<BudgetUsage>> {
     let Path(id) = id?;
     require_admin_or_self(&service, &claims, Some(&id))?;
     service.auth.members.team().await?.account(&id)?;
@@ -341,7 +333,7 @@ async fn issue_credential(
     service: &Service,
     claims: &Claims,
     issue: impl Fn(&mut Team) -> Result<(TeamMember, String, MemberCredential), MemberError>,
-) -> Result<(StatusCode, Json<IssuedCredential>), HttpError> {
+) -> HttpResult<(StatusCode, Json<IssuedCredential>)> {
     let issued = service.auth.members.update(issue).await?;
     let (token, (member, _, pass)) = (service.auth.sign_credential(&issued), issued);
     let detail = format!("{} ({})", member.name, member.role);
@@ -354,7 +346,7 @@ async fn issue_credential(
     ))
 }
 
-pub(super) fn require_member(service: &Service, claims: &Claims) -> Result<(), HttpError> {
+pub(super) fn require_member(service: &Service, claims: &Claims) -> HttpResult<()> {
     match (service.auth.can_view_team(claims), service.auth.supports_links()) {
         (true, _) => Ok(()),
         (false, true) => Err(AccessDenied::Elsewhere.into()),
@@ -369,7 +361,7 @@ pub(super) fn require_admin_or_self(
     service: &Service,
     claims: &Claims,
     member: Option<&str>,
-) -> Result<(), HttpError> {
+) -> HttpResult<()> {
     require_member(service, claims)?;
     let is_allowed = claims.role == AccessRole::Admin || member.is_some() && claims.member() == member;
     if is_allowed { Ok(()) } else { Err(AccessDenied::Role(AccessRole::Admin).into()) }
@@ -377,7 +369,7 @@ pub(super) fn require_admin_or_self(
 
 /// Checks that the caller is an administrator and is not modifying their own account. This ensures that there
 /// is always at least one administrator.
-fn require_admin_not_self(service: &Service, claims: &Claims, member: &str) -> Result<(), HttpError> {
+fn require_admin_not_self(service: &Service, claims: &Claims, member: &str) -> HttpResult<()> {
     require_admin_or_self(service, claims, None)?;
     if claims.member() == Some(member) {
         Err(HttpError::conflict(
@@ -392,7 +384,7 @@ fn is_email(text: &str) -> bool {
     is_valid_user(text) && text.parse::<lettre::Address>().is_ok()
 }
 
-pub(super) fn check_name(name: &str) -> Result<(), HttpError> {
+pub(super) fn check_name(name: &str) -> HttpResult<()> {
     is_valid_user(name).then_some(()).ok_or_else(|| {
         HttpError::bad_request(format!("the name must be a single line of 1 to {PERSON_BYTES_MAX} bytes"))
     })

@@ -20,7 +20,7 @@ use utoipa::ToSchema;
 use super::members::{MemberPath, require_admin_or_self};
 use crate::api::http::caller::{ClientAddress, SESSION_COOKIE, cookie};
 use crate::api::http::operations::help::substitute_urls;
-use crate::api::http::{Caller, EmptyQuery, HttpError, JsonBody, PathParam, QueryParams};
+use crate::api::http::{Caller, EmptyQuery, HttpError, HttpResult, JsonBody, PathParam, QueryParams};
 use crate::auth::members::{MemberError, Team};
 use crate::auth::sign_in::transport;
 use crate::auth::{Claims, PoolPermit, address};
@@ -110,7 +110,7 @@ pub async fn send_link(
     ClientAddress(from): ClientAddress,
     _: EmptyQuery,
     body: JsonBody<SignInLinkRequest>,
-) -> Result<StatusCode, HttpError> {
+) -> HttpResult<StatusCode> {
     if service.mail.is_none() {
         return Err(HttpError::conflict("this service cannot send email: start it with --smtp"));
     }
@@ -155,7 +155,7 @@ pub async fn sign_in(
     _: EmptyQuery,
     headers: HeaderMap,
     body: JsonBody<SignIn>,
-) -> Result<Response, HttpError> {
+) -> HttpResult {
     let (member, token) = service.auth.accept_invitation(&body?.invitation, from).await?;
     let cookies = headers.contains_key(ORIGIN).then(|| session_cookies(&service, &headers, &token));
     let token = cookies.is_none().then_some(token);
@@ -176,7 +176,7 @@ pub async fn sign_out(
     headers: HeaderMap,
 ) -> Response {
     let ended = async {
-        let Caller { claims, .. } = caller?;
+        let Caller(_, claims, _) = caller?;
         let (id, pass) = claims
             .member()
             .zip(claims.pass.as_ref())
@@ -193,11 +193,7 @@ pub async fn sign_out(
 /// Fails if the member does not exist, or the caller is neither that member nor an administrator.
 #[utoipa::path(get, path = "/members/{id}/sessions", tag = "rights", operation_id = "list_sessions", params(MemberPath),
     responses((status = 200, description = "The list of sessions.", body = SessionList)))]
-pub async fn list(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
-    id: PathParam,
-) -> Result<Json<SessionList>, HttpError> {
+pub async fn list(Caller(service, claims, _): Caller, id: PathParam) -> HttpResult<Json<SessionList>> {
     let Path(id) = id?;
     require_admin_or_self(&service, &claims, Some(&id))?;
     let account = service.auth.members.team().await?.account(&id)?.clone();
@@ -225,21 +221,15 @@ pub async fn list(
     params(MemberPath, ("session" = String, Path, description = "The session id.")),
     responses((status = 204, description = "The session has ended.")))]
 pub async fn end(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
+    Caller(service, claims, _): Caller,
     path: PathParam<(String, String)>,
-) -> Result<StatusCode, HttpError> {
+) -> HttpResult<StatusCode> {
     let Path((id, session)) = path?;
     require_admin_or_self(&service, &claims, Some(&id))?;
     end_session(&service, &claims, &id, &session).await
 }
 
-async fn end_session(
-    service: &Service,
-    by: &Claims,
-    id: &str,
-    session: &str,
-) -> Result<StatusCode, HttpError> {
+async fn end_session(service: &Service, by: &Claims, id: &str, session: &str) -> HttpResult<StatusCode> {
     let end = |team: &mut Team| {
         let account = team.account(id)?;
         // A stolen session could return through an invitation that it created.

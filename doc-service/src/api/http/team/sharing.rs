@@ -10,8 +10,8 @@ use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 use utoipa::{IntoParams, ToSchema};
 
 use super::members::require_member;
-use crate::api::http::documents::{DocumentPath, document_id};
-use crate::api::http::{Caller, EmptyQuery, HttpError, JsonBody, PathParam};
+use crate::api::http::documents::DocumentPath;
+use crate::api::http::{Caller, DocumentCaller, HttpError, HttpResult, JsonBody, PathParam};
 use crate::auth::authorizer::ListScope;
 use crate::auth::members::Team;
 use crate::auth::{AccessDenied, AccessRole, Claims};
@@ -52,12 +52,9 @@ pub struct FolderChange {
 #[utoipa::path(put, path = "/sharing/{id}", tag = "rights", params(DocumentPath), request_body = Sharing,
     responses((status = 200, description = "The sharing settings were updated.", body = Meta)))]
 pub async fn share(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
-    id: PathParam,
+    DocumentCaller(service, claims, id, _): DocumentCaller,
     body: JsonBody<Sharing>,
-) -> Result<Json<Meta>, HttpError> {
-    let id = document_id(id)?;
+) -> HttpResult<Json<Meta>> {
     share_document(&service, &claims, &id, |_| Ok(body?.0)).await.map(Json)
 }
 
@@ -67,7 +64,7 @@ pub(super) async fn share_document(
     claims: &Claims,
     id: &DocumentId,
     change: impl FnOnce(Sharing) -> Result<Sharing, HttpError>,
-) -> Result<Meta, HttpError> {
+) -> HttpResult<Meta> {
     service.auth.require_role(claims, id, AccessRole::Admin).await?;
     require_member(service, claims)?;
     let (old, team) = (service.info(id).await?, service.auth.members.team().await?);
@@ -108,7 +105,7 @@ pub(super) async fn share_document(
 /// Fails if the caller is not a global administrator, or the cluster is unavailable.
 #[utoipa::path(delete, path = "/quarantine", tag = "rights", operation_id = "release_quarantine",
     responses((status = 204, description = "No document is quarantined any more.")))]
-pub async fn release_all(Caller { service, claims }: Caller, _: EmptyQuery) -> Result<StatusCode, HttpError> {
+pub async fn release_all(Caller(service, claims, _): Caller) -> HttpResult<StatusCode> {
     service.auth.require_global_role(&claims, AccessRole::Admin)?;
     service.release_quarantine().await?;
     service.auth.audit.record(&claims, AuditAction::Shared, None, "all quarantined documents").await;
@@ -123,10 +120,7 @@ pub async fn release_all(Caller { service, claims }: Caller, _: EmptyQuery) -> R
 /// Fails if the caller has no access to the document list, or the cluster is unavailable.
 #[utoipa::path(get, path = "/folders", tag = "rights", operation_id = "list_folders",
     responses((status = 200, description = "The list of shared folders.", body = FolderList)))]
-pub async fn list_folders(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
-) -> Result<Json<FolderList>, HttpError> {
+pub async fn list_folders(Caller(service, claims, _): Caller) -> HttpResult<Json<FolderList>> {
     require_default_workspace(&service, &claims).await?;
     let all = service.auth.members.team().await?.folders;
     let visible = all.0.iter().filter_map(|(id, folder)| {
@@ -147,11 +141,10 @@ pub async fn list_folders(
 #[utoipa::path(put, path = "/folders/{path}", tag = "rights", params(FolderPath), request_body = Sharing,
     responses((status = 204, description = "The sharing settings were updated.")))]
 pub async fn share_folder(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
+    Caller(service, claims, _): Caller,
     path: PathParam,
     body: JsonBody<Sharing>,
-) -> Result<StatusCode, HttpError> {
+) -> HttpResult<StatusCode> {
     require_member(&service, &claims)?;
     let (path, Json(mut sharing)) = (authorize_folder(&service, &claims, path).await?, body?);
     let team = service.auth.members.team().await?;
@@ -171,11 +164,10 @@ pub async fn share_folder(
 #[utoipa::path(patch, path = "/folders/{path}", tag = "documents", params(FolderPath), request_body = FolderChange,
     responses((status = 204, description = "The folder was renamed.")))]
 pub async fn rename_folder(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
+    Caller(service, claims, _): Caller,
     path: PathParam,
     body: JsonBody<FolderChange>,
-) -> Result<StatusCode, HttpError> {
+) -> HttpResult<StatusCode> {
     let (from, to) = (authorize_folder(&service, &claims, path).await?, folder_name(&body?.path)?);
     if from != to {
         service.rename_folder(&claims, &from, &to).await?;
@@ -191,11 +183,7 @@ pub async fn rename_folder(
 /// Fails if the caller cannot manage the folder.
 #[utoipa::path(delete, path = "/folders/{path}", tag = "rights", params(FolderPath),
     responses((status = 204, description = "The folder is no longer shared.")))]
-pub async fn unshare_folder(
-    Caller { service, claims }: Caller,
-    _: EmptyQuery,
-    path: PathParam,
-) -> Result<StatusCode, HttpError> {
+pub async fn unshare_folder(Caller(service, claims, _): Caller, path: PathParam) -> HttpResult<StatusCode> {
     require_member(&service, &claims)?;
     let path = authorize_folder(&service, &claims, path).await?;
     service.unshare_folder(&claims, &path).await?;
@@ -203,7 +191,7 @@ pub async fn unshare_folder(
     Ok(StatusCode::NO_CONTENT)
 }
 
-async fn require_default_workspace(service: &Service, claims: &Claims) -> Result<(), HttpError> {
+async fn require_default_workspace(service: &Service, claims: &Claims) -> HttpResult<()> {
     match service.auth.list_scope(claims, Some(DEFAULT_WORKSPACE.to_owned())).await? {
         ListScope::Workspace(_) => Ok(()),
         ListScope::Document(_) => Err(AccessDenied::Elsewhere.into()),
@@ -211,18 +199,18 @@ async fn require_default_workspace(service: &Service, claims: &Claims) -> Result
 }
 
 /// Checks that the caller can change folders at all, and returns the path.
-async fn authorize_folder(service: &Service, claims: &Claims, path: PathParam) -> Result<String, HttpError> {
+async fn authorize_folder(service: &Service, claims: &Claims, path: PathParam) -> HttpResult<String> {
     service.auth.authorize_create(claims, None, Some(DEFAULT_WORKSPACE.to_owned())).await?;
     folder_name(&path?)
 }
 
-fn folder_name(path: &str) -> Result<String, HttpError> {
+fn folder_name(path: &str) -> HttpResult<String> {
     let name = Some(normalize_folder(path)?).filter(|name| !name.is_empty());
     name.ok_or_else(|| HttpError::bad_request("the folder name cannot be empty"))
 }
 
 /// Checks that all users are members, and describes the settings for the audit log.
-fn validate(team: &Team, title: &str, sharing: &mut Sharing, keeps_owner: bool) -> Result<String, HttpError> {
+fn validate(team: &Team, title: &str, sharing: &mut Sharing, keeps_owner: bool) -> HttpResult<String> {
     if sharing.people.len() > DOCUMENT_PEOPLE_MAX {
         return Err(HttpError::bad_request(format!(
             "a document or folder can be shared with at most {DOCUMENT_PEOPLE_MAX} people"

@@ -1,6 +1,6 @@
 //! Converts the content of a paragraph to HTML: runs, fields, equations and drawings.
 
-use rustidocs_markdown::{Embed, PICTURE_BYTES_MAX, PICTURES_MAX};
+use rustidocs_markdown::{DocumentImage, Embed, PICTURE_BYTES_MAX, PICTURES_MAX};
 
 use super::read::{PAGE_END, Reader};
 use super::styles::{ParagraphRole, is_color, is_on};
@@ -176,11 +176,10 @@ impl Reader<'_> {
         let sides = ["l", "t", "r", "b", "cropleft", "croptop", "cropright", "cropbottom"];
         let mut cuts = sides.iter().filter_map(|side| crop.attribute(side));
         let lost = loss(LossKind::Cropping, cuts.any(|it| it != "0" && !it.starts_with('-')));
-        let has_room = |name: &String| self.images.len() < PICTURES_MAX || self.images.contains(name);
-        let name = self.imported.store_image(bytes).filter(has_room)?;
-        let natural_width = self.imported.pictures.get(&name)?.0.size[0] as f64;
-        let width = width.filter(|it| (it - natural_width).abs() > 1.0).map(|it| format!("{it:.0}"));
-        self.images.insert(name.clone());
+        let DocumentImage { name, size, .. } = DocumentImage::from_bytes(&bytes).ok()?;
+        (self.images.len() < PICTURES_MAX || self.images.contains_key(&name)).then_some(())?;
+        let width = width.filter(|it| (it - size[0] as f64).abs() > 1.0).map(|it| format!("{it:.0}"));
+        self.images.insert(name.clone(), self.imported.store(bytes));
         let (url, alt) = (Embed::Picture(name).url(), escape_markup(alt));
         Some(format!(r#"<img src="{url}" alt="{alt}" width="{}">{lost}"#, width.unwrap_or_default()))
     }

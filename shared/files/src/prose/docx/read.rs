@@ -1,6 +1,6 @@
 //! Converts a docx file to Markdown via HTML: its parts, paragraphs, lists and tables.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use rustidocs_markdown::PAGE_BREAK;
 
@@ -47,7 +47,7 @@ pub(in crate::prose) fn read(file: &[u8], imported: &mut Notes) -> Result<Note, 
         omitted: DELETIONS,
         counters: Counters::default(),
         targets: BTreeMap::new(),
-        images: BTreeSet::new(),
+        images: BTreeMap::new(),
         notes: BTreeMap::new(),
         sections: Vec::new(),
         fields: Vec::new(),
@@ -70,8 +70,8 @@ pub(super) struct Reader<'f> {
     counters: Counters,
     /// The current part's link and image targets by id.
     pub(super) targets: BTreeMap<String, Relationship>,
-    /// The names of the stored images.
-    pub(super) images: BTreeSet<String>,
+    /// The keys of the stored images, by name.
+    pub(super) images: BTreeMap<String, String>,
     /// The numbers assigned to footnotes and endnotes, keyed by element name and id.
     pub(super) notes: BTreeMap<(String, String), usize>,
     /// Whether each remaining section starts a page, last section first.

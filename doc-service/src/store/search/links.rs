@@ -1,0 +1,101 @@
+//! Links between documents (`docs/decisions/links.md`). Only documents in the caller's list are considered.
+//!
+//! All methods fail if the index is not ready in time or a cluster request fails.
+
+use std::collections::BTreeSet;
+
+use rustidocs_document::DocumentKind;
+use rustidocs_document::catalog::paths::path_keys;
+use rustidocs_markdown::{is_markdown, links, local_path, wiki_link};
+use rustidocs_runtime::task;
+use shared::limits::DOCUMENTS_LISTED_MAX;
+
+use super::tags::{Tag, for_paths};
+use super::{DocumentFinder, SearchCriteria, full_text};
+use crate::auth::Claims;
+use crate::auth::claims::TokenScope;
+use crate::store::catalog::{CatalogError, Meta, Search};
+
+/// Maximum number of suggestions for a partly typed link.
+const SUGGESTIONS_MAX: usize = 8;
+
+/// Maximum number of links per document that count as backlinks.
+const LINKS_MAX: usize = 2_000;
+
+type Found<T> = Result<Vec<T>, CatalogError>;
+
+/// Looks up the links of one document on behalf of one user.
+pub(crate) struct LinkFinder<'a> {
+    pub(crate) finder: &'a DocumentFinder,
+    pub(crate) claims: &'a Claims,
+    pub(crate) document: Meta,
+}
+
+impl LinkFinder<'_> {
+    /// Returns the document that a URL refers to, if any.
+    pub(crate) async fn resolve(&self, url: &str) -> Found<Meta> {
+        let path = local_path(url).unwrap_or_default();
+        let candidates = self.named(vec![path_keys(&path)]).await?;
+        Ok(Vec::from_iter(self.document.resolve_link(&path, &candidates).cloned()))
+    }
+
+    /// Returns documents whose title matches the typed text.
+    pub(crate) async fn suggest(&self, typed: &str) -> Found<Meta> {
+        let found = self.list(None, typed, SUGGESTIONS_MAX).await?.into_iter();
+        Ok(found.filter(|it| it.id != self.document.id && Search::new(typed).matches(&it.title)).collect())
+    }
+
+    /// Returns the documents that link to this one.
+    pub(crate) async fn backlinks(&self) -> Found<Meta> {
+        let (namesakes, mut found) = (self.named(self.document.paths().collect()).await?, Vec::new());
+        let tags = for_paths(self.document.paths(), |key| Tag::LinksTo(key));
+        let mut sources = self.list(Some(tags), "", DOCUMENTS_LISTED_MAX).await?;
+        sources.retain(|it| {
+            it.id != self.document.id && it.kind == DocumentKind::Text && is_markdown(&it.title)
+        });
+        for source in sources {
+            let text = full_text::text(&self.finder.client, &source.id).await?;
+            let (namesakes, target) = (namesakes.clone(), [self.document.clone()]);
+            let verify = move || {
+                let mut paths =
+                    linked_paths(&text).into_iter().filter(|it| source.resolve_link(it, &target).is_some());
+                paths.any(|it| leads_to(&source, &it, &target[0], &namesakes)).then_some(source)
+            };
+            found.extend(task::spawn_blocking(verify).await.map_err(full_text::search_error)?);
+        }
+        Ok(found)
+    }
+
+    /// Returns the shortest unambiguous wiki link to each target.
+    pub(crate) async fn wiki_links(&self, targets: &[Meta]) -> Found<String> {
+        let namesakes = self.named(targets.iter().map(|it| path_keys(&it.title)).collect()).await?;
+        let link = |target: &Meta| {
+            let mut paths = [target.title.clone(), target.path()].into_iter();
+            let path = paths.find(|it| leads_to(&self.document, it, target, &namesakes));
+            wiki_link(&path.unwrap_or_else(|| format!("/d/{}", target.id)), &target.title)
+        };
+        Ok(targets.iter().map(link).collect())
+    }
+
+    async fn named(&self, paths: Vec<Vec<String>>) -> Found<Meta> {
+        self.list(Some(for_paths(paths, |key| Tag::Named(key))), "", DOCUMENTS_LISTED_MAX).await
+    }
+
+    async fn list(&self, tags: Option<Vec<String>>, search: &str, limit: usize) -> Found<Meta> {
+        if matches!(self.claims.scope, TokenScope::Document(_)) {
+            return Ok(vec![self.document.clone()]);
+        }
+        let workspace = self.document.workspace.clone();
+        let wanted = SearchCriteria { workspace, search: search.into(), tags, limit, ..Default::default() };
+        Ok(self.finder.list(self.claims, &wanted).await?.into_iter().map(|it| it.meta).collect())
+    }
+}
+
+fn leads_to(source: &Meta, path: &str, target: &Meta, candidates: &[Meta]) -> bool {
+    source.resolve_link(path, candidates).is_some_and(|it| it.id == target.id)
+}
+
+/// Returns the decoded paths of a document's relative links.
+pub(super) fn linked_paths(text: &str) -> BTreeSet<String> {
+    links(text).iter().filter_map(|link| local_path(&link.url)).take(LINKS_MAX).collect()
+}
