@@ -15,8 +15,8 @@ from measure import started
 
 
 def plain(text):
-    """Drops what a faithful conversion can change: white space, bullets and private use characters."""
-    return re.sub(r"==|[\s•☐☑☒|\u00ad\u200b\ufffd\ue000-\uf8ff]", "", unicodedata.normalize("NFKC", text))
+    """Drops what a faithful conversion can change: white space, bullets, highlights and private use characters."""
+    return re.sub(r"[=\s•☐☑☒|\u00ad\u200b\ufffd\ue000-\uf8ff]", "", unicodedata.normalize("NFKC", text))
 
 
 class Structure:

@@ -172,6 +172,7 @@ fn runs_fields_and_equations_keep_their_meaning() {
     for (content, markdown) in [
         (&*format!("{}« Yes »{}« No»", checkbox(""), checkbox("<checked/>")), "☐ Yes ☒ No"),
         ("<r><rPr><rFonts ascii='Courier'/><strike/></rPr><t>void</t></r>", "~~`void`~~"),
+        ("«a»<r><pict><txbxContent><p>«box»</p></txbxContent></pict></r>", "a\n\nbox"),
         ("«5 »<r><rPr><rFonts ascii='Symbol'/></rPr><t>m</t></r>«g»", "5 µg"),
         (
             "<r><sym font='Symbol' char='F06D'/><sym font='Symbol' char='F0F2'/><sym font='Wingdings' char='F0FE'/></r>",
@@ -268,7 +269,16 @@ fn suggestion_that_word_cannot_track_becomes_a_comment_or_is_reported() {
     let read =
         read_documents(&export_suggestion("[a](https://b.example)\n", "b.", "c.").bytes, "a.docx").unwrap();
     assert_eq!(threads(&read.notes[0]), json!([["a", null, "Ana", "Suggestion: replace “b.” with “c.”"]]));
-    assert_eq!(codes(&export_suggestion("a\n\n%%old%%\n", "old", "new").losses), json!({ "comments": 1 }));
+    assert_eq!(
+        codes(&export_suggestion("# a %%secret%%\n", "# a %%secret%%", "## a").losses),
+        json!({ "comments": 1 })
+    );
+}
+
+#[test]
+fn suggestion_cannot_forge_untracked_text() {
+    let file = export_suggestion("old\n", "old", "old forged\u{100000}\u{100002}");
+    assert_eq!(read_documents(&file.bytes, "a.docx").unwrap().notes[0].text, "old\n");
 }
 
 #[test]

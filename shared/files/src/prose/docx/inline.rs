@@ -52,7 +52,7 @@ impl Reader<'_> {
         let property = |name: &str| groups.iter().find_map(|it| it.child(name));
         let has = |name: &str| property(name).is_some_and(is_on);
         let font = groups.iter().find_map(|it| it.child("rFonts")?.attribute("ascii")).unwrap_or_default();
-        let text = run.joined_text("t");
+        let text: String = run.children.iter().filter(|it| it.name() == "t").map(|it| &*it.text).collect();
         if self.styles.names(run).any(|name| name == "tex") {
             return raw_markdown(&(text + &run.joined_text("delText")));
         }

@@ -15,7 +15,7 @@ use rustidocs_markdown::{PAGE_BREAK, parse};
 use super::write::text_xml;
 use crate::prose::escape_markup;
 use crate::prose::flow::{FlowRun, Inline};
-use crate::prose::marks::{common_ends, mark, remove_marks};
+use crate::prose::marks::{common_ends, is_mark, mark, remove_marks};
 
 /// Maximum amount of Markdown examined on either side of a thread, in bytes.
 const CONTEXT_BYTES_MAX: usize = 2_000;
@@ -49,7 +49,8 @@ impl Tracking {
         for (index, thread) in threads.iter_mut().enumerate() {
             let Some(mut range) = locate(thread, source, &offsets) else { continue };
             let (old, mut inserted) = (&source[range.clone()], "");
-            let suggestion = thread.suggestion.take();
+            // Forged marks would turn a suggestion into untracked text.
+            let suggestion = thread.suggestion.take().map(|it| it.replace(is_mark, ""));
             if let Some((new, first)) = suggestion.as_ref().zip(thread.comments.first_mut()) {
                 let is_free = old == thread.anchor.quote()
                     && taken.iter().all(|it| it.end <= range.start || range.end <= it.start);
@@ -61,17 +62,16 @@ impl Tracking {
                     taken.push(range);
                     ((range, inserted), thread.suggestion) = (change, suggestion.clone());
                 } else {
-                    first.text = format!(
-                        "Suggestion: replace “{}” with “{new}”\n{}",
-                        thread.anchor.quote(),
-                        first.text
-                    );
-                    // Markup cannot hold a comment, so use its line, unless the quote may be hidden text.
-                    let line = source[..range.start].rfind('\n').map_or(0, |it| it + 1)
-                        ..source[range.end..].find('\n').map_or(source.len(), |it| range.end + it);
-                    if !["%%", "<!--"].iter().any(|it| source[line.clone()].contains(it)) {
-                        range = line;
+                    // Markup cannot hold a comment, so it goes on the whole line.
+                    range.start = source[..range.start].rfind('\n').map_or(0, |it| it + 1);
+                    range.end = source[range.end..].find('\n').map_or(source.len(), |it| range.end + it);
+                    let summary = format!("Suggestion: replace “{}” with “{new}”\n", thread.anchor.quote());
+                    // The summary must not reveal hidden text.
+                    let is_near = |sign| summary.contains(sign) || source[range.clone()].contains(sign);
+                    if ["%%", "<!--", "-->"].into_iter().any(is_near) {
+                        continue;
                     }
+                    first.text.insert_str(0, &summary);
                 }
             }
             let [start, middle, end] = marks(index);

@@ -238,9 +238,7 @@ impl Writer<'_> {
         // Each column needs room for its longest word, and wants room for its longest text, in characters.
         let longest = |column: usize, separators: &[char]| {
             let runs = rows.iter().filter_map(|row| row.get(column)).flatten();
-            runs.flat_map(|run| run_text(run).split(separators))
-                .map(|it| it.chars().count())
-                .fold(2, usize::max)
+            runs.flat_map(|run| run_text(run).split(separators)).map(text_width).fold(2, usize::max)
         };
         let sizes: Vec<_> =
             (0..columns.len()).map(|it| (longest(it, &[' ']).min(14), longest(it, &[]).min(40))).collect();
@@ -386,6 +384,14 @@ impl Writer<'_> {
 /// Returns a run's text, or a stand-in of typical width.
 fn run_text(run: &FlowRun) -> &str {
     if let Inline::Text(text) | Inline::Math(text) = &run.content { text } else { "(picture)" }
+}
+
+/// Estimates the width of a text, in typical characters.
+fn text_width(text: &str) -> usize {
+    let is_wide = |it: &char| it.is_uppercase() || "mw%".contains(*it);
+    let extra =
+        text.chars().filter(is_wide).count().div_ceil(2) + text.matches(|it| it >= '\u{2e80}').count();
+    text.chars().count() + extra
 }
 
 /// Returns the low paragraph that follows a table or ends a section.
