@@ -3,6 +3,7 @@
 import './globals'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { ensureSyntaxTree } from '@codemirror/language'
 import type { TransactionSpec } from '@codemirror/state'
 import type { EditorView } from '@codemirror/view'
 import cases from '../../../shared/markdown/cases.tsv'
@@ -59,3 +60,12 @@ for (const line of cases.split('\n').filter(line => line !== '' && !line.startsW
     assert.deepEqual(applies && view.state.toJSON(), after !== 'no rule' && read(after).toJSON())
   })
 }
+
+test('typing the closing delimiter turns the paragraphs above into a comment', () => {
+  for (const opener of ['%%', 'a %%', '- %%']) {
+    const before = read(`${opener}¶${'¶words¶'.repeat(100)}%‸`)
+    const tree = (state: typeof before): string => String(ensureSyntaxTree(state, state.doc.length, 10_000))
+    assert.doesNotMatch(tree(before), /Comment/)
+    assert.match(tree(before.update(before.replaceSelection('%')).state), /Comment/)
+  }
+})

@@ -116,6 +116,8 @@ pub enum LossKind {
     TextColors,
     /// Hidden text.
     HiddenText,
+    /// The properties in a document's front matter.
+    Properties,
     /// Characters of symbol fonts with no known equivalent.
     Symbols,
     /// Unsupported list number formats and numbering fields.
@@ -249,6 +251,7 @@ impl LossKind {
             LossKind::TextLooks => uncounted(msgid("fonts, colors, and alignment")),
             LossKind::TextColors => uncounted(msgid("text and cell colors")),
             LossKind::HiddenText => uncounted(msgid("hidden text")),
+            LossKind::Properties => uncounted(msgid("properties (front matter)")),
             LossKind::Symbols => uncounted(msgid("some symbols (shown as �)")),
             LossKind::Numbering => uncounted(msgid("some automatic numbering")),
             LossKind::CellBlocks => uncounted(msgid("headings and tables in cells (text is kept)")),

@@ -119,6 +119,8 @@ pub fn spans(text: &str, wanted: Range<usize>, carets: Option<[usize; 2]>) -> Ve
     let end = text.floor_char_boundary(wanted.end.max(start).saturating_add(CONTEXT_BYTES_MAX));
     // A partial row would break its table.
     let end = if end < text.len() { text[start..end].rfind('\n').map_or(end, |at| start + at) } else { end };
+    // A comment would be text without its closing delimiter.
+    let end = end.max(start + scan_lines(&text[start..], end - start).1);
     let mut walk = SpanBuilder { text: &text[..end], carets, read: start, ..SpanBuilder::default() };
     for (event, range) in apply_dialect(&text[start..end], parse_extended(&text[start..end], true)) {
         walk.handle_event(event, start + range.start..start + range.end);
@@ -129,6 +131,11 @@ pub fn spans(text: &str, wanted: Range<usize>, carets: Option<[usize; 2]>) -> Ve
 /// Returns the byte offset of a line, at or before the given position, from which the text can be parsed
 /// without any earlier context.
 pub fn find_parse_start(text: &str, position: usize) -> usize {
+    scan_lines(text, position).0
+}
+
+/// Returns the result of [`find_parse_start`], and the end of the last comment that opens by that line.
+fn scan_lines(text: &str, position: usize) -> (usize, usize) {
     let (mut found, mut at, mut follows_gap, mut is_in_list) = (0, 0, true, false);
     // The open fence's indentation and delimiter.
     let mut fence: Option<(usize, &str)> = None;
@@ -152,12 +159,23 @@ pub fn find_parse_start(text: &str, position: usize) -> usize {
         if fence.is_none() && !rest.is_empty() && depth == 0 && starts_block && !continues_list {
             (found, callouts) = (at, 0);
         }
-        if fence.is_none() && rest.starts_with(['%', '<', ':']) {
-            hidden_until = at + depth + dialect::block_comment_len(&text[at + depth..]).unwrap_or(0);
+        if fence.is_none() && rest.starts_with(['<', ':']) {
+            hidden_until = at + depth + dialect::comment_len(&text[at + depth..]).unwrap_or(0);
             callouts += usize::from(rest.starts_with("<details") || rest.starts_with(":::"));
             let closed =
                 if rest.trim_end().ends_with(":::") { 2 } else { rest.matches("</details>").count() };
             callouts = callouts.saturating_sub(closed);
+        }
+        let marks = (fence.is_none() && line.contains('%')).then(|| line.match_indices(['%', '`']));
+        let mut is_code = false;
+        for (before, after) in marks.into_iter().flatten().map(|(offset, _)| text.split_at(at + offset)) {
+            let is_markup = before.len() >= hidden_until && !before.ends_with('\\');
+            is_code ^= is_markup && after.starts_with('`') && !before.ends_with('`');
+            if let Some(len) = (is_markup && !is_code).then_some(after).and_then(dialect::comment_len)
+                && (dialect::can_span_blocks(before, &after[..len]) || !after[..len].contains("\n\n"))
+            {
+                hidden_until = before.len() + len;
+            }
         }
         if rest.starts_with("```") || rest.starts_with("~~~") {
             let (marks, info) = rest.split_at(leading_run_len(rest, &rest[..1]));
@@ -172,7 +190,7 @@ pub fn find_parse_start(text: &str, position: usize) -> usize {
         follows_gap = rest.is_empty();
         at += line.len();
     }
-    found
+    (found, hidden_until)
 }
 
 /// Converts parser events to spans.

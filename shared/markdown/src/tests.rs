@@ -184,7 +184,7 @@ fn behavior_matches_shared_fixtures() {
 #[test]
 fn partial_parse_matches_full_parse() {
     let piece = "# A\n\n````\n```\n\n# code\n````\n\n- ```\n  a\n\n  ```\n\n  *b*\n\n~~~\n\n*c*\n~~~\n> é\n\n\
-         %%\n\n# d\n\n%%\n\n:::tip\n\ne\n\n:::\n\n---\nf: g\n---\n\n";
+         %%\n\n# d\n\n%%\n\n`%%` %%\n\n# h\n%%\n\n:::tip\n\ne\n\n:::\n\n---\nf: g\n---\n\n";
     let text = piece.repeat(1_000);
     let whole = spans(&text, 0..text.len(), None);
     for at in (piece.len() * 500..piece.len() * 501).filter(|at| text.is_char_boundary(*at)) {
@@ -193,6 +193,19 @@ fn partial_parse_matches_full_parse() {
         assert_eq!(here(&part), here(&whole), "at {}", at % piece.len());
         assert!(part.len() < whole.len() / 5);
     }
+}
+
+#[test]
+fn comment_can_close_far_below_the_wanted_range() {
+    let text = format!("a %%\n{}%%", "# b\n\n".repeat(4_000));
+    assert_eq!(spans(&text, 0..0, None), spans(&text, 0..text.len(), None));
+}
+
+#[test]
+fn math_that_resembles_an_image_size_is_unchanged() {
+    use pulldown_cmark::Event::{DisplayMath, InlineMath};
+    assert_eq!(crate::parse("$(y =2x)$")[1].0, InlineMath("(y =2x)".into()));
+    assert_eq!(crate::parse("$$(y =2x)$$")[1].0, DisplayMath("(y =2x)".into()));
 }
 
 #[test]

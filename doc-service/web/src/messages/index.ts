@@ -437,6 +437,7 @@ export const messages = {
       text_looks: () => tr('fonts, colors, and alignment'),
       text_colors: () => tr('text and cell colors'),
       hidden_text: () => tr('hidden text'),
+      properties: () => tr('properties (front matter)'),
       symbols: () => tr('some symbols (shown as �)'),
       numbering: () => tr('some automatic numbering'),
       cell_blocks: () => tr('headings and tables in cells (text is kept)'),

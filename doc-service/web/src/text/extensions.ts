@@ -1,6 +1,6 @@
 // Front matter, callouts, highlights, comments, image sizes and HTML, as in `shared/markdown/src/dialect`.
 
-import type { Input, SyntaxNode } from '@lezer/common'
+import type { Input, SyntaxNode, TreeFragment } from '@lezer/common'
 import { tags } from '@lezer/highlight'
 import type { BlockContext, DelimiterType, InlineContext, Line, MarkdownConfig } from '@lezer/markdown'
 
@@ -26,6 +26,10 @@ const TAG = /^<\/?(\w+)(?:\s+[a-z:_][\w.:-]*(?:\s*=\s*(?:[^\s"'=<>`]+|'[^'<>`]*'
 /** A tag that starts a line can have malformed attributes. */
 const LEADING_TAG = /^<\/?(\w+)(?:[\s/][^<>`]*)?>/
 const FENCE = /^:::[: ]*(?:[\p{L}\p{N}_|-]+ *|\r?$)/u
+/** A `%%` that ends its line can open a comment of several paragraphs, except as in `5%%`. */
+const TRAILING_OPENER = /(?<!\d)%%\s*$/
+/** How much text is read at a time when looking ahead. */
+const SEARCH_CHARS = 1_000
 const TAG_CHARS_MAX = 1_000
 const FRONT_MATTER_BYTES_MAX = 8 * 1024
 
@@ -74,10 +78,10 @@ export function frontMatterLength(input: Input): number {
 }
 
 /** Returns the node that makes a line a block of its own, with its length or its closing delimiter. */
-function blockAt({ text, pos, next }: Line): [string, number | string] | undefined {
+function blockAt(context: BlockContext, { text, pos, next }: Line): [string, number | string] | undefined {
   if (next !== 37 && next !== 58 && next !== 60) return undefined
   const rest = text.slice(pos)
-  if (/^\s*%%(?!.*%%)/.test(text)) return ['Comment', '%%']
+  if (/^\s*%%(?!.*%%)/.test(text) && closesBelow(context, text)) return ['Comment', '%%']
   if (/^<(!--|style[ >])/.test(rest)) return ['Comment', rest[1] === '!' ? '-->' : '</style>']
   const tag = (FENCE.exec(rest) ?? LEADING_TAG.exec(rest))?.[0] ?? ''
   if (tag[0] === ':' || tag === '</details>') return ['FenceMark', tag.length]
@@ -87,6 +91,47 @@ function blockAt({ text, pos, next }: Line): [string, number | string] | undefin
 
 /** Lezer's types omit `input`, and there is no other way to look ahead. */
 const inputOf = (context: BlockContext): Input => (context as BlockContext & { input: Input }).input
+
+/** Returns true if there is a `%%` below the current line, which has this text. */
+function closesBelow(context: BlockContext, text: string): boolean {
+  const input = inputOf(context)
+  for (let at = context.lineStart + text.length; at < input.length; at += SEARCH_CHARS)
+    if (input.read(at, Math.min(at + SEARCH_CHARS + 1, input.length)).includes('%%')) return true
+  return false
+}
+
+/**
+ * If the line ends by opening a comment, extends it through the line that closes the comment, so that its block
+ * continues. The block's text so far is `above`, followed by the line from column `from`.
+ */
+function joinComment(context: BlockContext, line: Line, from: number, above = ''): false {
+  let unread = line.text.slice(from)
+  const isOpen = (): boolean => TRAILING_OPENER.test(`${above}\n${unread}`.replace(/\\.|(`+).*?\1|%%.*?%%/gs, 'x'))
+  while (TRAILING_OPENER.test(unread) && isOpen() && closesBelow(context, line.text)) {
+    const [start, first] = [context.lineStart, { ...line, markers: [...line.markers] }]
+    let at = -1
+    while (at < 0 && context.nextLine()) at = line.text.indexOf('%%')
+    unread = line.text.slice(at + 2)
+    above = ''
+    Object.assign(line, first, { text: `${first.text.padEnd(context.lineStart + at - start, 'x')}%%${unread}` })
+    context.lineStart = start
+  }
+  return false
+}
+
+/** Returns true if new text closes a `%%` that the reusable parts of the old tree hold as ordinary text. */
+export function closesOldComment(input: Input, fragments: readonly TreeFragment[]): boolean {
+  return fragments.some(({ to }, index) => {
+    const end = Math.min((fragments[index + 1]?.from ?? input.length) + 1, input.length)
+    if (to < 1 || !input.read(to - 1, end).includes('%%')) return false
+    const text = input.read(0, to)
+    const at = text.lastIndexOf('%%')
+    const old = fragments.find(it => it.from <= at && at < it.to)
+    if (!old || !/Paragraph|Heading|Task|Cell/.test(old.tree.resolve(at + old.offset, 1).name)) return false
+    const [line = ''] = text.slice(text.lastIndexOf('\n', at) + 1).split('\n', 1)
+    return /^\s*%%/.test(line) || TRAILING_OPENER.test(line)
+  })
+}
 
 function startsWithTag(context: BlockContext, { text, pos }: Line): boolean {
   const [input, start] = [inputOf(context), context.lineStart]
@@ -114,10 +159,16 @@ export const extensions: MarkdownConfig = {
       },
     },
     {
+      name: 'TrailingComment',
+      before: 'ATXHeading',
+      parse: (context, line) => !blockAt(context, line) && joinComment(context, line, line.pos),
+      endLeaf: (context, line, leaf) => !blockAt(context, line) && joinComment(context, line, line.pos, leaf.content),
+    },
+    {
       name: 'MarkedLine',
       before: 'HTMLBlock',
       parse(context, line) {
-        const [name, end] = blockAt(line) ?? []
+        const [name, end] = blockAt(context, line) ?? []
         if (name === undefined || end === undefined) {
           // Hide a supported tag from the HTML block parser, which would turn off Markdown until the next blank line.
           if (line.next === 60 && startsWithTag(context, line)) line.next = 0
@@ -129,6 +180,7 @@ export const extensions: MarkdownConfig = {
           while (at < 0 && context.nextLine()) at = line.text.indexOf(end)
           at = at < 0 ? 0 : at + end.length
         }
+        joinComment(context, line, at)
         const [to, rest] = [context.lineStart + at, line.text.slice(at)]
         const children = [context.elt(name, from, to), ...context.parser.parseInline(rest, to)]
         context.addElement(context.elt('Paragraph', from, to + rest.length, children))
@@ -136,7 +188,8 @@ export const extensions: MarkdownConfig = {
         return true
       },
       // A `%%` can also close a comment in this paragraph.
-      endLeaf: (_, line, leaf) => blockAt(line) !== undefined && (line.next !== 37 || leaf.content.split('%%').length % 2 === 1),
+      endLeaf: (context, line, leaf) =>
+        blockAt(context, line) !== undefined && (line.next !== 37 || leaf.content.split('%%').length % 2 === 1),
     },
   ],
   parseInline: [

@@ -7,7 +7,7 @@ import { Prec } from '@codemirror/state'
 import { keymap } from '@codemirror/view'
 import type { Parser, ParseWrapper } from '@lezer/common'
 import { type MarkdownParser, parseCode } from '@lezer/markdown'
-import { frontMatterLength } from './extensions'
+import { closesOldComment, frontMatterLength } from './extensions'
 import { LANGUAGES } from './languages'
 import { syntax } from './syntax'
 
@@ -20,9 +20,10 @@ function codeParser(info: string): Parser | null {
 /** The parser without nested code parsers. */
 export const proseParser = (commonmarkLanguage.parser as MarkdownParser).configure(syntax)
 
-/** Discards the old tree when an edit further down turns the rule on the first line into front matter. */
-const wrap: ParseWrapper = (parse, input, [first], ranges) =>
-  first?.tree.topNode.firstChild?.name === 'HorizontalRule' && frontMatterLength(input) > 0
+/** Discards the old tree when an edit further down closes a comment, or turns the rule on the first line into front matter. */
+const wrap: ParseWrapper = (parse, input, fragments, ranges) =>
+  closesOldComment(input, fragments) ||
+  (fragments[0]?.tree.topNode.firstChild?.name === 'HorizontalRule' && frontMatterLength(input) > 0)
     ? proseParser.startParse(input, [], ranges)
     : parse
 

@@ -135,8 +135,9 @@ impl TextExport {
                 let mut source = self.source.clone();
                 let mut tracking = docx::Tracking::new(&mut source, self.threads.clone());
                 let source = tracking.take_marks(&self.expand(&source, &mut losses)?);
-                let flow = Flow::from_markdown(&ParsedMarkdown::parse(&source, self, &mut losses));
-                let file = docx::write(&flow, self, &self.title, &mut tracking)?;
+                let parsed = ParsedMarkdown::parse(&source, self, &mut losses);
+                losses.add_if(LossKind::Properties, parsed.front_matter.is_some());
+                let file = docx::write(&Flow::from_markdown(&parsed), self, &self.title, &mut tracking)?;
                 losses.add(LossKind::Comments, tracking.omitted());
                 (file, "docx")
             }

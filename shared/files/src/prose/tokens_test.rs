@@ -47,6 +47,8 @@ fn front_matter_is_collapsed_in_html_and_omitted_from_docx() {
     let [html, docx] = export("---\ntitle: Plan\ntags: [a, b]\n---\nText");
     assert!(html.contains("<pre>title: Plan\ntags: [a, b]</pre></details>\n<p>Text</p>"), "{html}");
     assert!(docx.contains(">Text<") && !docx.contains("Plan"), "{docx}");
+    let file = TextExport::new("Note", "---\na: b\n---".to_owned()).export(Format::Docx).unwrap();
+    assert_eq!(file.losses.descriptions(), ["properties (front matter)"]);
 }
 
 #[test]
@@ -61,7 +63,9 @@ fn comments_are_not_exported() {
         "<table><!-- secret --><td>Offer</td></table>",
         "<details>\n```\na\n\nb\n```\nOffer %%secret%%",
         "%%\n```\nsecret\n%%\n\nOffer %%secret%%",
-        "Offer\n\n%% secret\n\nsecret",
+        "text %%\nsecret\n\nsecret\n%%\nOffer",
+        "- %%\nsecret\n\nsecret\n%%\nOffer",
+        "%%secret%%\n\n%%time\n\nOffer",
     ] {
         for file in export(source) {
             assert!(file.contains("Offer") && !file.contains("secret"), "{source}\n{file}");

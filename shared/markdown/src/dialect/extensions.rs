@@ -44,11 +44,14 @@ struct Translator<'a> {
 impl<'a> Translator<'a> {
     fn event(&mut self, event: Event<'_>, range: Range<usize>, masked: &Masked<'_>) {
         let (written, parsed) = (&self.source[range.clone()], &masked.text[range.clone()]);
+        let inside = |marks: usize| written[marks..written.len() - marks].into();
         let event = match event {
             Event::Text(text) if *text == *parsed => return self.text(range, masked),
             Event::Html(_) => return self.text(range, masked),
             Event::InlineHtml(_) => return self.markup(range),
             Event::Code(_) if written != parsed => Event::Code(written.trim_matches('`').into()),
+            Event::InlineMath(_) if written != parsed => Event::InlineMath(inside(1)),
+            Event::DisplayMath(_) if written != parsed => Event::DisplayMath(inside(2)),
             Event::SoftBreak => return self.end_line(range),
             Event::HardBreak => {
                 self.close("title", range.start..range.start);

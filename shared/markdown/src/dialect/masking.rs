@@ -47,9 +47,8 @@ impl Masked<'_> {
         }
         front_matter_len(source).inspect(|len| masked.mask(0..*len, true));
         if COMMENTS.iter().any(|(start, _)| source.contains(start)) {
-            comments(source, &masked.text)
-                .into_iter()
-                .for_each(|(range, is_block)| masked.mask(range, is_block));
+            let found = comments(source, &masked.text);
+            found.into_iter().for_each(|(range, is_block)| masked.mask(range, is_block));
         }
         masked
     }
@@ -75,29 +74,21 @@ fn comments(source: &str, masked: &str) -> Vec<(Range<usize>, bool)> {
         }
         for at in source[range.clone()].match_indices(['%', '<']).map(|(at, _)| range.start + at) {
             let (before, rest) = source.split_at(at);
-            let starts_line =
-                || before.trim_end_matches([' ', '\t']).bytes().last().is_none_or(|it| it == b'\n');
+            let can_open = match event {
+                _ if at < done || before.ends_with('\\') => false,
+                Event::InlineHtml(_) if rest.starts_with("<!--") => true,
+                _ => rest.starts_with('%') || matches!(event, Event::Html(_)) || starts_line(before),
+            };
+            let Some(len) = can_open.then_some(rest).and_then(comment_len) else { continue };
+            let is_long = rest.starts_with('<') || can_span_blocks(before, &rest[..len]);
             let (len, is_block) = match event {
-                _ if at < done || before.ends_with('\\') => continue,
                 Event::InlineHtml(_) if rest.starts_with("<!--") => (range.end - at, false),
-                Event::Html(_)
-                    if rest.starts_with('<')
-                        && let Some(len) = block_comment_len(rest) =>
-                {
-                    (len, true)
-                }
-                _ if starts_line()
-                    && let Some(len) = block_comment_len(rest) =>
-                {
-                    (len, true)
-                }
-                _ if let Some(len) = rest.strip_prefix("%%").and_then(|it| it.find("%%")) => (len + 4, false),
-                _ => continue,
+                _ => (len, rest.starts_with('<') || (is_long && starts_line(before))),
             };
             let last = events[index..].iter().find(|(it, range)| is_block_edge(it) || range.end >= at + len);
-            if is_block || last.is_some_and(|(it, _)| !is_block_edge(it)) {
+            if is_long || last.is_some_and(|(it, _)| !is_block_edge(it)) {
                 done = at + len;
-                found.push((at..done, is_block && len > 2));
+                found.push((at..done, is_block));
             }
         }
     }
@@ -111,12 +102,21 @@ fn is_block_edge(event: &Event<'_>) -> bool {
         || matches!(event, Event::End(tag) if is_block(*tag))
 }
 
-/// Returns the length of the comment or style sheet that starts a line and can span paragraphs. As in
-/// Obsidian and browsers, one that is never closed extends to the end.
-pub(crate) fn block_comment_len(text: &str) -> Option<usize> {
+/// Returns the length of the comment or style sheet that `text` starts with. Unclosed HTML extends to the
+/// end, as in browsers, but an unclosed `%%` is text.
+pub(crate) fn comment_len(text: &str) -> Option<usize> {
     let (_, close) = COMMENTS.into_iter().find(|(open, _)| text.starts_with(open))?;
-    let Some(at) = text[2..].find(close) else { return Some(text.len()) };
-    (close != "%%" || text[..2 + at].contains('\n')).then_some(2 + at + close.len())
+    text[2..].find(close).map(|at| 2 + at + close.len()).or((close != "%%").then_some(text.len()))
+}
+
+/// Returns true if a `%%` comment can span paragraphs: its opener starts a line, or ends one (except `5%%`).
+pub(crate) fn can_span_blocks(before: &str, comment: &str) -> bool {
+    let Some((first, _)) = comment[2..].split_once('\n') else { return false };
+    starts_line(before) || (first.trim().is_empty() && !before.ends_with(|it: char| it.is_ascii_digit()))
+}
+
+fn starts_line(before: &str) -> bool {
+    before.trim_end_matches([' ', '\t']).bytes().last().is_none_or(|it| it == b'\n')
 }
 
 /// Returns the length of the YAML front matter, including both `---` lines. Prose between two horizontal
