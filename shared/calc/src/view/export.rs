@@ -2,7 +2,7 @@
 
 use rustidocs_sheet::exchange::csv::SparseSheetError;
 use rustidocs_sheet::exchange::plain::NumberOrigin;
-use rustidocs_sheet::exchange::{csv, json};
+use rustidocs_sheet::exchange::{csv, json, plain};
 use rustidocs_sheet::{Cell, CellKey, Sheet, Workbook};
 use shared::limits::CSV_SEPARATOR_BYTES_MAX;
 
@@ -24,16 +24,13 @@ fn write_csv(
     separator: char,
     room: &mut usize,
 ) -> Result<String, SparseSheetError> {
-    let value = |key: CellKey| {
-        let origin = if let Some(Cell::Number(_)) = sheet.cell(key) {
-            NumberOrigin::Given
-        } else {
-            NumberOrigin::Computed
-        };
-        match values.cell_value(sheet, key) {
+    let value = |key: CellKey| match sheet.cell(key) {
+        Some(Cell::Number(number)) => plain::text(*number, sheet.number_format(key), NumberOrigin::Given),
+        Some(Cell::Text(text)) => csv::escape_formula(String::from(&**text)),
+        _ => match values.cell_value(sheet, key) {
             CalcValue::Text(text) => csv::escape_formula(text),
-            other => other.to_text(sheet.effective_format(key).as_deref(), origin),
-        }
+            other => other.to_text(sheet.effective_format(key).as_deref(), NumberOrigin::Computed),
+        },
     };
     let filled: Vec<CellKey> = values.cells(sheet.id()).collect();
     csv::write(sheet, &filled, separator, room, |row, col| {

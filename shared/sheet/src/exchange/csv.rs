@@ -58,12 +58,12 @@ pub fn write(
     room: &mut usize,
     value: impl Fn(usize, usize) -> String,
 ) -> Result<String, SparseSheetError> {
-    let cells = || sheet.cells.keys().chain(filled.iter().copied());
-    let (rows, cols) = sheet.extent_of(cells());
     // Visit only existing cells: the bounding box of two distant cells can contain billions.
-    let mut cells: Vec<(usize, usize)> = cells().filter_map(|key| sheet.position(key)).collect();
-    cells.sort_unstable();
+    let keys = sheet.cells.keys().chain(filled.iter().copied());
+    let mut cells: Vec<(usize, usize)> = keys.filter_map(|key| sheet.position(key)).collect();
+    cells.sort_unstable_by_key(|&(row, col)| (row as u64) << 32 | col as u64);
     cells.dedup();
+    let (rows, cols) = cells.iter().fold((0, 0), |(_, cols), (row, col)| (row + 1, cols.max(col + 1)));
     let is_full = rows.saturating_mul(cols) <= 4 * SHEET_CELLS_MAX;
     let commas = match is_full {
         true => rows * cols.saturating_sub(1),
@@ -94,6 +94,9 @@ pub fn write(
 
 /// Writes a field, quoting it if necessary.
 pub fn push_field(out: &mut String, field: &str, separator: char) {
+    if field.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
+        return out.push_str(field);
+    }
     let hides_formula = field.split(USUAL_SEPARATORS).skip(1).any(looks_like_formula);
     let has_spaces = field.starts_with(' ') || field.ends_with(' ');
     if field.contains([separator, '"', '\n', '\r']) || has_spaces || hides_formula {

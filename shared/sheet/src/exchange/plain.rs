@@ -44,7 +44,7 @@ fn format_date_time(number: f64, format: Option<&str>) -> Option<String> {
         DateTimeSerial::from_number(number).filter(|_| format.number_kind() == NumberKind::DateTime)?;
     let (is_dated, is_duration) = format.date_and_duration_flags();
     let code = match (is_dated, date_time.time()) {
-        (true, 0) => "yyyy-mm-dd",
+        (true, 0) if let Some(date) = date_time.date() => return Some(date.to_string()),
         (false, _) if is_duration || (0.0..1.0).contains(&number) => "[hh]:mm:ss",
         _ => "yyyy-mm-dd hh:mm:ss",
     };
@@ -68,6 +68,9 @@ mod tests {
             (46067.0 + 12.5 / 24.0, Some("d.m.yy hh:mm"), NumberOrigin::Computed, "2026-02-14 12:30:00"),
             (0.6, Some("h:mm AM/PM"), NumberOrigin::Given, "14:24:00"),
             (1.25, Some("[h]:mm"), NumberOrigin::Computed, "30:00:00"),
+            (-0.00001, None, NumberOrigin::Given, "-0.00001"),
+            (0.000009, None, NumberOrigin::Given, "9E-06"),
+            (1e7, Some("dd.mm.yyyy"), NumberOrigin::Given, "10000000"),
             (1e300, None, NumberOrigin::Given, "1E+300"),
         ] {
             assert_eq!(text(number, format, origin), written);

@@ -76,7 +76,12 @@ pub fn fit_to_width(number: f64, letters: usize, locale: &Locale) -> Option<Stri
 
 /// Formats a number for export, with the fewest digits that round-trip.
 pub fn format_exact(number: f64) -> String {
-    format_signed(number, &Decimal::exact(number), '.')
+    // The standard library writes the same digits much faster, but never uses scientific notation.
+    match (1e-5..1e15).contains(&number.abs()) {
+        true if number.fract() == 0.0 => (number as i64).to_string(),
+        true => number.to_string(),
+        false => format_signed(number, &Decimal::exact(number), '.'),
+    }
 }
 
 /// Formats a computed number for export. Only 15 digits are kept, since any further digits are floating-point
