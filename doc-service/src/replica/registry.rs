@@ -26,7 +26,7 @@ use crate::auth::Permissions;
 use crate::auth::quota::QuotaPermit;
 use crate::runtime::outbox::{CloseReason, Outbox};
 use crate::service::Service;
-use crate::store::export::WorkbookState;
+use crate::store::export::{ReplicaUse, WorkbookState};
 
 /// Timeout for a replica's reply, including load time.
 const REPLY_DEADLINE: Duration = Duration::from_secs(30);
@@ -61,9 +61,9 @@ impl Registry {
     pub(super) fn new(service: Arc<Service>) -> Arc<Registry> {
         let registry = Arc::new(Registry { service, replicas: DashMap::new() });
         let weak = Arc::downgrade(&registry);
-        registry.service.live_workbooks.set_provider(move |id| {
+        registry.service.live_workbooks.set_provider(move |id, usage| {
             let registry = weak.upgrade();
-            Box::pin(async move { registry?.state_for_save(&id).await })
+            Box::pin(async move { registry?.state_for_save(&id, usage).await })
         });
         registry
     }
@@ -128,10 +128,14 @@ impl Registry {
         }
     }
 
-    async fn state_for_save(self: &Arc<Self>, id: &DocumentId) -> Option<(u64, WorkbookState)> {
+    async fn state_for_save(
+        self: &Arc<Self>,
+        id: &DocumentId,
+        usage: ReplicaUse,
+    ) -> Option<(u64, WorkbookState)> {
         // Saves do not require a replica, so leave capacity for web clients.
-        let replica =
-            if self.replicas.len() < REPLICAS_MAX / 2 { self.open(id).await.ok()? } else { self.get(id)? };
+        let can_open = usage == ReplicaUse::Open && self.replicas.len() < REPLICAS_MAX / 2;
+        let replica = if can_open { self.open(id).await.ok()? } else { self.get(id)? };
         let _ = replica.inbox.try_send(ReplicaActorMessage::KeepOpen(KEPT_AFTER_SAVE));
         let state = replica.inspect(|content| {
             Some((content.document().revision().ok()?, content.sheet()?.state(Default::default())))

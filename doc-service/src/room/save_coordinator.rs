@@ -182,9 +182,9 @@ impl Actor {
                 let _ = reply.send(());
             }
             SaveRequest::HasUnlogged(reply) => _ = reply.send(self.room.unlogged.has_missing()),
+            // The content would be missing entries that the save marks as covered.
+            SaveRequest::Revision(_) | SaveRequest::Capture { .. } if self.room.has_overflowed() => {}
             SaveRequest::Revision(reply) => _ = reply.send(self.room.document.revision().ok()),
-            // The captured state would be missing entries that the save trims.
-            SaveRequest::Capture { .. } if self.room.has_overflowed() => {}
             SaveRequest::Capture { with_state, reply } => match self.capture(with_state).await? {
                 Some(capture) => _ = reply.send(capture),
                 None => out.broken = true,

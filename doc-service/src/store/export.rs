@@ -53,7 +53,16 @@ pub struct WorkbookState {
 
 /// Gives save jobs access to the formula values in replicas, which belong to a higher layer.
 #[derive(Default)]
-pub struct LiveWorkbooks(OnceLock<Box<dyn Fn(DocumentId) -> LiveState + Send + Sync>>);
+pub struct LiveWorkbooks(OnceLock<Box<dyn Fn(DocumentId, ReplicaUse) -> LiveState + Send + Sync>>);
+
+/// Controls whether a save can open a replica.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ReplicaUse {
+    /// Uses only a replica that is already open.
+    IfOpen,
+    /// Opens the replica if there is capacity.
+    Open,
+}
 
 /// The [revision](Document::revision) and the state of a replica, if one is available.
 pub type LiveState = BoxFuture<'static, Option<(u64, WorkbookState)>>;
@@ -149,13 +158,19 @@ impl WorkbookState {
 
 impl LiveWorkbooks {
     /// Sets the function that finds replicas. Only the first call has an effect.
-    pub fn set_provider(&self, find: impl Fn(DocumentId) -> LiveState + Send + Sync + 'static) {
+    pub fn set_provider(&self, find: impl Fn(DocumentId, ReplicaUse) -> LiveState + Send + Sync + 'static) {
         self.0.get_or_init(|| Box::new(find));
     }
 
-    /// Returns the revision and the state of a workbook's replica, opening it if possible.
-    pub async fn state(&self, id: &DocumentId) -> Option<(u64, WorkbookState)> {
-        self.0.get()?(id.clone()).await
+    /// Returns the revision and the state of a workbook's replica.
+    pub async fn state(&self, id: &DocumentId, usage: ReplicaUse) -> Option<(u64, WorkbookState)> {
+        self.0.get()?(id.clone(), usage).await
+    }
+}
+
+impl fmt::Debug for WorkbookState {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.workbook.fmt(f)
     }
 }
 

@@ -27,7 +27,7 @@ use super::snapshot::{self, StoredKeys};
 use super::{external_write, lease};
 use crate::room::Context;
 use crate::store::catalog::{CatalogError, Meta, MetaLookup};
-use crate::store::export::{ExportError, WorkbookState};
+use crate::store::export::{ExportError, ReplicaUse, WorkbookState};
 use crate::store::history::archive::TrimmedLog;
 use crate::store::memory;
 use crate::store::webhooks::{EventType, Subject};
@@ -115,7 +115,7 @@ pub struct Capture {
 #[derive(Debug)]
 enum Content {
     Text(String),
-    Sheet(Box<Workbook>),
+    Sheet(Box<WorkbookState>),
 }
 
 #[derive(Debug)]
@@ -137,7 +137,7 @@ impl Capture {
     pub fn from_document(document: &mut Document, with_state: bool) -> Result<Capture, EnginePanic> {
         let content = match document.kind() {
             DocumentKind::Text => Content::Text(document.cached_plain_text()?),
-            DocumentKind::Sheet => Content::Sheet(Box::new(Workbook::read(document)?)),
+            DocumentKind::Sheet => Content::Sheet(Box::new(Workbook::read(document)?.into())),
         };
         let encode = || {
             Ok(EncodedState {
@@ -235,17 +235,15 @@ impl SaveJob {
         if !with_state && !has_lease {
             return Ok(SaveOutcome::ByAnother);
         }
-        let permit = self
-            .context
-            .memory
-            .reserve_copy(if with_state || self.options.kind == DocumentKind::Sheet {
-                self.weight
-            } else {
-                0
-            })
-            .await?;
-        let Capture { content, state } =
-            self.request(|reply| SaveRequest::Capture { with_state, reply }).await?;
+        let is_sheet = self.options.kind == DocumentKind::Sheet;
+        let permit =
+            self.context.memory.reserve_copy(if with_state || is_sheet { self.weight } else { 0 }).await?;
+        // An open replica already has the cells, which the room would have to decode one by one.
+        let live = if is_sheet && !with_state { self.replica_state(ReplicaUse::IfOpen).await } else { None };
+        let Capture { content, state } = match live {
+            Some(live) => Capture { content: Content::Sheet(Box::new(live)), state: None },
+            None => self.request(|reply| SaveRequest::Capture { with_state, reply }).await?,
+        };
         let (mut commands, differs) = self.snapshot_commands(&stored, content, with_state).await?;
         let (mut size, mut is_upload_due) = (None, false);
         if let Some(state) = state {
@@ -403,26 +401,26 @@ impl SaveJob {
 
     /// Returns a workbook snapshot that is at least as recent as the capture. Prefers the replica's values,
     /// because the replica only recalculates what has changed.
-    async fn csv(&self, captured: Workbook) -> Result<Result<String, ExportError>, task::JoinError> {
-        let (needs_values, captured) =
-            task::spawn_blocking(move || (has_formulas(&captured), captured)).await?;
-        let live = if needs_values && self.has_clients {
-            timeout(REPLICA_DEADLINE, self.replica_state()).await.ok().flatten()
-        } else {
-            None
-        };
-        task::spawn_blocking(move || live.unwrap_or_else(|| captured.into()).readable_snapshot()).await
+    async fn csv(&self, captured: WorkbookState) -> Result<Result<String, ExportError>, task::JoinError> {
+        let check = move || (captured.checkpoint.is_none() && has_formulas(&captured.workbook), captured);
+        let (needs_values, captured) = task::spawn_blocking(check).await?;
+        let live = if needs_values { self.replica_state(ReplicaUse::Open).await } else { None };
+        task::spawn_blocking(move || live.unwrap_or(captured).readable_snapshot()).await
     }
 
-    async fn replica_state(&self) -> Option<WorkbookState> {
-        for pause_ms in REPLICA_PAUSES_MS {
-            sleep(Duration::from_millis(pause_ms)).await;
-            let (revision, state) = self.context.live_workbooks.state(&self.id).await?;
-            if revision == self.request(SaveRequest::Revision).await.ok()?? {
-                return Some(state);
+    /// Returns the replica's workbook once it has the same revision as the room.
+    async fn replica_state(&self, usage: ReplicaUse) -> Option<WorkbookState> {
+        let matching = async {
+            for pause_ms in REPLICA_PAUSES_MS {
+                sleep(Duration::from_millis(pause_ms)).await;
+                let (revision, state) = self.context.live_workbooks.state(&self.id, usage).await?;
+                if revision == self.request(SaveRequest::Revision).await.ok()?? {
+                    return Some(state);
+                }
             }
-        }
-        None
+            None
+        };
+        if self.has_clients { timeout(REPLICA_DEADLINE, matching).await.ok()? } else { None }
     }
 
     /// Checks that a state can be loaded. Returns the commands that replace the log with the state, along
