@@ -64,6 +64,11 @@ pub struct WebhookFilter {
 }
 
 impl WebhookFilter {
+    /// Rejects arrays, which serde would read as the fields in order.
+    fn from_object<'de, D: serde::Deserializer<'de>>(input: D) -> Result<WebhookFilter, D::Error> {
+        WebhookFilter::deserialize(serde_json::Map::deserialize(input)?).map_err(serde::de::Error::custom)
+    }
+
     fn accepts(&self, subject: &Subject) -> bool {
         let covers = |pattern: &String| {
             pattern.parse::<Pattern>().is_ok_and(|it| subject.id.parse().is_ok_and(|id| it.covers(&id)))
@@ -107,7 +112,7 @@ pub struct CreateWebhookRequest {
     /// The events to subscribe to. Defaults to all.
     #[schema(min_items = 1)]
     events: Option<Vec<EventType>>,
-    #[serde(default)]
+    #[serde(default, deserialize_with = "WebhookFilter::from_object")]
     filter: WebhookFilter,
 }
 
@@ -355,4 +360,18 @@ fn validate_url(address: &str) -> Result<Url, String> {
         );
     }
     Ok(url)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn filter_must_be_an_object() {
+        let parse = |filter| {
+            serde_json::from_str::<CreateWebhookRequest>(&format!(r#"{{"url":"x","filter":{filter}}}"#))
+        };
+        assert_eq!(parse(r#"{"workspace":"a"}"#).unwrap().filter.workspace.as_deref(), Some("a"));
+        assert!(parse("[]").is_err());
+    }
 }
