@@ -264,7 +264,7 @@ impl Binding {
     fn update_editable(self: &Rc<Self>) {
         let editable = self.may_edit.get() && !self.is_opening.get();
         if self.editable.replace(editable) && !editable && self.parts.editor.is_editing() {
-            self.show_message(NO_RIGHT);
+            self.show_message(tr(NO_RIGHT));
         }
         self.parts.bar.content().set_editable(editable);
         self.parts.tools.widget().set_sensitive(editable);
