@@ -152,6 +152,10 @@ fn duplicate_rows(
     if sheet.rows().unfiltered_positions(rows.clone()).count() < rows.len() {
         return Err(EditError::Filtered.into());
     }
+    // The covered cells are blank, so rows of different groups would look equal.
+    if sheet.merges().any(|merge| merge.rows() > 1 && merge.overlaps(&data)) {
+        return Err(EditError::Merged.into());
+    }
     cols.extend(all.filter(|_| by.is_empty()));
     let key = |row, col| match values.cell_value(sheet, sheet.key_at(row, col)?) {
         CalcValue::Nothing => None,

@@ -50,3 +50,10 @@ fn two_users_can_remove_the_same_duplicates_concurrently() {
         assert_eq!(ana.inputs("A1:A6"), "n|1|2|4||");
     }
 }
+
+#[test]
+fn rows_grouped_by_merged_cells_are_rejected() {
+    let mut fixture = Fixture::with_rows("Region\tItem\nNorth\tCake\n\tTea\nSouth\tCake\n\tTea");
+    fixture.run_all(["A2:A3", "A4:A5"].map(|range| json!({"do": "merge", "range": range})));
+    assert_eq!(fixture.run(remove(&[])), Err(EditError::Merged.into()));
+}
