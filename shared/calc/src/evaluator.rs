@@ -90,6 +90,7 @@ impl Evaluator {
         {
             return Ok(CalcOutcome { values, is_partial: true });
         }
+        super::what_if::evaluate(engine, self.formulas.iter().map(BTreeSet::len).sum());
         engine.evaluate();
         self.bytes = 0;
         let sheets = self.formulas.iter().enumerate();

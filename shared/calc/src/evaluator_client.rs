@@ -144,6 +144,7 @@ impl EvaluatorClient {
                 workbook: Arc::default(),
                 formulas: 0,
                 has_new_formulas: false,
+                reads_formulas: false,
                 over_limit: ExcludedFormulas::default(),
             }),
         });
@@ -346,6 +347,8 @@ struct Worker {
     formulas: usize,
     /// True if formulas were added after the engine loaded its workbook.
     has_new_formulas: bool,
+    /// True if the workbook uses `FORMULATEXT`, which the engine evaluates only on load.
+    reads_formulas: bool,
     over_limit: ExcludedFormulas,
 }
 
@@ -400,6 +403,12 @@ impl Worker {
             }
             self.workbook = Arc::new(WorkbookInput::from_workbook(&workbook));
             self.formulas = self.workbook.formulas().count();
+            self.reads_formulas = self
+                .workbook
+                .sheets
+                .iter()
+                .flat_map(|it| it.cells.values())
+                .any(super::formula_text::is_used);
         }
         let workbook = Arc::make_mut(&mut self.workbook);
         let (mut changed, mut removed) = (Vec::new(), Vec::new());
@@ -412,6 +421,8 @@ impl Worker {
                 input => sheet.cells.insert(position, input.clone()),
             };
             self.formulas += usize::from(input.is_formula());
+            self.reads_formulas |= super::formula_text::is_used(&input);
+            is_new |= self.reads_formulas && before.iter().chain([&input]).any(InputValue::is_formula);
             if before.is_some_and(|before| before.is_formula()) {
                 self.formulas -= 1;
                 removed.extend(sheet.key_at(row, col).map(|key| (id, key)));

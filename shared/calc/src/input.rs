@@ -101,6 +101,15 @@ impl WorkbookInput {
             let cells = to_engine_syntax(&format!("={column}"), workbook, None, None);
             (column, cells)
         }));
+        // It does the same for `Jan!Total`. An import renames such a sheet-scoped name to `Total_Jan`.
+        let names = names.chain(workbook.stored_names().filter_map(|(name, stored)| {
+            let sheet = formula::resolve_range(stored, workbook)?.0.name();
+            let suffix = format!("_{}", sheet.replace(|c: char| !c.is_alphanumeric(), ""));
+            Some((
+                format!("{sheet}!{}", name.trim_end_matches(&suffix)),
+                to_engine_syntax(stored, workbook, None, None),
+            ))
+        }));
         WorkbookInput {
             sheets: workbook.sheets().iter().map(SheetInput::without_cells).collect(),
             names: names.filter(|(_, formula)| is_within_limits(formula)).collect(),

@@ -1,7 +1,7 @@
 //! The engine, based on ironcalc_base.
 
 use std::borrow::Cow;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use ironcalc_base::Model;
@@ -23,7 +23,8 @@ use super::rewrite::{
 use super::stepwise::{self, StepwiseEvaluation};
 use super::subtotals::{SkippedRows, exclude_skipped_rows};
 use super::value::{CalcValue, LIMIT_ERROR};
-use super::{EngineError, formatter};
+use super::what_if::{self, Location};
+use super::{EngineError, formatter, formula_text};
 
 /// Maximum number of recalculations when results spill into more rows or sums leave a rounding error.
 const EVALUATIONS_MAX: usize = 4;
@@ -55,6 +56,8 @@ pub struct IronCalc {
     is_tangled: bool,
     /// The state of [`IronCalc::evaluate_in_isolation`].
     steps: Option<StepwiseEvaluation>,
+    /// The cells of what-if tables, and their arguments.
+    pub(super) what_if: BTreeMap<Location, Vec<Location>>,
 }
 
 /// The result shape and references of a formula, which may be shared by many cells.
@@ -89,6 +92,7 @@ impl IronCalc {
             has_limits: false,
             is_tangled: false,
             steps: None,
+            what_if: BTreeMap::new(),
         })
     }
 
@@ -99,7 +103,7 @@ impl IronCalc {
         edits: &[(usize, CellInput)],
     ) -> Option<Vec<(usize, usize, usize)>> {
         std::mem::take(&mut self.unrecorded).iter().for_each(|(formula, at)| self.reads.add(formula, *at));
-        if self.is_tangled || self.iterates {
+        if self.is_tangled || self.iterates || !self.what_if.is_empty() {
             return None;
         }
         let edited = edits.iter().map(|(sheet, cell)| address(*sheet, cell.row, cell.col));
@@ -132,6 +136,28 @@ impl IronCalc {
         formula.is_none_or(|(formula, _)| self.rewriter.is_supported(&mut (**formula).clone(), &[]))
     }
 
+    /// Calculates the workbook with other values in some cells, calls `read`, and restores those cells. Does
+    /// nothing if one of them is part of an array.
+    pub(super) fn evaluate_with(&mut self, inputs: &[(Location, InputValue)], read: impl FnOnce(&IronCalc)) {
+        let saved = inputs.iter().map(|&((sheet, row, col), _)| {
+            let cell = self.cell(sheet, row, col).unwrap_or(Cell::EmptyCell { s: 0 });
+            let is_single = self.extent(sheet, row, col) == (1, 1) && !matches!(cell, Cell::SpillCell { .. });
+            (is_single && sheet < self.skipped.len()).then_some((address(sheet, row, col), cell))
+        });
+        let Some(saved) = saved.collect::<Option<Vec<_>>>() else { return };
+        inputs.iter().for_each(|(at, value)| self.put(*at, value));
+        self.evaluate();
+        read(self);
+        for ((sheet, row, col), cell) in saved {
+            self.model.workbook.worksheets[sheet as usize].sheet_data.set_cell(row, col, cell);
+        }
+    }
+
+    /// Stores a calculated value in a cell that is known to accept one.
+    pub(super) fn put(&mut self, (sheet, row, col): Location, value: &InputValue) {
+        let _ = self.set_cell(sheet, row, col, value);
+    }
+
     fn set_cell(
         &mut self,
         sheet: usize,
@@ -139,6 +165,12 @@ impl IronCalc {
         col: usize,
         input: &InputValue,
     ) -> Result<(), EngineError> {
+        if let InputValue::Formula(formula) = input
+            && let Some(arguments) = what_if::parse(formula, sheet)
+        {
+            self.what_if.insert((sheet, row, col), arguments);
+            return Ok(());
+        }
         let (sheet, row, col) = address(sheet, row, col);
         let model = &mut self.model;
         let done = match input {
@@ -318,7 +350,9 @@ impl IronCalc {
         for (place, (name, formula)) in workbook.names.iter().enumerate() {
             let formula = rewrite_computed_range_ends(formula.trim_start_matches('='));
             let (about, row, col) = address(about, place, 3);
-            self.model.update_cell_with_text(about, row, col, name).map_err(EngineError)?;
+            self.model
+                .update_cell_with_text(about, row, col, &name.replace('\'', ""))
+                .map_err(EngineError)?;
             self.model.update_cell_with_text(about, row, col + 1, &formula).map_err(EngineError)?;
             if self.rewriter.define(name, &formula, &first_cell) {
                 functions.push((name, formula));
@@ -337,7 +371,8 @@ impl IronCalc {
         self.set_cell(about - 1, 0, 0, &InputValue::Nothing)?;
         for (place, sheet) in workbook.sheets.iter().enumerate() {
             for ((row, col), input) in &sheet.cells {
-                self.set_cell(place, *row as usize, *col as usize, input)?;
+                let expanded = formula_text::expand(input, place, workbook);
+                self.set_cell(place, *row as usize, *col as usize, expanded.as_ref().unwrap_or(input))?;
             }
         }
         Ok(())
@@ -345,6 +380,7 @@ impl IronCalc {
 
     /// Replaces the content of one cell. Fails if the engine rejects it, or its sheet does not exist.
     pub(crate) fn set(&mut self, sheet: usize, cell: &CellInput) -> Result<(), EngineError> {
+        self.what_if.remove(&(sheet, cell.row, cell.col));
         // Writing a constant here would orphan the other cells of the array, which the engine does not allow
         // to be modified.
         self.is_tangled |= matches!(self.cell(sheet, cell.row, cell.col), Some(Cell::SpillCell { .. }));

@@ -25,6 +25,7 @@
 //!   depend on an edit.
 //! - `rewrite`: works around ironcalc bugs by replacing affected formulas with equivalent ones.
 //! - `stepwise`: computes one formula at a time, and iterates circular references. `formatter`: `TEXT`.
+//! - `what_if`: what-if data tables. `formula_text`: `FORMULATEXT`.
 //! - `rule_formulas`: formula-based conditional formats. `limits`: finds the formula that exceeds a limit.
 //! - [`input`]: the engine's input, in which cells and references are identified by position. [`subtotals`]:
 //!   the rows that `SUBTOTAL` ignores.
@@ -40,6 +41,7 @@ mod dependency_graph;
 pub mod evaluator;
 pub mod evaluator_client;
 mod formatter;
+mod formula_text;
 mod imported_values;
 pub mod input;
 pub mod ironcalc;
@@ -53,6 +55,7 @@ mod stepwise;
 pub mod subtotals;
 pub mod value;
 pub mod view;
+mod what_if;
 pub mod wire;
 mod work_queue;
 

@@ -276,10 +276,17 @@ pub(crate) fn perform_action(
 }
 
 fn chart_change(scope: &SheetScope<'_>, update: ChartUpdate) -> Result<ChartChange, CommandRejection> {
-    let ChartUpdate { kind, title, range, layout, at, size, stacking } = update;
+    let ChartUpdate { kind, title, range, layout, at, size, stacking, options } = update;
+    let options = *options.unwrap_or_default();
+    for (key, color) in &options.colors {
+        let is_key = key.splitn(2, ':').all(|index| index.parse::<u8>().is_ok());
+        if !is_key || !color.is_empty() && options.color(key).is_none() {
+            return Err(CommandRejection::NoColor);
+        }
+    }
     let data = range.map(|range| scope.range(&range)).transpose()?;
     let at = at.map(|at| scope.cell(&at)).transpose()?;
-    Ok(ChartChange { kind, title, data, layout, at, size, stacking, ..ChartChange::default() })
+    Ok(ChartChange { kind, title, data, layout, at, size, stacking, options, ..ChartChange::default() })
 }
 
 fn check_color(color: Option<&str>) -> Result<(), CommandRejection> {

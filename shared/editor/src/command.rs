@@ -1,6 +1,7 @@
 //! Editor commands. In JSON, a command is an object whose `do` field selects the operation: `{"do": "type",
 //! "sheet": "Prices", "at": "B7", "text": "=B6*2"}`.
 
+use rustidocs_sheet::chart::ChartOptions;
 use rustidocs_sheet::conflict::ConflictSide;
 use rustidocs_sheet::data::search::SearchQuery;
 use rustidocs_sheet::style::rules::Test;
@@ -216,6 +217,8 @@ pub struct ChartUpdate {
     pub size: Option<[u32; 2]>,
     /// New series stacking mode.
     pub stacking: Option<Stacking>,
+    /// The axis settings, data labels and colors to change.
+    pub options: Option<Box<ChartOptions>>,
 }
 
 impl Operation {

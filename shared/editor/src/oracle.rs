@@ -273,7 +273,11 @@ impl ListEditor {
             "add_rule" => on_prices(json!({"test": "less", "values": ["3"], "style": {}})),
             "choices" => on_prices(json!({"source": "1, 2"})),
             "insert_chart" => json!({"range": format!("A1:B{last}")}),
-            "change_chart" | "delete_chart" => json!({"chart": chart, "title": "Prices"}),
+            "change_chart" | "delete_chart" => {
+                let colors = json!({"0": format!("#0000{user}0")});
+                let options = json!({"value_axis": {"title": new}, "data_labels": true, "colors": colors});
+                json!({"chart": chart, "title": "Prices", "options": options})
+            }
             "remove_rule" => json!({"rule": rule}),
             "hide" | "show" | "resize" => json!({"range": cell, "axis": "rows", "pixels": 40}),
             "note" | "freeze_panes" => json!({"at": cell, "text": "Is this right?"}),

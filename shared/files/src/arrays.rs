@@ -8,7 +8,7 @@ use rustidocs_sheet::{CellInput, CellRange, Position};
 use shared::limits::{SHEET_CELLS_MAX, SPILL_CELLS_MAX};
 
 use super::FileError;
-use super::cached_values::replace_with_value;
+use super::cached_values::{error_formula, replace_with_value};
 use super::losses::Losses;
 
 /// Maximum number of cells in an array constant added to a formula.
@@ -57,6 +57,9 @@ impl ArrayFormulas {
             let value = |at: Position| places.get(&at).map(|place| &cells[*place].value);
             let is_repeated = *is_fixed && has_repeated_rows_or_columns(*range, value);
             let Some(cell) = places.get(first).map(|place| &mut cells[*place]) else { continue };
+            if cell.formula == error_formula(&cell.value) {
+                continue;
+            }
             if let Some(formula) = cell.formula.take_if(|_| range.cell_count() > SPILL_CELLS_MAX) {
                 replace_with_value(cell, &formula, &mut sheet.notes, losses);
                 continue;
@@ -66,10 +69,9 @@ impl ArrayFormulas {
                 *formula = format!("=IF({},{})", all_true(*range), formula.trim_start_matches('='));
             }
             covered.extend(range.positions().skip(1));
+            sheet.arrays.extend(Some(*range).filter(|range| range.cell_count() > 1));
         }
         sheet.spilled = cells.extract_if(.., |cell| covered.contains(&cell.at)).collect();
-        sheet.arrays =
-            self.ranges.values().map(|(range, _)| *range).filter(|range| range.cell_count() > 1).collect();
     }
 }
 

@@ -21,7 +21,8 @@ use shared::limits::{FILE_COMPARISON_SECONDS_MAX, FILE_NOTED_FORMULAS_MAX};
 use super::cached_values::{AUTHOR, error_formula, replace_with_value};
 use super::export::compute;
 use super::losses::{LossKind, Losses};
-use super::xlsx::formula::{add_implicit_intersection, range_names};
+use super::xlsx::external;
+use super::xlsx::formula::{WHAT_IF, add_implicit_intersection, range_names};
 
 /// Relative tolerance for rounding differences between applications.
 const TOLERANCE: f64 = 1e-9;
@@ -75,7 +76,8 @@ pub(super) fn compare(
     let is_constant =
         !formulas.clone().any(|formula| calls_function_with_trait(formula, FunctionTrait::Changing));
     // Two users who import the same file must not get the same random numbers.
-    if is_constant || !formulas.any(|formula| calls_function_with_trait(formula, FunctionTrait::Random)) {
+    let is_random = !is_constant && formulas.any(|it| calls_function_with_trait(it, FunctionTrait::Random));
+    if !is_random {
         found.values = ImportedValues::new(&input);
     }
     if !book.has_cached_values() {
@@ -86,6 +88,8 @@ pub(super) fn compare(
         |formula: &str| !is_constant && calls_function_with_trait(formula, FunctionTrait::Changing);
     let changing = NameSet::matching(book, is_changing);
     let mut theirs: HashMap<(usize, Position), (&CellInput, CellRange)> = HashMap::new();
+    // What-if tables draw new random numbers for each cell, so their values cannot match.
+    let mut simulated = BTreeSet::new();
     let mut spilled: HashMap<(usize, Position), &CellInput> = HashMap::new();
     for (place, (sheet, ours)) in book.sheets.iter().zip(&mut input.sheets).enumerate() {
         spilled.extend(sheet.spilled.iter().map(|cell| ((place, cell.at), &cell.value)));
@@ -98,6 +102,7 @@ pub(super) fn compare(
                     range.positions().map(|at| *spilled.get(&(place, at)).unwrap_or(&value)).collect();
                 ours.cells.insert((at.row as u32, at.col as u32), array_constant(&values, range.cols()));
             }
+            simulated.extend((is_random && formula.contains(WHAT_IF)).then_some((place, *at)));
             theirs.insert((place, *at), (value, range));
         }
     }
@@ -133,6 +138,7 @@ pub(super) fn compare(
                 found.has_circle |= error == "#CIRC!";
                 Difference::Error
             }
+            _ if simulated.contains(&(place, at)) => continue,
             _ => Difference::Other,
         };
         found.differences.insert((place, at), difference);
@@ -254,6 +260,8 @@ impl Comparison {
                 cell.formula = match (difference, remedy) {
                     (Difference::Unknown, _) | (_, RepairStrategy::KeepValues) => None,
                     (Difference::Error, RepairStrategy::KeepForErrors) if is_cause() => None,
+                    // The table is too large, or the other file's cached values are incomplete.
+                    _ if body.starts_with(WHAT_IF) || body.contains(external::MARK) && is_cause() => None,
                     (_, RepairStrategy::KeepForErrors) => continue,
                     (_, RepairStrategy::Intersect) => Some(add_implicit_intersection(&formula, &ranges))
                         .filter(|new| *new != formula || !is_cause()),

@@ -43,6 +43,11 @@ impl Element {
         self.child(name)?.attribute("val")
     }
 
+    /// Returns true if a Boolean child element is present and not switched off.
+    pub(super) fn is_enabled(&self, name: &str) -> bool {
+        self.child(name).is_some_and(|child| !child.is_false("val"))
+    }
+
     /// Returns the outermost elements with this name, at any depth.
     pub(super) fn find_all(&self, name: &str) -> Vec<&Element> {
         let children = self.children.iter();

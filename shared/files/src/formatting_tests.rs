@@ -41,6 +41,7 @@ fn formatting_round_trips_through_xlsx() {
         ("A1", StyleChange::Size(Some(36))),
         ("A1", StyleChange::Font(Some("Georgia".into()))),
         ("A2", StyleChange::Indent(true)),
+        ("A2", StyleChange::Shrink(true)),
         ("A3", StyleChange::Link(Some("https://example.org/?a=1&b=2".into()))),
         ("A4", StyleChange::Link(Some("#Sheet1!D4".into()))),
     ] {
@@ -65,6 +66,7 @@ fn formatting_round_trips_through_xlsx() {
     };
     let (cells, settings) = seen(&xlsx_round_trip(&ours));
     assert_eq!((cells[0].scale, cells[3].link.as_deref()), (Some(18.0 / 11.0), Some("#Sheet1!D4")));
+    assert!(cells[1].shrink);
     assert_eq!((cells, settings), seen(&ours));
 }
 
@@ -171,11 +173,8 @@ fn ods_import_preserves_formatting() {
         <table:table-cell table:style-name='own' table:number-columns-spanned='2' office:value-type='percentage' \
         office:value='0.25'><text:p>25%</text:p></table:table-cell><table:covered-table-cell/>\
         </table:table-row></table:table></office:spreadsheet></office:body></office:document-content>";
-    let parts = [
-        ("mimetype", "application/vnd.oasis.opendocument.spreadsheet"),
-        ("META-INF/manifest.xml", "<manifest:manifest/>"),
-        ("content.xml", content),
-    ];
+    // The `mimetype` part is optional.
+    let parts = [("META-INF/manifest.xml", "<manifest:manifest/>"), ("content.xml", content)];
     let (theirs, losses) =
         document(&build_zip(parts.map(|(path, text)| (path.to_owned(), text.to_owned())).into()));
     let cell = rendered(&theirs, "A3");

@@ -66,6 +66,8 @@ pub use process::serve_if_requested;
 pub use xls::fuzz::read_xls_records;
 
 #[cfg(test)]
+mod chart_tests;
+#[cfg(test)]
 mod formatting_tests;
 #[cfg(test)]
 mod tests;

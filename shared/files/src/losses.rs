@@ -43,8 +43,10 @@ impl LossPlaces {
 pub enum LossKind {
     /// Charts.
     Charts,
-    /// Chart labels and scales. The charts themselves are preserved.
+    /// Trendlines, error bars and custom labels. The charts themselves are preserved.
     ChartDetails,
+    /// Links to other workbooks. Their cached values are kept on hidden sheets.
+    ExternalLinks,
     /// Images.
     Pictures,
     /// Cell notes.
@@ -246,7 +248,10 @@ impl LossKind {
             ),
             LossKind::FrozenPanes => uncounted(msgid("frozen rows and columns")),
             LossKind::Filters => uncounted(msgid("filters (hidden rows stay hidden)")),
-            LossKind::ChartDetails => uncounted(msgid("chart labels and axis scales")),
+            LossKind::ChartDetails => uncounted(msgid("chart trendlines, error bars, or custom labels")),
+            LossKind::ExternalLinks => {
+                uncounted(msgid("links to other files (last known values kept on hidden sheets)"))
+            }
             LossKind::RuleDetails => uncounted(msgid("some conditional formatting and dropdown settings")),
             LossKind::TextLooks => uncounted(msgid("fonts, colors, and alignment")),
             LossKind::TextColors => uncounted(msgid("text and cell colors")),

@@ -45,8 +45,14 @@ fn xlsx(sheets: &[(&str, &str)], names: &str) -> Vec<u8> {
     }
     let all = |relations: &str| format!("<Relationships>{relations}</Relationships>");
     let columns = "<tableColumns><tableColumn name='Item'/><tableColumn name='Price [#]'/></tableColumns>";
-    let book = format!("<sheets>{listed}</sheets><definedNames>{names}</definedNames>");
+    let book = format!(
+        "<sheets>{listed}</sheets><externalReference r:id='r99'/><definedNames>{names}</definedNames>"
+    );
+    related += &relation(99, "externalLink", "link.xml");
+    let link = "<externalBook><sheetName val='Other'/><sheetName val='Prices'/><sheetData sheetId='1'>\
+                <cell r='A2' t='str'><v>Tea</v></cell><cell r='B2'><v>3</v></cell></sheetData></externalBook>";
     parts.extend([
+        ("xl/link.xml".to_owned(), link.to_owned()),
         ("_rels/.rels".to_owned(), all(&relation(0, "officeDocument", "xl/workbook.xml"))),
         ("xl/workbook.xml".to_owned(), format!("<workbook {MAIN} xmlns:r='{RELATIONS}'>{book}</workbook>")),
         ("xl/_rels/workbook.xml.rels".to_owned(), all(&related)),
@@ -67,7 +73,9 @@ fn cell(written: &str) -> (Position, String) {
     let formula = match (formula.strip_prefix("{="), formula.strip_prefix('=')) {
         (Some(array), _) => format!("<f t='array' ref='{range}'>{}</f>", array.strip_suffix('}').unwrap()),
         (_, Some(plain)) => format!("<f>{plain}</f>"),
-        _ if formula == "what-if" => format!("<f t='dataTable' ref='{range}' r1='A1'/>"),
+        _ if formula.starts_with("what-if") => {
+            format!("<f t='dataTable' ref='{range}'{}/>", formula[7..].replace("&apos;", "'"))
+        }
         _ => String::new(),
     };
     let kind = if value.parse::<f64>().is_ok() { "n" } else { "str" };
@@ -137,6 +145,9 @@ fn formulas_match_excel_cached_values() {
         "D1 =DAY(B1) → 0 | D2 =WEEKDAY(B1,2) → 6 | D3 =YEAR(0.5) → 1900 | D4 =DATEDIF(B1,45000,\"y\") → 123",
         "D1 =NETWORKDAYS(B1,B2) → 0 | D2 =DATEDIF(B1,B2,\"m\") → 0 | D3 =WEEKDAY(B1) → 7",
         // Functions
+        "D1 =SUM(A1:CHOOSE(2,A2,A3,A4)) → 60 | D2 =SUM(IF(A1>10,A1,A3):A4) → 70 | D3 =VALUE(\"(5)\") → -5",
+        "D1 =TEXT(\"0042\",\"@\")&\"!\" → 0042! | B1 =NA() → #N/A | D2 =_xlfn.AGGREGATE(4,6,B1)+_xlfn.AGGREGATE(9,6,A1) → 10",
+        "D9 =IFERROR(Costs[[#This Row],[Item]],7) → 7",
         "B1 1 | B2 2 | D1 {=SUM(_xlfn.XLOOKUP(20,TRANSPOSE(A1:A2),A1:B4))} → 3 | E1 0 | D2 =VLOOKUP(F1,E1:E2,1) → 0",
         "D1 =TEXT(3.25,\"[<3]0;0.0\")&\"!\" → 3.3! | D2 =TEXT(0.5,\".00\")&\"!\" → .50!",
         "B1 =#NUM! → #NUM! | B2 =IFERROR(S!#REF!,1)+ISERROR(#DIV/0!) → 2",
@@ -174,6 +185,7 @@ fn defined_names_support_constants_formulas_and_sheet_scope() {
     ];
     let names = names.map(|name| format!("<definedName {name}</definedName>")).concat();
     let first = "C1 =Vat*100 → 19 | C2 =SUM(Grown) → 100 | C3 =Rate*10 → 100 | C4 =T!Rate+Large → 73 \
+                 | E1 T | C7 =INDIRECT(\"'\"&E1&\"'!Rate\") → 3 \
                  | C5 =SUM(INDIRECT(\"Block\")) → 30 | H2 =Block+1 → 21 | C6 =_xlfn.LET(_xlpm.vat,2,_xlpm.vat) → 2";
     let mut document =
         open_and_verify(&[("S", &format!("{TENS} | {first}")), ("T", "A1 3 | B1 =Rate*10 → 30")], &names);
@@ -191,6 +203,65 @@ fn unsupported_formula_keeps_its_value_and_is_reported() {
     assert_eq!(input_and_value(&document, "B2"), ("=B1*A1".to_owned(), CalcValue::Number(62.5)));
     assert!(notes(&document).contains("FETCHPRICE"));
     assert_eq!(notes(&document).matches("what-if data table").count(), 2);
+}
+
+/// Checks a cell's text after each edit, with an evaluator that recalculates incrementally.
+#[track_caller]
+fn assert_follows(mut document: SheetDocument, cell: &str, steps: &[[&str; 3]]) {
+    let mut evaluator = EvaluatorClient::spawn(|| {}).unwrap();
+    evaluator.load(document.workbook());
+    for [edited, input, expected] in steps {
+        let edit = document.enter_input(FIRST_SHEET, at(edited), input).unwrap();
+        evaluator.apply_changes(document.workbook(), &edit.changes);
+        let (values, sheet) = (evaluator.wait(wait::TIMEOUT).unwrap(), &document.workbook().sheets()[0]);
+        assert_eq!(values.display_text(sheet, sheet.key_at(at(cell).row, at(cell).col).unwrap()), *expected);
+    }
+}
+
+#[test]
+fn formula_that_reads_another_file_uses_its_cached_values() {
+    let cells = "A1 10 | B1 =[1]Prices!B2*A1 → 30 | B2 =VLOOKUP(\"Tea\",'[1]Prices'!A:B,2,0) → 3 | B3 =[1]Prices!B9 → 8";
+    let (document, losses) = document(&xlsx(&[("S", cells)], ""));
+    assert_eq!((formula_losses(&losses), losses.count(LossKind::ExternalLinks)), ([1, 0, 0, 0], 1));
+    assert_eq!(input_and_value(&document, "B3").0, "8", "a cell that is not cached must not read as 0");
+    assert_follows(xlsx_round_trip(&document), "B1", &[["A1", "5", "15"]]);
+    assert_eq!(open_and_verify(&[("S", TENS)], "").workbook().sheets().len(), 1);
+}
+
+#[test]
+fn what_if_tables_follow_their_inputs() {
+    let cells = "A1 10 | B1 2 | B2 =A1*B1 → 20 | A3 30 | A4 40 | B3:B4 what-if r1='A1' → 60 | B4 80 \
+                 | D2 =B2+A1 → 30 | E2 5 | D3 7 | E3 what-if dt2D='1' r1='A1' r2='B1' → 40 \
+                 | H2 4 | G3 =B2 → 20 | H3 what-if dtr='1' r1='B1' → 40 | J1 =B4+B2 → 100";
+    let document = open_and_verify(&[("S", cells)], "");
+    assert_eq!(file(&document, Format::Xlsx).losses.count(LossKind::Formulas), 4);
+    assert_follows(
+        document,
+        "J1",
+        &[["B1", "3", "150"], ["B2", "=A1+B1", "56"], ["A1", "=1+1", "48"], ["B4", "1", "6"]],
+    );
+}
+
+#[test]
+fn formula_text_follows_the_formula() {
+    let document = open_and_verify(
+        &[("S", "A1 1 | B1 =A1*2 → 2 | C1 =_xlfn.FORMULATEXT(B1) → =A1*2"), ("T", "A1 1")],
+        "",
+    );
+    assert_follows(
+        document,
+        "C1",
+        &[["A1", "2", "=A1*2"], ["B1", "=T!A1&\"x\"", "=T!A1&\"x\""], ["B1", "1", "#N/A"]],
+    );
+}
+
+#[test]
+fn python_results_keep_their_values() {
+    for first in ["", "#VALUE!", "5"] {
+        let cells = format!("A1:A2 {{=_xlfn._xlws.PY(4,0)}} → {first} | A2 6 | B1 =A2*2 → 12");
+        let (document, losses) = document(&xlsx(&[("S", &cells)], ""));
+        assert_eq!((formula_losses(&losses), &*input_and_value(&document, "A2").0), ([1, 0, 0, 0], "6"));
+    }
 }
 
 #[test]

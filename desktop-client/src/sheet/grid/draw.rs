@@ -232,7 +232,7 @@ impl GridFrame<'_> {
                     continue;
                 }
                 // Text overflows into empty neighbors. Numbers do not: `fitted` shortens them.
-                let runs = shown.number.is_none() && !shown.wrap && !shown.text.is_empty();
+                let runs = shown.number.is_none() && !shown.wrap && !shown.shrink && !shown.text.is_empty();
                 let is_free = |col: &usize| {
                     let at = Position { row, col: *col };
                     runs && model.cells.get(&at).is_none_or(|other| other.text.is_empty()) && !is_merged(at)
@@ -282,12 +282,20 @@ impl GridFrame<'_> {
     ) {
         let indent = if shown.align == Align::Center { 0.0 } else { shown.indent.min(width / 2.0) };
         let (x, width) = (if shown.align == Align::Left { x + indent } else { x }, width - indent);
-        let room = (width - 2.0 * PADDING) as i32;
+        let padding = if shown.shrink { PADDING.min(width / 8.0) } else { PADDING };
+        let room = (width - 2.0 * padding) as i32;
         if room <= 0 || height < 4.0 || shown.text.is_empty() {
             return;
         }
         let (mut layout, mut text_height) = self.layouts.layout(&self.context, shown, room);
-        if let Some(number) = shown.number.filter(|_| layout.is_ellipsized()) {
+        if shown.shrink {
+            // Glyph widths are rounded, so the width is not proportional to the font size.
+            let mut smaller = DisplayCell { scale: shown.scale.or(Some(1.0)), ..shown.clone() };
+            while layout.is_ellipsized() && smaller.scale > Some(0.1) {
+                smaller.scale = smaller.scale.map(|scale| scale * 0.95);
+                (layout, text_height) = self.layouts.layout(&self.context, &smaller, room);
+            }
+        } else if let Some(number) = shown.number.filter(|_| layout.is_ellipsized()) {
             let fitted = self.fit_number(shown, number, room);
             (layout, text_height) = self.layouts.layout(&self.context, &fitted, room);
         }
@@ -304,7 +312,7 @@ impl GridFrame<'_> {
         if is_cut {
             self.snapshot.push_clip(&rectangle(x, y, width, height - 1.0));
         }
-        draw_layout(self.snapshot, &layout, color, (x + PADDING) as f32, (y + above.floor()) as f32);
+        draw_layout(self.snapshot, &layout, color, (x + padding) as f32, (y + above.floor()) as f32);
         if is_cut {
             self.snapshot.pop();
         }

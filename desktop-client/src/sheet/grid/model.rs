@@ -50,6 +50,8 @@ pub struct DisplayCell {
     pub vertical: VerticalAlign,
     /// True if long text wraps.
     pub wrap: bool,
+    /// True if long text is scaled down to fit.
+    pub shrink: bool,
     /// The top, right, bottom and left borders. A border whose color is `None` uses the text color.
     pub borders: [Option<(BorderLine, Option<gdk::RGBA>)>; 4],
     /// Font size as a multiple of the default size. `None` means the default size.
@@ -82,6 +84,7 @@ impl From<RenderedCell> for DisplayCell {
             fill: color(look.fill),
             vertical: look.vertical,
             wrap: look.wrap,
+            shrink: look.shrink,
             borders: [top, right, bottom, left].map(line),
             scale: look.scale,
             font: look.font.map(Rc::from),

@@ -216,6 +216,7 @@ impl Toolbar {
         for (place, (sign, name)) in (0..).zip(indents) {
             add((place, 2), sign, name, false, StyleChange::Indent(place == 1));
         }
+        add((2, 2), "shrink", tr("Shrink to fit"), shown.shrink, StyleChange::Shrink(!shown.shrink));
         grid.upcast()
     }
 

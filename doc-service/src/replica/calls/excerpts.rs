@@ -94,11 +94,5 @@ pub(super) fn chart(
     let deleted = || Problem::new(StatusCode::CONFLICT, "chart_deleted", "this chart was deleted");
     let (sheet, chart) = found.ok_or_else(deleted)?;
     let svg = values.plot(workbook, sheet, chart).and_then(|plot| plot.svg(is_dark));
-    let svg = svg.map_err(|why| Problem::new(StatusCode::CONFLICT, why.code(), why))?;
-    // The image declares its size in its own units, which are finer than pixels.
-    let [width, height] = chart.size;
-    Ok(match svg.split_once(" viewBox=") {
-        Some((_, rest)) => format!(r#"<svg width="{width}" height="{height}" viewBox={rest}"#),
-        None => svg,
-    })
+    svg.map_err(|why| Problem::new(StatusCode::CONFLICT, why.code(), why))
 }

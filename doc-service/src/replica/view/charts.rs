@@ -5,7 +5,8 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
 use rustidocs_calc::Values;
-use rustidocs_calc::view::chart::{Plot, PlotError};
+use rustidocs_calc::view::chart::{Plot, PlotError, Swatch};
+use rustidocs_sheet::chart::ChartOptions;
 use rustidocs_sheet::{ChartKind, DataLayout, Position, Sheet, Stacking, Workbook};
 use serde::Serialize;
 use shared::limits::{CHART_FRAME_BYTES_TARGET, CHART_KEPT_BYTES_MAX, CHART_KEPT_MAX};
@@ -37,6 +38,10 @@ pub struct ChartDescriptor {
     pub range: Option<[[usize; 2]; 2]>,
     /// Number of rendered series.
     pub series: usize,
+    /// Axes, data labels and custom colors.
+    pub options: ChartOptions,
+    /// The colors of the rendered series or slices, in the light theme.
+    pub swatches: Vec<Swatch>,
     /// The SVG image. Omitted if unchanged.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub svg: Option<String>,
@@ -127,6 +132,8 @@ impl SentCharts {
                     .range(sheet)
                     .map(|range| [[range.first_row, range.first_col], [range.last_row, range.last_col]]),
                 series: 0,
+                options: chart.options.clone(),
+                swatches: Vec::new(),
                 svg: None,
                 problem: None,
             };
@@ -139,7 +146,8 @@ impl SentCharts {
             }
             let picture = values.plot(workbook, sheet, chart).and_then(|plot| {
                 shown.caption.clone_from(&plot.title);
-                shown.series = plot.series.len();
+                (shown.series, shown.swatches) = (plot.series.len(), plot.swatches(false));
+                shown.options.data_labels = Some(plot.has_labels());
                 drawn.get_or_render(plot, self.is_dark)
             });
             match picture {

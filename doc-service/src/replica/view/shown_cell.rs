@@ -71,6 +71,10 @@ pub struct CellView {
     #[serde(default, skip_serializing_if = "is_default")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub wrap: bool,
+    /// True if long text is scaled down to fit.
+    #[serde(default, skip_serializing_if = "is_default")]
+    #[cfg_attr(test, ts(as = "Option<_>"))]
+    pub shrink: bool,
     /// Borders, in the same format as in styles.
     #[serde(default, skip_serializing_if = "is_default")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
@@ -141,6 +145,7 @@ impl CellView {
             fill: rendered.fill,
             vertical: rendered.vertical,
             wrap: rendered.wrap,
+            shrink: rendered.shrink,
             borders: rendered.borders,
             scale: rendered.scale,
             font: rendered.font,

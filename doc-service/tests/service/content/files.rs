@@ -169,11 +169,7 @@ fn export_preserves_features_or_warns_when_they_are_dropped() {
     };
     report("write", "theirs.xlsx");
     let made = through_us("theirs.xlsx", "ours.xlsx");
-    assert_eq!(
-        made["not_kept"],
-        json!({ "chart_details": 3, "rule_details": 1, "input_rules": 1 }),
-        "{made}"
-    );
+    assert_eq!(made["not_kept"], json!({ "rule_details": 1, "input_rules": 1 }), "{made}");
     fs::create_dir(file("office")).unwrap();
     office::convert("xlsx", &[&file("ours.xlsx")], &file("office"));
     through_us("office/ours.xlsx", "again.xlsx");

@@ -20,6 +20,7 @@ export const formatting = {
   custom: tr('Custom'),
   customHint: tr('Use 0 for required digits and # for optional ones. Examples: #,##0.00 "kg" or dd.mm.yyyy'),
   usualFont: tr('Default'),
+  shrink: tr('Shrink to fit'),
   lessIndent: tr('Decrease indent'),
   moreIndent: tr('Increase indent'),
   link: tr('Link'),

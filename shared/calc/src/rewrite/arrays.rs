@@ -423,7 +423,11 @@ impl Rewriter {
             6 | 7 => {
                 let ranges = if *function >= 14.0 { 1 } else { args.len() };
                 for arg in &mut args[..ranges] {
-                    *arg = self.fill("IFERROR(_a,\"\")", std::slice::from_ref(arg));
+                    // Text is ignored only inside an array.
+                    let is_cell = matches!(arg, Node::ReferenceKind { .. });
+                    let template =
+                        if is_cell { "IF({1,0}*ISNUMBER(_a),_a,\"\")" } else { "IFERROR(_a,\"\")" };
+                    *arg = self.fill(template, std::slice::from_ref(arg));
                 }
             }
             _ => return Err(Unsupported),

@@ -26,7 +26,8 @@ impl Rewriter {
         let name = "SUBSTITUTE(LEFT(_a,FIND(\"!\",_a)-1),\"'\",\"\")";
         let sheet = format!("VLOOKUP({name},OFFSET(_b,0,0,{},2),2,FALSE)", self.about_sheets.max(1));
         let on_sheet = format!("IFERROR({sheet}&\"!\"&MID(_a,FIND(\"!\",_a)+1,255),_a)");
-        let named = format!("VLOOKUP(_a&\"\",OFFSET(_b,0,2,{},2),2,FALSE)", self.names.len());
+        let named =
+            format!("VLOOKUP(SUBSTITUTE(_a,\"'\",\"\"),OFFSET(_b,0,2,{},2),2,FALSE)", self.names.len());
         let template = if self.names.is_empty() { on_sheet } else { format!("IFERROR({named},{on_sheet})") };
         self.fill(&template, &[text.clone(), self.metadata_cell(1, 2)])
     }

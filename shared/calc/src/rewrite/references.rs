@@ -59,6 +59,16 @@ impl Rewriter {
         }
         let Node::FunctionKind { args, .. } = node else { return Err(Unsupported) };
         let places = match (&*function_name(node), &args[..]) {
+            (name @ ("CHOOSE" | "IF"), [which, choices @ ..]) if self.shape(which) != ValueShape::Many => {
+                let mut args =
+                    vec![if name == "IF" { self.fill("IF(_a,1,2)", &args[..1]) } else { which.clone() }];
+                for choice in choices {
+                    args.push(self.as_reference(choice)?);
+                }
+                let chosen = self.build_call("CHOOSE", &args);
+                // `LET` keeps this rule from matching its own result.
+                return Ok(self.fill_reference_template("LET(_v,0,_a)", &[chosen]));
+            }
             ("XLOOKUP", [_, _, _]) => {
                 let index = "INDEX(_c,IF(ROWS(_b)=1,0,XMATCH(_a,_b)),IF(ROWS(_b)=1,XMATCH(_a,_b),0))";
                 let index = self.templates.fill_in_place(index, args);

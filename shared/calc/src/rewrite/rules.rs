@@ -61,8 +61,9 @@ const RULES: &[Rule] = &[
         "VALUE",
         1,
         "IF(LEN(_a)-LEN(SUBSTITUTE(_a,\".\",\"\"))>1,VALUE(\"-\"),\
-         IFERROR(VALUE(_a),IFERROR(TIMEVALUE(_a)+IFERROR(DATEVALUE(_a),0),VALUE(_a))))",
-        "times are rejected, and 05.06.2024 is parsed as a date in May",
+         IFERROR(VALUE(_a),IFERROR(TIMEVALUE(_a)+IFERROR(DATEVALUE(_a),0),\
+         IF(LEFT(_a)&RIGHT(_a)=\"()\",-VALUE(MID(_a,2,LEN(_a)-2)),VALUE(_a)))))",
+        "times and (5) are rejected, and 05.06.2024 is parsed as a date in May",
     ),
     rule("NUMBERVALUE", 3, "IF(ISNUMBER(_a),_a,NUMBERVALUE(_a,_b,_c))", "numbers are treated as text"),
     rule("FIXED DOLLAR", 1, "IF(ABS(_a)<1E19,NAME(_a),1/0)", "large numbers become 18446744073709551615"),
@@ -164,7 +165,7 @@ impl Rewriter {
             (_, [_, ..]) if name.starts_with("IM") && !has_trait(name, FunctionTrait::Number) => {
                 Ok(self.fill("IF(ISNUMBER(SEARCH(\"n\",_a)),1/0,_a)", &[node]))
             }
-            // This function would return the rewritten formula instead of the original.
+            // The engine would return the rewritten formula. `crate::formula_text` handles plain references.
             ("FORMULATEXT", _) => Err(Unsupported),
             ("INT", [number]) if static_type(number) == StaticType::Short => Ok(node),
             ("SORT" | "SORTBY", _) => Ok(self.rewrite_sort(name, args).unwrap_or(node)),

@@ -44,7 +44,7 @@ pub(super) fn lay_out_text(
     clip: Rectangle,
 ) -> Vec<DrawOp> {
     let (mut size, room) = (LETTERS * cell.scale.unwrap_or(1.0), width - 2.0 * PADDING - cell.indent);
-    if cell.number.is_some() {
+    if cell.number.is_some() || cell.shrink {
         size *= (room / text_layout::width(&cell.text, size * if cell.bold { 1.12 } else { 1.03 }))
             .clamp(0.1, 1.0);
     }
@@ -131,7 +131,7 @@ pub(super) fn svg(marks: &[DrawOp]) -> String {
 }
 
 /// Escapes text for XML.
-fn escape_xml(text: &str) -> String {
+pub(super) fn escape_xml(text: &str) -> String {
     let text = text.replace(|c: char| c.is_control() || matches!(c, '\u{fffe}' | '\u{ffff}'), " ");
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }

@@ -35,6 +35,8 @@ pub struct RenderedCell {
     pub vertical: VerticalAlign,
     /// True if long text wraps. Text that contains line breaks always wraps.
     pub wrap: bool,
+    /// True if long text is scaled down to fit.
+    pub shrink: bool,
     /// The cell's borders. For a merged cell, these are the borders of the whole range.
     pub borders: Borders,
     /// Font size as a multiple of the default size. `None` is equivalent to 1.
@@ -121,6 +123,7 @@ impl Values {
             fill: style.fill,
             vertical: own.vertical.unwrap_or_default(),
             wrap: own.wrap && number.is_none() || text.contains('\n'),
+            shrink: own.shrink && !own.wrap && !text.contains('\n'),
             borders: style.borders,
             scale: own.size.map(|_| own.font_scale()),
             font: own.font_family().map(font_stack),

@@ -29,6 +29,8 @@ pub struct ToolbarState {
     pub vertical: Option<VerticalAlign>,
     /// True if long text wraps.
     pub wrap: bool,
+    /// True if long text is scaled down to fit.
+    pub shrink: bool,
     /// True if the cell is merged.
     pub merged: bool,
     /// The number format.
@@ -65,6 +67,7 @@ impl Values {
             align: style.align,
             vertical: style.vertical,
             wrap: style.wrap,
+            shrink: style.shrink && !style.wrap,
             merged: sheet.merged_ranges().at(active).is_some(),
             format: format.map(str::to_owned),
             choice: Choice::from_code(format),

@@ -2,7 +2,7 @@
 //! formulas, `styles` reads the styles, `names` reads the defined names, and `layout` reads everything else.
 
 use std::collections::{BTreeMap, HashMap};
-use std::io::Cursor;
+use std::io::{Cursor, Write};
 
 use calamine::{Data, Ods, OdsError, Reader, SheetVisible};
 use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedSheet, ImportedWorkbook};
@@ -22,6 +22,14 @@ mod styles;
 #[cfg(test)]
 mod tests;
 
+/// Adds the `mimetype` part, which is optional but which calamine requires.
+fn with_mimetype(file: &[u8]) -> zip::result::ZipResult<Vec<u8>> {
+    let mut zip = zip::ZipWriter::new_append(Cursor::new(file.to_vec()))?;
+    zip.start_file("mimetype", zip::write::SimpleFileOptions::default())?;
+    zip.write_all(b"application/vnd.oasis.opendocument.spreadsheet")?;
+    Ok(zip.finish()?.into_inner())
+}
+
 /// Reads a file.
 pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Losses), FileError> {
     // Opening the package checks its unpacked size.
@@ -34,6 +42,8 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
     );
     count_losses(&mut package, &mut losses)?;
     let mut layouts = layout::read(&mut package, locale, &mut book.styles, &mut losses)?;
+    let file =
+        if package.contains("mimetype") { file } else { &with_mimetype(file).map_err(corrupt_file_error)? };
     let mut workbook: Ods<_> = Ods::new(Cursor::new(file)).map_err(to_file_error)?;
     let mut scope = WorkbookScope::new(workbook.sheet_names());
     let (names, others) = scope.define(names::read(&mut package, &mut losses)?);

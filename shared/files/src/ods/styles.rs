@@ -139,6 +139,7 @@ impl Styles {
                 .find_map(|style| style.attribute("data-style-name"))
                 .and_then(|name| self.format_code(&name)),
             wrap: is("wrap-option", &["no-wrap"]),
+            shrink: is("shrink-to-fit", &["false"]),
             borders: Borders { top, right, bottom, left },
             indent: get("margin-left")
                 .and_then(|margin| parse_points(&margin))

@@ -11,6 +11,7 @@ const SERIES: usize = 0x1003;
 const DATA_FORMAT: usize = 0x1006;
 const LINE_FORMAT: usize = 0x1007;
 const AREA_FORMAT: usize = 0x100a;
+const ATTACHED_LABEL: usize = 0x100c;
 const SERIES_TEXT: usize = 0x100d;
 const CHART_FORMAT: usize = 0x1014;
 const BAR: usize = 0x1017;
@@ -18,6 +19,9 @@ const LINE: usize = 0x1018;
 const PIE: usize = 0x1019;
 const AREA: usize = 0x101a;
 const SCATTER: usize = 0x101b;
+const AXIS: usize = 0x101d;
+const VALUE_RANGE: usize = 0x101f;
+const CAT_SER_RANGE: usize = 0x1020;
 const TEXT: usize = 0x1025;
 const OBJECT_LINK: usize = 0x1027;
 const BEGIN: usize = 0x1033;
@@ -55,24 +59,44 @@ pub(super) fn read<'r>(records: &mut impl Iterator<Item = Record<'r>>, globals: 
 
 fn xml(records: &[Record<'_>], globals: &Globals) -> Option<String> {
     let chart = nodes(records).find(|node| node.kind == CHART)?;
-    let is_title = |text: &Node<'_>| text.nested_record_value(OBJECT_LINK) == Some(1);
-    let title = chart.all(TEXT).find(is_title).and_then(Node::text).unwrap_or_default();
-    let mut plots = String::new();
+    // Trend lines and error bars are series that belong to no group.
+    let has_extras = chart.all(SERIES).any(|one| one.nested_record_value(SER_TO_CRT).is_none());
+    let (title, mut plots) = (chart.title(1), if has_extras { "<trendline/>" } else { "" }.to_owned());
     for (axis, axes) in chart.all(AXIS_PARENT).enumerate() {
         for mut group in axes.all(CHART_FORMAT) {
             let (number, (name, mut content)) =
                 (group.fields.skip(18)?.word()?, plot(nodes(group.nested).next()?)?);
-            // Trend lines and error bars are series that belong to no group.
             for one in chart.all(SERIES).filter(|one| one.nested_record_value(SER_TO_CRT) == Some(number)) {
                 content += &series(one, group, globals)?;
             }
-            plots += &format!("<{name}Chart>{content}<axId val='{axis}'/></{name}Chart>");
+            plots +=
+                &format!("<{name}Chart>{content}<axId val='{axis}0'/><axId val='{axis}1'/></{name}Chart>");
+        }
+        for (one, (index, link)) in axes.all(AXIS).zip([(0, 3), (1, 2)]) {
+            let (title, scaling) =
+                (axes.title(link), nodes(one.nested).find_map(scaling).unwrap_or_default());
+            plots +=
+                &format!("<valAx><axId val='{axis}{index}'/>{title}<scaling>{scaling}</scaling></valAx>");
         }
     }
     let visible_only = chart.nested_record_value(SHT_PROPS).is_none_or(|flags| flags & 2 != 0);
-    Some(format!(
-        "<chart><title>{title}</title><plotArea>{plots}</plotArea><plotVisOnly val='{visible_only}'/></chart>"
-    ))
+    Some(format!("<chart>{title}<plotArea>{plots}</plotArea><plotVisOnly val='{visible_only}'/></chart>"))
+}
+
+/// Converts the record that defines an axis's scale.
+fn scaling(Node { kind, mut fields, .. }: Node<'_>) -> Option<String> {
+    let reversed = |flag: usize| if flag == 0 { "" } else { "<orientation val='maxMin'/>" }.to_owned();
+    if kind != VALUE_RANGE {
+        return (kind == CAT_SER_RANGE).then_some(reversed(fields.skip(6)?.word()? & 4));
+    }
+    let (min, max, flags) = (fields.float()?, fields.float()?, fields.skip(24)?.word()?);
+    let (is_logarithmic, mut xml) = (flags & 0x20 != 0, reversed(flags & 0x40));
+    for (name, bound, _) in
+        [("min", min, 1), ("max", max, 2)].into_iter().filter(|(.., auto)| flags & auto == 0)
+    {
+        xml += &format!("<{name} val='{}'/>", if is_logarithmic { 10f64.powf(bound) } else { bound });
+    }
+    Some(xml + if is_logarithmic { "<logBase val='10'/>" } else { "" })
 }
 
 /// Returns a series group's type and settings.
@@ -103,7 +127,7 @@ fn series(series: Node<'_>, group: Node<'_>, globals: &Globals) -> Option<String
         let name = ["tx", "val", "cat", "bubbleSize"].get(role)?;
         if length > 0 {
             let cells = escape(formula::decode(fields.0, length, FormulaOwner::Cell, globals));
-            xml += &format!("<{name}><f>{cells}</f></{name}>");
+            xml += &format!("<{name}><ref><f>{cells}</f></ref></{name}>");
         } else if is_literal && *name == "tx" {
             xml.extend(series.text().map(|text| format!("<tx>{text}</tx>")));
         } else if is_literal && *name == "cat" {
@@ -112,8 +136,13 @@ fn series(series: Node<'_>, group: Node<'_>, globals: &Globals) -> Option<String
         }
     }
     let own = series.all(DATA_FORMAT).filter(|format| { format.fields }.word() == Some(ALL_POINTS));
-    let formats = own.chain(group.all(DATA_FORMAT)).flat_map(|format| nodes(format.nested));
-    Some(format!("<ser>{xml}<spPr>{}</spPr></ser>", formats.filter_map(explicit_color).collect::<String>()))
+    let formats: Vec<_> = own.chain(group.all(DATA_FORMAT)).flat_map(|format| nodes(format.nested)).collect();
+    let labels = formats.iter().find(|it| it.kind == ATTACHED_LABEL).and_then(|it| { it.fields }.word());
+    let look: String = formats.into_iter().filter_map(explicit_color).collect();
+    Some(format!(
+        "<ser>{xml}<spPr>{look}</spPr><dLbls><showVal val='{}'/></dLbls></ser>",
+        labels.unwrap_or(0) & 1
+    ))
 }
 
 /// Reads a line or area color, unless it is automatic.
@@ -124,6 +153,7 @@ fn explicit_color(Node { kind, mut fields, .. }: Node<'_>) -> Option<String> {
         (LINE_FORMAT, [_, _, flags, _]) if flags & 1 == 1 => Some("<ln/>".to_owned()),
         (LINE_FORMAT, [NO_LINE, ..]) => Some("<ln><noFill/></ln>".to_owned()),
         (LINE_FORMAT, _) => Some(format!("<ln>{fill}</ln>")),
+        (AREA_FORMAT, [_, _, 0, flags]) if flags & 1 == 0 => Some("<noFill/>".to_owned()),
         (AREA_FORMAT, [_, _, (1..), flags]) if flags & 1 == 0 => Some(fill),
         _ => None,
     }
@@ -150,6 +180,12 @@ impl<'r> Node<'r> {
     /// Returns the first field of a nested record.
     fn nested_record_value(self, kind: usize) -> Option<usize> {
         self.all(kind).next()?.fields.word()
+    }
+
+    /// Returns the title element, if any, of the chart (1), the value axis (2) or the category axis (3).
+    fn title(self, link: usize) -> String {
+        let text = self.all(TEXT).find(|text| text.nested_record_value(OBJECT_LINK) == Some(link));
+        text.and_then(Node::text).map(|text| format!("<title>{text}</title>")).unwrap_or_default()
     }
 
     /// Returns the element that contains a title's text or a series name.

@@ -96,7 +96,10 @@ pub(super) fn add_chart_sheet(sheet: usize, xml: &str, parts: &mut PackageBuilde
 fn add_chart(drawing: &str, name: &str, xml: &str, parts: &mut PackageBuilder) -> String {
     let path = format!("xl/charts/chart{name}.xml");
     parts.add(&path, xml);
-    format!("<chart id='{}'/>", parts.add_relationship(drawing, "chart", &format!("/{path}")))
+    format!(
+        "<graphicFrame><chart id='{}'/></graphicFrame>",
+        parts.add_relationship(drawing, "chart", &format!("/{path}"))
+    )
 }
 
 /// Returns each record's type, instance and fields, including records in containers.

@@ -103,12 +103,14 @@ impl Styles {
         let (own, font) = (self.styles.len(), font_position(font));
         self.styles.push(format!(
             "<xf numFmtId='{format}' fontId='{font}' fillId='{own}' borderId='{own}'>\
-             <alignment horizontal='{}' wrapText='{}' vertical='{}' textRotation='{}' indent='{}'/></xf>",
+             <alignment horizontal='{}' wrapText='{}' vertical='{}' textRotation='{}' indent='{}' \
+             shrinkToFit='{}'/></xf>",
             HORIZONTAL[bits(align, 0, 3)],
             bits(align, 3, 1),
             VERTICAL.get(bits(align, 4, 3)).unwrap_or(&"bottom"),
             bits(align, 8, 8),
             bits(indent, 0, 4),
+            bits(indent, 4, 1),
         ));
     }
 }

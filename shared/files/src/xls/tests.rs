@@ -82,6 +82,9 @@ fn add_formatting(sheet: &mut Worksheet) -> Result<(), XlsxError> {
     let series =
         chart.add_series().set_name("S!$E$4").set_categories("S!$A$1:$A$3").set_values("S!$C$1:$C$3");
     series.set_format(ChartSolidFill::new().set_color(0x008000));
+    series.set_data_label(rust_xlsxwriter::ChartDataLabel::new().show_value());
+    chart.x_axis().set_name("Euros").set_log_base(10).set_max(1000);
+    chart.y_axis().set_name("Item").set_reverse();
     sheet.insert_chart_with_offset(12, 1, &chart, 9, 9)?;
     sheet.insert_image_with_offset(
         30,
@@ -153,7 +156,10 @@ fn xls_formulas_and_formatting_match_xlsx() {
     let sheet = &book.sheets[0];
     let drawn = |all: &[ImportedChart]| {
         let one = |it: &ImportedChart| {
-            (it.at.row, (it.at.col, it.kind, it.title.clone(), it.stacking, it.series.clone()))
+            (
+                it.at.row,
+                (it.at.col, it.kind, it.title.clone(), it.stacking, it.series.clone(), it.options.clone()),
+            )
         };
         all.iter().map(one).collect::<std::collections::BTreeMap<_, _>>()
     };

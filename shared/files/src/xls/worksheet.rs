@@ -192,7 +192,11 @@ impl Worksheet {
             }
             records::TABLE => {
                 let range = fields.range(Fields::byte)?.name();
-                self.cell(self.latest).formula = format!("<f t='dataTable' ref='{range}'/>");
+                let (flags, first, second) = (fields.word()?, fields.cell()?.name(), fields.cell()?.name());
+                let [is_row, has_two, is_deleted] = [4, 8, 0x30].map(|mask| flags & mask != 0);
+                let inputs =
+                    format!("r1='{first}' r2='{second}' dtr='{is_row}' dt2D='{has_two}' del1='{is_deleted}'");
+                self.cell(self.latest).formula = format!("<f t='dataTable' ref='{range}' {inputs}/>");
             }
             records::NOTE => {
                 let (at, text) = (fields.cell()?, self.drawings.text(fields.skip(2)?.word()?)?);

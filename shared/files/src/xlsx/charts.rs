@@ -1,224 +1,164 @@
-//! Chart import and export (ECMA-376 part 1, DrawingML).
+//! Chart import (ECMA-376 part 1, DrawingML).
 //!
 //! In xlsx, each series has its own ranges. On import, they are combined into a single chart range if that
 //! produces the same series, because a single range is easier to edit.
 
-use std::collections::BTreeSet;
-
-use rust_xlsxwriter::{Chart, ChartFormat, ChartLegendPosition, ChartLine, ChartSolidFill, ChartType};
-use rustidocs_sheet::chart::ChartSeries;
-use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedChart, ImportedSheet};
-use rustidocs_sheet::formula::scan::{FormulaToken, scan};
-use rustidocs_sheet::grid::address::column_name;
-use rustidocs_sheet::{CellInput, CellRange, ChartKind, DataLayout, Stacking, Style};
+use rustidocs_sheet::chart::{ChartAxis, ChartOptions, ChartSeries, NO_FILL};
+use rustidocs_sheet::exchange::imported_workbook::{ImportedChart, ImportedSheet};
+use rustidocs_sheet::{CellRange, ChartKind, DataLayout, Stacking};
 use shared::limits::CHART_SERIES_MAX;
 
-use super::address::corners;
-use super::styles;
+use super::chart_data::{ChartData, join_references, parse_references, plotted_series};
+use super::chart_export::JOINER;
 use super::theme::Theme;
 use crate::element::Element;
 use crate::losses::{LossKind, Losses};
 
-/// An invisible character that stops `rust_xlsxwriter` from treating a title such as `Sold!Q1` as a
-/// reference.
-const JOINER: char = '\u{2060}';
-
-/// Maximum size in bytes of one series' category labels. All of a chart's series are stored in a single
-/// document property.
-const LABELS_BYTES_MAX: usize = 500;
-
-/// A series' ranges and their sheet names, in [`ChartSeries::cells`] order.
-type SeriesRanges = [Option<(String, CellRange)>; 3];
-
-/// Returns the series to plot for a range. Only series that contain numbers are included.
-fn plotted_series(sheet: &ImportedSheet, data: CellRange, layout: DataLayout) -> Vec<SeriesRanges> {
-    let first_row = data.first_row + usize::from(layout.header_row);
-    let values = CellRange { first_row, first_col: data.first_col + usize::from(layout.header_col), ..data };
-    // Many files have no cached formula values.
-    let is_number = |cell: &&ImportedCell| matches!(cell.value, CellInput::Number(..) | CellInput::Nothing);
-    let numbers =
-        sheet.cells.iter().filter(is_number).filter(|cell| values.contains((cell.at.row, cell.at.col)));
-    let line = |row, col| if layout.series_in_rows { row } else { col };
-    let lines: BTreeSet<usize> = numbers.map(|cell| line(cell.at.row, cell.at.col)).collect();
-    let all = layout
-        .series(data)
-        .filter(|[.., values]| values.is_some_and(|it| lines.contains(&line(it.first_row, it.first_col))));
-    all.map(|cells| cells.map(|range| range.map(|range| (sheet.name.clone(), range)))).collect()
-}
-
-/// Parses a sheet-qualified reference. Returns `None` for anything else, such as a defined name or a
-/// reference to another file.
-fn parse_reference(text: &str) -> Option<(String, CellRange)> {
-    match &scan(text).ok()?[..] {
-        [FormulaToken::Reference { sheet: Some(name), target, .. }] if !name.contains('[') => {
-            Some((name.to_string(), CellRange::from(target)))
-        }
-        _ => None,
-    }
-}
-
-/// Converts a chart for export. Returns `None` if xlsx cannot represent it.
-pub(super) fn write(sheet: &ImportedSheet, styles: &[Style], ours: &ImportedChart) -> Option<Chart> {
-    let mut all: Vec<(SeriesRanges, ChartSeries)> = ours
-        .series
-        .iter()
-        .map(|it| (it.cells.each_ref().map(|text| parse_reference(text)), it.clone()))
-        .collect();
-    if all.is_empty() {
-        // We do not plot trailing empty points. The range may be entire columns.
-        let filled =
-            sheet.cells.iter().map(|cell| CellRange::cell(cell.at)).filter(|cell| ours.data.overlaps(cell));
-        let CellRange { last_row, last_col, .. } = filled.reduce(|one, other| one.bounding_union(&other))?;
-        all.extend(
-            plotted_series(sheet, CellRange { last_row, last_col, ..ours.data }, ours.layout)
-                .into_iter()
-                .map(|cells| (cells, ChartSeries::default())),
-        );
-    }
-    all.truncate(if ours.kind == ChartKind::Pie { 1 } else { all.len() });
-    if all.len() > CHART_SERIES_MAX {
-        return None;
-    }
-    let kinds = match ours.kind {
-        ChartKind::Line => [ChartType::Line, ChartType::LineStacked, ChartType::LinePercentStacked],
-        ChartKind::Column => [ChartType::Column, ChartType::ColumnStacked, ChartType::ColumnPercentStacked],
-        ChartKind::Bar => [ChartType::Bar, ChartType::BarStacked, ChartType::BarPercentStacked],
-        ChartKind::Area => [ChartType::Area, ChartType::AreaStacked, ChartType::AreaPercentStacked],
-        ChartKind::Pie => [ChartType::Pie; 3],
-        _ if all.iter().any(|(_, series)| series.is_line) => [ChartType::ScatterStraight; 3],
-        _ => [ChartType::Scatter; 3],
-    };
-    let (mut chart, mut lines) = (Chart::new(kinds[ours.stacking as usize]), None);
-    let is_over =
-        |series: &ChartSeries| series.is_line && matches!(ours.kind, ChartKind::Column | ChartKind::Area);
-    for ([name, points, values], series) in &all {
-        fn cells((sheet, range): &(String, CellRange)) -> (&str, u32, u16, u32, u16) {
-            let (first_row, first_col, last_row, last_col) = corners(*range);
-            (sheet, first_row, first_col, last_row, last_col)
-        }
-        let into = if is_over(series) {
-            lines.get_or_insert_with(|| Chart::new(ChartType::Line))
-        } else {
-            &mut chart
-        };
-        let theirs =
-            into.add_series().set_values(cells(values.as_ref()?)).set_secondary_axis(series.is_secondary);
-        if let Some(points) = points {
-            theirs.set_categories(cells(points));
-        }
-        match (name, values.as_ref()?.1) {
-            (Some(name), _) => theirs.set_name(cells(name)),
-            _ if !series.name.is_empty() => theirs.set_name(&literal(&series.name)),
-            (_, values) if ours.layout.series_in_rows => theirs.set_name(&(values.first_row + 1).to_string()),
-            (_, values) => theirs.set_name(&column_name(values.first_col)),
-        };
-        match series.color.as_deref().and_then(styles::rgb) {
-            Some(color) if series.is_line || ours.kind == ChartKind::Line => {
-                theirs.set_format(ChartFormat::new().set_line(ChartLine::new().set_color(color)))
-            }
-            Some(color) => {
-                theirs.set_format(ChartFormat::new().set_solid_fill(ChartSolidFill::new().set_color(color)))
-            }
-            None => theirs,
-        };
-    }
-    // Without their format, LibreOffice shows dates on the axis as numbers.
-    let points =
-        all.first().and_then(|([_, points, _], _)| points.as_ref()).filter(|(name, _)| *name == sheet.name);
-    let own =
-        points.and_then(|(_, range)| sheet.styles.iter().rfind(|(at, _)| range.contains((at.row, at.col))));
-    if let Some(code) = own.and_then(|(_, style)| styles.get(*style)?.number_format.as_deref()) {
-        if ours.kind == ChartKind::Bar { chart.y_axis() } else { chart.x_axis() }.set_num_format(code);
-    }
-    if let Some(lines) = lines {
-        chart.combine(&lines);
-    }
-    if ours.series.iter().any(|series| series.shows_hidden) {
-        chart.show_hidden_data();
-    }
-    if !ours.title.is_empty() {
-        chart.title().set_name(&literal(&ours.title));
-    }
-    if ours.kind == ChartKind::Bar {
-        // Put the first bar at the top to match the row order.
-        chart.y_axis().set_reverse();
-    }
-    chart.legend().set_position(ChartLegendPosition::Bottom);
-    chart.validate().ok()?;
-    Some(chart)
-}
-
-fn literal(text: &str) -> String {
-    text.replace('!', &format!("!{JOINER}")).replace('=', &format!("{JOINER}="))
-}
-
-/// Reads a chart for the given position. Returns `None` if we cannot display all of its series.
+/// Reads a chart for the given position. Returns `None` if we cannot draw it with the same meaning.
 pub(super) fn read(
     theirs: &Element,
     sheet: &ImportedSheet,
     theme: &Theme,
     place: &ImportedChart,
+    data: &mut ChartData,
     losses: &mut Losses,
 ) -> Option<ImportedChart> {
-    let plots = theirs.child("plotArea")?.children.iter().filter(|plot| plot.name().ends_with("Chart"));
+    let area = theirs.child("plotArea")?;
+    let plots = area.children.iter().filter(|plot| plot.child("ser").is_some());
     let plots: Vec<(ChartKind, &Element)> =
         plots.map(|plot| Some((kind(plot)?, plot))).collect::<Option<_>>()?;
-    let (kind, main) = *plots.iter().find(|(kind, _)| *kind != ChartKind::Line).or(plots.first())?;
-    let axis = |plot: &Element| plot.find_all("axId").pop().and_then(|axis| axis.attribute("val"));
-    // Excel 2007 leaves this element out instead of switching it off.
-    let shows_hidden = theirs.child("plotVisOnly").is_none_or(|it| it.is_false("val"));
-    let mut series = Vec::new();
+    let overlays = [ChartKind::Area, ChartKind::Line, ChartKind::Scatter];
+    let (kind, main) = *plots.iter().min_by_key(|(kind, _)| overlays.iter().position(|it| it == kind))?;
+    if !plots.iter().all(|plot| is_supported(*plot, (kind, main))) {
+        return None;
+    }
+    let axis_id = |plot: &Element, index: usize| plot.find_all("axId").get(index)?.attribute("val");
+    let axis = |plot, index| {
+        area.children
+            .iter()
+            .find(|it| it.name().ends_with("Ax") && it.setting("axId") == axis_id(plot, index))
+    };
+    let [category_axis, value_axis] =
+        [0, 1].map(|index| axis(main, index).map(read_axis).unwrap_or_default());
+    let mut options = ChartOptions { category_axis, value_axis, ..ChartOptions::default() };
+    if kind == ChartKind::Bar && axis(main, 0).is_some() {
+        // By default, Excel lists bars from the bottom, and we from the top.
+        options.category_axis.reversed = options.category_axis.reversed.xor(Some(true));
+    }
+    let (mut series, is_pivot) = (Vec::<ChartSeries>::new(), theirs.child("pivotFmts").is_some());
     for (own, plot) in &plots {
-        // Only line charts can be overlaid on another chart type.
-        if *own != kind && (*own != ChartKind::Line || !matches!(kind, ChartKind::Column | ChartKind::Area)) {
-            return None;
+        // If the secondary axis is deleted, its series use the primary one.
+        let is_secondary =
+            axis_id(plot, 1) != axis_id(main, 1) && axis(plot, 1).is_none_or(|it| !it.is_enabled("delete"));
+        if let Some(axis) = axis(plot, 1).filter(|_| is_secondary) {
+            options.secondary_axis = read_axis(axis);
         }
-        for theirs in plot.children.iter().filter(|child| child.name() == "ser") {
-            let one = read_series(theirs, *own, plot, theme)?;
+        for one in series_of(plot).take(if kind == ChartKind::Pie { 1 } else { usize::MAX }) {
+            // Excel draws nothing for a series whose cells are gone.
+            let Some(values) = one.child("val").or(one.child("yVal")) else { continue };
+            if values.find_all("pt").is_empty() && values.joined_text("f").contains("#REF!") {
+                continue;
+            }
+            let (name, drawn) = (one.child("tx"), drawn_as(one, *own, plot));
+            let mut named = parse_references(&name.map(|it| it.joined_text("f")).unwrap_or_default());
+            named.retain(|(_, range)| !is_pivot || range.cell_count() == 1);
+            let points = match (series.first(), categories(one)) {
+                (Some(first), _) if kind != ChartKind::Scatter => first.cells[1].clone(),
+                // If the x values are text, Excel numbers the points.
+                (_, Some(it)) if kind != ChartKind::Scatter || it.find_all("strCache").is_empty() => data
+                    .references(it, is_pivot)
+                    .or(it.joined_text("f").contains("#REF!").then(String::new))?,
+                _ => String::new(),
+            };
+            // Such error bars are the data itself, like the whiskers of a box plot.
+            if one.child("errBars").is_some() && color(one, drawn, theme).as_deref() == Some(NO_FILL) {
+                return None;
+            }
+            let index = series.len();
+            let point_colors = one.find_all("dPt").into_iter().filter_map(|point| {
+                Some((
+                    format!("{index}:{}", point.setting("idx")?.parse::<u8>().ok()?),
+                    color(point, drawn, theme)?,
+                ))
+            });
+            options.colors.extend(point_colors.chain(Some(index.to_string()).zip(color(one, drawn, theme))));
             series.push(ChartSeries {
-                is_line: one.is_line || *own != kind,
-                is_secondary: axis(plot) != axis(plots[0].1),
-                shows_hidden,
-                ..one
+                name: name.filter(|_| named.is_empty()).map(title).unwrap_or_default(),
+                cells: [join_references(&named), points, data.references(values, is_pivot)?],
+                is_line: drawn == ChartKind::Line && drawn != kind,
+                kind: Some(drawn).filter(|drawn| ![kind, ChartKind::Line].contains(drawn)),
+                is_secondary,
+                // Excel 2007 leaves this element out instead of switching it off.
+                shows_hidden: !theirs.is_enabled("plotVisOnly"),
+                has_labels: one
+                    .child("dLbls")
+                    .or(plot.child("dLbls"))
+                    .is_some_and(|it| it.is_enabled("showVal")),
+                ..ChartSeries::default()
             });
         }
     }
-    series.truncate(if kind == ChartKind::Pie { 1 } else { CHART_SERIES_MAX + 1 });
-    let stacking = match main.setting("grouping").as_deref() {
-        Some("stacked") => Stacking::Stacked,
-        Some("percentStacked") => Stacking::Percent,
-        _ => Stacking::None,
-    };
-    let mut all: Vec<SeriesRanges> =
-        series.iter().map(|it| it.cells.each_ref().map(|text| parse_reference(text))).collect();
-    let [name, points, values] = all.first()?.clone();
-    // All series use the category labels of the first series.
-    all.iter_mut().filter(|_| kind != ChartKind::Scatter).for_each(|cells| cells[1].clone_from(&points));
-    let own = all.iter().flatten().flatten().filter(|(name, _)| *name == sheet.name).map(|(_, range)| *range);
+    let first = series.first().filter(|_| series.len() <= CHART_SERIES_MAX)?;
+    let [name, points, values] = first.cells.each_ref().map(|text| parse_references(text).pop());
+    let ranges = series.iter().flat_map(|it| &it.cells).flat_map(|text| parse_references(text));
+    let own = ranges.filter(|(name, _)| *name == sheet.name).map(|(_, range)| range);
     let data = own.reduce(|one, other| one.bounding_union(&other)).unwrap_or(CellRange::cell(place.at));
     let layouts = [
         DataLayout { header_row: name.is_some(), header_col: points.is_some(), series_in_rows: false },
         DataLayout { header_row: points.is_some(), header_col: name.is_some(), series_in_rows: true },
     ];
-    let is_plain = |it: &ChartSeries| {
-        !it.is_line && !it.is_secondary && !it.shows_hidden && it.color.is_none() && it.labels.is_empty()
+    let same = layouts.into_iter().filter(|_| options.colors.is_empty()).find(|layout| {
+        let plotted = plotted_series(sheet, data, *layout).into_iter();
+        plotted.map(|(_, cells)| ChartSeries { cells, ..ChartSeries::default() }).eq(series.iter().cloned())
+    });
+    let details = ["trendline", "errBars", "hiLowLines", "datalabelsRange", "multiLvlStrRef"];
+    let is_custom = |labels: &&Element| {
+        labels
+            .find_all("dLbl")
+            .iter()
+            .any(|it| it.child("tx").is_some() || it.is_enabled("showVal") && !labels.is_enabled("showVal"))
     };
-    let same = layouts
-        .into_iter()
-        .find(|layout| series.iter().all(is_plain) && plotted_series(sheet, data, *layout) == all);
-    // Imported charts always use our standard axes and legend.
-    losses.add(LossKind::ChartDetails, 1);
+    let has_details = details.iter().any(|name| !area.find_all(name).is_empty());
+    losses.add_if(LossKind::ChartDetails, has_details || area.find_all("dLbls").iter().any(is_custom));
+    losses.add_if(LossKind::ExternalLinks, area.joined_text("f").replace("[0]", "").contains('['));
     Some(ImportedChart {
         kind,
         title: theirs.child("title").map(title).unwrap_or_default(),
         data,
-        layout: same.unwrap_or(
-            layouts[usize::from(values.is_some_and(|(_, range)| range.rows() == 1 && range.cols() > 1))],
-        ),
-        stacking,
+        layout: same.unwrap_or(layouts[usize::from(values.is_some_and(|(_, it)| it.cols() > it.rows()))]),
+        stacking: stacking(main),
         series: if same.is_some() { Vec::new() } else { series },
+        options,
         ..place.clone()
     })
+}
+
+/// Returns true if we can draw a group of series in a chart with this main group.
+fn is_supported((own, plot): (ChartKind, &Element), (kind, main): (ChartKind, &Element)) -> bool {
+    let is_single = series_of(plot).count() == 1;
+    let cells = |series| categories(series).map(|it| it.joined_text("f"));
+    match (kind, own) {
+        _ if plot.child("upDownBars").is_some() || plot.name() == "doughnutChart" && !is_single => false,
+        _ if std::ptr::eq(plot, main) => true,
+        // Only the main group can be stacked.
+        _ if stacking(plot) == Stacking::Percent || stacking(plot) == Stacking::Stacked && !is_single => {
+            false
+        }
+        _ if own == kind => kind != ChartKind::Pie,
+        (ChartKind::Bar | ChartKind::Pie, _) | (_, ChartKind::Bar | ChartKind::Pie) => false,
+        (_, ChartKind::Scatter) => {
+            series_of(plot).filter_map(cells).all(|it| Some(it) == main.child("ser").and_then(cells))
+        }
+        _ => true,
+    }
+}
+
+fn series_of(plot: &Element) -> impl Iterator<Item = &Element> {
+    plot.children.iter().filter(|child| child.name() == "ser")
+}
+
+fn categories(series: &Element) -> Option<&Element> {
+    series.child("cat").or(series.child("xVal")).filter(|it| !it.children.is_empty())
 }
 
 fn kind(plot: &Element) -> Option<ChartKind> {
@@ -227,53 +167,75 @@ fn kind(plot: &Element) -> Option<ChartKind> {
         "barChart" if plot.setting("barDir").as_deref() == Some("bar") => ChartKind::Bar,
         "barChart" => ChartKind::Column,
         "areaChart" => ChartKind::Area,
-        "pieChart" | "doughnutChart" => ChartKind::Pie,
+        "pieChart" | "doughnutChart" | "ofPieChart" => ChartKind::Pie,
         "scatterChart" => ChartKind::Scatter,
         _ => return None,
     })
 }
 
+fn stacking(plot: &Element) -> Stacking {
+    match plot.setting("grouping").as_deref() {
+        Some("stacked") => Stacking::Stacked,
+        Some("percentStacked") => Stacking::Percent,
+        _ => Stacking::None,
+    }
+}
+
+/// Returns how a series looks. In both line and scatter charts, it can be a line or only markers.
+fn drawn_as(series: &Element, kind: ChartKind, plot: &Element) -> ChartKind {
+    let has_line = plot.setting("scatterStyle").map_or(kind == ChartKind::Line, |style| style != "marker")
+        && series.child("spPr").and_then(|look| look.child("ln")?.child("noFill")).is_none();
+    match kind {
+        ChartKind::Scatter if has_line => ChartKind::Line,
+        ChartKind::Line if !has_line && stacking(plot) == Stacking::None => ChartKind::Scatter,
+        _ => kind,
+    }
+}
+
+/// Reads the color of a series or point. A shape that only has an outline gets the outline's color.
+fn color(of: &Element, kind: ChartKind, theme: &Theme) -> Option<String> {
+    let look = match (kind, of.child("marker")) {
+        (ChartKind::Scatter, Some(it)) if it.setting("symbol").as_deref() == Some("none") => {
+            return Some(NO_FILL.to_owned());
+        }
+        (ChartKind::Scatter, marker) => marker?.child("spPr")?,
+        (ChartKind::Line, _) => of.child("spPr")?.child("ln")?,
+        _ => of.child("spPr")?,
+    };
+    let is_clear = |fill: &Element| fill.find_all("alpha").iter().any(|it| it.has("val", "0"));
+    if look.child("noFill").is_some() || look.child("solidFill").is_some_and(is_clear) {
+        let outline = look.child("ln").and_then(|line| theme.drawing_color(line.child("solidFill")?));
+        return Some(outline.filter(|it| it != "#ffffff").unwrap_or_else(|| NO_FILL.to_owned()));
+    }
+    let color = theme
+        .drawing_color(look.child("solidFill").or_else(|| look.child("gradFill")?.find_all("gs").pop())?)?;
+    // We do not import backgrounds, so a white line would disappear.
+    Some(color).filter(|it| it != "#ffffff" || !matches!(kind, ChartKind::Line | ChartKind::Scatter))
+}
+
+fn read_axis(axis: &Element) -> ChartAxis {
+    let scaling = |name| axis.child("scaling")?.setting(name);
+    let bounds = ["min", "max"].map(|name| scaling(name)?.parse().ok());
+    let format = axis.child("numFmt").filter(|it| it.is_false("sourceLinked"));
+    // The title may rely on display units, as in "Sales (millions)". Each comma divides by 1,000.
+    let units = axis.child("dispUnits").and_then(|it| match &*it.setting("builtInUnit")? {
+        "thousands" => Some(r#"#,##0,"K""#),
+        "millions" => Some(r#"#,##0.0,,"M""#),
+        _ => None,
+    });
+    ChartAxis {
+        title: axis.child("title").map(title),
+        logarithmic: scaling("logBase").map(|_| true),
+        reversed: scaling("orientation").filter(|it| it == "maxMin").map(|_| true),
+        bounds: Some(bounds).filter(|bounds| *bounds != [None; 2]),
+        format: units
+            .map(str::to_owned)
+            .or_else(|| format?.attribute("formatCode").filter(|it| it != "General")),
+    }
+}
+
 /// Returns a title as a single line. If the title refers to a cell, returns that cell's cached text.
 fn title(title: &Element) -> String {
     let lines: Vec<String> = title.find_all("p").into_iter().map(|line| line.joined_text("t")).collect();
-    (lines.join(" ") + &title.joined_text("v")).replace(JOINER, "")
-}
-
-/// Reads category labels stored in the chart itself. Returns `None` if they are too long.
-fn labels(points: &Element) -> Option<Vec<String>> {
-    let labels: Vec<String> = points
-        .child("strLit")
-        .or(points.child("numLit"))?
-        .find_all("pt")
-        .iter()
-        .map(|point| point.joined_text("v"))
-        .collect();
-    (labels.iter().map(|label| label.len() + 3).sum::<usize>() <= LABELS_BYTES_MAX).then_some(labels)
-}
-
-/// Reads a chart series. Returns `None` if its values are not in a single range.
-fn read_series(theirs: &Element, kind: ChartKind, plot: &Element, theme: &Theme) -> Option<ChartSeries> {
-    let cells = |part: &Element| Some(part.joined_text("f")).filter(|text| parse_reference(text).is_some());
-    let (points, labels) = match (theirs.child("cat"), theirs.child("xVal")) {
-        (_, Some(points)) => (cells(points)?, Vec::new()),
-        (Some(points), _) => cells(points)
-            .map_or_else(|| Some((String::new(), labels(points)?)), |it| Some((it, Vec::new())))?,
-        _ => Default::default(),
-    };
-    let (values, name) = (cells(theirs.child("val").or(theirs.child("yVal"))?)?, theirs.child("tx"));
-    let (look, named) = (theirs.child("spPr"), name.and_then(cells));
-    let line = look.and_then(|look| look.child("ln"));
-    let is_line = kind == ChartKind::Scatter
-        && plot.setting("scatterStyle").is_some_and(|style| style != "marker")
-        && line.is_none_or(|line| line.child("noFill").is_none());
-    let fill =
-        if is_line || kind == ChartKind::Line { line } else { look }.and_then(|look| look.child("solidFill"));
-    Some(ChartSeries {
-        name: name.filter(|_| named.is_none()).map(title).unwrap_or_default(),
-        cells: [named.unwrap_or_default(), points, values],
-        labels,
-        is_line,
-        color: fill.filter(|_| kind != ChartKind::Pie).and_then(|fill| theme.drawing_color(fill)),
-        ..ChartSeries::default()
-    })
+    (lines.join(" ") + &title.joined_text("v")).replace(JOINER, "").trim().to_owned()
 }

@@ -5,13 +5,14 @@ use rust_xlsxwriter::{
     ShapeTextVerticalAlignment, Worksheet,
 };
 use rustidocs_sheet::chart::SheetImage;
-use rustidocs_sheet::exchange::imported_workbook::{ImportedChart, ImportedSheet};
+use rustidocs_sheet::exchange::imported_workbook::{ImportedChart, ImportedSheet, ImportedWorkbook};
 use rustidocs_sheet::style::{Align, USUAL_SIZE, VerticalAlign};
 use rustidocs_sheet::{Axis, ChartKind, Position, Style};
 use shared::limits::{SHEET_CHARTS_MAX, SHEET_PICTURE_BYTES_MAX};
 
+use super::chart_data::ChartData;
 use super::theme::Theme;
-use super::{DIGIT_PIXELS, POINT_PIXELS, THEIR_DIGIT_PIXELS, charts, styles};
+use super::{DIGIT_PIXELS, POINT_PIXELS, THEIR_DIGIT_PIXELS, chart_export, charts, styles};
 use crate::FileError;
 use crate::element::Element;
 use crate::losses::{LossKind, Losses};
@@ -30,6 +31,7 @@ pub(super) fn read(
     part: &str,
     theme: &Theme,
     sheet: &ImportedSheet,
+    data: &mut ChartData,
     losses: &mut Losses,
 ) -> Result<Vec<ImportedChart>, FileError> {
     let mut found = Vec::new();
@@ -46,12 +48,16 @@ pub(super) fn read(
         };
         for anchor in &anchors {
             let place = placement(anchor, sheet).filter(|_| found.len() < SHEET_CHARTS_MAX);
-            if let Some(chart) = anchor.find_all("chart").pop() {
+            if !anchor.find_all("chart").is_empty() {
                 // The caller counts the charts that are missing.
-                let (Some(part), Some(place)) = (target(chart, "id"), place) else { continue };
-                package.visit_trees(part, &["chart"], |theirs| {
-                    found.extend(charts::read(&theirs, sheet, theme, &place, losses))
-                })?;
+                for frame in anchor.find_all("graphicFrame") {
+                    let part = frame.find_all("chart").pop().and_then(|chart| target(chart, "id"));
+                    let (Some(part), Some(place)) = (part, &place) else { continue };
+                    let place = place_in_group(anchor, frame, place).unwrap_or_else(|| place.clone());
+                    package.visit_trees(part, &["chart"], |theirs| {
+                        found.extend(charts::read(&theirs, sheet, theme, &place, data, losses))
+                    })?;
+                }
             } else if let Some(blip) = anchor.child("pic").and_then(|picture| picture.find_all("blip").pop())
             {
                 let file = target(blip, "embed")
@@ -75,6 +81,20 @@ pub(super) fn read(
         }
     }
     Ok(found)
+}
+
+/// Returns the position and size of a chart that is grouped with other objects.
+fn place_in_group(anchor: &Element, frame: &Element, group: &ImportedChart) -> Option<ImportedChart> {
+    let (outer, own) = (anchor.child("grpSp")?.child("grpSpPr")?.child("xfrm")?, frame.child("xfrm")?);
+    let get = |of: &Element, child, name| number::<f64>(&of.child(child)?.start, name);
+    let mut place = group.clone();
+    for (axis, [start, length]) in [["x", "cx"], ["y", "cy"]].into_iter().enumerate() {
+        let scale = f64::from(group.size[axis]) / get(outer, "chExt", length)?;
+        let offset = (get(own, "off", start)? - get(outer, "chOff", start)?) * scale;
+        place.offset[axis] = group.offset[axis].saturating_add(offset as u32);
+        place.size[axis] = (get(own, "ext", length)? * scale) as u32;
+    }
+    Some(place)
 }
 
 /// Imports a shape that contains text as a text box. The formatting at the start of the text applies to the
@@ -120,7 +140,12 @@ fn text_box(shape: &Element, theme: &Theme, place: ImportedChart) -> Option<Impo
 }
 
 /// Writes a sheet's floating objects.
-pub(super) fn write(out: &mut Worksheet, sheet: &ImportedSheet, styles: &[Style], losses: &mut Losses) {
+pub(super) fn write(
+    out: &mut Worksheet,
+    sheet: &ImportedSheet,
+    book: &ImportedWorkbook,
+    losses: &mut Losses,
+) {
     for ours in &sheet.charts {
         let (row, col) = (ours.at.row as u32, ours.at.col as u16);
         let ([across, down], [width, height]) = (zoom(ours.offset, 1.0 / ZOOM), zoom(ours.size, 1.0 / ZOOM));
@@ -137,7 +162,7 @@ pub(super) fn write(out: &mut Worksheet, sheet: &ImportedSheet, styles: &[Style]
                 losses.add_if(LossKind::Shapes, inserted.is_err());
             }
             _ => {
-                let is_inserted = charts::write(sheet, styles, ours).is_some_and(|mut chart| {
+                let is_inserted = chart_export::write(sheet, book, ours).is_some_and(|mut chart| {
                     chart.set_width(width).set_height(height);
                     out.insert_chart_with_offset(row, col, &chart, across, down).is_ok()
                 });

@@ -9,6 +9,9 @@ use rustidocs_sheet::formula::scan::{FormulaToken, bracketed_len, scan};
 /// The name prefixes used in xlsx formulas, ordered from longest to shortest.
 const PREFIXES: [&str; 4] = ["_xlfn._xlws.", "_xlfn.", "_xlws.", "_xlpm."];
 
+/// The function in each cell of a what-if data table.
+pub(crate) const WHAT_IF: &str = "MULTIPLE.OPERATIONS(";
+
 /// Converts a formula to input syntax, including the `=`. Returns `None` if it refers to another file.
 pub(super) fn to_input_syntax(formula: &str) -> Option<String> {
     let mut out = String::with_capacity(formula.len() + 1);
@@ -169,11 +172,11 @@ pub(crate) fn range_names(names: &[(String, String)]) -> BTreeSet<String> {
 pub(super) const UNITS_MAX: usize = 8_192;
 
 /// Returns true if a formula can be exported. Formulas that use `LET` or `LAMBDA` cannot, because their
-/// parameters would need special prefixes.
+/// parameters would need special prefixes. `rust_xlsxwriter` cannot write what-if tables.
 pub(super) fn is_exportable(formula: &str) -> bool {
     let upper = formula.to_uppercase();
     formula.encode_utf16().count() <= UNITS_MAX
-        && !["LET(", "LAMBDA("].iter().any(|function| upper.contains(function))
+        && !["LET(", "LAMBDA(", WHAT_IF].iter().any(|function| upper.contains(function))
 }
 
 /// Returns true if a formula operates element-wise on a range, such as `=SUM(A1:A3*2)`. Such a formula must

@@ -45,8 +45,8 @@ pub(super) struct WorksheetLayout {
     /// Outline levels for rows and for columns.
     levels: [Levels; 2],
     pub(super) arrays: ArrayFormulas,
-    /// The results of what-if tables.
-    pub(super) data_tables: Vec<CellRange>,
+    /// The results of each what-if table, and the input cells for the values above and to the left of them.
+    pub(super) data_tables: Vec<(CellRange, [Option<String>; 2])>,
     /// True if the current cell has metadata, which marks a dynamic array formula.
     is_dynamic: bool,
     /// The first cell in view.
@@ -80,7 +80,15 @@ impl WorksheetLayout {
                 }
             }
             "f" if attribute(element, "t").as_deref() == Some("dataTable") => {
-                self.data_tables.extend(range(element));
+                let is_deleted = flag(element, "del1") || flag(element, "del2");
+                let [first, second] = ["r1", "r2"]
+                    .map(|name| attribute(element, name).filter(|_| !is_deleted).map(String::from));
+                let inputs = match (flag(element, "dt2D"), flag(element, "dtr")) {
+                    (true, _) => [first, second],
+                    (_, true) => [first, None],
+                    _ => [None, first],
+                };
+                self.data_tables.extend(range(element).zip(Some(inputs)));
             }
             "mergeCell" => {
                 if self.merges.len() >= FILE_MERGES_MAX {

@@ -9,12 +9,16 @@
 //! - `styles`: style import and export. `formula`: formula syntax in files. `address`: ranges.
 //! - `scope`: sheet-scoped names and multi-sheet references. `theme`: colors. `table_styles`: custom table
 //!   styles.
-//! - `drawings` (images, text boxes), `charts`, `tables`, `filters`, `settings` (sheet settings, links),
+//! - `charts`, `chart_export`: charts. `chart_data`: their series' cells. `external`: links to other files.
+//! - `drawings` (images, text boxes), `tables`, `filters`, `settings` (sheet settings, links),
 //!   `rules` (conditional formats) and `validations` (drop-downs): import and export.
 
 mod address;
+mod chart_data;
+mod chart_export;
 mod charts;
 mod drawings;
+pub(crate) mod external;
 mod filters;
 pub(crate) mod formula;
 mod layout;

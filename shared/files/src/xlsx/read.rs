@@ -8,18 +8,21 @@ use rustidocs_sheet::action::DimensionRange;
 use rustidocs_sheet::exchange::imported_workbook::{
     ImportedCell, ImportedDimension, ImportedSheet, ImportedWorkbook,
 };
+use rustidocs_sheet::formula::to_absolute;
+use rustidocs_sheet::grid::address::column_name;
 use rustidocs_sheet::style::rules::{Operand, Test};
-use rustidocs_sheet::{Axis, CellInput, Locale, Position, Style};
+use rustidocs_sheet::{Axis, CellInput, CellRange, Locale, Position, Style};
 use shared::limits::{SHEET_CELLS_MAX, SHEETS_MAX};
 
+use super::chart_data::ChartData;
 use super::layout::{self, WorksheetLayout};
 use super::scope::WorkbookScope;
 use super::shared_formulas::SharedFormulas;
 use super::theme::Theme;
-use super::{DIGIT_PIXELS, drawings, formula, notes, rules, settings, styles, tables, validations};
+use super::{DIGIT_PIXELS, drawings, external, formula, notes, rules, settings, styles, tables, validations};
 use crate::cached_values::{mark_formula_lost, replace_with_value};
 use crate::losses::{LossKind, Losses};
-use crate::package::{Package, attribute, corrupt_file_error, flag};
+use crate::package::{Package, corrupt_file_error, flag, number};
 use crate::{FileError, date_time};
 
 /// Days between the epochs of the two date systems.
@@ -47,7 +50,7 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         Ok(())
     })?;
     losses.add(LossKind::RichTexts, rich_texts);
-    let ((main, parts, iterates), theme) = (sheet_parts(&mut package)?, Theme::read(&mut package)?);
+    let (main, theme) = (WorkbookPart::read(&mut package)?, Theme::read(&mut package)?);
     let mut workbook: Xlsx<_> = Xlsx::new(Cursor::new(file)).map_err(to_file_error)?;
     let (mut book, mut detailed, mut all_arrays) = (ImportedWorkbook::default(), BTreeSet::new(), Vec::new());
     let mut across = BTreeSet::new();
@@ -56,14 +59,15 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         return Err(FileError::TooLarge(format!("it has more than {SHEETS_MAX} sheets")));
     }
     let mut scope = WorkbookScope::new(known.iter().map(|sheet| sheet.name.clone()).collect());
-    for (place, (sheet, part)) in known.into_iter().zip(parts).enumerate() {
+    let mut chart_data = ChartData::new(scope.hidden_sheet("Chart data"));
+    for (place, (sheet, part)) in known.into_iter().zip(main.sheets).enumerate() {
         let hidden = sheet.visible != SheetVisible::Visible;
         if sheet.typ != SheetType::WorkSheet {
             // A chart sheet becomes an empty sheet with the chart on top.
             let mut sheet = ImportedSheet { name: sheet.name, ..ImportedSheet::default() };
             (sheet.properties.hidden, sheet.properties.hides_grid) = (hidden, true);
             (sheet.properties.page.landscape, sheet.properties.page.fit) = (true, Some([1, 1]));
-            sheet.charts = drawings::read(&mut package, &part, &theme, &sheet, &mut losses)?;
+            sheet.charts = drawings::read(&mut package, &part, &theme, &sheet, &mut chart_data, &mut losses)?;
             if !sheet.charts.is_empty() {
                 all_arrays.push((place, Default::default()));
                 book.sheets.push(sheet);
@@ -93,11 +97,14 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
             }
         }
         losses.add(LossKind::Formulas, shared.finish(&mut cells));
-        for ImportedCell { at, .. } in &cells {
-            if layout.data_tables.iter().any(|table| table.contains((at.row, at.col))) {
+        for ImportedCell { at, formula, .. } in &mut cells {
+            let table = layout.data_tables.iter().find(|(range, _)| range.contains((at.row, at.col)));
+            let Some((range, inputs)) = table else { continue };
+            *formula = what_if_formula(*at, *range, inputs);
+            if formula.is_none() {
                 mark_formula_lost(
                     *at,
-                    "It is part of a what-if data table, which is not supported.",
+                    "The input cells of its what-if data table are unknown.",
                     &mut notes,
                     &mut losses,
                 );
@@ -145,18 +152,20 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
             sheet.lists = validations::read(&mut package, &part, &mut losses)?;
         }
         apply_defaults(&mut sheet, &book.styles, layout.usual_width);
-        sheet.charts = drawings::read(&mut package, &part, &theme, &sheet, &mut losses)?;
+        sheet.charts = drawings::read(&mut package, &part, &theme, &sheet, &mut chart_data, &mut losses)?;
         book.sheets.push(sheet);
     }
     if let Some(first) = book.sheets.first_mut() {
-        first.properties.iterates = iterates;
+        first.properties.iterates = main.iterates;
     }
     let charts =
         book.sheets.iter().flat_map(|sheet| &sheet.charts).filter(|chart| chart.kind.plots_data()).count();
     losses.add(LossKind::Charts, package.count("xl/charts/chart").saturating_sub(charts));
-    let (names, others) = scope.define(WorkbookScope::read_names(&mut package, &main)?);
+    let (names, others) = scope.define(main.names);
     losses.add(LossKind::Names, others);
     let (has_values, ranges) = (book.has_cached_values(), formula::range_names(&names));
+    let mut linked = external::read(&mut package, &main.links, &mut scope);
+    all_arrays.extend(chart_data.add_to(&mut book).map(|arrays| (usize::MAX, arrays)));
     for (sheet, (place, arrays)) in book.sheets.iter_mut().zip(all_arrays) {
         let typed = |stored: &str, at| {
             let plain = scope.to_input_syntax(stored, (Some(place), Some(at)))?;
@@ -184,6 +193,10 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         for cell in &mut sheet.cells {
             let Some(stored) = cell.formula.take() else { continue };
             match typed(&stored, cell.at) {
+                // Only Excel can run Python. The first cell of its result is often empty.
+                _ if stored.contains("_xlws.PY(") => {
+                    replace_with_value(cell, &stored, &mut sheet.notes, &mut losses)
+                }
                 None if has_values && cell.value != CellInput::Nothing => {
                     replace_with_value(cell, &stored, &mut sheet.notes, &mut losses)
                 }
@@ -194,8 +207,24 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         arrays.clear_spill_ranges(sheet, &mut losses);
         sheet.dynamic_arrays = arrays.dynamic_anchors();
     }
+    linked.retain(|sheet| scope.used_links.borrow().contains(&sheet.name));
+    losses.add(LossKind::ExternalLinks, linked.len());
+    book.sheets.extend(linked);
     book.names = names;
     Ok((book, losses))
+}
+
+/// Returns the formula for a cell of a what-if table, whose headers are above and to the left of `results`.
+fn what_if_formula(at: Position, results: CellRange, inputs: &[Option<String>; 2]) -> Option<String> {
+    let (top, side) =
+        (Some(results.first_row).filter(|row| *row > 0)?, column_name(results.first_col.checked_sub(1)?));
+    let (above, left) = (format!("{}${top}", column_name(at.col)), format!("${side}{}", at.row + 1));
+    let arguments = match inputs.each_ref().map(|input| to_absolute(input.as_ref()?).ok()) {
+        [Some(row), Some(col)] => format!("${side}${top},{row},{above},{col},{left}"),
+        [Some(row), None] => format!("{left},{row},{above}"),
+        [None, col] => format!("{above},{},{left}", col?),
+    };
+    Some(format!("{}{arguments})", formula::WHAT_IF))
 }
 
 /// Applies the file's default font and column width. Also sets the height of rows with large fonts, because
@@ -238,23 +267,35 @@ fn apply_defaults(sheet: &mut ImportedSheet, styles: &[Style], width: Option<f64
     }
 }
 
-/// Returns the workbook path, the sheet paths in order, and whether iteration is enabled.
-fn sheet_parts(package: &mut Package<'_>) -> Result<(String, Vec<String>, bool), FileError> {
-    let whole = package.relationships("")?;
-    let workbook = whole.into_iter().find(|relation| relation.kind == "officeDocument");
-    let workbook = workbook.ok_or(FileError::Unknown)?.target;
-    let relations = package.relationships(&workbook)?;
-    let (mut parts, mut iterates) = (Vec::new(), false);
-    package.visit_elements(&workbook, |element| {
-        iterates |= element.local_name().as_ref() == "calcPr" && flag(element, "iterate");
-        if element.local_name().as_ref() == "sheet" {
-            let id = attribute(element, "id").unwrap_or_default();
-            let part = relations.iter().find(|relation| relation.id == id);
-            parts.push(part.map(|relation| relation.target.clone()).unwrap_or_default());
-        }
-        Ok(())
-    })?;
-    Ok((workbook, parts, iterates))
+/// The contents of `workbook.xml`.
+#[derive(Default)]
+struct WorkbookPart {
+    /// The paths of the sheets and of the links to other files, in order.
+    sheets: Vec<String>,
+    links: Vec<String>,
+    /// Each defined name, its sheet scope, and its formula.
+    names: Vec<(String, Option<usize>, String)>,
+    /// True if iterative calculation is enabled.
+    iterates: bool,
+}
+
+impl WorkbookPart {
+    fn read(package: &mut Package<'_>) -> Result<WorkbookPart, FileError> {
+        let path = package.relationships("")?.into_iter().find(|relation| relation.kind == "officeDocument");
+        let path = path.ok_or(FileError::Unknown)?.target;
+        let (relations, mut main) = (package.relationships(&path)?, WorkbookPart::default());
+        package.visit_trees(&path, &["sheet", "externalReference", "definedName", "calcPr"], |it| {
+            let part = relations.iter().find(|relation| it.has("id", &relation.id));
+            let part = part.map(|relation| relation.target.clone()).unwrap_or_default();
+            match (it.name(), it.attribute("name")) {
+                ("sheet", _) => main.sheets.push(part),
+                ("externalReference", _) => main.links.push(part),
+                (_, Some(name)) => main.names.push((name, number(&it.start, "localSheetId"), it.text)),
+                _ => main.iterates |= flag(&it.start, "iterate"),
+            }
+        })?;
+        Ok(main)
+    }
 }
 
 /// Builds a cell from calamine's output. `has_1904_epoch` gives the file's date system.

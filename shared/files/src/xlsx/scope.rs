@@ -4,10 +4,10 @@
 //! A defined name with relative references (no `$`) refers to different cells depending on where it is used,
 //! so it is expanded inline.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use quick_xml::escape::unescape;
-use quick_xml::events::Event;
+use rustidocs_sheet::exchange::imported_workbook::ImportedSheet;
 use rustidocs_sheet::formula::convert::{push_sheet_name, rebase_to_cell};
 use rustidocs_sheet::formula::scan::{FormulaToken, bracketed_len, scan};
 use rustidocs_sheet::formula::structured;
@@ -16,8 +16,6 @@ use rustidocs_sheet::grid::address::Reference;
 use rustidocs_sheet::{Position, SheetTable};
 
 use super::formula;
-use crate::FileError;
-use crate::package::{Package, attribute, number};
 
 /// Error values that end in `!` and could be mistaken for a sheet prefix.
 const ERRORS: [&str; 7] = ["#REF!", "#NUM!", "#VALUE!", "#DIV/0!", "#NULL!", "#SPILL!", "#CALC!"];
@@ -35,6 +33,10 @@ pub(crate) struct WorkbookScope {
     local: BTreeMap<(usize, String), String>,
     /// The formulas of defined names that contain relative references, keyed by lowercased name.
     relative: BTreeMap<String, String>,
+    /// The sheets that replace those of other files, keyed by a lowercased name such as `[1]prices`.
+    links: BTreeMap<String, usize>,
+    /// The names of those sheets that a formula has referred to.
+    pub(super) used_links: RefCell<BTreeSet<String>>,
 }
 
 /// A formula's sheet and cell, if any.
@@ -46,30 +48,22 @@ impl WorkbookScope {
         WorkbookScope { sheets, ..WorkbookScope::default() }
     }
 
-    /// Reads the defined names from the workbook at the given path. Each entry includes the name's sheet
-    /// scope, if any, and its formula.
-    pub(super) fn read_names(
-        package: &mut Package<'_>,
-        part: &str,
-    ) -> Result<Vec<(String, Option<usize>, String)>, FileError> {
-        let (mut names, mut is_open) = (Vec::<(String, _, String)>::new(), false);
-        package.visit_events(part, |event| {
-            match (event, names.last_mut().filter(|_| is_open)) {
-                (Event::Start(element), _) if element.local_name().as_ref() == "definedName" => {
-                    let name = attribute(&element, "name").unwrap_or_default().into_owned();
-                    names.push((name, number(&element, "localSheetId"), String::new()));
-                    is_open = true;
-                }
-                (Event::Text(text), Some((.., formula))) => formula.push_str(&text),
-                (Event::GeneralRef(name), Some((.., formula))) => {
-                    formula.push_str(&unescape(&format!("&{};", &*name)).unwrap_or_default());
-                }
-                (Event::End(_), _) => is_open = false,
-                _ => {}
-            }
-            Ok(())
-        })?;
-        Ok(names)
+    /// Returns an empty hidden sheet. Its name is made unique.
+    pub(super) fn hidden_sheet(&self, name: &str) -> ImportedSheet {
+        let mut sheet = ImportedSheet { name: name.to_owned(), ..ImportedSheet::default() };
+        while self.sheets.iter().any(|other| other.to_lowercase() == sheet.name.to_lowercase()) {
+            sheet.name.push('_');
+        }
+        sheet.properties.hidden = true;
+        sheet
+    }
+
+    /// Redirects references to another file's sheet, if the workbook has room for one more sheet.
+    pub(super) fn add_link(&mut self, external: &str, sheet: &str) {
+        if self.sheets.len() + 1 < shared::limits::SHEETS_MAX {
+            self.links.insert(external.to_lowercase(), self.sheets.len());
+            self.sheets.push(sheet.to_owned());
+        }
     }
 
     /// Registers a file's defined names. Returns the supported names with their formulas, and the number of
@@ -134,7 +128,7 @@ impl WorkbookScope {
     }
 
     /// Converts a formula to input syntax, replacing table references with addresses. Returns `None` if it
-    /// refers to another file or a nonexistent table.
+    /// refers to a nonexistent table, or to another file whose values are unknown.
     pub(crate) fn to_input_syntax(&self, stored: &str, place: FormulaLocation) -> Option<String> {
         formula::to_input_syntax(&self.convert(stored, place, false, 0)?)
     }
@@ -239,7 +233,9 @@ impl WorkbookScope {
             };
             None
         });
-        Some(out + &found?)
+        // Outside the table's rows, there is no "this row".
+        let is_outside = cell.is_some() && brackets.contains("#This Row");
+        found.map(|found| out + &found).or(is_outside.then(|| "#VALUE!".to_owned()))
     }
 
     /// Parses a sheet prefix such as `Jan!` or `Jan:Mar!` that begins with the given word. Returns the
@@ -259,6 +255,11 @@ impl WorkbookScope {
             .and_then(|name| name.strip_suffix('\''))
             .unwrap_or(word)
             .replace("''", "'");
+        if let Some(index) = self.links.get(&name.to_lowercase()).filter(|_| Reference::read(after).is_some())
+        {
+            self.used_links.borrow_mut().insert(self.sheets[*index].clone());
+            return Some((Some([*index; 2]), after));
+        }
         let (first, last) = name.split_once(':').unwrap_or((&name, &name));
         Some((find(first).zip(find(last)).map(<[usize; 2]>::from), after))
     }
@@ -288,6 +289,13 @@ impl WorkbookScope {
 
 /// Returns the byte length of the leading word or quoted string, or `None` for an unterminated quote.
 fn word_length(text: &str) -> Option<usize> {
+    // A sheet of another file, as in `[1]Prices!B2`.
+    if let Some((link, name)) = text.strip_prefix('[').and_then(|rest| rest.split_once(']'))
+        && link.parse::<u16>().is_ok()
+        && name.starts_with(|c: char| c.is_alphanumeric() || c == '_')
+    {
+        return Some(link.len() + 2 + word_length(name)?);
+    }
     let Some(quote) = text.chars().next().filter(|first| matches!(first, '"' | '\'')) else {
         return Some(text.find(|c: char| !c.is_alphanumeric() && !"_.$\\".contains(c)).unwrap_or(text.len()));
     };

@@ -40,7 +40,7 @@ pub(super) fn read(theirs: &calamine::Style, locale: &Locale) -> Style {
             calamine::VerticalAlignment::Center => Some(VerticalAlign::Middle),
             _ => None,
         };
-        style.wrap = alignment.wrap_text;
+        (style.wrap, style.shrink) = (alignment.wrap_text, alignment.shrink_to_fit);
         style.indent = alignment.indent.filter(|steps| *steps > 0);
     }
     if let Some(borders) = &theirs.borders {
@@ -107,19 +107,15 @@ fn hex(color: Color) -> String {
 
 /// Converts a style to an xlsx format.
 pub(super) fn write(style: &Style) -> Format {
-    let mut format = Format::new();
-    if style.bold {
-        format = format.set_bold();
-    }
-    if style.italic {
-        format = format.set_italic();
-    }
-    if style.underline {
-        format = format.set_underline(FormatUnderline::Single);
-    }
-    if style.strike {
-        format = format.set_font_strikethrough();
-    }
+    let switches = [
+        (style.bold, Format::set_bold as fn(Format) -> Format),
+        (style.italic, Format::set_italic),
+        (style.underline, |format| format.set_underline(FormatUnderline::Single)),
+        (style.strike, Format::set_font_strikethrough),
+        (style.wrap, Format::set_text_wrap),
+        (style.shrink, Format::set_shrink),
+    ];
+    let mut format = switches.iter().filter(|(is_on, _)| *is_on).fold(Format::new(), |it, (_, set)| set(it));
     if let Some(color) = style.color.as_deref().and_then(rgb) {
         format = format.set_font_color(color);
     }
@@ -148,9 +144,6 @@ pub(super) fn write(style: &Style) -> Format {
     }
     if let Some(steps) = style.indent {
         format = format.set_indent(steps);
-    }
-    if style.wrap {
-        format = format.set_text_wrap();
     }
     if let Some(code) = &style.number_format {
         format = format.set_num_format(code.as_str());

@@ -98,7 +98,7 @@ pub(crate) fn write(
             merged: &mut merged,
         };
         writer.write(out).map_err(corrupt_file_error)?;
-        drawings::write(out, sheet, &book.styles, &mut losses);
+        drawings::write(out, sheet, &book, &mut losses);
     }
     for (name, formula) in book
         .names

@@ -16,6 +16,7 @@
 //! | `picture` | a `data:` URL with a Base64-encoded PNG, JPEG or GIF |
 //! | `style` | the text box style, encoded like a cell style |
 //! | `layout` | single-letter flags, see [`DataLayout`] |
+//! | `option.…` | JSON, one setting of [`ChartOptions`] |
 //!
 //! A chart is ignored if its `kind`, `data` or `at` property is missing. The `suggest` module chooses the
 //! initial settings for a new chart.
@@ -41,13 +42,16 @@ use crate::grid::cell_map::CellKey;
 use crate::grid::dimension::{Dimension, DimensionKey};
 use crate::grid::range::{CellRange, Position};
 
+mod options;
 pub(super) mod suggest;
+
+pub use options::{ChartAxis, ChartOptions, NO_FILL};
 
 /// Prefix of chart keys in a sheet's shared map.
 pub(crate) const PREFIX: &str = "chart/";
 
 /// Maximum size in bytes of a chart property read from the document. Image properties may be larger.
-const PROPERTY_BYTES_MAX: usize = 16 * 1024;
+pub(crate) const PROPERTY_BYTES_MAX: usize = 16 * 1024;
 
 /// Default chart width and height, in pixels.
 pub(super) const USUAL_SIZE: [u32; 2] = [520, 320];
@@ -74,6 +78,8 @@ pub struct Chart {
     pub picture: Option<SheetImage>,
     /// The style of a text box.
     pub style: Style,
+    /// Axes, data labels and colors.
+    pub options: ChartOptions,
     pub(crate) data: (CellKey, CellKey),
     at: CellKey,
 }
@@ -97,7 +103,8 @@ pub enum Stacking {
 pub struct ChartSeries {
     /// The literal series name, used if the name does not come from a cell.
     pub name: String,
-    /// References to the name, the point labels or coordinates, and the values. The first two may be empty.
+    /// References to the name, the point labels or coordinates, and the values. The first two may be empty,
+    /// and the last two may list several ranges, separated by commas.
     pub cells: [String; 3],
     /// Literal point labels, used if the labels do not come from cells.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -109,8 +116,28 @@ pub struct ChartSeries {
     /// Whether hidden rows and columns are plotted too.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub shows_hidden: bool,
-    /// The color, as `#rrggbb`.
+    /// Draws the series as an area or as markers, regardless of the chart kind.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub kind: Option<ChartKind>,
+    /// Whether the points are labeled, unless [`ChartOptions::data_labels`] is set.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_labels: bool,
+    /// The color in documents that predate [`ChartOptions::colors`].
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub color: Option<String>,
+}
+
+impl ChartSeries {
+    /// Returns how the series is drawn in a chart of this kind.
+    pub fn kind_in(&self, chart: ChartKind) -> ChartKind {
+        let own = if self.is_line { Some(ChartKind::Line) } else { self.kind };
+        own.filter(|_| !matches!(chart, ChartKind::Bar | ChartKind::Pie)).unwrap_or(chart)
+    }
+
+    /// Splits a stored entry of [`ChartSeries::cells`] into its references.
+    pub fn references(stored: &str) -> impl Iterator<Item = String> {
+        crate::formula::stored::references(stored).map(|reference| reference.to_text())
+    }
 }
 
 /// A validated image, as a `data:` URL.
@@ -209,6 +236,8 @@ pub struct ChartChange {
     pub picture: Option<SheetImage>,
     /// New style.
     pub style: Option<Style>,
+    /// The options to change.
+    pub options: ChartOptions,
 }
 
 /// A user action on a chart.
@@ -238,20 +267,6 @@ impl ChartKind {
     /// Returns false for images and text boxes.
     pub fn plots_data(self) -> bool {
         ChartKind::ALL.contains(&self)
-    }
-
-    /// Returns the name used for this kind in documents and messages.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            ChartKind::Line => "line",
-            ChartKind::Column => "column",
-            ChartKind::Bar => "bar",
-            ChartKind::Pie => "pie",
-            ChartKind::Scatter => "scatter",
-            ChartKind::Area => "area",
-            ChartKind::Picture => "picture",
-            ChartKind::Text => "text",
-        }
     }
 }
 
@@ -310,10 +325,7 @@ impl Chart {
         sheet: &mut Sheet,
     ) -> Option<Chart> {
         let text = |name: &str| properties.get(name).map(|text| &**text);
-        let kind = ChartKind::ALL
-            .into_iter()
-            .chain([ChartKind::Picture, ChartKind::Text])
-            .find(|kind| text("kind") == Some(kind.as_str()))?;
+        let kind: ChartKind = serde_json::from_value(text("kind")?.into()).ok()?;
         let data = parse_corners(sheet, text("data")?)?;
         let at = parse_corner(sheet, text("at")?)?;
         let pair = |name: &str| {
@@ -324,6 +336,12 @@ impl Chart {
         let mut series: Vec<ChartSeries> =
             text("series").and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default();
         series.truncate(CHART_SERIES_MAX + 1);
+        let mut options = ChartOptions::from_properties(properties);
+        for (index, color) in
+            series.iter().enumerate().filter_map(|(index, it)| Some((index, it.color.clone()?)))
+        {
+            options.colors.entry(index.to_string()).or_insert(color);
+        }
         let picture = text("picture").and_then(|address| {
             let known = sheet
                 .chart(id)
@@ -342,6 +360,7 @@ impl Chart {
             series,
             picture,
             style: text("style").and_then(Style::from_json).unwrap_or_default(),
+            options,
             data,
             at,
         })

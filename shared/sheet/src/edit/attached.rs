@@ -9,7 +9,7 @@ use yrs::Any;
 
 use super::charts::changed_properties;
 use super::{Axis, CellRange, EditError, Position};
-use crate::chart::{self, ChartChange};
+use crate::chart::{self, ChartChange, ChartSeries};
 use crate::data::validation::DataValidation;
 use crate::style::rules::{KEY, Operand, RuleEntry};
 use crate::{DimensionKey, SHEETS, Sheet, SheetDocument, SheetEdit, SheetId, VALIDATIONS, formula, key};
@@ -53,7 +53,8 @@ impl SheetDocument {
             self.workbook.sheets().iter().flat_map(|sheet| sheet.charts().map(move |chart| (sheet, chart)));
         let series = all.filter(|(_, (_, chart))| !chart.series.is_empty()).map(|(sheet, (id, chart))| {
             let cells = chart.series.iter().flat_map(|series| &series.cells);
-            (sheet.id().clone(), id.to_owned(), cells.map(|stored| range(stored)).collect())
+            let references = cells.flat_map(|stored| ChartSeries::references(stored));
+            (sheet.id().clone(), id.to_owned(), references.map(|stored| range(&stored)).collect())
         });
         AttachedRanges {
             series: series.collect(),
@@ -78,10 +79,12 @@ impl SheetDocument {
         for (home, id, ranges) in &before.series {
             let Some(chart) = self.workbook.sheet(home).and_then(|home| home.chart(id)) else { continue };
             let (here, mut series) = (self.sheet(sheet)?, chart.series.clone());
-            for (stored, range) in series.iter_mut().flat_map(|series| &mut series.cells).zip(ranges) {
-                *stored = self
-                    .retarget_reference(here, stored, range.and_then(&map), before.reanchor)
-                    .unwrap_or_else(|| stored.clone());
+            let mut ranges = ranges.iter().map(|range| range.and_then(&map));
+            for cells in series.iter_mut().flat_map(|series| &mut series.cells) {
+                let references = ChartSeries::references(cells).zip(&mut ranges);
+                let moved = references
+                    .map(|(old, to)| self.retarget_reference(here, &old, to, before.reanchor).unwrap_or(old));
+                *cells = moved.collect::<Vec<_>>().join(",");
             }
             if let Some(json) = serde_json::to_string(&series).ok().filter(|_| series != chart.series) {
                 self.write_map(edit, &[SHEETS, home], [(chart::key(id, "series"), Some(json))])?;
@@ -115,7 +118,7 @@ impl SheetDocument {
             let at = at.filter(|at| chart.anchor_position(here) != *at);
             let change = ChartChange { data, at, ..ChartChange::default() };
             let new = changed_properties(here, change).unwrap_or_default();
-            charts.extend(new.into_iter().map(|(name, text)| (chart::key(id, name), Some(text))));
+            charts.extend(new.into_iter().map(|(name, text)| (chart::key(id, &name), Some(text))));
         }
         for (id, cells, words) in &before.lists {
             let Some(list) = self.workbook.validations.get(id) else { continue };

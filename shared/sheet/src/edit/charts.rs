@@ -15,7 +15,7 @@ use crate::{SHEETS, Sheet, SheetDocument, SheetEdit, formula};
 const ROWS_BETWEEN: usize = 14;
 
 /// Property names and their new values.
-type Properties = Vec<(&'static str, String)>;
+type Properties = Vec<(String, String)>;
 
 impl SheetDocument {
     /// Performs a chart action on a sheet.
@@ -79,7 +79,7 @@ impl SheetDocument {
     }
 
     fn put_chart(&mut self, sheet: &str, id: &str, properties: Properties) -> Result<SheetEdit, EditError> {
-        let entries = properties.into_iter().map(|(name, text)| (chart::key(id, name), Some(text)));
+        let entries = properties.into_iter().map(|(name, text)| (chart::key(id, &name), Some(text)));
         self.edit_map(&[SHEETS, sheet], entries)
     }
 }
@@ -138,7 +138,7 @@ pub(super) fn changed_properties(here: &Sheet, change: ChartChange) -> Result<Pr
         change.data.map(|range| here.stored_corners(range, here.growth_tag(range)).ok_or(EditError::Beyond));
     let pair = |[across, down]: [u32; 2]| format!("{across}x{down}");
     let all = [
-        ("kind", change.kind.map(|kind| kind.as_str().to_owned())),
+        ("kind", change.kind.and_then(|kind| serde_json::json!(kind).as_str().map(str::to_owned))),
         ("title", change.title.map(|title| chart::sanitize_text(&title))),
         ("data", data.transpose()?),
         ("layout", change.layout.map(|layout| layout.to_flags())),
@@ -150,7 +150,11 @@ pub(super) fn changed_properties(here: &Sheet, change: ChartChange) -> Result<Pr
         ("picture", change.picture.map(|picture| picture.data_url().to_owned())),
         ("style", change.style.map(|style| style.to_json())),
     ];
-    Ok(all.into_iter().filter_map(|(name, text)| Some((name, text?))).collect())
+    let mut changed = change.options.to_properties();
+    changed.extend(all.into_iter().filter_map(|(name, text)| Some((name.to_owned(), text?))));
+    let fits =
+        changed.iter().all(|(name, text)| name == "picture" || text.len() <= chart::PROPERTY_BYTES_MAX);
+    fits.then_some(changed).ok_or(EditError::TooLarge)
 }
 
 #[cfg(test)]
@@ -265,15 +269,41 @@ mod tests {
         assert_eq!((charts(&ana), charts(&ben)), (vec![], vec![]));
     }
 
+    #[test]
+    fn concurrent_changes_to_different_options_are_merged() {
+        use serde_json::{from_value, json};
+        let mut ana = sheet_with_rows(&["Item|Price|Cost", "Tea|3|1"]);
+        apply_action(&mut ana, ChartAction::Insert(range("A1", "C2")));
+        let mut ben =
+            SheetDocument::load(8, &ana.document().encode_since(&StateVector::new()).unwrap()).unwrap();
+        let id = charts(&ben).remove(0).0;
+        let change = |options| {
+            ChartAction::Change(
+                id.clone(),
+                Box::new(ChartChange { options: from_value(options).unwrap(), ..ChartChange::default() }),
+            )
+        };
+        let hers =
+            apply_action(&mut ana, change(json!({"value_axis": {"title": "€"}, "colors": {"0": "none"}})));
+        let his =
+            apply_action(&mut ben, change(json!({"value_axis": {"bounds": [1, null]}, "colors": {"1": ""}})));
+        apply_remote(&mut ana, &his);
+        apply_remote(&mut ben, &hers);
+        let both =
+            json!({"value_axis": {"title": "€", "bounds": [1, null]}, "colors": {"0": "none", "1": ""}});
+        assert_eq!(charts(&ana)[0].1.options, from_value(both).unwrap());
+        assert_eq!(charts(&ana), charts(&ben));
+    }
+
     proptest! {
         #[test]
-        fn tolerates_arbitrary_stored_properties(texts in proptest::collection::vec("[a-z0-9:,x/é]{0,12}", 6)) {
+        fn tolerates_arbitrary_stored_properties(texts in proptest::collection::vec("[a-z0-9:,x/é]{0,12}", 8)) {
             let mut document = sheet_with_rows(&["Item|Price", "Tea|3"]);
             apply_action(&mut document, ChartAction::Insert(range("A1", "B2")));
             let id = charts(&document).remove(0).0;
-            let names = ["kind", "title", "data", "layout", "at", "size"];
+            let names = ["kind", "title", "data", "layout", "at", "size", "option.colors", "option.value_axis.bounds"];
             for (at, name) in names.into_iter().enumerate() {
-                document.put_chart(FIRST_SHEET, &id, vec![(name, texts[at].clone())]).unwrap();
+                document.put_chart(FIRST_SHEET, &id, vec![(name.to_owned(), texts[at].clone())]).unwrap();
                 let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
                 for (_, chart) in sheet.charts() {
                     let place = chart.anchor_position(sheet);

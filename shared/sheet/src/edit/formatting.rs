@@ -27,6 +27,8 @@ pub enum StyleChange {
     Vertical(Option<VerticalAlign>),
     /// Turns text wrapping on or off.
     Wrap(bool),
+    /// Turns *Shrink to fit* on or off. Turning it on turns text wrapping off.
+    Shrink(bool),
     /// Number format, such as `0.00`. `None` shows numbers in their shortest form.
     Number(Option<String>),
     /// Sets or removes borders on these sides.
@@ -79,6 +81,7 @@ impl StyleChange {
             StyleChange::Align(align) => style.align = *align,
             StyleChange::Vertical(vertical) => style.vertical = *vertical,
             StyleChange::Wrap(wrap) => style.wrap = *wrap,
+            StyleChange::Shrink(shrink) => (style.shrink, style.wrap) = (*shrink, style.wrap && !shrink),
             StyleChange::Number(format) => style.number_format.clone_from(format),
             StyleChange::Size(size) => style.size = size.filter(|size| *size != USUAL_SIZE),
             StyleChange::Font(font) => style.font.clone_from(font),

@@ -248,6 +248,7 @@ impl SheetDocument {
             stacking: Some(chart.stacking),
             series: Some(series).filter(|series| !series.is_empty()),
             picture: chart.picture.clone(),
+            options: chart.options.clone(),
             style: Some(chart.style.clone()).filter(|style| *style != Style::default()),
         };
         self.add_chart(sheet, chart)

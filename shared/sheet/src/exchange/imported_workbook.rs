@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use crate::action::DimensionRange;
-use crate::chart::{ChartSeries, SheetImage};
+use crate::chart::{ChartOptions, ChartSeries, SheetImage};
 use crate::data::notes;
 use crate::data::validation::{DataValidation, ValidationSource};
 use crate::formula;
@@ -115,6 +115,8 @@ pub struct ImportedChart {
     pub picture: Option<SheetImage>,
     /// The style of a text box.
     pub style: Style,
+    /// Axes, data labels and colors.
+    pub options: ChartOptions,
 }
 
 /// One cell.
@@ -284,13 +286,27 @@ fn export_filter(sheet: &Sheet) -> Option<ImportedFilter> {
 /// Returns the charts whose data still exists.
 fn export_charts(sheet: &Sheet, shown: impl Fn(&str) -> String) -> Vec<ImportedChart> {
     let chart = |(_, chart): (&str, &Chart)| {
-        let Chart { kind, title, layout, size, offset, stacking, mut series, picture, style, .. } =
-            chart.clone();
+        let Chart {
+            kind, title, layout, size, offset, stacking, mut series, picture, style, options, ..
+        } = chart.clone();
         series.iter_mut().flat_map(|series| &mut series.cells).for_each(|cells| *cells = shown(cells));
         let data =
             chart.range(sheet).or((!kind.plots_data() || !series.is_empty()).then(CellRange::default))?;
         let at = chart.anchor_position(sheet);
-        Some(ImportedChart { kind, title, data, layout, at, size, offset, stacking, series, picture, style })
+        Some(ImportedChart {
+            kind,
+            title,
+            data,
+            layout,
+            at,
+            size,
+            offset,
+            stacking,
+            series,
+            picture,
+            style,
+            options,
+        })
     };
     sheet.charts().filter_map(chart).collect()
 }

@@ -48,6 +48,10 @@ pub struct Style {
     #[serde(rename = "w", default, skip_serializing_if = "is_false")]
     #[ts(as = "Option<_>")]
     pub wrap: bool,
+    /// Whether text that does not wrap is scaled down to fit its cell.
+    #[serde(rename = "k", default, skip_serializing_if = "is_false")]
+    #[ts(as = "Option<_>")]
+    pub shrink: bool,
     /// Cell borders.
     #[serde(rename = "l", default, skip_serializing_if = "Borders::is_empty")]
     #[ts(as = "Option<_>")]

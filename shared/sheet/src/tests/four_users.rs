@@ -117,6 +117,7 @@ fn style_change() -> impl Strategy<Value = StyleChange> {
         StyleChange::Color(None),
         StyleChange::Align(Some(Align::Center)),
         StyleChange::Wrap(true),
+        StyleChange::Shrink(true),
         StyleChange::Number(Some("0.00".into())),
         StyleChange::Borders(BorderSides::All, line.clone()),
         StyleChange::Borders(BorderSides::Outer, line),

@@ -11,7 +11,7 @@ use gtk::{gio, glib};
 use relm4::{adw, gtk};
 use rustidocs_calc::view::chart::{Plot, PlotError};
 use rustidocs_editor::{ChartUpdate, Operation};
-use rustidocs_sheet::{CellRange, Chart, ChartChange};
+use rustidocs_sheet::{CellRange, Chart};
 
 use crate::i18n::{msgid, tr, tr_dynamic, trn};
 use crate::sheet::axis::Axis;
@@ -194,7 +194,7 @@ impl Binding {
             ChartEvent::Step(direction) => {
                 let size = self.parts.grid.read(|model| model.size());
                 let moved = Selection::cell(at).move_by(direction, 1, false, size).active;
-                self.change_chart(id, ChartChange { at: Some(moved), ..ChartChange::default() });
+                self.change_chart(id, ChartUpdate { at: Some(moved.into()), ..ChartUpdate::default() });
                 self.parts.grid.reveal(moved);
             }
             ChartEvent::Move(across, down) => {
@@ -202,13 +202,13 @@ impl Binding {
                     row: nearest_index(&model.rows, at.row, chart.offset[1], down),
                     col: nearest_index(&model.cols, at.col, chart.offset[0], across),
                 });
-                self.change_chart(id, ChartChange { at: Some(moved), ..ChartChange::default() });
+                self.change_chart(id, ChartUpdate { at: Some(moved.into()), ..ChartUpdate::default() });
             }
             ChartEvent::Grow(across, down) => {
                 let [width, height] = chart.size.map(f64::from);
                 // Negative numbers become 0, and the document enforces a minimum size.
                 let size = Some([(width + across) as u32, (height + down) as u32]);
-                self.change_chart(id, ChartChange { size, ..ChartChange::default() });
+                self.change_chart(id, ChartUpdate { size, ..ChartUpdate::default() });
             }
             ChartEvent::Edit => self.open_chart_dialog(id, &chart, range),
             ChartEvent::Delete => self.run(Operation::DeleteChart { chart: id.to_owned() }),
@@ -219,18 +219,8 @@ impl Binding {
         }
     }
 
-    fn change_chart(self: &Rc<Self>, id: &str, change: ChartChange) {
-        if change != ChartChange::default() {
-            let ChartChange { kind, title, data, layout, at, size, stacking, .. } = change;
-            let change = ChartUpdate {
-                kind,
-                title,
-                range: data.map(Into::into),
-                layout,
-                at: at.map(Into::into),
-                size,
-                stacking,
-            };
+    fn change_chart(self: &Rc<Self>, id: &str, change: ChartUpdate) {
+        if change != ChartUpdate::default() {
             self.run(Operation::ChangeChart { chart: id.to_owned(), change });
         }
     }
@@ -238,9 +228,10 @@ impl Binding {
     fn open_chart_dialog(self: &Rc<Self>, id: &str, chart: &Chart, range: Option<CellRange>) {
         let window = self.parts.grid.root().and_downcast::<adw::ApplicationWindow>();
         let Some(window) = window.filter(|_| self.editable.get()) else { return };
+        let plot = self.with_sheet(|workbook, sheet| self.values.borrow().plot(workbook, sheet, chart).ok());
         let id = id.to_owned();
         let apply = weak::handler(self, move |binding, change| binding.change_chart(&id, change));
-        chart_dialog::show_dialog(&window, chart, range, apply);
+        chart_dialog::show_dialog(&window, (chart, &plot.flatten().unwrap_or_default()), range, apply);
     }
 
     fn open_chart_menu(self: &Rc<Self>, view: &ChartView, id: &str, (x, y): (f64, f64)) {

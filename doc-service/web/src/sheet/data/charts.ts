@@ -10,7 +10,7 @@ import type { Axis } from '../grid/axis'
 import { type Grid, HEAD } from '../grid/grid'
 import type { Model } from '../model'
 import { parseCellName, rangeName } from '../names'
-import type { ChartDescriptor, ChartKind, DataLayout } from '../protocol'
+import type { ChartDescriptor, ChartKind, ChartOptions, DataLayout } from '../protocol'
 import type { CellPosition, ChartChange, Command } from '../sync/requests'
 
 /** Minimum drag distance to move a chart, in pixels. */
@@ -332,7 +332,7 @@ export class Charts {
     event.preventDefault()
   }
 
-  /** Prompts for type, title and range. Sends only what changed. */
+  /** Prompts for the chart's settings. Sends only what changed. */
   private edit(id: string): void {
     const chart = this.drawn.get(id)?.chart
     if (chart === undefined || !this.canWrite) return
@@ -356,16 +356,18 @@ export class Charts {
     const kinds = Object.entries(messages.chart.kinds)
       .filter(([kind]) => !isBare(kind))
       .map(([kind, label]) => h('option', { value: kind, selected: kind === chart.kind }, label))
-    const kind = h('select', { autofocus: true }, ...kinds)
+    const kind = h('select', {}, ...kinds)
     const cells = chart.range === undefined ? '' : rangeName(chart.range)
     const [titleField, title] = text(messages.chart.title, chart.title)
+    title.autofocus = true
     const [cellsField, range] = text(messages.chart.cells, cells)
     const [rowField, row] = check(messages.chart.headerRow, chart.layout.header_row)
     const [colField, col] = check(messages.chart.headerCol, chart.layout.header_col)
     const [seriesField, series] = check(messages.chart.seriesInRows, chart.layout.series_in_rows)
     const [stackedField, stacked] = check(messages.chart.stacked, chart.stacking !== 'none')
+    const customized: ChartChange = {}
     const run = async (): Promise<void> => {
-      const change: ChartChange = {}
+      const change = { ...customized }
       if (stacked.checked !== (chart.stacking !== 'none')) change.stacking = stacked.checked ? 'stacked' : 'none'
       const layout: DataLayout = { header_row: row.checked, header_col: col.checked, series_in_rows: series.checked }
       if (kind.value !== chart.kind) change.kind = kind.value as ChartKind
@@ -377,13 +379,8 @@ export class Charts {
     const dialog = openDialog(
       messages.chart.edit,
       [
-        h('label', { class: 'field' }, messages.chart.kind, kind),
         titleField,
-        cellsField,
-        rowField,
-        colField,
-        seriesField,
-        stackedField,
+ h('div', { class: 'chart-fields' }, h('label', { class: 'field' }, messages.chart.kind, kind), cellsField, rowField, colField, seriesField, stackedField, ...optionFields(chart, customized)),
       ],
       { label: messages.grid.apply, run },
     )
@@ -400,6 +397,43 @@ export class Charts {
     if (corners.length > 2 || !fits(one) || !fits(other)) throw new Error(messages.chart.noCells(address))
     return [this.model.name(one), this.model.name(other)]
   }
+}
+
+/** Returns the fields for a chart's data labels, axes and colors. They record the user's edits in `change`. */
+function optionFields({ options: old, swatches }: ChartDescriptor, change: ChartChange): HTMLElement[] {
+  const options: ChartOptions = { category_axis: {}, value_axis: {}, secondary_axis: {}, data_labels: null, colors: {} }
+  const field = (label: string, type: string, value: string | boolean, record: (input: HTMLInputElement) => unknown) => {
+    const input = h('input', typeof value === 'boolean' ? { type, checked: value } : { type, value, step: 'any', maxlength: 200 })
+    input.addEventListener('input', () => {
+      record(input)
+      change.options = options
+    })
+    return ['text', 'number'].includes(type) ? h('label', { class: 'field' }, label, input) : h('label', { class: 'check' }, input, label)
+  }
+  const { dataLabels, logarithmic, categoryTitle, valueTitle, bounds, noFill } = messages.chart
+  const { category_axis: categories, value_axis: values } = options
+  return [
+    field(dataLabels, 'checkbox', old.data_labels === true, ({ checked }) => (options.data_labels = checked)),
+    field(logarithmic, 'checkbox', old.value_axis.logarithmic === true, ({ checked }) => (values.logarithmic = checked)),
+    field(categoryTitle, 'text', old.category_axis.title ?? '', ({ value }) => (categories.title = value.trim())),
+    field(valueTitle, 'text', old.value_axis.title ?? '', ({ value }) => (values.title = value.trim())),
+    ...bounds.map((label, end) =>
+      field(label, 'number', String(old.value_axis.bounds?.[end] ?? ''), ({ value }) => {
+        values.bounds ??= [...(old.value_axis.bounds ?? [null, null])]
+        values.bounds[end] = value === '' ? null : Number(value)
+      }),
+    ),
+    ...swatches.map(({ key, name, color }) => {
+      const picker = field(name, 'color', color === 'none' ? '#0000ff' : color, ({ value }) => (options.colors[key] = value))
+      const input = picker.querySelector('input')!
+      input.disabled = color === 'none'
+      const clear = field(noFill, 'checkbox', input.disabled, ({ checked }) => {
+        input.disabled = checked
+        options.colors[key] = checked ? 'none' : input.value
+      })
+      return h('div', { class: 'chart-fields', role: 'group', 'aria-label': name }, picker, clear)
+    }),
+  ]
 }
 
 /** The row or column whose leading edge is closest. */

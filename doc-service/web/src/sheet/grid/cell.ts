@@ -35,7 +35,7 @@ export function renderCell(
     return
   }
   const { text = '', align, number, error, bold, italic, underline, strike, color, fill, vertical, wrap, borders, link } = shown
-  const { scale = 1, font, indent = 0, decimal } = shown
+  const { scale = 1, font, indent = 0, decimal, shrink = false } = shown
   const marks = { error, bold, italic, underline, strike, wrap }
   const names = Object.entries(marks)
     .filter(([, is]) => is === true)
@@ -44,14 +44,17 @@ export function renderCell(
   element.className = ['grid-cell', ...places, ...names].join(' ')
   paint(element, shown)
   colorText(element, color, fill)
-  const [length, inside] = [lengthOf(text, bold === true, false, font) * scale, width - PADDING - indent]
-  const isCut = number === true && length > inside
-  const rounded = isCut && decimal !== undefined ? fitNumber(text, decimal, Math.floor((text.length * inside) / length)) : null
+  // In a very narrow cell, the usual padding would leave no room for the shrunken text.
+  const padding = shrink ? Math.min(PADDING, width / 4) : PADDING
+  element.style.paddingInline = shrink ? `${padding / 2}px` : ''
+  const [length, inside] = [lengthOf(text, bold === true, shrink, font) * scale, width - padding - indent]
+  const isCut = (number === true || shrink) && length > inside
+  const rounded = isCut && !shrink && decimal !== undefined ? fitNumber(text, decimal, Math.floor((text.length * inside) / length)) : null
   // A slightly smaller font is easier to read than scientific notation.
   const shorter = rounded?.includes('E') && (inside - 1) / length >= SHRINK_MAX ? null : rounded
   // A truncated number would be misread.
   const share = isCut && shorter === null ? (inside - 1) / length : 1
-  const isHidden = share < SHRINK_MAX
+  const isHidden = share < (shrink ? 0 : SHRINK_MAX)
   const letters = (element.firstElementChild ?? element.appendChild(document.createElement('span'))) as HTMLElement
   const content = isHidden ? '#'.repeat(Math.max(1, Math.floor(inside / 9))) : (shorter ?? text)
   if (letters.textContent !== content) letters.textContent = content
@@ -59,7 +62,7 @@ export function renderCell(
   if (title === undefined) element.removeAttribute('title')
   else element.title = title
   const size = scale * (isHidden ? 1 : share)
-  const runs = length > inside && number !== true && wrap !== true
+  const runs = length > inside && !isCut && wrap !== true
   const [before, after] = runs ? overflowSpace() : [0, 0]
   const free = align === 'center' ? 2 * Math.min(before, after) : align === 'right' ? before : after
   Object.assign(letters.style, {

@@ -384,7 +384,13 @@ export class Tools {
         true,
       ),
     )
-    const entries = [...across, ...down, ...indents]
+    const shrink = this.entry({
+      name: messages.formatting.shrink,
+      content: [icon('shrink')],
+      isOn: this.state.shrink === true,
+      run: () => this.on.whenLoaded(() => this.format({ shrink: this.state.shrink !== true })),
+    })
+    const entries = [...across, ...down, ...indents, shrink]
     return [[h('div', { class: 'swatches of-positions', role: 'none' }, ...entries)], entries]
   }
 }

@@ -1,130 +1,126 @@
-//! Charts with two axes: line, column, bar and scatter.
+//! Charts with two axes: line, area, column, bar and scatter.
 
-use plotters::chart::ChartBuilder;
-use plotters::prelude::{Color, PathElement};
-use plotters::style::text_anchor::HPos;
+use rustidocs_sheet::chart::{ChartAxis, ChartOptions, NO_FILL};
+use rustidocs_sheet::format::NumberFormat;
 use rustidocs_sheet::{ChartKind, Stacking};
 
-use super::plot::{Plot, PlotError};
+use super::plot::Plot;
 use super::scale::Scale;
-use super::series::{self, PlotSize};
-use super::svg::{Canvas, ChartRect, DrawResult, LETTERS, UNITS, style, to_svg_point, to_svg_units, write};
-use super::theme::Theme;
+use super::svg::{CENTER, Canvas, ChartRect, DrawResult, LETTERS, RIGHT};
+use super::{series, text_layout};
 
-/// Tick length in pixels. Labels are offset by twice this length.
-const MARK: f64 = 3.0;
+/// Gap between an axis and its labels, in pixels.
+const GAP: f64 = 6.0;
+
+/// Height of a line of labels or an axis title, in pixels.
+const LINE: f64 = 20.0;
 
 /// Right margin in pixels, which leaves room for the right half of the last label.
 const AFTER: f64 = 14.0;
 
 /// Draws the axes and the series.
-pub(super) fn draw(plot: &Plot, sketch: &Canvas<'_>, theme: &Theme, frame: ChartRect) -> DrawResult {
-    let (is_bar, is_scatter) = (plot.kind == ChartKind::Bar, !plot.across.is_empty());
-    let has_bars = is_bar || plot.kind == ChartKind::Column;
-    // Bars always start at zero. Point charts need not include it.
-    let zero_share = match plot.kind {
-        ChartKind::Column | ChartKind::Bar | ChartKind::Area => f64::INFINITY,
-        ChartKind::Line => 0.8,
-        _ => 0.2,
-    };
-    let below = LETTERS + 3.0 * MARK;
-    let height = frame.height - below;
-    let mut spans = series::spans(plot);
-    let has_second = !is_bar
-        && plot.series.iter().any(|it| it.is_secondary)
-        && plot.series.iter().any(|it| !it.is_secondary);
-    let scale = |steps: f64, second: bool, code: Option<&str>| {
-        let own =
-            spans.iter().zip(&plot.series).filter(|(_, series)| !has_second || series.is_secondary == second);
+pub(super) fn draw(plot: &Plot, canvas: &mut Canvas, frame: ChartRect) -> DrawResult {
+    let (is_bar, is_scatter, theme) = (plot.kind == ChartKind::Bar, !plot.across.is_empty(), canvas.theme);
+    let ChartOptions { category_axis, value_axis, secondary_axis, .. } = &plot.options;
+    let has_second = !is_bar && plot.series.iter().any(|it| it.is_secondary != plot.series[0].is_secondary);
+    let [bottom, left] = if is_bar { [value_axis, category_axis] } else { [category_axis, value_axis] };
+    let frame = draw_titles(canvas, frame, [Some(bottom), Some(left), has_second.then_some(secondary_axis)]);
+    let frame = frame.below(if plot.has_labels() && !is_bar { LETTERS } else { 0.0 });
+    let (height, spans) = ((frame.height - LINE).max(1.0), series::spans(plot));
+    let is_floating = canvas.swatches.first().is_some_and(|first| first.color == NO_FILL);
+    let values = |steps: f64, second: bool| {
+        let own = spans.iter().zip(&plot.series).filter(|(_, it)| !has_second || it.is_secondary == second);
+        let code = own.clone().next().and_then(|(_, series)| series.format.as_deref());
+        let code = if plot.stacking == Stacking::Percent && !second { Some("0%") } else { code };
+        // Bars start at zero, except in a Gantt chart. Point charts need not include it.
+        let zero_share = match plot.kind {
+            _ if is_floating && code.is_some_and(NumberFormat::is_date_time) => 0.0,
+            ChartKind::Line => 0.8,
+            ChartKind::Scatter => 0.2,
+            _ => f64::INFINITY,
+        };
         let ends = own.flat_map(|(spans, _)| spans.iter().flatten().map(|(_, end)| *end));
-        Scale::numeric(ends, zero_share, steps, code, &plot.locale)
+        Scale::numeric(
+            ends,
+            zero_share,
+            steps,
+            (if second { secondary_axis } else { value_axis }, code),
+            &plot.locale,
+        )
     };
-    let format = if plot.stacking == Stacking::Percent { Some("0%") } else { plot.format.as_deref() };
-    let numbers = |steps: f64| scale(steps, false, format);
-    let second = has_second
-        .then(|| scale((height / 36.0).clamp(1.0, 10.0), true, plot.second_format.as_deref()))
-        .transpose()?;
-    // Lay out the vertical axis first, because its labels take space from the other.
-    let up = if is_bar {
-        Scale::categorical(&plot.points, height, false, LETTERS)
-    } else {
-        numbers((height / 36.0).clamp(1.0, 10.0))?
-    };
-    let mut beside = (up.max_label_width(LETTERS) + 3.0 * MARK).min(frame.width * 0.4);
-    let right = second.as_ref().map_or(0.0, |second| second.max_label_width(LETTERS).min(frame.width * 0.3));
-    let mut width = frame.width - beside - AFTER - right;
+    // Lay out the vertical axes first, because their labels take space from the other.
+    let steps = (height / 36.0).clamp(1.0, 10.0);
+    let second = has_second.then(|| values(steps, true)).transpose()?;
+    let up =
+        if is_bar { Scale::categorical(&plot.points, height, false, left) } else { values(steps, false)? };
+    let before = (up.max_label_width() + GAP).min(frame.width * 0.4);
+    let after = AFTER + second.as_ref().map_or(0.0, |second| second.max_label_width().min(frame.width * 0.3));
+    let width = frame.width - before - after;
     let across = if is_bar {
-        fit_horizontal_scale(width, numbers)?
+        fit_horizontal_scale(width, |steps| values(steps, false))?
     } else if is_scatter {
-        let own = || plot.series.iter().flat_map(|series| series.across.iter().flatten());
-        let (values, code) =
-            (|| plot.across.iter().chain(own()).flatten().copied(), plot.across_format.as_deref());
-        fit_horizontal_scale(width, |steps| Scale::numeric(values(), zero_share, steps, code, &plot.locale))?
+        let all =
+            plot.series.iter().flat_map(|it| it.across.as_ref().unwrap_or(&plot.across)).flatten().copied();
+        let axis = (bottom, plot.across_format.as_deref());
+        fit_horizontal_scale(width, |steps| Scale::numeric(all.clone(), 0.2, steps, axis, &plot.locale))?
     } else {
-        Scale::categorical(&plot.points, width, true, LETTERS)
+        Scale::categorical(&plot.points, width, true, bottom)
     };
-    let mut after = AFTER;
-    if is_bar || is_scatter {
-        after = after.max(across.max_label_width(LETTERS) / 2.0 - LETTERS / 2.0);
-        // The first label overhangs by the same amount on the left.
-        width -= after - AFTER + (after - beside).max(0.0);
-        beside = beside.max(after);
-    }
-    let room = PlotSize { width, height };
-    if has_bars && series::bar_width(plot, room) < 1.0 {
-        return Err(PlotError::TooNarrow);
-    }
+    // The first and last numbers overhang the axis.
+    let overhang = if is_bar || is_scatter { (across.max_label_width() - LETTERS) / 2.0 } else { 0.0 };
+    let width = (frame.width - before.max(overhang) - after.max(overhang)).max(1.0);
+    let area = ChartRect { x: frame.x + before.max(overhang), y: frame.y, width, height };
 
-    let place = sketch
-        .clone()
-        .shrink(to_svg_point(frame.x, frame.y), to_svg_point(frame.width - after - right, frame.height));
-    let mut chart = ChartBuilder::on(&place)
-        .x_label_area_size(to_svg_units(below))
-        .y_label_area_size(to_svg_units(beside))
-        .build_cartesian_2d(across.clone(), up.clone())?;
-    let (line, text) = (to_svg_units(1.0).unsigned_abs(), style(LETTERS, theme.quiet));
-    let mut mesh = chart.configure_mesh();
-    mesh.bold_line_style(theme.grid.stroke_width(line))
-        .axis_style(theme.axis.stroke_width(line))
-        .label_style(text)
-        .set_all_tick_mark_size(to_svg_units(MARK));
-    if is_bar {
-        mesh.disable_y_mesh();
-    } else if !is_scatter {
-        mesh.disable_x_mesh();
+    let (right, floor) = (area.x + width, area.y + height);
+    let gridline = |value: f64| if value == 0.0 { theme.axis } else { theme.grid };
+    for (value, text) in &across.marks {
+        let x = area.x + across.share(*value) * width;
+        let top = if is_bar || is_scatter { area.y } else { floor };
+        canvas.line(&[(x, top), (x, floor + GAP / 2.0)], gridline(*value), 1);
+        canvas.text(text, theme.quiet, CENTER, (x, floor + GAP + LETTERS / 2.0));
     }
-    mesh.draw()?;
-    let values_axis = if is_bar { &across } else { &up };
-    if values_axis.low < 0.0 && values_axis.high > 0.0 {
-        let zero =
-            if is_bar { [(0.0, up.low), (0.0, up.high)] } else { [(across.low, 0.0), (across.high, 0.0)] };
-        chart.draw_series([PathElement::new(zero, theme.axis.stroke_width(line))])?;
+    for (value, text) in &up.marks {
+        let y = floor - up.share(*value) * height;
+        canvas.line(
+            &[(area.x - GAP / 2.0, y), (if is_bar { area.x } else { right }, y)],
+            gridline(*value),
+            1,
+        );
+        canvas.text(text, theme.quiet, RIGHT, (area.x - GAP, y));
     }
-    if let Some(second) = second {
-        let placed =
-            |value: f64| up.low + (value - second.low) / (second.high - second.low) * (up.high - up.low);
-        for (value, text) in &second.marks {
-            let (x, y) = chart.backend_coord(&(across.high, placed(*value)));
-            let at = (f64::from(x) / UNITS + 2.0 * MARK, f64::from(y) / UNITS);
-            write(sketch, text, theme.quiet, HPos::Left, at)?;
-        }
-        let own = spans.iter_mut().zip(&plot.series).filter(|(_, series)| series.is_secondary);
-        own.flat_map(|(spans, _)| spans.iter_mut().flatten())
-            .for_each(|span| *span = (placed(span.0).max(up.low), placed(span.1)));
+    for (scale, (value, text)) in second.iter().flat_map(|it| std::iter::repeat(it).zip(&it.marks)) {
+        canvas.text(text, theme.quiet, "", (right + GAP, floor - scale.share(*value) * height));
     }
-    series::draw((plot, &spans), theme, &mut chart, room, (&across, &up))
+    canvas.line(&[(area.x, area.y), (area.x, floor), (right, floor)], theme.axis, 1);
+    let scales =
+        if is_bar { [&up, &across, &across] } else { [&across, &up, second.as_ref().unwrap_or(&up)] };
+    series::draw(plot, &spans, canvas, area, scales)
+}
+
+/// Draws the titles of the bottom, left and right axes. Returns the rest of the frame.
+fn draw_titles(canvas: &mut Canvas, frame: ChartRect, axes: [Option<&ChartAxis>; 3]) -> ChartRect {
+    let ChartRect { x, y, width, height } = frame;
+    let mut draw = |axis: Option<&ChartAxis>, room: f64, degrees: i8, (x, y): (f64, f64)| {
+        let Some(title) = axis.and_then(|it| it.title.as_deref()).filter(|it| !it.is_empty()) else {
+            return 0.0;
+        };
+        let rotated = format!(r#"{CENTER} transform="rotate({degrees} {x} {y})""#);
+        canvas.text(&text_layout::ellipsize(title, LETTERS, room), canvas.theme.ink, &rotated, (x, y));
+        LINE
+    };
+    let bottom = draw(axes[0], width, 0, (x + width / 2.0, y + height - GAP));
+    let left = draw(axes[1], height, -90, (x + GAP, y + (height - LINE) / 2.0));
+    let right = draw(axes[2], height, -90, (x + width - GAP, y + (height - LINE) / 2.0));
+    ChartRect { x: x + left, y, width: width - left - right, height: height - bottom }
 }
 
 /// Returns a horizontal scale with as many labels as fit.
-fn fit_horizontal_scale(
-    width: f64,
-    numbers: impl Fn(f64) -> Result<Scale, PlotError>,
-) -> Result<Scale, PlotError> {
+fn fit_horizontal_scale(width: f64, numbers: impl Fn(f64) -> DrawResult<Scale>) -> DrawResult<Scale> {
     let mut steps = (width / 60.0).clamp(1.0, 10.0).floor();
     loop {
         let scale = numbers(steps)?;
-        let apart = width / scale.marks.len().saturating_sub(1).max(1) as f64;
-        if steps <= 1.0 || scale.max_label_width(LETTERS) + LETTERS <= apart {
+        let apart = width * (scale.share(scale.marks[1].0) - scale.share(scale.marks[0].0)).abs();
+        if steps <= 1.0 || scale.max_label_width() + LETTERS <= apart {
             return Ok(scale);
         }
         steps -= 1.0;

@@ -3,8 +3,7 @@
 //! # Layout
 //!
 //! - [`plot`]: reads a chart's labels and numbers from the cells.
-//! - [`svg`]: renders the chart as SVG using the plotters crate. `axes`, `series`, `pie`, `legend`: draw the
-//!   individual chart elements.
+//! - [`svg`]: renders the chart as SVG. `axes`, `series`, `pie`, `legend`: draw the chart elements.
 //! - `scale`: axis ticks. `theme`: colors.
 
 mod axes;
@@ -18,6 +17,7 @@ mod theme;
 
 use super::text_layout;
 pub use plot::{Plot, PlotError};
+pub use theme::Swatch;
 
 #[cfg(test)]
 mod tests;

@@ -1,10 +1,10 @@
 //! Chart data: labels and numbers read from the cells.
 
-use rustidocs_sheet::chart::{self, SheetImage};
-use rustidocs_sheet::format::{NumberFormat, NumberKind};
+use rustidocs_sheet::chart::{ChartOptions, ChartSeries, NO_FILL, SheetImage};
+use rustidocs_sheet::format::{self, NumberFormat, NumberKind};
 use rustidocs_sheet::grid::address::column_name;
 use rustidocs_sheet::{
-    CellKey, CellRange, Chart, ChartKind, Locale, Sheet, Stacking, Style, Workbook, formula, style,
+    CellKey, CellRange, Chart, ChartKind, Locale, Sheet, Stacking, Style, Workbook, formula,
 };
 use shared::limits::{CHART_CELLS_MAX, CHART_SERIES_MAX};
 
@@ -31,14 +31,12 @@ pub struct Plot {
     pub series: Vec<Series>,
     /// Number format of `across`.
     pub across_format: Option<String>,
-    /// Number format of the values.
-    pub format: Option<String>,
     /// The viewer's locale.
     pub locale: Locale,
     /// How the series are stacked.
     pub stacking: Stacking,
-    /// Number format of the secondary axis.
-    pub second_format: Option<String>,
+    /// Axes and colors.
+    pub options: ChartOptions,
     /// The image, if this object is an image rather than a chart.
     pub picture: Option<SheetImage>,
     /// The style of a text box.
@@ -50,35 +48,46 @@ pub struct Plot {
 pub struct Series {
     /// The series name, or the name of its column or row.
     pub name: String,
-    /// Color index. Stable even if other series are temporarily empty.
-    pub color: usize,
+    /// The position among the chart's series, including empty and hidden ones. It determines the color.
+    pub index: usize,
     /// A value for each point. `None` if the cell has no number.
     pub values: Vec<Option<f64>>,
     /// The x coordinates of this series, if they differ from those of the plot.
     pub across: Option<Vec<Option<f64>>>,
-    /// A custom RGB color.
-    pub own_color: Option<[u8; 3]>,
-    /// True if the series is drawn as a line regardless of the chart type.
-    pub is_line: bool,
+    /// Number format of the values.
+    pub format: Option<String>,
+    /// How the series is drawn.
+    pub kind: ChartKind,
+    /// True if the points have data labels.
+    pub has_labels: bool,
     /// True if the series uses the secondary (right-hand) axis.
     pub is_secondary: bool,
 }
 
-/// The visible cells of a range.
-#[derive(Clone)]
-struct Cells<'w> {
-    sheet: &'w Sheet,
-    keys: Vec<CellKey>,
+impl Plot {
+    /// Returns true if any series has data labels.
+    pub fn has_labels(&self) -> bool {
+        self.series.iter().any(|series| series.has_labels)
+    }
+
+    /// Formats a data label.
+    pub(super) fn label(&self, series: &Series, value: f64) -> String {
+        let is_fraction = series.format.is_none() && value.fract() != 0.0 && value.abs() < 1e6;
+        let rounded = format::fit_to_width(value, 7, &self.locale).filter(|_| is_fraction);
+        rounded.unwrap_or_else(|| format::format_value(value, series.format.as_deref(), &self.locale))
+    }
 }
 
-/// The definition of a series whose cell values have not been read yet.
+/// The visible cells of one or more ranges.
+type Cells<'w> = Vec<(&'w Sheet, CellKey)>;
+
+/// A series and the cells that it reads.
 struct Source<'w> {
-    name: Option<String>,
-    /// The row or column that contains the series.
-    place: String,
-    points: Option<Cells<'w>>,
+    series: Series,
+    /// False if the series is named after its row or column.
+    has_name: bool,
+    points: Cells<'w>,
     values: Cells<'w>,
-    look: chart::ChartSeries,
 }
 
 /// Why a chart cannot be drawn.
@@ -102,7 +111,7 @@ pub enum PlotError {
     /// There are more series or slices than colors.
     #[error("A chart can show up to {CHART_SERIES_MAX} series or slices.")]
     TooManySeries,
-    /// The bars would be thinner than a pixel.
+    /// The bars would be too thin to see.
     #[error("Too many bars to display. Enlarge the chart or switch to a line chart.")]
     TooNarrow,
     /// The numbers are too large, or too close together.
@@ -143,98 +152,62 @@ impl Values {
             stacking,
             title: chart.title.clone(),
             locale: *sheet.locale(),
+            options: chart.options.clone(),
             ..Plot::default()
         };
         if !kind.plots_data() {
             return Ok(Plot { picture: chart.picture.clone(), style: chart.style.clone(), ..plot });
         }
-        let mut sources: Vec<(usize, Source<'_>)> =
-            self.series_sources(workbook, sheet, chart)?.into_iter().enumerate().collect();
-        sources.retain(|(_, source)| self.numbers(&source.values).iter().any(Option::is_some));
-        let mut labels = sources.first().ok_or(PlotError::NoNumbers)?.1.points.clone();
-        // Dates belong on an axis. If plotted as bars, they would dwarf the other series.
-        if sources.iter().any(|(_, source)| !self.are_dates(&source.values)) {
-            let dates: Vec<_> =
-                sources.extract_if(.., |(_, source)| self.are_dates(&source.values)).collect();
-            labels = labels.or_else(|| dates.into_iter().next().map(|(_, source)| source.values));
+        let mut sources = self.series_sources(workbook, sheet, chart)?;
+        let mut labels = sources.first().ok_or(PlotError::NoNumbers)?.points.clone();
+        // Dates belong on an axis, because they would dwarf the other series. Gantt charts do plot them.
+        let plots_dates = !labels.is_empty() && !chart.series.is_empty()
+            || kind == ChartKind::Bar && stacking == Stacking::Stacked;
+        if !plots_dates && sources.iter().any(|source| !self.are_dates(&source.values)) {
+            for dates in sources.extract_if(.., |source| self.are_dates(&source.values)) {
+                labels = if labels.is_empty() { dates.values } else { labels };
+            }
         }
-        let (is_pie, is_alone) = (kind == ChartKind::Pie, sources.len() == 1);
-        sources.truncate(if is_pie { 1 } else { CHART_SERIES_MAX + 1 });
-        if sources.len() > CHART_SERIES_MAX {
-            return Err(PlotError::TooManySeries);
+        let (is_pie, is_scatter) = (kind == ChartKind::Pie, kind == ChartKind::Scatter);
+        match (&chart.title[..], &sources[..]) {
+            ("", [only]) if only.has_name => plot.title.clone_from(&only.series.name),
+            // A pie chart shows only one of the series, so include that series' name in the title.
+            ("", [first, _, ..]) if is_pie => plot.title.clone_from(&first.series.name),
+            (title, [first, _, ..]) if is_pie => plot.title = format!("{title}: {}", first.series.name),
+            _ if sources.len() > CHART_SERIES_MAX => return Err(PlotError::TooManySeries),
+            _ => {}
         }
-        let names: Vec<String> = labels
-            .iter()
-            .flat_map(|it| it.keys.iter().map(|key| sanitize_label(&self.display_text(it.sheet, *key))))
-            .chain(sources[0].1.look.labels.iter().map(|label| sanitize_label(label)))
-            .collect();
-        let is_scatter = kind == ChartKind::Scatter;
-        let is_shared = |own: &Cells<'_>| {
-            labels.as_ref().is_some_and(|all| all.keys == own.keys && all.sheet.id() == own.sheet.id())
-        };
-        for (color, source) in &sources {
-            let own_points = source.points.as_ref().filter(|own| is_scatter && !is_shared(own));
-            plot.series.push(Series {
-                name: source.name.as_ref().filter(|name| !name.is_empty()).unwrap_or(&source.place).clone(),
-                color: *color,
-                values: self.numbers(&source.values),
-                across: own_points.map(|own| self.numbers(own)),
-                own_color: source.look.color.as_deref().and_then(style::rgb),
-                is_line: source.look.is_line,
-                is_secondary: source.look.is_secondary,
-            });
-        }
+        plot.series.extend(sources.into_iter().map(|it| it.series).take(if is_pie { 1 } else { usize::MAX }));
+        let literals = chart.series.iter().take(1).flat_map(|series| series.labels.clone());
+        let names = labels.iter().map(|(sheet, key)| self.display_text(sheet, *key)).chain(literals);
+        let names: Vec<String> = names.map(|name| sanitize_label(&name)).collect();
         let ends = plot.series.iter().filter_map(|series| series.values.iter().rposition(Option::is_some));
         let count =
             ends.chain(names.iter().rposition(|name| !name.is_empty())).max().map_or(0, |last| last + 1);
         plot.series.iter_mut().for_each(|series| series.values.resize(count, None));
-        let (Some((_, first)), Some(Series { name: first_name, .. })) =
-            (sources.first(), plot.series.first())
-        else {
-            return Err(PlotError::NoNumbers);
-        };
-        match &chart.title[..] {
-            "" if is_alone && first.name.is_some() || is_pie && !is_alone => {
-                plot.title.clone_from(first_name)
-            }
-            // A pie chart shows only one of the series, so include that series' name in the title.
-            title if is_pie && !is_alone => plot.title = format!("{title}: {first_name}"),
-            _ => {}
-        }
-        let format = |second| {
-            self.format(&sources.iter().find(|(_, source)| source.look.is_secondary == second)?.1.values)
-        };
-        (plot.format, plot.second_format) = (format(false), format(true));
-        let mut across = labels
-            .as_ref()
-            .map_or_else(|| (1..=count).map(|place| Some(place as f64)).collect(), |it| self.numbers(it));
+        let mut across = self.numbers(&labels);
+        across.extend((1..=count).filter(|_| labels.is_empty()).map(|point| Some(point as f64)));
         across.resize(count, None);
         let is_timeline = matches!(kind, ChartKind::Line | ChartKind::Area)
-            && labels.as_ref().is_some_and(|labels| self.are_dates(labels))
+            && self.are_dates(&labels)
             && across.len() > 1
             && across.windows(2).all(|two| two[0].is_some() && two[0] < two[1]);
         if is_scatter && across.iter().all(Option::is_none) {
             return Err(PlotError::NoCoordinates);
         }
         if is_scatter || is_timeline {
-            (plot.across, plot.across_format) =
-                (across, labels.as_ref().and_then(|labels| self.format(labels)));
+            (plot.across, plot.across_format) = (across, self.format(&labels));
         }
         if !is_scatter {
-            let point = |place: usize| {
-                if labels.is_some() || !names.is_empty() {
-                    names.get(place).cloned().unwrap_or_default()
-                } else {
-                    (place + 1).to_string()
-                }
-            };
-            plot.points = (0..count).map(point).collect();
+            plot.points =
+                if names.is_empty() { (1..=count).map(|it| it.to_string()).collect() } else { names };
+            plot.points.resize(count, String::new());
         }
         Ok(plot)
     }
 
-    /// Returns a chart's explicitly defined series. If there are none, each row or column in the chart's
-    /// range is used as a series.
+    /// Returns the series that contain numbers. Unless the chart defines its series explicitly, each row or
+    /// column in its range is one.
     fn series_sources<'w>(
         &self,
         workbook: &'w Workbook,
@@ -249,92 +222,80 @@ impl Values {
             room = room.checked_sub(range.cell_count()).ok_or(PlotError::TooMany)?;
             Ok::<_, PlotError>((sheet, range))
         };
-        let mut all = Vec::new();
+        let (mut all, plain) = (Vec::new(), ChartSeries::default());
         for series in &chart.series {
-            let [name, points, values] =
-                series.cells.each_ref().map(|it| formula::resolve_range(it, workbook));
-            let points = points.map(&mut fit).transpose()?;
-            all.push(([name, points, Some(fit(values.ok_or(PlotError::Deleted)?)?)], series.clone()));
+            let [name, points, values] = series.cells.each_ref().map(|stored| {
+                let ranges =
+                    ChartSeries::references(stored).filter_map(|it| formula::resolve_range(&it, workbook));
+                ranges.map(&mut fit).collect::<Result<Vec<_>, _>>()
+            });
+            all.push(([name?, points?, values?], series));
         }
         if all.is_empty() {
             let (_, range) = fit((sheet, chart.range(sheet).ok_or(PlotError::Deleted)?))?;
-            for cells in chart.layout.series(range) {
-                all.push((cells.map(|it| it.map(|it| (sheet, it))), chart::ChartSeries::default()));
-            }
+            let on_sheet = |range: Option<CellRange>| Vec::from_iter(range.map(|range| (sheet, range)));
+            all.extend(chart.layout.series(range).map(|cells| (cells.map(on_sheet), &plain)));
         }
-        let sources = all.into_iter().filter_map(|([named, points, values], look)| {
-            let (sheet, range) = values?;
+        let mut sources = Vec::new();
+        for (index, ([name, mut points, values], look)) in all.into_iter().enumerate() {
+            let (_, range) = *values.first().ok_or(PlotError::Deleted)?;
             let is_row = if chart.series.is_empty() {
                 chart.layout.series_in_rows
             } else {
-                range.rows() == 1 && range.cols() > 1
+                range.cols() > range.rows()
             };
-            let text = |(sheet, range): (&Sheet, CellRange)| {
-                Some(sanitize_label(
-                    &self.display_text(sheet, sheet.key_at(range.first_row, range.first_col)?),
-                ))
+            // Labels that span several rows and columns are multi-level categories. Show only the last level.
+            for (_, all) in points.iter_mut().filter(|(_, all)| all.rows() > 1 && all.cols() > 1) {
+                if is_row { all.first_row = all.last_row } else { all.first_col = all.last_col }
+            }
+            let values = visible_cells(&values, [look.shows_hidden; 2]);
+            // Labels are shown even if the row or column that holds them is hidden.
+            let points = visible_cells(&points, [is_row, range.rows() > 1].map(|it| it || look.shows_hidden));
+            let name =
+                visible_cells(&name, [true; 2]).into_iter().map(|(sheet, key)| self.display_text(sheet, key));
+            let name = sanitize_label(&(name.collect::<Vec<_>>().join(" ") + &look.name));
+            let line = if is_row { (range.first_row + 1).to_string() } else { column_name(range.first_col) };
+            let is_filled = chart.options.color(&index.to_string()) != Some(NO_FILL);
+            let series = Series {
+                name: if name.is_empty() { line } else { name.clone() },
+                index,
+                values: self.numbers(&values),
+                across: (chart.kind == ChartKind::Scatter && !points.is_empty())
+                    .then(|| self.numbers(&points)),
+                format: self.format(&values),
+                kind: look.kind_in(chart.kind),
+                has_labels: chart.options.data_labels.map_or(look.has_labels, |all| all && is_filled),
+                is_secondary: look.is_secondary,
             };
-            Some(Source {
-                name: named
-                    .and_then(text)
-                    .or_else(|| Some(sanitize_label(&look.name)).filter(|name| !name.is_empty())),
-                place: if is_row { (range.first_row + 1).to_string() } else { column_name(range.first_col) },
-                // Labels that span several columns are multi-level categories. Show only the last level.
-                points: points.map(|(sheet, all)| {
-                    let last = match is_row {
-                        true => CellRange { first_row: all.last_row, ..all },
-                        false if all.rows() > 1 => CellRange { first_col: all.last_col, ..all },
-                        false => all,
-                    };
-                    visible_cells(sheet, last, is_row, &look)
-                }),
-                values: Some(visible_cells(sheet, range, is_row, &look))
-                    .filter(|_| look.shows_hidden || is_first_visible(sheet, range, is_row))?,
-                look,
-            })
-        });
-        Ok(sources.collect())
+            if series.values.iter().any(Option::is_some) {
+                sources.push(Source { series, has_name: !name.is_empty(), points, values });
+            }
+        }
+        Ok(sources)
     }
 
     fn numbers(&self, cells: &Cells<'_>) -> Vec<Option<f64>> {
-        cells
-            .keys
-            .iter()
-            .map(|key| self.number(cells.sheet, *key).filter(|number| number.is_finite()))
-            .collect()
+        cells.iter().map(|(sheet, key)| self.number(sheet, *key).filter(|it| it.is_finite())).collect()
     }
 
     /// Returns the format of the first number.
     fn format(&self, cells: &Cells<'_>) -> Option<String> {
-        let key = cells.keys.iter().find(|key| self.number(cells.sheet, **key).is_some())?;
-        Some(cells.sheet.effective_format(*key)?.into_owned())
+        let (sheet, key) = cells.iter().find(|(sheet, key)| self.number(sheet, *key).is_some())?;
+        Some(sheet.effective_format(*key)?.into_owned())
     }
 
     fn are_dates(&self, cells: &Cells<'_>) -> bool {
         let format = self.format(cells).and_then(|code| NumberFormat::try_parse(&code));
-        format.is_some_and(|format| {
-            format.number_kind() == NumberKind::DateTime && format.date_and_duration_flags().0
-        })
+        format.is_some_and(|it| it.number_kind() == NumberKind::DateTime && it.date_and_duration_flags().0)
     }
 }
 
-/// Returns the cells of a row, excluding hidden columns, or the cells of a column, excluding hidden rows.
-fn visible_cells<'w>(
-    sheet: &'w Sheet,
-    range: CellRange,
-    is_row: bool,
-    series: &chart::ChartSeries,
-) -> Cells<'w> {
-    let keys = range
-        .positions()
-        .filter(|at| series.shows_hidden || is_first_visible(sheet, CellRange::cell(*at), !is_row));
-    Cells { sheet, keys: keys.filter_map(|at| sheet.key_at(at.row, at.col)).collect() }
-}
-
-/// Returns true if a range's first row or column is visible.
-fn is_first_visible(sheet: &Sheet, range: CellRange, is_row: bool) -> bool {
-    let (lines, at) = if is_row { (sheet.rows(), range.first_row) } else { (sheet.cols(), range.first_col) };
-    lines.at(at).is_some_and(|line| lines.is_visible(line))
+/// Returns the visible cells of some ranges, plus those in hidden rows or columns if requested.
+fn visible_cells<'w>(ranges: &[(&'w Sheet, CellRange)], [all_rows, all_cols]: [bool; 2]) -> Cells<'w> {
+    let cells = ranges.iter().flat_map(|(sheet, range)| range.positions().map(move |at| (*sheet, at)));
+    let cells = cells.filter_map(|(sheet, at)| Some((sheet, sheet.key_at(at.row, at.col)?)));
+    let cells = cells.filter(|(sheet, key)| all_rows || sheet.rows().is_visible(key.row));
+    cells.filter(|(sheet, key)| all_cols || sheet.cols().is_visible(key.col)).collect()
 }
 
 /// Sanitizes text into a single SVG-safe line.

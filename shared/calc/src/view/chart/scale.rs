@@ -1,12 +1,11 @@
 //! Axis scales with ticks at round numbers.
 
-use std::ops::Range;
-
-use plotters::coord::ranged1d::{KeyPointHint, NoDefaultFormatting, Ranged, ValueFormatter};
 use rustidocs_sheet::Locale;
+use rustidocs_sheet::chart::ChartAxis;
 use rustidocs_sheet::format::{self, NumberFormat};
 
 use super::plot::PlotError;
+use super::svg::LETTERS;
 use super::text_layout;
 
 /// Maximum tick label length in characters. Longer numbers are rounded.
@@ -26,8 +25,9 @@ const AFTER: f64 = 22.0;
 /// An axis: its bounds and labeled ticks.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Scale {
-    pub(super) low: f64,
-    pub(super) high: f64,
+    /// The values at the start and end of the axis.
+    ends: [f64; 2],
+    pub(super) is_logarithmic: bool,
     pub(super) marks: Vec<(f64, String)>,
 }
 
@@ -38,23 +38,29 @@ impl Scale {
         numbers: impl Iterator<Item = f64>,
         zero_share: f64,
         steps: f64,
-        code: Option<&str>,
+        (axis, code): (&ChartAxis, Option<&str>),
         locale: &Locale,
     ) -> Result<Scale, PlotError> {
+        let (code, is_logarithmic) = (axis.format.as_deref().or(code), axis.logarithmic == Some(true));
         let is_date_time = code.is_some_and(NumberFormat::is_date_time);
         let ends = |(low, high): (f64, f64), number: f64| (low.min(number), high.max(number));
+        let is_valid = |number: &f64| !is_logarithmic || *number > 0.0;
+        let [min, max] = axis.bounds.unwrap_or_default().map(|bound| bound.filter(is_valid));
+        let numbers = numbers.filter(is_valid).chain(min).chain(max);
         let (mut low, mut high) = numbers.fold((f64::INFINITY, f64::NEG_INFINITY), ends);
-        if low > 0.0 && low < zero_share * high {
+        if low > 0.0 && low < zero_share * high && !is_logarithmic {
             low = 0.0;
         }
         if high < 0.0 && high > zero_share * low {
             high = 0.0;
         }
+        (low, high) = (min.unwrap_or(low), max.unwrap_or(high));
         if low == high {
             // All numbers are equal.
             (low, high) = match low {
+                same if is_logarithmic => (same / 2.0, same * 2.0),
+                same if is_date_time || min.or(max).is_some() => (same - 1.0, same + 1.0),
                 0.0 => (0.0, 1.0),
-                same if is_date_time => (same - 1.0, same + 1.0),
                 same => (same.min(0.0), same.max(0.0)),
             };
         }
@@ -62,32 +68,42 @@ impl Scale {
         if !span.is_finite() || span < low.abs().max(high.abs()) * 1e-12 || span < 1e-300 {
             return Err(PlotError::Range);
         }
-        let step = next_round_number(span / steps, is_date_time);
-        let (first, last) = ((low / step).floor(), (high / step).ceil());
-        let places = std::iter::successors(Some(first), |at| Some(at + 1.0)).take_while(|at| *at <= last);
-        let months = MONTHS.into_iter().find(|months| f64::from(*months) * 31.0 >= span / steps);
-        let places = months
-            .filter(|_| is_date_time && step >= 20.0)
-            .and_then(|months| format::month_starts(low, high, months))
-            .unwrap_or_else(|| places.map(|at| round_off_noise(at * step)).collect());
-        let (Some(low), Some(high)) = (places.first().copied(), places.last().copied()) else {
-            return Err(PlotError::Range);
+        let multiples = |low: f64, high: f64, step: f64| {
+            ((low / step).floor() as i64..=(high / step).ceil() as i64).map(move |at| at as f64 * step)
         };
-        if !(high - low).is_finite() {
-            return Err(PlotError::Range);
+        let mut places: Vec<f64> = if is_logarithmic {
+            // Start below the shortest bar, which would otherwise have no length.
+            let (low, high) = (low.log10() - if zero_share > 1.0 { 0.01 } else { 0.0 }, high.log10());
+            let powers = multiples(low, high, ((high - low) / steps).ceil().max(1.0));
+            powers.map(|power| round_off_noise(10f64.powf(power))).collect()
+        } else {
+            let step = next_round_number(span / steps, is_date_time);
+            let months = MONTHS.into_iter().find(|months| f64::from(*months) * 31.0 >= span / steps);
+            months
+                .filter(|_| is_date_time && step >= 20.0)
+                .and_then(|months| format::month_starts(low, high, months))
+                .unwrap_or_else(|| multiples(low, high, step).map(round_off_noise).collect())
+        };
+        let ends = min.or(places.first().copied()).zip(max.or(places.last().copied()));
+        let ends = ends.filter(|(low, high)| (high - low).is_normal() && is_valid(low));
+        let (low, high) = ends.ok_or(PlotError::Range)?;
+        places.retain(|place| (low..=high).contains(place));
+        if places.len() < 2 {
+            places = vec![low, high];
         }
         let texts = tick_labels(&places, code, is_date_time, locale);
-        Ok(Scale { low, high, marks: places.into_iter().zip(texts).collect() })
+        let ends = if axis.reversed == Some(true) { [high, low] } else { [low, high] };
+        Ok(Scale { ends, is_logarithmic, marks: places.into_iter().zip(texts).collect() })
     }
 
     /// Returns a category scale. Point `n` (zero-based) is at `n + 0.5`. `length` is the axis length in
     /// pixels. Labels that do not fit are skipped.
-    pub(super) fn categorical(names: &[String], length: f64, is_horizontal: bool, size: f64) -> Scale {
+    pub(super) fn categorical(names: &[String], length: f64, is_horizontal: bool, axis: &ChartAxis) -> Scale {
         const LONGEST: f64 = 130.0;
-        let count = names.len().max(1);
+        let (count, size) = (names.len().max(1), LETTERS);
         let slot = length / count as f64;
         let widest = names.iter().map(|name| text_layout::width(name, size)).fold(0.0, f64::max).min(LONGEST);
-        let needed = if is_horizontal { widest + size } else { size * 1.5 };
+        let needed = if is_horizontal { widest + size } else { size * 1.1 };
         let every = (needed / slot).ceil().max(1.0) as usize;
         let room = if is_horizontal { slot * every as f64 - size * 0.6 } else { LONGEST };
         // Center each visible label within its group of skipped labels.
@@ -96,40 +112,24 @@ impl Scale {
             let (at, name) = (place as f64 + 0.5, text_layout::ellipsize(name, size, room));
             let end = at * slot + text_layout::width(&name, size) / 2.0;
             let fits = !is_horizontal || end <= length + AFTER;
-            fits.then_some((if is_horizontal { at } else { count as f64 - at }, name))
+            fits.then_some((at, name))
         });
-        Scale { low: 0.0, high: count as f64, marks: marks.collect() }
+        // A vertical axis lists the categories from the top.
+        let ends = if is_horizontal == (axis.reversed == Some(true)) { [count, 0] } else { [0, count] };
+        Scale { ends: ends.map(|end| end as f64), is_logarithmic: false, marks: marks.collect() }
     }
 
     /// Returns the width of the widest label in pixels.
-    pub(super) fn max_label_width(&self, size: f64) -> f64 {
-        self.marks.iter().map(|(_, text)| text_layout::width(text, size)).fold(0.0, f64::max)
-    }
-}
-
-impl Ranged for Scale {
-    type FormatOption = NoDefaultFormatting;
-    type ValueType = f64;
-
-    fn map(&self, value: &f64, (start, end): (i32, i32)) -> i32 {
-        let share = (value - self.low) / (self.high - self.low);
-        start + (f64::from(end - start) * share).round() as i32
+    pub(super) fn max_label_width(&self) -> f64 {
+        self.marks.iter().map(|(_, text)| text_layout::width(text, LETTERS)).fold(0.0, f64::max)
     }
 
-    fn key_points<Hint: KeyPointHint>(&self, hint: Hint) -> Vec<f64> {
-        // No minor gridlines.
-        let has_marks = !hint.weight().allow_light_points();
-        self.marks.iter().filter(|_| has_marks).map(|(at, _)| *at).collect()
-    }
-
-    fn range(&self) -> Range<f64> {
-        self.low..self.high
-    }
-}
-
-impl ValueFormatter<f64> for Scale {
-    fn format_ext(&self, at: &f64) -> String {
-        self.marks.iter().find(|(mark, _)| mark == at).map(|(_, text)| text.clone()).unwrap_or_default()
+    /// Returns a value's position: 0 at the left or bottom end of the axis, and 1 at the other end.
+    pub(super) fn share(&self, value: f64) -> f64 {
+        let linear = |value: f64| if self.is_logarithmic { value.max(0.0).ln() } else { value };
+        let [start, end] = self.ends.map(linear);
+        // SVG renderers cannot handle huge coordinates.
+        ((linear(value) - start) / (end - start)).clamp(-1e3, 1e3)
     }
 }
 
@@ -161,7 +161,8 @@ fn tick_labels(numbers: &[f64], code: Option<&str>, is_date_time: bool, locale: 
         numbers.iter().map(show).collect()
     };
     let is_whole = numbers.iter().all(|number| number.fract() == 0.0);
-    let usual = if is_whole { Some("#,##0") } else { None };
+    // Four-digit numbers may be years.
+    let usual = (is_whole && numbers.iter().any(|number| number.abs() >= 1e4)).then_some("#,##0");
     let with_time = code.filter(|_| is_date_time).map(|code| format!("{code} hh:mm"));
     let formats = [code.or(usual), with_time.as_deref().or(code)];
     let mut shown = formats.into_iter().map(in_format);

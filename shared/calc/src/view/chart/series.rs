@@ -3,23 +3,18 @@
 use std::collections::HashSet;
 
 use foldhash::fast::FixedState;
-use plotters::chart::ChartContext;
-use plotters::coord::cartesian::Cartesian2d;
-use plotters::prelude::{Circle, Color, PathElement, Polygon, Rectangle, SVGBackend};
 use rustidocs_sheet::{ChartKind, Stacking};
 
-use super::plot::{Plot, Series};
+use super::plot::{Plot, PlotError, Series};
 use super::scale::Scale;
-use super::svg::{DrawResult, to_svg_units};
-use super::theme::Theme;
-
-type Chart<'a> = ChartContext<'a, SVGBackend<'a>, Cartesian2d<Scale, Scale>>;
-
-/// Coordinates of a point on both axes.
-type Point = (f64, f64);
+use super::svg::{Canvas, ChartRect, DrawResult, LETTERS, Point};
+use super::text_layout;
 
 /// Fraction of a category's width taken by its bars.
 const BARS: f64 = 0.76;
+
+/// Minimum bar width in pixels.
+const BAR_PIXELS_MIN: f64 = 0.25;
 
 /// Maximum number of points for which a line is drawn with markers.
 const DOTTED_MAX: usize = 24;
@@ -27,12 +22,8 @@ const DOTTED_MAX: usize = 24;
 /// Maximum number of markers per chart. Where markers overlap, only one is drawn.
 const DOTS_MAX: usize = 4_000;
 
-/// Size of the plot area in pixels.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct PlotSize {
-    pub(super) width: f64,
-    pub(super) height: f64,
-}
+/// Maximum number of data labels per series. Longer series are labeled at intervals.
+const LABELS_MAX: usize = 200;
 
 /// A value's start and end on the value axis.
 pub(super) type Span = Option<(f64, f64)>;
@@ -42,18 +33,13 @@ pub(super) type Span = Option<(f64, f64)>;
 pub(super) fn spans(plot: &Plot) -> Vec<Vec<Span>> {
     let is_stacked = |series: &Series| {
         plot.stacking != Stacking::None
-            && !series.is_line
+            && series.kind == plot.kind
             && !series.is_secondary
             && plot.kind != ChartKind::Scatter
     };
-    let sum = |point: usize| {
-        plot.series
-            .iter()
-            .filter(|it| is_stacked(it))
-            .filter_map(|it| *it.values.get(point)?)
-            .map(f64::abs)
-            .sum::<f64>()
-    };
+    let stacked = plot.series.iter().filter(|it| is_stacked(it));
+    let sum =
+        |point: usize| stacked.clone().filter_map(|it| *it.values.get(point)?).map(f64::abs).sum::<f64>();
     let mut ends = vec![[0.0; 2]; plot.series.first().map_or(0, |series| series.values.len())];
     let of_series = |series: &Series| {
         let span = |(point, (value, ends)): (usize, (&Option<f64>, &mut [f64; 2]))| {
@@ -66,151 +52,159 @@ pub(super) fn spans(plot: &Plot) -> Vec<Vec<Span>> {
                 (*value)?
             };
             let end = &mut ends[usize::from(value < 0.0)];
-            *end += value;
-            Some((*end - value, *end))
+            Some((std::mem::replace(end, *end + value), *end))
         };
         series.values.iter().zip(&mut ends).enumerate().map(span).collect()
     };
     plot.series.iter().map(of_series).collect()
 }
 
-/// Draws all series, with lines on top.
+/// Draws all series in the plot area: areas first, then bars, lines and data labels. `scales` are those of the
+/// category, value and secondary axes.
 pub(super) fn draw(
-    (plot, spans): (&Plot, &[Vec<Span>]),
-    theme: &Theme,
-    chart: &mut Chart<'_>,
-    room: PlotSize,
-    (across, up): (&Scale, &Scale),
+    plot: &Plot,
+    spans: &[Vec<Span>],
+    canvas: &mut Canvas,
+    area: ChartRect,
+    scales: [&Scale; 3],
 ) -> DrawResult {
-    let mut all: Vec<_> = plot.series.iter().zip(spans).enumerate().collect();
-    all.sort_by_key(|(_, (series, _))| series.is_line);
-    for (place, (series, spans)) in all {
-        let color = theme.series_color(series);
-        let x = |point: usize| match series.across.as_ref().unwrap_or(&plot.across) {
-            own if own.is_empty() => Some(point as f64 + 0.5),
-            own => *own.get(point)?,
+    let (ChartRect { x, y, width, height }, is_bar) = (area, plot.kind == ChartKind::Bar);
+    let has_bars = |series: &Series| matches!(series.kind, ChartKind::Column | ChartKind::Bar);
+    // A stack takes the first slot of its category, and every other bar has a slot of its own.
+    let is_stacked = |series: &Series| plot.stacking != Stacking::None && !series.is_secondary;
+    let slots = |series: &[Series]| {
+        usize::from(plot.stacking != Stacking::None)
+            + series.iter().filter(|it| has_bars(it) && !is_stacked(it)).count()
+    };
+    let thickness = BARS / slots(&plot.series).max(1) as f64;
+    let (mut labels, swatches) = (Vec::new(), canvas.swatches.clone());
+    let mut all: Vec<_> = plot.series.iter().enumerate().collect();
+    all.sort_by_key(|(_, series)| (series.kind != ChartKind::Area, !has_bars(series)));
+    for (index, series) in all {
+        if has_bars(series)
+            && thickness * (if is_bar { height } else { width }) < plot.points.len() as f64 * BAR_PIXELS_MIN
+        {
+            return Err(PlotError::TooNarrow);
+        }
+        let (categories, values) = (scales[0], scales[1 + usize::from(series.is_secondary)]);
+        let pixel = |category: f64, value: f64| {
+            let (category, value) = (categories.share(category), values.share(value));
+            let (across, up) = if is_bar { (value, category) } else { (category, value) };
+            (x + across * width, y + (1.0 - up) * height)
         };
-        let points: Vec<Option<(f64, (f64, f64))>> =
-            spans.iter().enumerate().map(|(point, span)| x(point).zip(*span)).collect();
-        // A missing value breaks the line.
-        let runs = points.split(Option::is_none).filter(|run| !run.is_empty());
-        let tops = |run: &[Option<(f64, (f64, f64))>]| {
-            run.iter().flatten().map(|(x, (_, end))| (*x, *end)).collect::<Vec<Point>>()
+        let slot = if is_stacked(series) { 0 } else { slots(&plot.series[..index]) } as f64;
+        let sides = if has_bars(series) {
+            [slot, slot + 1.0].map(|it| it * thickness - BARS / 2.0)
+        } else {
+            [0.0; 2]
         };
-        let thin = |line| {
-            if plot.kind == ChartKind::Scatter {
-                line
-            } else {
-                downsample(line, room.width / (across.high - across.low))
+        // The base and tip of each point. For a bar, these are opposite corners.
+        let corners = spans[index].iter().enumerate().map(|(point, span)| {
+            let across = series.across.as_ref().unwrap_or(&plot.across);
+            let at = if across.is_empty() { point as f64 + 0.5 } else { (*across.get(point)?)? };
+            let (start, end) = span.filter(|(_, end)| *end > 0.0 || !values.is_logarithmic)?;
+            (at > 0.0 || !categories.is_logarithmic)
+                .then(|| [pixel(at + sides[0], start), pixel(at + sides[1], end)])
+        });
+        let (corners, color): (Vec<_>, _) = (corners.collect(), &swatches[index].color);
+        draw_lines(plot, series, &corners, canvas, (area, color));
+        let clamp = |at: Point| (at.0.clamp(x, x + width), at.1.clamp(y, y + height));
+        let mut dots = Vec::new();
+        for (point, &[base, tip]) in
+            corners.iter().enumerate().filter_map(|(point, it)| Some((point, it.as_ref()?)))
+        {
+            let color = plot.options.color(&format!("{}:{point}", series.index)).unwrap_or(color);
+            let is_inside = (clamp(tip).0 - tip.0).hypot(clamp(tip).1 - tip.1) < 0.5;
+            let (base, tip) = (clamp(base), clamp(tip));
+            let is_alone = [point.wrapping_sub(1), point + 1]
+                .iter()
+                .all(|it| corners.get(*it).is_none_or(Option::is_none));
+            match series.kind {
+                ChartKind::Column | ChartKind::Bar => canvas.rectangle(base, tip, color),
+                _ if !is_inside => continue,
+                ChartKind::Line if is_alone || corners.len() <= DOTTED_MAX => dots.push((tip, color)),
+                ChartKind::Scatter => dots.push((tip, color)),
+                _ => {}
             }
-        };
-        let (mut dots, mut radius) = (Vec::new(), 2.5);
-        match if series.is_line && plot.kind != ChartKind::Bar { ChartKind::Line } else { plot.kind } {
-            ChartKind::Column | ChartKind::Bar => {
-                chart.draw_series(bars(plot, place, spans).map(|bar| Rectangle::new(bar, color.filled())))?;
-            }
-            ChartKind::Area => {
-                let outline = |run: &[Option<(f64, (f64, f64))>]| {
-                    let below = thin(run.iter().flatten().map(|(x, (start, _))| (*x, *start)).collect());
-                    thin(tops(run)).into_iter().chain(below.into_iter().rev()).collect::<Vec<Point>>()
-                };
-                chart.draw_series(runs.map(|run| Polygon::new(outline(run), color.mix(0.75).filled())))?;
-            }
-            ChartKind::Line => {
-                let mut lines: Vec<Vec<Point>> = Vec::new();
-                for line in runs.map(tops) {
-                    if line.len() == 1 || series.values.len() <= DOTTED_MAX {
-                        dots.extend(&line);
-                    }
-                    if line.len() > 1 {
-                        lines.push(thin(line));
-                    }
-                }
-                let style = color.stroke_width(to_svg_units(2.0).unsigned_abs());
-                chart.draw_series(lines.into_iter().map(|line| PathElement::new(line, style)))?;
-            }
-            _ => {
-                dots = tops(&points);
-                radius = if dots.len() > 500 { 2.0 } else { 3.5 };
+            let is_labeled = series.has_labels && point % corners.len().div_ceil(LABELS_MAX) == 0;
+            let Some(value) = series.values[point].filter(|_| is_labeled) else { continue };
+            let (text, center) =
+                (plot.label(series, value), (base.0.midpoint(tip.0), base.1.midpoint(tip.1)));
+            let reach = text_layout::width(&text, LETTERS) / 2.0 + 2.0;
+            let beyond = |distance: f64| tip.0 + distance.copysign(tip.0 - base.0);
+            let (at, background) = match series.kind {
+                _ if !has_bars(series) => ((tip.0, tip.1 - LETTERS), ""),
+                _ if is_stacked(series) && value == 0.0 => continue,
+                _ if is_stacked(series) => (center, color),
+                ChartKind::Column => ((center.0, tip.1.min(base.1) - LETTERS * 0.7), ""),
+                _ if (x..x + width).contains(&beyond(2.0 * reach)) => ((beyond(reach), center.1), ""),
+                _ => (center, color),
+            };
+            // Overlapping labels would be unreadable.
+            let is_apart = |(_, _, (x, y), other): &(_, _, Point, f64)| {
+                (at.0 - x).abs() > reach + other - 4.0 || (at.1 - y).abs() > LETTERS - 2.0
+            };
+            if labels.iter().all(is_apart) {
+                labels.push((text, background, at, reach));
             }
         }
-        let dots = drop_overlapping(dots, DOTS_MAX / plot.series.len(), room, (across, up));
-        chart
-            .draw_series(dots.into_iter().map(|at| Circle::new(at, to_svg_units(radius), color.filled())))?;
+        let radius = if series.kind == ChartKind::Scatter && dots.len() <= 500 { 3.5 } else { 2.5 };
+        for ((x, y), color) in drop_overlapping(dots, DOTS_MAX / plot.series.len()) {
+            canvas.svg += &format!(r#"<circle cx="{x:.1}" cy="{y:.1}" r="{radius}" fill="{color}"/>"#);
+        }
     }
+    labels.iter().for_each(|(text, background, at, _)| canvas.label(text, background, *at));
     Ok(())
 }
 
-/// Returns the bar width in pixels.
-pub(super) fn bar_width(plot: &Plot, room: PlotSize) -> f64 {
-    let length = if plot.kind == ChartKind::Bar { room.height } else { room.width };
-    length * BARS / (plot.points.len() * (slot(plot, plot.series.len()).max(1))).max(1) as f64
-}
-
-/// Returns the position of this series' bar within a group of side-by-side bars.
-fn slot(plot: &Plot, place: usize) -> usize {
-    let bars = plot.series[..place].iter().filter(|series| !series.is_line || plot.kind == ChartKind::Bar);
-    if plot.stacking == Stacking::None { bars.count() } else { 0 }
-}
-
-/// Returns the rectangle of each bar in a series as a pair of corner points.
-fn bars<'a>(plot: &'a Plot, place: usize, spans: &'a [Span]) -> impl Iterator<Item = [Point; 2]> + 'a {
-    let (count, width) = (plot.points.len() as f64, BARS / slot(plot, plot.series.len()).max(1) as f64);
-    let before = (1.0 - BARS) / 2.0 + slot(plot, place) as f64 * width;
-    spans.iter().enumerate().filter_map(move |(point, span)| {
-        let (start, (from, to)) = (point as f64 + before, (*span)?);
-        let end = start + width;
-        // The leftmost series goes at the top.
-        let is_bar = plot.kind == ChartKind::Bar;
-        Some(if is_bar { [(from, count - start), (to, count - end)] } else { [(start, from), (end, to)] })
-    })
+/// Draws a series if it is a line or an area. A missing value leaves a gap.
+fn draw_lines(
+    plot: &Plot,
+    series: &Series,
+    corners: &[Option<[Point; 2]>],
+    canvas: &mut Canvas,
+    (area, color): (ChartRect, &str),
+) {
+    if !matches!(series.kind, ChartKind::Line | ChartKind::Area) {
+        return;
+    }
+    // A nested SVG element clips whatever lies beyond the bounds of the axes.
+    let [x, y, width, height] = [area.x - 1.0, area.y - 1.0, area.width + 2.0, area.height + 2.0];
+    canvas.svg += &format!(r#"<svg x="{x:.1}" y="{y:.1}" width="{width:.1}" height="{height:.1}">"#);
+    for run in corners.split(Option::is_none).filter(|run| run.len() > 1) {
+        let [bases, mut tips] = [0, 1].map(|side| {
+            let line: Vec<Point> = run.iter().flatten().map(|it| (it[side].0 - x, it[side].1 - y)).collect();
+            if plot.kind == ChartKind::Scatter { line } else { downsample(&line) }
+        });
+        if series.kind == ChartKind::Line {
+            canvas.line(&tips, color, 2);
+        } else {
+            tips.extend(bases.iter().rev());
+            canvas.polyline(&tips, &format!(r#"fill="{color}" opacity="0.75""#));
+        }
+    }
+    canvas.svg += "</svg>";
 }
 
 /// Keeps only the first, lowest, highest and last point in each pixel column, which does not change how the
-/// line looks. `pixels` is the length of one unit of the horizontal axis.
-fn downsample(line: Vec<Point>, pixels: f64) -> Vec<Point> {
-    if line
-        .first()
-        .zip(line.last())
-        .is_none_or(|(first, last)| (last.0 - first.0) * pixels > 0.5 * line.len() as f64)
-    {
-        return line;
-    }
-    let pixel = |point: &Point| (point.0 * pixels).floor();
-    let mut kept = Vec::new();
-    for same in line.chunk_by(|one, other| pixel(one) == pixel(other)) {
-        let by_value = |one: &&Point, other: &&Point| one.1.total_cmp(&other.1);
-        let ends = [same.first(), same.iter().min_by(by_value), same.iter().max_by(by_value), same.last()];
-        let mut ends: Vec<Point> = ends.into_iter().flatten().copied().collect();
-        ends.sort_by(|one, other| one.0.total_cmp(&other.0));
-        ends.dedup();
-        kept.extend(ends);
-    }
+/// line looks.
+fn downsample(line: &[Point]) -> Vec<Point> {
+    let by_value = |one: &&Point, other: &&Point| one.1.total_cmp(&other.1);
+    let columns = line.chunk_by(|one, other| one.0.floor() == other.0.floor());
+    let ends = columns
+        .flat_map(|it| [it.first(), it.iter().min_by(by_value), it.iter().max_by(by_value), it.last()]);
+    let mut kept: Vec<Point> = ends.flatten().copied().collect();
+    kept.dedup();
     kept
 }
 
 /// Drops overlapping dots until no more than `most` remain.
-fn drop_overlapping(
-    dots: Vec<Point>,
-    most: usize,
-    room: PlotSize,
-    (across, up): (&Scale, &Scale),
-) -> Vec<Point> {
-    if dots.len() <= most {
-        return dots;
-    }
-    let share = |value: f64, scale: &Scale| (value - scale.low) / (scale.high - scale.low);
+fn drop_overlapping(mut dots: Vec<(Point, &str)>, most: usize) -> Vec<(Point, &str)> {
     let mut pixels = 1.0;
-    loop {
-        let cell = |(x, y): &Point| {
-            let place = (share(*x, across) * room.width / pixels, share(*y, up) * room.height / pixels);
-            (place.0 as i64, place.1 as i64)
-        };
+    while dots.len() > most.max(1) {
         let mut taken: HashSet<(i64, i64), FixedState> = HashSet::default();
-        let kept: Vec<Point> = dots.iter().filter(|dot| taken.insert(cell(dot))).copied().collect();
-        if kept.len() <= most.max(1) {
-            return kept;
-        }
+        dots.retain(|((x, y), _)| taken.insert(((x / pixels) as i64, (y / pixels) as i64)));
         pixels *= 1.3;
     }
+    dots
 }

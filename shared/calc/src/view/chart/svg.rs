@@ -1,21 +1,13 @@
 //! Renders a chart as SVG.
 
-use plotters::coord::Shift;
-use plotters::drawing::{DrawingArea, DrawingAreaErrorKind, IntoDrawingArea};
-use plotters::prelude::{FontStyle, IntoFont, RGBColor, SVGBackend, TextStyle};
-use plotters::style::text_anchor::{HPos, Pos, VPos};
 use rustidocs_sheet::style::{VerticalAlign, rgb};
 use rustidocs_sheet::{ChartKind, Style};
 
 use super::plot::{Plot, PlotError};
-use super::theme::Theme;
+use super::theme::{Swatch, Theme};
 use super::{axes, legend, pie, text_layout};
-use crate::view::draw_ops::{self, DrawOp};
+use crate::view::draw_ops::{self, DrawOp, escape_xml};
 use crate::view::rendered::{RenderedCell, font_stack};
-
-/// The number of SVG units per pixel. Coordinates are integers, so lines would look jagged without subpixel
-/// units.
-pub(super) const UNITS: f64 = 4.0;
 
 /// Font size in pixels.
 pub(super) const LETTERS: f64 = 12.0;
@@ -25,13 +17,17 @@ const TITLE_LETTERS: f64 = 15.0;
 /// Outer margin in pixels.
 const MARGIN: f64 = 12.0;
 
-/// A drawing area: all or part of the image.
-pub(super) type Canvas<'a> = DrawingArea<SVGBackend<'a>, Shift>;
-
-/// A plotters error. Never occurs when drawing in memory.
-type BackendError = DrawingAreaErrorKind<std::io::Error>;
+/// The SVG elements of a chart, in drawing order. Coordinates are in pixels.
+pub(super) struct Canvas {
+    pub(super) svg: String,
+    pub(super) theme: &'static Theme,
+    pub(super) swatches: Vec<Swatch>,
+}
 
 pub(super) type DrawResult<T = ()> = Result<T, PlotError>;
+
+/// X and y in pixels.
+pub(super) type Point = (f64, f64);
 
 /// A rectangle in pixels.
 #[derive(Debug, Clone, Copy)]
@@ -50,23 +46,18 @@ impl Plot {
     /// Returns [`PlotError`] if the data cannot be shown in this type of chart: the values do not fit on any
     /// axis, there are too many bars or slices, or a pie chart has negative values or only zeros.
     pub fn svg(&self, is_dark: bool) -> Result<String, PlotError> {
-        if !self.kind.plots_data() {
-            return Ok(self.object_svg());
-        }
-        let size = self.size.map(|pixels| pixels * UNITS as u32);
-        let mut svg = String::new();
-        let sketch = SVGBackend::with_string(&mut svg, (size[0], size[1])).into_drawing_area();
-        self.draw(&sketch, Theme::for_mode(is_dark))?;
-        sketch.present()?;
-        drop(sketch);
-        Ok(svg)
+        let [width, height] = self.size;
+        let inside = if self.kind.plots_data() { self.chart_svg(is_dark)? } else { self.object_svg() };
+        Ok(format!(
+            r#"<svg width="{width}" height="{height}" viewBox="0 0 {width} {height}" xmlns="http://www.w3.org/2000/svg">{inside}</svg>"#
+        ))
     }
 
     /// Draws an image or text box.
     fn object_svg(&self) -> String {
         let ([width, height], style) = (self.size.map(f64::from), &self.style);
         let whole = [0.0, 0.0, width, height];
-        let inside = match &self.picture {
+        match &self.picture {
             Some(picture) => format!(
                 r#"<image width="{width}" height="{height}" preserveAspectRatio="none" href="{}"/>"#,
                 picture.data_url()
@@ -90,75 +81,69 @@ impl Plot {
                 let text = draw_ops::lay_out_text(&cell, [4.0, 2.0, width - 8.0, height - 4.0], whole);
                 draw_ops::svg(&Vec::from_iter(paper.into_iter().chain(text)))
             }
-        };
-        format!(
-            r#"<svg width="{width}" height="{height}" viewBox="0 0 {width} {height}" xmlns="http://www.w3.org/2000/svg">{inside}</svg>"#
-        )
+        }
     }
 
-    fn draw(&self, sketch: &Canvas<'_>, theme: &Theme) -> DrawResult {
-        let [width, height] = self.size.map(f64::from);
-        sketch.fill(&theme.paper)?;
+    fn chart_svg(&self, is_dark: bool) -> DrawResult<String> {
+        let ([width, height], theme) = (self.size.map(f64::from), Theme::for_mode(is_dark));
+        let svg = format!(r#"<g font-family="sans-serif" font-size="{LETTERS}" stroke-linejoin="round">"#);
+        let mut canvas = Canvas { svg, theme, swatches: self.swatches(is_dark) };
+        canvas.rectangle((0.0, 0.0), (width, height), theme.paper);
         let mut frame =
             ChartRect { x: MARGIN, y: MARGIN, width: width - 2.0 * MARGIN, height: height - 2.0 * MARGIN };
         if !self.title.is_empty() {
             let title = text_layout::ellipsize(&self.title, TITLE_LETTERS, frame.width);
-            let style = style(TITLE_LETTERS, theme.ink).pos(Pos::new(HPos::Left, VPos::Center));
-            let bold = TextStyle { font: style.font.style(FontStyle::Bold), ..style };
-            sketch.draw_text(&title, &bold, to_svg_point(frame.x, frame.y + TITLE_LETTERS / 2.0))?;
+            let font = format!(r#"font-size="{TITLE_LETTERS}" font-weight="bold""#);
+            canvas.text(&title, theme.ink, &font, (frame.x, frame.y + TITLE_LETTERS / 2.0));
             frame = frame.below(TITLE_LETTERS + 12.0);
         }
         if self.kind == ChartKind::Pie {
-            return pie::draw(self, sketch, theme, frame);
+            pie::draw(self, &mut canvas, frame)?;
+        } else {
+            if self.series.len() > 1 {
+                let room = ChartRect { height: frame.height / 3.0, ..frame };
+                frame = frame.below(legend::draw(&mut canvas, room, false) + 8.0);
+            }
+            axes::draw(self, &mut canvas, frame)?;
         }
-        if self.series.len() > 1 {
-            let names = self.series.iter().map(|series| (theme.series_color(series), series.name.clone()));
-            let room = ChartRect { height: frame.height / 3.0, ..frame };
-            let used = legend::draw(sketch, theme, &names.collect::<Vec<_>>(), room, false)?;
-            frame = frame.below(used + 8.0);
-        }
-        axes::draw(self, sketch, theme, frame)
+        Ok(canvas.svg + "</g>")
     }
 }
 
 impl ChartRect {
     /// Returns the part of the rectangle below the given y coordinate.
-    fn below(self, height: f64) -> ChartRect {
+    pub(super) fn below(self, height: f64) -> ChartRect {
         ChartRect { y: self.y + height, height: self.height - height, ..self }
     }
 }
 
-impl From<BackendError> for PlotError {
-    fn from(_: BackendError) -> PlotError {
-        PlotError::Range
+// Attributes for text that is not left-aligned.
+pub(super) const CENTER: &str = r#"text-anchor="middle""#;
+pub(super) const RIGHT: &str = r#"text-anchor="end""#;
+
+impl Canvas {
+    /// Draws vertically centered text.
+    pub(super) fn text(&mut self, text: &str, color: &str, attributes: &str, (x, y): Point) {
+        let (text, y) = (escape_xml(text), y + LETTERS / 3.0);
+        self.svg += &format!(r#"<text x="{x:.1}" y="{y:.1}" fill="{color}" {attributes}>{text}</text>"#);
     }
-}
 
-/// Converts pixels to SVG units.
-pub(super) fn to_svg_units(pixels: f64) -> i32 {
-    (pixels * UNITS).round() as i32
-}
+    /// Draws a data label in a color that is readable on its background.
+    pub(super) fn label(&mut self, text: &str, background: &str, at: Point) {
+        let contrast = |[red, green, _]: [u8; 3]| if red / 3 + green / 2 > 115 { "#000" } else { "#fff" };
+        self.text(text, rgb(background).map_or(self.theme.ink, contrast), CENTER, at);
+    }
 
-/// Converts a point or a size from pixels to SVG units.
-pub(super) fn to_svg_point(x: f64, y: f64) -> (i32, i32) {
-    (to_svg_units(x), to_svg_units(y))
-}
+    pub(super) fn rectangle(&mut self, (x, y): Point, (right, bottom): Point, color: &str) {
+        self.svg += &format!(r#"<path d="M{x:.1} {y:.1}H{right:.1}V{bottom:.1}H{x:.1}z" fill="{color}"/>"#);
+    }
 
-/// Returns the text style for a font size in pixels.
-pub(super) fn style(size: f64, color: RGBColor) -> TextStyle<'static> {
-    /// The factor by which the backend divides sizes.
-    const BACKEND: f64 = 1.24;
-    ("sans-serif", size * UNITS * BACKEND).into_font().color(&color)
-}
+    pub(super) fn line(&mut self, points: &[Point], color: &str, width: u8) {
+        self.polyline(points, &format!(r#"fill="none" stroke="{color}" stroke-width="{width}""#));
+    }
 
-/// Draws vertically centered text to the left or right of a point.
-pub(super) fn write(
-    sketch: &Canvas<'_>,
-    text: &str,
-    color: RGBColor,
-    anchor: HPos,
-    (x, y): (f64, f64),
-) -> DrawResult {
-    let style = style(LETTERS, color).pos(Pos::new(anchor, VPos::Center));
-    Ok(sketch.draw_text(text, &style, to_svg_point(x, y))?)
+    pub(super) fn polyline(&mut self, points: &[Point], attributes: &str) {
+        let points: Vec<String> = points.iter().map(|(x, y)| format!("{x:.1},{y:.1}")).collect();
+        self.svg += &format!(r#"<polyline points="{}" {attributes}/>"#, points.join(" "));
+    }
 }

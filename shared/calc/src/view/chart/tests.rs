@@ -2,6 +2,7 @@
 
 use proptest::prelude::*;
 use rustidocs_sheet::action::DimensionRange;
+use rustidocs_sheet::chart::{ChartAxis, ChartOptions};
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::{
     Axis, CellRange, ChartAction, ChartChange, ChartKind, DataLayout, Locale, Position, SheetAction,
@@ -54,9 +55,9 @@ fn only_visible_numeric_cells_are_plotted() {
     let hidden = DimensionRange { axis: Axis::Row, at: 4, count: 1 };
     document.apply_action(FIRST_SHEET, &SheetAction::Hide(hidden)).unwrap();
     let shown = plot(&document).unwrap();
-    let series = |name: &str, color, values: [Option<f64>; 3]| Series {
+    let series = |name: &str, index, values: [Option<f64>; 3]| Series {
         name: name.to_owned(),
-        color,
+        index,
         values: values.to_vec(),
         ..Series::default()
     };
@@ -107,7 +108,9 @@ fn data_that_cannot_be_plotted_returns_an_error() {
 #[test]
 fn date_axis_shows_dates_without_duplicate_labels() {
     let marks = |numbers: [f64; 2], code| {
-        let scale = Scale::numeric(numbers.into_iter(), 0.0, 2.0, code, &Locale::default()).unwrap();
+        let scale =
+            Scale::numeric(numbers.into_iter(), 0.0, 2.0, (&Default::default(), code), &Locale::default())
+                .unwrap();
         scale.marks.into_iter().map(|(_, text)| text).collect::<Vec<String>>()
     };
     assert_eq!(
@@ -148,10 +151,13 @@ proptest! {
         }),
         code in proptest::sample::select(&[None, Some("0%"), Some("yyyy-mm-dd"), Some("hh:mm"), Some("0")][..]),
         title in ".{0,40}",
+        logarithmic in any::<Option<bool>>(),
+        bounds in proptest::option::of([number(), number()]),
     ) {
+        let axis = ChartAxis { title: Some(title.clone()), logarithmic, bounds, ..ChartAxis::default() };
         let points = table[0].len();
         let series = table.iter().enumerate();
-        let series = series.map(|(color, values)| Series { name: title.clone(), color, values: values.clone(), ..Series::default() });
+        let series = series.map(|(index, values)| Series { name: title.clone(), index, kind, has_labels: true, format: code.map(str::to_owned), values: values.clone(), ..Series::default() });
         let plot = Plot {
             kind,
             size,
@@ -159,7 +165,7 @@ proptest! {
             across: if kind == ChartKind::Scatter { table[0].clone() } else { Vec::new() },
             series: series.collect(),
             across_format: code.map(str::to_owned),
-            format: code.map(str::to_owned),
+            options: ChartOptions { category_axis: axis.clone(), value_axis: axis, ..ChartOptions::default() },
             locale: Locale::default(),
             title,
             ..Plot::default()

@@ -1,61 +1,48 @@
 //! Chart colors for light and dark mode.
 
-use plotters::style::RGBColor;
+use rustidocs_sheet::ChartKind;
+use rustidocs_sheet::style::{blend, rgb};
+
+use super::plot::Plot;
 
 /// A chart's colors.
 #[derive(Debug)]
 pub(super) struct Theme {
     /// The background.
-    pub(super) paper: RGBColor,
+    pub(super) paper: &'static str,
     /// The color of titles and names.
-    pub(super) ink: RGBColor,
+    pub(super) ink: &'static str,
     /// Axis labels.
-    pub(super) quiet: RGBColor,
+    pub(super) quiet: &'static str,
     /// Gridlines.
-    pub(super) grid: RGBColor,
+    pub(super) grid: &'static str,
     /// The axes.
-    pub(super) axis: RGBColor,
+    pub(super) axis: &'static str,
     /// Colors for the first ten series.
-    series: [RGBColor; 10],
+    series: [&'static str; 10],
 }
 
 const LIGHT: Theme = Theme {
-    paper: RGBColor(0xff, 0xff, 0xff),
-    ink: RGBColor(0x1d, 0x21, 0x29),
-    quiet: RGBColor(0x4f, 0x57, 0x64),
-    grid: RGBColor(0xe3, 0xe6, 0xeb),
-    axis: RGBColor(0x9a, 0xa1, 0xad),
+    paper: "#ffffff",
+    ink: "#1d2129",
+    quiet: "#4f5764",
+    grid: "#e3e6eb",
+    axis: "#9aa1ad",
     series: [
-        RGBColor(0x1f, 0x6f, 0xd0),
-        RGBColor(0xd9, 0x5f, 0x0e),
-        RGBColor(0x2a, 0x8c, 0x55),
-        RGBColor(0x8e, 0x3f, 0xb0),
-        RGBColor(0xc0, 0x9a, 0x00),
-        RGBColor(0xc4, 0x2b, 0x52),
-        RGBColor(0x13, 0x8f, 0xa3),
-        RGBColor(0x7a, 0x5a, 0x3c),
-        RGBColor(0xe0, 0x7a, 0xb0),
-        RGBColor(0x6b, 0x74, 0x82),
+        "#1f6fd0", "#d95f0e", "#2a8c55", "#8e3fb0", "#c09a00", "#c42b52", "#138fa3", "#7a5a3c", "#e07ab0",
+        "#6b7482",
     ],
 };
 
 const DARK: Theme = Theme {
-    paper: RGBColor(0x26, 0x28, 0x2d),
-    ink: RGBColor(0xee, 0xef, 0xf2),
-    quiet: RGBColor(0xb4, 0xba, 0xc5),
-    grid: RGBColor(0x3c, 0x40, 0x48),
-    axis: RGBColor(0x7c, 0x83, 0x90),
+    paper: "#26282d",
+    ink: "#eeeff2",
+    quiet: "#b4bac5",
+    grid: "#3c4048",
+    axis: "#7c8390",
     series: [
-        RGBColor(0x6e, 0xae, 0xf7),
-        RGBColor(0xff, 0x9b, 0x5c),
-        RGBColor(0x62, 0xc9, 0x8d),
-        RGBColor(0xcf, 0x94, 0xea),
-        RGBColor(0xec, 0xcb, 0x52),
-        RGBColor(0xff, 0x86, 0xa3),
-        RGBColor(0x5b, 0xd0, 0xe2),
-        RGBColor(0xc9, 0xa5, 0x82),
-        RGBColor(0xf7, 0xb4, 0xd6),
-        RGBColor(0xa9, 0xb2, 0xc0),
+        "#6eaef7", "#ff9b5c", "#62c98d", "#cf94ea", "#eccb52", "#ff86a3", "#5bd0e2", "#c9a582", "#f7b4d6",
+        "#a9b2c0",
     ],
 };
 
@@ -64,26 +51,42 @@ impl Theme {
         if is_dark { &DARK } else { &LIGHT }
     }
 
-    /// Returns the custom color of a series, falling back to the next theme color.
-    pub(super) fn series_color(&self, series: &super::plot::Series) -> RGBColor {
-        series
-            .own_color
-            .map_or_else(|| self.color(series.color), |[red, green, blue]| RGBColor(red, green, blue))
-    }
-
     /// Returns the color for a series or slice. Once the ten base colors are used up, lighter variants are
     /// used, followed by darker variants.
-    pub(super) fn color(&self, place: usize) -> RGBColor {
-        let color = self.series[place % self.series.len()];
-        match place / self.series.len() {
-            0 => color,
-            1 => blend(color, self.paper, 0.45),
-            _ => blend(color, self.ink, 0.45),
-        }
+    fn color(&self, index: usize) -> String {
+        let color = self.series[index % self.series.len()];
+        let other = [color, self.paper, self.ink][(index / self.series.len()).min(2)];
+        blend(rgb(color).unwrap_or_default(), rgb(other).unwrap_or_default(), 0.45)
     }
 }
 
-fn blend(one: RGBColor, other: RGBColor, share: f64) -> RGBColor {
-    let mix = |a: u8, b: u8| (f64::from(a) + (f64::from(b) - f64::from(a)) * share).round() as u8;
-    RGBColor(mix(one.0, other.0), mix(one.1, other.1), mix(one.2, other.2))
+/// The color of a series or pie slice.
+#[derive(Debug, Clone, PartialEq, serde::Serialize, ts_rs::TS)]
+pub struct Swatch {
+    /// The key in the chart's `colors` option.
+    pub key: String,
+    /// The name in the legend.
+    pub name: String,
+    /// `#rrggbb`, or `none`.
+    pub color: String,
+}
+
+impl Plot {
+    /// Returns the color of each series, or of each slice of a pie chart.
+    pub fn swatches(&self, is_dark: bool) -> Vec<Swatch> {
+        let swatch = |key: String, name: &String, index| {
+            let color =
+                self.options.color(&key).map_or_else(|| Theme::for_mode(is_dark).color(index), str::to_owned);
+            Swatch { key, name: name.clone(), color }
+        };
+        let (ChartKind::Pie, Some(pie)) = (self.kind, self.series.first()) else {
+            return self.series.iter().map(|it| swatch(it.index.to_string(), &it.name, it.index)).collect();
+        };
+        let slices =
+            self.points.iter().zip(&pie.values).zip(0..).filter(|((_, value), _)| **value > Some(0.0));
+        let slices = slices.zip(0..shared::limits::CHART_SERIES_MAX);
+        slices
+            .map(|(((name, _), point), index)| swatch(format!("{}:{point}", pie.index), name, index))
+            .collect()
+    }
 }
