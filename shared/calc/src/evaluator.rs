@@ -12,7 +12,7 @@ use super::ironcalc::IronCalc;
 use super::value::{CalcValue, LIMIT_ERROR};
 
 /// Input to one calculation.
-#[derive(Debug, Clone, Default, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq, serde::Serialize, serde::Deserialize)]
 pub struct CalcBatch {
     /// A workbook that replaces the current one.
     pub load: Option<Arc<WorkbookInput>>,
@@ -23,7 +23,7 @@ pub struct CalcBatch {
 }
 
 /// Result of one calculation.
-#[derive(Debug, Clone, Default, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq, serde::Serialize, serde::Deserialize)]
 pub struct CalcOutcome {
     /// The computed values.
     pub values: Vec<ComputedCell>,
@@ -33,7 +33,7 @@ pub struct CalcOutcome {
 }
 
 /// The value of a formula or spill cell.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, serde::Serialize, serde::Deserialize)]
 pub struct ComputedCell {
     /// Sheet index.
     pub sheet: usize,

@@ -38,7 +38,7 @@ impl ImportedValues {
     /// Creates an entry without values.
     pub fn new(workbook: &Arc<WorkbookInput>) -> ImportedValues {
         let batch = CalcBatch { load: Some(workbook.clone()), ..CalcBatch::default() };
-        ImportedValues { input: wire::encode_batch(&batch), values: Vec::new() }
+        ImportedValues { input: wire::encode(&batch), values: Vec::new() }
     }
 
     /// Makes the entry available to all evaluators in this process.
@@ -65,9 +65,8 @@ impl ImportedValues {
         let ImportedValues { input, .. } = ImportedValues::new(workbook);
         let known = recent().iter().find(|(_, it)| it.input == input).map(|(_, it)| it.values.clone());
         let Some(known) = known else { return compute() };
-        wire::decode_values(&known).or_else(|_| {
-            compute()
-                .inspect(|outcome| ImportedValues { input, values: wire::encode_values(outcome) }.remember())
+        wire::decode(&known).or_else(|_| {
+            compute().inspect(|outcome| ImportedValues { input, values: wire::encode(outcome) }.remember())
         })
     }
 }

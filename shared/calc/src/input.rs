@@ -20,7 +20,7 @@ pub(super) const ANSWERS: &str = "RustiDocs_answers";
 pub(super) const PROBE: &str = "RustiDocs_probe";
 
 /// A cell's content as passed to the engine.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, serde::Serialize, serde::Deserialize)]
 pub enum InputValue {
     /// An empty cell.
     Nothing,
@@ -39,7 +39,7 @@ pub enum InputValue {
 }
 
 /// One cell.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, serde::Serialize, serde::Deserialize)]
 pub struct CellInput {
     /// Zero-based row.
     pub row: usize,
@@ -50,7 +50,7 @@ pub struct CellInput {
 }
 
 /// A whole workbook.
-#[derive(Debug, Clone, Default, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq, serde::Serialize, serde::Deserialize)]
 pub struct WorkbookInput {
     /// Sheets in order.
     pub sheets: Vec<SheetInput>,
@@ -60,10 +60,11 @@ pub struct WorkbookInput {
     pub iterates: bool,
 }
 
-/// One sheet.
-#[derive(Debug, Clone, PartialEq)]
+/// One sheet. The ids are not sent to the engine, which works with positions.
+#[derive(Debug, Clone, PartialEq, serde::Serialize, serde::Deserialize)]
 pub struct SheetInput {
     /// The sheet's id in the document.
+    #[serde(skip)]
     pub id: SheetId,
     /// The sheet name, for `INDIRECT`. Empty for a sheet of conditional format formulas.
     pub name: Arc<str>,
@@ -72,8 +73,10 @@ pub struct SheetInput {
     /// Rows that `SUBTOTAL` ignores.
     pub skipped: SkippedRows,
     /// Row order.
+    #[serde(skip)]
     pub rows: Arc<Order>,
     /// Column order.
+    #[serde(skip)]
     pub cols: Arc<Order>,
 }
 

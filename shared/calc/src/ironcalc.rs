@@ -336,24 +336,14 @@ impl IronCalc {
         let about = self.model.workbook.worksheets.len() - 1;
         self.iterates = workbook.iterates;
         for (place, sheet) in workbook.sheets.iter().enumerate() {
-            let (about, row, col) = address(about, place, 1);
-            // `INDIRECT` also strips quotes from names.
-            let name = sheet.name.replace('\'', "");
-            self.model.update_cell_with_text(about, row, col, &name).map_err(EngineError)?;
-            self.model
-                .update_cell_with_text(about, row, col + 1, &engine_name(place))
-                .map_err(EngineError)?;
+            self.store_lookup((about, place, 1), &sheet.name, &engine_name(place))?;
         }
         self.rewriter = Rewriter::new(self.model.workbook.get_worksheet_names(), workbook);
         let first_cell = CellReferenceRC { sheet: engine_name(0), row: 1, column: 1 };
         let mut functions = Vec::new();
         for (place, (name, formula)) in workbook.names.iter().enumerate() {
             let formula = rewrite_computed_range_ends(formula.trim_start_matches('='));
-            let (about, row, col) = address(about, place, 3);
-            self.model
-                .update_cell_with_text(about, row, col, &name.replace('\'', ""))
-                .map_err(EngineError)?;
-            self.model.update_cell_with_text(about, row, col + 1, &formula).map_err(EngineError)?;
+            self.store_lookup((about, place, 3), name, &formula)?;
             if self.rewriter.define(name, &formula, &first_cell) {
                 functions.push((name, formula));
             }
@@ -376,6 +366,12 @@ impl IronCalc {
             }
         }
         Ok(())
+    }
+
+    /// Stores a name and its meaning side by side for `INDIRECT`, which also strips quotes from names.
+    fn store_lookup(&mut self, (sheet, row, col): Location, name: &str, to: &str) -> Result<(), EngineError> {
+        self.set_cell(sheet, row, col, &InputValue::Text(name.replace('\'', "").into()))?;
+        self.set_cell(sheet, row, col + 1, &InputValue::Text(to.into()))
     }
 
     /// Replaces the content of one cell. Fails if the engine rejects it, or its sheet does not exist.

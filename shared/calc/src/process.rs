@@ -82,9 +82,9 @@ pub fn serve_if_requested() -> Option<ExitCode> {
     serve_if_flag_set(FLAG, || {
         let mut evaluator = Evaluator::default();
         Box::new(move |bytes| {
-            let batch = wire::decode_batch(&bytes).ok()?;
+            let batch = wire::decode(&bytes).ok()?;
             drop(bytes);
-            Some(wire::encode_values(&evaluator.compute(batch).ok()?))
+            Some(wire::encode(&evaluator.compute(batch).ok()?))
         })
     })
 }
@@ -215,8 +215,8 @@ impl EngineProcess {
     ///
     /// Fails if the process has exited, e.g. after exceeding a limit, or its response is malformed.
     pub fn compute(&mut self, batch: &CalcBatch) -> Result<CalcOutcome> {
-        let values = self.call(&wire::encode_batch(batch))?;
-        wire::decode_values(&values).map_err(|bad| Error::new(ErrorKind::InvalidData, bad))
+        let values = self.call(&wire::encode(batch))?;
+        wire::decode(&values).map_err(|bad| Error::new(ErrorKind::InvalidData, bad))
     }
 
     /// Sends a request and waits for the response.

@@ -18,7 +18,7 @@ use super::input::parse_sheet_index;
 const EMPTY: &str = "RustiDocs_sheets!XFD1:XFD1";
 
 /// The rows in a sheet that `SUBTOTAL` ignores, stored as sorted ranges.
-#[derive(Debug, Clone, Default, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq, serde::Serialize, serde::Deserialize)]
 pub struct SkippedRows {
     /// Rows excluded by the shared filter.
     pub filtered: Vec<Range<u32>>,

@@ -12,7 +12,7 @@ use rustidocs_sheet::{Cell, CellKey, Locale, Sheet, SheetId, format};
 pub const LIMIT_ERROR: &str = "#LIMIT!";
 
 /// The value of a formula or any other cell.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, serde::Serialize, serde::Deserialize)]
 pub enum CalcValue {
     /// An empty cell.
     Nothing,

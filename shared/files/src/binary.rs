@@ -82,9 +82,7 @@ where
                 let is_length = time.is_duration() || time.as_f64() < 1.0;
                 styles.push((at, if is_length { 2 } else { usize::from(time.as_f64().fract() != 0.0) }));
             }
-            let mut cell = xlsx::cell(at, as_data_ref(value), None, is_1904);
-            cell.formula = cell.formula.map(|error| format!("={error}"));
-            cells.insert(at, cell);
+            cells.insert(at, constant_cell(at, value, is_1904));
         }
         // If any formula in an xlsb sheet fails to decode, calamine returns no formulas for that sheet.
         let formulas =
@@ -136,14 +134,18 @@ fn with_function_names(formula: &str) -> String {
     parts.collect::<Vec<_>>().join("\"")
 }
 
-fn as_data_ref(value: &Data) -> DataRef<'_> {
-    match value {
+/// Converts a cell's value. An error becomes a formula.
+pub(super) fn constant_cell(at: Position, value: &Data, is_1904: bool) -> ImportedCell {
+    let value = match value {
         Data::Int(number) => DataRef::Int(*number),
         Data::Float(number) => DataRef::Float(*number),
-        Data::String(text) | Data::DateTimeIso(text) | Data::DurationIso(text) => DataRef::SharedString(text),
+        Data::String(text) => DataRef::SharedString(text),
+        Data::DateTimeIso(text) | Data::DurationIso(text) => DataRef::DateTimeIso(text.clone()),
         Data::Bool(value) => DataRef::Bool(*value),
         Data::DateTime(time) => DataRef::DateTime(*time),
         Data::Error(error) => DataRef::Error(error.clone()),
         Data::Empty => DataRef::Empty,
-    }
+    };
+    let cell = xlsx::cell(at, value, None, is_1904);
+    ImportedCell { formula: cell.formula.map(|error| format!("={error}")), ..cell }
 }

@@ -111,7 +111,7 @@ pub(super) fn compare(
         return Comparison { has_failed: true, ..found };
     };
     if is_constant {
-        found.values.values = wire::encode_values(&outcome);
+        found.values.values = wire::encode(&outcome);
     }
     let key = |cell: &ComputedCell| (cell.sheet, Position { row: cell.row, col: cell.col });
     let other = |value: &CellInput, cell: &ComputedCell| {

@@ -4,17 +4,17 @@
 use std::collections::{BTreeMap, HashMap};
 use std::io::{Cursor, Write};
 
-use calamine::{Data, Ods, OdsError, Reader, SheetVisible};
+use calamine::{Ods, OdsError, Reader, SheetVisible};
 use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedSheet, ImportedWorkbook};
 use rustidocs_sheet::{CellInput, Locale, Position, Style};
 
+use super::FileError;
 use super::cached_values::replace_with_value;
 use super::losses::{LossKind, Losses};
 use super::package::{Package, attribute, corrupt_file_error, flag};
 use super::xlsx::formula::{add_implicit_intersection, range_names};
 use super::xlsx::scope::WorkbookScope;
-use super::{FileError, date_time};
-use crate::binary::used_cells;
+use crate::binary::{constant_cell, used_cells};
 
 mod layout;
 mod names;
@@ -58,10 +58,7 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         layout.properties.hidden = sheet.visible != SheetVisible::Visible;
         let own: HashMap<Position, usize> = layout.styles.iter().copied().collect();
         for (at, value) in used_cells(&values) {
-            let (value, formula) = match value {
-                Data::Error(error) => (CellInput::Text(error.to_string()), Some(format!("={error}"))),
-                value => (content(value), None),
-            };
+            let ImportedCell { value, formula, .. } = constant_cell(at, value, false);
             let style = own.get(&at).and_then(|style| book.styles.get(*style));
             if let (CellInput::Number(_, Some(format)), None) =
                 (&value, style.and_then(|style| style.number_format.as_ref()))
@@ -116,19 +113,6 @@ fn count_losses(package: &mut Package<'_>, losses: &mut Losses) -> Result<(), Fi
         losses.add(kind, 1);
         Ok(())
     })
-}
-
-fn content(value: &Data) -> CellInput {
-    match value {
-        Data::Int(number) => CellInput::Number(*number as f64, None),
-        Data::Float(number) if number.is_finite() => CellInput::Number(*number, None),
-        Data::DateTime(date_time) => CellInput::Number(date_time.as_f64(), None),
-        Data::DateTimeIso(text) | Data::DurationIso(text) => date_time::read(text.clone()),
-        Data::String(text) => CellInput::Text(text.clone()),
-        Data::Bool(value) => CellInput::Bool(*value),
-        Data::Error(error) => CellInput::Text(error.to_string()),
-        Data::Float(_) | Data::Empty => CellInput::Nothing,
-    }
 }
 
 /// Converts a formula such as `of:=SUM([.A1:.B2];1)`. Returns `None` if it refers to another file.

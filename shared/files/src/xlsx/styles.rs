@@ -148,22 +148,16 @@ pub(super) fn write(style: &Style) -> Format {
     if let Some(code) = &style.number_format {
         format = format.set_num_format(code.as_str());
     }
-    let color = |border: &Border| border.color.as_deref().and_then(rgb);
-    if let Some(border) = &style.borders.top {
-        format = format.set_border_top(line(border));
-        format = color(border).into_iter().fold(format, Format::set_border_top_color);
-    }
-    if let Some(border) = &style.borders.right {
-        format = format.set_border_right(line(border));
-        format = color(border).into_iter().fold(format, Format::set_border_right_color);
-    }
-    if let Some(border) = &style.borders.bottom {
-        format = format.set_border_bottom(line(border));
-        format = color(border).into_iter().fold(format, Format::set_border_bottom_color);
-    }
-    if let Some(border) = &style.borders.left {
-        format = format.set_border_left(line(border));
-        format = color(border).into_iter().fold(format, Format::set_border_left_color);
+    type Setter<T> = fn(Format, T) -> Format;
+    let sides: [(_, Setter<FormatBorder>, Setter<rust_xlsxwriter::Color>); 4] = [
+        (&style.borders.top, Format::set_border_top, Format::set_border_top_color),
+        (&style.borders.right, Format::set_border_right, Format::set_border_right_color),
+        (&style.borders.bottom, Format::set_border_bottom, Format::set_border_bottom_color),
+        (&style.borders.left, Format::set_border_left, Format::set_border_left_color),
+    ];
+    for (border, set_line, set_color) in sides {
+        let Some(border) = border else { continue };
+        format = border.color.iter().filter_map(|it| rgb(it)).fold(set_line(format, line(border)), set_color);
     }
     format
 }

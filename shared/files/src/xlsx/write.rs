@@ -221,10 +221,9 @@ impl Writer<'_> {
         filters::write(out, self.sheet, self.losses);
         rules::write(out, &self.sheet.rules, self.losses);
         validations::write(out, &self.sheet.lists, self.losses);
-        let mut styles: HashMap<Position, &Format> = HashMap::with_capacity(self.sheet.styles.len());
-        for (at, style) in &self.sheet.styles {
-            styles.extend(self.formats.get(*style).map(|format| (*at, format)));
-        }
+        let styles =
+            self.sheet.styles.iter().filter_map(|(at, style)| Some((*at, self.formats.get(*style)?)));
+        let styles: BTreeMap<Position, &Format> = styles.collect();
         self.write_merges(out, &styles)?;
         let arrays: HashMap<Position, &CellRange> =
             self.sheet.arrays.iter().map(|range| (range.top_left(), range)).collect();
@@ -232,10 +231,10 @@ impl Writer<'_> {
         let (formulas, others): (Vec<&ImportedCell>, Vec<&ImportedCell>) =
             self.sheet.cells.iter().partition(|cell| arrays.contains_key(&cell.at));
         for cell in formulas.into_iter().chain(others) {
-            self.write_cell(out, cell, styles.remove(&cell.at), arrays.get(&cell.at).copied())?;
+            self.write_cell(out, cell, arrays.get(&cell.at).copied())?;
         }
         for (at, format) in styles {
-            out.write_blank(at.row as u32, at.col as u16, format)?;
+            out.set_cell_format(at.row as u32, at.col as u16, format)?;
         }
         Ok(())
     }
@@ -306,7 +305,7 @@ impl Writer<'_> {
     fn write_merges(
         &mut self,
         out: &mut Worksheet,
-        styles: &HashMap<Position, &Format>,
+        styles: &BTreeMap<Position, &Format>,
     ) -> Result<(), XlsxError> {
         let plain = Format::new();
         for range in &self.sheet.merges {
@@ -332,7 +331,6 @@ impl Writer<'_> {
         &mut self,
         out: &mut Worksheet,
         cell: &ImportedCell,
-        format: Option<&Format>,
         array: Option<&CellRange>,
     ) -> Result<(), XlsxError> {
         let (row, col) = (cell.at.row as u32, cell.at.col as u16);
@@ -342,7 +340,7 @@ impl Writer<'_> {
         });
         if let Some(name) = table.and_then(|table| table.columns.get(cell.at.col - table.range.first_col)) {
             self.losses.add_if(LossKind::Formulas, cell.formula.is_some());
-            return out.write_string_with_format(row, col, name, format.unwrap_or(&Format::new())).map(drop);
+            return out.write_string(row, col, name).map(drop);
         }
         if let Some(typed) = &cell.formula {
             let plain = self.tables.expand_table_references(typed, Some(cell.at.row));
@@ -356,37 +354,23 @@ impl Writer<'_> {
                 let formula = Formula::new(text).set_result(result);
                 let (last_row, last_col) =
                     array.map_or((row, col), |range| (range.last_row as u32, range.last_col as u16));
-                match (is_array, format) {
-                    (false, None) => out.write_formula(row, col, formula)?,
-                    (false, Some(format)) => out.write_formula_with_format(row, col, formula, format)?,
-                    (true, None) => out.write_dynamic_array_formula(row, col, last_row, last_col, formula)?,
-                    (true, Some(format)) => out.write_dynamic_array_formula_with_format(
-                        row, col, last_row, last_col, formula, format,
-                    )?,
+                match is_array {
+                    false => out.write_formula(row, col, formula)?,
+                    true => out.write_dynamic_array_formula(row, col, last_row, last_col, formula)?,
                 };
                 return Ok(());
             }
             self.losses.add(LossKind::Formulas, 1);
         }
-        match (&cell.value, format) {
-            (CellInput::Number(number, _), None) => out.write_number(row, col, *number)?,
-            (CellInput::Number(number, _), Some(format)) => {
-                out.write_number_with_format(row, col, *number, format)?
-            }
-            (CellInput::Bool(value), None) => out.write_boolean(row, col, *value)?,
-            (CellInput::Bool(value), Some(format)) => {
-                out.write_boolean_with_format(row, col, *value, format)?
-            }
-            (CellInput::Text(text) | CellInput::Formula(text), format) => {
+        match &cell.value {
+            CellInput::Number(number, _) => out.write_number(row, col, *number)?,
+            CellInput::Bool(value) => out.write_boolean(row, col, *value)?,
+            CellInput::Text(text) | CellInput::Formula(text) => {
                 let kept = truncate_utf16(text, TEXT_UNITS_MAX);
                 self.losses.add_if(LossKind::LongTexts, kept.len() < text.len());
-                match format {
-                    None => out.write_string(row, col, kept)?,
-                    Some(format) => out.write_string_with_format(row, col, kept, format)?,
-                }
+                out.write_string(row, col, kept)?
             }
-            (CellInput::Nothing, Some(format)) => out.write_blank(row, col, format)?,
-            (CellInput::Nothing, None) => return Ok(()),
+            CellInput::Nothing => out,
         };
         Ok(())
     }
