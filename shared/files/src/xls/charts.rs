@@ -94,7 +94,7 @@ fn scaling(Node { kind, mut fields, .. }: Node<'_>) -> Option<String> {
     for (name, bound, _) in
         [("min", min, 1), ("max", max, 2)].into_iter().filter(|(.., auto)| flags & auto == 0)
     {
-        xml += &format!("<{name} val='{}'/>", if is_logarithmic { 10f64.powf(bound) } else { bound });
+        xml += &format!("<{name} val='{:.12e}'/>", if is_logarithmic { 10f64.powf(bound) } else { bound });
     }
     Some(xml + if is_logarithmic { "<logBase val='10'/>" } else { "" })
 }

@@ -380,7 +380,17 @@ export class Charts {
       messages.chart.edit,
       [
         titleField,
- h('div', { class: 'chart-fields' }, h('label', { class: 'field' }, messages.chart.kind, kind), cellsField, rowField, colField, seriesField, stackedField, ...optionFields(chart, customized)),
+        h(
+          'div',
+          { class: 'chart-fields' },
+          h('label', { class: 'field' }, messages.chart.kind, kind),
+          cellsField,
+          rowField,
+          colField,
+          seriesField,
+          stackedField,
+          ...optionFields(chart, customized),
+        ),
       ],
       { label: messages.grid.apply, run },
     )
@@ -408,7 +418,9 @@ function optionFields({ options: old, swatches }: ChartDescriptor, change: Chart
       record(input)
       change.options = options
     })
-    return ['text', 'number'].includes(type) ? h('label', { class: 'field' }, label, input) : h('label', { class: 'check' }, input, label)
+    return ['text', 'number'].includes(type)
+      ? h('label', { class: 'field' }, label, input)
+      : h('label', { class: 'check' }, input, label)
   }
   const { dataLabels, logarithmic, categoryTitle, valueTitle, bounds, noFill } = messages.chart
   const { category_axis: categories, value_axis: values } = options

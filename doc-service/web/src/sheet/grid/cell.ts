@@ -49,7 +49,8 @@ export function renderCell(
   element.style.paddingInline = shrink ? `${padding / 2}px` : ''
   const [length, inside] = [lengthOf(text, bold === true, shrink, font) * scale, width - padding - indent]
   const isCut = (number === true || shrink) && length > inside
-  const rounded = isCut && !shrink && decimal !== undefined ? fitNumber(text, decimal, Math.floor((text.length * inside) / length)) : null
+  const rounded =
+    isCut && !shrink && decimal !== undefined ? fitNumber(text, decimal, Math.floor((text.length * inside) / length)) : null
   // A slightly smaller font is easier to read than scientific notation.
   const shorter = rounded?.includes('E') && (inside - 1) / length >= SHRINK_MAX ? null : rounded
   // A truncated number would be misread.
