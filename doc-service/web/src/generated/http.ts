@@ -22,9 +22,11 @@ export type CellAnchor = { col: string, quote: string, row: string, sheet: strin
 export type CellRef = Array<Index> | string
 export type CellValue = null | boolean | number | string
 export type Changes = { authors: Array<Contributor>, runs: Array<DiffRun>, sheets: Array<SheetChanges> }
+export type ChartAxis = { bounds?: Array<number | null> | null, format?: string | null, logarithmic?: boolean | null, reversed?: boolean | null, title?: string | null }
 export type ChartKind = "line" | "column" | "bar" | "pie" | "scatter" | "area" | "picture" | "text"
+export type ChartOptions = { category_axis?: ChartAxis, colors?: Record<string, string>, data_labels?: boolean | null, secondary_axis?: ChartAxis, value_axis?: ChartAxis }
 export type ChartSummary = { address: string, kind: ChartKind, title: string }
-export type ChartUpdate = { at?: CellRef | null, kind?: ChartKind | null, layout?: DataLayout | null, range?: RangeRef | null, size?: Array<number> | null, stacking?: Stacking | null, title?: string | null }
+export type ChartUpdate = { at?: CellRef | null, kind?: ChartKind | null, layout?: DataLayout | null, options?: ChartOptions | null, range?: RangeRef | null, size?: Array<number> | null, stacking?: Stacking | null, title?: string | null }
 export type Charts = { charts: Array<ChartSummary> }
 export type ClusterReport = { last_backup?: number | null, machines: Array<MachineReport>, problems?: Array<Problem>, risk?: string | null }
 export type Command = (Operation) & ({ sheet?: string })
@@ -84,8 +86,8 @@ export type IssuedCredential = { address?: string | null, member: TeamMember, to
 export type LinkChange = { role: AccessRole }
 export type LinkList = { has_hidden: boolean, links: Array<ShareLink> }
 export type LinkedDocument = (Meta) & ({ markdown: string })
-export type LossPlaces = Partial<Record<"charts" | "chart_details" | "pictures" | "notes" | "conditional_formats" | "rule_details" | "input_rules" | "frozen_panes" | "filters" | "groups" | "links" | "pivot_tables" | "cell_details" | "sparklines" | "page_details" | "sheet_details" | "shapes" | "tables" | "table_details" | "macros" | "protection" | "rich_texts" | "all_but_cells" | "sheet_formulas" | "formulas" | "values" | "uncompared_values" | "names" | "sheets" | "sheet_names" | "long_texts" | "merges" | "letters" | "text_looks" | "text_colors" | "hidden_text" | "properties" | "symbols" | "numbering" | "cell_blocks" | "cropping" | "headers" | "comments" | "tracked_changes" | "equations" | "objects" | "ranges" | "cut_ranges" | "cells" | "files", Array<string>>>
-export type Losses = Partial<Record<"charts" | "chart_details" | "pictures" | "notes" | "conditional_formats" | "rule_details" | "input_rules" | "frozen_panes" | "filters" | "groups" | "links" | "pivot_tables" | "cell_details" | "sparklines" | "page_details" | "sheet_details" | "shapes" | "tables" | "table_details" | "macros" | "protection" | "rich_texts" | "all_but_cells" | "sheet_formulas" | "formulas" | "values" | "uncompared_values" | "names" | "sheets" | "sheet_names" | "long_texts" | "merges" | "letters" | "text_looks" | "text_colors" | "hidden_text" | "properties" | "symbols" | "numbering" | "cell_blocks" | "cropping" | "headers" | "comments" | "tracked_changes" | "equations" | "objects" | "ranges" | "cut_ranges" | "cells" | "files", number>>
+export type LossPlaces = Partial<Record<"charts" | "chart_details" | "external_links" | "pictures" | "notes" | "conditional_formats" | "rule_details" | "input_rules" | "frozen_panes" | "filters" | "groups" | "links" | "pivot_tables" | "cell_details" | "sparklines" | "page_details" | "sheet_details" | "shapes" | "tables" | "table_details" | "macros" | "protection" | "rich_texts" | "all_but_cells" | "sheet_formulas" | "formulas" | "values" | "uncompared_values" | "names" | "sheets" | "sheet_names" | "long_texts" | "merges" | "letters" | "text_looks" | "text_colors" | "hidden_text" | "properties" | "symbols" | "numbering" | "cell_blocks" | "cropping" | "headers" | "comments" | "tracked_changes" | "equations" | "objects" | "ranges" | "cut_ranges" | "cells" | "files", Array<string>>>
+export type Losses = Partial<Record<"charts" | "chart_details" | "external_links" | "pictures" | "notes" | "conditional_formats" | "rule_details" | "input_rules" | "frozen_panes" | "filters" | "groups" | "links" | "pivot_tables" | "cell_details" | "sparklines" | "page_details" | "sheet_details" | "shapes" | "tables" | "table_details" | "macros" | "protection" | "rich_texts" | "all_but_cells" | "sheet_formulas" | "formulas" | "values" | "uncompared_values" | "names" | "sheets" | "sheet_names" | "long_texts" | "merges" | "letters" | "text_looks" | "text_colors" | "hidden_text" | "properties" | "symbols" | "numbering" | "cell_blocks" | "cropping" | "headers" | "comments" | "tracked_changes" | "equations" | "objects" | "ranges" | "cut_ranges" | "cells" | "files", number>>
 export type MachineReport = { is_up: boolean, name: string, replicas: Array<ReplicaReport>, slots: number }
 export type MemberChange = { budget?: Budget | null, email?: string | null, name?: string | null, role?: AccessRole | null, suspended?: boolean | null }
 export type MemberList = { members: Array<TeamMember> }
@@ -182,12 +184,13 @@ export type StoredFilter = { cols: Array<string>, conditions: Array<[string, { v
   | { greater: number }
   | { less: number }
   | { between: Array<number> } | "empty" | "filled"]>, header: string }
-export type Style = { a?: Align | null, b?: boolean, c?: string | null, d?: number | null, f?: string | null, g?: string | null, h?: string | null, i?: boolean, l?: Borders, n?: string | null, s?: boolean, u?: boolean, v?: VerticalAlign | null, w?: boolean, z?: number | null }
+export type Style = { a?: Align | null, b?: boolean, c?: string | null, d?: number | null, f?: string | null, g?: string | null, h?: string | null, i?: boolean, k?: boolean, l?: Borders, n?: string | null, s?: boolean, u?: boolean, v?: VerticalAlign | null, w?: boolean, z?: number | null }
 export type StyleChange = { color: string | null }
   | { fill: string | null }
   | { align: Align | null }
   | { vertical: VerticalAlign | null }
   | { wrap: boolean }
+  | { shrink: boolean }
   | { number: string | null }
   | { borders: Array<Record<string, unknown>> }
   | { size: number | null }

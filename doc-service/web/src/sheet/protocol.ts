@@ -30,11 +30,15 @@ export type CellRef = [Index, Index] | string;
 
 export type CellValue = null | boolean | number | string;
 
-export type CellView = { at: [number, number], text?: string, typed?: string, long?: boolean, align?: Align, number?: boolean, decimal?: string, error?: boolean, bold?: boolean, italic?: boolean, underline?: boolean, strike?: boolean, color?: string, fill?: string, vertical?: VerticalAlign, wrap?: boolean, borders?: Borders, scale?: number, font?: string, indent?: number, link?: string, bar?: DataBar, };
+export type CellView = { at: [number, number], text?: string, typed?: string, long?: boolean, align?: Align, number?: boolean, decimal?: string, error?: boolean, bold?: boolean, italic?: boolean, underline?: boolean, strike?: boolean, color?: string, fill?: string, vertical?: VerticalAlign, wrap?: boolean, shrink?: boolean, borders?: Borders, scale?: number, font?: string, indent?: number, link?: string, bar?: DataBar, };
 
-export type ChartDescriptor = { id: string, kind: ChartKind, title: string, caption: string, layout: DataLayout, at: [number, number], offset: [number, number], stacking: Stacking, size: [number, number], range?: [[number, number], [number, number]], series: number, svg?: string, problem?: string, };
+export type ChartAxis = { title?: string | null, logarithmic?: boolean | null, reversed?: boolean | null, bounds?: [number | null, number | null] | null, format?: string | null, };
+
+export type ChartDescriptor = { id: string, kind: ChartKind, title: string, caption: string, layout: DataLayout, at: [number, number], offset: [number, number], stacking: Stacking, size: [number, number], range?: [[number, number], [number, number]], series: number, options: ChartOptions, swatches: Array<Swatch>, svg?: string, problem?: string, };
 
 export type ChartKind = "line" | "column" | "bar" | "pie" | "scatter" | "area" | "picture" | "text";
+
+export type ChartOptions = { category_axis: ChartAxis, value_axis: ChartAxis, secondary_axis: ChartAxis, data_labels: boolean | null, colors: { [key in string]: string }, };
 
 export type Choice = "general" | "number" | "currency" | "accounting" | "percent" | "date" | "time" | "date_time" | "duration" | "text";
 
@@ -83,7 +87,7 @@ export type Command = { sheet?: string, } & ({ "do": "type", at: CellRef, text: 
   | { "do": "freeze_panes", at: CellRef, }
   | { "do": "print" }
   | { "do": "insert_chart", range: RangeRef, more?: Array<RangeRef>, }
-  | { "do": "change_chart", chart: string, kind?: ChartKind, title?: string, range?: RangeRef, layout?: DataLayout, at?: CellRef, size?: [number, number], stacking?: Stacking, }
+  | { "do": "change_chart", chart: string, kind?: ChartKind, title?: string, range?: RangeRef, layout?: DataLayout, at?: CellRef, size?: [number, number], stacking?: Stacking, options?: ChartOptions, }
   | { "do": "delete_chart", chart: string, }
   | { "do": "resolve_conflicts", conflicts: Array<string>, keep: ConflictSide, }
   | { "do": "undo" }
@@ -154,13 +158,14 @@ export type Stacking = "none" | "stacked" | "percent";
 
 export type StoredFilter = { header: string, cols: [string, string], conditions: Array<[string, Condition]>, };
 
-export type Style = { b?: boolean, i?: boolean, u?: boolean, s?: boolean, c?: string, g?: string, a?: Align, n?: string, v?: VerticalAlign, w?: boolean, l?: Borders, z?: number, f?: string, d?: number, h?: string, };
+export type Style = { b?: boolean, i?: boolean, u?: boolean, s?: boolean, c?: string, g?: string, a?: Align, n?: string, v?: VerticalAlign, w?: boolean, k?: boolean, l?: Borders, z?: number, f?: string, d?: number, h?: string, };
 
 export type StyleChange = { "color": string | null }
   | { "fill": string | null }
   | { "align": Align | null }
   | { "vertical": VerticalAlign | null }
   | { "wrap": boolean }
+  | { "shrink": boolean }
   | { "number": string | null }
   | { "borders": [BorderSides, Border | null] }
   | { "size": number | null }
@@ -169,6 +174,8 @@ export type StyleChange = { "color": string | null }
   | { "link": string | null } | "clear";
 
 export type Summary = { sum: string, average: string, count: number, };
+
+export type Swatch = { key: string, name: string, color: string, };
 
 export type Tab = { properties?: SheetProperties, id: string, name: string, };
 
@@ -192,7 +199,7 @@ export type TableQuery = { "what": "columns", sheet: string, range: RangeRef, }
 
 export type Test = "greater" | "atleast" | "less" | "atmost" | "between" | "equal" | "other" | "contains" | "empty" | "duplicate" | "formula" | "scale" | "bar";
 
-export type ToolbarState = { bold: boolean, italic: boolean, underline: boolean, strike: boolean, color: string | null, fill: string | null, align: Align | null, vertical: VerticalAlign | null, wrap: boolean, merged: boolean, format: string | null, choice: Choice | null, fewer: string | null, more: string | null, size: number | null, font: string | null, link: string | null, };
+export type ToolbarState = { bold: boolean, italic: boolean, underline: boolean, strike: boolean, color: string | null, fill: string | null, align: Align | null, vertical: VerticalAlign | null, wrap: boolean, shrink: boolean, merged: boolean, format: string | null, choice: Choice | null, fewer: string | null, more: string | null, size: number | null, font: string | null, link: string | null, };
 
 export type TypedCondition = { "values": Array<string> }
   | { "except": Array<string> }
