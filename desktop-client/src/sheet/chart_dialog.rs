@@ -53,7 +53,11 @@ pub fn show_dialog(
     let scroll = gtk::ScrolledWindow::builder().child(&grid).hscrollbar_policy(gtk::PolicyType::Never);
     let scroll =
         scroll.propagate_natural_height(true).max_content_height(FORM_HEIGHT_MAX).overlay_scrolling(false);
-    let dialog = form_dialog(window, [tr("Edit chart"), "", tr("_Apply")], &scroll.build());
+    let dialog = form_dialog(
+        window,
+        [tr("Edit chart"), "", tr("_Apply")],
+        &scroll.propagate_natural_width(true).build(),
+    );
     let form = Form { grid, dialog, update: Rc::default() };
     let title = form.text(tr("Title"), Some(&chart.title), |it| &mut it.title);
     title.set_max_length(

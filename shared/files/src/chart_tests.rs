@@ -42,7 +42,7 @@ fn plot(document: &SheetDocument) -> Plot {
 fn import(file: &[u8]) -> SheetDocument {
     let (document, losses) = document(file);
     assert!(losses.is_empty(), "{losses:?}");
-    assert_eq!(plot(&xlsx_round_trip(&document)), plot(&document));
+    assert_eq!(plot(&xlsx_round_trip(&document)).svg(false), plot(&document).svg(false));
     document
 }
 
@@ -63,7 +63,9 @@ fn gantt_bars_start_on_their_dates() {
         .set_format(ChartFormat::new().set_no_fill());
     chart.add_series().set_values("S!C1:C3").set_point_colors(&["#111111", "#222222"]);
     chart.x_axis().set_min(46_023).set_max(46_043);
-    let svg = plot(&import(&file(&chart))).svg(false).unwrap();
+    let exported = plot(&xlsx_round_trip(&import(&file(&chart))));
+    assert_eq!(exported.options.value_axis.format.as_deref(), Some("d mmm"));
+    let svg = exported.svg(false).unwrap();
     let [third, eighth] = [">3 Jan", ">8 Jan"].map(|tick| coordinates(&svg, tick)[0][0]);
     let build = &coordinates(&svg, "#222222")[0];
     assert_eq!(

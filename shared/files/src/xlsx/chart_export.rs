@@ -6,6 +6,7 @@ use rust_xlsxwriter::{
 };
 use rustidocs_sheet::chart::{ChartAxis, ChartSeries, NO_FILL};
 use rustidocs_sheet::exchange::imported_workbook::{ImportedChart, ImportedSheet, ImportedWorkbook};
+use rustidocs_sheet::format::NumberFormat;
 use rustidocs_sheet::grid::address::column_name;
 use rustidocs_sheet::{CellRange, ChartKind};
 use shared::limits::CHART_SERIES_MAX;
@@ -58,7 +59,7 @@ pub(super) fn write(sheet: &ImportedSheet, book: &ImportedWorkbook, ours: &Impor
             (_, values) if ours.layout.series_in_rows => theirs.set_name(&(values.first_row + 1).to_string()),
             (_, values) => theirs.set_name(&column_name(values.first_col)),
         };
-        theirs.set_format(&mut format(color, own)).delete_from_legend(color == Some(NO_FILL));
+        theirs.set_format(&mut format(color, own));
         if own == ChartKind::Scatter {
             theirs.set_marker(
                 ChartMarker::new().set_type(ChartMarkerType::Circle).set_format(&mut format(color, own)),
@@ -73,14 +74,17 @@ pub(super) fn write(sheet: &ImportedSheet, book: &ImportedWorkbook, ours: &Impor
         }
     }
     // Without their format, LibreOffice shows dates on the axis as numbers.
-    let points = parse_references(&all.first()?.1.cells[1]).pop().filter(|(name, _)| *name == sheet.name);
-    let own =
-        points.and_then(|(_, range)| sheet.styles.iter().rfind(|(at, _)| range.contains((at.row, at.col))));
     let mut axes = [options.category_axis.clone(), options.value_axis.clone()];
-    axes[0].format = axes[0].format.take().or_else(|| book.styles.get(own?.1)?.number_format.clone());
+    for (axis, cells) in axes.iter_mut().zip(&all.first()?.1.cells[1..]) {
+        axis.format = axis.format.take().or_else(|| {
+            let (_, range) = parse_references(cells).pop().filter(|(name, _)| *name == sheet.name)?;
+            let (_, style) = sheet.styles.iter().rfind(|(at, _)| range.contains((at.row, at.col)))?;
+            book.styles.get(*style)?.number_format.clone().filter(|code| NumberFormat::is_date_time(code))
+        });
+    }
     if *kind == ChartKind::Bar {
         // We put the first bar at the top, to match the row order.
-        axes[0].reversed = Some(axes[0].reversed != Some(true));
+        axes[0].reversed.get_or_insert(true);
         axes.reverse();
     }
     write_axis(chart.x_axis(), &axes[0]);

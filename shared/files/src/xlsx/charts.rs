@@ -43,7 +43,7 @@ pub(super) fn read(
     let mut options = ChartOptions { category_axis, value_axis, ..ChartOptions::default() };
     if kind == ChartKind::Bar && axis(main, 0).is_some() {
         // By default, Excel lists bars from the bottom, and we from the top.
-        options.category_axis.reversed = options.category_axis.reversed.xor(Some(true));
+        options.category_axis.reversed = options.category_axis.reversed.xor(Some(false));
     }
     let (mut series, is_pivot) = (Vec::<ChartSeries>::new(), theirs.child("pivotFmts").is_some());
     for (own, plot) in &plots {

@@ -38,7 +38,7 @@ pub struct ChartAxis {
     pub title: Option<String>,
     /// Whether the scale is logarithmic. Such a scale omits zero and negative values.
     pub logarithmic: Option<bool>,
-    /// Whether the axis runs in the opposite direction.
+    /// Whether the axis runs leftward or downward. By default, only a bar chart's categories do.
     pub reversed: Option<bool>,
     /// The minimum and maximum. Either can be null, which means automatic.
     pub bounds: Option<[Option<f64>; 2]>,

@@ -114,8 +114,7 @@ impl Scale {
             let fits = !is_horizontal || end <= length + AFTER;
             fits.then_some((at, name))
         });
-        // A vertical axis lists the categories from the top.
-        let ends = if is_horizontal == (axis.reversed == Some(true)) { [count, 0] } else { [0, count] };
+        let ends = if axis.reversed.unwrap_or(!is_horizontal) { [count, 0] } else { [0, count] };
         Scale { ends: ends.map(|end| end as f64), is_logarithmic: false, marks: marks.collect() }
     }
 
