@@ -35,7 +35,7 @@ pub fn kind_name(kind: ChartKind) -> &'static str {
 /// Height in pixels beyond which the form scrolls.
 const FORM_HEIGHT_MAX: i32 = 480;
 
-/// A form whose fields each record their changes, so that untouched settings do not overwrite other users' edits.
+/// A form that records only the changes, so that untouched settings do not overwrite other users' edits.
 struct Form {
     grid: gtk::Grid,
     dialog: adw::MessageDialog,

@@ -1,4 +1,4 @@
-//! What-if data tables. Each of their cells has the formula `=MULTIPLE.OPERATIONS(result, input, value)`, with an
+//! What-if data tables. Each cell has the formula `=MULTIPLE.OPERATIONS(result, input, value)`, with an
 //! optional second input and value (OpenDocument 1.3 part 4, 6.14.10). It returns what the result cell would
 //! show if the input cells had those values.
 
@@ -12,7 +12,7 @@ use rustix::time::{ClockId, clock_gettime};
 use crate::input::{InputValue, parse_sheet_index};
 use crate::ironcalc::IronCalc;
 
-/// Limits on the extra work in each calculation, since every scenario recalculates the workbook: the number of
+/// Limits on the extra work per calculation, since every scenario recalculates the workbook: the number of
 /// formula evaluations, and the CPU time. Beyond them, the tables show `#LIMIT!`.
 const EVALUATIONS_MAX: usize = 500_000;
 const TIMEOUT: Duration = Duration::from_secs(3);

@@ -88,7 +88,7 @@ impl ChartData {
     }
 }
 
-/// Parses a list of sheet-qualified references, such as `(S!A1,S!C1:D1)`. The result is empty for anything else,
+/// Parses a list of sheet-qualified references, such as `(S!A1,S!C1:D1)`. Returns none for anything else,
 /// such as a defined name or a reference to another file.
 pub(super) fn parse_references(text: &str) -> Vec<(String, CellRange)> {
     let mut ranges = Vec::new();

@@ -59,7 +59,7 @@ pub(super) fn spans(plot: &Plot) -> Vec<Vec<Span>> {
     plot.series.iter().map(of_series).collect()
 }
 
-/// Draws all series in the plot area: areas first, then bars, lines and data labels. `scales` are those of the
+/// Draws all series: areas first, then bars, lines and data labels. `scales` are those of the
 /// category, value and secondary axes.
 pub(super) fn draw(
     plot: &Plot,
