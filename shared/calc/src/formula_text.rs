@@ -19,8 +19,10 @@ pub(super) fn expand(input: &InputValue, own: usize, workbook: &WorkbookInput) -
     let InputValue::Formula(formula) = is_used(input).then_some(input)? else { return None };
     let mut out = String::new();
     for token in scan(formula).ok()? {
+        let last = out.get(out.len().saturating_sub(CALL.len())..).unwrap_or_default();
         match token {
-            FormulaToken::Reference { sheet, target, .. } if out.to_ascii_uppercase().ends_with(CALL) => {
+            _ if out.len() > shared::limits::CELL_TEXT_BYTES_MAX => return Some(InputValue::OverLimit),
+            FormulaToken::Reference { sheet, target, .. } if last.eq_ignore_ascii_case(CALL) => {
                 let sheet = workbook.sheets.get(sheet.map_or(Some(own), |name| parse_sheet_index(&name))?)?;
                 let at = CellRange::from(&target).top_left();
                 out.truncate(out.len() - CALL.len());

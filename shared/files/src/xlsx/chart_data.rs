@@ -56,10 +56,12 @@ impl ChartData {
         let range = CellRange { first_row: 0, last_row: rows - 1, first_col: col, last_col: col };
         let name = formula.trim_start_matches("[0]!");
         let is_name = ranges.is_empty() && !name.is_empty() && !name.contains(['[', '#', '$']);
+        let is_text = !is_name && !list.children[0].name().starts_with("num");
+        let parse = if is_text { CellInput::Text } else { number_or_text };
         self.sheet.cells.extend(range.positions().map(|at| {
             ImportedCell {
                 at,
-                value: texts.remove(&at.row).map_or(CellInput::Nothing, number_or_text),
+                value: texts.remove(&at.row).map_or(CellInput::Nothing, parse),
                 formula: (is_name && at == Position { row: 0, col })
                     .then(|| format!(r#"TOCOL(IF({name}="","",{name}))"#)),
             }
