@@ -19,8 +19,11 @@ use crate::store::catalog::{CatalogError, Meta, Search};
 /// Maximum number of suggestions for a partly typed link.
 const SUGGESTIONS_MAX: usize = 8;
 
-/// Maximum number of links per document that count as backlinks.
-const LINKS_MAX: usize = 2_000;
+/// Number of bytes at the start of a document that are searched for links. Many are indexed at once.
+const SEARCHED_BYTES_MAX: usize = 256 * 1024;
+
+/// Maximum number of different spellings of a link that are checked per document.
+const SPELLINGS_MAX: usize = 16;
 
 type Found<T> = Result<Vec<T>, CatalogError>;
 
@@ -47,7 +50,9 @@ impl LinkFinder<'_> {
 
     /// Returns the documents that link to this one.
     pub(crate) async fn backlinks(&self) -> Found<Meta> {
-        let (namesakes, mut found) = (self.named(self.document.paths().collect()).await?, Vec::new());
+        let (mut namesakes, mut found) = (self.named(self.document.paths().collect()).await?, Vec::new());
+        // A former title such as "Untitled document" can be common enough to fill the list.
+        namesakes.extend(self.named(vec![path_keys(&self.document.title)]).await?);
         let tags = for_paths(self.document.paths(), |key| Tag::LinksTo(key));
         let mut sources = self.list(Some(tags), "", DOCUMENTS_LISTED_MAX).await?;
         sources.retain(|it| {
@@ -57,18 +62,20 @@ impl LinkFinder<'_> {
             let text = full_text::text(&self.finder.client, &source.id).await?;
             let (namesakes, target) = (namesakes.clone(), [self.document.clone()]);
             let verify = move || {
-                let mut paths =
+                let paths =
                     linked_paths(&text).into_iter().filter(|it| source.resolve_link(it, &target).is_some());
-                paths.any(|it| leads_to(&source, &it, &target[0], &namesakes)).then_some(source)
+                let is_link = |path: String| leads_to(&source, &path, &target[0], &namesakes);
+                paths.take(SPELLINGS_MAX).any(is_link).then_some(source)
             };
             found.extend(task::spawn_blocking(verify).await.map_err(full_text::search_error)?);
         }
         Ok(found)
     }
 
-    /// Returns the shortest unambiguous wiki link to each target.
+    /// Returns an unambiguous wiki link to each target. In a long list, the links use ids, which is faster.
     pub(crate) async fn wiki_links(&self, targets: &[Meta]) -> Found<String> {
-        let namesakes = self.named(targets.iter().map(|it| path_keys(&it.title)).collect()).await?;
+        let titles = targets.iter().filter(|_| targets.len() <= SUGGESTIONS_MAX).map(|it| &it.title);
+        let namesakes = self.named(titles.map(|it| path_keys(it)).collect()).await?;
         let link = |target: &Meta| {
             let mut paths = [target.title.clone(), target.path()].into_iter();
             let path = paths.find(|it| leads_to(&self.document, it, target, &namesakes));
@@ -97,5 +104,7 @@ fn leads_to(source: &Meta, path: &str, target: &Meta, candidates: &[Meta]) -> bo
 
 /// Returns the decoded paths of a document's relative links.
 pub(super) fn linked_paths(text: &str) -> BTreeSet<String> {
-    links(text).iter().filter_map(|link| local_path(&link.url)).take(LINKS_MAX).collect()
+    // One document must not be able to stop the indexer.
+    let links = std::panic::catch_unwind(|| links(&text[..text.floor_char_boundary(SEARCHED_BYTES_MAX)]));
+    links.iter().flatten().filter_map(|link| local_path(&link.url)).collect()
 }

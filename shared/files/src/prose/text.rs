@@ -22,6 +22,9 @@ use crate::Format;
 use crate::losses::{LossKind, Losses};
 use crate::package::resolve_path;
 
+/// Maximum number of folders around the note in a zip file.
+const NESTING_MAX: usize = 16;
+
 /// The content of an [`Embed`].
 #[derive(Debug, Clone)]
 pub enum EmbedContent {
@@ -210,7 +213,8 @@ impl TextExport {
             return Ok(TextFile { bytes: source.into_bytes(), name, content_type, losses });
         }
         // The note is nested deeply enough for paths such as `../a.png` to stay inside the archive.
-        let folder = "notes/".repeat(files.keys().map(|it| it.matches("../").count()).max().unwrap_or(0));
+        let depth = files.keys().map(|it| it.matches("../").count()).max().unwrap_or(0);
+        let folder = "notes/".repeat(depth.min(NESTING_MAX));
         files.insert(name, source.as_bytes());
         let files = files.iter().map(|(path, bytes)| (resolve_path(&folder, &format!("./{path}")), *bytes));
         let bytes = zip(files.collect::<BTreeMap<_, _>>())?;

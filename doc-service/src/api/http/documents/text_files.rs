@@ -106,15 +106,23 @@ async fn copy_files(
     let (store, text) = (images::image_store(service)?, String::from_utf8_lossy(body).into_owned());
     let (links, mut text) = run_with_permit(service, claims, move || Ok((links(&text), text))).await?;
     let (mut not_kept, mut renamed) = (Losses::default(), BTreeMap::new());
-    for (link, mut name) in links.iter().filter_map(|it| Some((it, file_name(&it.url)?))).take(PICTURES_MAX) {
+    let mut files: Vec<_> = links.iter().filter_map(|it| Some((file_name(&it.url)?, it))).collect();
+    files.sort_by_cached_key(|(name, _)| name.clone());
+    if files.len() > PICTURES_MAX {
+        return Err(HttpError::too_large(format!("the text has more than {PICTURES_MAX} links to files")));
+    }
+    for uses in files.chunk_by(|one, other| one.0 == other.0) {
+        let (mut name, link) = uses[0].clone();
         let Some(bytes) = images::load(service, claims, from, &name).await? else {
             not_kept.add_if(LossKind::Pictures, link.is_image);
             continue;
         };
         if store.image(to, &name).await?.is_some_and(|other| other != bytes) {
-            let range = link.url_range(&text).ok_or_else(|| HttpError::conflict("the file name is taken"))?;
             name = attachment_name(&name, &bytes);
-            renamed.insert((range.start, range.end), Embed::Picture(name.clone()).url());
+            for (_, link) in uses {
+                let range = link.url_range(&text).ok_or(HttpError::conflict("the file name is taken"))?;
+                renamed.insert((range.start, range.end), Embed::Picture(name.clone()).url());
+            }
         }
         let _space = service.reserve_storage(to, bytes.len()).await?;
         store.add_image(to, &name, bytes).await?;
