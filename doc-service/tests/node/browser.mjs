@@ -195,6 +195,7 @@ const requests = {
     const [first, second] = printed.split('\f').map(words)
     assert.match(first, new RegExp(`^Offer A quote. Careful Hot. ${names.join(' ')} Start Finish .* 1$`))
     assert.equal(second, 'Z 2')
+    await page.evaluate(() => fetch(location.pathname.replace('/d/', '/documents/'), { method: 'DELETE' }))
     await page.context().close()
   },
 
